@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Sequence
 from functools import cache
-from typing import Any, cast, get_args
+from typing import Any, get_args
 
 import msgspec
 from msgspec import Struct
@@ -101,7 +101,7 @@ from hearth.core.users.events import (
     VoiceRemoteSignal,
 )
 from hearth.core.users.models import Application, Credential, ReadState, Token, User
-from hearth.core.users.presence import Presence, intern_presence
+from hearth.core.users.presence import Presence
 from hearth.core.users.relationships import Relationship, UserNote
 from hearth.core.users.settings import DismissedMention, NotificationSettings, PinAck, UserSetting
 from hearth.core.voice.models import Call, StageInstance, VoiceChannel, VoiceState
@@ -136,7 +136,7 @@ Entity = (
     | Role
     | Member
     | User
-    | Presence
+    | Presence  # Only older leaders send it, and it is ignored.
     | Credential
     | Token
     | TokenUse
@@ -268,20 +268,10 @@ class Commit(Struct, gc=False):
     save: Sequence[Entity] = ()
     delete: Sequence[Entity] = ()
     events: Sequence[Event] = ()
-    is_presence: bool = False
-    """Whether the commit only changes presences. Set by `__post_init__`.
-
-    During a login storm, nearly all commits are of this kind.
-    """
     unknown_types: Sequence[str] = ()
     """Wire names of parts that only a newer version can decode. The receiver must reload."""
     members: CommitMembers | None = None
     """For the partial replicas of a huge guild. Its leader sets this after applying the commit."""
-
-    def __post_init__(self) -> None:
-        save, delete = self.save, self.delete
-        if save or delete:
-            self.is_presence = {*map(type, save), *map(type, delete)} == {Presence}
 
     @property
     def loaded(self) -> AggregateLoaded | None:
@@ -319,7 +309,7 @@ def broadcast_part(commit: Commit) -> Commit | None:
         if type(event) in _RECIPIENT_EVENTS
         or (type(event) is UserSettingsUpdate and not _DM_PRIVACY.isdisjoint(event.changed))
     }
-    if commit.is_presence or not (commit.save or commit.delete or recipients):
+    if not (commit.save or commit.delete or recipients):
         return None
     save = [
         entity
@@ -344,7 +334,6 @@ SNAPSHOT_TABLES: dict[type[Any], tuple[str, str]] = {
     Role: ("roles", "id"),
     Member: ("members", "user_id"),
     User: ("users", "id"),
-    Presence: ("presences", "user_id"),
     Recipient: ("recipients", "user_id"),
     Integration: ("integrations", "bot_id"),
     Emoji: ("emojis", "id"),
@@ -407,19 +396,8 @@ def with_left_threads(
     return [*events, *(ThreadMembersUpdate(id, removed=user_ids) for id, user_ids in ended.items())]
 
 
-def _apply_presence(snapshot: Snapshot, presence: Presence) -> None:
-    # Equal IDs share one object, which saves 48 bytes for each user online.
-    member = snapshot.members.get(presence.user_id)
-    snapshot.presences[(member or presence).user_id] = intern_presence(presence)
-
-
 def apply_commit(before: Snapshot, commit: Commit) -> Snapshot:
     """Return the snapshot after `commit`. Small tables are copied, large ones change in place."""
-    if commit.is_presence and not commit.delete:
-        for presence in cast("Sequence[Presence]", commit.save):
-            _apply_presence(before, presence)
-        before.n = commit.version
-        return before
     after: dict[str, Any] = {"n": commit.version}
     if (carried := commit.members) is not None:
         keep_rows(before, carried.required)
@@ -439,8 +417,6 @@ def apply_commit(before: Snapshot, commit: Commit) -> Snapshot:
             after["guild"] = entity
         elif isinstance(entity, ScheduledEvent) and not entity.is_open:
             table("scheduled_events").pop(entity.id, None)
-        elif isinstance(entity, Presence):
-            _apply_presence(before, entity)
         elif isinstance(entity, User):  # The table is the user cache, which decides on updates.
             before.users.setdefault(entity.id, entity)
         elif (location := SNAPSHOT_TABLES.get(type(entity))) is not None and not _is_thread(entity):

@@ -14,7 +14,6 @@ from hearth.core.messages.models import Message
 from hearth.core.moderation.raid_detection import JoinMeter
 from hearth.core.ports.clock import Clock
 from hearth.core.users.models import User
-from hearth.core.users.presence import ClientPresence, Presence, intern_presence
 from hearth.core.visibility import VisibilityIndex, build_visibility
 from hearth.core.voice.permissions import VoiceTicket
 from hearth.runtime.caches.members import MemberCache
@@ -89,12 +88,10 @@ class Aggregate:
         "_tickets",
         "id",
         "joins",
-        "presences",
         "snapshot",
         "used_at",
         "version",
         "visibility",
-        "went_offline",
     )
 
     def __init__(self, runtime: AggregateHost, aggregate_id: int) -> None:
@@ -104,10 +101,6 @@ class Aggregate:
         """The sequence number of the last commit."""
         self.snapshot: Snapshot | None = None
         self.visibility: VisibilityIndex | None = None
-        self.presences: tuple[ClientPresence, ...] = ()
-        """Presences by session. User aggregates only."""
-        self.went_offline = False
-        """Whether this leader has ever shown the user as offline."""
         self.used_at = runtime.clock.now()
         """Time of the last use, in monotonic seconds."""
         self.joins: JoinMeter | None = None
@@ -178,15 +171,6 @@ class Aggregate:
         self.snapshot = snapshot
         if rebuild and snapshot.guild is not None:
             self.visibility = build_visibility(snapshot)
-
-    def unchanged_presences(self, saved: Sequence[object]) -> set[int]:
-        """Return the users whose presence in `saved` is already in the snapshot."""
-        known = {} if self.snapshot is None else self.snapshot.presences
-        return {
-            entity.user_id
-            for entity in saved
-            if type(entity) is Presence and known.get(entity.user_id) == intern_presence(entity)
-        }
 
     def member_json(self, member: Member) -> Raw:
         """Return a member's cached JSON for full member lists."""

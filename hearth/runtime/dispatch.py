@@ -42,7 +42,7 @@ from hearth.core.rate_limits import RateLimitStatus
 from hearth.core.unsupported_params import reject_unsupported_params
 from hearth.runtime.aggregate import UNCONFIRMED, Aggregate
 from hearth.runtime.moderation.sanctions import enforce_sanctions
-from hearth.runtime.overload import is_overload_error, is_sheddable
+from hearth.runtime.overload import is_sheddable
 from hearth.runtime.rate_limits import count_call
 from hearth.runtime.results import decode_value
 from hearth.runtime.runtime import Runtime
@@ -159,11 +159,6 @@ async def dispatch_request(
     shedder.running += 1
     try:
         return await dispatch(runtime, operation, caller, params, *content, read=read)
-    except ApiError as exc:
-        # Outside a cluster, our sessions' presences also go through that overloaded leader.
-        if is_overload_error(exc) and not runtime.presence.is_gossiped:
-            shedder.report_behind()
-        raise
     finally:
         shedder.running -= 1
 

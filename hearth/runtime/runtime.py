@@ -14,7 +14,7 @@ Choose the write method by where the data lives:
 - `save`: in SQL and in the caches, such as a token.
 - `write`: only in SQL.
 - `write_and_notify`: only in SQL, with events for single users.
-- `publish`: only in memory, such as a presence.
+- `publish`: only in memory, such as a voice state.
 - `notify_user`: nowhere. It only sends an event, from any leader.
 """
 
@@ -110,7 +110,6 @@ from hearth.runtime.state.mentions import MentionState
 from hearth.runtime.state.messages import MessageState
 from hearth.runtime.state.notifications import NotificationState
 from hearth.runtime.state.operator import OperatorState
-from hearth.runtime.state.presences import PresenceFanout
 from hearth.runtime.state.search import SearchState
 from hearth.runtime.state.voice import VoiceServices
 from hearth.util.tasks import BackgroundTasks
@@ -227,12 +226,10 @@ class Runtime:
         self.messages = MessageState()
         self.notifications = NotificationState()
         self.operator = OperatorState()
-        self.presence_fanout = PresenceFanout(tasks)
         self.search = SearchState(search, search_shards)
         self.voice = VoiceServices()
 
         self.aggregates: dict[int, Aggregate] = {}
-        self.presence = PresenceDirectory(self.aggregates, self.users.loaded, self.activity)
         self.null_aggregate = Aggregate(self, 0)
         """The aggregate for calls that don't belong to a guild, channel or user."""
         self.receivers: list[CommitReceiver] = []
@@ -248,6 +245,7 @@ class Runtime:
         """Called by `clear_caches`."""
         self.load_hooks: list[Callable[[Aggregate], None]] = []
         """Called before `on_loaded`, to add derived state to the snapshot."""
+        self.presence = PresenceDirectory(self)
         self.on_loaded: Callable[[Aggregate], None] = lambda aggregate: None
         """Called with each newly loaded aggregate, before its first commit."""
         self.commit_guard: Callable[[int], AbstractAsyncContextManager[object]] = nullcontext
@@ -471,7 +469,6 @@ class Runtime:
             for aggregate_id, aggregate in self.aggregates.items()
             if aggregate.prune(now)
             and aggregate.used_at < now - IDLE_TTL_S
-            and not aggregate.presences
             and not (aggregate.snapshot and aggregate.snapshot.voice_states)
             and not in_use(aggregate_id)
         ]
@@ -673,7 +670,7 @@ class Runtime:
     ) -> None:
         """Apply a change in every process and notify clients, without storing it.
 
-        Use this for changes that are already stored, or are transient, such as presences.
+        Use this for changes that are already stored, or are transient, such as typing.
         """
         epoch = self.require_led(aggregate) if aggregate.id else 0
         self._publish(aggregate, epoch, save, delete, events)
@@ -807,7 +804,7 @@ class Runtime:
             buffered.append(commit)
         if commit.unknown_types:
             self.clear_caches()
-        if (commit.save or commit.delete) and not commit.is_presence:
+        if commit.save or commit.delete:
             for cache in (self.users, self.tokens, self.applications, self.relationships):
                 cache.apply_commit(commit)
             self.sanctions.apply_commit(commit)
@@ -856,9 +853,6 @@ class Runtime:
             )
             self._drop_replica(replica, commit.epoch)
             return
-        if commit.is_presence and (unchanged := replica.unchanged_presences(commit.save)):
-            # A new leader republishes presences that this worker's sessions already have.
-            commit.events = [event for event in commit.events if event.user_id not in unchanged]
         self._apply(replica, commit)
 
     def _drop_replica(self, replica: Aggregate, epoch: int) -> None:
@@ -869,14 +863,13 @@ class Runtime:
     def _apply(self, aggregate: Aggregate, commit: Commit) -> None:
         old_visibility = aggregate.visibility
         aggregate.version = commit.version
-        if not commit.is_presence:
-            aggregate.mark_cache_stale()
+        aggregate.mark_cache_stale()
         if commit.delete and any(isinstance(entity, Guild) for entity in commit.delete):
             # Calls that are queued on the lock still hold this object, and must find it empty.
             self.evict([aggregate.id])
             aggregate.snapshot = aggregate.visibility = None
         elif aggregate.snapshot is not None and (commit.save or commit.delete):
-            rebuild = not commit.is_presence and commit.changes_visibility
+            rebuild = commit.changes_visibility
             aggregate.set_snapshot(apply_commit(aggregate.snapshot, commit), rebuild=rebuild)
         if commit.members is None:
             self._notify_receivers(aggregate, old_visibility, commit)

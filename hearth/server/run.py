@@ -187,8 +187,10 @@ class _Server:
 
     async def _open_rpc(self, worker: Worker) -> "Leader":
         """Open the endpoint to which workers connect."""
-        from hearth.net.workers.leader import Leader  # A single process never loads this module.
+        from hearth.net.workers.leader import Leader  # A single process never loads these.
+        from hearth.server.workers.presence import start_presence
 
+        start_presence(self._runtime, self._data_dir)
         leader = Leader(
             self._runtime,
             self._gateway,

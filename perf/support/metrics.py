@@ -182,7 +182,13 @@ METRICS = {
             ("spread", "6 nodes at full load: a message with a reader on each", _COSTS, "ms"),
             ("page", "3 nodes at full load: a page of 50 messages", _COSTS, "ms"),
             ("login", "3 nodes at full load: a first login", _COSTS, "ms"),
-            ("change", "a presence change", "CPU / traffic / table, per node", "µs / B / B"),
+            ("presence", "presence on 100 nodes / on 10", "CPU / traffic / memory, per node", "×"),
+            (
+                "change",
+                "a presence change on 100 nodes",
+                "CPU / traffic / memory per user, on all nodes",
+                "µs / B / B",
+            ),
             ("guild.full", "a full replica of a guild of 100,000", "worker heap", "MB"),
         )
     },

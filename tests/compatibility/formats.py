@@ -16,7 +16,8 @@ from hearth.core.bots.interactions.message_metadata import InteractionType
 from hearth.core.bots.interactions.models import CallbackType
 from hearth.core.cluster.nodes import GossipPacket
 from hearth.core.cluster.presence.gossip import PresenceMessage
-from hearth.core.cluster.presence.records import PresenceRecord
+from hearth.core.cluster.presence.records import PresenceRecord, RelayNotice
+from hearth.core.cluster.presence.router import RelayBatch
 from hearth.core.cluster.reachability import LinkReport
 from hearth.core.cluster.status import ClusterStatus
 from hearth.core.counters import CounterValue
@@ -55,7 +56,7 @@ from hearth.net.cluster.bus.records import Entry as BusEntry
 from hearth.net.cluster.bus.recovery import Checkpoint as BusCheckpoint
 from hearth.net.cluster.bus.repair import ResendRequest
 from hearth.net.cluster.leader_discovery import ClusterView, WorkerLoad
-from hearth.net.cluster.presence.relay import OriginReport, RelayNotice
+from hearth.net.cluster.presence.relay import ProcessReport
 from hearth.net.cluster.protocol import ProcessIdentity, ReplicaSeed, Request, Response, Welcome
 from hearth.net.cluster.sessions import callers, mailbox
 from hearth.net.cluster.sessions.locations import Location as SessionLocation
@@ -227,10 +228,11 @@ FORMATS: dict[str, object] = {
     "counter_value": CounterValue,
     "import_source_reply": remote_source._Reply,
     "partial_replica_members": CommitMembers,
-    "presence_gossip": PresenceMessage,
-    "presence_notice": RelayNotice,
+    "presence_batch": RelayBatch,
+    "presence_message": PresenceMessage,
+    "presence_deliveries": RelayNotice,
     "presence_record": PresenceRecord,
-    "presence_report": OriginReport,
+    "presence_requests": ProcessReport,
     "push_begin": PushSenderConfig,
     "push_request": PushRequest,
     "push_response": PushResponse,

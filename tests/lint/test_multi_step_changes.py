@@ -27,7 +27,7 @@ CLASSIFIED = {
         operator/maintenance: _list_rooms
         users/gateway: request_last_messages
         users/mentions: _render_mentions
-        users/presence: get_presence end_temporary_stay
+        users/presence: end_temporary_stay
         users/voice_remotes: get_voice_remote_status
     """,
     "the callee makes the whole change; the operator log records attempts": """
@@ -92,7 +92,7 @@ CLASSIFIED = {
         threads/auto_archive: archive_idle
         threads/purge: sweep_threads
         users/email_queue: enqueue_email _wake_leader
-        users/presence: announce_presence _end_temporary_stays remove_temporary_members
+        users/presence: _end_temporary_stays remove_temporary_members
         webhooks/crossposts: _deliver
     """,
     "each part stands alone, and the caller repeats the rest": """
@@ -122,7 +122,6 @@ CLASSIFIED = {
         messages/raid_detection: count_newcomer_message _check_for_raid
         messages/system_messages: write_system_message
         notifications/calls: CallNotifier
-        users/presence: _announce
         users/voice_remotes: poll_voice_remote_status send_voice_remote_signal
         voice/calls: _on_ring_timeout end_dm_call
         voice/encryption: notify_bot_owner

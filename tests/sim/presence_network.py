@@ -1,121 +1,196 @@
-"""Nodes that gossip presence in lockstep rounds, over a network that loses and repeats messages."""
+"""Real relays, leaders and workers that share presence over a network with a virtual clock."""
 
 import random
-from collections.abc import Callable
-from itertools import count
+from collections.abc import Callable, Iterable
+from unittest.mock import NonCallableMock
 
-from hearth.core.cluster.presence.gossip import ROUND_S, PresenceGossip, PresenceMessage
-from hearth.core.cluster.presence.origin import Origin
-from hearth.core.cluster.presence.records import PresenceRecord, TableChanges
-from hearth.core.cluster.presence.table import PresenceTable
-from hearth.core.users.presence import PresencePut
-from tests.support.cluster.presence import MemoryOrderedStore
+import msgspec
 
-MAX_ROUNDS = 100
+from hearth.core.cluster.partitions import PARTITIONS
+from hearth.core.cluster.presence.gossip import ROUND_S, PresenceMessage
+from hearth.core.cluster.presence.records import RelayNotice
+from hearth.core.cluster.presence.router import PresenceRouter
+from hearth.core.guilds.members import Member
+from hearth.core.guilds.models import Guild, Snapshot
+from hearth.core.ports.workers import LocalPlacement
+from hearth.core.users.presence import PresencePut, SessionPresence
+from hearth.net.cluster.presence.relay import ProcessReport
+from hearth.runtime.aggregate import Aggregate
+from hearth.runtime.bus import MemoryBus
+from hearth.runtime.partitions import LedPartitions
+from hearth.runtime.presence.uplink import PresenceUplink
+from hearth.runtime.runtime import Runtime
+from hearth.util.tasks import BackgroundTasks
+from tests.support.integration.gossip_workers import WorkerLink
+from tests.support.memory_log import MemoryLog
+
+GUILD = 5000
+
+_UNUSED = NonCallableMock()
+"""Presence uses no store."""
+
+_encode = msgspec.msgpack.Encoder().encode
+_decode_message = msgspec.msgpack.Decoder(PresenceMessage).decode
+_decode_notice = msgspec.msgpack.Decoder(RelayNotice).decode
+_decode_report = msgspec.msgpack.Decoder(ProcessReport).decode
+
+
+class SimulatedProcess:
+    """A leader of `partitions`, or else a worker."""
+
+    def __init__(self, node: "SimulatedNode", partitions: Iterable[int] | None = None) -> None:
+        is_leader = partitions is not None
+        self.runtime = Runtime(
+            **dict.fromkeys(("metadata", "blobs", "images", "ids"), _UNUSED),
+            log=MemoryLog(wall=node.wall),
+            bus=MemoryBus(),
+            clock=node,
+            tasks=BackgroundTasks(),
+            placement=LocalPlacement() if is_leader else WorkerLink(None, is_partial=True),
+            partitions=LedPartitions(partitions) if is_leader else None,
+        )
+        self.presence, self.uplink = self.runtime.presence, PresenceUplink(self.runtime)
+        self.presence.guilds.is_small = lambda snapshot: True
+
+    def load(self, guild_id: int, user_ids: Iterable[int] = ()) -> None:
+        """Load a guild: with its members in a leader, and without any in a worker."""
+        aggregate = self.runtime.aggregates[guild_id] = Aggregate(self.runtime, guild_id)
+        aggregate.snapshot = Snapshot(
+            guild=Guild(id=guild_id, name="", owner_id=1),
+            members={i: Member(guild_id=guild_id, user_id=i, joined_at_ms=1) for i in user_ids},
+            is_partial=not self.runtime.is_leader,
+            **{name: {} for name in ("channels", "roles", "users", "presences")},
+        )
+        self.presence.guilds.track(aggregate)
+
+    def show(self, user_id: int, status: str | None, guild_ids=(GUILD,), session_id="") -> None:
+        """Change a user's session, or end it."""
+        session_id = session_id or f"{self.presence.origin:016x}{user_id:016x}"
+        put = status and PresencePut(status=status)
+        self.presence.report(SessionPresence(user_id, session_id, "web", put), guild_ids)
+
+    def statuses(self, guild_id: int = GUILD) -> dict[int, str]:
+        """Return who is online in a loaded guild."""
+        presences = self.runtime.aggregates[guild_id].snapshot.presences
+        return {user_id: presence.status for user_id, presence in presences.items()}
 
 
 class SimulatedNode:
-    """A relay with one worker."""
+    """A relay, a leader and workers. It is also their clock."""
 
-    def __init__(self, origin_id: int, now: float, rng: random.Random) -> None:
-        self.origin, self.store = Origin(origin_id), MemoryOrderedStore()
-        self.table = PresenceTable(self.store)
-        self.changes: list[TableChanges] = []
-        self._heartbeats, self._rng = count(1), rng
-        self.restart_relay(now)
+    def __init__(self, network: "PresenceNetwork", number: int, workers: int) -> None:
+        self._network, self.number, self.skew_s = network, number, 0.0
+        self.leader = SimulatedProcess(self, range(number - 1, PARTITIONS, network.size))
+        self.workers = [SimulatedProcess(self) for _ in range(workers)]
+        self.worker = self.workers[0]
+        self.processes = {each.presence.origin: each for each in (self.leader, *self.workers)}
+        self._flushed_at = self._ticked_at = network.now
+        self.restart_relay()
 
-    def restart_relay(self, now: float) -> None:
-        """Start another relay on the same table."""
-        self.gossip = PresenceGossip[int](self.table, now, self._rng, self.changes.append)
-        self._sent = 0
+    def now(self) -> float:
+        return self._network.now
 
-    def set_status(self, user_id: int, status: str | None) -> None:
-        """Change a user's session, or end it."""
-        if status is None:
-            self.origin.delete_at(user_id, 0)
-            self.origin.expire(0)
-        else:
-            session_id = f"{self.origin.id:016x}{user_id:016x}"
-            record = PresenceRecord(session_id, 1, "web", PresencePut(status=status))
-            self.origin.put(user_id, user_id, record)
+    def wall(self) -> float:
+        return 1.8e9 + self._network.now + self.skew_s
 
-    def report(self) -> None:
-        """Give the relay the worker's changes and a heartbeat."""
-        is_stored = self.gossip.publish(next(self._heartbeats), self.origin.delta(self._sent))
-        self._sent = self.origin.version if is_stored else 0
+    def restart_relay(self) -> None:
+        """Replace the relay with an empty one."""
+        self.router = PresenceRouter(self.number, self._network.rng, self._transmit)
+        for origin, process in self.processes.items():
+            process.uplink.disconnect()
+            self.router.attach(origin)
 
-    def statuses(self) -> dict[int, list[str]]:
-        """Return the statuses of all sessions in the table."""
-        sessions = self.table.sessions([*self.table.user_ids()])
-        return {i: sorted(row.put.status for row in rows) for i, rows in sessions.items()}
+    def step(self) -> None:
+        """Do what the timers and local sockets would."""
+        network, router, now = self._network, self.router, self.now()
+        if now - self._ticked_at > ROUND_S - 1e-6:
+            router.tick(now - self._ticked_at, self.wall(), network.links[self.number])
+            self._ticked_at = now
+            for process in self.processes.values():
+                process.presence.sweep()
+                process.uplink.sweep()
+        for origin, process in self.processes.items():
+            if requests := process.uplink.take_requests():
+                report = _decode_report(_encode(ProcessReport(origin, requests)))
+                router.submit(origin, report.requests)
+        if now - self._flushed_at >= router.flush_interval_s:
+            self._flushed_at = now
+            for origin, notice in router.flush().items():
+                self.processes[origin].uplink.receive(_decode_notice(_encode(notice)))
+
+    def _transmit(self, link: int, message: PresenceMessage) -> None:
+        self._network.in_flight.append((self.number, link, _encode(message)))
 
 
 class PresenceNetwork:
-    """`size` nodes, each with one user whose ID is the node's number plus one."""
+    """Nodes 1 to `size`. A share of the messages is lost, and as many come again later."""
 
-    def __init__(self, size: int, seed: int, loss: float = 0.0) -> None:
-        self.rng, self.loss, self.now = random.Random(seed), loss, 0.0
-        self.can_reach: Callable[[int, int], bool] = lambda source, target: True
-        self.nodes: dict[int, SimulatedNode] = {}
-        self.updates_sent = 0
-        self._origin_ids = count(1)
-        self._late: list[tuple[int, int, PresenceMessage]] = []
-        for number in range(size):
-            self.start(number).set_status(number + 1, "online")
+    def __init__(self, size: int, seed: int = 0, loss: float = 0.0, workers: int = 1) -> None:
+        self.size, self.rng, self.loss, self.now = size, random.Random(seed), loss, 0.0
+        self.in_flight: list[tuple[int, int, bytes]] = []
+        self.bytes_sent = self.messages_sent = 0
+        self.nodes = {i: SimulatedNode(self, i, workers) for i in range(1, size + 1)}
+        self.connect()
 
-    def start(self, number: int) -> SimulatedNode:
-        """Start a node with an empty table, in place of any earlier one."""
-        self.nodes[number] = SimulatedNode(next(self._origin_ids), self.now, self.rng)
-        return self.nodes[number]
+    def connect(self, can_reach: Callable[[int, int], bool] = lambda one, other: True) -> None:
+        """Set which nodes have a connection."""
+        numbers = range(1, self.size + 1)
+        self.links = {i: [j for j in numbers if i != j and can_reach(i, j)] for i in numbers}
+        for number, node in self.nodes.items():
+            for other in {*numbers}.difference(self.links[number]):
+                node.router.gossip.disconnect(other)
 
-    def run(self, rounds: int = 1, round_s: float = ROUND_S) -> None:
-        """Let every node start its exchanges, and deliver their messages in random order."""
-        for _ in range(rounds):
-            self.now += round_s
-            messages, self._late = self._late, []
-            for number, node in self.nodes.items():
-                node.report()
-                peers = [other for other in self.nodes if other != number]
-                messages += [(number, *sent) for sent in node.gossip.tick(self.now, peers)]
-            while messages:
-                self.rng.shuffle(messages)
-                messages = [response for sent in messages if (response := self._deliver(*sent))]
+    def greet(self) -> None:
+        """Exchange digests over every link, as after dialing."""
+        for number, node in self.nodes.items():
+            node.router.gossip.greet([other for other in self.links[number] if other > number])
 
-    def _deliver(
-        self, source: int, target: int, message: PresenceMessage
-    ) -> tuple[int, int, PresenceMessage] | None:
-        self.updates_sent += sum(len(delta.updates) for delta in message.deltas)
-        if target not in self.nodes or not self.can_reach(source, target):
-            return None
-        if self.rng.random() < self.loss:
-            return None
-        if self.rng.random() < self.loss:
-            self._late.append((source, target, message))
-        response = self.nodes[target].gossip.receive(source, message)
-        return None if response is None else (target, source, response)
+    def run(self, seconds: float, step_s: float = ROUND_S / 2) -> None:
+        """Let time pass."""
+        for _ in range(round(seconds / step_s)):
+            self.now += step_s
+            for node in self.nodes.values():
+                node.step()
+            repeated = []
+            while messages := self.in_flight:
+                self.in_flight = []
+                for source, target, frame in messages:
+                    self.bytes_sent += len(frame)
+                    self.messages_sent += 1
+                    if self.rng.random() < self.loss:
+                        repeated.append((source, target, frame))
+                    is_open = target in self.nodes and target in self.links[source]
+                    if is_open and self.rng.random() >= self.loss:
+                        self.nodes[target].router.gossip.receive(source, _decode_message(frame))
+            self.in_flight = repeated
 
-    def rounds_until_agreement(self) -> int:
-        """Run until all tables are identical."""
-        for rounds in range(1, MAX_ROUNDS):
-            self.run()
-            first, *others = (node.store.rows for node in self.nodes.values())
-            if all(rows == first for rows in others):
+    def rounds_until(self, statuses: dict[int, str]) -> int:
+        """Run until every node's worker shows these members of `GUILD`."""
+        for rounds in range(1, 100):
+            self.run(ROUND_S, ROUND_S / 4)
+            if all(node.worker.statuses() == statuses for node in self.nodes.values()):
                 return rounds
-        raise AssertionError("the tables never agreed")
+        raise AssertionError("the nodes never agreed")
 
 
 def measure_convergence(size: int = 100, seed: int = 0, loss: float = 0.1) -> dict[str, int]:
     """Return the rounds until agreement after the start, one change, and a long split."""
     network = PresenceNetwork(size, seed, loss)
-    rounds = {"start": network.rounds_until_agreement()}
-    network.nodes[0].set_status(1, "idle")
-    rounds["change"] = network.rounds_until_agreement()
-    network.can_reach = lambda source, target: source % 2 == target % 2
-    network.nodes[0].set_status(1, None)
-    network.nodes[1].set_status(2, "dnd")
-    network.run(12, round_s=2.0)
-    assert 2 not in network.nodes[0].statuses(), "each side has given up on the other"
-    network.can_reach = lambda source, target: True
-    rounds["split"] = network.rounds_until_agreement()
-    assert network.nodes[0].statuses() == {2: ["dnd"]} | {i: ["online"] for i in range(3, size + 1)}
+    statuses = dict.fromkeys(network.nodes, "online")
+    for number, node in network.nodes.items():
+        node.worker.load(GUILD)
+        node.worker.show(number, "online")
+    network.greet()
+    rounds = {"start": network.rounds_until(statuses)}
+    network.nodes[1].worker.show(1, "idle")
+    rounds["change"] = network.rounds_until(statuses | {1: "idle"})
+    network.connect(lambda one, other: one % 2 == other % 2)
+    network.nodes[1].worker.show(1, None)
+    network.nodes[2].worker.show(2, "dnd")
+    network.run(32, 2 * ROUND_S)
+    assert 2 not in network.nodes[1].worker.statuses(), "each side has given up on the other"
+    network.connect()
+    network.greet()
+    del statuses[1]
+    rounds["split"] = network.rounds_until(statuses | {2: "dnd"})
     return rounds

@@ -118,7 +118,7 @@ class AudienceCache:
         return {user_id for user_id in changed if user_id in members or user_id in known}
 
     def _on_commit(self, commit: Commit) -> None:
-        if (commit.save or commit.delete) and not commit.is_presence:
+        if commit.save or commit.delete:
             self._record_changes((*commit.save, *commit.delete))
 
     def _record_changes(self, entities: Iterable[object]) -> None:

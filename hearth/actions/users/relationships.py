@@ -8,7 +8,6 @@ from collections import Counter
 from msgspec import UNSET
 from msgspec.structs import replace
 
-from hearth.actions.users.presence import get_presence
 from hearth.actions.users.settings import friend_sources
 from hearth.actions.voice.calls import end_dm_call
 from hearth.core.commits import Entity
@@ -26,7 +25,6 @@ from hearth.core.events.base import Event
 from hearth.core.operations import OPERATIONS, operation
 from hearth.core.rate_limits import Rate
 from hearth.core.users.events import (
-    FriendPresence,
     RelationshipAdd,
     RelationshipRemove,
     RelationshipUpdate,
@@ -155,13 +153,6 @@ async def _accept_request(
     theirs = Relationship(user_id=user_id, other_id=caller_id, type=FRIEND, since_ms=now)
     events = [_add_event(runtime, mine), _add_event(runtime, theirs, notify=True)]
     await scope.commit(save=[mine, theirs], events=events)
-    if runtime.presence.is_gossiped:
-        return  # The users' workers send the presences.
-    # The presences are read after the commit, because only later changes reach the new friend.
-    for viewer_id, friend_id in ((caller_id, user_id), (user_id, caller_id)):
-        presence = await get_presence(runtime, friend_id)
-        if presence is not None:
-            scope.publish([FriendPresence(viewer_id, friend_id, presence)])
 
 
 async def _block(

@@ -6,7 +6,6 @@ from hearth.core.guilds.models import Guild, Snapshot
 from hearth.core.threads.models import ThreadMember
 from hearth.core.threads.snapshots import ended_memberships, thread_rows
 from hearth.core.users.models import User
-from hearth.core.users.presence import Presence
 
 
 def undo_commit(before: Snapshot, commit: Commit) -> Commit | None:
@@ -43,7 +42,7 @@ def _previous_rows(before: Snapshot, entity: Entity) -> list[Entity] | None:
     elif isinstance(entity, ThreadMember):
         thread = before.thread(entity.thread_id)
         row = None if thread is None else thread.members.get(entity.user_id)
-    elif type(entity) in SNAPSHOT_TABLES and not isinstance(entity, User | Presence):
+    elif type(entity) in SNAPSHOT_TABLES and not isinstance(entity, User):
         table, key = SNAPSHOT_TABLES[type(entity)]
         row = getattr(before, table).get(getattr(entity, key))
     else:

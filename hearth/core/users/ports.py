@@ -28,12 +28,6 @@ class UserStore(Protocol):
         """
         ...
 
-    async def presence_audiences(
-        self, user_ids: Iterable[int]
-    ) -> dict[int, tuple[list[int], list[int]]]:
-        """Return the guild IDs and user IDs that see each user's presence."""
-        ...
-
     async def user_by_name(self, username: str) -> User | None:
         """Return the user with exactly this username."""
         ...

@@ -166,7 +166,7 @@ class ClientPresence(Struct, frozen=True, gc=False):
 
 
 class SessionPresence(Struct, frozen=True, gc=False, array_like=True):
-    """A session's presence update for the leader. `put` is None when the session ends."""
+    """A session's presence update. `put` is None when the session ends."""
 
     user_id: int
     session_id: str
@@ -175,7 +175,7 @@ class SessionPresence(Struct, frozen=True, gc=False, array_like=True):
     quiet: bool = False
     """Suppresses events, for a presence that is restored after a restart."""
     was_seen: bool = False
-    """Whether others may have seen the session, which a new leader cannot know."""
+    """Sent by older workers, and ignored."""
 
 
 class SessionPresences(Struct):
@@ -188,21 +188,6 @@ class ActivityBatch(Struct):
     """Users of one leader whose activity is reported or looked up."""
 
     user_ids: list[int]
-
-
-class PresenceChange(Struct, frozen=True, gc=False):
-    """A presence to publish to guilds and friends. None means offline or invisible."""
-
-    user_id: int
-    presence: Presence | None
-    quiet: bool = False
-    gone: bool = False
-    """Whether the user has no session left."""
-    for_friends: bool = False
-    was_seen: bool = False
-    """Whether clients may still have a presence from a previous leader, which this retracts."""
-    only_in: int = 0
-    """The guild that gets the presence, or 0 for all guilds of the user."""
 
 
 class ClientInfo(Struct, gc=False, kw_only=True):
@@ -234,7 +219,7 @@ def session_object(session: ClientPresence) -> SessionObject:
 
 
 MAX_PRESENCE_BATCH = 128
-"""Maximum changes of presences in one call or commit."""
+"""Maximum changes of presences in one step of the event loop."""
 
 
 def merge_presences(user_id: int, sessions: Iterable[ClientPresence]) -> Presence | None:
@@ -275,11 +260,6 @@ def intern_presence(presence: Presence | SharedPresence) -> SharedPresence:
     if activities == NO_ACTIVITIES:
         return _interned_presence(status, client, client_status)
     return SharedPresence(intern(status), activities, _interned_clients(client, client_status))
-
-
-def clear_interned_presences() -> None:
-    """Make `intern_presence` return new objects from now on."""
-    _interned_presence.cache_clear()
 
 
 @lru_cache

@@ -30,8 +30,11 @@ RETRY_DELAY_S = 1.0
 CONNECT_TIMEOUT_S = 3.0
 """Timeout for connecting, and again for the TLS handshake."""
 
-RELAY_PREFACE = b"P"
-"""Precedes the handshake of a connection for the presence relay. TLS never starts with it."""
+RELAY_PREFACE = b"T"
+"""Precedes the handshake of a connection for the presence relay. TLS never starts with it.
+
+It also names the protocol: relays of versions that send "P" must not connect.
+"""
 
 _KEEPALIVE_OPTIONS = {
     "TCP_KEEPIDLE": 1,

@@ -65,27 +65,14 @@ class EventRouter:
         self._subscriptions = subscriptions
         self.threads = ThreadEventRouter(pump.send, by_user)
         self._focus = focus
-        self.online_friends: set[int] = set()
-        """Users whom an event has shown to their friends as online."""
-        self.online_in_ready: set[int] = set()
-        """Users shown online in a friend's READY or transfer, possibly by a previous leader."""
 
     def send_to_user(
         self, event: Event, aggregate: Aggregate | None, sessions: Sequence[Session] | None = None
     ) -> None:
         """Send to a user's sessions, or only to `sessions`. Bots receive it on one shard."""
-        if isinstance(event, FriendPresence) and not self._runtime.presence.is_gossiped:
-            if event.presence is not None:
-                self.online_friends.add(event.id)
-            elif not event.is_hidden:
-                self.online_friends.discard(event.id)
-                self.online_in_ready.discard(event.id)
-        if self._pending_sessions:
+        if self._pending_sessions and not isinstance(event, FriendPresence):
             for pending in self._pending_sessions.for_user(event.user_id):
-                if isinstance(event, FriendPresence):
-                    pending.presences[event.id] = event.presence
-                else:
-                    pending.is_stale = True
+                pending.is_stale = True
         if sessions is None:
             sessions = self._by_user.get(event.user_id)
         if sessions and type(event) is MessageAck:

@@ -1,40 +1,13 @@
 """Ports for cluster-specific gateway behavior. `net/cluster` has the implementations."""
 
-import asyncio
-from collections.abc import Collection, Iterable
+from collections.abc import Iterable
 from typing import Protocol
 
 from hearth.actions.users.gateway import MemberRequestResult
 from hearth.core.guilds.models import Snapshot
-from hearth.core.operations import Principal
-from hearth.core.users.presence import Presence, PresencePut
 from hearth.net.gateway.ready_guild import Roster
 from hearth.net.gateway.session import Session
 from hearth.runtime.aggregate import Aggregate
-
-
-class SessionPresenceSource(Protocol):
-    """Spreads presence by gossip, without a leader."""
-
-    def announce(self, session: Session, *, gone: bool = False) -> asyncio.Future[None]:
-        """Publish a session's presence and whether it is connected, or that it is `gone`."""
-        ...
-
-    def update(self, session: Session, caller: Principal, put: PresencePut) -> None:
-        """Handle opcode 3. Raises `ApiError` above the rate limit."""
-        ...
-
-    def release(self, session: Session) -> None:
-        """Let go of a session that has left the hub. It stays online if it moves to another one."""
-        ...
-
-    def watch(self, user_id: int, contact_ids: Collection[int]) -> dict[int, Presence | None]:
-        """Return the presences for a READY, and send their changes. Join right after this."""
-        ...
-
-    def catch_up(self, session: Session, since_wall: float) -> None:
-        """Send a session from another process the presences that changed since a Unix time."""
-        ...
 
 
 class GuildFeed(Protocol):

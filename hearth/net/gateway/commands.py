@@ -102,18 +102,11 @@ async def handle_command(
         kind="user" if session.is_user else "bot", user_id=session.user_id, token=session.token
     )
     params: dict[str, int | str] = {"session_id": session.id, "client": session.client}
-    if isinstance(body, PresencePut) and hub.gossip is not None:
+    if isinstance(body, PresencePut):
         try:
-            hub.gossip.update(session, caller, body)
+            hub.presences.update(session, caller, body)
         except ApiError as exc:
             _report_error(hub, session, operation, params, body, exc)
-        return True
-    if isinstance(body, PresencePut):
-        if not session.may_appear_online:
-            params["unseen"] = 1
-        session.hiding, session.presence = session.may_appear_online, body
-        if await _dispatch(hub, session, operation, caller, params, body):
-            session.hiding = False
         return True
     if isinstance(body, CallConnect):
         params["channel_id"] = body.channel_id

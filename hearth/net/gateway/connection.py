@@ -22,7 +22,6 @@ from hearth.net.gateway.audience import in_shard
 from hearth.net.gateway.commands import handle_command, read_body
 from hearth.net.gateway.hub import Hub
 from hearth.net.gateway.login_queue import LoginQueue
-from hearth.net.gateway.presences import PresenceAnnouncer
 from hearth.net.gateway.protocol import (
     DECODE_ERROR,
     HEARTBEAT_ACK,
@@ -86,7 +85,7 @@ class Gateway:
         self.sessions = self.hub.sessions
         self.event_count = self.hub.event_count
         self.is_in_use = self.hub.is_in_use
-        self._announcer = PresenceAnnouncer(runtime)
+        self.announce = self.hub.presences.announce
         self.max_messages = 0
         """Maximum messages of one connection per window."""
         self.max_connections = 0
@@ -98,8 +97,6 @@ class Gateway:
         self.by_session: dict[str, GatewayConnection] = {}
         self.on_close: Callable[[str], None] = lambda key: None
         """Called with the connection limiter's key when a connection closes."""
-        self.on_user_left: Callable[[int], None] = runtime.activity.on_disconnect
-        """Called with a user whose last connection here has closed."""
         self.on_bot_session: Callable[[Session], None] = lambda session: None
         """Called with each new session of a bot."""
         self.closing = False
@@ -114,14 +111,6 @@ class Gateway:
         self._sweep_queue: list[GatewayConnection | Session] = []
         self._sweep_size = 0
         self._is_draining = False
-
-    def announce(
-        self, session: Session, *, gone: bool = False, quiet: bool = False
-    ) -> asyncio.Future[None]:
-        """Publish a session's presence, or that it is `gone`. Never cancel the result."""
-        if self.hub.gossip is not None:
-            return self.hub.gossip.announce(session, gone=gone)
-        return self._announcer.announce(session, gone=gone, quiet=quiet)
 
     # Overload
 
@@ -182,8 +171,7 @@ class Gateway:
         self.hub.voice.forget(session)
         self.hub.end(session)
         self.announce(session, gone=True)
-        if self.hub.gossip is not None:
-            self.hub.gossip.release(session)
+        self.hub.presences.release(session)
 
     def release(self, session: Session) -> list[int]:
         """Release a session to another process. Return the aggregates where it is in voice."""
@@ -193,8 +181,7 @@ class Gateway:
             connection.request_reconnect()
         voice_aggregates = self.hub.voice.forget(session)
         self.hub.end(session)
-        if self.hub.gossip is not None:
-            self.hub.gossip.release(session)
+        self.hub.presences.release(session)
         return voice_aggregates
 
     def detach(self, connection: "GatewayConnection", *, ended: bool) -> None:
@@ -203,13 +190,10 @@ class Gateway:
         if session is None or self.by_session.get(session.id) is not connection:
             return
         del self.by_session[session.id]
-        if not self.connection_count(session.user_id):
-            self.on_user_left(session.user_id)
         if ended:
             self.drop(session)
             return
-        if self.hub.gossip is not None:
-            self.announce(session)  # Leaders notify a disconnected user on other devices.
+        self.announce(session)  # Leaders notify a disconnected user on other devices.
         excess = self.hub.detach(session, self.runtime.clock.now())
         if not self.closing:
             for other in excess:
@@ -244,9 +228,7 @@ class Gateway:
                 self.hub.voice.leave(session)
                 self.announce(session, gone=True)
                 session.present = False
-                # A dead connection closes at the latest this long after its last heartbeat.
-                last_seen = session.detached_at - protocol.HEARTBEAT_TIMEOUT_S
-                self.runtime.activity.on_client_lost(session.user_id, last_seen)
+        self.runtime.presence.sweep()
         if not self._sweep_queue:
             self._sweep_queue = [*self.connections, *self.hub.detached]
             self._sweep_size = len(self._sweep_queue) // 16 + 1
@@ -571,6 +553,7 @@ class GatewayConnection(WebSocketConnection):
             if hub.follow_user is not None:
                 await hub.follow_user(caller.user_id)
             login_data = await _load_login_data(runtime, caller.user_id, bot=bot)
+            runtime.presence.prefetch([caller.user_id, *login_data.watchers])
             guild_ids = [
                 guild_id for guild_id in login_data.guild_ids if in_shard(guild_id, request.shard)
             ]
@@ -597,15 +580,15 @@ class GatewayConnection(WebSocketConnection):
             if self.transport.is_closing():
                 return
             # No await from here on, so that no commit is missed or delivered twice.
-            if hub.gossip is not None and not bot:
-                pending.presences = hub.gossip.watch(caller.user_id, login_data.watchers)
+            if not bot:
+                user_data.presences = hub.presences.contacts.watch(
+                    caller.user_id, login_data.watchers
+                )
             aggregates = hub.join(session, aggregates, pending.joined_guilds)
             own_user = render_ready_user(runtime, caller.user_id, login_data)
             dms = [] if bot else render_dms(runtime, caller.user_id, login_data.private)
             if not bot:
-                ready_user.add_live_state(runtime, user_data, session, presence, pending.presences)
-            if hub.gossip is None and not bot:
-                hub.router.online_in_ready.update(user_data.online)
+                ready_user.add_live_state(runtime, user_data, session, presence)
         for event in ready.build_ready(
             runtime,
             session,
@@ -631,6 +614,7 @@ class GatewayConnection(WebSocketConnection):
         gateway.on_session_changed(session)
         if bot:
             gateway.on_bot_session(session)
+            hub.presences.show_in_other_shards(session, login_data.guild_ids)
         with suppress(Exception):  # The task logs its own errors.
             await announced
         await ready_user.send_operator_alerts(runtime, login_data)
@@ -647,7 +631,6 @@ class GatewayConnection(WebSocketConnection):
         session.coding = self.coding
         session.write = None if self._paused else trace.wrap_writer(session, self.transport.write)
         gateway.by_session[session.id] = self
-        gateway.runtime.activity.on_connect(session.user_id)
         gateway.hub.detached.pop(session, None)
         session.present = True
         return gateway.announce(session)

@@ -35,7 +35,6 @@ from hearth.core.guilds.models import Snapshot
 from hearth.core.messages.dms.models import Recipient
 from hearth.core.messages.events import MessageAck
 from hearth.core.oauth.integrations import Integration
-from hearth.core.operations import OPERATIONS, SYSTEM
 from hearth.core.ports.errors import StorageFullError
 from hearth.core.threads.events import ThreadEvent
 from hearth.core.users.events import AuthSessionChange, EventsLost
@@ -43,20 +42,20 @@ from hearth.core.users.models import Token
 from hearth.core.visibility import VisibilityIndex, sort_gained, sort_lost
 from hearth.core.voice.events import VoiceServerUpdate, VoiceStateUpdate
 from hearth.net.gateway import ready, scheduled_events
-from hearth.net.gateway.audience import EventRouter, has_presence_listeners, in_shard
-from hearth.net.gateway.cluster_ports import GuildFeed, MemberSource, SessionPresenceSource
+from hearth.net.gateway.audience import EventRouter, in_shard
+from hearth.net.gateway.cluster_ports import GuildFeed, MemberSource
 from hearth.net.gateway.cohorts import GuildSessions
 from hearth.net.gateway.dms import DmReplicas
 from hearth.net.gateway.focus.filter import FocusFilter
 from hearth.net.gateway.member_lists.subscriptions import SubscriptionManager
 from hearth.net.gateway.pending_sessions import PendingSessionRegistry
+from hearth.net.gateway.presence.sessions import PresenceHandler
 from hearth.net.gateway.pump import WritePump
 from hearth.net.gateway.ready_guild import Roster
 from hearth.net.gateway.session import Session
 from hearth.net.gateway.threads import diff_private_thread_access
 from hearth.net.gateway.voice import VoiceSessionTracker, voice_state_events
 from hearth.runtime.aggregate import Aggregate
-from hearth.runtime.dispatch import dispatch
 from hearth.runtime.runtime import Runtime
 
 MAX_DETACHED = 2
@@ -105,8 +104,7 @@ class Hub:
             self.invalidate_user,
         )
         self.unverified = self.dms.unverified
-        self.gossip: SessionPresenceSource | None = None
-        """Set in a cluster."""
+        self.presences = PresenceHandler(self)
         self.members: MemberSource | None = None
         """Set in a cluster."""
         self.feed: GuildFeed | None = None
@@ -132,6 +130,7 @@ class Hub:
             loaded = [await self.runtime.load_aggregate(guild_id) for guild_id in guild_ids]
         else:
             loaded = await self.members.load_guilds(session, guild_ids)
+        await self.presences.load(session, loaded)
         return [
             each for each in loaded if each.snapshot and each.snapshot.can_access(session.user_id)
         ]
@@ -269,10 +268,7 @@ class Hub:
             self.dms.flush_buffered(aggregate, commit.version)
 
         events = commit.events
-        if commit.is_presence:
-            if guild is not None and not has_presence_listeners(guild):
-                events = ()
-        elif commit.save or commit.delete:
+        if commit.save or commit.delete:
             self._update_access(aggregate, guild, commit)
             guild = self.guilds.get(commit.aggregate_id)  # Its last session may have just left.
             if aggregate is not None and _changes_bots(aggregate, commit):
@@ -359,6 +355,7 @@ class Hub:
     ) -> None:
         """Send GUILD_DELETE. The reason is a Hearth extension, so bots don't get it."""
         self._leave_guild(session, aggregate.id)
+        self.presences.set_member(session.user_id, aggregate.id, is_member=False)
         event = GuildDelete(aggregate.id, reason if session.is_user else None)
         self.router.send_all([session], [event], aggregate)
 
@@ -516,11 +513,7 @@ class Hub:
         if session.intents & ready.GUILDS:
             roster = rosters.get(guild_id)
             self.send(session, ready.build_guild_create(session, aggregate, roster, joined=True))
-        if self.gossip is not None:
-            return
-        operation = OPERATIONS["show_presence"]
-        params: dict[str, int | str] = {"user_id": session.user_id, "guild_id": guild_id}
-        await dispatch(self.runtime, operation, SYSTEM, params)
+        self.presences.set_member(session.user_id, guild_id, is_member=True)
 
 
 def _lacks_members(snapshot: Snapshot | None, session: Session) -> bool:

@@ -5,7 +5,7 @@ from collections.abc import AsyncGenerator
 from contextlib import asynccontextmanager
 
 MAX_CONCURRENT_LOGINS = 128
-"""Each login holds 20 KiB until the leader has published the user's presence."""
+"""Each login holds 20 KiB while it runs."""
 
 SLOT_TIMEOUT_S = 2.0
 """A slow login loses its slot after this time, so logins continue without a leader."""

@@ -7,7 +7,6 @@ the data is reloaded if they affect it.
 from collections.abc import Collection, Generator, Sequence
 from contextlib import contextmanager
 
-from hearth.core.users.presence import Presence
 from hearth.net.gateway.session import Session
 
 
@@ -22,8 +21,6 @@ class PendingSession:
         """DMs whose replicas the session needs."""
         self.is_stale = False
         """Whether the user's READY data has changed."""
-        self.presences: dict[int, Presence | None] = {}
-        """Presences of friends that changed."""
         self.has_gap = False
         """Whether changes may have gone unrecorded, so that the session must not join."""
         self.revoked = False

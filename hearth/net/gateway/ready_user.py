@@ -4,7 +4,6 @@ Clients choose the form by `capabilities` in IDENTIFY (discord-userdoccers). Wit
 READY has everything, with each user object in its place.
 """
 
-from collections.abc import Mapping
 from contextlib import suppress
 from enum import IntEnum
 from typing import Any
@@ -13,7 +12,6 @@ import msgspec
 from msgspec import Struct
 from msgspec.structs import replace
 
-from hearth.actions.users.presence import get_presences
 from hearth.actions.users.read_states import build_read_states
 from hearth.actions.users.settings import render_notification_settings, settings_from_state
 from hearth.core.errors import ApiError
@@ -24,9 +22,9 @@ from hearth.core.users.events import friend_presence
 from hearth.core.users.models import PrivateUserObject, user_object
 from hearth.core.users.presence import (
     ClientPresence,
-    Presence,
     PresencePut,
     SessionObject,
+    SharedPresence,
     session_object,
 )
 from hearth.core.users.ready import ReadyData
@@ -64,14 +62,9 @@ class ReadyUserData(Struct):
     notifications: list[NotificationSettingsObject] = []
     read_states: list[ReadStateObject] = []
     """The read states of all channels. READY has only those of visible channels."""
-    presences: dict[int, Presence | None] = {}
+    presences: dict[int, SharedPresence | None] = {}
     """The presences of friends, and of the other users of open DMs."""
     sessions: list[SessionObject] = []
-
-    @property
-    def online(self) -> list[int]:
-        """The users in `presences` who are online."""
-        return [user_id for user_id, presence in self.presences.items() if presence is not None]
 
 
 async def load_user_data(
@@ -86,12 +79,12 @@ async def load_user_data(
     guild_ids = {aggregate.id for aggregate in aggregates}
     channel_ids = [dm.channel.id for dm in login_data.private]
     await runtime.read_states.flush_mentions([*guild_ids, *channel_ids])
+    await runtime.presence.load(login_data.watchers)
     return ReadyUserData(
         personal=personal,
         settings=settings_from_state(personal),
         notifications=render_notification_settings(runtime, personal, guild_ids),
         read_states=await build_read_states(runtime, user_id, personal, aggregates, channel_ids),
-        presences=await get_presences(runtime, login_data.watchers),
     )
 
 
@@ -109,13 +102,8 @@ def add_live_state(
     user_data: ReadyUserData,
     session: Session,
     presence: PresencePut,
-    changed: Mapping[int, Presence | None],
 ) -> None:
-    """Add the current sessions, and the presences that changed since `load_user_data` began.
-
-    In a worker outside a cluster, SESSIONS_REPLACE tells of other sessions later.
-    """
-    user_data.presences.update((i, changed[i]) for i in user_data.presences.keys() & changed.keys())
+    """Add the user's current sessions."""
     own = ClientPresence(session.id, session.client, presence)
     others = runtime.presence.sessions(session.user_id)
     user_data.sessions = [session_object(presence) for presence in (*others, own)]

@@ -201,6 +201,7 @@ async def _restore_sessions(gateway: Gateway, data: SessionFile) -> None:
         Payload.from_json(t, _decrypt(runtime.settings.key, d) if t == EVENT_WITH_TOKEN else d)
         for t, d in data.payloads
     ]
+    runtime.presence.prefetch([saved.user_id for saved in data.sessions])
     for saved in data.sessions:
         with suppress(GapError), Arrival(gateway, saved) as arrival:
             await arrival.load()

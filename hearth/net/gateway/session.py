@@ -167,7 +167,6 @@ class Session:
         "detached_at",
         "dirty",
         "events",
-        "hiding",
         "id",
         "intents",
         "is_restored",
@@ -216,17 +215,10 @@ class Session:
         """GUILD_CREATE of a guild with more members lists online members only."""
         self.presence = ONLINE
         """The last presence of the session. It is shown again after a resume."""
-        self.hiding = False
-        """Whether others may still see an earlier presence, because a change has not arrived."""
         self.present = False
         """Whether the session counts for its user's presence."""
         self.detached_at = 0.0
         """When the session lost its connection, in monotonic seconds."""
-
-    @property
-    def may_appear_online(self) -> bool:
-        """Whether others may see this session as online."""
-        return self.hiding or self.presence.is_visible
 
     @property
     def guilds(self) -> list[int]:

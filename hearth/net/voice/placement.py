@@ -40,7 +40,7 @@ class RoomPlacer:
     def _receive(
         self, aggregate: Aggregate | None, before: VisibilityIndex | None, commit: Commit
     ) -> None:
-        if commit.is_presence or not (commit.save or commit.delete):
+        if not (commit.save or commit.delete):
             return
         self._nodes.apply_commit(commit)
         if commit.changes_visibility or any(

@@ -5,7 +5,7 @@ request.
 
 Serving the oldest first keeps the worst wait close to the failover time, provided loading keeps up
 with new requests. Ordering in the leader would need an age on every frame and a priority on every
-step. Presences wait too, so early logins see few users online.
+step.
 """
 
 import asyncio

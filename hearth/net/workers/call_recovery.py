@@ -49,7 +49,7 @@ class BotCallRecovery:
         self, aggregate: Aggregate | None, before: VisibilityIndex | None, commit: Commit
     ) -> None:
         """Check changed voice states too: a new leader may learn of a call after the login."""
-        for entity in commit.save if self._new and not commit.is_presence else ():
+        for entity in commit.save if self._new else ():
             if isinstance(entity, VoiceState):
                 for session in self._gateway.hub.by_user.get(entity.user_id, ()):
                     if session in self._new and session.cohort(entity.home_id) is not None:

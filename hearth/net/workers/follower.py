@@ -55,15 +55,9 @@ STOP_TIMEOUT_S = 20.0
 """How long to wait for the leader to stop."""
 
 BACKLOG_SEND_TIMEOUT_S, BACKLOG_RESPONSE_TIMEOUT_S = 5.0, 2.0
-"""How long other work waits for the backlog to be sent, and to complete.
-
-That work announces presences, which other workers remove after `OFFLINE_DELAY_S`.
-"""
+"""How long other work waits for the backlog to be sent, and to complete."""
 
 RETRY_DELAY_S = 0.02
-
-PRESENCE_LINGER_S = 0.02
-"""Batching window for new sessions' presences, to wake the leader less often."""
 
 ERROR_DELAY_S = 1.0
 """Delay before reconnecting to a leader after an unexpected error."""
@@ -252,10 +246,6 @@ class LeaderClient:
         """Unsubscribe from these aggregates."""
         self._connection.send(FrameKind.UNFOLLOW, _encode(list(aggregate_ids)))
 
-    def report_lost_client(self, user_id: int, last_seen: float) -> None:
-        """Report a dropped client to the leader; see `runtime.activity`."""
-        self._connection.send(FrameKind.VANISHED, _encode((user_id, last_seen)))
-
     def report_damaged(self, location: tuple[int, int]) -> None:
         """Have this leader and every later one read a corrupt message, so they report it."""
         self._damaged.append(location)
@@ -332,17 +322,8 @@ class LeaderClient:
         frame = rpc.encode_call(name, caller, params, body, query, reason, uploads)
         operation = OPERATIONS.get(name)
         retry = operation is None or operation.method in ("", "GET") or rpc.has_nonce(body)
-        is_presence = name in ("set_session_presences", "set_session_presence")
-        try:
-            linger_s = PRESENCE_LINGER_S if is_presence else 0.0
-            is_request = operation is not None and bool(operation.method)
-            response = await self._request(
-                FrameKind.CALL, frame, retry=retry, linger_s=linger_s, is_request=is_request
-            )
-        except ApiError:
-            if is_presence:  # The next leader gets all presences anyway.
-                return OperationResult(None, None)
-            raise
+        is_request = operation is not None and bool(operation.method)
+        response = await self._request(FrameKind.CALL, frame, retry=retry, is_request=is_request)
         return rpc.decode_result(name, response)
 
     async def count(
@@ -381,7 +362,6 @@ class LeaderClient:
         *,
         retry: bool = True,
         timeout_s: float | None = None,
-        linger_s: float = 0.0,
         is_request: bool = False,
     ) -> bytes:
         """Send a request and wait `timeout_s` for the response; `retry` if the leader exits.
@@ -399,7 +379,7 @@ class LeaderClient:
                     if not self._connected.is_set():
                         continue
                 try:
-                    response = self._connection.request(kind, data, linger_s)
+                    response = self._connection.request(kind, data)
                 except PeerClosedError:
                     await asyncio.sleep(RETRY_DELAY_S)
                     continue

@@ -6,7 +6,6 @@ import time
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from functools import partial
-from itertools import islice
 from pathlib import Path
 from weakref import WeakSet
 
@@ -22,7 +21,7 @@ from hearth.core.guilds.models import Snapshot
 from hearth.core.messages.log import LogEntry, MessageLog
 from hearth.core.operations import OPERATIONS, SYSTEM, Principal
 from hearth.core.ports.errors import StorageUnavailableError
-from hearth.core.users.presence import MAX_PRESENCE_BATCH, SessionPresence, SessionPresences
+from hearth.core.users.presence import SessionPresence, SessionPresences
 from hearth.net.cluster.channel_heads import (
     PIN_CHANGES,
     ChannelHead,
@@ -46,6 +45,7 @@ from hearth.runtime.aggregate import Aggregate
 from hearth.runtime.bus import MemoryBus
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.runtime import Runtime
+from hearth.util.batches import Batcher
 from hearth.util.metrics import merge_metrics
 
 logger = logging.getLogger(__name__)
@@ -70,8 +70,11 @@ STOP_NOTICE_TIMEOUT_S = 5.0
 """All workers learn of a shutdown within this time."""
 
 
-PRESENCE_LINGER_S = 0.05
-"""Batching window for presences. In a login burst, each one would wake every worker."""
+MAX_LOST_SESSIONS = 10_000
+"""How many sessions of a lost worker share one scan of the voice states."""
+
+LINGER_S = 0.05
+"""Batching window for frames without events, each of which would wake every worker."""
 
 SUPPORTS_BATCHES = b"\0"
 """Prefixed to the two bytes of `HELLO` by workers that support `LOGGED`.
@@ -164,7 +167,7 @@ class LeaderBus(MemoryBus):
                 saved = (entity.id for entity in commit.save if isinstance(entity, Channel))
                 self.send_heads(self.connections, saved)
             # Send first, because a subscriber may publish another commit synchronously.
-            self._send(commit, PRESENCE_LINGER_S if commit.is_presence else 0.0)
+            self._send(commit, 0.0)
         super().publish(commit)
 
     async def confirm_sent(self, user_ids: Sequence[int]) -> tuple[()]:
@@ -192,7 +195,7 @@ class LeaderBus(MemoryBus):
         if snapshot is not None and self.connections:
             counts = [thread.count for thread in snapshot.threads.values()]
             loaded = AggregateLoaded(aggregate.id, aggregate.version, fingerprint(snapshot), counts)
-            self._send(Commit(0, 0, 0, [loaded]), PRESENCE_LINGER_S)
+            self._send(Commit(0, 0, 0, [loaded]), LINGER_S)
 
     def begin_batch(
         self, log: MessageLog, results: Sequence[tuple[LogEntry, Exception | None]]
@@ -218,7 +221,7 @@ class LeaderBus(MemoryBus):
         for connection in self.connections:
             if connection in self.supports_batches:
                 connection.send(
-                    FrameKind.LOGGED, data, linger_s=PRESENCE_LINGER_S
+                    FrameKind.LOGGED, data, linger_s=LINGER_S
                 )  # Only frames without commits may linger.
 
     def _send(self, commit: Commit, linger_s: float) -> None:
@@ -279,7 +282,9 @@ class Leader(RpcService):
         self._load_lock = asyncio.Lock()
         """Serializes background loads, so they don't delay loads that a client is waiting for."""
         self._sessions: dict[str, tuple[int, RpcConnection]] = {}
-        """The user and worker of each session with a published presence."""
+        """The user and worker of each session whose presence an older worker has reported."""
+        lost = Batcher[str](runtime.tasks, "forget-sessions", MAX_LOST_SESSIONS)
+        runtime.presence.on_session_lost = lambda session_id: lost.add(session_id, self._end_calls)
         self._voice_server: asyncio.Server | None = None
         self._voice_path: Path | None = None
 
@@ -568,30 +573,30 @@ class Leader(RpcService):
             self._runtime.tasks.start(self._expire_sessions(connection), name="forget-sessions")
 
     async def _expire_sessions(self, connection: RpcConnection) -> None:
-        """Show the users of a lost worker as offline, unless they return in time."""
+        """Show the users of a lost older worker as offline, unless they return in time."""
         await asyncio.sleep(OFFLINE_DELAY_S)
         lost = {
             i: user_id for i, (user_id, holder) in self._sessions.items() if holder is connection
         }
         for session_id in lost:
             self._set_location(session_id, None)
+            if session_id not in self._gateway.sessions:
+                self._runtime.presence.report(
+                    SessionPresence(lost[session_id], session_id, "", None)
+                )
+        await self._end_calls([*lost])
 
-        # Sessions that moved to this process don't report over RPC, so their entries are stale.
-        def is_gone(session_id: str) -> bool:
-            return session_id not in self._sessions and session_id not in self._gateway.sessions
-
-        # Each call yields, so a later session may have returned in the meantime.
-        offline = (SessionPresence(lost[i], i, "", None) for i in filter(is_gone, lost))
-        while batch := [*islice(offline, MAX_PRESENCE_BATCH)]:
-            with suppress(ApiError):
-                body = SessionPresences(batch)
-                await dispatch(self._runtime, OPERATIONS["set_session_presences"], SYSTEM, {}, body)
+    async def _end_calls(self, session_ids: list[str]) -> None:
+        """End the voice states of sessions that were lost with their worker."""
+        lost, has_session = {*session_ids}, self._runtime.presence.has_session
         for aggregate in list(self._runtime.aggregates.values()):
             states = (
                 aggregate.snapshot.voice_states.values() if aggregate.snapshot is not None else ()
             )
             for state in [
-                state for state in states if state.session in lost and is_gone(state.session)
+                state
+                for state in states
+                if state.session in lost and not has_session(state.user_id, state.session)
             ]:
                 params: dict[str, int | str] = {"home_id": aggregate.id, "user_id": state.user_id}
                 with suppress(ApiError):

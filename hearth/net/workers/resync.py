@@ -48,10 +48,8 @@ class ReplicaSync:
         self, runtime: Runtime, gateway: Gateway, leader: LeaderClient, voice_grace_s: float
     ) -> None:
         self._runtime, self._gateway, self._leader = runtime, gateway, leader
-        self._reaper = StaleStateReaper(runtime, gateway.hub.router, leader, voice_grace_s)
+        self._reaper = StaleStateReaper(runtime, leader, voice_grace_s)
         self._finishing: asyncio.Task[None] | None = None
-        self._finished = asyncio.Event()
-        """Set while the leader has all sessions and guilds of this worker."""
         self._users_stale = False
         """Whether user changes may have been missed."""
         self._reload_task: asyncio.Task[None] | None = None
@@ -67,7 +65,6 @@ class ReplicaSync:
         runtime.bus.subscribe(self._handle_unknown_types)
 
     def _on_join(self) -> None:
-        self._finished.clear()
         if self._finishing is not None:
             self._finishing.cancel()
         self._joins.mark_all_unverified()
@@ -95,7 +92,7 @@ class ReplicaSync:
         await reload_tokens(gateway)
         versions = await self._leader_versions(aggregates, gap)
         # No await follows, so all replicas switch to this leader atomically.
-        self._reaper.start(aggregates, self._finished)
+        self._reaper.start(aggregates)
         for aggregate in aggregates.values():
             aggregate.version = UNCONFIRMED
         for aggregate_id, version in versions.items():
@@ -247,7 +244,6 @@ class ReplicaSync:
         """Gradually finish the work that doesn't have to block commits."""
         started_at, gateway = time.monotonic(), self._gateway
         await self._leader.wait_for_backlog()
-        await announce_sessions(gateway, [*gateway.sessions])
         for user_ids in batches([*gateway.hub.unverified.users], BATCH_SIZE):
             await retry_until_available(partial(self._joins.find, user_ids))
         for guilds in batches(
@@ -255,7 +251,6 @@ class ReplicaSync:
             GUILD_BATCH_SIZE,
         ):
             await retry_until_available(partial(self._confirm, guilds))
-        self._finished.set()
         if self._users_stale:
             await retry_until_available(self._runtime.users.reload)
             self._users_stale = False
@@ -307,12 +302,3 @@ def replay_commits(snapshot: Snapshot, commits: Iterable[Commit]) -> Snapshot:
     for commit in commits:
         after = apply_commit(after, commit)
     return after
-
-
-async def announce_sessions(gateway: Gateway, session_ids: Sequence[str]) -> None:
-    """Announce session presences to the leader in batches, so messages aren't delayed."""
-    for batch_ids in batches(session_ids, BATCH_SIZE):
-        batch = map(gateway.sessions.get, batch_ids)
-        present = [candidate for candidate in batch if candidate is not None and candidate.present]
-        if tasks := [gateway.announce(candidate) for candidate in present]:
-            await asyncio.wait(tasks)

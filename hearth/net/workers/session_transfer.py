@@ -9,14 +9,13 @@ import asyncio
 import logging
 from collections.abc import Awaitable, Callable, Iterable, Sequence
 from contextlib import ExitStack, suppress
+from math import inf
 from typing import Protocol
 
 import msgspec
 from msgspec import Struct
 
-from hearth.actions.users.presence import get_presences
 from hearth.core.errors import SHUTTING_DOWN, ApiError
-from hearth.core.ports.errors import DatabaseUnavailableError
 from hearth.net.gateway.arrivals import Arrival, GapError, SavedSession, dump_session, dump_sessions
 from hearth.net.gateway.connection import Gateway
 from hearth.net.gateway.session import Session
@@ -60,6 +59,8 @@ class _TransferPayload(Struct, array_like=True):
     payloads: list[tuple[str, bytes]]
     sessions: list[SavedSession]
     voice: list[list[int]]
+    wall: float = 0.0
+    """When they left. Older workers send no time, and have missed all presences."""
 
 
 class _TransferSummary(Struct, array_like=True):
@@ -73,7 +74,7 @@ def merge_transfers(responses: Sequence[bytes]) -> bytes:
     """Merge several workers' payloads for one barrier."""
     if len(responses) < 2:
         return b"".join(responses)
-    merged = _TransferPayload([], [], [])
+    merged = _TransferPayload([], [], [], inf)
     for part in [msgspec.msgpack.decode(response, type=_TransferPayload) for response in responses]:
         first = len(merged.payloads)
         for saved in part.sessions:
@@ -81,6 +82,7 @@ def merge_transfers(responses: Sequence[bytes]) -> bytes:
         merged.payloads += part.payloads
         merged.sessions += part.sessions
         merged.voice += part.voice
+        merged.wall = min(merged.wall, part.wall)
     return _encode(merged)
 
 
@@ -175,7 +177,8 @@ class SessionTransfers(SessionMover):
         if not (leaving := self._movable(barrier.session_ids)):
             return b""
         payloads, saved = dump_sessions(self._gateway, leaving)
-        return _encode(_TransferPayload(payloads, saved, [*map(self._release, leaving)]))
+        calls = [*map(self._release, leaving)]
+        return _encode(_TransferPayload(payloads, saved, calls, self._runtime.clock.wall()))
 
     # Target worker
 
@@ -221,7 +224,6 @@ class SessionTransfers(SessionMover):
                 each.id: stack.enter_context(Arrival(self._gateway, each)) for each in found
             }
             await self._runtime.load_users(saved.user_id for saved in found)
-            await self._track_online_friends({saved.user_id for saved in found if not saved.bot})
             await asyncio.gather(*(arrival.load() for arrival in arrivals.values()))
             for session_id, arrival in arrivals.items():
                 self._incoming[session_id] = arrival
@@ -230,25 +232,6 @@ class SessionTransfers(SessionMover):
                 TransferBarrier([*arrivals], self._number)
             ):
                 self._complete(msgspec.msgpack.decode(response, type=_TransferPayload))
-
-    async def _track_online_friends(self, user_ids: set[int]) -> None:
-        """Record the online friends of these users, as a login does.
-
-        `StaleStateReaper` needs them.
-
-        The friends may have come online before this worker started.
-        """
-        runtime, router = self._gateway.runtime, self._gateway.hub.router
-        if runtime.is_leader or not user_ids:
-            return
-        with suppress(ApiError, DatabaseUnavailableError):  # The sessions matter more.
-            audiences = await runtime.metadata.presence_audiences(user_ids)
-            friends = {friend for _, friend_ids in audiences.values() for friend in friend_ids}
-            unknown = friends - router.online_friends - router.online_in_ready
-            presences = await get_presences(runtime, [*unknown])
-            router.online_in_ready.update(
-                i for i, friend_ids in presences.items() if friend_ids is not None
-            )
 
     def _complete(self, moved: _TransferPayload) -> None:
         payloads = [Payload.from_json(t, d) for t, d in moved.payloads]
@@ -261,3 +244,7 @@ class SessionTransfers(SessionMover):
                 # No other copy is left to end its calls and its presence.
                 self._gateway.hub.voice.adopt(arrival.session, call_ids)
                 self._gateway.drop(arrival.session)
+                continue
+            if saved.present:
+                self._gateway.announce(arrival.session)
+            self._gateway.hub.presences.catch_up(arrival.session, moved.wall)

@@ -1,26 +1,20 @@
-"""Expires the presences and voice states that a previous leader left in replicas.
+"""Expires the voice states that a previous leader left in replicas.
 
-Both exist only in memory. A new leader republishes those that are still live, which replaces their
+They exist only in memory. A new leader republishes those that are still live, which replaces their
 objects.
 """
 
 import asyncio
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping, Sequence
-from functools import partial
 from itertools import repeat
 
-from hearth.actions.users.presence import get_presence
 from hearth.core.commits import SNAPSHOT_TABLES, Commit, Entity, apply_commit
 from hearth.core.errors import ApiError
 from hearth.core.events.base import Event
 from hearth.core.guilds.partial import CommitMembers, borrow_members
 from hearth.core.ports.errors import DatabaseUnavailableError
-from hearth.core.users.events import FriendPresence, PresenceUpdate
-from hearth.core.users.presence import Presence, SharedPresence, clear_interned_presences
 from hearth.core.voice.events import CallDelete, StageInstanceDelete, VoiceStateUpdate
 from hearth.core.voice.models import Call, StageInstance, VoiceState
-from hearth.net.gateway.audience import EventRouter
-from hearth.net.gateway.connection import OFFLINE_DELAY_S
 from hearth.net.workers.follower import LeaderClient
 from hearth.runtime.aggregate import Aggregate
 from hearth.runtime.runtime import Runtime
@@ -35,41 +29,22 @@ REPLICAS_PER_STEP = 500
 
 StaleEntity = tuple[Aggregate, Entity]
 
-StalePresences = tuple[Aggregate, dict[int, SharedPresence]]
-
 
 class StaleStateReaper:
-    """Expires stale presences after `OFFLINE_DELAY_S`, voice states after `voice_grace_s`."""
+    """Expires stale voice states after `voice_grace_s`."""
 
-    def __init__(
-        self, runtime: Runtime, router: EventRouter, leader: LeaderClient, voice_grace_s: float
-    ) -> None:
-        self._runtime, self._router, self._leader, self._voice_grace_s = (
-            runtime,
-            router,
-            leader,
-            voice_grace_s,
-        )
-        self._unverified: set[int] = set()
-        """Users whom a previous leader has shown as online."""
+    def __init__(self, runtime: Runtime, leader: LeaderClient, voice_grace_s: float) -> None:
+        self._runtime, self._leader, self._voice_grace_s = runtime, leader, voice_grace_s
         self._task: asyncio.Task[None] | None = None
         self._unscanned: dict[int, Aggregate] = {}
         self._voice: list[StaleEntity] = []
-        self._presences: list[StalePresences] = []
 
-    def start(self, aggregates: Mapping[int, Aggregate], confirmed: asyncio.Event) -> None:
-        """Mark these replicas' in-memory state as stale after a leader change.
-
-        Presences are kept longer if it takes a while until all replicas are `confirmed`.
-        """
+    def start(self, aggregates: Mapping[int, Aggregate]) -> None:
+        """Mark these replicas' in-memory state as stale after a leader change."""
         if self._task is not None:
             self._task.cancel()
-        clear_interned_presences()
-        for online in self._router.online_friends, self._router.online_in_ready:
-            self._unverified |= online
-            online.clear()
-        self._unscanned, self._voice, self._presences = dict(aggregates), [], []
-        self._task = self._runtime.tasks.start(self._reap_later(confirmed), name="leftovers")
+        self._unscanned, self._voice = dict(aggregates), []
+        self._task = self._runtime.tasks.start(self._reap_later(), name="leftovers")
 
     def scan(self, aggregate_id: int) -> None:
         """Record what a replica holds.
@@ -78,61 +53,16 @@ class StaleStateReaper:
         """
         if (aggregate := self._unscanned.pop(aggregate_id, None)) is not None:
             self._voice += voice_entities(aggregate)
-            if aggregate.snapshot is not None and aggregate.snapshot.presences:
-                self._presences.append((aggregate, dict(aggregate.snapshot.presences)))
 
-    async def _reap_later(self, confirmed: asyncio.Event) -> None:
+    async def _reap_later(self) -> None:
         await self._leader.wait_synced()
         await asyncio.sleep(self._voice_grace_s)
         for count, aggregate_id in enumerate([*self._unscanned], 1):
             self.scan(aggregate_id)
             if not count % REPLICAS_PER_STEP:
                 await asyncio.sleep(0)
-        voice, presences = self._voice, self._presences
-        self._unscanned, self._voice, self._presences = {}, [], []
+        voice, self._voice = self._voice, []
         remove_stale(self._runtime, voice)
-        await confirmed.wait()
-        await asyncio.sleep(OFFLINE_DELAY_S - self._voice_grace_s)
-        removed = [
-            (aggregate, presence)
-            for aggregate, entries in presences
-            for presence in self._stale_presences(aggregate, entries)
-        ]
-        self._remove(removed)
-        self._unverified.update(presence.user_id for _, presence in removed)
-        self._unverified -= self._router.online_friends
-        for user_id in [*self._unverified]:
-            await retry_until_available(partial(self._notify_friends, user_id))
-            self._unverified.remove(user_id)
-
-    async def _notify_friends(self, user_id: int) -> None:
-        """Show a user as offline to the friends here, unless the leader has a presence for them."""
-        runtime = self._runtime
-        _, friends = (await runtime.metadata.presence_audiences([user_id]))[user_id]
-        is_gone = friends and await get_presence(runtime, user_id) is None
-        if is_gone and user_id not in self._router.online_friends:
-            offline = [FriendPresence(friend, user_id, None) for friend in friends]
-            publish_locally(runtime, runtime.null_aggregate, offline)
-
-    def _stale_presences(
-        self, aggregate: Aggregate, entries: Mapping[int, SharedPresence]
-    ) -> list[Presence]:
-        """Return those of an aggregate's presences that the leader has not replaced."""
-        if (
-            self._runtime.aggregates.get(aggregate.id) is not aggregate
-            or aggregate.snapshot is None
-        ):
-            return []
-        now = aggregate.snapshot.presences
-        return [
-            presence.for_user(user_id)
-            for user_id, presence in entries.items()
-            if now.get(user_id) is presence
-        ]
-
-    def _remove(self, stale: Iterable[StaleEntity]) -> None:
-        for aggregate, entity in stale:
-            publish_locally(self._runtime, aggregate, _removal_events(entity), [entity])
 
 
 async def retry_until_available(work: Callable[[], Awaitable[None]]) -> None:
@@ -182,8 +112,6 @@ def voice_entities(aggregate: Aggregate) -> Iterator[StaleEntity]:
 def _removal_events(entity: Entity) -> list[Event]:
     """Return the events that announce an object's removal."""
     match entity:
-        case Presence():
-            return [PresenceUpdate(entity.user_id, None)]
         case VoiceState():
             return [VoiceStateUpdate(entity, None, gone=True)]
         case StageInstance():

@@ -1,1 +1,1 @@
-"""Online users, in one leader's memory, or in the table that a cluster gossips."""
+"""Tracks who is online, as far as this process needs to know."""

@@ -1,7 +1,7 @@
 """Keeps each user's last activity in the user's leader, where other leaders look it up.
 
-Gossip would make every node pay for every post. A lost report or a failed lookup only means that a
-user gets a push notification while at their desk.
+Publishing it would make every watcher pay for every post. A lost report or a failed lookup only
+means that a user gets a push notification while at their desk.
 """
 
 import asyncio
@@ -9,7 +9,6 @@ from collections.abc import Callable, Iterable
 from contextlib import suppress
 
 from hearth.core.cluster.partitions import partition_of
-from hearth.core.cluster.presence.table import PresenceTable
 from hearth.core.errors import ApiError
 from hearth.core.notifications.rules import ACTIVE_WINDOW_MS
 from hearth.core.operations import OPERATIONS, SYSTEM
@@ -27,9 +26,9 @@ TIMEOUT_S = 1.0
 class ActivityExchange:
     """Sends one call per leader for many users."""
 
-    def __init__(self, runtime: Runtime, table: PresenceTable) -> None:
-        self._runtime, self._table = runtime, table
-        self.holder_of: Callable[[int], int] = lambda partition: partition
+    def __init__(self, runtime: Runtime) -> None:
+        self._runtime = runtime
+        self.holder_of: Callable[[int], int] = lambda partition: 0
         """Returns equal values only for partitions that have the same leader."""
         self._pending: list[int] = []
         self._reported: set[int] = set()
@@ -38,7 +37,12 @@ class ActivityExchange:
 
     def report(self, user_id: int) -> None:
         """Tell a user's leader soon that the user has done something."""
-        if user_id not in self._reported and not self._runtime.leads(user_id):
+        runtime = self._runtime
+        if (
+            user_id not in self._reported
+            and not runtime.leads(user_id)
+            and not runtime.user(user_id).bot
+        ):
             self._reported.add(user_id)
             self._pending.append(user_id)
 
@@ -47,11 +51,9 @@ class ActivityExchange:
         self._reported.difference_update(user_ids)
 
     def flush(self) -> None:
-        """Send the pending reports. Users without a session are never active."""
+        """Send the pending reports."""
         pending, self._pending = self._pending, []
-        online = self._table.sessions(pending)
-        self.rearm(user_id for user_id in pending if user_id not in online)
-        for batch in self._group(online):
+        for batch in self._group(pending):
             self._runtime.tasks.start(self._call("record_activity", batch), name="activity")
         if (now := self._runtime.clock.now()) - self._period_began_at >= REPORT_INTERVAL_S:
             self._period_began_at, self._reported = now, set()
@@ -61,7 +63,9 @@ class ActivityExchange:
         runtime, active_at = self._runtime, self._runtime.activity.active_at
         cutoff = runtime.clock.now() - ACTIVE_WINDOW_MS / 1000 + REPORT_INTERVAL_S
         unknown = (i for i in user_ids if active_at.get(i, cutoff) <= cutoff)
-        batches = self._group(self._table.sessions(i for i in unknown if not runtime.leads(i)))
+        batches = self._group(
+            i for i in unknown if not runtime.leads(i) and runtime.presence.sessions(i)
+        )
         for ages in await asyncio.gather(*(self._call("find_activity", b) for b in batches)):
             for user_id, age_s in (ages or {}).items():
                 at = runtime.clock.now() - age_s

@@ -1,43 +1,101 @@
-"""Answers who is online, active or has a session, without I/O."""
+"""Publishes this process's sessions, and answers who is online, active or has a session."""
 
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+import secrets
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from itertools import takewhile
+from sys import intern
 
-from hearth.core.users.models import User
-from hearth.core.users.presence import ClientPresence, Presence, SessionPresence, merge_presences
-from hearth.runtime.aggregate import Aggregate
-from hearth.runtime.state.activity import ActivityTracker
+from msgspec.structs import replace
+
+from hearth.core.cluster.presence.records import (
+    DEFAULT_PUT,
+    HISTORY_S,
+    PresenceRecord,
+    Row,
+    Withdrawal,
+    appearance,
+    live_sessions,
+)
+from hearth.core.cluster.presence.table import PresenceTable
+from hearth.core.users.presence import ClientPresence, Presence, SessionPresence, SharedPresence
+from hearth.runtime.presence.guilds import GuildPresences
+from hearth.runtime.presence.ports import PresenceHost, Uplink
+from hearth.runtime.state.activity import RECONNECT_GRACE_S
+
+HANDOVER_S = 15.0
+"""How long a session that has moved away still counts, until its next worker reports it."""
+
+UNREACHABLE_S = 300.0
+"""How long a session that vanished without ending may come back, as after a network split."""
+
+MAX_ENDED_RECORDS = 8
+"""Keeps the row of a client that reconnects in a loop small."""
+
+SessionListener = Callable[[int, list[PresenceRecord], list[PresenceRecord], bool], None]
+"""Takes a user, their sessions before and after a change, and whether the change is quiet."""
 
 
 class PresenceDirectory:
-    """The sessions of all users.
+    """The sessions that this process knows. Without an `uplink`, there are no others.
 
-    Outside a cluster, only the leader knows them. In a cluster, every process has a
-    `GossipDirectory` instead, which lags behind other nodes by about a second.
+    A leader knows its users, and the members of its guilds and loaded DMs. A worker knows its
+    sessions' users and their contacts. Use `fetch` for anyone else.
     """
 
-    is_gossiped = False
-    """Whether presence travels by gossip instead of commits."""
-
-    def __init__(
-        self,
-        aggregates: Mapping[int, Aggregate],
-        users: Mapping[int, User],
-        activity: ActivityTracker,
-    ) -> None:
-        self._aggregates, self._users, self._activity = aggregates, users, activity
-        self.is_complete = True
-        """False while a node catches up. A missing session then proves nothing."""
+    def __init__(self, runtime: PresenceHost) -> None:
+        self._runtime = runtime
+        self.origin = secrets.randbits(63)
+        self.table = PresenceTable(is_indexed=False)
+        self.uplink: Uplink | None = None
+        self.guilds = GuildPresences(runtime, self.table)
+        self.demands: list[Callable[[], Iterable[int]]] = []
+        """Return the topics that must stay watched."""
+        self.listeners: list[SessionListener] = []
         self.session_ended: list[Callable[[int, str], None]] = []
-        """Called with the user and ID of each session that is gone from all nodes. Cluster only."""
+        """Called with the user and ID of each session that is gone from all processes."""
+        self.on_session_lost: Callable[[str], object] = lambda session_id: None
+        """Called with each session that has vanished with its process."""
+        self.on_user_gone: Callable[[int], object] = lambda user_id: None
+        """Called in a user's leader once no session is left, and none is expected back."""
+        self._version = 0
+        self._deadlines: dict[tuple[int, str], float] = {}
+        """When to delete the own records of sessions that have ended or moved."""
+        self._unreachable: dict[int, float] = {}
+        """Led users with a vanished session, in the order of their deadlines."""
+        self._departed: set[int] = set()
+        """Led users whose last session ended while the table was incomplete."""
+
+    # Reading
+
+    @property
+    def is_complete(self) -> bool:
+        """False while the table catches up. A missing session then proves nothing."""
+        return self.uplink is None or self.uplink.is_complete
 
     def sessions(self, user_id: int) -> Sequence[ClientPresence]:
         """Return a user's sessions, including invisible ones and those that just disconnected."""
-        aggregate = self._aggregates.get(user_id)
-        return () if aggregate is None else aggregate.presences
+        rows = self.table.users.get(user_id)
+        return [session.presence for session in live_sessions(rows)] if rows else []
 
-    def get(self, user_id: int) -> Presence | None:
+    def get(self, user_id: int) -> SharedPresence | None:
         """Return a user's presence as others see it."""
-        return merge_presences(user_id, self.sessions(user_id))
+        return appearance(live_sessions(self.table.rows(user_id)))
+
+    def prefetch(self, user_ids: Collection[int]) -> None:
+        """Like `load`, without waiting."""
+        if self.uplink is not None:
+            self.uplink.watch(user_ids)
+
+    async def load(self, user_ids: Collection[int]) -> None:
+        """Make users known for a while."""
+        if self.uplink is not None:
+            self.uplink.watch(user_ids)
+            await self.uplink.wait(user_ids)
+
+    async def fetch(self, user_ids: Collection[int]) -> dict[int, Presence]:
+        """Return the presences of those users who appear online."""
+        await self.load(user_ids)
+        return {i: presence.for_user(i) for i in user_ids if (presence := self.get(i))}
 
     def has_session(self, user_id: int, session_id: str) -> bool:
         """Return whether a session exists in any process."""
@@ -45,33 +103,199 @@ class PresenceDirectory:
 
     def may_be_connected(self, user_id: int) -> bool:
         """Return False only if a user certainly has no session. Ask the user's leader."""
-        return not self.is_complete or bool(self.sessions(user_id))
+        if not self.is_complete:
+            self._departed.add(user_id)
+            return True
+        return user_id in self._unreachable or bool(self.sessions(user_id))
 
     def was_just_here(self, user_id: int) -> bool:
-        """Return whether a user has a session or, in a cluster, had one within the last minutes."""
+        """Return whether a user has a session, or one that their leader may not have stored."""
+        if self._runtime.has_peers:
+            return user_id in self.table.users
         return bool(self.sessions(user_id))
 
-    async def load_activity(self, user_ids: Iterable[int]) -> None:
+    def record_activity(self, user_id: int) -> None:
+        """Record that the user of a session has done something."""
+        if self.uplink is None or self._runtime.is_leader:
+            self._runtime.activity.record(user_id)
+        else:
+            self.uplink.activity.report(user_id)
+
+    async def load_activity(self, user_ids: Collection[int]) -> None:
         """Make `active_at` include what these users did in other leaders."""
+        if self.uplink is not None:
+            await self.uplink.wait(user_ids)
+            await self.uplink.activity.load(user_ids)
 
     def active_at(self, user_id: int) -> float | None:
         """Return when a connected user last did something, in monotonic seconds."""
-        if user_id in self._activity.disconnected_at:
+        if all(session.disconnected_ms for session in live_sessions(self.table.rows(user_id))):
             return None
-        return self._activity.active_at.get(user_id)
+        return self._runtime.activity.active_at.get(user_id)
 
     def remaining_grace_s(self, user_id: int) -> float:
         """Return how long to wait for a user who has just disconnected, and may be reloading."""
-        return self._activity.remaining_grace_s(user_id)
+        rows = self.table.rows(user_id)
+        if not rows or not all(session.disconnected_ms for session in live_sessions(rows)):
+            return 0.0
+        last_ms = max(record.disconnected_ms for row in rows for record in row.records)
+        # A time far in the future comes from a wrong clock, and must not hold up notifications.
+        return max(0.0, RECONNECT_GRACE_S - abs(self._runtime.wall_ms() - last_ms) / 1000)
 
     def user_ids(self) -> Iterator[int]:
-        """Yield every user with a session. The caller may await between users."""
-        return iter([key for key, aggregate in self._aggregates.items() if aggregate.presences])
+        """Yield every known user with a session. The caller may await between users."""
+        return filter(self.sessions, [*self.table.users])
 
     def count_people(self) -> int:
         """Return the number of users with a session, excluding bots."""
-        return sum(user is None or not user.bot for user in map(self._users.get, self.user_ids()))
+        if self.uplink is not None and self._runtime.has_peers:
+            return self.uplink.people
+        return sum(not s[0].bot for s in map(live_sessions, self.table.users.values()) if s)
 
-    def report(self, session: SessionPresence, *, connected: bool = True) -> None:
-        """Gossip the state of one of this process's sessions. Requires `is_gossiped`."""
-        raise NotImplementedError
+    # Publishing
+
+    def report(
+        self,
+        session: SessionPresence,
+        guild_ids: Collection[int] | None = None,
+        *,
+        connected: bool = True,
+        last_seen_ms: int = 0,
+    ) -> None:
+        """Publish the state of a local session, and the guilds of all its user's local sessions."""
+        user_id, put, now_ms = session.user_id, session.put, self._runtime.wall_ms()
+        key, row = (user_id, session.session_id), self.table.row(user_id, self.origin)
+        records = {record.session_id: record for record in row.records} if row else {}
+        previous = records.pop(session.session_id, None)
+        if previous is not None and key not in self._deadlines and not (put and connected):
+            # The client may have resumed elsewhere unnoticed. That worker's claim must stay ahead.
+            claim, disconnected_ms = previous.claim, previous.disconnected_ms or now_ms
+        elif put is not None:
+            # The time covers claims that are still on the way.
+            known = [r.claim + 1 for other in self.table.rows(user_id) for r in other.records]
+            claim, disconnected_ms = max([now_ms, *known]), 0 if connected else now_ms
+        else:
+            return
+        records[session.session_id] = PresenceRecord(
+            session.session_id,
+            claim,
+            intern(session.client),
+            None if put == DEFAULT_PUT else put,
+            self._runtime.user(user_id).bot,
+            disconnected_ms,
+            ended=put is None,
+            last_seen_ms=last_seen_ms,
+        )
+        self._deadlines.pop(key, None)
+        if put is None:
+            self._deadlines[key] = self._runtime.clock.now() + HISTORY_S
+            for session_id in [i for i, r in records.items() if r.ended][:-MAX_ENDED_RECORDS]:
+                del records[session_id]
+        if guild_ids is not None and row is not None:
+            self._withdraw_from_others(row, guild_ids)
+        self._write(user_id, tuple(records.values()), guild_ids or (), quiet=session.quiet)
+
+    def set_member(self, user_id: int, guild_id: int, *, is_member: bool) -> None:
+        """Show a local user to a guild that they have joined, or stop when they have left."""
+        if (row := self.table.row(user_id, self.origin)) is None:
+            return
+        if is_member:
+            self._publish(replace(row, topics=[guild_id], quiet=False))
+        else:
+            self._publish(Withdrawal(user_id, self.origin, [guild_id]))
+
+    def release(self, user_id: int, session_id: str) -> None:
+        """Let go of a session that moves to another process."""
+        self._deadlines.setdefault((user_id, session_id), self._runtime.clock.now() + HANDOVER_S)
+
+    def sweep(self) -> None:
+        """Drop expired records. Call this every second."""
+        now, unreachable = self._runtime.clock.now(), self._unreachable
+        for user_id, session_id in [key for key, at in self._deadlines.items() if at <= now]:
+            del self._deadlines[user_id, session_id]
+            if (row := self.table.row(user_id, self.origin)) is None:
+                continue
+            if kept := [record for record in row.records if record.session_id != session_id]:
+                self._write(user_id, tuple(kept), ())
+            else:
+                self._publish(Withdrawal(user_id, self.origin, row.topics))
+        departed, self._departed = self._departed, set()
+        for user_id in [*takewhile(lambda i: unreachable[i] <= now, unreachable)]:
+            del unreachable[user_id]
+            departed.add(user_id)
+        for user_id in departed:
+            if not self.may_be_connected(user_id):
+                self.on_user_gone(user_id)
+
+    def _withdraw_from_others(self, row: Row, guild_ids: Collection[int]) -> None:
+        # Only a partial replica relies on this. A full one checks who is a member.
+        if self.uplink and (left := {*row.topics}.difference(guild_ids, [row.user_id])):
+            self._publish(Withdrawal(row.user_id, self.origin, left))
+
+    def _write(
+        self,
+        user_id: int,
+        records: tuple[PresenceRecord, ...],
+        guild_ids: Iterable[int],
+        *,
+        quiet: bool = False,
+    ) -> None:
+        old = self.table.row(user_id, self.origin)
+        topics = sorted({user_id, *guild_ids, *(old.topics if old else ())})
+        row = Row(user_id, self.origin, topics, 0, records, 0, quiet)
+        if self.uplink is not None:
+            rows = [other for other in self.table.rows(user_id) if other is not old]
+            is_same = quiet or appearance(live_sessions([*rows, row])) == self.get(user_id)
+            changed_ms = self.changed_ms(user_id) if is_same else self._runtime.wall_ms()
+            self._version += 1
+            row = replace(row, version=self._version, changed_ms=changed_ms)
+        self._publish(row)
+
+    def changed_ms(self, user_id: int) -> int:
+        """Return when a known user last changed visibly. Requires an `uplink`."""
+        return max((row.changed_ms for row in self.table.rows(user_id)), default=0)
+
+    def _publish(self, change: Row | Withdrawal) -> None:
+        self.apply(change.user_id, [change])
+        if self.uplink is not None:
+            self.uplink.send(change)
+
+    # Following the table
+
+    def apply(self, user_id: int, changes: Sequence[Row | Withdrawal]) -> None:
+        """Change a user's rows in one step, and update everything that is derived from them."""
+        before, quiet = live_sessions(self.table.rows(user_id)), False
+        for change in changes:
+            self.table.apply(change)
+            quiet = isinstance(change, Row) and change.quiet
+        after = live_sessions(self.table.rows(user_id))
+        if before != after:
+            for listener in self.listeners:
+                listener(user_id, before, after, quiet)
+            if self._runtime.partitions.leads(user_id):
+                self._runtime.activity.visitors.add(user_id)
+        for change in changes:
+            self.guilds.refresh(user_id, change.topics, quiet=quiet)
+        for session in before:
+            if all(other.session_id != session.session_id for other in after):
+                self._on_session_gone(user_id, session.session_id)
+
+    def _on_session_gone(self, user_id: int, session_id: str) -> None:
+        runtime, rows = self._runtime, self.table.rows(user_id)
+        ends = [r for row in rows for r in row.records if r.session_id == session_id]
+        if last_seen_ms := max((record.last_seen_ms for record in ends), default=0):
+            if self.uplink is not None:
+                self.uplink.activity.rearm([user_id])
+            silent_s = max(0, runtime.wall_ms() - last_seen_ms) / 1000
+            runtime.activity.on_client_lost(user_id, runtime.clock.now() - silent_s)
+        if runtime.partitions.leads(user_id):
+            # A session that has really ended leaves a record that says so.
+            if not ends and runtime.has_peers:
+                self._unreachable.pop(user_id, None)
+                self._unreachable[user_id] = runtime.clock.now() + UNREACHABLE_S
+            if not self.may_be_connected(user_id):
+                self.on_user_gone(user_id)
+        if not ends:
+            self.on_session_lost(session_id)
+        for hook in self.session_ended:
+            hook(user_id, session_id)

@@ -1,106 +1,93 @@
-"""Derives `Snapshot.presences` of the loaded guilds from the gossiped table."""
+"""Keeps `Snapshot.presences` of the loaded guilds current."""
 
 import asyncio
-from collections.abc import Callable, Collection, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable
 
+from hearth.core.cluster.presence.records import Watch, view_topic
+from hearth.core.cluster.presence.table import PresenceTable, appearances
 from hearth.core.commits import Commit
-from hearth.core.guilds.members import Member
+from hearth.core.guilds.events import GuildMemberAdd
+from hearth.core.guilds.models import Snapshot
 from hearth.core.users.events import PresenceUpdate
-from hearth.core.users.presence import Presence, intern_presence
-from hearth.core.visibility import VisibilityIndex
+from hearth.core.users.presence import SharedPresence
 from hearth.runtime.aggregate import Aggregate
-from hearth.runtime.runtime import Runtime
-
-SWEEP_INTERVAL_S = 60.0
+from hearth.runtime.presence.ports import PresenceHost, Uplink
 
 
 class GuildPresences:
-    """Indexes the loaded guilds by member. Partial replicas have no presences, and are left out."""
+    """A leader derives presences from its table. A worker gets them merged, as a guild's view."""
 
-    def __init__(
-        self, runtime: Runtime, read: Callable[[Iterable[int]], Mapping[int, Presence]]
-    ) -> None:
-        self._runtime, self._read = runtime, read
-        self._members: dict[int, Collection[int]] = {}
-        """Each indexed guild's member table, which commits change in place."""
-        self._guild_ids: dict[int, tuple[int, ...]] = {}
-        self._swept_at = runtime.clock.now()
-        self.listeners: list[Callable[[Aggregate, list[PresenceUpdate]], None]] = []
-        """Called after presences in a guild's snapshot have changed."""
+    def __init__(self, runtime: PresenceHost, table: PresenceTable) -> None:
+        self._runtime, self._table = runtime, table
+        self.views: Uplink | None = None
+        """Set in a worker."""
+        self.is_small: Callable[[Snapshot], bool] = lambda snapshot: False
+        """Returns whether all of a guild's sessions see all of its members."""
+        self.listeners: list[Callable[[Aggregate, PresenceUpdate, bool], None]] = []
+        """Called after a member's presence has changed, and with whether the change is quiet."""
         runtime.load_hooks.append(self.track)
-        runtime.receivers.append(self._on_commit)
-        for aggregate in runtime.aggregates.values():
-            self.track(aggregate)
+
+    def has_presences(self, snapshot: Snapshot) -> bool:
+        """Return False for a DM, and for a partial replica of a large guild."""
+        return snapshot.guild is not None and (not snapshot.is_partial or self.is_small(snapshot))
 
     def track(self, aggregate: Aggregate) -> None:
         """Fill in the presences of a guild that was just loaded, or became full or partial."""
         snapshot = aggregate.snapshot
         if snapshot is None or snapshot.guild is None:
             return
-        self._unindex(aggregate.id, self._members.pop(aggregate.id, ()))
-        snapshot.presences.clear()
-        if not snapshot.is_partial:
-            self._members[aggregate.id] = snapshot.members
-            self._index(aggregate.id, snapshot.members)
-            for user_id, presence in self._read(snapshot.members).items():
-                snapshot.presences[user_id] = intern_presence(presence)
+        if self.views is None:
+            for user_id in self._table.users.keys() & snapshot.members.keys():
+                self.refresh(user_id, [aggregate.id], quiet=True)
+        elif self.has_presences(snapshot):
+            self.views.reload(view_topic(aggregate.id))
+        else:
+            snapshot.presences.clear()
+            self.views.unwatch(view_topic(aggregate.id))
 
-    def refresh(self, user_ids: Iterable[int] | None) -> None:
-        """Reread some users' presences, or everyone's."""
-        index = self._guild_ids
-        user_ids = index.keys() if user_ids is None else [i for i in user_ids if i in index]
-        presences = self._read(user_ids)
-        updates: dict[Aggregate, list[PresenceUpdate]] = {}
-        for user_id in user_ids:
-            presence = presences.get(user_id)
-            shared = presence and intern_presence(presence)
-            for aggregate in filter(None, map(self._runtime.aggregates.get, index[user_id])):
-                snapshot = aggregate.snapshot
-                if snapshot is None or user_id not in snapshot.members:
-                    continue
-                if snapshot.presences.get(user_id) == shared:
-                    continue
-                if shared is None:
-                    del snapshot.presences[user_id]
-                else:
-                    snapshot.presences[user_id] = shared
-                updates.setdefault(aggregate, []).append(PresenceUpdate(user_id, presence))
-        for aggregate, events in updates.items():
-            for listener in self.listeners:
-                listener(aggregate, events)
+    async def wait(self, guild_ids: Iterable[int]) -> None:
+        """Wait briefly for the presences of guilds that were just loaded."""
+        if self.views is not None:
+            await self.views.wait([*map(view_topic, guild_ids)])
 
-    def sweep(self) -> None:
-        """Forget the guilds that are no longer loaded, once in a while."""
-        now = self._runtime.clock.now()
-        if now - self._swept_at >= SWEEP_INTERVAL_S:
-            self._swept_at = now
-            for guild_id in self._members.keys() - self._runtime.aggregates.keys():
-                self._unindex(guild_id, self._members.pop(guild_id))
+    def refresh(self, user_id: int, guild_ids: Collection[int], *, quiet: bool = False) -> None:
+        """Reread a user's presence in some guilds from the table."""
+        if self.views is None:
+            presences = appearances(self._table.rows(user_id), guild_ids)
+            for guild_id, presence in zip(guild_ids, presences, strict=True):
+                self.show(guild_id, user_id, presence, quiet=quiet)
 
-    def _on_commit(
-        self, aggregate: Aggregate | None, before: VisibilityIndex | None, commit: Commit
-    ) -> None:
-        if aggregate is None or not (commit.save or commit.delete):
-            return
-        if aggregate.id not in self._members:
-            if commit.members is not None and commit.members.summary is None:
-                self.track(aggregate)  # The guild has shrunk, so the replica is now full.
-            return
-        if saved := [row.user_id for row in commit.save if isinstance(row, Member)]:
-            self._index(aggregate.id, saved)
-            # Clients must learn of a new member before its presence.
-            asyncio.get_running_loop().call_soon(self.refresh, saved)
-        removed = [row.user_id for row in commit.delete if isinstance(row, Member)]
-        self._unindex(aggregate.id, removed)
+    def show(
+        self, guild_id: int, user_id: int, presence: SharedPresence | None, *, quiet: bool = False
+    ) -> bool:
+        """Set a member's interned presence. Return whether it has changed."""
+        aggregate = self._runtime.aggregates.get(guild_id)
+        if aggregate is None or (snapshot := aggregate.snapshot) is None:
+            return False
+        if snapshot.presences.get(user_id) == presence:
+            return False
+        if presence is None:
+            del snapshot.presences[user_id]
+        elif member := snapshot.members.get(user_id):
+            snapshot.presences[member.user_id] = presence  # Equal IDs share one object.
+        elif snapshot.is_partial:
+            snapshot.presences[user_id] = presence
+        else:
+            return False
+        event = PresenceUpdate(user_id, presence and presence.for_user(user_id))
+        for listener in self.listeners:
+            listener(aggregate, event, quiet)
+        return True
 
-    def _index(self, guild_id: int, user_ids: Iterable[int]) -> None:
-        only = (guild_id,)  # Most members are in no other loaded guild, and share this tuple.
-        for user_id in user_ids:
-            guild_ids = self._guild_ids.setdefault(user_id, only)
-            if guild_id not in guild_ids:
-                self._guild_ids[user_id] = guild_ids + only
-
-    def _unindex(self, guild_id: int, user_ids: Iterable[int]) -> None:
-        for user_id in user_ids:
-            if others := [i for i in self._guild_ids.pop(user_id, ()) if i != guild_id]:
-                self._guild_ids[user_id] = tuple(others)
+    def apply_commit(self, aggregate: Aggregate, snapshot: Snapshot, commit: Commit) -> None:
+        """Follow a guild's size, and look up new members, whose presence may have come first."""
+        views, topic = self.views, view_topic(aggregate.id)
+        if views is not None and (topic in views.watched) != self.has_presences(snapshot):
+            self.track(aggregate)
+        for event in commit.events:
+            if type(event) is not GuildMemberAdd:
+                continue
+            if views is None:  # Clients must learn of a new member before its presence.
+                asyncio.get_running_loop().call_soon(self.refresh, event.user_id, [aggregate.id])
+            elif topic in views.watched:
+                views.send(Watch(topic, event.user_id))

@@ -7,9 +7,6 @@ from hearth.core.ports.clock import Clock
 RECONNECT_GRACE_S = 5.0
 """A disconnected user counts as away after this long. A page reload takes less."""
 
-DISCONNECT_TTL_S = 60.0
-"""How long a closed connection is remembered. Its client may still appear online."""
-
 WRITE_METHODS = frozenset({"POST", "PUT", "PATCH", "DELETE"})
 """HTTP methods that indicate user activity."""
 
@@ -20,8 +17,6 @@ class ActivityTracker:
     def __init__(self, clock: Clock) -> None:
         self._clock = clock
         self.active_at: dict[int, float] = {}
-        self.disconnected_at: dict[int, float] = {}
-        """When each disconnected user's last connection closed."""
         self.visitors: set[int] = set()
         """Users seen since the last `flush_last_seen`."""
         self.day = 0
@@ -38,23 +33,6 @@ class ActivityTracker:
             self.on_record(user_id)
         self.visitors.add(user_id)
 
-    def on_disconnect(self, user_id: int) -> None:
-        """Record that a user's last connection has closed."""
-        self.disconnected_at[user_id] = self._clock.now()
-
-    def on_connect(self, user_id: int) -> None:
-        """Record that a user has a connection."""
-        self.disconnected_at.pop(user_id, None)
-
-    def remaining_grace_s(self, user_id: int) -> float:
-        """Return the remaining grace period of a user who just disconnected, in seconds."""
-        disconnected_at = self.disconnected_at.get(user_id)
-        return (
-            0.0
-            if disconnected_at is None
-            else max(disconnected_at + RECONNECT_GRACE_S - self._clock.now(), 0.0)
-        )
-
     def on_client_lost(self, user_id: int, last_seen: float) -> None:
         """Record that a client dropped without closing, and when it was `last_seen`.
 
@@ -69,6 +47,3 @@ class ActivityTracker:
         """Drop users who have done nothing since `before`."""
         for user_id in [user_id for user_id, at in self.active_at.items() if at < before]:
             del self.active_at[user_id]
-        cutoff = self._clock.now() - DISCONNECT_TTL_S
-        for user_id in [user_id for user_id, at in self.disconnected_at.items() if at < cutoff]:
-            del self.disconnected_at[user_id]

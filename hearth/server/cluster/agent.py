@@ -6,6 +6,7 @@ It serves the node's sockets, and runs the `Membership` on a dedicated thread.
 import asyncio
 import logging
 import os
+import shutil
 import socket
 from collections.abc import Coroutine
 from contextlib import AsyncExitStack, suppress
@@ -48,7 +49,6 @@ from hearth.server.cluster.membership import Membership, exit_agent, restart_age
 from hearth.server.cluster.status import LOAD_SERVICE, StatusProtocol, collect_status
 from hearth.server.workers.supervisor import HANDOVER_TIMEOUT_S
 from hearth.store.lock import lock_directory
-from hearth.store.presence import discard_presence_store
 from hearth.store.sql.postgres_claim import FencingToken
 from hearth.store.upgrades.snapshot import require_no_rollback
 
@@ -104,7 +104,7 @@ class NodeAgent:
         stack.callback(os.close, lock_directory(self._data))
         require_no_rollback(self._data)
         if not rejoining:
-            discard_presence_store(self._data)
+            shutil.rmtree(self._data / "presence", ignore_errors=True)  # Older versions' table.
         self.services.pass_to_relay = partial(pass_to_relay, self._data)
         Thread(target=loop.run_forever, name="cluster", daemon=True).start()
         stack.callback(loop.call_soon_threadsafe, loop.stop)

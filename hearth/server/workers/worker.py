@@ -46,6 +46,7 @@ from hearth.server.storage.cache import save_sessions
 from hearth.server.storage.files import open_worker_files
 from hearth.server.storage.retry import connect_with_retry
 from hearth.server.workers.media_handover import MEDIA_SOCKET, media_handover
+from hearth.server.workers.presence import start_presence
 from hearth.server.workers.supervisor import Worker
 from hearth.store.files.disk import DiskBlobStore
 from hearth.store.images.pool import ImagePool
@@ -162,7 +163,7 @@ def _follow_leader(config: Config, services: WorkerServices, leader: LeaderClien
     gateway, runtime = services.gateway, services.gateway.runtime
     BotCallRecovery(gateway, leader.find_session)
     leader.metrics, leader.revoke = services.metrics.render, runtime.tokens.apply_commit
-    runtime.activity.hooks.append(leader.report_lost_client)
+    start_presence(runtime, config.server.data)
     replicas = ReplicaSync(runtime, gateway, leader, VOICE_GRACE_S)
 
     async def on_failover() -> None:

@@ -1,99 +1,138 @@
-"""Measures presence gossip and partial replicas in one process, without engines or sockets."""
+"""Measures presence and partial replicas in one process, without engines or sockets."""
 
 import asyncio
 import gc
-import random
-import tempfile
+import sys
 import time
 import tracemalloc
-from pathlib import Path
+from itertools import cycle
 
 import msgspec
-from msgspec.structs import replace
 
-from hearth.core.cluster.presence.gossip import ROUND_S, PresenceGossip, PresenceMessage
-from hearth.core.cluster.presence.origin import Origin
-from hearth.core.cluster.presence.records import PresenceRecord, TableChanges
-from hearth.core.cluster.presence.table import PresenceTable
+from hearth.core.cluster.partitions import partition_of
+from hearth.core.cluster.presence.gossip import ROUND_S
 from hearth.core.guilds.members import Member
 from hearth.core.users.models import User
 from hearth.core.users.presence import PresencePut, SessionPresence
 from hearth.net.gateway.connection import Gateway
-from hearth.store.presence import PresenceStore
-from perf.support.registry import Result, Scale
-from tests.sim.presence_network import measure_convergence
+from hearth.net.gateway.member_lists.tracker import LARGE_GUILD_THRESHOLD
+from perf.support.evening.dataset import FRIENDS, TIERS
+from perf.support.registry import Result, Scale, scenario
+from tests.sim.presence_network import PresenceNetwork, SimulatedNode, measure_convergence
 from tests.support.harness import wait_until
 from tests.support.integration.gateway import GUILD_ID, TEXT, GatewayEnv, MemoryClient, token_of
 from tests.support.integration.gossip_workers import GossipWorkers
 
 FIRST_USER_ID = 1 << 60
-WORKERS, LOGINS_PER_ROUND = 100, 5
+
+USERS_PER_NODE, WORKERS_PER_NODE = 100, 6
+CHANGES_PER_S = 120
+"""Per node. 100,000 users make as many if each logs in, logs out or goes idle every 14 minutes."""
+
+MAX_GROWTH = 1.5
+STEP_S = 0.005
+FRAME_BYTES = 97
+"""A message's overhead for framing, TLS, TCP, IP and Ethernet."""
 
 
-def measure_change_cost(sessions: int = 50_000, rounds: int = 20) -> dict[str, float]:
-    """Return what a relay spends to receive a login or logout and to pass it on, without TLS."""
-    rng, origins = random.Random(0), [Origin(number + 1) for number in range(WORKERS)]
-    online: dict[Origin, list[int]] = {origin: [] for origin in origins}
+class _Evening:
+    """The evening's people, spread evenly over the workers of a simulated cluster."""
 
-    def log_in(origin: Origin) -> None:
-        online[origin].append(user_id := rng.getrandbits(62))
-        origin.put(user_id, user_id, PresenceRecord(f"{user_id:032x}", 1 << 40, "web", None))
+    def __init__(self, nodes: int, users_per_node: int, workers: int) -> None:
+        network = self.network = PresenceNetwork(nodes, workers=workers)
+        network.greet()
+        network.run(18, 1.0)
+        rng, leaders = network.rng, [node.leader for node in network.nodes.values()]
+        people = [rng.getrandbits(62) for _ in range(nodes * users_per_node)]
+        everywhere = cycle(worker for node in network.nodes.values() for worker in node.workers)
+        self.workers = dict(zip(people, everywhere, strict=False))
+        self.statuses: dict[int, str | None] = {}
+        self.guilds: dict[int, list[int]] = {user_id: [] for user_id in people}
+        self.small: dict[int, list[int]] = {}
+        for tier in TIERS:
+            rng.shuffle(people)
+            for start in range(0, len(people), tier.online):
+                guild_id, present = rng.getrandbits(62), people[start : start + tier.online]
+                leaders[partition_of(guild_id) % nodes].load(guild_id, present)
+                for user_id in present:
+                    self.guilds[user_id].append(guild_id)
+                if tier.members <= LARGE_GUILD_THRESHOLD:
+                    self.small[guild_id] = present
+        self.friends = {user_id: rng.sample(people, FRIENDS) for user_id in people}
+        for user_id in people:
+            self.show(user_id, "online")
+        network.run(2)
 
-    def log_out(origin: Origin) -> None:
-        user_id = online[origin].pop(rng.randrange(len(online[origin])))
-        origin.put(user_id, user_id, replace(origin.get(user_id), ended=True))
-        origin.delete_at(user_id, 0)
+    def show(self, user_id: int, status: str | None) -> None:
+        """Log a user in or out, or change their status. A login fetches all that it sees."""
+        worker = self.workers[user_id]
+        if not self.statuses.get(user_id):
+            for other_id in (user_id, *self.friends[user_id]):
+                worker.uplink.reload(other_id)
+            for guild_id in self.small.keys() & self.guilds[user_id]:
+                worker.load(guild_id)
+        self.statuses[user_id] = status
+        worker.show(user_id, status, self.guilds[user_id])
 
-    for number in range(sessions):
-        log_in(origins[number % WORKERS])
-    with tempfile.TemporaryDirectory() as folder:
-        store = PresenceStore(Path(folder))
-        relay = PresenceGossip[int](PresenceTable(store), 0.0, rng, msgspec.msgpack.encode)
-        for origin in origins:
-            relay.publish(1, origin.delta(0))
-        cpu_s = wire_bytes = 0
-        for number in range(rounds):
-            before = {origin.id: (origin.version, number, 0) for origin in origins}
-            for origin in origins:
-                origin.expire(0)
-                for change in [log_out, log_in] * LOGINS_PER_ROUND:
-                    change(origin)
-            deltas = [origin.delta(before[origin.id][0]) for origin in origins]
-            frame = msgspec.msgpack.encode(PresenceMessage(None, deltas))
-            started = time.process_time()
-            relay.tick(number * ROUND_S, [1, 2])
-            relay.receive(1, msgspec.msgpack.decode(frame, type=PresenceMessage))
-            msgspec.msgpack.encode(relay.receive(2, PresenceMessage(before)))
-            cpu_s += time.process_time() - started
-            wire_bytes += len(frame)
-        pages = store._env.stat()  # The file also has the free pages of the last transactions.
-        table_bytes = (pages["leaf_pages"] + pages["branch_pages"]) * pages["psize"]
-        store.close()
-    changes = rounds * WORKERS * LOGINS_PER_ROUND * 2
-    return {
-        "cpu_us_per_change": round(cpu_s / changes * 1e6, 1),
-        "bytes_per_change": round(wire_bytes / changes),
-        "table_bytes_per_session": round(table_bytes / sessions),
-    }
+    def measure(self) -> dict[str, float]:
+        """Return a node's average costs during one round of gossip."""
+        network, nodes = self.network, self.network.size
+        count = min(int(CHANGES_PER_S * ROUND_S) * nodes, len(self.workers))
+        users = network.rng.sample([*self.workers], count)
+        changes = [*zip(users, cycle(["online", "idle", None]))]
+        for user_id in users[::3]:
+            self.show(user_id, None)
+        network.run(2)
+        network.bytes_sent = network.messages_sent = 0
+        steps, started = round(ROUND_S / STEP_S), time.process_time()
+        for step in range(steps):
+            for change in changes[step::steps]:
+                self.show(*change)
+            network.run(STEP_S, STEP_S)
+        network.run(0.4, 0.1)
+        cpu_s = time.process_time() - started
+        for guild_id, present in self.small.items():
+            expected = {i: self.statuses[i] for i in present if self.statuses[i]}
+            assert all(self.workers[i].statuses(guild_id) == expected for i in present)
+        return {
+            "cpu_us_per_change": round(cpu_s / count * 1e6),
+            "bytes_per_change": (network.bytes_sent + network.messages_sent * FRAME_BYTES) // count,
+            "bytes_per_user": sum(map(_state_bytes, network.nodes.values())) // len(self.workers),
+        }
 
 
-async def measure_bystander_cost(rounds: int = 100) -> dict[str, float]:
-    """Return the microseconds that a process spends on a login or logout of a stranger."""
-    env, rng = await GatewayEnv.build(), random.Random(0)
+def _state_bytes(node: SimulatedNode) -> int:
+    """Return the size of all presence state in a node's processes."""
+    pending, seen, total = [node.router], set[int](), 0
+    for process in node.processes.values():
+        guilds = process.runtime.aggregates.values()
+        pending += process.presence, *(guild.snapshot.presences for guild in guilds)
+    while pending:
+        if id(item := pending.pop()) not in seen:
+            seen.add(id(item))
+            total += sys.getsizeof(item)
+            if type(item) is int:
+                continue
+            if isinstance(item, dict):
+                pending += *item, *item.values()
+            elif isinstance(item, (tuple, list, set)):
+                pending += item
+            elif isinstance(item, msgspec.Struct):
+                pending += msgspec.structs.astuple(item)
+            elif ".presence." in type(item).__module__:
+                pending += gc.get_referents(item)
+    return total
+
+
+def measure_costs(
+    nodes: int, users_per_node: int = USERS_PER_NODE, workers: int = WORKERS_PER_NODE
+) -> dict[str, float]:
+    """Return what a node spends per change and user of its own, short of writing to sockets."""
+    gc.disable()  # The servers freeze their heaps, and one heap here holds all nodes.
     try:
-        worker, costs = GossipWorkers(env).add().runtime, {"worker_us": 0.0, "leader_us": 0.0}
-        env.runtime.partitions.epochs.clear()
-        for _ in range(rounds):
-            users = [rng.getrandbits(62) for _ in range(1000)]
-            changes = TableChanges(users, users, [(i, f"{i:032x}") for i in users[::2]])
-            frame = msgspec.msgpack.encode(changes)
-            for name, runtime in zip(costs, (worker, env.runtime), strict=True):
-                started = time.process_time()
-                runtime.presence.apply(msgspec.msgpack.decode(frame, type=TableChanges))
-                costs[name] += (time.process_time() - started) / len(users)
-        return {name: round(cost / rounds * 1e6, 2) for name, cost in costs.items()}
+        return _Evening(nodes, users_per_node, workers).measure()
     finally:
-        await env.close()
+        gc.enable()
 
 
 async def measure_huge_guild(members: int = 100_000, sessions: int = 100) -> dict[str, float]:
@@ -111,7 +150,9 @@ async def measure_huge_guild(members: int = 100_000, sessions: int = 100) -> dic
         await env.runtime.write([*rows, *map(token_of, user_ids[:sessions])])
         workers = GossipWorkers(env)
         for user_id in user_ids[::10]:
-            env.runtime.presence.report(SessionPresence(user_id, "s", "web", PresencePut()))
+            env.runtime.presence.report(
+                SessionPresence(user_id, "s", "web", PresencePut()), [GUILD_ID]
+            )
         # The leader loads the guild and sorts its list once for all workers.
         await _open_guild(workers, workers.add(), user_ids[:1])
         return {
@@ -151,12 +192,21 @@ async def _open_guild(workers: GossipWorkers, worker: Gateway, users: range) -> 
 def presence_results(scale: Scale) -> list[Result]:
     """Return this module's part of the `scaleout` benchmark."""
     rounds = measure_convergence(scale.of(100, 10))
-    slowest, change = max(rounds.values()), measure_change_cost(scale.of(50_000, 1_000))
+    slowest = max(rounds.values())
     guild = asyncio.run(measure_huge_guild(scale.of(100_000, 3_000)))
-    details = change | asyncio.run(measure_bystander_cost())
     return [
         Result("scaleout.rounds", str(slowest), "≤ 10", slowest <= 10, rounds),
-        Result("scaleout.change", " / ".join(map(str, change.values())), "", None, details),
         Result("scaleout.guild", str(guild["partial_mb"]), "< 10", guild["partial_mb"] < 10),
         Result("scaleout.guild.full", str(guild["full_mb"]), "", None),
+    ]
+
+
+@scenario("scaleout.presence", "scaleout.change", rounds=1)
+def presence_growth(scale: Scale) -> list[Result]:
+    small, large = (measure_costs(n, scale.of(USERS_PER_NODE, 10)) for n in (10, scale.of(100, 12)))
+    ratios = [large[name] / small[name] for name in large]
+    growth = " / ".join(f"{ratio:.2f}" for ratio in ratios)
+    return [
+        Result("scaleout.presence", growth, f"≤ {MAX_GROWTH}", max(ratios) <= MAX_GROWTH, small),
+        Result("scaleout.change", " / ".join(map(str, large.values())), "", None, large),
     ]

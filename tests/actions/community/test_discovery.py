@@ -16,7 +16,7 @@ from hearth.core.errors import (
 )
 from hearth.core.permissions import P
 from hearth.core.users.models import User
-from hearth.core.users.presence import Presence
+from hearth.core.users.presence import PresencePut, SessionPresence
 from hearth.core.voice.models import VoiceState
 from tests.support.actions.app import ANN, BOB, CAT, GUILD, MODS, TEXT, AppHarness
 from tests.support.samples.images import data_uri, still
@@ -112,9 +112,11 @@ async def test_the_widget_shows_open_channels_and_its_own_invite(app: AppHarness
     }
     await settings(enabled=True, channel_id=TEXT)
     for who, channel in rooms.items():
-        online = Presence(user_id=who, status="idle", activities=b"[]", clients={})
+        app.leader.presence.report(
+            SessionPresence(who, "s", "web", PresencePut(status="idle")), [GUILD]
+        )
         there = VoiceState(user_id=who, channel_id=channel, **participant)
-        app.leader.publish(await app.leader.load_aggregate(GUILD), [online, there])
+        app.leader.publish(await app.leader.load_aggregate(GUILD), [there])
     result = await app.call("get_guild_widget", DAN, guild_id=GUILD)
     assert [channel["name"] for channel in result["channels"]] == ["open"]
     members = [

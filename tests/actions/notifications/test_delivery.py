@@ -591,13 +591,9 @@ async def test_a_device_gets_nothing_after_a_log_out(app: AppHarness, phones: De
 
 async def test_closing_the_last_tab_is_no_reload(app: AppHarness, phones: DeviceEnv):
     def set_connected(connected: bool) -> None:
-        activity, presence = app.leader.activity, app.leader.presence
-        if presence.is_gossiped:
-            session = SessionPresence(BOB, "s", "desktop", PresencePut())
-            presence.report(session)
-            presence.report(session, connected=connected)
-        else:
-            (activity.on_connect if connected else activity.on_disconnect)(BOB)
+        session = SessionPresence(BOB, "s", "desktop", PresencePut())
+        app.leader.presence.report(session)
+        app.leader.presence.report(session, connected=connected)
 
     channel = await dm(app, ANN, BOB)
     await show(app, BOB)
@@ -638,7 +634,7 @@ async def test_activity_in_another_aggregate_counts(app: AppHarness) -> None:
     elsewhere, recipients = app.leader_of(CAT), RecipientCache(app.leader)
     elsewhere.activity.record(BOB)
     if app.cluster is not None:
-        elsewhere.presence.sweep()
+        elsewhere.presence.uplink.sweep()
         await elsewhere.tasks.wait("activity")
     await recipients.load([ANN, BOB])
     assert (recipients.is_active(ANN), recipients.is_active(BOB)) == (False, True)

@@ -25,7 +25,6 @@ from hearth.core.events.base import Event
 from hearth.core.operations import OPERATIONS, SYSTEM
 from hearth.core.users.models import User
 from hearth.core.users.presence import PresencePut
-from hearth.core.users.relationships import Relationship
 from hearth.core.users.settings import UserSetting
 from hearth.runtime.dispatch import dispatch
 from tests.support.actions.app import ANN, BOB, CAT, GUILD, AppHarness
@@ -239,51 +238,6 @@ async def show(app: AppHarness, who: int, status: str | None) -> None:
     params: dict[str, int | str] = {"user_id": who, "session_id": "s", "client": "web"}
     await dispatch(app.entry, OPERATIONS["set_session_presence"], SYSTEM, params, put)
     await asyncio.sleep(0)
-
-
-def presences(app: AppHarness) -> list[tuple[int, str, str]]:
-    return [
-        (to, d["user"]["id"], d["status"]) for to, name, d in told(app) if name == "PRESENCE_UPDATE"
-    ]
-
-
-@pytest.mark.parametrize("app", [1], indirect=True)  # In a cluster, presence is in no commit.
-async def test_presence_is_visible_to_friends_only(app: AppHarness):
-    await app.leader.save([Relationship(user_id=ANN, other_id=DAN, type=3, since_ms=1)])
-    app.commits.clear()
-    await show(app, DAN, "idle")
-    assert presences(app) == []
-    await ask(app, BOB, DAN)
-    app.commits.clear()
-    # A new friend sees the presence at once.
-    await ask(app, DAN, BOB)
-    await app.call("list_relationships", BOB)
-    assert presences(app) == [(BOB, str(DAN), "idle")]
-    await show(app, DAN, "dnd")
-    assert presences(app) == [(BOB, str(DAN), "dnd")]
-    await show(app, DAN, "invisible")
-    assert presences(app) == [(BOB, str(DAN), "offline")]
-    await show(app, DAN, None)
-    assert presences(app) == []
-    await ask(app, BOB, DAN, type=2)
-    app.commits.clear()
-    await show(app, DAN, "online")
-    assert presences(app) == []
-
-
-@pytest.mark.parametrize("app", [1], indirect=True)  # In a cluster, presence is in no commit.
-async def test_an_open_dm_shows_presence_without_a_block(app: AppHarness):
-    await befriend(app, BOB, DAN)
-    created = await app.call("create_dm", BOB, {"recipient_id": str(DAN)})
-    await app.call("create_message", BOB, {"content": "x"}, channel_id=int(created["id"]))
-    await app.call("delete_relationship", BOB, user_id=DAN)
-    app.commits.clear()
-    await show(app, DAN, "online")
-    assert presences(app) == [(BOB, str(DAN), "online")]
-    await ask(app, DAN, BOB, type=2)
-    app.commits.clear()
-    await show(app, DAN, "idle")
-    assert presences(app) == []
 
 
 async def test_a_presence_is_listed_while_a_dm_is_open_on_both_sides(app: AppHarness):

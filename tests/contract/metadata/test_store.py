@@ -478,9 +478,6 @@ async def test_a_login_reads_everything_about_a_user_together(populated: SqlMeta
             personal=await populated.user_state(user_id),
             watchers=await populated.presence_watchers(user_id),
         )
-        assert await populated.presence_audiences([user_id]) == {
-            user_id: (found.guild_ids, found.watchers)
-        }
     assert await populated.token_owner(entities.token.hash) == TokenOwner(ANN, mfa=True, flags=0)
     assert await populated.token_owner(b"x") is None
     bot = replace(entities.token, hash=b"bot", user_id=BOT)
@@ -501,9 +498,6 @@ async def test_logins_at_one_moment_each_get_their_own(
     hashes = [entities.token.hash, *(b"%d" % number for number in range(strangers)), b"bot", b"bot"]
     await populated.commit(mentions(CHANNEL, (502, ROLE), (503, GUILD), (504, BOB)), [])
     readers = [(i, [i, *more]) for i in users for more in ([], [GUILD], [ROLE, GUILD])]
-    assert await populated.presence_audiences(users) == {
-        i: (await populated.presence_audiences([i]))[i] for i in users
-    }
 
     def unread(reader):
         return populated.mention_counts(*reader)

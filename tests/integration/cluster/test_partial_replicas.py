@@ -21,7 +21,7 @@ from hearth.core.permissions import P
 from hearth.core.users.presence import PresencePut, SessionPresence
 from hearth.core.voice.events import VoiceStateUpdate
 from hearth.core.voice.models import VoiceState
-from hearth.net.cluster.huge_guilds import list_client, replicas
+from hearth.net.cluster.huge_guilds import replicas
 from hearth.net.gateway import audience, ready
 from hearth.net.gateway.connection import Gateway
 from hearth.net.gateway.member_lists import subscriptions, tracker
@@ -119,7 +119,6 @@ async def twins(
     monkeypatch.setattr(replicas, "PAGE_SIZE", 10)
     monkeypatch.setattr(replicas, "CHUNK_POLL_S", 0)
     monkeypatch.setattr(subscriptions, "FLUSH_INTERVAL_S", 0)
-    monkeypatch.setattr(list_client, "BUSY_POLLS", 1)
     for user_id in USERS:
         await gateway_env.create_user(user_id)
     entities = [
@@ -221,7 +220,9 @@ class RandomActions:
 
     async def do_status(self) -> None:
         put = PresencePut(status=self.rng.choice(["online", "idle", "invisible"]))
-        self.leader.presence.report(SessionPresence(self.rng.choice(REMOTE), "s", "web", put))
+        self.leader.presence.report(
+            SessionPresence(self.rng.choice(REMOTE), "s", "web", put), [GUILD]
+        )
 
     async def do_subscribe(self) -> None:
         channels = {str(self.rng.choice([TEXT, SIDE])): [[self.rng.randrange(5), 15]]}
@@ -359,7 +360,7 @@ async def test_reads_and_upload_checks_give_the_same_answers(twins: Twins) -> No
 
 async def change_a_status(twins: Twins, status: str) -> None:
     put = PresencePut(status=status)
-    twins.env.runtime.presence.report(SessionPresence(REMOTE[0], "s", "web", put))
+    twins.env.runtime.presence.report(SessionPresence(REMOTE[0], "s", "web", put), [GUILD])
     twins.seen.clear()
     await twins.compare()
     assert twins.seen == {"PRESENCE_UPDATE", tracker.LIST_UPDATE}

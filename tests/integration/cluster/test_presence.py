@@ -1,11 +1,10 @@
-"""Workers derive presence events from the gossiped table, and only for those who may see them."""
+"""Workers derive presence events from their topics, and only for those who may see them."""
 
 from copy import copy
 
 import pytest
 
 from hearth.core.guilds.members import Member
-from hearth.net.cluster.presence import sessions
 from hearth.net.gateway.connection import Gateway
 from hearth.net.gateway.session import Session
 from tests.support.harness import wait_until
@@ -53,7 +52,7 @@ async def adopt(env: GatewayEnv, worker: Gateway, old: Session, since_wall: floa
     session, hub = copy(old), worker.hub
     session.cohorts, session.events, session.base, session.write = (), [], old.sent, None
     hub.join(session, await hub.load_guilds(session, [GUILD_ID]), ())
-    hub.gossip.catch_up(session, since_wall)
+    hub.presences.catch_up(session, since_wall)
     number = env.gateways.index(worker)
     return await env.resume(f"token{old.user_id}", old.id, old.sent, gateway=number)
 
@@ -175,11 +174,10 @@ async def test_a_crashed_workers_record_never_resurfaces(workers: GossipWorkers)
     assert received_statuses(ann, BOB) == ["online", "offline"]
 
 
-@pytest.mark.parametrize("remembered", [0, 100])
+@pytest.mark.parametrize("remembered", [False, True])
 async def test_a_resumed_session_gets_what_changed_meanwhile(
-    workers: GossipWorkers, remembered: int, monkeypatch: pytest.MonkeyPatch
+    workers: GossipWorkers, remembered: bool
 ) -> None:
-    monkeypatch.setattr(sessions, "MAX_RECENT_CHANGES", remembered)
     env, old, new = workers.env, workers.add(), workers.add()
     await befriend(env, BOB, CAT)
     ann, bob, cat = [await workers.connect(old, user_id) for user_id in (ANN, BOB, CAT)]
@@ -188,7 +186,7 @@ async def test_a_resumed_session_gets_what_changed_meanwhile(
     await pass_time(workers, 5)
     ann.goodbye(1000)
     await show(workers, cat, "idle")
-    resumed = await adopt(env, new, session, since_wall)
+    resumed = await adopt(env, new, session, since_wall if remembered else 0)
     seen = {int(d["user"]["id"]): d["status"] for t, d in resumed.take() if t == "PRESENCE_UPDATE"}
     assert (seen[ANN], seen[CAT], len(seen)) == ("offline", "idle", 2 if remembered else 3)
     await show(workers, cat, "dnd")
@@ -201,6 +199,7 @@ async def test_a_silent_workers_users_go_offline_and_guests_get_time(
 ) -> None:
     env, dead = workers.env, workers.add()
     await env.runtime.save([Member(guild_id=GUILD_ID, user_id=CAT, joined_at_ms=1, temporary=True)])
+    env.runtime.has_peers = True
     await workers.connect(dead, CAT)
     ann = await workers.connect(workers.add(), ANN)
     ann.take()
@@ -229,15 +228,17 @@ async def test_leaders_learn_of_activity_and_lost_clients(workers: GossipWorkers
         await show(workers, bob, "online")
         await pass_time(workers, 0)
     other = workers.add().runtime.presence
+    await other.load([BOB])
     await other.load_activity([ANN, BOB])
     assert presence.active_at(BOB) == other.active_at(BOB) == env.clock.now()
     assert worker.runtime.placement.requests == ["record_activity"]
     bob.cut()
+    await env.settle()
     assert (presence.active_at(BOB), presence.remaining_grace_s(BOB)) == (None, 5)
     await pass_time(workers, 16)
     assert (lost, presence.sessions(BOB), presence.remaining_grace_s(BOB)) == ([BOB], [], 0)
     await pass_time(workers, 301)
-    assert workers.shared.table.records(BOB) == []
+    assert workers.shared.table.rows(BOB) == ()
 
 
 async def test_a_session_costs_two_changes_and_a_post_none(workers: GossipWorkers) -> None:
@@ -247,5 +248,6 @@ async def test_a_session_costs_two_changes_and_a_post_none(workers: GossipWorker
         await workers.env.call("create_message", BOB, {"content": "hi"}, channel_id=TEXT)
         await show(workers, bob, "online")
         bob.goodbye(1000)
+        await workers.env.settle()
         await pass_time(workers, 61)
-    assert [*workers.shared.table.versions().values()] == [6]
+    assert workers.shared.rows_sent == 6

@@ -9,7 +9,6 @@ from hearth.core.errors import ApiError
 from hearth.core.operations import OPERATIONS, Principal
 from hearth.core.serialization import decode
 from hearth.net.gateway import pump
-from hearth.net.gateway.connection import Gateway
 from hearth.net.gateway.protocol import HEARTBEAT_ACK, HEARTBEAT_TIMEOUT_S
 from hearth.net.gateway.websocket.codec import Payload
 from hearth.net.gateway.websocket.connection import MAX_READ_AHEAD
@@ -70,8 +69,7 @@ async def request(runtime, name, number=0, body_sent=None):
 async def clients(request, gateway_env):
     """Connect Ann and Bob to the process that takes requests."""
     if request.param == "workers":
-        runtime = worker_runtime(gateway_env.runtime, is_partial=False)
-        gateway_env.gateways.append(Gateway(runtime, scale=1000.0))
+        GossipWorkers(gateway_env).add(is_partial=False)
     elif request.param == "cluster":
         GossipWorkers(gateway_env).add()
     ann, bob = [await gateway_env.connect(f"token{id}", gateway=-1) for id in (ANN, BOB)]

@@ -6,13 +6,9 @@ from typing import Any
 import pytest
 
 from hearth.core.permissions import P
-from hearth.core.users.events import FriendPresence
-from hearth.core.users.presence import Presence
-from hearth.net.gateway import ready_user
 from hearth.net.gateway.ready_user import Capability
-from hearth.net.gateway.session import ONLINE
 from tests.support.harness import Client, Gateway, Server, wait_until
-from tests.support.integration.gateway import ANN, BOB, CAT, GUILD_ID, TEXT, CallBarrier, GatewayEnv
+from tests.support.integration.gateway import ANN, BOB, GUILD_ID, TEXT, CallBarrier, GatewayEnv
 from tests.support.integration.guilds import GuildEnv
 
 NOTES, READ_STATES, SETTINGS, DEDUPE, PRIORITIZED = (1 << 0, 1 << 2, 1 << 3, 1 << 4, 1 << 5)
@@ -259,21 +255,6 @@ async def test_a_friend_who_connects_while_ready_is_built_is_online(either: Gate
         d["status"] for t, d in events if t == "PRESENCE_UPDATE" and d["user"]["id"] == str(BOB)
     ]
     assert shown[-1] == "online"
-
-
-async def test_newer_presences_of_friends_replace_older_ones(gateway_env: GatewayEnv) -> None:
-    ann = await gateway_env.connect("token11")
-    busy = Presence(user_id=BOB, status="dnd", activities=b"[]", clients={})
-    with gateway_env.gateway.hub.pending_sessions.watch(ann.session) as arrival:
-        friends_env = gateway_env.runtime.user_aggregate(ANN)
-        received = [FriendPresence(ANN, BOB, busy), FriendPresence(ANN, CAT, busy)]
-        gateway_env.runtime.publish(friends_env, events=received)
-        assert not arrival.is_stale
-        found = ready_user.ReadyUserData(presences={BOB: None})
-        ready_user.add_live_state(
-            gateway_env.runtime, found, ann.session, ONLINE, arrival.presences
-        )
-    assert found.presences == {BOB: busy}
 
 
 async def test_account_changes_while_ready_is_built_are_included(either: GatewayEnv) -> None:

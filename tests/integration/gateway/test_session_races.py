@@ -121,7 +121,7 @@ async def test_disconnecting_while_ready_is_built_leaves_no_session(
     assert gateway_env.gateway.sessions == {}
     assert gateway_env.gateway.connections == {}
     assert not gateway_env.gateway.hub.pending_sessions
-    assert gateway_env.runtime.user_aggregate(BOB).presences == ()
+    assert gateway_env.runtime.presence.sessions(BOB) == []
 
 
 async def test_an_idle_session_keeps_no_ready_event_in_memory(gateway_env: GatewayEnv) -> None:
@@ -214,11 +214,8 @@ async def test_commands_sent_with_identify_run_after_it(gateway_env: GatewayEnv)
 async def test_successive_statuses_keep_their_order(gateway_env: GatewayEnv) -> None:
     ann, bob = await gateway_env.connect("token11"), await gateway_env.connect("token12")
     ann.take()
-    gate = CallBarrier(gateway_env, "presence_audiences")
     bob.say((3, {"status": "idle"}))
-    await gate.reached.wait()
     bob.say((3, {"status": "dnd"}))
-    gate.open()
     await gateway_env.settle()
     assert received_statuses(ann, BOB) == ["idle", "dnd"]
     assert presence_of(gateway_env, BOB) == "dnd"
@@ -228,14 +225,10 @@ async def test_statuses_of_two_sessions_are_sent_in_order(gateway_env: GatewayEn
     ann, desktop = await gateway_env.connect("token11"), await gateway_env.connect("token12")
     phone = await gateway_env.connect("token12")
     ann.take()
-    gate = CallBarrier(gateway_env, "presence_audiences", first=True)
     desktop.say((3, {"status": "dnd"}))
-    await gate.reached.wait()
+    await gateway_env.settle()
     phone.say((3, {"status": "idle"}))
     desktop.goodbye(1000)
-    for _ in range(100):
-        await asyncio.sleep(0)
-    gate.open()
     await gateway_env.settle()
     assert received_statuses(ann, BOB) == ["dnd", "dnd", "idle"]
     assert presence_of(gateway_env, BOB) == "idle"
@@ -249,7 +242,7 @@ async def test_closing_right_after_a_status_change_leaves_no_presence(
     bob.goodbye(1000)
     await gateway_env.settle()
     assert presence_of(gateway_env, BOB) == "offline"
-    assert gateway_env.runtime.user_aggregate(BOB).presences == ()
+    assert gateway_env.runtime.presence.sessions(BOB) == []
 
 
 async def test_too_many_status_changes_leave_no_presence(gateway_env: GatewayEnv) -> None:
@@ -289,7 +282,7 @@ async def test_commands_after_an_invalid_session_are_dropped(gateway_env: Gatewa
     bob.say((6, {"token": "token12", "session_id": "x", "seq": 1}), (3, {"status": "dnd"}))
     await gateway_env.settle()
     assert bob.ops() == [10, 9]
-    assert gateway_env.runtime.user_aggregate(BOB).presences == ()
+    assert gateway_env.runtime.presence.sessions(BOB) == []
 
 
 async def test_member_requests_need_intents(gateway_env: GatewayEnv) -> None:

@@ -357,12 +357,12 @@ async def test_loaded_guilds_in_use_are_not_unloaded(gateway_env: GatewayEnv) ->
     turn.calls += 1
     gateway_env.clock.seconds += 3600
     assert runtime.evict_idle(in_use) == 1
-    assert set(runtime.aggregates) == {GUILD_ID, ANN, BOB}
+    assert set(runtime.aggregates) == {GUILD_ID, ANN}
     turn.calls -= 1
     bob.goodbye(1000)
     await gateway_env.settle()
     gateway_env.clock.seconds += 3600
-    assert runtime.evict_idle(in_use) == 3
+    assert runtime.evict_idle(in_use) == 2
     assert runtime.aggregates == {}
 
 
@@ -388,17 +388,17 @@ def identifying(gateway_env: GatewayEnv, *user_ids: int) -> list[MemoryClient]:
     return clients
 
 
-async def test_log_ins_wait_while_the_presences_of_earlier_ones_are_due(
+async def test_log_ins_wait_for_earlier_ones(
     gateway_env: GatewayEnv,
 ) -> None:
     gateway_env.gateway.login_queue = LoginQueue(1, slot_timeout_s=3600)
-    gate = CallBarrier(gateway_env, "presence_audiences")
+    gate = CallBarrier(gateway_env, "ready_data")
     identifying(gateway_env, BOB)
     await gate.reached.wait()
     ann, cat = identifying(gateway_env, ANN, CAT)
     await wait_until(lambda: CAT in gateway_env.gateway.login_queue._users)
     await gateway_env.runtime.save([], delete=[token_of(CAT)])
-    assert len(gateway_env.gateway.sessions) == 1
+    assert ANN not in gateway_env.gateway.hub.pending_sessions
     gate.open()
     await gateway_env.settle()
     assert ann.names()[0] == "READY"
@@ -410,12 +410,13 @@ async def test_one_user_cannot_stop_other_log_ins(
     gateway_env: GatewayEnv, most: int, hold_s: float
 ) -> None:
     gateway_env.gateway.login_queue = LoginQueue(most, hold_s)
-    gate = CallBarrier(gateway_env, "presence_audiences")
+    gate = CallBarrier(gateway_env, "ready_data")
     async with asyncio.timeout(WAIT_TIMEOUT_S):
         identifying(gateway_env, BOB, BOB, BOB)
-        await wait_until(lambda: len(gateway_env.gateway.sessions) == 3)
-        (ann,) = identifying(gateway_env, ANN)
-        await wait_until(lambda: ann.connection.session)
+        pending = gateway_env.gateway.hub.pending_sessions
+        await wait_until(lambda: len(pending.for_user(BOB)) == 3)
+        identifying(gateway_env, ANN)
+        await wait_until(lambda: ANN in pending)
     gate.open()
     await gateway_env.settle()
 

@@ -204,7 +204,6 @@ INTERNAL = {
     "sweep_authors",
     "withdraw_claimed",
     "confirm_address",
-    "announce_presence",
     "find_presence",
     "end_sessions_of",
     "end_temporary_stay",

@@ -10,7 +10,7 @@ from hearth.core.errors import ApiError
 from hearth.core.guilds.members import Member
 from hearth.core.messages.dms.models import Recipient
 from hearth.core.ports.errors import DatabaseUnavailableError
-from hearth.net.workers import follower, session_transfer, stale_state
+from hearth.net.workers import follower, session_transfer
 from hearth.runtime.aggregate import UNCONFIRMED
 from hearth.runtime.follow_ups import drain_outbox
 from hearth.runtime.runtime import IDLE_TTL_S
@@ -29,7 +29,6 @@ from tests.support.integration.gateway import (
     GUILD_ID,
     GatewayEnv,
     MemoryClient,
-    received_statuses,
 )
 from tests.support.integration.replica_reads import read
 
@@ -160,35 +159,6 @@ async def test_a_lost_join_and_a_lost_name_arrive(
     await worker.confirmed()
     assert (await next_event(cat, "GUILD_CREATE"))["id"] == str(GUILD_ID)
     assert worker.runtime.user(BOB).global_name == "Robert"
-
-
-async def test_users_stay_online_while_the_leader_loads_guilds(
-    group: InProcessMachine, worker: Follower, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(stale_state, "OFFLINE_DELAY_S", 0.0)
-    await group.gateway_env.guild(3000, CAT)
-    await worker.runtime.load_aggregate(3000)
-    lost, bob = await group.follower(2), await worker.connect(BOB)
-    await lost.connect(ANN)
-    await wait_until(lambda: received_statuses(bob, ANN) == ["online"])
-    await lost.cut()
-    lock = await busy_owner(group, worker)
-    await wait_until(lambda: lock._waiters)
-    assert received_statuses(bob, ANN) == []
-    lock.release()
-    await wait_until(lambda: received_statuses(bob, ANN) == ["offline"])
-
-
-async def test_a_presence_of_the_new_leader_is_no_leftover(
-    group: InProcessMachine, worker: Follower, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(stale_state, "OFFLINE_DELAY_S", 0.0)
-    worker.line._resync.__self__._reaper._voice_grace_s = 0.5
-    await worker.connect(BOB)
-    await group.replace_leader()
-    await worker.confirmed()
-    await worker.line.tasks.wait("leftovers")
-    assert BOB in worker.runtime.aggregates[GUILD_ID].snapshot.presences
 
 
 @pytest.mark.parametrize("differs", [False, True])

@@ -7,7 +7,7 @@ import pytest
 
 from hearth.core.errors import ApiError
 from hearth.core.operations import Principal
-from hearth.net.workers import leader, service, stale_state
+from hearth.net.workers import service
 from tests.support.harness import wait_until
 from tests.support.integration.followers import (
     Follower,
@@ -83,10 +83,8 @@ async def test_the_users_of_a_lost_node_go_offline(
     group: InProcessMachine,
     worker: Follower,
     bob: MemoryClient,
-    monkeypatch: pytest.MonkeyPatch,
     with_owner: bool,
 ) -> None:
-    monkeypatch.setattr(stale_state if with_owner else leader, "OFFLINE_DELAY_S", 0.1)
     lost = await group.follower(2)
     await lost.connect(ANN)
     await wait_until(lambda: received_statuses(bob, ANN) == ["online"])
@@ -94,16 +92,16 @@ async def test_the_users_of_a_lost_node_go_offline(
     if with_owner:
         await group.replace_leader()
         await worker.reconnect()
+    group.presence.expire(lost.runtime)
     await wait_until(lambda: received_statuses(bob, ANN) == ["offline"])
     await wait_until(lambda: [*worker.runtime.aggregates[GUILD_ID].snapshot.presences] == [BOB])
 
 
 @pytest.mark.parametrize("seen", ["in READY", "in an event"])
 async def test_a_friend_on_the_node_of_the_leader_goes_offline(
-    group: InProcessMachine, worker: Follower, monkeypatch: pytest.MonkeyPatch, seen: str
+    group: InProcessMachine, worker: Follower, seen: str
 ) -> None:
     """Cat shares no community with Bob. Ann stays online, and two leaders follow each other."""
-    monkeypatch.setattr(stale_state, "OFFLINE_DELAY_S", 0.5)
     for friend in ANN, CAT:
         await group.gateway_env.call("create_relationship", BOB, user_id=friend)
         await group.gateway_env.call("create_relationship", friend, user_id=BOB)
@@ -120,6 +118,7 @@ async def test_a_friend_on_the_node_of_the_leader_goes_offline(
     for _ in range(2):
         await group.replace_leader()
         await worker.reconnect()
+    group.presence.expire(lost.runtime)
     offline: list[int] = []
 
     def note_offline() -> list[int]:
@@ -132,10 +131,9 @@ async def test_a_friend_on_the_node_of_the_leader_goes_offline(
 
 
 async def test_a_friend_goes_offline_for_a_session_that_has_moved(
-    group: InProcessMachine, worker: Follower, monkeypatch: pytest.MonkeyPatch
+    group: InProcessMachine, worker: Follower
 ) -> None:
     """Bob's new worker has started after Cat's login. Ann was never online."""
-    monkeypatch.setattr(stale_state, "OFFLINE_DELAY_S", 0.1)
     for friend in ANN, CAT:
         await group.gateway_env.call("create_relationship", BOB, user_id=friend)
         await group.gateway_env.call("create_relationship", friend, user_id=BOB)
@@ -144,13 +142,14 @@ async def test_a_friend_goes_offline_for_a_session_that_has_moved(
     await lost.connect(CAT)
     before = await worker.connect(BOB)
     heir = await group.follower(3)
+    group.gateway_env.clock.seconds += 5
     bob = MemoryClient(heir.gateway)
     bob.say((6, {"token": f"token{BOB}", "session_id": before.session.id, "seq": before.seq}))
     await next_event(bob, "RESUMED")
     await lost.cut()
     await group.replace_leader()
     await heir.confirmed()
-    await heir.line.tasks.wait("leftovers")
+    group.presence.expire(lost.runtime)
     await heir.reconnect()
     shown = [(int(d["user"]["id"]), d["status"]) for t, d in bob.take() if t == "PRESENCE_UPDATE"]
     assert shown == [(CAT, "offline")]

@@ -11,6 +11,7 @@ import msgspec
 import pytest
 
 from hearth.actions.all import MODULES
+from hearth.actions.users.presence import watch_departures
 from hearth.core.commits import Commit, decode_commit, encode_commit
 from hearth.core.errors import ApiError, ErrorSpec
 from hearth.core.fingerprints import stored_parts
@@ -194,6 +195,8 @@ class AppHarness:
             server.add_follower(**extra, log=FollowerLog(server.stored_messages()))
             share_presence([*server.leaders, server.follower])
         app = cls(server, commits, clock)
+        for leader in app.leaders:
+            watch_departures(leader)
         users = [
             User(id=i, username=name) for i, name in ((ANN, "ann"), (BOB, "bob"), (CAT, "cat"))
         ]

@@ -14,6 +14,7 @@ from hearth.core.guilds.models import Snapshot
 from hearth.core.permissions import P, resolve_permissions
 from hearth.core.serialization import parse_timestamp
 from hearth.core.threads.models import Thread
+from hearth.core.users.events import FriendPresence, SessionsReplace
 from hearth.core.visibility import VisibilityIndex
 from hearth.net.gateway import ready_guild
 from hearth.net.gateway.connection import Gateway
@@ -114,6 +115,22 @@ class EventOracle:
         self.live: dict[tuple[Session, int], dict[str, int]] = {}
         """By session, guild and channel: the first message that arrived without history."""
         gateway.runtime.receivers.insert(0, self.receive)
+        gateway.runtime.presence.guilds.listeners.insert(0, self.receive_presence)
+        send_to_user = gateway.hub.router.send_to_user
+
+        def observe(event: Event, *arguments: Any) -> None:
+            if type(event) is SessionsReplace or (
+                type(event) is FriendPresence and not event.is_hidden
+            ):
+                self.receive_presence(None, event)
+            send_to_user(event, *arguments)
+
+        gateway.hub.router.send_to_user = observe
+
+    def receive_presence(self, home: Aggregate | None, event: Event, quiet: bool = False) -> None:
+        """Process an event that is in no commit."""
+        if not quiet:
+            self.receive(home, None, Commit(0, 0, 0, events=[event]))
 
     def watch(self, home: Aggregate) -> None:
         """Remember the channels that everyone sees now."""

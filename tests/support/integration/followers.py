@@ -23,6 +23,7 @@ from hearth.runtime.bus import MemoryBus
 from hearth.runtime.runtime import Runtime
 from hearth.store.messages.log import LmdbLog
 from hearth.util.tasks import BackgroundTasks
+from tests.support.cluster.presence import SharedPresenceTable
 from tests.support.harness import WAIT_TIMEOUT_S, wait_until
 from tests.support.integration.gateway import ANN, TEXT, GatewayEnv, MemoryClient
 
@@ -51,6 +52,8 @@ class Follower:
         line.gate = asyncio.Event()
         self.runtime = group.make_runtime(group.log, line.bus, line, line.tasks)
         self.gateway = Gateway(self.runtime, scale=1000.0)
+        group.presence.connect(self.runtime)
+        group.stack.callback(group.presence.disconnect, self.runtime)
         line.revoke = self.runtime.tokens.apply_commit
         line.transfers = SessionTransfers(self.gateway, number, line)
 
@@ -102,6 +105,7 @@ class InProcessMachine:
         self.gateway_env, self.folder, self.stack = gateway_env, folder, stack
         self.path = folder / "owner.sock"
         self.epoch = 0
+        self.presence = SharedPresenceTable()
         self.open_log()
         stack.push_async_callback(lambda: self.log.close())
         self._owning = AsyncExitStack()
@@ -139,6 +143,8 @@ class InProcessMachine:
         )
         for close in (tasks.close, owner.close):
             self._owning.push_async_callback(close)
+        self.presence.connect(runtime)
+        self._owning.callback(self.presence.disconnect, runtime)
         await owner.open(0)
         owner._may_have_committed = False  # Tests reconnect the workers before they commit.
         owner.start_serving()

@@ -31,6 +31,7 @@ from hearth.store.images.pool import ImagePool
 from hearth.store.metadata import SqlMetadataStore
 from hearth.util.tasks import BackgroundTasks
 from tests.support.actions.app import FakeClock, RemotePlacement, SerializingBus
+from tests.support.cluster.presence import SharedPresenceTable
 from tests.support.memory_log import MemoryLog
 from tests.support.memory_metadata import memory_store
 from tests.support.memory_stores import MemoryBlobStore
@@ -227,6 +228,10 @@ class GatewayEnv:
             )
         self.gateways = [Gateway(runtime, scale=1000.0) for runtime in self.runtimes]
         self.runtime, self.gateway = self.runtimes[0], self.gateways[0]
+        if runtimes == 2:
+            self.presence = SharedPresenceTable()
+            for runtime in self.runtimes:
+                self.presence.connect(runtime)
 
     @classmethod
     async def build(cls, runtimes: int = 1) -> "GatewayEnv":

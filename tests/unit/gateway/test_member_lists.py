@@ -18,9 +18,8 @@ from hearth.core.guilds.members import Member, member_object
 from hearth.core.guilds.models import Guild, Snapshot
 from hearth.core.guilds.roles import Role
 from hearth.core.permissions import P, resolve_permissions
-from hearth.core.users.events import PresenceUpdate
 from hearth.core.users.models import User
-from hearth.core.users.presence import Presence
+from hearth.core.users.presence import SharedPresence
 from hearth.core.users.subscriptions import GuildSubscription, RowRange
 from hearth.core.visibility import VisibilityIndex, build_visibility
 from hearth.net.gateway.member_lists import sorting
@@ -182,12 +181,7 @@ class RandomActions:
 
     def do(self, save: Sequence[Entity] = (), delete: Sequence[Entity] = ()) -> None:
         """Commit a change and note it for the lists."""
-        tell = [
-            PresenceUpdate(entity.user_id, entity if entity in save else None)
-            for entity in (*save, *delete)
-            if isinstance(entity, Presence)
-        ]
-        commit = self.place.commit(save, delete, tell)
+        commit = self.place.commit(save, delete, [])
         self.followed.apply_commit(commit, {client.user_id for client in self.clients})
         for client in self.clients:
             if client.user_id not in self.place.snapshot.members:
@@ -218,14 +212,7 @@ class RandomActions:
                 bit = P.ADMINISTRATOR if c % 5 == 0 else VIEW
                 self.do([replace(role, permissions=role.permissions ^ bit)])
             case 6 | 7 | 8 if member is not None:
-                status = ("online", "dnd", "")[b % 3]
-                old = there.presences.get(user_id)
-                if status:
-                    self.do(
-                        [Presence(user_id=user_id, status=status, activities=b"[]", clients={})]
-                    )
-                elif old is not None:
-                    self.do((), [old])
+                show(self.place, self.followed, user_id, ("online", "dnd", "")[b % 3])
             case 9:
                 target = [(GUILD, 0), (role.id, 0), (user_id, 1)][c % 3]
                 one = there.channels[CHANNELS[a % len(CHANNELS)]]
@@ -358,12 +345,14 @@ def test_changes_during_an_update_are_included(monkeypatch: pytest.MonkeyPatch) 
         ([play.newcomer(USERS[12])], []),
         ([replace(members[USERS[1]], nick="zoe")], []),
         ([], [members[USERS[3]]]),
-        ([Presence(user_id=USERS[4], status="dnd", activities=b"[]", clients={})], []),
     ]
     for save, delete in changes:
         play.piece()
         assert play.pieces is not None
         play.do(save, delete)
+    play.piece()
+    assert play.pieces is not None
+    show(play.place, play.followed, USERS[4], "dnd")
     play.turn()
     assert play.clients[0].copies
 
@@ -453,10 +442,11 @@ def tell(place: MemoryGuild, followed: MemberListTracker) -> list[str]:
 
 def show(place: MemoryGuild, followed: MemberListTracker, user_id: int, status: str) -> None:
     """Change a member's presence. An empty status means offline."""
-    presence = Presence(user_id=user_id, status=status, activities=b"[]", clients={})
-    save, delete = ([presence], []) if status else ([], [presence])
-    event = PresenceUpdate(user_id, presence if status else None)
-    followed.apply_commit(place.commit(save, delete, [event]), ())
+    if status:
+        place.snapshot.presences[user_id] = SharedPresence(status, b"[]", {})
+    else:
+        place.snapshot.presences.pop(user_id, None)
+    followed.apply_presence(user_id)
 
 
 def test_presences_are_sent_only_to_followers() -> None:

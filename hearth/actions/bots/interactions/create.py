@@ -25,7 +25,6 @@ from hearth.actions.messages.files.attachments import prepare_attachments, store
 from hearth.actions.messages.render import load_message
 from hearth.actions.messages.slow_mode import check_slow_mode
 from hearth.actions.messages.thread_activity import require_unlocked
-from hearth.actions.users.presence import get_presence
 from hearth.core.bots.commands.forms import LOCALES
 from hearth.core.bots.components.submissions import (
     ComponentInput,
@@ -164,10 +163,7 @@ async def _appears_offline(scope: MessageScope, bot_id: int) -> bool:
     """Return whether a bot appears offline. It may just be invisible or about to resume."""
     if bot_id in scope.snapshot.presences:
         return False
-    try:
-        return await get_presence(scope.runtime, bot_id) is None
-    except ApiError:  # The process with the bot's aggregate is unreachable.
-        return False
+    return not await scope.runtime.presence.fetch([bot_id])
 
 
 def _send_to_bot(

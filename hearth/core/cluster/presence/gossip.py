@@ -1,213 +1,221 @@
-"""Anti-entropy gossip that keeps the presence tables of all nodes equal.
+"""Gossip between relays: finds the living ones, and keeps an ordered stream to each of them.
 
-In each round, a node sends its digest, a version and a heartbeat per origin, to two random peers.
-Each responds with its own digest and what the node lacks, and gets what it lacks in return.
-Messages may be lost, repeated or reordered. An origin whose heartbeat stops is removed.
+In each round, a relay exchanges its digest, a heartbeat per relay, with two random neighbors.
+Without a direct connection, a stream goes through the neighbor that brought the newest heartbeat.
+Messages may be lost, repeated or reordered, and no decision depends on a wall clock.
 """
 
-from bisect import bisect
-from collections.abc import Callable, Iterable, Sequence
-from math import inf
+from collections.abc import Callable, Sequence
 from typing import Generic, TypeVar
 
 from msgspec import Struct
+from msgspec.structs import replace
 
 from hearth.core.cluster.nodes import RandomSource
-from hearth.core.cluster.presence.records import OriginDelta, SlotUpdate, TableChanges
-from hearth.core.cluster.presence.table import PresenceTable
 
-Peer = TypeVar("Peer")
+Link = TypeVar("Link")
 
 FANOUT = 2
-ROUND_S = 0.2
-IDLE_ROUND_S = 1.0
-"""The pace while only heartbeats change."""
+ROUND_S = 0.5
 
-BUSY_ROUNDS = 10
-"""Fast rounds after each change."""
+PEER_TIMEOUT_S = 6.0
+"""Silence after which a relay's topics move to the others."""
 
-ORIGIN_TIMEOUT_S = 17.0
-"""Silence that ends an origin. Its clients get as long to resume as after any disconnect."""
+RETRANSMIT_S = 1.0
+MAX_RETRANSMITTED = 256
+MAX_HOPS = 8
 
-QUARANTINE_S = 600.0
-"""How long a removed origin's last heartbeat is kept, so that slower peers cannot revive it."""
+Digest = dict[int, tuple[int, int, int]]
+"""Each relay's heartbeat, the age of that heartbeat in seconds, and its count of people.
 
-PEER_DISCOVERY_TIMEOUT_S = 5.0
-"""A node that hears from nobody for this long after its start assumes that it is alone."""
-
-MAX_UPDATES = 1000
-"""Maximum slots per message, which limits how long one blocks the event loop."""
-
-MAX_RECENT_UPDATES = 64
-"""How many of an origin's newest updates stay in memory, for passing them on cheaply."""
-
-VersionDigest = dict[int, tuple[int, int, int]]
-"""Each origin's version, its heartbeat, and the age of that heartbeat in seconds.
-
-Without the age, each node that starts would give a dead origin a new timeout.
+Without the age, each node that starts would give a dead relay a new timeout.
 """
 
 
 class PresenceMessage(Struct, frozen=True, array_like=True):
-    """One of the three steps of an exchange. The last one has no digest."""
+    """A part of the stream to `target`, or else gossip for whoever receives it."""
 
-    digest: VersionDigest | None
-    deltas: list[OriginDelta] = []
+    source: int
+    run: int
+    """Changes when the node's relay restarts."""
+    target: int = 0
+    epoch: int = 0
+    received: int = 0
+    """Acknowledges this many batches."""
+    start: int = 0
+    batches: list[bytes] = []
+    hops: int = 0
+    digest: Digest = {}
     wants_digest: bool = False
+    is_leaving: bool = False
+    wall_s: int = 0
 
 
-class _OriginState(Struct, gc=False):
-    version: int = 0
-    heartbeat: int = 0
-    heard_at: float = 0.0
-    recent: list[SlotUpdate] = []
+class _Peer(Generic[Link]):
+    def __init__(self) -> None:
+        self.run = self.heartbeat = self.people = self.skew_s = 0
+        self.heard_at = 0.0
+        self.direct: Link | None = None
+        self.detour: Link | None = None
+        self.restart_stream(0)
+
+    def restart_stream(self, epoch: int) -> None:
+        self.epoch, self.received, self.acknowledged = epoch, 0, 0
+        self.unacknowledged: list[bytes] = []
+        self.retransmit_at = 0.0
+        self.owes_ack = False
 
 
-class PresenceGossip(Generic[Peer]):
-    """One node's side of the protocol, and the only writer of its table.
+class PresenceGossip(Generic[Link]):
+    """One relay's side of the protocol. `node` identifies its node across restarts.
 
-    If a write fails, a method raises OSError, and a later round makes up for it.
+    `on_batch` gets each peer's batches once and in order, until `on_reset` reports that the stream
+    starts over and how long the peer has been silent. The peer then learns of the reset too.
     """
 
     def __init__(
         self,
-        table: PresenceTable,
-        now: float,
+        node: int,
         random: RandomSource,
-        on_changes: Callable[[TableChanges], None],
+        transmit: Callable[[Link, PresenceMessage], None],
+        on_batch: Callable[[int, bytes], None],
+        on_reset: Callable[[int, float], None],
     ) -> None:
-        self._table, self._random, self._on_changes = table, random, on_changes
-        versions = table.versions()
-        self._live = {origin: _OriginState(n) for origin, n in versions.items() if n}
-        self._dead: dict[int, _OriginState] = {}
-        self._removing = versions.keys() - self._live.keys()
-        self._ticked_at = now
-        self._uptime_s = 0.0
-        """The clock for timeouts. It skips pauses, in which this node could hear nobody."""
-        self._busy_rounds = BUSY_ROUNDS
-        self._source: Peer | None = None
-        """The one peer from which a backlog is fetched without waiting for the next round."""
-        self._first_digest: VersionDigest | None = None
-        self.is_complete = False
-        """Whether the table has caught up with the cluster since the start."""
+        self._node, self._random = node, random
+        (self._run,) = random.sample(range(1, 1 << 31), 1)
+        self._transmit, self._on_batch, self._on_reset = transmit, on_batch, on_reset
+        self._peers: dict[int, _Peer[Link]] = {}
+        """Includes the dead, so that a slower peer's digest cannot revive them."""
+        self.live: dict[int, _Peer[Link]] = {}
+        self.changes = 0
+        """Grows when a peer enters or leaves `live`."""
+        self.uptime_s = 0.0
+        """The clock for timeouts. It skips pauses, in which this relay could hear nobody."""
+        self._heartbeat = self._people = self._wall_s = 0
 
-    @property
-    def wake_at(self) -> float:
-        """When `tick` is due."""
-        is_busy = self._busy_rounds or self._removing
-        return self._ticked_at + (ROUND_S if is_busy else IDLE_ROUND_S)
+    def tick(self, elapsed_s: float, wall: float, links: Sequence[Link], people: int) -> None:
+        """Run a round."""
+        self.uptime_s += min(elapsed_s, 2 * ROUND_S)
+        self._heartbeat, self._people, self._wall_s = self._heartbeat + 1, people, int(wall)
+        for node, peer in [*self.live.items()]:
+            if self.uptime_s - peer.heard_at > PEER_TIMEOUT_S:
+                self._remove(node, peer)
+            elif peer.unacknowledged and self.uptime_s >= peer.retransmit_at:
+                peer.retransmit_at = self.uptime_s + RETRANSMIT_S
+                self._send(node, peer, 0, peer.unacknowledged[:MAX_RETRANSMITTED])
+            elif peer.owes_ack:
+                self._send(node, peer, 0, [])
+        self.greet(self._random.sample(links, min(FANOUT, len(links))))
 
-    def publish(self, heartbeat: int, delta: OriginDelta) -> bool:
-        """Take the changes of a local process. Return False if it must send all its slots again."""
-        version = delta.updates[-1].version if delta.updates else delta.after
-        if not version:
-            return True
-        self._hear({delta.origin: (version, heartbeat, 0)})
-        self._apply([delta])
-        return delta.origin in self._live and self._live[delta.origin].version >= version
+    def greet(self, links: Sequence[Link], *, is_leaving: bool = False) -> None:
+        """Start an exchange of digests, or say goodbye."""
+        message = replace(self._gossip(), wants_digest=not is_leaving, is_leaving=is_leaving)
+        for link in links:
+            self._transmit(link, message)
 
-    def tick(self, now: float, peers: Sequence[Peer]) -> list[tuple[Peer, PresenceMessage]]:
-        """Start a round, and return the messages to send."""
-        self._uptime_s += min(now - self._ticked_at, 2 * IDLE_ROUND_S)
-        self._ticked_at = now
-        self._busy_rounds = max(0, self._busy_rounds - 1)
-        self._expire()
-        self.is_complete = self.is_complete or self._has_caught_up()
-        targets = self._random.sample(peers, min(FANOUT, len(peers)))
-        self._source = targets[0] if targets else None
-        message = PresenceMessage(self._digest(), wants_digest=True)
-        return [(peer, message) for peer in targets]
+    def send(self, node: int, batch: bytes) -> None:
+        """Append to the stream to a live peer."""
+        peer = self.live[node]
+        if not peer.unacknowledged:
+            peer.retransmit_at = self.uptime_s + ROUND_S + RETRANSMIT_S
+        peer.unacknowledged.append(batch)
+        self._send(node, peer, len(peer.unacknowledged) - 1, [batch])
 
-    def receive(self, peer: Peer, message: PresenceMessage) -> PresenceMessage | None:
-        """Handle a message, and return the response."""
-        digest = message.digest
-        self._hear(digest or {})
-        has_advanced = self._apply(message.deltas)
-        if digest is None:
-            return None
-        if self._first_digest is None:
-            self._first_digest = digest
-        deltas = self._deltas_for(digest)
-        is_full = sum(len(delta.updates) for delta in message.deltas) >= MAX_UPDATES
-        wants_more = has_advanced and is_full and peer == self._source
-        if message.wants_digest or wants_more:
-            return PresenceMessage(self._digest(), deltas, wants_more)
-        return PresenceMessage(None, deltas) if deltas else None
+    def reset_streams(self) -> None:
+        """Start over with all peers."""
+        for node, peer in self.live.items():
+            self._reset(node, peer, peer.epoch + 1)
 
-    def _digest(self) -> VersionDigest:
-        return {
-            origin: (state.version, state.heartbeat, int(self._uptime_s - state.heard_at))
-            for origin, state in self._live.items()
+    def disconnect(self, link: Link) -> None:
+        """Stop using a link as a direct route."""
+        for peer in self._peers.values():
+            if peer.direct == link:
+                peer.direct = None
+
+    def receive(self, link: Link, message: PresenceMessage) -> None:
+        """Handle or forward a message."""
+        node = message.source
+        if message.target not in (0, self._node):
+            if message.hops < MAX_HOPS and (target := self.live.get(message.target)):
+                self._route(target, replace(message, hops=message.hops + 1))
+            return
+        if node == self._node:
+            return
+        peer = self._peers.get(node) or self._peers.setdefault(node, _Peer())
+        if not message.hops:
+            peer.direct = link
+        has_restarted, peer.run = peer.run not in (0, message.run), message.run
+        self._hear(node, peer, 0)
+        if has_restarted:
+            self._reset(node, peer, max(peer.epoch, message.epoch) + 1)
+        if message.target:
+            self._receive_stream(node, peer, message)
+            return
+        peer.skew_s = abs(message.wall_s - self._wall_s)
+        self._merge(link, message.digest)
+        if message.is_leaving:
+            self._remove(node, peer)
+        elif message.wants_digest:
+            self._transmit(link, self._gossip())
+
+    def _gossip(self) -> PresenceMessage:
+        digest = {
+            node: (peer.heartbeat, int(self.uptime_s - peer.heard_at), peer.people)
+            for node, peer in self.live.items()
         }
+        digest[self._node] = self._heartbeat, 0, self._people
+        return PresenceMessage(self._node, self._run, digest=digest, wall_s=self._wall_s)
 
-    def _hear(self, digest: VersionDigest) -> None:
-        for origin, (_, heartbeat, age_s) in digest.items():
-            state = self._live.get(origin)
-            if state is None:
-                dead = self._dead.get(origin)
-                if origin not in self._removing and (dead is None or heartbeat > dead.heartbeat):
-                    self._dead.pop(origin, None)
-                    self._live[origin] = _OriginState(0, heartbeat, self._uptime_s - age_s)
-            elif heartbeat > state.heartbeat:
-                state.heartbeat, state.heard_at = heartbeat, self._uptime_s - age_s
+    def _merge(self, link: Link, digest: Digest) -> None:
+        for node, (heartbeat, age_s, people) in digest.items():
+            if node == self._node:  # Continue from the heartbeat of this node's previous relay.
+                self._heartbeat = max(self._heartbeat, heartbeat)
+                continue
+            peer = self._peers.get(node) or self._peers.setdefault(node, _Peer())
+            if heartbeat > peer.heartbeat:
+                peer.heartbeat, peer.people, peer.detour = heartbeat, people, link
+                self._hear(node, peer, age_s)
 
-    def _apply(self, deltas: Iterable[OriginDelta]) -> bool:
-        """Store the updates that are new and leave no gap. Return whether there were any."""
-        fresh = [
-            OriginDelta(delta.origin, state.version, updates)
-            for delta in deltas
-            if (state := self._live.get(delta.origin)) and delta.after <= state.version
-            if (updates := [update for update in delta.updates if update.version > state.version])
-        ]
-        if not fresh:
-            return False
-        changes = self._table.apply(fresh)
-        for delta in fresh:
-            state = self._live[delta.origin]
-            state.version = delta.updates[-1].version
-            state.recent = (state.recent + delta.updates)[-MAX_RECENT_UPDATES:]
-        self._busy_rounds = BUSY_ROUNDS
-        self._on_changes(changes)
-        return True
+    def _hear(self, node: int, peer: _Peer[Link], age_s: int) -> None:
+        if node in self.live:
+            peer.heard_at = max(peer.heard_at, self.uptime_s - age_s)
+        else:
+            self.live[node], peer.heard_at = peer, self.uptime_s - age_s
+            self.changes += 1
+            self.send(node, b"")  # It must learn of our run and epoch, even if we need nothing.
 
-    def _deltas_for(self, digest: VersionDigest) -> list[OriginDelta]:
-        """Return what a peer lacks. Small lags go first, so a backlog delays no other origin."""
-        lags = sorted(
-            (state.version - known, origin, known)
-            for origin, state in self._live.items()
-            if (known := digest.get(origin, (0, 0, 0))[0]) < state.version
-        )
-        deltas: list[OriginDelta] = []
-        room = MAX_UPDATES
-        for _, origin, known in lags:
-            recent = self._live[origin].recent
-            if start := bisect(recent, known, key=lambda update: update.version):
-                deltas.append(OriginDelta(origin, known, recent[start : start + room]))
-            else:
-                deltas.append(self._table.delta(origin, known, room))
-            room -= len(deltas[-1].updates)
-            if not room:
-                break
-        return deltas
+    def _remove(self, node: int, peer: _Peer[Link]) -> None:
+        del self.live[node]
+        self.changes += 1
+        self._reset(node, peer, peer.epoch + 1)
 
-    def _expire(self) -> None:
-        for origin, state in [*self._live.items()]:
-            if self._uptime_s - state.heard_at > ORIGIN_TIMEOUT_S:
-                self._dead[origin] = self._live.pop(origin)
-                self._removing.add(origin)
-        cutoff = self._uptime_s - QUARANTINE_S
-        self._dead = {origin: dead for origin, dead in self._dead.items() if dead.heard_at > cutoff}
-        for origin in [*self._removing]:
-            changes, is_done = self._table.remove(origin)
-            self._on_changes(changes)
-            if not is_done:
-                break
-            self._removing.remove(origin)
+    def _reset(self, node: int, peer: _Peer[Link], epoch: int) -> None:
+        peer.restart_stream(epoch)
+        if node in self.live:
+            self.send(node, b"")
+        self._on_reset(node, self.uptime_s - peer.heard_at)
 
-    def _has_caught_up(self) -> bool:
-        if self._first_digest is None:
-            return self._uptime_s >= PEER_DISCOVERY_TIMEOUT_S
-        versions = {origin: state.version for origin, state in self._live.items()}
-        return all(
-            versions.get(origin, inf) >= n for origin, (n, _, _) in self._first_digest.items()
-        )
+    def _receive_stream(self, node: int, peer: _Peer[Link], message: PresenceMessage) -> None:
+        if message.epoch > peer.epoch:
+            self._reset(node, peer, message.epoch)
+        peer.owes_ack |= bool(message.batches)
+        if message.epoch < peer.epoch:
+            return
+        if (count := message.received - peer.acknowledged) > 0:
+            del peer.unacknowledged[:count]
+            peer.acknowledged = message.received
+            peer.retransmit_at = self.uptime_s + ROUND_S + RETRANSMIT_S
+        if message.start <= peer.received:
+            for batch in message.batches[peer.received - message.start :]:
+                peer.received += 1
+                if batch:
+                    self._on_batch(node, batch)
+
+    def _send(self, node: int, peer: _Peer[Link], offset: int, batches: list[bytes]) -> None:
+        peer.owes_ack = False
+        position = peer.epoch, peer.received, peer.acknowledged + offset
+        self._route(peer, PresenceMessage(self._node, self._run, node, *position, batches))
+
+    def _route(self, peer: _Peer[Link], message: PresenceMessage) -> None:
+        if (link := peer.detour if peer.direct is None else peer.direct) is not None:
+            self._transmit(link, message)

@@ -6,10 +6,10 @@ Polling needs no state that survives a failure: after any error, the subscriptio
 import asyncio
 import logging
 import secrets
-from collections.abc import Callable, Iterable
+from collections.abc import Iterable
 from contextlib import suppress
 
-from hearth.core.cluster.presence.records import TableChanges
+from hearth.core.cluster.presence.records import signal_topic
 from hearth.core.commits import Commit
 from hearth.core.errors import ApiError
 from hearth.core.guilds.member_lists import member_list_id, visibility_key
@@ -22,28 +22,26 @@ from hearth.net.gateway.session import Session
 from hearth.net.gateway.websocket.codec import Payload
 from hearth.runtime.aggregate import Aggregate
 from hearth.runtime.dispatch import dispatch
-from hearth.runtime.presence.gossiped import GossipDirectory
+from hearth.runtime.presence.uplink import PresenceUplink
 
 logger = logging.getLogger(__name__)
 
-BUSY_POLLS = 8
-"""Polls at the full rate after a sign of change. Gossip may reach the leader later than us."""
+BUSY_POLLS = 1
+"""Further polls after a sign of change. The first one can come too soon after the last flush."""
 
 IDLE_INTERVAL_S = 5.0
-
-MAX_EAGER_GUILDS = 50
-"""Up to this many guilds are polled after any user's change. More guilds share that rate."""
 
 
 class MemberListClient:
     """Runs a poller for each partial replica that has subscribers."""
 
-    def __init__(self, hub: Hub, presence: GossipDirectory) -> None:
-        self._hub = hub
+    def __init__(self, hub: Hub, uplink: PresenceUplink) -> None:
+        self._hub, self._uplink = hub, uplink
         self._pollers: dict[int, _GuildPoller] = {}
         hub.subscriptions.delegate = self._on_subscriptions
         hub.runtime.receivers.append(self._on_commit)
-        presence.listeners.append(self._on_presences)
+        hub.runtime.presence.demands.append(lambda: map(signal_topic, self._pollers))
+        uplink.on_signal = lambda topic: self._wake(topic - signal_topic(0))
 
     def _on_subscriptions(self, guild_id: int, resend: Iterable[Session]) -> None:
         if guild_id not in self._pollers:
@@ -53,33 +51,22 @@ class MemberListClient:
         self._pollers[guild_id].wake()
 
     async def _run(self, guild_id: int) -> None:
+        self._uplink.watch([signal_topic(guild_id)])
         try:
-            await self._pollers[guild_id].run(self._idle_interval_s)
+            await self._uplink.wait([signal_topic(guild_id)])
+            await self._pollers[guild_id].run()
         finally:
             del self._pollers[guild_id]
 
     def _on_commit(
         self, aggregate: Aggregate | None, before: VisibilityIndex | None, commit: Commit
     ) -> None:
-        if not self._pollers or not (commit.save or commit.delete):
-            return
-        if poller := self._pollers.get(commit.aggregate_id):
+        if commit.save or commit.delete:
+            self._wake(commit.aggregate_id)
+
+    def _wake(self, guild_id: int) -> None:
+        if poller := self._pollers.get(guild_id):
             poller.wake()
-
-    def _on_presences(self, changes: TableChanges | None) -> None:
-        if changes is None or changes.visible:
-            self._wake_all()  # Only the leaders know whether these users are members.
-
-    def _wake_all(self) -> None:
-        if len(self._pollers) <= MAX_EAGER_GUILDS:
-            for poller in self._pollers.values():
-                poller.wake()
-
-    def _idle_interval_s(self) -> float:
-        excess = len(self._pollers) / MAX_EAGER_GUILDS - 1
-        if excess <= 0:
-            return IDLE_INTERVAL_S
-        return min(IDLE_INTERVAL_S, excess * subscriptions.FLUSH_INTERVAL_S)
 
 
 class _GuildPoller:
@@ -98,7 +85,7 @@ class _GuildPoller:
         self._out_of_step: set[Session] = set()
         """Sessions that were denied an update, so later ones would not fit their rows."""
 
-    async def run(self, idle_interval_s: Callable[[], float]) -> None:
+    async def run(self) -> None:
         """Poll until the last subscription ends, or the replica is no longer partial."""
         busy_polls = 0
         while wanted := self._wanted():
@@ -113,7 +100,7 @@ class _GuildPoller:
             await asyncio.sleep(subscriptions.FLUSH_INTERVAL_S)
             if busy_polls <= 0:
                 with suppress(TimeoutError):
-                    async with asyncio.timeout(idle_interval_s()):
+                    async with asyncio.timeout(IDLE_INTERVAL_S):
                         await self._woken.wait()
 
     def _wanted(self) -> dict[Session, RemoteSubscription]:

@@ -6,6 +6,7 @@ from math import inf
 
 import msgspec
 
+from hearth.core.cluster.presence.records import Signal, signal_topic
 from hearth.core.commits import Commit
 from hearth.core.users.events import PresenceUpdate
 from hearth.core.users.models import User
@@ -18,7 +19,7 @@ from hearth.net.gateway.member_lists.tracker import (
     SubscriptionState,
 )
 from hearth.runtime.aggregate import Aggregate
-from hearth.runtime.presence.gossiped import GossipDirectory
+from hearth.runtime.presence.uplink import PresenceUplink
 from hearth.runtime.runtime import Runtime
 
 POLLER_TIMEOUT_S = 15.0
@@ -53,6 +54,8 @@ class _GuildLists:
         self._detached: set[_Subscriber] = set()
         self._flushing = asyncio.Lock()
         self._flushed_at = -inf
+        self.is_signaled = False
+        """Whether the workers have been told of a change that is not flushed yet."""
 
     def update(self, poller: _Poller, poll: MemberListPoll) -> None:
         for session_id in poll.removed:
@@ -104,12 +107,12 @@ class _GuildLists:
 class MemberListServer:
     """Answers the operation `poll_member_lists`."""
 
-    def __init__(self, runtime: Runtime, presence: GossipDirectory) -> None:
-        self._runtime = runtime
+    def __init__(self, runtime: Runtime, uplink: PresenceUplink) -> None:
+        self._runtime, self._uplink = runtime, uplink
         self._guilds: dict[Aggregate, _GuildLists] = {}
         runtime.huge_guilds.poll_member_lists = self._poll
         runtime.receivers.append(self._on_commit)
-        presence.guilds.listeners.append(self._on_presences)
+        runtime.presence.guilds.listeners.append(self._on_presence)
 
     async def _poll(self, guild: Aggregate, poll: MemberListPoll) -> list[MemberListEvent] | None:
         if guild not in self._guilds:
@@ -126,6 +129,7 @@ class MemberListServer:
         except Exception:
             self._guilds.pop(guild, None)  # Starting over is better than sending wrong rows.
             raise
+        lists.is_signaled = lists.is_signaled and lists.tracker.has_changes
         events, poller.events = poller.events, []
         return events
 
@@ -149,7 +153,14 @@ class MemberListServer:
             for guild, lists in self._guilds.items():
                 if guild.snapshot is not None and user_id in guild.snapshot.members:
                     lists.tracker.mark_user_changed(user_id)
+                    self._signal(guild, lists)
 
-    def _on_presences(self, guild: Aggregate, events: list[PresenceUpdate]) -> None:
+    def _on_presence(self, guild: Aggregate, event: PresenceUpdate, quiet: bool) -> None:
         if lists := self._guilds.get(guild):
-            lists.tracker.apply_presences([event.id for event in events])
+            lists.tracker.apply_presence(event.id, quiet=quiet)
+            self._signal(guild, lists)
+
+    def _signal(self, guild: Aggregate, lists: _GuildLists) -> None:
+        if not lists.is_signaled:
+            lists.is_signaled = True
+            self._uplink.send(Signal(signal_topic(guild.id)))

@@ -30,7 +30,6 @@ from hearth.net.gateway.ready_guild import Roster
 from hearth.net.gateway.session import LazyPayload, Session
 from hearth.runtime.aggregate import UNCONFIRMED, Aggregate
 from hearth.runtime.dispatch import dispatch
-from hearth.runtime.presence.gossiped import GossipDirectory
 from hearth.runtime.runtime import MAX_CONCURRENT_LOADS
 from hearth.util.batches import Batcher
 
@@ -66,9 +65,9 @@ class PartialReplicas:
     A replica applies every commit, so a member that it holds is always current.
     """
 
-    def __init__(self, gateway: Gateway, presence: GossipDirectory) -> None:
+    def __init__(self, gateway: Gateway) -> None:
         self._gateway, hub = gateway, gateway.hub
-        self._hub, self._runtime, self._presence = hub, hub.runtime, presence
+        self._hub, self._runtime, self._presence = hub, hub.runtime, hub.runtime.presence
         self._demands: dict[Aggregate, _Demand] = {}
         """The replicas that may hold members whom nobody needs."""
         self._rosters = Rosters(hub.runtime)
@@ -274,13 +273,15 @@ class PartialReplicas:
                 await asyncio.sleep(RETRY_DELAY_S)
 
     async def _send_chunk(self, session: Session, request: MemberRequestResult, index: int) -> None:
+        if request.presences and session.intents & ready.PRESENCES:
+            await self._presence.load(ready.chunk_user_ids(request, index))
         replica = await self.load_member(request.guild_id, session.user_id)
         rows = await self._fetch(replica, ready.chunk_user_ids(request, index))
         if replica.snapshot is None or not replica.snapshot.can_access(session.user_id):
             rows = MemberRows()
         users = {user.id: user for user in rows.users}
         members = {m.user_id: member_object(m, users[m.user_id]) for m in rows.members}
-        presences = self._presence.get_many(members if request.presences else ())
+        presences = {i: p for i in members if request.presences and (p := self._presence.get(i))}
         # A lazy event stays out of the session journal, which a million members would flood.
         build = partial(ready.build_chunk, session, request, index, members, presences)
         self._hub.send(session, build() if ready.chunk_count(request) == 1 else LazyPayload(build))

@@ -1,1 +1,1 @@
-"""Presence in a cluster: carries gossip between processes, and turns it into gateway events."""
+"""Carries presence between processes and nodes."""

@@ -6,30 +6,30 @@ from pathlib import Path
 
 import msgspec
 
-from hearth.net.cluster.presence.relay import RELAY_SOCKET, OriginReport, RelayNotice
+from hearth.core.cluster.presence.records import RelayNotice
+from hearth.net.cluster.presence.relay import RELAY_SOCKET, ProcessReport
 from hearth.net.workers.connection import FrameKind, RpcConnection
-from hearth.runtime.presence.gossiped import GossipDirectory
+from hearth.runtime.presence.uplink import PresenceUplink
 
 HEARTBEAT_INTERVAL_S = 1.0
-RETRY_DELAY_S = 0.2
+RETRY_DELAY_S = 0.1
 
-BATCH_WINDOW_S = 0.02
-"""Changes within this time share a write to the table."""
+BATCH_WINDOW_S = 0.005
+"""Requests within this time share a report."""
 
 _decode_notice = msgspec.msgpack.Decoder(RelayNotice).decode
 
 
 class RelayClient:
-    """Sends the records of `directory` to the relay, and tells it when the table has changed."""
+    """Carries the messages between `uplink` and the relay."""
 
-    def __init__(self, data: Path, directory: GossipDirectory) -> None:
-        self._path, self._directory = data / RELAY_SOCKET, directory
-        self._heartbeat = 0
+    def __init__(self, data: Path, uplink: PresenceUplink, origin: int) -> None:
+        self._path, self._uplink, self._origin = data / RELAY_SOCKET, uplink, origin
         self._wake = asyncio.Event()
-        directory.on_published = self._wake.set
+        uplink.on_requests = self._wake.set
 
     async def run(self) -> None:
-        """Stay connected until canceled. The table remains readable between two relays."""
+        """Stay connected until canceled."""
         loop = asyncio.get_running_loop()
         while True:
             with suppress(OSError):
@@ -41,27 +41,24 @@ class RelayClient:
                     await self._report(relay)
                 finally:
                     relay.abort()
-            self._directory.is_complete = False
+            self._uplink.disconnect()
             await asyncio.sleep(RETRY_DELAY_S)
 
     async def _report(self, relay: RpcConnection) -> None:
-        loop, origin = asyncio.get_running_loop(), self._directory.origin
-        sent, beat_at = 0, 0.0
+        loop, beat_at = asyncio.get_running_loop(), 0.0
         while relay.is_open:
-            if loop.time() >= beat_at:
+            if is_due := loop.time() >= beat_at:
                 beat_at = loop.time() + HEARTBEAT_INTERVAL_S
-                self._heartbeat += 1
-                self._directory.sweep()
+                self._uplink.sweep()
             self._wake.clear()
-            report = OriginReport(self._heartbeat, origin.delta(sent))
-            relay.send(FrameKind.CALL, msgspec.msgpack.encode(report))
-            sent = origin.version
+            if (requests := self._uplink.take_requests()) or is_due:
+                relay.send(
+                    FrameKind.CALL, msgspec.msgpack.encode(ProcessReport(self._origin, requests))
+                )
             await asyncio.sleep(BATCH_WINDOW_S)
             with suppress(TimeoutError):
                 async with asyncio.timeout_at(beat_at):
                     await self._wake.wait()
 
     def _on_notice(self, relay: RpcConnection, kind: FrameKind, number: int, data: bytes) -> None:
-        notice = _decode_notice(data)
-        self._directory.is_complete = notice.is_complete
-        self._directory.apply(notice.changes)
+        self._uplink.receive(_decode_notice(data))

@@ -57,6 +57,7 @@ class CallerLookup:
         return None
 
     async def _ask(self, user_id: int, token: bytes) -> KnownCaller | None:
+        await self._runtime.presence.load([user_id])
         session_ids = [each.session_id for each in self._runtime.presence.sessions(user_id)]
         locations = await self._locations.find(session_ids) if session_ids else ()
         with ExitStack() as stack:

@@ -93,8 +93,7 @@ class SessionRestorer:
         """Resume the voice states, presence and subscriptions of a session that is ours now."""
         hub, session, checkpoint = self._hub, arrival.session, arrival.checkpoint
         arrival.activate(i for _, i in arrival.topics if self._is_in_call(arrival, i))
-        if hub.gossip is not None:
-            hub.gossip.catch_up(session, checkpoint.wall)
+        hub.presences.catch_up(session, checkpoint.wall)
         for call in arrival.lost_calls:
             self._runtime.tasks.start(self._rejoin(arrival, call), name="rejoin-voice")
 

@@ -122,10 +122,10 @@ class SubscriptionManager:
             guild.tracker.invalidate_access()
             self._schedule_flush(guild_id)
 
-    def apply_presences(self, guild_id: int, user_ids: Iterable[int]) -> None:
-        """Record presence changes that came by gossip."""
+    def apply_presence(self, guild_id: int, user_id: int, *, quiet: bool) -> None:
+        """Record that a member's presence has changed."""
         if guild := self.guilds.get(guild_id):
-            guild.tracker.apply_presences(user_ids)
+            guild.tracker.apply_presence(user_id, quiet=quiet)
             self._schedule_flush(guild_id)
 
     def apply_commit(self, commit: Commit) -> None:

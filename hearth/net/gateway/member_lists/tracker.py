@@ -15,7 +15,7 @@ from hearth.core.guilds.member_lists import visibility_key
 from hearth.core.guilds.members import Member
 from hearth.core.guilds.models import Snapshot
 from hearth.core.users.events import friend_presence
-from hearth.core.users.presence import Presence, presence_object
+from hearth.core.users.presence import presence_object
 from hearth.core.users.subscriptions import GuildSubscription
 from hearth.core.visibility import VisibilityIndex, visible_channels
 from hearth.net.gateway.member_lists.rows import (
@@ -200,12 +200,8 @@ class MemberListTracker:
         for entity in (*commit.save, *commit.delete):
             if isinstance(entity, Member) and entity.user_id in users:
                 self._access_changed = True
-            if (self.lists or self._is_sorting) and isinstance(entity, Member | Presence):
+            if (self.lists or self._is_sorting) and isinstance(entity, Member):
                 self._dirty[entity.user_id] = None
-        if self.lists or self.members:
-            for event in commit.events:
-                if event.name == "PRESENCE_UPDATE" and event.to == "guild":
-                    self._presence_changes[event.user_id] = None
         if commit.changes_visibility:
             self._access_changed = True
 
@@ -214,12 +210,11 @@ class MemberListTracker:
         if self.lists or self._is_sorting:
             self._dirty[user_id] = None
 
-    def apply_presences(self, user_ids: Iterable[int]) -> None:
-        """Record presence changes that came by gossip instead of in a commit."""
-        for user_id in user_ids:
-            self.mark_user_changed(user_id)
-            if self.lists or self.members:
-                self._presence_changes[user_id] = None
+    def apply_presence(self, user_id: int, *, quiet: bool = False) -> None:
+        """Record that a member's presence has changed. If `quiet`, only the lists show it."""
+        self.mark_user_changed(user_id)
+        if (self.lists or self.members) and not quiet:
+            self._presence_changes[user_id] = None
 
     # Flushing
 

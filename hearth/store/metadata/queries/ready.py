@@ -54,10 +54,7 @@ _PROBE_QUERIES = [
     *_LIST_QUERIES.values(),
     *(_exists_query(kind, tables) for kind, tables in _ROWS.items()),
 ]
-_AUDIENCE_QUERIES = [
-    _LIST_QUERIES[_GUILDS],
-    _exists_query(_RELATIONSHIPS, ["relationships", "recipients"]),
-]
+
 
 _TOKEN_OWNERS = (
     "FROM tokens t LEFT JOIN applications a ON a.bot_id = t.user_id"
@@ -156,21 +153,5 @@ class ReadyQueries(BaseQueries):
             condition, ids = connection.in_condition("user_id", requested)
             rows = connection.bulk(["user_id", column], f"FROM {table} WHERE {condition}", [ids])
             return [(user_id, key) for user_id, key in rows]
-
-        return await self._database.read(read)
-
-    async def presence_audiences(
-        self, user_ids: Iterable[int]
-    ) -> dict[int, tuple[list[int], list[int]]]:
-        requested = list(user_ids)
-
-        def read(connection: SqlConnection) -> dict[int, tuple[list[int], list[int]]]:
-            probed = {i: IdsByKind() for i in requested} | _probe_tables(
-                _AUDIENCE_QUERIES, connection, requested
-            )
-            watching = load_presence_watchers(
-                connection, [i for i, kinds in probed.items() if _RELATIONSHIPS in kinds]
-            )
-            return {i: (kinds.get(_GUILDS, []), watching.get(i, [])) for i, kinds in probed.items()}
 
         return await self._database.read(read)

@@ -46,10 +46,10 @@ async def test_a_lost_change_to_a_member_who_is_not_held_is_noticed(
     assert INVALID_SESSION in bob.ops()
 
 
-async def test_presences_reach_the_lists_of_a_worker_with_too_many_guilds_to_wake(
+async def test_a_presence_wakes_an_idle_member_list(
     worker: ClusterWorker, bob: MemoryClient, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    for name, value in ("MAX_EAGER_GUILDS", 0.5), ("BUSY_POLLS", 0), ("IDLE_INTERVAL_S", 3600):
+    for name, value in ("BUSY_POLLS", 0), ("IDLE_INTERVAL_S", 3600):
         monkeypatch.setattr(list_client, name, value)
     monkeypatch.setattr(subscriptions, "FLUSH_INTERVAL_S", 0.01)
     bob.say((14, {"guild_id": str(GUILD_ID), "channels": {str(TEXT): [[0, 9]]}}))

@@ -1,22 +1,28 @@
-"""Shows a worker's users the presences of their contacts: friends, and partners in open DMs."""
+"""Shows local users the presences of their contacts: friends, and partners in open DMs."""
 
 import asyncio
-from collections.abc import Collection, Iterable
+from collections.abc import Collection
 from itertools import islice, permutations
 
 from hearth.core.commits import Commit
 from hearth.core.messages.dms.models import Recipient
 from hearth.core.ports.errors import DatabaseUnavailableError
-from hearth.core.users.events import FriendPresence
-from hearth.core.users.presence import Presence
+from hearth.core.users.events import FriendPresence, RelationshipAdd
+from hearth.core.users.presence import SharedPresence
 from hearth.core.users.relationships import Relationship, RelationshipType
 from hearth.core.visibility import VisibilityIndex
-from hearth.net.gateway.hub import Hub
+from hearth.net.gateway.presence.ports import SessionHub
+from hearth.net.gateway.session import Session
 from hearth.runtime.aggregate import Aggregate
-from hearth.runtime.presence.gossiped import GossipDirectory
 
 BATCH_SIZE = 128
 RETRY_DELAY_S = 1.0
+
+_OUTDATED = SharedPresence("", b"", {})
+"""Differs from every presence, so the next reload sends one."""
+
+_NO_CONTACTS: dict[int, SharedPresence | None] = {}
+"""Shared: never change it."""
 
 
 class ContactPresences:
@@ -25,9 +31,9 @@ class ContactPresences:
     A commit that may end a contact suspends it at once, until the database has been asked again.
     """
 
-    def __init__(self, hub: Hub, directory: GossipDirectory) -> None:
-        self._hub, self._runtime, self._directory = hub, hub.runtime, directory
-        self._shown: dict[int, dict[int, Presence | None]] = {}
+    def __init__(self, hub: SessionHub) -> None:
+        self._hub, self._runtime, self._directory = hub, hub.runtime, hub.runtime.presence
+        self._shown: dict[int, dict[int, SharedPresence | None]] = {}
         """The last presence sent to each local user, by contact."""
         self._viewers: dict[int, set[int]] = {}
         """The local users who see each contact. Suspended ones are missing."""
@@ -35,16 +41,19 @@ class ContactPresences:
         self._reloading: asyncio.Task[None] | None = None
         self._runtime.receivers.append(self._on_commit)
         self._runtime.cache_hooks.append(self._suspend_all)
+        self._directory.demands.append(self._viewers.keys)
 
-    def watch(self, user_id: int, contact_ids: Collection[int]) -> dict[int, Presence | None]:
+    def watch(self, user_id: int, contact_ids: Collection[int]) -> dict[int, SharedPresence | None]:
         """Set a user's contacts, and return their presences. Known sessions get the differences."""
-        before, online = self._shown.get(user_id), self._directory.get_many(contact_ids)
+        before = self._shown.get(user_id)
         self.forget(user_id)
-        shown = self._shown[user_id] = {i: online.get(i) for i in contact_ids}
+        self._directory.prefetch(contact_ids)
+        shown = {i: self._directory.get(i) for i in contact_ids}
+        self._shown[user_id] = shown or _NO_CONTACTS
         for contact_id, presence in shown.items():
             self._viewers.setdefault(contact_id, set()).add(user_id)
             if before is not None and before.get(contact_id) != presence:
-                self._hub.router.send_to_user(FriendPresence(user_id, contact_id, presence), None)
+                self._send(user_id, contact_id)
         return dict(shown)
 
     def follow(self, user_id: int) -> None:
@@ -52,7 +61,7 @@ class ContactPresences:
         if user_id not in self._shown:
             self._reload_later(user_id)
 
-    async def current(self, user_id: int) -> dict[int, Presence | None]:
+    async def current(self, user_id: int) -> dict[int, SharedPresence | None]:
         """Return the presences of a user's contacts, once no contact is in doubt."""
         while self._reloading is not None and not self._reloading.done():
             await asyncio.wait([self._reloading])
@@ -63,22 +72,39 @@ class ContactPresences:
         for contact_id in self._shown.pop(user_id, ()):
             self._suspend(user_id, contact_id)
 
-    def refresh(self, user_ids: Iterable[int] | None) -> None:
-        """Reread some users' presences, or everyone's, and send those that have changed."""
-        viewers = self._viewers
-        contact_ids = [*viewers] if user_ids is None else [i for i in user_ids if i in viewers]
-        online = self._directory.get_many(contact_ids)
-        for contact_id in contact_ids:
-            presence = online.get(contact_id)
-            for user_id in viewers[contact_id]:
-                if self._shown[user_id][contact_id] != presence:
-                    self._shown[user_id][contact_id] = presence
-                    event = FriendPresence(user_id, contact_id, presence)
-                    self._hub.router.send_to_user(event, None)
+    def refresh(self, contact_id: int, *, quiet: bool) -> None:
+        """Send a user's presence to their contacts, if it has changed."""
+        if viewers := self._viewers.get(contact_id):
+            presence = self._directory.get(contact_id)
+            for user_id in [i for i in viewers if self._shown[i][contact_id] != presence]:
+                self._shown[user_id][contact_id] = presence
+                if not quiet:
+                    self._send(user_id, contact_id)
+
+    def repeat(self, session: Session, contact_id: int) -> None:
+        """Send a session a contact's presence again."""
+        if session.user_id in self._viewers.get(contact_id, ()):
+            self._send(session.user_id, contact_id, [session])
+
+    def _send(self, user_id: int, contact_id: int, sessions: list[Session] | None = None) -> None:
+        presence = self._directory.get(contact_id)
+        event = FriendPresence(user_id, contact_id, presence and presence.for_user(contact_id))
+        self._hub.router.send_to_user(event, None, sessions)
 
     def _on_commit(
         self, aggregate: Aggregate | None, before: VisibilityIndex | None, commit: Commit
     ) -> None:
+        if not (commit.save or commit.delete):
+            return
+        for event in commit.events:
+            # A new friend's presence follows, even if an open DM has shown it before.
+            if (
+                isinstance(event, RelationshipAdd)
+                and event.relationship.type == RelationshipType.FRIEND
+            ):
+                friend_id = int(event.relationship.id)
+                if friend_id in (shown := self._shown.get(event.user_id, _NO_CONTACTS)):
+                    shown[friend_id] = shown[friend_id] and _OUTDATED
         for rows, is_saved in ((commit.save, True), (commit.delete, False)):
             for row in rows:
                 if isinstance(row, Relationship):
@@ -89,6 +115,13 @@ class ContactPresences:
                     user_ids = {row.user_id, *(snapshot.recipients if snapshot else ())}
                     if len(user_ids) <= 2:
                         self._recheck(user_ids, may_end=not (is_saved and row.open))
+                        self._skip_current(user_ids)
+
+    def _skip_current(self, user_ids: set[int]) -> None:
+        """Send only later changes to new DM partners, whose clients fetch the current presence."""
+        for user_id, contact_id in permutations(user_ids, 2):
+            if (shown := self._shown.get(user_id)) is not None and contact_id not in shown:
+                self._shown[user_id] = shown | {contact_id: self._directory.get(contact_id)}
 
     def _recheck(self, user_ids: set[int], *, may_end: bool) -> None:
         for user_id, contact_id in permutations(user_ids, 2) if may_end else ():
@@ -126,6 +159,7 @@ class ContactPresences:
                 self._stale.update(batch)
                 await asyncio.sleep(RETRY_DELAY_S)
                 continue
+            await self._directory.load([i for contact_ids in found for i in contact_ids])
             for user_id, contact_ids in zip(batch, found, strict=True):
                 if user_id in self._hub.by_user and user_id not in self._stale:
                     self.watch(user_id, contact_ids)

@@ -1,0 +1,1 @@
+"""Publishes the presence of sessions, and decides who sees whose."""

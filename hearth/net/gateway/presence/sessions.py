@@ -1,0 +1,145 @@
+"""Publishes a process's sessions, and turns changes in the directory into their events."""
+
+import asyncio
+from collections.abc import Callable, Collection
+from functools import partial
+from operator import attrgetter
+
+from hearth.actions.users.presence import watch_departures
+from hearth.core.cluster.presence.records import PresenceRecord
+from hearth.core.operations import OPERATIONS, Principal
+from hearth.core.users.events import PresenceUpdate, SessionsReplace
+from hearth.core.users.presence import (
+    MAX_PRESENCE_BATCH,
+    PresencePut,
+    SessionPresence,
+    session_object,
+)
+from hearth.net.gateway import audience
+from hearth.net.gateway.presence.catch_up import CatchUp
+from hearth.net.gateway.presence.contacts import ContactPresences
+from hearth.net.gateway.presence.ports import SessionHub
+from hearth.net.gateway.protocol import HEARTBEAT_TIMEOUT_S
+from hearth.net.gateway.session import Session
+from hearth.runtime.aggregate import Aggregate
+from hearth.runtime.rate_limits import count_call
+from hearth.util.batches import Batcher
+
+_last_change = attrgetter("session_id", "claim", "put")
+
+
+class PresenceHandler:
+    """The hub's side of presence."""
+
+    def __init__(self, hub: SessionHub) -> None:
+        self._hub, self._runtime, self._directory = hub, hub.runtime, hub.runtime.presence
+        self.contacts = ContactPresences(hub)
+        self._queue = Batcher[Callable[[], None]](
+            hub.runtime.tasks, "presences", MAX_PRESENCE_BATCH
+        )
+        """Sessions can end in the middle of a fan-out, which must not start another one."""
+        watch_departures(hub.runtime)
+        self._directory.listeners.append(self._on_sessions)
+        self._directory.demands.append(hub.by_user.keys)
+        self._directory.guilds.listeners.append(self._send_to_guild)
+        self._directory.guilds.is_small = lambda snapshot: (
+            snapshot.member_count <= audience.LARGE_GUILD_THRESHOLD
+        )
+
+    # This process's sessions
+
+    async def load(self, session: Session, guilds: Collection[Aggregate]) -> None:
+        """Wait for the presences in an arriving session's guilds, and its user's other sessions."""
+        if self._directory.uplink is not None:
+            await self._directory.load([session.user_id])
+            # A replica that came with all members also came with the leader's presences.
+            empty = (g.id for g in guilds if g.snapshot and g.snapshot.summary is not None)
+            await self._directory.guilds.wait(empty)
+
+    def announce(
+        self, session: Session, *, gone: bool = False, quiet: bool = False
+    ) -> asyncio.Future[None]:
+        """Publish a session's presence, or that it is `gone`. Never cancel the result."""
+        last_seen_ms = 0
+        if gone and session in self._hub.detached:  # It has not ended, but has lost its client.
+            silent_s = self._runtime.clock.now() - session.detached_at + HEARTBEAT_TIMEOUT_S
+            last_seen_ms = self._runtime.wall_ms() - int(silent_s * 1000)
+        return self._later(partial(self._report, session, last_seen_ms, gone=gone, quiet=quiet))
+
+    def update(self, session: Session, caller: Principal, put: PresencePut) -> None:
+        """Handle opcode 3. Raises `ApiError` above the rate limit."""
+        runtime, operation = self._runtime, OPERATIONS["update_presence"]
+        if put.is_visible or not session.presence.is_visible:  # Hiding must always work.
+            count_call(runtime, runtime.null_aggregate, operation.bucket, operation.rate, caller, 0)
+        session.presence = put
+        known = [other.put for other in self._directory.sessions(session.user_id)]
+        if known != [put] and self._hub.sessions.get(session.id) is session:
+            self._report(session)
+        if not put.afk:
+            self._directory.record_activity(session.user_id)
+
+    def set_member(self, user_id: int, guild_id: int, *, is_member: bool) -> None:
+        """Show a user to a guild that they have joined, or stop when they have left."""
+        self._later(partial(self._directory.set_member, user_id, guild_id, is_member=is_member))
+
+    def show_in_other_shards(self, session: Session, guild_ids: Collection[int]) -> None:
+        """Show a bot in all its guilds. With workers, each shard shows it in its own."""
+        if self._directory.uplink is None:
+            for guild_id in {*guild_ids}.difference(session.guilds):
+                self.set_member(session.user_id, guild_id, is_member=True)
+
+    def release(self, session: Session) -> None:
+        """Let go of a session that has left the hub. It stays online if it moves to another one."""
+        self._later(partial(self._directory.release, session.user_id, session.id))
+        if session.user_id not in self._hub.by_user:
+            self.contacts.forget(session.user_id)
+
+    def catch_up(self, session: Session, since_wall: float) -> None:
+        """Send a session from another process the presences that changed since a Unix time."""
+        self.contacts.follow(session.user_id)
+        if (uplink := self._directory.uplink) is not None:
+            running = CatchUp(self._hub, self.contacts, uplink, session, since_wall).run()
+            self._runtime.tasks.start(running, name="presence-catch-up")
+
+    def _later(self, step: Callable[[], None]) -> asyncio.Future[None]:
+        return self._queue.add(step, _run_steps)
+
+    def _report(
+        self, session: Session, last_seen_ms: int = 0, *, gone: bool = False, quiet: bool = False
+    ) -> None:
+        user_id, put = session.user_id, None if gone else session.presence
+        sessions = self._hub.by_user.get(user_id, ())
+        guild_ids = [cohort.guild_id for each in sessions for cohort in each.cohorts]
+        self._directory.report(
+            SessionPresence(user_id, session.id, session.client, put, quiet),
+            guild_ids if sessions else None,
+            connected=session not in self._hub.detached,
+            last_seen_ms=last_seen_ms,
+        )
+        self._directory.prefetch([user_id])
+        self.contacts.follow(user_id)
+
+    # Events
+
+    def _send_to_guild(self, aggregate: Aggregate, event: PresenceUpdate, quiet: bool) -> None:
+        hub = self._hub
+        if guild := hub.guilds.get(aggregate.id):
+            if not quiet and audience.has_presence_listeners(guild):
+                hub.router.send_to_guild(event, aggregate, guild)
+                hub.pump.wake()
+            hub.subscriptions.apply_presence(aggregate.id, event.id, quiet=quiet)
+
+    def _on_sessions(
+        self, user_id: int, before: list[PresenceRecord], after: list[PresenceRecord], quiet: bool
+    ) -> None:
+        # A user's only session knows its own presence.
+        has_others = after and max(len(before), len(after)) > 1 and user_id in self._hub.by_user
+        if has_others and [*map(_last_change, before)] != [*map(_last_change, after)]:
+            sessions = [session_object(record.presence) for record in after]
+            self._hub.router.send_to_user(SessionsReplace(user_id, sessions), None)
+        self.contacts.refresh(user_id, quiet=quiet)
+
+
+async def _run_steps(steps: list[Callable[[], None]]) -> None:
+    for step in steps:
+        step()
