@@ -109,9 +109,9 @@ async def _run_evening(
         idle = await meter.idle_ms_per_s()
         actions = await meter.actions_ms_per_s(crowd, seconds, idle)
         grown = [now - was for was, now in zip(empty_bytes, meter.memory_bytes(), strict=True)]
-    empty = await meter.idle_ms_per_s()  # Before the logins, startup jobs would count.
-    costs = [ms + max(0, now - was) for ms, was, now in zip(actions, empty, idle, strict=True)]
-    parts = {"empty": empty, "idle": idle, "actions": actions}
+    # The workers' idle work comes from sessions. That of leaders and engines is mostly fixed.
+    costs = [actions[0], actions[1] + idle[1], *actions[2:]]
+    parts = {"idle": idle, "actions": actions}
     detail = {name: [*map(round, values)] for name, values in parts.items()}
     progress(f"  CPU ms/s: {detail}")
     people = len(population.tokens)
