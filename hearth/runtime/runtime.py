@@ -241,7 +241,7 @@ class Runtime:
         """Called after each message log batch."""
         self.write_hooks: list[Callable[[Sequence[object]], None]] = []
         """Called with the rows that this process has tried to save or delete."""
-        self.cache_hooks: list[Callable[[], None]] = []
+        self.cache_hooks: list[Callable[[Collection[int] | None], None]] = []
         """Called by `clear_caches`."""
         self.load_hooks: list[Callable[[Aggregate], None]] = []
         """Called before `on_loaded`, to add derived state to the snapshot."""
@@ -671,6 +671,7 @@ class Runtime:
         """Apply a change in every process and notify clients, without storing it.
 
         Use this for changes that are already stored, or are transient, such as typing.
+        A stored change to users or tokens needs `account_guard` around both steps.
         """
         epoch = self.require_led(aggregate) if aggregate.id else 0
         self._publish(aggregate, epoch, save, delete, events)
@@ -826,7 +827,7 @@ class Runtime:
     def clear_caches(self, user_ids: Collection[int] | None = None) -> None:
         """Invalidate the caches that grant access, because a change may have been missed.
 
-        With `user_ids`, other users' tokens are known to be unchanged.
+        With `user_ids`, other users' tokens and contacts are known to be unchanged.
         """
         self.tokens.clear(user_ids)
         self.applications.clear()
@@ -835,7 +836,7 @@ class Runtime:
         self.sanctions.clear()
         self.mentions.keywords.clear()
         for hook in self.cache_hooks:
-            hook()
+            hook(user_ids)
 
     def _apply_to_replica(self, replica: Aggregate, commit: Commit) -> None:
         expected = replica.version + 1

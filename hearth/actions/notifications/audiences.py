@@ -57,7 +57,7 @@ class AudienceCache:
         """Whether anyone on the server can be notified."""
         runtime.write_hooks.append(self._record_changes)
         runtime.receivers.append(lambda _aggregate, _before, commit: self._on_commit(commit))
-        runtime.cache_hooks.append(self._invalidate_all)
+        runtime.cache_hooks.append(lambda _: self._invalidate_all())
 
     async def refresh(self) -> None:
         """Update `has_recipients`."""

@@ -18,7 +18,7 @@ from hearth.actions.users.auth.login import reauthenticate
 from hearth.actions.users.auth.registration import links_created_by
 from hearth.actions.users.auth.revoked_sessions import revocation_rows
 from hearth.actions.webhooks.webhooks import revoke_webhook
-from hearth.core.commits import Entity
+from hearth.core.commits import Commit, Entity
 from hearth.core.errors import ACCOUNT_DISABLED, INVALID_ACCOUNT_TYPE, OWNS_GUILDS, ApiError
 from hearth.core.events.base import Event
 from hearth.core.imports.claims.models import ANONYMIZED, ERASED
@@ -170,10 +170,12 @@ async def _set_account_state(
     tokens = [] if state == ACTIVE else await runtime.metadata.user_tokens(user_id)
     extra_rows = [*conditions, replace(account, disabled=state), *revocation_rows(runtime, tokens)]
     links = [] if state == ACTIVE else await links_created_by(runtime, user_id)
-    await runtime.commit(aggregate, [], [*tokens, *links], [], extra_rows)
-    if SUSPENDED in (account.disabled, state):
+    affects_bots = SUSPENDED in (account.disabled, state)
+    applications = await runtime.metadata.owned_applications(user_id) if affects_bots else []
+    async with runtime.account_guard(Commit(user_id, 0, 0, applications)):
+        await runtime.commit(aggregate, [], [*tokens, *links], [], extra_rows)
         # Bot tokens stay stored, so they work again when the owner is re-enabled.
-        for application in await runtime.metadata.owned_applications(user_id):
+        for application in applications:
             paused = await runtime.metadata.user_tokens(application.bot_id)
             if state == SUSPENDED:
                 runtime.publish(aggregate, delete=paused)

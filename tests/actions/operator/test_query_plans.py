@@ -29,10 +29,10 @@ QUEUES = {"author_sweeps"}
 """Tables that hold only unfinished work."""
 
 WORK_LISTS = QUEUES | {"alerts", "ban_sweeps", "cursors", "guild_exports", "harvests", "objections"}
-WORK_LISTS |= {"open_polls", "origins", "retention_rules"}
+WORK_LISTS |= {"open_polls", "origins", "outbox", "retention_rules"}
 """Tables with a row for each piece of a job's work, as opposed to each account or channel."""
 
-SERVICES = {"unread", "attachments", "search", "crossposts", "notifications", "copies", "imports"}
+SERVICES = {"unread", "attachments", "crossposts", "notifications", "copies", "imports"}
 SERVICES |= {"alerts", "digests"}
 """Jobs that never return."""
 
@@ -85,6 +85,7 @@ async def test_a_takeover_scans_no_large_table(app: AppHarness, tmp_path: Path) 
     runtime: Any = app.leader
     runtime.settings.data = tmp_path
     jobs = [j for j in (*LOG_JOBS, *CLEANUP_JOBS, *EMAIL_JOBS) if j.scope is not JobScope.PROCESS]
+    jobs = [job for job in jobs if not job.name.startswith("search")]  # It has its own databases.
     with record_statements() as statements:
         for job in jobs:
             if job.recover is not None:

@@ -8,6 +8,7 @@ from functools import partial
 from hearth.core.commits import Commit, broadcast_part, decode_commit
 from hearth.core.ports.broker import Position, Topic
 from hearth.core.users.models import Application, Token, User
+from hearth.core.users.relationships import Relationship
 from hearth.net.cluster.bus.records import Entry, Invalidated, Progress, TakenOver, epoch_of
 from hearth.net.workers.resync import batches
 from hearth.net.workers.stale_state import retry_until_available
@@ -21,7 +22,7 @@ USER_BATCH_INTERVAL_S = 0.1
 
 
 def changed_user_ids(commit: Commit) -> set[int]:
-    """Return the users whose cached profile or tokens depend on a commit's broadcast."""
+    """Return the users whose cached profile, tokens or friends depend on a commit's broadcast."""
     part, user_ids = broadcast_part(commit), set[int]()
     for entity in () if part is None else (*part.save, *part.delete):
         if isinstance(entity, User):
@@ -30,6 +31,8 @@ def changed_user_ids(commit: Commit) -> set[int]:
             user_ids.add(entity.user_id)
         elif isinstance(entity, Application):
             user_ids.add(entity.bot_id)
+        elif isinstance(entity, Relationship):
+            user_ids.update((entity.user_id, entity.other_id))
     return user_ids
 
 

@@ -137,9 +137,10 @@ class ContactPresences:
             if not viewers:
                 del self._viewers[contact_id]
 
-    def _suspend_all(self) -> None:
-        self._viewers.clear()
-        for user_id in self._hub.by_user:
+    def _suspend_all(self, user_ids: Collection[int] | None) -> None:
+        for user_id in self._hub.by_user if user_ids is None else user_ids:
+            for contact_id in self._shown.get(user_id, ()):
+                self._suspend(user_id, contact_id)
             self._reload_later(user_id)
 
     def _reload_later(self, user_id: int) -> None:

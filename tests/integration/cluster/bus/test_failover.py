@@ -3,7 +3,6 @@
 import asyncio
 import random
 import secrets
-import time
 from contextlib import AsyncExitStack
 from pathlib import Path
 
@@ -254,13 +253,6 @@ async def test_a_publisher_without_progress_is_unhealthy(
     assert not leader.network.is_broker_unavailable()
 
 
-async def forget_failed_leaders(cluster: InProcessCluster) -> None:
-    """Do what the next heartbeat would."""
-    for worker in cluster.workers:
-        await worker.verify()
-        worker.client.subscriber._pinged_at = time.monotonic()
-
-
 async def run_random_faults(cluster: InProcessCluster, seed: int) -> None:
     """Ann is in two guilds, and Bob in one of them. Each has a worker."""
     rng, workers = random.Random(seed), [await cluster.add_worker() for _ in range(2)]
@@ -288,7 +280,6 @@ async def run_random_faults(cluster: InProcessCluster, seed: int) -> None:
         elif luck < 0.6:
             await worker.catch_up()
         elif luck < 0.75 and isinstance(cluster.broker, MemoryBroker):
-            await forget_failed_leaders(cluster)
             cluster.broker.clear()
             for each in workers:
                 await each.verify()
@@ -342,7 +333,6 @@ async def test_faults_and_a_loss_in_valkey(
         stack.push_async_callback(broker.close)
         cluster = await stack.enter_async_context(in_process_cluster(gateway_env, tmp_path, broker))
         await run_random_faults(cluster, seed=1)
-        await forget_failed_leaders(cluster)
         bob, expected = await cluster.workers[0].log_in(BOB), ["again"]
         if loss == "promotion":
             servers[1].ask("REPLICAOF", "NO", "ONE")

@@ -100,6 +100,8 @@ async def test_a_leader_dies_with_the_broker(
     await cluster.leader.say("after the gap")
     await cluster.leader.network.flush()
     cluster.broker._values.clear()
+    for topic in BROADCAST, user_topic(BOB):
+        del cluster.broker._streams[topic]
     await (await cluster.fail_over()).say("new")
     await worker.verify()
     expected = [] if is_commit_lost else ["lost", "after the gap", "new"]
