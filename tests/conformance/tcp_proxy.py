@@ -10,6 +10,7 @@ class TcpProxy:
     def __init__(self, port: int) -> None:
         self.far = port
         self.near = 0
+        self.accepted = 0
         self._listener: asyncio.Server | None = None
         self._whole = asyncio.Event()
         self._whole.set()
@@ -51,6 +52,7 @@ class TcpProxy:
     async def _carry(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         task = asyncio.current_task()
         assert task is not None
+        self.accepted += 1
         ends = self._carrying[task] = [writer]
         try:
             await self._whole.wait()

@@ -206,7 +206,9 @@ def _create_cluster(location: KeyspaceLocation) -> Any:
         request_timeout=REQUEST_TIMEOUT_S,
         consistency=_driver.Consistency.LOCAL_QUORUM,
         serial_consistency=_driver.Consistency.LOCAL_SERIAL,
-        constant_reconnect_delay_ms=_RECONNECT_MS,
+        # The defaults of these two override `constant_reconnect_delay_ms`, and reach a minute.
+        exponential_reconnect_base_delay_ms=_RECONNECT_MS,
+        exponential_reconnect_max_delay_ms=2 * _RECONNECT_MS,
         speculative_execution_policy=_driver.SpeculativeExecutionPolicy(_SPECULATIVE_DELAY_MS, 1),
         prepare_on_all_hosts=False,  # This would wait for a node that hangs.
         coalesce_delay_us=0,

@@ -43,7 +43,7 @@ from tests.support.contract.cassandra_log import (
     put_all,
     resolve,
 )
-from tests.support.harness import WAIT_TIMEOUT_S, wait_until
+from tests.support.harness import WAIT_TIMEOUT_S, reserve_port, wait_until
 from tests.support.memory_log import LogData, MemoryLog, PartitionedMemoryLog
 from tests.support.services import cassandra
 from tests.support.sizes import SOAK, size
@@ -679,3 +679,16 @@ async def test_workers_share_the_newest_page_until_it_changes(open_log: Open) ->
             marks = await worker.load_marks(CHANNEL, [1], ANN)
             assert marks == await log.load_marks(CHANNEL, [1], ANN)
         assert asked == [GUILD] * requests
+
+
+async def test_the_driver_keeps_reconnecting_without_backing_off() -> None:
+    async with TcpProxy(cassandra.port()) as proxy:
+        location = replace(cassandra.shared_connection().location, port=proxy.near)
+        await (client := session.CassandraSession(location)).connect()
+        proxy.far, proxy.accepted = reserve_port(), 0
+        proxy.cut()
+        proxy.reconnect()
+        try:  # With the driver's default policy, these attempts would take a minute.
+            await asyncio.wait_for(wait_until(lambda: proxy.accepted >= 10), WAIT_TIMEOUT_S)
+        finally:
+            await client.close()
