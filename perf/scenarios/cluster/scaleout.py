@@ -240,7 +240,6 @@ def _measure(cluster: GrowingCluster, scale: Scale) -> Generator[Result]:
 
 @scenario(
     *(f"scaleout.{key}" for key in ("growth6", "post", "spread", "page", "login")),
-    "scaleout.change",
     "scaleout.guild.full",
 )
 def cluster_growth(scale: Scale) -> list[Result]:

@@ -21,8 +21,9 @@ ROUND_S = 0.5
 PEER_TIMEOUT_S = 6.0
 """Silence after which a relay's topics move to the others."""
 
-RETRANSMIT_S = 1.0
-MAX_RETRANSMITTED = 256
+MAX_RETRANSMITTED = 1024
+"""Batches per round, once a peer has acknowledged nothing for two rounds."""
+
 MAX_HOPS = 8
 
 Digest = dict[int, tuple[int, int, int]]
@@ -101,7 +102,6 @@ class PresenceGossip(Generic[Link]):
             if self.uptime_s - peer.heard_at > PEER_TIMEOUT_S:
                 self._remove(node, peer)
             elif peer.unacknowledged and self.uptime_s >= peer.retransmit_at:
-                peer.retransmit_at = self.uptime_s + RETRANSMIT_S
                 self._send(node, peer, 0, peer.unacknowledged[:MAX_RETRANSMITTED])
             elif peer.owes_ack:
                 self._send(node, peer, 0, [])
@@ -117,7 +117,7 @@ class PresenceGossip(Generic[Link]):
         """Append to the stream to a live peer."""
         peer = self.live[node]
         if not peer.unacknowledged:
-            peer.retransmit_at = self.uptime_s + ROUND_S + RETRANSMIT_S
+            peer.retransmit_at = self.uptime_s + 2 * ROUND_S
         peer.unacknowledged.append(batch)
         self._send(node, peer, len(peer.unacknowledged) - 1, [batch])
 
@@ -204,7 +204,7 @@ class PresenceGossip(Generic[Link]):
         if (count := message.received - peer.acknowledged) > 0:
             del peer.unacknowledged[:count]
             peer.acknowledged = message.received
-            peer.retransmit_at = self.uptime_s + ROUND_S + RETRANSMIT_S
+            peer.retransmit_at = self.uptime_s + 2 * ROUND_S
         if message.start <= peer.received:
             for batch in message.batches[peer.received - message.start :]:
                 peer.received += 1

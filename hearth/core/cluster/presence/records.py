@@ -5,6 +5,7 @@ a topic from one of the functions below.
 """
 
 from collections.abc import Collection, Iterable, Sequence
+from functools import lru_cache
 from operator import attrgetter
 
 from msgspec import Struct
@@ -171,5 +172,16 @@ _order = attrgetter("claim", "session_id", "ended")
 
 def appearance(sessions: Sequence[PresenceRecord]) -> SharedPresence | None:
     """Return what others see of a user with these live sessions."""
-    presence = merge_presences(0, [session.presence for session in sessions]) if sessions else None
+    if len(sessions) == 1 and sessions[0].put is None:
+        return _default_appearance(sessions[0].client)
+    return _merge([session.presence for session in sessions]) if sessions else None
+
+
+@lru_cache
+def _default_appearance(client: str) -> SharedPresence | None:
+    return _merge([ClientPresence("", client, DEFAULT_PUT)])
+
+
+def _merge(sessions: list[ClientPresence]) -> SharedPresence | None:
+    presence = merge_presences(0, sessions)
     return presence and intern_presence(presence)
