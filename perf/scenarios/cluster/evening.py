@@ -109,7 +109,7 @@ async def _run_evening(
         idle = await meter.idle_ms_per_s()
         actions = await meter.actions_ms_per_s(crowd, seconds, idle)
         grown = [now - was for was, now in zip(empty_bytes, meter.memory_bytes(), strict=True)]
-    # The workers' idle work comes from sessions. That of leaders and engines is mostly fixed.
+    # Idle work is mostly fixed. The workers' includes heartbeats, so it counts as an upper bound.
     costs = [actions[0], actions[1] + idle[1], *actions[2:]]
     parts = {"idle": idle, "actions": actions}
     detail = {name: [*map(round, values)] for name, values in parts.items()}
