@@ -133,6 +133,11 @@ METRICS = {
         WORKERS, "100,000 sessions on six workers", "delivering one message to all", "s"
     ),
     "worker.memory": MetricLabel(WORKERS, "idle server", "memory per additional worker", "MB"),
+    "worker.bus.light": MetricLabel(WORKERS, "cluster bus, light load", "CPU / own socket", "×"),
+    "worker.bus.full": MetricLabel(WORKERS, "cluster bus, full load", "CPU / own socket", "×"),
+    "worker.bus.full.leader": MetricLabel(
+        WORKERS, "cluster bus, full load", "leader CPU / own socket", "×"
+    ),
     "successor": MetricLabel(WORKERS, "leader is killed", "chat downtime", "s"),
     **{
         f"scaleout.{mix}.{key}": MetricLabel(CLUSTER, f"a login with {guilds}", measure, unit)

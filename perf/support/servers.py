@@ -59,13 +59,15 @@ def hearth_with_tls(data: Path) -> Server:
     return server
 
 
-def hearth_with_workers(data: Path, hosts: list[str], workers: int) -> Server:
+def hearth_with_workers(
+    data: Path, hosts: list[str], workers: int, module: str = "hearth"
+) -> Server:
     """Start Hearth with several workers on several addresses and all cores."""
     for saved in data.glob("sessions*"):  # Each worker of an earlier round has left one.
         saved.unlink()
     port = free_port()
     listen = [word for host in hosts for word in ("--listen", f"{host}:{port}")]
-    command = [str(Path(sys.executable).parent / "hearth"), "serve", "--data", str(data), *listen]
+    command = module_command(module, "serve", "--data", data, *listen)
     environment = _environment() | {"HEARTH_SERVER_WORKERS": str(workers)}
     with (BUILD / "hearth.log").open("ab") as log:
         return Server("hearth", command, port, stderr=log, env=environment, cores=CORES)
