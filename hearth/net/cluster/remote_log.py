@@ -6,7 +6,7 @@ from typing import TypeVar
 import msgspec
 from msgspec.structs import replace
 
-from hearth.core.messages.log import JournalRow, MessageMarks
+from hearth.core.messages.log import MessageMarks
 from hearth.core.ports.broker import Broker
 from hearth.core.ports.errors import MessagesUnavailableError
 from hearth.net.cluster.channel_heads import ChannelHead, ChannelHeadCache
@@ -18,7 +18,6 @@ from hearth.net.workers.log_reads import (
     CountRead,
     ExtrasRead,
     FetchRead,
-    JournalRead,
     MarksRead,
     NewestPage,
     NewestRead,
@@ -111,10 +110,6 @@ class RemoteLog(ChannelHeadCache):
     async def count_after(self, channel_id: int, after: int, limit: int) -> int:
         """Return the number of messages above an ID."""
         return await self._ask(channel_id, CountRead(channel_id, after, limit), int)
-
-    async def journal(self, after: int, limit: int, *, partition: int = 0) -> list[JournalRow]:
-        """Return rows of a journal."""
-        return await self._ask(0, JournalRead(partition, after, limit), list[JournalRow])
 
     async def _ask(
         self, channel_id: int, request: object, result: type[T], kind: FrameKind = FrameKind.READ

@@ -72,7 +72,7 @@ class FrameKind(IntEnum):
     COPY = 40
     """Fetch an aggregate once, possibly with only some of its members."""
     MISSED = 41
-    """Return the messages that were lost with an earlier leader and the broker."""
+    """Return the messages that earlier leaders stored, but that a worker never got."""
     SYNC = 42
     """Reserved: leaders of earlier versions send it to each other."""
     RESEND = 50

@@ -10,6 +10,7 @@ from pathlib import Path
 import msgspec
 from msgspec import Struct
 
+from hearth.core.cluster.partitions import partition_of
 from hearth.core.commits import Commit, decode_commit
 from hearth.core.errors import INTERNAL, SHUTTING_DOWN, ApiError
 from hearth.core.fingerprints import fingerprint_format
@@ -18,6 +19,7 @@ from hearth.core.messages.files.attachments import Upload
 from hearth.core.operations import OPERATIONS, OperationResult, Principal
 from hearth.core.ports.workers import LeaderChangedError
 from hearth.core.rate_limits import RateLimitStatus
+from hearth.net.cluster.bus.records import Replayed
 from hearth.net.cluster.channel_heads import ChannelHead, ChannelHeadCache
 from hearth.net.workers.backlog import RequestBacklog
 from hearth.net.workers.connection import FrameKind, PeerClosedError, RemoteError, RpcConnection
@@ -61,19 +63,6 @@ RETRY_DELAY_S = 0.02
 
 ERROR_DELAY_S = 1.0
 """Delay before reconnecting to a leader after an unexpected error."""
-
-
-class FailoverGap(Struct, frozen=True):
-    """The changes that a worker missed while it had no leader."""
-
-    complete: bool
-    """Whether the worker gets every commit of the current leader."""
-    missed: Sequence[Commit] = ()
-    """Message events that previous leaders stored but never sent."""
-    unrecoverable: Collection[int] = ()
-    """Aggregates with missed events that cannot be replayed."""
-    rows: dict[int, tuple[int, int]] | None = None
-    """The missed rows of each journal, as (exclusive start, inclusive end)."""
 
 
 class LeaderClient:
@@ -189,18 +178,29 @@ class LeaderClient:
                 async with asyncio.timeout(timeout_s):
                     await done()
 
-    def gap(self) -> FailoverGap:
-        """Return what happened while this worker had no leader."""
-        complete, own, last = (
-            self.info.complete and not self._missed,
-            self._rows,
-            self._leader_rows(),
-        )
-        rows = {i: (own.get(i, 0), last.get(i, 0)) for i, _ in own.items() ^ last.items()}
-        if not rows or NO_ROW in rows.get(0, ()):
-            return FailoverGap(complete)
-        # Another version may have stored messages in a form that this one cannot read.
-        return FailoverGap(complete and self.info.migrations == self._migrations, rows=rows)
+    @property
+    def is_complete(self) -> bool:
+        """Whether this worker gets every commit of the current leader."""
+        return self.info.complete and not self._missed
+
+    async def find_missed(self, aggregate_ids: Iterable[int]) -> dict[int, list[Replayed]] | None:
+        """Return the messages that earlier leaders never sent, or None if they are unknown."""
+        own, last = self._rows, self._leader_rows()
+        if not self.is_complete:
+            return None
+        if own == last or NO_ROW in (own.get(0), last.get(0)):
+            return {}
+        if any(row > last.get(journal, 0) for journal, row in own.items()):
+            return None
+        journals = ((i, 0 if self.info.rows is None else partition_of(i)) for i in aggregate_ids)
+        rows = {i: own.get(journal, 0) for i, journal in journals if journal in last}
+        try:
+            response = await self.read(0, FrameKind.MISSED, _encode((rows, last)))
+        except (ApiError, LeaderChangedError):
+            if not self._connection.is_open:
+                raise
+            return None  # The leader has another version, or cannot read the journal.
+        return _decode(response, type=dict[int, list[Replayed]])
 
     def _leader_rows(self) -> dict[int, int]:
         if self.info.rows is not None:

@@ -22,6 +22,7 @@ from hearth.core.messages.log import LogEntry, MessageLog
 from hearth.core.operations import OPERATIONS, SYSTEM, Principal
 from hearth.core.ports.errors import StorageUnavailableError
 from hearth.core.users.presence import SessionPresence, SessionPresences
+from hearth.net.cluster.bus.replay import find_missed
 from hearth.net.cluster.channel_heads import (
     PIN_CHANGES,
     ChannelHead,
@@ -452,7 +453,10 @@ class Leader(RpcService):
                 started_at = time.monotonic()
                 await self._load(request.keys)
                 await throttle_since(started_at)
-        for aggregate in map(aggregates.get, request.keys):
+        self._follow_loaded(connection, request.keys)
+
+    def _follow_loaded(self, connection: RpcConnection, aggregate_ids: Iterable[int]) -> None:
+        for aggregate in map(self._runtime.aggregates.get, aggregate_ids):
             if (
                 aggregate is not None
                 and aggregate.snapshot is not None
@@ -504,6 +508,11 @@ class Leader(RpcService):
         if kind is FrameKind.FOLLOW:
             await self._refollow(connection, _decode(data, type=RefollowRequest))
             return b""
+        if kind is FrameKind.MISSED:
+            rows, last_rows = _decode(data, type=tuple[dict[int, int], dict[int, int]])
+            missed = await find_missed(self._runtime, rows, last_rows)
+            self._follow_loaded(connection, missed)  # Their events need the channel heads.
+            return _encode(missed)
         if kind is FrameKind.FIND:
             return await self._find(data.decode(), connection)
         if kind is FrameKind.TAKE:

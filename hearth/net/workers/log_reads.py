@@ -67,7 +67,7 @@ class NewestRead(_Read, tag=5):
 
 
 class JournalRead(_Read, tag=6):
-    """A call of `MessageLog.journal`."""
+    """A call of `MessageLog.journal`, which only older workers send."""
 
     partition: int
     after: int

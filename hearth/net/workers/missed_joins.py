@@ -2,9 +2,14 @@
 
 import asyncio
 from collections.abc import Awaitable, Callable, Iterable, Sequence
+from functools import partial
 
 from hearth.net.gateway.audience import in_shard
 from hearth.net.gateway.connection import Gateway
+from hearth.net.workers.stale_state import retry_until_available
+from hearth.util.batches import batches
+
+BATCH_SIZE = 100
 
 PUBLISH_GRACE_S = 0.5
 """How long the leader may take to publish a change that is already in the database."""
@@ -30,6 +35,11 @@ class MissedJoinDetector:
         await hub.runtime.load_aggregates(
             aggregate_id for i in user_ids for aggregate_id in hub.dms.unconfirmed(i)
         )
+
+    async def find_all(self) -> None:
+        """Run `find` for all unverified users, and wait out outages."""
+        for user_ids in batches([*self._gateway.hub.unverified.users], BATCH_SIZE):
+            await retry_until_available(partial(self.find, user_ids))
 
     async def find(self, user_ids: Iterable[int]) -> None:
         """Compare unverified users' sessions with the database."""

@@ -98,12 +98,6 @@ class UserCache:
             elif entity.id not in self.loaded:
                 self._replace(self._recent_changes.get(entity.id, entity))
 
-    async def reload(self) -> None:
-        """Reload all cached users, because a commit may have been missed."""
-        ids = [*self.loaded]
-        for start in range(0, len(ids), BATCH_SIZE):
-            await self.refresh(ids[start : start + BATCH_SIZE])
-
     async def refresh(self, ids: Iterable[int]) -> None:
         """Read users from SQL, which can be ahead of another leader's broadcast."""
         before = {user_id: self.loaded.get(user_id) for user_id in ids}

@@ -61,9 +61,6 @@ from hearth.util.tasks import BackgroundTasks
 
 logger = logging.getLogger(__name__)
 
-VOICE_GRACE_S = 5.0
-"""How long a new leader gets to learn of live voice states, and users get to rejoin."""
-
 
 async def serve_worker(config: Config, worker: Worker) -> None:
     """Serve clients until SIGTERM, or until the supervisor exits."""
@@ -164,13 +161,13 @@ def _follow_leader(config: Config, services: WorkerServices, leader: LeaderClien
     BotCallRecovery(gateway, leader.find_session)
     leader.metrics, leader.revoke = services.metrics.render, runtime.tokens.apply_commit
     start_presence(runtime, config.server.data)
-    replicas = ReplicaSync(runtime, gateway, leader, VOICE_GRACE_S)
+    replicas = ReplicaSync(runtime, gateway, leader)
+    replicas.caches.reload_hooks.append(get_live_settings(runtime).catch_up)
 
     async def on_failover() -> None:
         # A leader that exits cleanly saves the voice states, and they may have changed since.
-        if leader.has_crashed and leader.gap().complete:
+        if leader.has_crashed and leader.is_complete:
             await resubmit_voice_states(gateway)
-        runtime.tasks.start(get_live_settings(runtime).catch_up(), name="settings")
         await replicas.resync()
         _apply_leader_info(leader, runtime, gateway, services.rest, config)
 

@@ -150,6 +150,7 @@ async def test_a_friend_goes_offline_for_a_session_that_has_moved(
     await group.replace_leader()
     await heir.confirmed()
     group.presence.expire(lost.runtime)
+    await wait_until(lambda: bob.session.last > bob.seq)
     await heir.reconnect()
     shown = [(int(d["user"]["id"]), d["status"]) for t, d in bob.take() if t == "PRESENCE_UPDATE"]
     assert shown == [(CAT, "offline")]

@@ -5,6 +5,7 @@ from collections.abc import AsyncIterator
 from contextlib import AsyncExitStack
 from pathlib import Path
 from typing import cast
+from unittest.mock import AsyncMock
 
 import msgspec
 import pytest
@@ -12,11 +13,12 @@ import pytest
 from hearth.core.cluster.partitions import PARTITIONS
 from hearth.core.commits import decode_commit
 from hearth.core.fingerprints import fingerprint_format
-from hearth.core.messages.log import MessageLog
+from hearth.core.messages.log import JournalRow, MessageLog
 from hearth.core.ports.workers import LocalPlacement
+from hearth.net.cluster.bus import replay
 from hearth.net.cluster.remote_log import RemoteLog
 from hearth.net.gateway.connection import Gateway
-from hearth.net.workers import missed_messages
+from hearth.net.workers import follower as follower_module
 from hearth.net.workers.connection import FrameKind, RpcConnection
 from hearth.net.workers.follower import LeaderClient
 from hearth.net.workers.leader import Leader, LeaderBus
@@ -81,7 +83,7 @@ class Machine(InProcessMachine):
             cast(MessageLog, line.heads or self.log), line.bus, line, line.tasks
         )
         self.gateway = Gateway(runtime, scale=1000.0)
-        line.follow(ReplicaSync(runtime, self.gateway, line, voice_grace_s=0.0).resync)
+        line.follow(ReplicaSync(runtime, self.gateway, line).resync)
         client = MemoryClient(self.gateway)
         client.say((2, {"token": f"token{BOB}", "properties": {}}))
         await next_event(client, "PRESENCE_UPDATE")
@@ -132,6 +134,35 @@ async def test_a_new_leader_tells_what_former_ones_only_stored(
     assert INVALID_SESSION not in bob.ops()
 
 
+@pytest.mark.parametrize("fingerprint", ["lost with its leader", "of another version"])
+async def test_missed_messages_arrive_without_the_first_fingerprint(
+    machine: Machine, monkeypatch: pytest.MonkeyPatch, fingerprint: str
+) -> None:
+    bob, line = await machine.connect(), machine.line
+    await machine.cut()
+    await machine.say("one")
+    if fingerprint == "of another version":
+        monkeypatch.setattr(follower_module, "fingerprint_format", lambda: b"other")
+    else:
+        crashed = asyncio.Event()
+
+        def crash() -> None:
+            del line.mark_resynced
+            line.mark_resynced()
+            machine.path.unlink()
+            line._connection.abort()
+            crashed.set()
+
+        line.mark_resynced = crash
+        await machine.replace_leader()
+        await wait_until(crashed.is_set)
+        assert not messages(bob)
+    await machine.replace_leader()
+    await machine.say("two")
+    await machine.level()
+    assert messages(bob) == [("CREATE", "one"), ("CREATE", "two")]
+
+
 async def test_a_worker_knows_the_newest_message_and_the_pins(machine: Machine) -> None:
     first = await machine.say("before the worker")
     await machine.gateway_env.call("create_pin", ANN, channel_id=TEXT, message_id=first)
@@ -160,7 +191,7 @@ async def test_no_leader_repeats_a_message(machine: Machine) -> None:
         assert messages(bob) == [("CREATE", content)]
 
 
-@pytest.mark.parametrize("lost", ["pin", "rows", "version"])
+@pytest.mark.parametrize("lost", ["pin", "rows", "damage", "version"])
 async def test_sessions_identify_again_if_events_cannot_be_repeated(
     machine: Machine, monkeypatch: pytest.MonkeyPatch, lost: str
 ) -> None:
@@ -170,7 +201,9 @@ async def test_sessions_identify_again_if_events_cannot_be_repeated(
     if lost == "pin":
         await machine.gateway_env.call("create_pin", ANN, channel_id=TEXT, message_id=message)
     elif lost == "rows":
-        monkeypatch.setattr(missed_messages, "MAX_ROWS", 0)
+        monkeypatch.setattr(replay, "MAX_ROWS", 0)
+    elif lost == "damage":
+        monkeypatch.setattr(machine.log, "journal", AsyncMock(return_value=[JournalRow(1, ())]))
     await machine.replace_leader(migrations=2 if lost == "version" else 1)
     await wait_until(lambda: INVALID_SESSION in bob.ops())
     assert "MESSAGE_CREATE" not in [name for _, name, _ in bob.told]
@@ -248,7 +281,7 @@ async def test_an_unknown_type_for_a_user_invalidates_only_their_sessions(machin
     bob = await machine.connect()
     send_unknown_commit(machine, ANN, 1)
     await machine.level()
-    await machine.line.tasks.wait("reload")
+    await machine.line.tasks.wait("bus-reload")
     assert len(machine.gateway.sessions) == 1
     send_unknown_commit(machine, BOB, 1)
     await wait_until(lambda: INVALID_SESSION in bob.ops())

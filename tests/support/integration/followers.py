@@ -65,7 +65,7 @@ class Follower:
         stack.push_async_callback(line.close)
         line.gate.set()
         await line.connect()
-        line.follow(ReplicaSync(self.runtime, self.gateway, line, voice_grace_s=0.0).resync)
+        line.follow(ReplicaSync(self.runtime, self.gateway, line).resync)
         return self
 
     async def cut(self) -> None:
@@ -87,7 +87,8 @@ class Follower:
         """Wait until the worker has compared everything with the current leader."""
         await self.reconnect()
         await self.line.wait_synced()
-        await self.line.tasks.wait("copies")
+        for name in "copies", "bus-reload", "bus-users":
+            await self.line.tasks.wait(name)
         await self.reconnect()
 
     async def connect(self, user_id: int) -> MemoryClient:

@@ -1,7 +1,6 @@
 """Checks a worker's replicas and sessions for what a failed leader stored but never published."""
 
 import asyncio
-import logging
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence, Set
 from functools import partial
@@ -28,11 +27,11 @@ from hearth.net.cluster.bus.stream_positions import find_users_behind
 from hearth.net.cluster.bus.subscriber import Gap, Subscriber
 from hearth.net.cluster.router import Router, leader_unavailable
 from hearth.net.gateway.connection import Gateway
+from hearth.net.workers.cache_reload import reload_tokens
 from hearth.net.workers.connection import FrameKind
-from hearth.net.workers.resync import GUILD_BATCH_SIZE, batches, reload_tokens
+from hearth.net.workers.recovery import confirm_all
 from hearth.net.workers.stale_state import retry_until_available
-
-logger = logging.getLogger(__name__)
+from hearth.runtime.aggregate import Aggregate
 
 BACKLOG_DELAY_S = 1.0
 """How long background checks leave a new leader to the calls that have waited for it."""
@@ -113,12 +112,9 @@ class FailoverChecks:
         """Verify guilds, then DMs. Any use of a replica verifies it earlier."""
         await asyncio.sleep(BACKLOG_DELAY_S)
         due = [each for each in self._replicas.followed.values() if each.epoch < each.min_epoch]
-        due.sort(key=lambda each: each.aggregate is None or each.aggregate.visibility is None)
-        for batch in batches(due, GUILD_BATCH_SIZE):
-            await retry_until_available(partial(self._confirm, batch))
-        logger.info("replicas confirmed aggregates=%d", len(due))
+        await confirm_all([each.aggregate for each in due if each.aggregate], self._confirm)
 
-    async def _confirm(self, replicas: Sequence[Replica]) -> None:
+    async def _confirm(self, aggregates: Sequence[Aggregate]) -> None:
         async def confirm(replica: Replica) -> None:
             try:
                 await self._replicas.confirm(replica.id)
@@ -127,6 +123,7 @@ class FailoverChecks:
                     raise
                 self._replicas.drop(replica)  # A corrupt aggregate must not block the others.
 
+        replicas = filter(None, (self._replicas.followed.get(each.id) for each in aggregates))
         await asyncio.gather(*(confirm(each) for each in replicas if each.epoch < each.min_epoch))
 
     # Entries that were lost with both the broker and their leader

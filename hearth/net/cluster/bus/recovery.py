@@ -8,7 +8,6 @@ its leader, so there the workers keep the checkpoints, and ask for what they hav
 import asyncio
 import logging
 import time
-from collections import defaultdict
 from collections.abc import AsyncGenerator, Awaitable, Callable, Collection, Mapping, Sequence, Set
 from contextlib import AbstractAsyncContextManager, asynccontextmanager, nullcontext, suppress
 from functools import partial
@@ -36,8 +35,7 @@ from hearth.net.cluster.bus.records import (
     aggregate_topic,
     read_entry,
 )
-from hearth.net.cluster.bus.replay import add_members, read_changes, rebuild_events
-from hearth.net.cluster.huge_guilds.commits import annotate_replay
+from hearth.net.cluster.bus.replay import annotate, find_missed, read_changes, rebuild_events
 from hearth.runtime.aggregate import Aggregate
 from hearth.runtime.runtime import Runtime
 
@@ -254,12 +252,12 @@ class BusRecovery:
         if lost_at is not None and time.monotonic() - lost_at < RETENTION_S:
             records.append(Interrupted(0))
         for record in records:
-            whole = self._annotate(aggregate, record) if isinstance(record, Replayed) else record
+            whole = (
+                annotate(self._runtime, aggregate, record)
+                if isinstance(record, Replayed)
+                else record
+            )
             bus.add(aggregate.id, replace(whole, sequence=bus.next_sequence(aggregate.id)))
-
-    def _annotate(self, aggregate: Aggregate, record: Replayed) -> Replayed:
-        frame = add_members(aggregate.snapshot, record.commit)
-        return replace(record, commit=annotate_replay(self._runtime, aggregate, frame))
 
     def _on_released(self, partitions: Set[int]) -> None:
         for table in self._bus.epochs, self._bus.rows, self._inherited_rows, self._lost_at:
@@ -270,26 +268,7 @@ class BusRecovery:
 
     async def find_missed(self, rows: Mapping[int, int]) -> dict[int, list[Replayed]]:
         """Return what earlier leaders stored after a worker's last row of each aggregate."""
-        behind = defaultdict[int, dict[int, int]](dict)
-        for aggregate_id, row in rows.items():
-            if row < self._inherited_rows[partition_of(aggregate_id)]:
-                behind[partition_of(aggregate_id)][aggregate_id] = row
-        missed: dict[int, list[Replayed]] = {}
-
-        async def find(partition: int) -> None:
-            after, last = min(behind[partition].values()), self._inherited_rows[partition]
-            changes = await read_changes(self._runtime, partition, after, last)
-            for aggregate_id, row in behind[partition].items():
-                if changes is None:
-                    missed[aggregate_id] = [Replayed(0, last, None)]
-                elif records := await rebuild_events(
-                    self._runtime.log, aggregate_id, changes.get(aggregate_id, {}), row
-                ):
-                    aggregate = await self._runtime.load_aggregate(aggregate_id)
-                    missed[aggregate_id] = [self._annotate(aggregate, each) for each in records]
-
-        await asyncio.gather(*map(find, behind))
-        return missed
+        return await find_missed(self._runtime, rows, self._inherited_rows)
 
 
 def _changing_users(checkpoints: Sequence[bytes | None]) -> set[int] | None:

@@ -5,9 +5,9 @@ from collections import defaultdict
 from collections.abc import Collection, Mapping, Sequence
 
 from msgspec import Struct
+from msgspec.structs import replace
 
 from hearth.actions.messages.render import try_decode_message
-from hearth.core.cluster.partitions import partition_of
 from hearth.core.commits import Commit, decode_commit, encode_commit
 from hearth.core.events.base import Event
 from hearth.core.guilds.models import Snapshot
@@ -28,6 +28,8 @@ from hearth.core.messages.models import Message
 from hearth.core.messages.outlines import EventOutline
 from hearth.core.messages.polls.events import PollVoteAdd, PollVoteRemove
 from hearth.net.cluster.bus.records import Replayed
+from hearth.net.cluster.huge_guilds.commits import annotate_replay
+from hearth.runtime.aggregate import Aggregate
 from hearth.runtime.runtime import Runtime
 
 MAX_ROWS = 2000
@@ -59,6 +61,32 @@ Changes = dict[int, list[Change]]
 """One aggregate's journal entries, by row."""
 
 
+async def find_missed(
+    runtime: Runtime, rows: Mapping[int, int], last_rows: Mapping[int, int]
+) -> dict[int, list[Replayed]]:
+    """Return the records after each aggregate's row, up to its journal's entry in `last_rows`."""
+    log, behind = runtime.log, defaultdict[int, dict[int, int]](dict)
+    for aggregate_id, row in rows.items():
+        if row < last_rows[log.journal_of(aggregate_id)]:
+            behind[log.journal_of(aggregate_id)][aggregate_id] = row
+    missed: dict[int, list[Replayed]] = {}
+
+    async def find(journal: int) -> None:
+        after, last = min(behind[journal].values()), last_rows[journal]
+        changes = await read_changes(runtime, journal, after, last)
+        for aggregate_id, row in behind[journal].items():
+            if changes is None:
+                missed[aggregate_id] = [Replayed(0, last, None)]
+            elif aggregate_id in changes and (
+                records := await rebuild_events(log, aggregate_id, changes[aggregate_id], row)
+            ):
+                aggregate = await runtime.load_aggregate(aggregate_id)
+                missed[aggregate_id] = [annotate(runtime, aggregate, each) for each in records]
+
+    await asyncio.gather(*map(find, behind))
+    return missed
+
+
 async def read_changes(
     runtime: Runtime, partition: int, after: int, last: int
 ) -> dict[int, Changes] | None:
@@ -68,9 +96,9 @@ async def read_changes(
     if not 0 < last - after <= MAX_ROWS:
         return None
     log = runtime.log
-    rows = await log.journal(after, last - after, partition=log.journal_of(partition))
-    if [row.n for row in rows] != [*range(after + 1, last + 1)]:
-        return None
+    rows = await log.journal(after, last - after, partition=partition)
+    if [row.n for row in rows if row.entries] != [*range(after + 1, last + 1)]:
+        return None  # A damaged row is empty.
     stored = await log.lookup.outlines(partition, after, last) if log.lookup else {}
     channel_ids = [*{channel_id for row in rows for _, channel_id, _ in row.entries}]
     found = await asyncio.gather(*map(runtime.aggregate_id_of, channel_ids))
@@ -82,7 +110,7 @@ async def read_changes(
             outlines = [_USUAL_OUTLINES.get(kind) for kind, _, _ in row.entries]
         for (kind, channel_id, id), events in zip(row.entries, outlines, strict=True):
             aggregate_id = aggregate_ids[channel_id]
-            if aggregate_id is not None and partition_of(aggregate_id) == partition:
+            if aggregate_id is not None and log.journal_of(aggregate_id) == partition:
                 change = Change(kind, (channel_id, id), events)
                 changes[aggregate_id].setdefault(row.n, []).append(change)
     return dict(changes)
@@ -114,7 +142,13 @@ async def rebuild_events(
     return records
 
 
-def add_members(snapshot: Snapshot | None, frame: bytes | None) -> bytes | None:
+def annotate(runtime: Runtime, aggregate: Aggregate, record: Replayed) -> Replayed:
+    """Add the members that a record's events show."""
+    frame = _add_members(aggregate.snapshot, record.commit)
+    return replace(record, commit=annotate_replay(runtime, aggregate, frame))
+
+
+def _add_members(snapshot: Snapshot | None, frame: bytes | None) -> bytes | None:
     """Complete a rebuilt commit's reactions, once their guild is loaded."""
     if frame is None or snapshot is None or snapshot.guild is None:
         return frame

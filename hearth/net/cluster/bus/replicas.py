@@ -39,8 +39,8 @@ from hearth.net.cluster.remote_log import RemoteLog
 from hearth.net.cluster.router import RETRY_DELAY_S, Router
 from hearth.net.gateway.hub import Hub
 from hearth.net.workers.connection import FrameKind
-from hearth.net.workers.resync import adopt_thread_state, replay_commits
-from hearth.net.workers.stale_state import publish_locally, remove_stale, voice_entities
+from hearth.net.workers.recovery import adopt_leader, matches_snapshot, replay_missed
+from hearth.net.workers.stale_state import voice_entities
 from hearth.runtime import rpc
 from hearth.runtime.aggregate import UNCONFIRMED, Aggregate
 
@@ -48,9 +48,6 @@ logger = logging.getLogger(__name__)
 
 MAX_HELD_ENTRIES = 10_000
 """How many entries may wait for one snapshot."""
-
-VOICE_GRACE_S = 5.0
-"""How long a new leader gets to learn of live voice states, and users get to rejoin."""
 
 
 class Replica:
@@ -319,12 +316,10 @@ class ReplicaFeed:
     def _replay(self, replica: Replica, aggregate: Aggregate, record: Replayed) -> None:
         if record.row <= replica.row or self._is_evicted(replica):
             return
-        commit = None if record.commit is None else decode_commit(record.commit)
-        if commit is None or commit.unknown_types:
-            self.drop(replica)
-        else:
+        if replay_missed(self._runtime, aggregate, record):
             replica.row = record.row
-            publish_locally(self._runtime, aggregate, commit.events, members=commit.members)
+        else:
+            self.drop(replica)
 
     def _update_heads(self, replica: Replica, heads: Sequence[ChannelHead]) -> None:
         self._log.update_heads(heads)
@@ -358,7 +353,7 @@ class ReplicaFeed:
             if isinstance(record, Committed) and loaded.sequence < record.sequence < seed.sequence
         )
         own = None if self._is_evicted(replica) else aggregate.snapshot
-        if own and remote and fingerprint(replay_commits(own, commits)) == fingerprint(remote):
+        if own and remote and matches_snapshot(own, commits, remote):
             replica.is_comparing = False
             self._adopt(replica, aggregate, loaded)
             self._release(replica)
@@ -367,14 +362,10 @@ class ReplicaFeed:
 
     def _adopt(self, replica: Replica, aggregate: Aggregate, loaded: Loaded) -> None:
         """Continue with the leader whose state has matched."""
-        assert aggregate.snapshot is not None
         replica.epoch, replica.version = epoch_of(loaded.sequence), loaded.version
         replica.expose_version()
-        adopt_thread_state(aggregate.snapshot, loaded.counts, {})
         self._update_heads(replica, loaded.heads)
-        aggregate.mark_cache_stale()
-        if stale := [*voice_entities(aggregate)]:
-            asyncio.get_running_loop().call_later(VOICE_GRACE_S, remove_stale, self._runtime, stale)
+        adopt_leader(self._runtime, aggregate, loaded.counts)
         missed, replica.missed = replica.missed, ()
         for record in missed:
             self._replay(replica, aggregate, record)

@@ -14,7 +14,7 @@ from hearth.core.errors import ApiError
 from hearth.core.guilds.members import Member
 from hearth.core.guilds.models import Guild
 from hearth.core.voice.models import VoiceState
-from hearth.net.cluster.bus import failover, leader_bus, publisher, replay, replicas
+from hearth.net.cluster.bus import failover, leader_bus, publisher, replay
 from hearth.net.cluster.bus.records import (
     AGGREGATE,
     Interrupted,
@@ -23,6 +23,7 @@ from hearth.net.cluster.bus.records import (
     read_back,
 )
 from hearth.net.cluster.router import Router
+from hearth.net.workers import recovery as replica_recovery
 from hearth.runtime.aggregate import UNCONFIRMED
 from hearth.store.broker.memory import MemoryBroker
 from hearth.store.broker.valkey import ValkeyBroker
@@ -184,7 +185,7 @@ async def test_versions_with_other_fields_compare_snapshots(
 async def test_voice_states_expire_only_in_a_partition_that_moved(
     cluster: InProcessCluster, worker: ClusterWorker, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(replicas, "VOICE_GRACE_S", 0.0)
+    monkeypatch.setattr(replica_recovery, "VOICE_GRACE_S", 0.0)
     guilds = [await worker.runtime.load_aggregate(id) for id in (GUILD_ID, OTHER_GUILD_ID)]
     for id in GUILD_ID, OTHER_GUILD_ID:
         runtime = cluster.leader_of(id).runtime
