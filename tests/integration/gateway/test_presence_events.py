@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+from hearth.core.guilds.channels import Channel
 from hearth.core.operations import OPERATIONS, SYSTEM
 from hearth.core.users.presence import (
     MAX_PRESENCE_BATCH,
@@ -14,6 +15,7 @@ from hearth.core.users.presence import (
     SessionPresence,
     SessionPresences,
 )
+from hearth.core.voice.models import VoiceState
 from hearth.net.gateway import audience
 from hearth.net.workers import leader
 from hearth.runtime.dispatch import dispatch
@@ -32,6 +34,8 @@ from tests.support.integration.gateway import (
     received_statuses,
 )
 from tests.support.integration.gossip_workers import GossipWorkers
+
+pytestmark = pytest.mark.timeout(60)
 
 FAR = 9000
 
@@ -116,6 +120,20 @@ async def test_an_older_workers_users_are_online_until_it_is_lost(group, monkeyp
     await wait_until(lambda: seen(ann) == [(BOB, "online")])
     await older.cut()
     await wait_until(lambda: seen(ann) == [(BOB, "offline")])
+
+
+async def test_a_lost_workers_users_leave_their_calls(group: InProcessMachine) -> None:
+    lost, alive = await group.follower(), await group.follower(2)
+    guild = await group.runtime.load_aggregate(GUILD_ID)
+    group.runtime.publish(guild, [Channel(id=FAR, guild_id=GUILD_ID, type=2, name="talk")])
+    place = {"home_id": GUILD_ID, "channel_id": FAR, "endpoint": "", "joined_at_ms": 0}
+    for worker, user_id in (lost, BOB), (alive, ANN):
+        session_id = (await worker.connect(user_id)).session.id
+        state = VoiceState(user_id=user_id, session_id=session_id, session=session_id, **place)
+        group.runtime.publish(guild, [state])
+    group.presence.expire(lost.runtime)
+    await group.runtime.tasks.wait("forget-sessions")
+    assert [*guild.snapshot.voice_states] == [ANN]
 
 
 async def test_a_moving_session_gets_what_its_old_worker_never_heard(group: InProcessMachine):

@@ -110,6 +110,8 @@ class ContactPresences:
                 if isinstance(row, Relationship):
                     is_friend = is_saved and row.type == RelationshipType.FRIEND
                     self._recheck({row.user_id, row.other_id}, may_end=not is_friend)
+                    if not is_friend:  # Unblocking reveals a DM partner.
+                        self._skip_current({row.user_id, row.other_id})
                 elif isinstance(row, Recipient):
                     snapshot = None if aggregate is None else aggregate.snapshot
                     user_ids = {row.user_id, *(snapshot.recipients if snapshot else ())}
