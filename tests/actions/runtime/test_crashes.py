@@ -3,7 +3,6 @@
 import asyncio
 from collections import Counter
 from contextlib import suppress
-from itertools import count
 from math import inf
 from typing import Any
 from unittest.mock import Mock
@@ -43,8 +42,16 @@ async def reset_link(tenant: Tenant) -> str:
     return await accounts.create_link_code(tenant.app.leader, "reset", await tenant.id("email"))
 
 
+async def only_author(tenant: Tenant) -> int:
+    """Forget earlier runs' imports, each of which would add a step."""
+    runtime = tenant.app.leader
+    await runtime.write([], await runtime.metadata.list_import_origins())
+    return await tenant.id("author")
+
+
 KINDS = RECIPES | {
     "email": email,
+    "only_author": only_author,
     "reset_link": reset_link,
     "greeting": result("update_guild", {"system_channel_id": "{channel}"}, by="owner"),
     "last_use": result("create_channel_invite", {"max_uses": 1}, by="owner", given="greeting"),
@@ -52,6 +59,7 @@ KINDS = RECIPES | {
         "outsider", "update_user_settings", {"default_guilds_restricted": True}, by="outsider"
     ),
     "text": result("create_message", {"content": "x"}),
+    "webhook_text": result("execute_webhook", {"content": "x"}),
     "dm_message": result("create_message", {"content": "x"}, by="member", channel_id="{dm}"),
     "own_invite": result("create_channel_invite", {"unique": True}),
     "decided": result("decide_report"),
@@ -89,6 +97,8 @@ CHANGES = {
     "DM report": Request("report_message", channel_id="{dm}", message_id="{dm_message}"),
     "outcomes": Request("ack_my_cases", by="owner", given="decided"),
     "operator": Request("add_operator", {"user": "{user}"}),
+    "objection": Request("record_objection", {"id": "{only_author}"}),
+    "webhook cleanup": Request("bulk_delete_webhook_messages", given="webhook_text"),
     "account deletion": Request("delete_my_account", PROOF, given="bot"),
     "purge": Request("delete_user", {"user": "{user}", "purge": True}, given="text own_invite"),
 }
@@ -177,12 +187,13 @@ async def test_a_change_is_all_or_nothing(
     await run(inf)  # The first run may create rows for the whole server.
     whole, all_events, _ = await run(inf)
     assert whole
-    for steps in count(1):
+    for steps in range(1, 50):
         changed, events, was_killed = await run(steps)
         if changed or not was_killed:
             assert (changed, all_events - events) == (whole, set()), f"killed after {steps} steps"
         if not was_killed:
             break
+    assert not was_killed
 
 
 async def test_a_sign_up_that_loses_the_race_for_its_name_keeps_the_invite(
