@@ -16,7 +16,7 @@ from hearth.core.users.models import User
 from hearth.core.voice.models import VoiceState
 from hearth.core.webhooks.models import Webhook
 
-MAX_REPLICATED_MEMBERS = 250
+MAX_REPLICATED_MEMBERS = 10
 """A replica is full if its guild has at most this many members for each session that it serves."""
 
 MAX_SHARED_MEMBERS = 1000

@@ -247,6 +247,7 @@ class RandomActions:
             )
 
 
+@pytest.mark.parametrize("twins", [5, 24, 250], ids=["large", "crossing", "small"], indirect=True)
 @pytest.mark.parametrize("seed", seeds(1, 40))
 async def test_random_actions_look_the_same(twins: Twins, seed: int) -> None:
     rng, invite = (

@@ -65,6 +65,8 @@ class FailoverChecks:
     def _on_leader_change(self, partitions: Set[int]) -> None:
         """Have guilds with calls loaded, so that voice states that nobody resubmits expire."""
         self._confirm_now(self._replicas.with_calls(partitions))
+        for replica in self._replicas.in_partitions(partitions):
+            self._gateway.hub.subscriptions.restart(replica.id)  # The new leader knows none.
 
     def _on_takeover(self, takeover: TakenOver) -> None:
         unrecoverable = {*takeover.unrecoverable}

@@ -29,7 +29,8 @@ logger = logging.getLogger(__name__)
 BUSY_POLLS = 1
 """Further polls after a sign of change. The first one can come too soon after the last flush."""
 
-IDLE_INTERVAL_S = 5.0
+IDLE_INTERVAL_S = 20.0
+"""Keeps subscriptions alive, and bounds the delay after a lost signal."""
 
 
 class MemberListClient:

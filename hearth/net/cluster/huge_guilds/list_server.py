@@ -22,7 +22,7 @@ from hearth.runtime.aggregate import Aggregate
 from hearth.runtime.presence.uplink import PresenceUplink
 from hearth.runtime.runtime import Runtime
 
-POLLER_TIMEOUT_S = 15.0
+POLLER_TIMEOUT_S = 45.0
 """A worker that has not polled for this long loses its subscriptions and pending events."""
 
 

@@ -56,3 +56,14 @@ async def test_a_presence_wakes_an_idle_member_list(
     await next_event(bob, "GUILD_MEMBER_LIST_UPDATE")
     await worker.log_in(ANN)
     assert (await next_event(bob, "GUILD_MEMBER_LIST_UPDATE"))["online_count"] == 2
+
+
+async def test_an_idle_member_list_moves_to_the_next_leader(
+    cluster: InProcessCluster, bob: MemoryClient, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    for name, value in ("BUSY_POLLS", 0), ("IDLE_INTERVAL_S", 3600):
+        monkeypatch.setattr(list_client, name, value)
+    bob.say((14, {"guild_id": str(GUILD_ID), "channels": {str(TEXT): [[0, 9]]}}))
+    await next_event(bob, "GUILD_MEMBER_LIST_UPDATE")
+    await cluster.hand_over()
+    assert (await next_event(bob, "GUILD_MEMBER_LIST_UPDATE"))["ops"][0]["op"] == "SYNC"
