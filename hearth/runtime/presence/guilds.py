@@ -25,6 +25,8 @@ class GuildPresences:
         """Returns whether all of a guild's sessions see all of its members."""
         self.listeners: list[Callable[[Aggregate, PresenceUpdate, bool], None]] = []
         """Called after a member's presence has changed, and with whether the change is quiet."""
+        self.shrunk: set[int] = set()
+        """Guilds that have just become small. Their first view is no news to their sessions."""
         runtime.load_hooks.append(self.track)
 
     def has_presences(self, snapshot: Snapshot) -> bool:
@@ -83,6 +85,8 @@ class GuildPresences:
         """Follow a guild's size, and look up new members, whose presence may have come first."""
         views, topic = self.views, view_topic(aggregate.id)
         if views is not None and (topic in views.watched) != self.has_presences(snapshot):
+            if commit.delete and snapshot.is_partial and topic not in views.watched:
+                self.shrunk.add(aggregate.id)
             self.track(aggregate)
         for event in commit.events:
             if type(event) is not GuildMemberAdd:

@@ -251,11 +251,15 @@ class PresenceUplink:
             self.history.record(update.topic, update.user_id)
 
     def _load_view(self, content: TopicContent) -> None:
+        quiet = -content.topic in self._guilds.shrunk
+        self._guilds.shrunk.discard(-content.topic)
         guild = self._runtime.aggregates.get(-content.topic)
         if guild is None or guild.snapshot is None:
             return
         for user_id, presence in content.presences.items():
-            self._guilds.show(guild.id, user_id, presence and intern_presence(presence))
+            self._guilds.show(
+                guild.id, user_id, presence and intern_presence(presence), quiet=quiet
+            )
         if not content.retry_s:
             for user_id in guild.snapshot.presences.keys() - content.presences.keys():
                 self._show(ViewUpdate(content.topic, user_id, None))
