@@ -98,6 +98,7 @@ class _GuildPoller:
                 self.wake()
             elif events:
                 self._deliver(events)
+                events.clear()  # They can take megabytes, and the next poll may be seconds away.
             await asyncio.sleep(subscriptions.FLUSH_INTERVAL_S)
             if busy_polls <= 0:
                 with suppress(TimeoutError):
