@@ -27,7 +27,7 @@ MAX_CONCURRENT_LOOKUPS = 256
 
 
 class KnownCaller(Struct, array_like=True):
-    """What it takes to route a user's requests without SQL."""
+    """The data for routing a user's requests without SQL."""
 
     principal: Principal
     user: User
