@@ -265,6 +265,14 @@ class Session:
 class SlowCaller(ReconnectingCaller):
     """Sends five packets a second, and the heartbeats that a long call needs."""
 
+    async def rejoin_if_dropped(self) -> bool:
+        """A caller stays with one node, so the server may end its call, but must say so."""
+        if self._state.get("channel_id", "") is not None:
+            return False
+        with suppress(aiohttp.ClientError, OSError):
+            await self._join()
+        return True
+
     async def _exchange(self, bot: VoiceBot) -> None:
         await super()._exchange(bot)
         await asyncio.sleep(0.18)

@@ -80,6 +80,9 @@ class Workload:
         self._calls = {caller: asyncio.create_task(caller.run(channel)) for caller in callers}
 
     async def check_call(self) -> None:
+        for caller in self._calls:
+            if await caller.rejoin_if_dropped():
+                self._api.counts["call_rejoins"] += 1
         for caller, task in self._calls.items():
             if task.done():
                 task.result()
