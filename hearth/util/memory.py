@@ -15,8 +15,11 @@ GEN0_THRESHOLD, DISABLED_THRESHOLD = 12_000, 1_000_000
 EARLY_FREEZE_PASSES = 2
 """Collect after this many automatic passes, to keep the pause at a few milliseconds."""
 
-MAX_HEAP_CHANGE, MAX_IDLE_CPU = 0.125, 0.1
-"""A full collection is due once the heap has changed by this share and the CPU is this idle."""
+MAX_HEAP_CHANGE, MAX_IDLE_CPU = 0.125, 0.03
+"""A full collection is due once the heap has changed by this share and the CPU is this idle.
+
+A tenth of a core already serves thousands of people, who would all notice the pause.
+"""
 
 MAX_FULL_INTERVAL_S = 86_400.0
 

@@ -147,7 +147,7 @@ def test_long_lived_objects_are_skipped_until_the_next_full_collection():
     ("blocks", "elapsed_s", "cpu_s", "is_freed"),
     [
         (1100, 60, 1, False),
-        (1200, 60, 30, False),
+        (1200, 60, 4, False),
         (1200, 60, 1, True),
         (800, 60, 1, True),
         (1000, 86_400, 80_000, True),
