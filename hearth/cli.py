@@ -10,6 +10,7 @@ from hearth.commands.lazy import LazyCommands
 _COMMANDS = {
     "admin": "admin.all:admin",
     "backups": "backups:backups",
+    "bot": "bot.cli:bot",
     "cluster": "cluster:cluster",
     "doctor": "doctor.cli:doctor",
     "files": "transfer.files:files",
@@ -28,5 +29,6 @@ _COMMANDS = {
 def main() -> None:
     """Run and manage a Hearth chat server."""
     # Files are private by default, in every command and child process.
-    previous = os.umask(0o077)
-    click.get_current_context().call_on_close(lambda: os.umask(previous))
+    context = click.get_current_context()
+    context.meta["umask"] = previous = os.umask(0o077)
+    context.call_on_close(lambda: os.umask(previous))

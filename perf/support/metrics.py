@@ -82,6 +82,9 @@ METRICS = {
     ),
     "acks": MetricLabel(DELIVERY, "1,000 messages/s in 100 channels", "ack p99", "ms"),
     "ready.bot": MetricLabel(DELIVERY, "a bot logs in and fetches 10,000 members", "CPU", "ms"),
+    "relay.delay": MetricLabel(
+        DELIVERY, "a bot posts through `hearth bot run`", "round trip / direct, without TLS", "×"
+    ),
     "roles.all": MetricLabel(
         DELIVERY, "a role change for 3,000 users in 200 channels", "longest event loop stall", "ms"
     ),
@@ -91,6 +94,7 @@ METRICS = {
         MEMORY, "idle HTTPS connections, up to six per browser", "memory per connection", "KiB"
     ),
     "idle.plain": MetricLabel(MEMORY, "10,000 sessions without TLS", "memory per session", "KiB"),
+    "relay.memory": MetricLabel(MEMORY, "`hearth bot run`, 100 MB up and down", "peak RSS", "MB"),
     "package.size": MetricLabel(MEMORY, "executable with cluster drivers", "download", "MB"),
     "package.unpacked": MetricLabel(MEMORY, "executable with cluster drivers", "unpacked", "MB"),
     "year.search": MetricLabel(YEAR, f"{_YEAR}, 200 messages/s", "search p95", "ms"),

@@ -1,5 +1,6 @@
 """`hearth admin author`: the authors of imported guilds, and users who object to an import."""
 
+import json
 from collections.abc import Iterator
 from typing import Any
 
@@ -35,6 +36,21 @@ def _format_authors(value: dict[str, Any]) -> Iterator[str]:
         requested = entry["author"]
         name = f"{requested['user']['username']}{' (banned)' * requested['banned']}"
         yield f"request: {entry['user']['username']} asks for {name}"
+
+
+@author.command("map")
+@click.argument("guild")
+@admin_command
+def map_authors(operator: AdminClient, guild: str) -> None:
+    """Print claimed authors' old and new user IDs as JSON, for `hearth bot map-ids`."""
+    ids: dict[str, str] = {}
+    body = {"guild": guild, "claimed": True, "limit": 200}
+    while page := operator.call("list_authors_as_operator", body)["authors"]:
+        body["after"] = int(page[-1]["id"])
+        for entry in page:
+            if entry["claimed_by"]:
+                ids[entry.get("foreign_id") or entry["id"]] = entry["claimed_by"]["id"]
+    click.echo(json.dumps(ids, indent=2))
 
 
 def _run_step(

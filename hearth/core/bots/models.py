@@ -288,3 +288,9 @@ def _url_scheme(url: str) -> str:
     except ValueError:
         return ""
     return parts.scheme if is_absolute else ""
+
+
+class BotStatusObject(Struct, kw_only=True):
+    """Whether a bot is connected to the gateway."""
+
+    connected: bool

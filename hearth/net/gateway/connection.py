@@ -16,6 +16,7 @@ from hearth.core.operations import OPERATIONS, Principal
 from hearth.core.ports.errors import StorageFullError
 from hearth.core.users.presence import PresencePut
 from hearth.core.users.ready import ReadyData
+from hearth.net.bot_relay.hosts import GATEWAY_URL, RELAY_HOST, RELAY_PARAMETER
 from hearth.net.compression.zstd import ZstdStream
 from hearth.net.gateway import protocol, ready, ready_user, request_log, trace
 from hearth.net.gateway.audience import in_shard
@@ -214,6 +215,8 @@ class Gateway:
         connection = self.by_session.get(session.id)
         if connection is None or not self.has_voice:
             return ""
+        if connection.is_relayed and connection.url.startswith("ws:"):
+            return RELAY_HOST  # Libraries always use TLS for voice.
         return connection.url.partition("://")[2].removesuffix("/gateway") + "/voice"
 
     # Maintenance
@@ -281,6 +284,7 @@ class GatewayConnection(WebSocketConnection):
         "_unsent_bytes",
         "coding",
         "gateway",
+        "is_relayed",
         "limit_key",
         "protocol",
         "session",
@@ -307,6 +311,7 @@ class GatewayConnection(WebSocketConnection):
         self.limit_key = limit_key
         self.coding = parse_compression(query)
         self.url = url
+        self.is_relayed = RELAY_PARAMETER in query
         self.v9 = query.get("v") == "9"
         now = gateway.runtime.clock.now()
         self.protocol = GatewayProtocol(now, rate_limit=gateway.max_messages)
@@ -596,7 +601,7 @@ class GatewayConnection(WebSocketConnection):
             aggregates,
             request,
             application,
-            self.url,
+            GATEWAY_URL if self.is_relayed else self.url,
             user_data,
             dms,
             rosters,

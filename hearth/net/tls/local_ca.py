@@ -60,6 +60,16 @@ class LocalCa:
     @classmethod
     def create(cls, file: Path, host: str, *, private_only: bool = True) -> Self:
         """Create and store a CA that is named after a host. Raises OSError."""
+        ca = cls.generate(host, private_only=private_only)
+        # The certificate comes last: without it, there is no CA.
+        file.unlink(missing_ok=True)
+        write_atomically(file.with_suffix(".key"), x509_util.key_pem(ca._key))
+        write_atomically(file, x509_util.certificate_pem(ca.certificate), 0o644)
+        return ca
+
+    @classmethod
+    def generate(cls, host: str, *, private_only: bool) -> Self:
+        """Return a new CA without storing it."""
         # Devices confuse CAs with equal names.
         title = f"Hearth on {host[:40]} ({secrets.token_hex(3)})"
         name, key = (
@@ -77,22 +87,15 @@ class LocalCa:
         if private_only:
             private = [*map(x509.DNSName, PRIVATE_DOMAINS), *map(x509.IPAddress, PRIVATE_NETWORKS)]
             builder = builder.add_extension(x509.NameConstraints(private, None), critical=True)
-        certificate = builder.sign(key, hashes.SHA256())
-        # The certificate comes last: without it, there is no CA.
-        file.unlink(missing_ok=True)
-        write_atomically(file.with_suffix(".key"), x509_util.key_pem(key))
-        write_atomically(file, x509_util.certificate_pem(certificate), 0o644)
-        return cls(certificate, key)
+        return cls(builder.sign(key, hashes.SHA256()), key)
 
-    def issue(self, hosts: Sequence[str]) -> tuple[bytes, bytes]:
+    def issue(self, hosts: Sequence[str], days: int = CERT_VALIDITY_DAYS) -> tuple[bytes, bytes]:
         """Return a new certificate for a server and its key, both in PEM."""
         key = x509_util.generate_key()
         subject = x509.Name([x509.NameAttribute(NameOID.ORGANIZATION_NAME, "Hearth")])
         has_own_hash = isinstance(self._key, Ed25519PrivateKey | Ed448PrivateKey)
         certificate = (
-            x509_util.certificate_builder(
-                subject, self.certificate.subject, key, CERT_VALIDITY_DAYS
-            )
+            x509_util.certificate_builder(subject, self.certificate.subject, key, days)
             .add_extension(x509.BasicConstraints(ca=False, path_length=None), critical=True)
             .add_extension(_key_usage(authority=False), critical=True)
             .add_extension(x509.ExtendedKeyUsage([ExtendedKeyUsageOID.SERVER_AUTH]), critical=False)

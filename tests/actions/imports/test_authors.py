@@ -276,6 +276,7 @@ async def test_an_objection_holds_before_and_after_imports(app: AppHarness) -> N
     await run_admin(app, "steer_author_as_operator", **wish)
     (listed,) = (await run_admin(app, "list_authors_as_operator", guild="Other"))["authors"]
     assert (listed["claimed_by"]["username"], listed["moving"]) == ("bob", True)
+    assert listed["foreign_id"] == str(GUS.id)
 
 
 @single_process

@@ -1,4 +1,4 @@
-"""The bots in the README and the bot guide run unchanged and respond."""
+"""The bots in the library guide run unchanged and respond."""
 
 import asyncio
 import re
@@ -56,7 +56,7 @@ async def answer(guild_env: PyGuildEnv, asked: str) -> str:
 
 async def test_the_discord_py_example_answers(guild_env: PyGuildEnv, tmp_path: Path) -> None:
     bot = tmp_path / "bot.py"
-    bot.write_text(example("README.md", "python", guild_env))
+    bot.write_text(example("docs/bots/libraries.md", "python", guild_env))
     await guild_env.bob.connect()
     async with running(sys.executable, bot, cwd=tmp_path):
         assert await answer(guild_env, "!ping") == "pong"
@@ -69,7 +69,7 @@ async def test_the_discord_js_example_answers(guild_env: PyGuildEnv, tmp_path: P
         pytest.skip("discord.js is not installed")
     (tmp_path / "node_modules").symlink_to(JS / "node_modules")
     bot = tmp_path / "bot.mjs"
-    bot.write_text(example("docs/bots/index.md", "js", guild_env))
+    bot.write_text(example("docs/bots/libraries.md", "js", guild_env))
     node = Path(wheel.__file__).parent / "bin" / "node"
     await guild_env.bob.connect()
     async with running(node, bot, cwd=tmp_path):

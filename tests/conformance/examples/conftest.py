@@ -1,6 +1,6 @@
 """Runs bot programs in a network namespace, from which they reach the test's server only.
 
-The lines that set a library's addresses come from docs/bots/index.md.
+The lines that set a library's addresses come from docs/bots/libraries.md.
 """
 
 from collections.abc import AsyncIterator, Iterator

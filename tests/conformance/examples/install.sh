@@ -28,7 +28,7 @@ discordgo() {
     module=github.com/bwmarrin/discordgo
     go mod init examples && go get "$module@v0.29.0" || return 1
     source=$(go list -m -f '{{.Dir}}' "$module")
-    sed -n '/^package main$/,/^}$/p' "$root/docs/bots/index.md" >hearth.txt
+    sed -n '/^package main$/,/^}$/p' "$root/docs/bots/libraries.md" >hearth.txt
     for example in "$source"/examples/*/; do
         name=$(basename "$example")
         mkdir -p "source/$name" && cp "$source/examples/$name/main.go" "source/$name" &&
@@ -38,9 +38,17 @@ discordgo() {
     go build -p 1 -ldflags=-w -o . ./source/...
 }
 
+# One of those examples, without our addresses.
+pingpong() {
+    go mod init examples && go get github.com/bwmarrin/discordgo@v0.29.0 &&
+        cp "$(go list -m -f '{{.Dir}}' github.com/bwmarrin/discordgo)/examples/pingpong/main.go" . &&
+        go build -ldflags=-w -o pingpong .
+}
+
 provide examples/red-3.5.24 red
 provide examples/hikari-2.7.0 hikari
 provide examples/create-discord-bot-1.0.0 template
 provide examples/py-cord-2.8.0 pycord
 provide examples/discordgo-0.29.0 discordgo
+provide examples/pingpong-0.29.0 pingpong
 provide examples/jda-6.4.2 jars tests/conformance/examples/jda.xml

@@ -1,31 +1,16 @@
-"""With the lines of docs/bots/index.md, one small bot for each library takes an order."""
+"""With the lines of docs/bots/libraries.md, one small bot for each library takes an order."""
 
 import asyncio
 import re
 
 import pytest
 
-from tests.conformance.examples.members import TIMEOUT_S, is_ephemeral, text
+from tests.conformance.examples.members import TIMEOUT_S, text
+from tests.conformance.examples.orders import order
 from tests.support.conformance.discord_js import INSTALLED, JS
 from tests.support.conformance.sandbox import BOTS, BotSandbox, require_installed
 from tests.support.harness import PASSWORD, poll_until
 from tests.support.requirements import require_java
-
-
-async def order(stage: BotSandbox, *, gateway: bool = True) -> None:
-    """Use the command with its suggestions, then the button, then the modal."""
-    if gateway:
-        await stage.online()
-    ann, bob = stage.ann, stage.bob
-    assert await bob.suggestions("order", {"dish": "Pea"}) == ["Pea soup"]
-    offer = await bob.run("order", {"dish": "Soup", "guest": ann.id})
-    assert text(offer) == f"Soup for {ann.name}"
-    assert (await ann.reads("Soup"))["id"] == offer["id"]
-    modal = await bob.use(offer, "Deliver")
-    assert modal["title"] == "Delivery"
-    receipt = await bob.submit(modal, "Mill Lane")
-    assert text(receipt) == "On its way to Mill Lane"
-    assert is_ephemeral(receipt)
 
 
 async def test_discord_py_with_a_bot_that_a_member_creates_and_adds(stage: BotSandbox) -> None:

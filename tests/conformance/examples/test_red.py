@@ -69,16 +69,13 @@ async def start_red(stage: BotSandbox) -> Program:
     programs = require_installed("red-3.5.24") / "bin"
     instance = "--no-prompt", "--instance-name", "red", "--data-path", stage.folder / "data"
     await stage.start(programs / "redbot-setup", *instance).ends()
-    script = stage.folder / "red.py"
-    script.write_text(stage.addresses("discord.py") + "from redbot.__main__ import main\nmain()\n")
-    red = stage.start(
-        programs / "python",
-        script,
+    red = stage.relayed(
+        programs / "redbot",
         *("red", "--no-prompt", "--token", stage.bot.token, "--prefix", "!"),
         *("--cog-path", str(BOTS / "red")),
     )
     await red.prints("Invite URL")
-    await stage.ann.ask("!load workshop general mod", "Loaded")
+    await stage.ann.ask("!load workshop general mod trivia", "Loaded")
     await stage.ann.ask("!slash enablecog workshop", "Enabled")
     await stage.ann.ask("!slash sync", "Synced 4 commands.")
     return red
@@ -87,6 +84,11 @@ async def start_red(stage: BotSandbox) -> Program:
 async def test_red_works(stage: BotSandbox) -> None:
     await start_red(stage)
     await use_everything(stage, 1)
+    await stage.bob.ask("!trivia worldcapitals", "Question number 1")
+    await stage.ann.ask("!trivia stop", "Trivia stopped")
+    await stage.ann.ask(f"!ban {stage.bob.id} 0 Cheating", "Done.")
+    ban = await stage.ann.call("GET", f"/guilds/{stage.guild_id}/bans/{stage.bob.id}")
+    assert "Cheating" in ban["reason"]
 
 
 @pytest.mark.soak

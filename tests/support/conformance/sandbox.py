@@ -12,6 +12,7 @@ from pathlib import Path
 import pytest
 
 from tests.conformance.examples.members import POLL_INTERVAL_S, TIMEOUT_S, Json, MemberClient
+from tests.support.bot_relay import bot_run
 from tests.support.cluster import namespaces
 from tests.support.conformance.discord_js import INSTALLED, JS, node_binary
 from tests.support.harness import PASSWORD, Server
@@ -19,7 +20,7 @@ from tests.support.paths import ROOT
 from tests.support.requirements import CACHE, missing, slow_only
 
 BOTS = ROOT / "tests/conformance/examples/bots"
-GUIDE = ROOT / "docs/bots/index.md"
+GUIDE = ROOT / "docs/bots/libraries.md"
 EXAMPLES = CACHE / "examples"
 ADMINISTRATOR = 1 << 3
 CRASH = re.compile(r"Traceback|panic|Exception|DiscordAPIError|Error:|^E \d|\[ERROR\]")
@@ -87,8 +88,8 @@ class BotSandbox:
         self.folder = folder
         self.programs: list[Program] = []
         self._cables = namespaces.NamespaceBridge()
-        self._machine = self._cables.machine()
-        self._cables.serve(self._machine, server.port)
+        self.machine = self._cables.machine()
+        self._cables.serve(self.machine, server.port)
         ann = server.create_user(f"ann{next(_names)}", PASSWORD)
         bob = server.create_user(f"bob{next(_names)}")
         guild, channel = server.guild("Den", ann.name)
@@ -98,7 +99,7 @@ class BotSandbox:
         self.bot_id, self.guild_id, self.channel_id = str(self.bot.id), str(guild), str(channel)
 
     def addresses(self, library: str) -> str:
-        """Return the lines of docs/bots/index.md for a library, with this server's address."""
+        """Return the lines of docs/bots/libraries.md for a library, with this server's address."""
         section = GUIDE.read_text().partition(f"\n### {library}\n")[2]
         lines = re.findall(r"```\w+\n(.*?)```", section, re.DOTALL)[0]
         assert "s://chat.example.org" in lines
@@ -128,8 +129,12 @@ class BotSandbox:
             "GUILD_ID": self.guild_id,
             "CHANNEL_ID": self.channel_id,
         }
-        self.programs.append(Program([*self._machine.enter(), *words], self.folder, env | more))
+        self.programs.append(Program([*self.machine.enter(), *words], self.folder, env | more))
         return self.programs[-1]
+
+    def relayed(self, *words: str | Path) -> Program:
+        """Start a program with `hearth bot run`."""
+        return self.start(*bot_run(self.server.url), *words, TMPDIR=str(self.folder))
 
     def python(
         self, library: str, script: Path, *words: str, python: Path | None = None, **more: str
@@ -151,7 +156,7 @@ class BotSandbox:
     def publish(self, port: int) -> str:
         """Return an address at which the test and the server reach a port of the programs."""
         host = self.server.env["HEARTH_OUTSIDE_ALLOWED_HOSTS"]
-        self._cables.publish(self._machine, port, int(host.partition(":")[2]))
+        self._cables.publish(self.machine, port, int(host.partition(":")[2]))
         return f"http://{host}/"
 
     async def online(self) -> None:

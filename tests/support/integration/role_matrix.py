@@ -762,6 +762,7 @@ REST: dict[str, Row] = {
     "delete_application": Row(
         of_bot(204) | {"bot": 50001}, 0, {"password": PASSWORD}, an_application
     ),
+    "get_bot_status": Row(of_bot(200), prepare=a_bot),
     "get_request_log": Row(of_bot(200), prepare=a_bot),
     "clear_request_log": Row(of_bot(204), prepare=a_bot),
     "create_application_emoji": Row(of_bot(201), prepare=a_new_name),

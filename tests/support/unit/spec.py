@@ -80,6 +80,7 @@ BEYOND = {
     "update_application_bot": "they set the name and picture of its bot",
     "reset_application_token": "replace the bot's token",
     "reset_application_secret": "and the client secret",
+    "get_bot_status": "the application's page shows whether the bot is connected",
     "get_request_log": "authors of bots see why requests were refused",
     "clear_request_log": "and begin with an empty log",
     "create_interaction": "people run commands, press buttons and submit modals",

@@ -123,6 +123,7 @@ async def _serialize_authors(
         if (claim := claims.get(author.id)) is not None:
             item.claimed_by = user_object(runtime.user(claim.user_id))
             item.proof, item.restored = claim.proof, claim.restored
+            item.foreign_id = None if author.foreign_id is None else str(author.foreign_id)
     return result
 
 

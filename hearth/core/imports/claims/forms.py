@@ -88,7 +88,7 @@ class AuthorObject(Struct, kw_only=True):
     """An imported author as administrators see them. `roles` are the old ones that still exist.
 
     `message_count` stops at 10,000. It is null for claimed authors, and while the search index is
-    behind.
+    behind. `foreign_id` is a claimed author's user ID on the old service.
     """
 
     id: str
@@ -100,6 +100,7 @@ class AuthorObject(Struct, kw_only=True):
     restored: bool = False
     moving: bool = False
     message_count: int | None = None
+    foreign_id: str | None = None
 
 
 class ClaimRequestObject(Struct, kw_only=True):

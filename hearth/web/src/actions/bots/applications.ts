@@ -1,6 +1,7 @@
 // Creates, changes and deletes the person's applications, and reads their commands, emoji and request logs.
 import { request } from "../../api/client.ts";
 import type { Application, ListedCommand, LogEntry } from "../../core/bots/applications.ts";
+import type { BotStatusObject } from "../../core/api/schema.ts";
 import type { Emoji, Id, User } from "../../core/api/types.ts";
 import { applicationOf, applications, patchApplication, setApplications } from "../../store/bots/applications.ts";
 import { inTurn } from "../shell/inTurn.ts";
@@ -98,4 +99,8 @@ export async function renameApplicationEmoji(id: Id, emojiId: Id, name: string):
 
 export async function deleteApplicationEmoji(id: Id, emojiId: Id): Promise<void> {
   await request("DELETE", `/applications/${id}/emojis/${emojiId}`);
+}
+
+export function fetchBotStatus(id: Id): Promise<BotStatusObject> {
+  return request("GET", `/applications/${id}/bot/status`);
 }

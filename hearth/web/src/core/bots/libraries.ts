@@ -1,4 +1,4 @@
-// The lines that point a bot's library at a server. docs/bots/index.md has the same lines, and a test compares them.
+// The lines that point a bot's library at a server. docs/bots/libraries.md has the same lines, and a test compares them.
 
 /** `place` says where the lines go. */
 export interface Library {

@@ -2,6 +2,7 @@
 import type { JSX } from "solid-js";
 import { installLink, installPermissions } from "../../../core/bots/applications.ts";
 import { codeOf, type Library, libraries } from "../../../core/bots/libraries.ts";
+import { composeFile, relayCommands } from "../../../core/bots/relay.ts";
 import { applications } from "../../../i18n/applications.ts";
 import { settings } from "../../../i18n/settings.ts";
 import { CodeBlock } from "../../../parts/messages/markup/CodeBlock.tsx";
@@ -12,6 +13,7 @@ import { SelectField } from "../../../ui/Field.tsx";
 import { follow } from "../../../ui/router.ts";
 import styles from "../../settings/Settings.module.css";
 import own from "./Applications.module.css";
+import { BotStatus } from "./BotStatus.tsx";
 import { OpenLink } from "./Install.tsx";
 import { BASE, type Page, Token } from "./pieces.tsx";
 
@@ -26,11 +28,23 @@ function placeOf({ place }: Library): JSX.Element {
   return text.before;
 }
 
+/** Return the ways to connect a bot: the relay for ready-made ones, then each library. */
+function connectionMethods() {
+  const relay = relayCommands(location.origin);
+  const command = () => text.commandHint({ file: <code>{relay.file}</code>, example: <code>{relay.example}</code>, command: <code>{relay.standIn}</code> });
+  const compose = () => text.composeHint({ file: <code>{relay.composeFile}</code>, variables: <code>{relay.variables}</code>, env: <code>{relay.variablesFile}</code>, command: <code>{relay.composeStandIn}</code> });
+  return [
+    { name: text.command, language: "sh", lines: relay.run, hint: command },
+    { name: text.compose, language: "yaml", lines: composeFile(location.origin), hint: compose },
+    ...libraries(location.origin).map((library) => ({ ...library, name: text.ownCode({ library: library.name }), hint: () => placeOf(library) })),
+  ] as const;
+}
+
 export function Start(props: Page): JSX.Element {
   const { id } = props.application;
-  const all = libraries(location.origin);
+  const all = connectionMethods();
   const chosen = draftOf("application.library", () => "");
-  const library = () => all.find((one) => one.name === chosen()) ?? (all[0] as Library);
+  const method = () => all.find((one) => one.name === chosen()) ?? all[0];
   const link = (page: string, words: string) => (
     <a href={`${BASE}/${id}/${page}`} onClick={follow}>
       {words}
@@ -54,11 +68,11 @@ export function Start(props: Page): JSX.Element {
         </li>
         <li class={styles.part}>
           <h2>{text.connect}</h2>
-          <SelectField label={text.library} options={all.map((one) => [one.name, one.name])} value={library().name} onChange={(event) => chosen.set(event.currentTarget.value)} />
-          <p class="soft">{placeOf(library())}</p>
-          <CodeBlock language={library().language} text={library().lines} />
+          <SelectField label={text.method} options={all.map((one) => [one.name, one.name])} value={method().name} onChange={(event) => chosen.set(event.currentTarget.value)} />
+          <p class="soft">{method().hint()}</p>
+          <CodeBlock language={method().language} text={method().lines} />
           <div>
-            <Button icon="copy" onClick={() => void copy(library().lines)}>
+            <Button icon="copy" onClick={() => void copy(method().lines)}>
               {text.copy}
             </Button>
           </div>
@@ -66,6 +80,7 @@ export function Start(props: Page): JSX.Element {
         </li>
         <li class={styles.part}>
           <h2>{text.run}</h2>
+          <BotStatus id={id} />
           <p class="soft">{text.intents({ link: link("bot", applications.intents.title) })}</p>
           <p class="soft">{text.trouble({ link: link("log", settings.applicationTabs.log) })}</p>
         </li>

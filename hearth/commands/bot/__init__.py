@@ -1,0 +1,1 @@
+"""`hearth bot`: runs ready-made Discord bots against a Hearth server."""

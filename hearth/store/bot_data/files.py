@@ -1,0 +1,127 @@
+"""Copies a bot's file or directory, and maps the IDs in the copy."""
+
+import json
+import os
+import shutil
+import tempfile
+from collections.abc import Mapping
+from contextlib import suppress
+from pathlib import Path
+
+from hearth.store.bot_data import sqlite
+from hearth.store.bot_data.values import FormatError, IdMapper
+
+MAX_JSON_BYTES = 256 << 20
+
+_KNOWN_FORMATS = {
+    b"PK\3\4": "a ZIP archive; unpack it first",
+    b"\x1f\x8b": "a gzip archive; unpack it first",
+    b"PGDMP": "a PostgreSQL dump",
+    b"REDIS": "a Redis dump",
+    b"\x80": "a Python pickle",
+}
+
+
+class DataCopier:
+    """Makes one copy. `reports` has a mapper for each path within the source."""
+
+    def __init__(self, ids: Mapping[str, str], *, overwrite: bool) -> None:
+        self._ids, self._overwrite = ids, overwrite
+        self.reports: dict[Path, IdMapper] = {}
+        self.mapped_files = 0
+
+    def copy(self, source: Path, destination: Path) -> None:
+        """Create `destination` whole or not at all. Raises `FormatError` and OSError."""
+        with tempfile.TemporaryDirectory(dir=destination.parent, prefix=".hearth-") as scratch:
+            draft = Path(scratch, destination.name)
+            if source.is_dir():
+                self._copy_directory(source, draft, self._ids)
+                if not self.mapped_files:
+                    raise FormatError("it contains no readable JSON or SQLite file")
+            else:
+                self._copy_file(source, draft, self._add_mapper(source, self._ids))
+            draft.rename(destination)
+            _copy_metadata(source, destination)
+
+    def _add_mapper(self, path: Path, ids: Mapping[str, str]) -> IdMapper:
+        return self.reports.setdefault(path, IdMapper(ids, self._overwrite))
+
+    def _copy_directory(self, source: Path, target: Path, ids: Mapping[str, str]) -> None:
+        target.mkdir()
+        names = sorted(path.name for path in source.iterdir() if not _belongs_to_database(path))
+        renamer = self._add_mapper(source, ids)
+        for name, new_name in renamer.map_keys(names).items():
+            path, copy = source / name, target / new_name
+            # An entry that keeps its old name because of a conflict keeps its content too.
+            mapper = self._add_mapper(path, {} if renamer.find(new_name) else ids)
+            if path.is_symlink():
+                copy.symlink_to(path.readlink())
+                mapper.skipped.append("the target of this symbolic link")
+                continue
+            if path.is_dir():
+                self._copy_directory(path, copy, mapper.ids)
+            elif not path.is_file():
+                continue
+            else:
+                try:
+                    self._copy_file(path, copy, mapper)
+                except FormatError as error:
+                    if _is_database(path):
+                        raise FormatError(f"{path}: {error}") from None
+                    if _may_contain_ids(path, mapper):
+                        mapper.skipped.append(f"this file, because {error}")
+            _copy_metadata(path, copy)
+
+    def _copy_file(self, source: Path, target: Path, mapper: IdMapper) -> None:
+        shutil.copyfile(source, target)
+        if _is_database(source):
+            # Opening the original, even read-only, would create files beside it.
+            for suffix in sqlite.JOURNAL_SUFFIXES:
+                with suppress(FileNotFoundError):
+                    shutil.copyfile(f"{source.resolve()}{suffix}", f"{target}{suffix}")
+            sqlite.map_database(target, mapper)
+        else:
+            _map_json_file(target, mapper)
+        self.mapped_files += 1
+
+
+def _is_database(path: Path) -> bool:
+    with path.open("rb") as file:
+        return file.read(len(sqlite.MAGIC)) == sqlite.MAGIC
+
+
+def _belongs_to_database(path: Path) -> bool:
+    database = Path(str(path).rpartition("-")[0])
+    has_suffix = path.name.endswith((*sqlite.JOURNAL_SUFFIXES, "-shm"))
+    return has_suffix and database.is_file() and _is_database(database)
+
+
+def _may_contain_ids(path: Path, mapper: IdMapper) -> bool:
+    """Binary databases can store IDs in any form, so only their file type gives them away."""
+    is_database = path.suffix.lower() in (".db", ".bson", ".pickle", ".pkl", ".rdb", ".ldb", ".wt")
+    if is_database or path.stat().st_size > MAX_JSON_BYTES:
+        return True
+    return bool(mapper.find(path.read_text("latin-1")))
+
+
+def _map_json_file(file: Path, mapper: IdMapper) -> None:
+    if file.stat().st_size > MAX_JSON_BYTES:
+        raise FormatError(f"it isn't SQLite, and JSON is limited to {MAX_JSON_BYTES >> 20} MiB")
+    data = file.read_bytes()
+    for magic, kind in _KNOWN_FORMATS.items():
+        if data.startswith(magic):
+            raise FormatError(f"it is {kind}")
+    # The error handler keeps the bytes of a legacy encoding.
+    codec = json.detect_encoding(data), "surrogateescape"
+    try:
+        mapped = mapper.map_json(data.decode(*codec)).encode(*codec)
+    except (ValueError, RecursionError) as error:
+        raise FormatError(f"it is neither SQLite nor valid JSON ({error})") from None
+    if mapper.changed:
+        file.write_bytes(mapped)
+
+
+def _copy_metadata(source: Path, target: Path) -> None:
+    shutil.copystat(source, target)
+    with suppress(OSError):  # Only root can keep another user's ownership.
+        os.chown(target, (stat := source.stat()).st_uid, stat.st_gid)

@@ -1,0 +1,92 @@
+"""Replaces IDs in a SQLite database."""
+
+import sqlite3
+from contextlib import closing, suppress
+from dataclasses import replace
+from pathlib import Path
+
+from hearth.store.bot_data.values import FormatError, IdMapper
+
+MAGIC = b"SQLite format 3\0"
+JOURNAL_SUFFIXES = "-wal", "-journal"
+
+
+def map_database(file: Path, mapper: IdMapper) -> None:
+    """Map all tables in one transaction, without firing triggers. Raises `FormatError`."""
+    try:
+        with closing(sqlite3.connect(file, isolation_level=None)) as db:
+            db.text_factory = lambda data: data.decode(errors="surrogateescape")
+            if db.execute("PRAGMA quick_check(1)").fetchone() != ("ok",):
+                raise FormatError("the database is damaged, or was in use; stop the bot first")
+            db.execute("BEGIN")
+            orphans = _count_orphans(db)
+            triggers = [*db.execute("SELECT name, sql FROM sqlite_master WHERE type = 'trigger'")]
+            for name, _ in triggers:
+                db.execute(f"DROP TRIGGER {_quote(name)}")
+            for _, name, kind, _, without_rowid, _ in [*db.execute("PRAGMA main.table_list")]:
+                if kind == "virtual":
+                    mapper.skipped.append(f"the virtual table {name}")
+                elif kind == "table" and not name.startswith("sqlite_"):
+                    _map_table(db, _quote(name), without_rowid, mapper)
+            for _, sql in triggers:
+                db.execute(sql)
+            if _count_orphans(db) > orphans:
+                raise FormatError("the changes would violate a foreign key")
+            db.execute("COMMIT")
+    except (sqlite3.Error, UnicodeError) as error:
+        raise FormatError(f"SQLite reports: {error}") from None
+
+
+def _quote(name: str) -> str:
+    return '"' + name.replace('"', '""') + '"'
+
+
+def _count_orphans(db: sqlite3.Connection) -> int:
+    with suppress(sqlite3.OperationalError):  # Bots declare invalid keys, and never enable them.
+        return len(db.execute("PRAGMA foreign_key_check").fetchall())
+    return 0
+
+
+def _map_table(db: sqlite3.Connection, table: str, without_rowid: bool, mapper: IdMapper) -> None:
+    info = [*db.execute(f"PRAGMA table_info({table})")]
+    columns = [_quote(column[1]) for column in info]
+    keys = [_quote(column[1]) for column in info if column[5]] if without_rowid else ["_rowid_"]
+    where = " AND ".join(f"{key} = ?" for key in keys)
+    rows = db.execute(f"SELECT {', '.join(keys + columns)} FROM {table}")  # noqa: S608
+    for row in [row for row in rows if _find(row, mapper)]:
+        attempt, cells = replace(mapper, changed=0), zip(columns, row[len(keys) :], strict=True)
+        changes = {name: new for name, old in cells if (new := _map_cell(old, attempt)) != old}
+        if not changes:
+            continue
+        update = f"{table} SET {', '.join(f'{name} = ?' for name in changes)} WHERE {where}"
+        values = *changes.values(), *row[: len(keys)]
+        try:
+            db.execute(f"UPDATE OR ABORT {update}", values)
+        except sqlite3.IntegrityError:
+            mapper.conflicts.update(_find(row, mapper))
+            if not mapper.overwrite:
+                continue
+            db.execute(f"UPDATE OR REPLACE {update}", values)
+        mapper.changed += attempt.changed
+
+
+def _find(row: tuple[object, ...], mapper: IdMapper) -> list[str]:
+    texts = (cell.decode("latin-1") if isinstance(cell, bytes) else str(cell) for cell in row)
+    return mapper.find(" ".join(texts))
+
+
+def _map_cell(value: object, mapper: IdMapper) -> object:
+    if not (found := _find((value,), mapper)):
+        return value
+    if isinstance(value, int):
+        return int(mapper.map_json(str(value)))
+    if isinstance(value, str):
+        with suppress(ValueError):
+            return mapper.map_json(value)
+        mapper.changed += len(found)
+        return mapper.map_text(value)
+    if isinstance(value, bytes):
+        with suppress(ValueError):
+            return mapper.map_json(value.decode()).encode()
+        mapper.skipped.append("binary values that aren't JSON")
+    return value

@@ -1,0 +1,95 @@
+"""Replaces IDs in text and JSON, and keeps every other character."""
+
+import json
+import re
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field
+
+ID_PATTERN = re.compile(r"(?<![0-9])(?<!/avatars/)[0-9]{15,19}(?![0-9])")
+"""Also matches within mentions and compound keys. An avatar's URL works only with the old ID."""
+
+_SEPARATOR = re.compile(r"[\s:]*")
+_DECODER = json.JSONDecoder()
+
+
+class FormatError(Exception):
+    """The reason why a file can't be mapped."""
+
+
+@dataclass
+class IdMapper:
+    """Maps one file. With `overwrite`, a user's old entry replaces one under their new ID."""
+
+    ids: Mapping[str, str]
+    overwrite: bool
+    changed: int = 0
+    conflicts: set[str] = field(default_factory=set[str])
+    """The old IDs of users with two entries."""
+    skipped: list[str] = field(default_factory=list[str])
+
+    def find(self, text: str) -> list[str]:
+        """Return each occurrence of an old ID."""
+        return [found for found in ID_PATTERN.findall(text) if found in self.ids]
+
+    def map_text(self, text: str) -> str:
+        """Replace all old IDs, without counting them."""
+        return ID_PATTERN.sub(lambda match: self.ids.get(match[0], match[0]), text)
+
+    def map_keys(self, keys: list[str]) -> dict[str, str]:
+        """Map keys that must stay unique. The result lacks those that are overwritten."""
+        result, taken = {key: key for key in keys}, set[str]()
+        for key in keys:
+            if (new := self.map_text(key)) == key:
+                continue
+            if new in result or new in taken:
+                self.conflicts.update(self.find(key))
+                if new in taken or not self.overwrite:
+                    continue
+                del result[new]
+            result[key] = new
+            taken.add(new)
+            self.changed += len(self.find(key))
+        return result
+
+    def map_json(self, text: str) -> str:
+        """Map one JSON value, or one per line. Raises ValueError."""
+        try:
+            _DECODER.decode(text)
+        except json.JSONDecodeError as error:
+            if error.msg != "Extra data":
+                raise
+            for line in filter(str.strip, lines := text.split("\n")):
+                _DECODER.decode(line)
+            return "\n".join(map(self._map_value, lines))
+        return self._map_value(text)
+
+    def _map_value(self, text: str) -> str:
+        if not (found := self.find(text)):
+            return text
+        start, end = len(text) - len(text.lstrip()), len(text.rstrip()) - 1
+        if text[start] not in "[{":
+            self.changed += len(found)
+            return self.map_text(text)
+        items = [*_split_items(text[start + 1 : end], is_object=text[start] == "{")]
+        keys = self.map_keys([*dict.fromkeys(key for key, _, _ in items)])
+        mapped = [
+            head + value if self.find(keys[key]) else self.map_text(head) + self._map_value(value)
+            for key, head, value in items
+            if key in keys
+        ]
+        return text[: start + 1] + ",".join(mapped) + text[end:]
+
+
+def _split_items(text: str, *, is_object: bool) -> Iterator[tuple[str, str, str]]:
+    """Yield each item's key, its text before the value, and the rest up to the comma."""
+
+    def skip(position: int) -> int:
+        return match.end() if (match := _SEPARATOR.match(text, position)) else position
+
+    start = 0
+    while start < len(text):
+        key, middle = _DECODER.raw_decode(text, skip(start)) if is_object else ("", start)
+        middle = skip(middle)
+        end = skip(_DECODER.raw_decode(text, middle)[1])
+        yield key, text[start:middle], text[middle:end]
+        start = end + 1
