@@ -1,6 +1,8 @@
 """The options that the relay's commands share."""
 
 import os
+import re
+import ssl
 from pathlib import Path
 
 import click
@@ -13,6 +15,7 @@ TOKEN_VARIABLE = "DISCORD_TOKEN"  # noqa: S105 - only its name
 
 MAX_FILE_BYTES = 1 << 20
 
+_CERTIFICATE = re.compile(rb"-----BEGIN CERTIFICATE-----[\w\s+/=]+-----END CERTIFICATE-----")
 _FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
 
 
@@ -40,16 +43,13 @@ def _parse_server(_context: object, _option: object, text: str) -> URL:
 def _read_ca(_context: object, _option: object, file: Path | None) -> bytes:
     if file is None:
         return b""
-    from cryptography import x509
-
-    from hearth.net.tls.x509_util import certificate_pem
-
+    data = _read(file)
+    pem = b"\n".join(_CERTIFICATE.findall(data)).decode() or ssl.DER_cert_to_PEM_cert(data)
     try:
-        if b"-----BEGIN" in (data := _read(file)):
-            return b"".join(map(certificate_pem, x509.load_pem_x509_certificates(data)))
-        return certificate_pem(x509.load_der_x509_certificate(data))
-    except ValueError:
+        ssl.create_default_context(cadata=pem)
+    except ssl.SSLError:
         raise click.BadParameter(f"{file} contains no certificate.") from None
+    return pem.encode()
 
 
 def _read_token(_context: object, _option: object, file: Path | None) -> BotToken | None:

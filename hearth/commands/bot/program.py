@@ -65,9 +65,9 @@ class Program:
                     self._command, env=env, umask=self._umask, preexec_fn=prepare
                 )
             except OSError as error:
-                failure = click.ClickException(f"Cannot run {self._command[0]}: {error.strerror}.")
-                failure.exit_code = 127 if isinstance(error, FileNotFoundError) else 126
-                raise failure from None
+                click.echo(f"Error: Cannot run {self._command[0]}: {error.strerror}.", err=True)
+                status = 127 if isinstance(error, FileNotFoundError) else 126
+                raise click.exceptions.Exit(status) from None
         return await asyncio.to_thread(self._process.wait)
 
 

@@ -1,36 +1,27 @@
 """The relay's certificate, and the trust stores that make one program accept it."""
 
 import ssl
-import warnings
-from contextlib import suppress
+import sys
 from pathlib import Path
 
-from cryptography import x509
-from cryptography.hazmat.primitives.serialization import NoEncryption, pkcs12
-
-from hearth.net.bot_relay.hosts import PATH_PREFIXES, RELAY_HOST
-from hearth.net.tls.local_ca import CA_VALIDITY_DAYS, LocalCa
-from hearth.net.tls.x509_util import certificate_hosts, certificate_pem
+from hearth.util import child_process
 from hearth.util.atomic_write import write_atomically
 
 IDENTITY_FILE, BUNDLE_FILE, JAVA_FILE = "relay.pem", "ca-bundle.pem", "truststore.p12"
 
-_NAMES = [*PATH_PREFIXES, f"*.{RELAY_HOST}"]
+
+def _run_issuer(*args: str | Path) -> str:
+    # -P keeps the bot's own modules, in the working directory, from shadowing ours.
+    command = sys.executable, "-P", "-m", "hearth.net.bot_relay.issuer", *args
+    output, failure = child_process.run(command)
+    if failure:
+        raise OSError(failure)
+    return output
 
 
 def ensure_identity(file: Path) -> bytes:
-    """Store the relay's key and certificate chain unless they exist. Return the CA in PEM.
-
-    The CA signs once, and its key is discarded: Java ignores name constraints on a trusted root.
-    """
-    with suppress(FileNotFoundError, ValueError):
-        leaf, root = x509.load_pem_x509_certificates(file.read_bytes())
-        if certificate_hosts(leaf) == _NAMES:
-            return certificate_pem(root)
-    ca = LocalCa.generate(RELAY_HOST, private_only=False)
-    certificate, key = ca.issue(_NAMES, CA_VALIDITY_DAYS)
-    write_atomically(file, key + certificate + certificate_pem(ca.certificate))
-    return certificate_pem(ca.certificate)
+    """Store the relay's key and certificate chain unless they exist. Return the CA in PEM."""
+    return _run_issuer("identity", file).encode()
 
 
 def load_identity(file: Path, required_name: str = "") -> ssl.SSLContext:
@@ -56,8 +47,4 @@ def write_bundle(file: Path, extra: bytes, base: str | None = None) -> None:
 
 def write_java_truststore(file: Path, bundle: Path) -> None:
     """Convert a CA bundle for Java."""
-    # Some public roots have a serial number of zero, which the parser warns about.
-    with warnings.catch_warnings(action="ignore"):
-        roots = x509.load_pem_x509_certificates(bundle.read_bytes())
-    entries = [pkcs12.PKCS12Certificate(root, b"%d" % i) for i, root in enumerate(roots)]
-    write_atomically(file, pkcs12.serialize_java_truststore(entries, NoEncryption()), 0o644)
+    _run_issuer("truststore", file, bundle)

@@ -72,7 +72,7 @@ class _PatchingFinder:
             return None
         finders: list[Any] = sys.meta_path[sys.meta_path.index(self) + 1 :]
         specs = (f.find_spec(name, *args, **kwargs) for f in finders if hasattr(f, "find_spec"))
-        spec = next(filter(None, specs), None)
+        spec = next((spec for spec in specs if spec is not None), None)
         if spec is not None and hasattr(spec.loader, "exec_module"):
             original = spec.loader.exec_module
 

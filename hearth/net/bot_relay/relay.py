@@ -57,10 +57,12 @@ class Relay:
         asyncio.get_running_loop().call_later(SILENCE_S, self.report_silence)
 
     def report_silence(self) -> None:
-        """Warn if the program hasn't made the connections that it should have by now."""
+        """Warn if the program hasn't sent a request yet."""
         if not self._has_request:
             self._warn_once(f"No request from the program has reached the relay. {self._remedy}")
-        elif self._wants_gateway and not self._has_gateway:
+
+    def _report_missing_gateway(self) -> None:
+        if not self._has_gateway:
             self._warn_once(f"No gateway connection has reached the relay. {self._remedy}")
 
     def _warn_once(self, text: str) -> None:
@@ -127,7 +129,7 @@ class Relay:
     ) -> web.Response:
         if not self._wants_gateway:
             self._wants_gateway = True
-            asyncio.get_running_loop().call_later(SILENCE_S, self.report_silence)
+            asyncio.get_running_loop().call_later(SILENCE_S, self._report_missing_gateway)
         headers.popall("Content-Length", None)
         body = json.dumps(gateway | {"url": GATEWAY_URL}).encode()
         return web.Response(headers=headers, body=body)

@@ -37,6 +37,7 @@ class Upstream:
             connector=aiohttp.TCPConnector(ssl=context, limit=0, keepalive_timeout=KEEPALIVE_S),
             timeout=aiohttp.ClientTimeout(sock_connect=RESTART_WAIT_S),
             proxy=find_outer_proxy(origin),
+            read_bufsize=1 << 16,
             auto_decompress=False,
             cookie_jar=aiohttp.DummyCookieJar(),
             skip_auto_headers=["Accept", "Accept-Encoding", "Content-Type"],

@@ -3,6 +3,7 @@
 import sqlite3
 from contextlib import closing, suppress
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 
 from hearth.store.bot_data.values import FormatError, IdMapper
@@ -15,7 +16,7 @@ def map_database(file: Path, mapper: IdMapper) -> None:
     """Map all tables in one transaction, without firing triggers. Raises `FormatError`."""
     try:
         with closing(sqlite3.connect(file, isolation_level=None)) as db:
-            db.text_factory = lambda data: data.decode(errors="surrogateescape")
+            db.text_factory = partial(bytes.decode, errors="surrogateescape")
             if db.execute("PRAGMA quick_check(1)").fetchone() != ("ok",):
                 raise FormatError("the database is damaged, or was in use; stop the bot first")
             db.execute("BEGIN")

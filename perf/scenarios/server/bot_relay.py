@@ -26,7 +26,11 @@ async def _time_posts(http: aiohttp.ClientSession, gateway: str, url: str, count
             while (await socket.receive_json(timeout=30)).get("t") != event:
                 pass
 
-        login = {"token": http.headers["Authorization"], "properties": {}, "intents": 512}
+        login = {
+            "token": http.headers["Authorization"],
+            "properties": {"os": "linux"},
+            "intents": 512,
+        }
         await socket.send_json({"op": 2, "d": login})
         await wait_for("READY")
         for _ in range(count):
@@ -69,7 +73,9 @@ def relay(scale: Scale) -> list[Result]:
             token, path = server.bot("bot", "ann", guild, 8).token, f"/channels/{channel}/messages"
             with running_relay(server.url, token) as running:
                 delays = asyncio.run(_measure(server.url, token, running, path, scale))
-                peak_mb = harness.rss_bytes(running.process.pid, "VmHWM") / 1e6
+                pids = running.process.pid, harness.descendants(running.process.pid)[-1]
+                both, program = (harness.rss_bytes(pid, "VmHWM") for pid in pids)
+                peak_mb = (both - program) / 1e6
         finally:
             server.stop()
     ratio = format_spread(ratios(delays["relayed"], delays["direct"]))

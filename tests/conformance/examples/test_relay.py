@@ -84,5 +84,5 @@ async def test_java_with_a_sidecar_that_restarts(stage):
         await relay.ends()
         relay = await project.start_relay()
         await relay.prints("gateway connection")
-        await order(stage, gateway=False)
+        assert await stage.bob.suggestions("order", {"dish": "Leek"}) == ["Leek soup"]
         assert bot.output.count("Finished Loading") == 1  # It has resumed.

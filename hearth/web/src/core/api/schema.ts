@@ -76,7 +76,7 @@ export type AuthSessionsLogout = { session_id_hashes: Array<string>; password?: 
 
 export type AuthSessionsObject = { user_sessions: Array<AuthSessionObject> };
 
-export type AuthorObject = { id: string; user: UserObject; roles: Array<string>; banned: boolean; claimed_by: UserObject | null; proof: string | null; restored: boolean; moving: boolean; message_count: number | null };
+export type AuthorObject = { id: string; user: UserObject; roles: Array<string>; banned: boolean; claimed_by: UserObject | null; proof: string | null; restored: boolean; moving: boolean; message_count: number | null; foreign_id: string | null };
 
 export type AuthorStep = { step: "assign" | "decline" | "release" | "restore" | "link" | "erase"; user_id?: string | number | null };
 
@@ -105,6 +105,8 @@ export type BanPut = { delete_message_seconds?: number | null; delete_message_da
 export type BearerObject = { application: PublicApplicationObject; scopes: Array<string>; expires: string; user?: UserObject };
 
 export type BotPatch = { username?: string; avatar?: string | null };
+
+export type BotStatusObject = { connected: boolean };
 
 export type BotTokenObject = { token: string };
 
