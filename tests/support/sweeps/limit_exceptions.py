@@ -7,9 +7,9 @@ UNTRIED = {
     r".* (MAX_ID|MAX_EVENT_TIME_MS|MAX_PRESERVED_POSITION)": "It is the range of a stored number.",
     r".* \w+_M?S": "It is a duration, not a count or size.",
     r"runtime.caches.* \w+|.* MAX_(CACHE\w+|CHANNEL_LOOKUPS|RESERVED_IDS|INTERNED_DECISIONS"
-    r"|CHANGES)": "It is the size of a cache.",
+    r"|CHANGES|ENDED_RECORDS)": "It is the size of a cache.",
     r".* (_?MAX_CONCURRENT_\w+|M\w\w_(\w*BATCH\w*|BULK_SIZE|INLINE_\w+|SCANNED_ENTRIES"
-    r"|EAGER_SAVE_USERS|OPEN_FILES|INDEX_BACKLOG|IN_FLIGHT|REQUESTS_PER_\w+|UNWRITTEN"
+    r"|EAGER_SAVE_USERS|OPEN_FILES|INDEX_BACKLOG|IN_FLIGHT|REQUESTS_PER_\w+|UNWRITTEN|RESENT"
     r"|PENDING_\w+|OVERFLOW_IDS))|users.mentions \w+ MAX_PAGES": "It paces or batches work.",
     r".* _?MAX_(ATTEMPTS|ERRORS|CONFLICTS|DRAIN_ROUNDS)": "It ends a retry loop.",
     r".* MAX_(PROBLEMS|DETAILS|FINDINGS|ROOMS|STAGES|SAMPLE_MEMBERS|WIDGET_MEMBERS|LISTED_RESETS"
