@@ -54,13 +54,19 @@ from tests.support.sweeps.requests import Request
 FAULT, OUTAGE = ApiError(errors.INTERNAL), ApiError(errors.SHUTTING_DOWN)
 FAIL_LOG = fail("append", FAULT)
 ROW: Any = SimpleNamespace(id=1, crosspost=SimpleNamespace(channel_id=1))
+
+
+def _any_channel(runtime) -> int:
+    return next(i for a in runtime.aggregates.values() if a.snapshot for i in a.snapshot.channels)
+
+
 JOBS = {
     "guilds.bans": lambda runtime: bans._request_sweep(runtime, 1),
     "messages.polls.votes": end_due_polls,
     "notifications.email_digests": lambda runtime: email_digests._ask(
         runtime, "summarize_missed", {}, ROW
     ),
-    "operator.purge": lambda runtime: purge._request_deletion(runtime, 1, ROW),
+    "operator.purge": lambda runtime: purge._request_deletion(runtime, _any_channel(runtime), ROW),
     "webhooks.crossposts": lambda runtime: crossposts._deliver(runtime, [ROW]),
     "webhooks.webhooks": lambda runtime: revoke_webhook(runtime, ROW),
 }

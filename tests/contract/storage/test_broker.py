@@ -357,6 +357,7 @@ async def test_a_batch_that_timed_out_is_stored_once(
         assert await user.broker.read(ONE, before) == [b"during"]
 
 
+@pytest.mark.slow
 async def test_a_batch_that_a_former_primary_took_is_appended_again(tmp_path: Path) -> None:
     entry = Publication(Topic("aggregate", 1), 0, b"once")
     with Valkey(tmp_path) as server:
