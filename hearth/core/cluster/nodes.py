@@ -20,6 +20,9 @@ AEAD_VERSION = 3
 LEASE_SEQUENCE_VERSION = 4
 """Nodes of earlier versions revoke a lease whose row is not renewed."""
 
+PRESENCE_TOPICS_VERSION = 4
+"""Nodes of earlier versions share no presence with later ones."""
+
 
 class NodeAddress(NamedTuple):
     """The IP address and port of a node, for datagrams and for connections."""

@@ -619,7 +619,6 @@ class GatewayConnection(WebSocketConnection):
         gateway.on_session_changed(session)
         if bot:
             gateway.on_bot_session(session)
-            hub.presences.show_in_other_shards(session, login_data.guild_ids)
         with suppress(Exception):  # The task logs its own errors.
             await announced
         await ready_user.send_operator_alerts(runtime, login_data)

@@ -483,7 +483,9 @@ class Hub:
 
     def add_to_guild_later(self, session: Session, guild_id: int) -> None:
         """Run `add_to_guild` in the background, if the guild is new and in the session's shard."""
-        if session.cohort(guild_id) is None and in_shard(guild_id, session.shard):
+        if not in_shard(guild_id, session.shard):
+            self.presences.set_member(session.user_id, guild_id, is_member=True)
+        elif session.cohort(guild_id) is None:
             self.runtime.tasks.start(self._add_or_invalidate(session, guild_id), name="welcome")
 
     async def _add_or_invalidate(self, session: Session, guild_id: int) -> None:

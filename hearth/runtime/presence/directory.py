@@ -26,7 +26,7 @@ HANDOVER_S = 15.0
 """How long a session that has moved away still counts, until its next worker reports it."""
 
 UNREACHABLE_S = 300.0
-"""How long a session that vanished without ending may come back, as after a network split."""
+"""How long a session that vanished without ending may come back, as after a hang or a split."""
 
 MAX_ENDED_RECORDS = 8
 """Keeps the row of a client that reconnects in a loop small."""
@@ -57,6 +57,8 @@ class PresenceDirectory:
         """Called with each session that has vanished with its process."""
         self.on_user_gone: Callable[[int], object] = lambda user_id: None
         """Called in a user's leader once no session is left, and none is expected back."""
+        self.has_older_peers: Callable[[], bool] = lambda: False
+        """Returns whether a node of an older version may have sessions that nobody reports."""
         self._version = 0
         self._deadlines: dict[tuple[int, str], float] = {}
         """When to delete the own records of sessions that have ended or moved."""
@@ -69,8 +71,8 @@ class PresenceDirectory:
 
     @property
     def is_complete(self) -> bool:
-        """False while the table catches up. A missing session then proves nothing."""
-        return self.uplink is None or self.uplink.is_complete
+        """False while the table may lack rows. A missing session then proves nothing."""
+        return self.uplink is None or (self.uplink.is_complete and not self.has_older_peers())
 
     def sessions(self, user_id: int) -> Sequence[ClientPresence]:
         """Return a user's sessions, including invisible ones and those that just disconnected."""
@@ -103,7 +105,9 @@ class PresenceDirectory:
 
     def may_be_connected(self, user_id: int) -> bool:
         """Return False only if a user certainly has no session. Ask the user's leader."""
-        if not self.is_complete:
+        if self.has_older_peers():
+            self._expect_back(user_id)
+        elif not self.is_complete:
             self._departed.add(user_id)
             return True
         return user_id in self._unreachable or bool(self.sessions(user_id))
@@ -191,7 +195,7 @@ class PresenceDirectory:
             self._deadlines[key] = self._runtime.clock.now() + HISTORY_S
             for session_id in [i for i, r in records.items() if r.ended][:-MAX_ENDED_RECORDS]:
                 del records[session_id]
-        if guild_ids is not None and row is not None:
+        if guild_ids is not None and row is not None and not row.records[0].bot:
             self._withdraw_from_others(row, guild_ids)
         self._write(user_id, tuple(records.values()), guild_ids or (), quiet=session.quiet)
 
@@ -202,7 +206,13 @@ class PresenceDirectory:
         if is_member:
             self._publish(replace(row, topics=[guild_id], quiet=False))
         else:
-            self._publish(Withdrawal(user_id, self.origin, [guild_id]))
+            self._publish(Withdrawal(user_id, self.origin, [guild_id], quiet=True))
+
+    def add_guilds(self, user_id: int, guild_ids: Iterable[int], *, quiet: bool = False) -> None:
+        """Show a local user to those of some guilds that don't see them yet."""
+        row = self.table.row(user_id, self.origin)
+        if row is not None and (topics := [i for i in guild_ids if i not in row.topics]):
+            self._publish(replace(row, topics=topics, quiet=quiet))
 
     def release(self, user_id: int, session_id: str) -> None:
         """Let go of a session that moves to another process."""
@@ -228,9 +238,9 @@ class PresenceDirectory:
                 self.on_user_gone(user_id)
 
     def _withdraw_from_others(self, row: Row, guild_ids: Collection[int]) -> None:
-        # Only a partial replica relies on this. A full one checks who is a member.
+        # Only a partial replica relies on this, because it cannot tell which people are members.
         if self.uplink and (left := {*row.topics}.difference(guild_ids, [row.user_id])):
-            self._publish(Withdrawal(row.user_id, self.origin, left))
+            self._publish(Withdrawal(row.user_id, self.origin, left, quiet=True))
 
     def _write(
         self,
@@ -267,7 +277,7 @@ class PresenceDirectory:
         before, quiet = live_sessions(self.table.rows(user_id)), False
         for change in changes:
             self.table.apply(change)
-            quiet = isinstance(change, Row) and change.quiet
+            quiet = change.quiet
         after = live_sessions(self.table.rows(user_id))
         if before != after:
             for listener in self.listeners:
@@ -280,6 +290,10 @@ class PresenceDirectory:
             if all(other.session_id != session.session_id for other in after):
                 self._on_session_gone(user_id, session.session_id)
 
+    def _expect_back(self, user_id: int) -> None:
+        self._unreachable.pop(user_id, None)
+        self._unreachable[user_id] = self._runtime.clock.now() + UNREACHABLE_S
+
     def _on_session_gone(self, user_id: int, session_id: str) -> None:
         runtime, rows = self._runtime, self.table.rows(user_id)
         ends = [r for row in rows for r in row.records if r.session_id == session_id]
@@ -290,9 +304,8 @@ class PresenceDirectory:
             runtime.activity.on_client_lost(user_id, runtime.clock.now() - silent_s)
         if runtime.partitions.leads(user_id):
             # A session that has really ended leaves a record that says so.
-            if not ends and runtime.has_peers:
-                self._unreachable.pop(user_id, None)
-                self._unreachable[user_id] = runtime.clock.now() + UNREACHABLE_S
+            if not ends and self.uplink is not None:
+                self._expect_back(user_id)
             if not self.may_be_connected(user_id):
                 self.on_user_gone(user_id)
         if not ends:

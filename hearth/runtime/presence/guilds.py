@@ -60,7 +60,13 @@ class GuildPresences:
                 self.show(guild_id, user_id, presence, quiet=quiet)
 
     def show(
-        self, guild_id: int, user_id: int, presence: SharedPresence | None, *, quiet: bool = False
+        self,
+        guild_id: int,
+        user_id: int,
+        presence: SharedPresence | None,
+        *,
+        quiet: bool = False,
+        bot: bool = False,
     ) -> bool:
         """Set a member's interned presence. Return whether it has changed."""
         aggregate = self._runtime.aggregates.get(guild_id)
@@ -72,7 +78,7 @@ class GuildPresences:
             del snapshot.presences[user_id]
         elif member := snapshot.members.get(user_id):
             snapshot.presences[member.user_id] = presence  # Equal IDs share one object.
-        elif snapshot.is_partial:
+        elif snapshot.is_partial and not bot:  # Every replica holds its guild's bots.
             snapshot.presences[user_id] = presence
         else:
             return False

@@ -247,7 +247,10 @@ class PresenceUplink:
 
     def _show(self, update: ViewUpdate) -> None:
         presence = update.presence and intern_presence(update.presence)
-        if self._guilds.show(-update.topic, update.user_id, presence, quiet=update.quiet):
+        has_changed = self._guilds.show(
+            -update.topic, update.user_id, presence, quiet=update.quiet, bot=update.bot
+        )
+        if has_changed and (presence or not update.quiet):
             self.history.record(update.topic, update.user_id)
 
     def _load_view(self, content: TopicContent) -> None:
@@ -257,9 +260,8 @@ class PresenceUplink:
         if guild is None or guild.snapshot is None:
             return
         for user_id, presence in content.presences.items():
-            self._guilds.show(
-                guild.id, user_id, presence and intern_presence(presence), quiet=quiet
-            )
+            shared = presence and intern_presence(presence)
+            self._guilds.show(guild.id, user_id, shared, quiet=quiet, bot=user_id in content.bots)
         if not content.retry_s:
             for user_id in guild.snapshot.presences.keys() - content.presences.keys():
                 self._show(ViewUpdate(content.topic, user_id, None))

@@ -3,7 +3,7 @@
 from collections.abc import Callable
 from pathlib import Path
 
-from hearth.core.cluster.nodes import NodeAddress
+from hearth.core.cluster.nodes import PRESENCE_TOPICS_VERSION, NodeAddress
 from hearth.net.cluster.huge_guilds.commits import CommitAnnotator
 from hearth.net.cluster.huge_guilds.list_client import MemberListClient
 from hearth.net.cluster.huge_guilds.list_server import MemberListServer
@@ -21,6 +21,9 @@ SWEEP_INTERVAL_S = 15.0
 def start_leader_presence(runtime: Runtime, data: Path, discovery: Discovery) -> None:
     """Connect a leader to its node's relay. Call this before it acquires partitions."""
     uplink = start_presence(runtime, data)
+    runtime.presence.has_older_peers = lambda: any(
+        peer.newest < PRESENCE_TOPICS_VERSION for peer in discovery.view.peers
+    )
     _start(runtime, discovery, uplink, configure_leader(runtime, uplink))
 
 

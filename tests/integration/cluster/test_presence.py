@@ -4,6 +4,8 @@ from copy import copy
 
 import pytest
 
+from hearth.actions.users.presence import remove_temporary_members
+from hearth.core.guilds import partial
 from hearth.core.guilds.members import Member
 from hearth.net.gateway.connection import Gateway
 from hearth.net.gateway.session import Session
@@ -11,6 +13,7 @@ from tests.support.harness import wait_until
 from tests.support.integration.gateway import (
     ANN,
     BOB,
+    BOT,
     CAT,
     GUILD_ID,
     TEXT,
@@ -193,13 +196,14 @@ async def test_a_resumed_session_gets_what_changed_meanwhile(
     assert received_statuses(resumed, CAT) == ["dnd"]
 
 
+@pytest.mark.parametrize("has_peers", [False, True])
 @pytest.mark.parametrize("returns", [False, True])
 async def test_a_silent_workers_users_go_offline_and_guests_get_time(
-    workers: GossipWorkers, returns: bool
+    workers: GossipWorkers, returns: bool, has_peers: bool
 ) -> None:
     env, dead = workers.env, workers.add()
     await env.runtime.save([Member(guild_id=GUILD_ID, user_id=CAT, joined_at_ms=1, temporary=True)])
-    env.runtime.has_peers = True
+    env.runtime.has_peers = has_peers
     await workers.connect(dead, CAT)
     ann = await workers.connect(workers.add(), ANN)
     ann.take()
@@ -251,3 +255,61 @@ async def test_a_session_costs_two_changes_and_a_post_none(workers: GossipWorker
         await workers.env.settle()
         await pass_time(workers, 61)
     assert workers.shared.rows_sent == 6
+
+
+async def test_guests_stay_while_an_older_node_may_have_them(workers: GossipWorkers) -> None:
+    env, presence = workers.env, workers.env.runtime.presence
+    await env.runtime.save([Member(guild_id=GUILD_ID, user_id=CAT, joined_at_ms=1, temporary=True)])
+    guild = await env.runtime.load_aggregate(GUILD_ID)
+    presence.has_older_peers = lambda: True
+    await remove_temporary_members(env.runtime)
+    await pass_time(workers, 301)
+    assert not presence.is_complete
+    presence.has_older_peers = lambda: False
+    await pass_time(workers, 1)
+    assert CAT in guild.snapshot.members
+    await pass_time(workers, 300)
+    assert CAT not in guild.snapshot.members
+
+
+async def test_leaving_a_guild_does_not_look_like_a_logout(workers: GossipWorkers) -> None:
+    """A client keeps one status per user, so it would show a friend as offline."""
+    here, there = workers.add(), workers.add()
+    ann = await workers.connect(here, ANN)
+    await workers.connect(there, BOB)
+    there.hub.presences.set_member(BOB, GUILD_ID, is_member=False)  # It has the commit first.
+    await workers.env.settle()
+    assert received_statuses(ann, BOB) == ["online"]
+    assert BOB not in here.runtime.aggregates[GUILD_ID].snapshot.presences
+
+
+@pytest.mark.parametrize("is_partial", [False, True])
+async def test_a_bot_appears_in_the_guilds_of_all_shards_until_it_leaves(
+    gateway_env: GatewayEnv, monkeypatch: pytest.MonkeyPatch, is_partial: bool
+) -> None:
+    monkeypatch.setattr(partial, "MAX_REPLICATED_MEMBERS", 1 if is_partial else 10)
+    env, workers = gateway_env, GossipWorkers(gateway_env)
+    ann = await workers.connect(here := workers.add(), ANN)
+    bot = await workers.connect(workers.add(), BOT, intents=1, shard=[1, 2])
+    assert bot.session.guilds == []
+    await show(workers, bot, "idle")
+    assert received_statuses(ann, BOT) == ["online", "idle"]
+    await env.call("delete_guild_member", ANN, guild_id=GUILD_ID, user_id=BOT)
+    await env.settle()
+    await show(workers, bot, "dnd")
+    assert here.runtime.aggregates[GUILD_ID].snapshot.is_partial == is_partial
+    assert received_statuses(ann, BOT) == []
+    (guild,) = (await workers.connect(workers.add(), BOB)).take()[0][1]["guilds"]
+    assert str(BOT) not in {presence["user"]["id"] for presence in guild["presences"]}
+
+
+async def test_sessions_that_time_out_together_cause_one_event(gateway_env: GatewayEnv) -> None:
+    env = gateway_env
+    await befriend(env, BOB, CAT)
+    for status in "dnd", "online":
+        (await env.connect(f"token{CAT}", presence={"status": status})).cut()
+    bob = await env.connect(f"token{BOB}")
+    env.clock.seconds += 16
+    env.gateway.sweep()
+    await env.settle()
+    assert received_statuses(bob, CAT) == ["offline"]

@@ -86,8 +86,9 @@ class TopicHome:
                     self._watchers[topic] = (*self._watchers.get(topic, ()), client)
                 self._send(node, process, self._content(topic))
             case Watch(topic, user_id):
-                if presence := appearances(self.table.rows(user_id), [-topic])[0]:
-                    self._send(node, process, ViewUpdate(topic, user_id, presence))
+                rows = self.table.rows(user_id)
+                if shown := appearances(rows, [-topic])[0]:
+                    self._send(node, process, ViewUpdate(topic, user_id, shown, bot=_is_bot(rows)))
             case Unwatch(topic):
                 self._unwatch(client, topic)
             case Signal(topic):
@@ -137,13 +138,13 @@ class TopicHome:
         topics = row.topics if row is not None and isinstance(change, Row) else change.topics
         if not (viewed := [topic for topic in topics if view_topic(topic) in self._watchers]):
             return
-        quiet = isinstance(change, Row) and change.quiet
+        quiet, bot = change.quiet, _is_bot(after)
         pairs = zip(viewed, appearances(before, viewed), appearances(after, viewed), strict=True)
         for guild_id, old, new in pairs:
             # The watchers of a new home may still show what the previous one told them.
             if old != new or (new is None and self._age_s(guild_id) < GRACE_S):
                 topic = view_topic(guild_id)
-                self._broadcast(topic, ViewUpdate(topic, change.user_id, new, quiet))
+                self._broadcast(topic, ViewUpdate(topic, change.user_id, new, quiet, bot))
 
     def _broadcast(self, topic: int, delivery: Delivery) -> None:
         for client in self._watchers.get(topic, ()):
@@ -163,6 +164,8 @@ class TopicHome:
             rows = self.table.rows(user_id)
             (content.presences[user_id],) = appearances(rows, [-topic])
             content.changed_ms[user_id] = max(row.changed_ms for row in rows)
+            if _is_bot(rows):
+                content.bots.add(user_id)
         return content
 
     def _unwatch(self, client: _Client, topic: int) -> None:
@@ -182,6 +185,10 @@ class TopicHome:
                 self._orphans[user_id, client.id] = self._now + grace_s, topics.union(earlier)
         if partitions is None:
             del self._clients[client.id]
+
+
+def _is_bot(rows: Sequence[Row]) -> bool:
+    return bool(rows) and rows[0].records[0].bot
 
 
 def _is_person(rows: Sequence[Row]) -> bool:

@@ -89,6 +89,8 @@ class Withdrawal(Struct, frozen=True, gc=False, array_like=True, tag=1):
     user_id: int
     origin: int
     topics: Collection[int]
+    quiet: bool = False
+    """Suppresses events. Someone who leaves a guild has not gone offline."""
 
 
 class Watch(Struct, frozen=True, gc=False, array_like=True, tag=2):
@@ -124,6 +126,7 @@ class ViewUpdate(Struct, frozen=True, gc=False, array_like=True, tag=6):
     user_id: int
     presence: SharedPresence | None
     quiet: bool = False
+    bot: bool = False
 
 
 class TopicContent(Struct, frozen=True, array_like=True, tag=7):
@@ -138,6 +141,7 @@ class TopicContent(Struct, frozen=True, array_like=True, tag=7):
     presences: dict[int, SharedPresence | None] = {}
     """Replaces `rows` in a view."""
     changed_ms: dict[int, int] = {}
+    bots: set[int] = set()
 
 
 Request = Row | Withdrawal | Watch | Unwatch | Signal

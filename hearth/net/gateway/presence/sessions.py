@@ -2,12 +2,14 @@
 
 import asyncio
 from collections.abc import Callable, Collection
+from contextlib import suppress
 from functools import partial
 from operator import attrgetter
 
 from hearth.actions.users.presence import watch_departures
 from hearth.core.cluster.presence.records import PresenceRecord
 from hearth.core.operations import OPERATIONS, Principal
+from hearth.core.ports.errors import DatabaseUnavailableError
 from hearth.core.users.events import PresenceUpdate, SessionsReplace
 from hearth.core.users.presence import (
     MAX_PRESENCE_BATCH,
@@ -38,6 +40,8 @@ class PresenceHandler:
             hub.runtime.tasks, "presences", MAX_PRESENCE_BATCH
         )
         """Sessions can end in the middle of a fan-out, which must not start another one."""
+        self._ending: dict[int, Session] = {}
+        """Each user's last session whose end is queued. Contacts skip the states before it."""
         watch_departures(hub.runtime)
         self._directory.listeners.append(self._on_sessions)
         self._directory.demands.append(hub.by_user.keys)
@@ -64,7 +68,13 @@ class PresenceHandler:
         if gone and session in self._hub.detached:  # It has not ended, but has lost its client.
             silent_s = self._runtime.clock.now() - session.detached_at + HEARTBEAT_TIMEOUT_S
             last_seen_ms = self._runtime.wall_ms() - int(silent_s * 1000)
-        return self._later(partial(self._report, session, last_seen_ms, gone=gone, quiet=quiet))
+        step = self._later(partial(self._report, session, last_seen_ms, gone=gone, quiet=quiet))
+        if gone:
+            self._ending[session.user_id] = session
+        elif session.shard is not None and session.shard[1] > 1 and not session.is_user:
+            showing = self._show_in_all_shards(session.user_id, quiet=quiet)
+            self._runtime.tasks.start(showing, name="presences")
+        return step
 
     def update(self, session: Session, caller: Principal, put: PresencePut) -> None:
         """Handle opcode 3. Raises `ApiError` above the rate limit."""
@@ -82,12 +92,6 @@ class PresenceHandler:
         """Show a user to a guild that they have joined, or stop when they have left."""
         self._later(partial(self._directory.set_member, user_id, guild_id, is_member=is_member))
 
-    def show_in_other_shards(self, session: Session, guild_ids: Collection[int]) -> None:
-        """Show a bot in all its guilds. With workers, each shard shows it in its own."""
-        if self._directory.uplink is None:
-            for guild_id in {*guild_ids}.difference(session.guilds):
-                self.set_member(session.user_id, guild_id, is_member=True)
-
     def release(self, session: Session) -> None:
         """Let go of a session that has left the hub. It stays online if it moves to another one."""
         self._later(partial(self._directory.release, session.user_id, session.id))
@@ -101,6 +105,12 @@ class PresenceHandler:
             running = CatchUp(self._hub, self.contacts, uplink, session, since_wall).run()
             self._runtime.tasks.start(running, name="presence-catch-up")
 
+    async def _show_in_all_shards(self, bot_id: int, *, quiet: bool) -> None:
+        """A bot has one presence in all its guilds, whichever processes have its shards."""
+        with suppress(DatabaseUnavailableError):
+            guild_ids = await self._runtime.metadata.user_guild_ids(bot_id)
+            self._directory.add_guilds(bot_id, guild_ids, quiet=quiet)
+
     def _later(self, step: Callable[[], None]) -> asyncio.Future[None]:
         return self._queue.add(step, _run_steps)
 
@@ -110,12 +120,16 @@ class PresenceHandler:
         user_id, put = session.user_id, None if gone else session.presence
         sessions = self._hub.by_user.get(user_id, ())
         guild_ids = [cohort.guild_id for each in sessions for cohort in each.cohorts]
+        if is_last := gone and self._ending.get(user_id) is session:
+            del self._ending[user_id]
         self._directory.report(
             SessionPresence(user_id, session.id, session.client, put, quiet),
             guild_ids if sessions else None,
             connected=session not in self._hub.detached,
             last_seen_ms=last_seen_ms,
         )
+        if is_last:  # The report changes nothing if the session had timed out before.
+            self.contacts.refresh(user_id, quiet=False)
         self._directory.prefetch([user_id])
         self.contacts.follow(user_id)
 
@@ -137,7 +151,8 @@ class PresenceHandler:
         if has_others and [*map(_last_change, before)] != [*map(_last_change, after)]:
             sessions = [session_object(record.presence) for record in after]
             self._hub.router.send_to_user(SessionsReplace(user_id, sessions), None)
-        self.contacts.refresh(user_id, quiet=quiet)
+        if user_id not in self._ending:
+            self.contacts.refresh(user_id, quiet=quiet)
 
 
 async def _run_steps(steps: list[Callable[[], None]]) -> None:
