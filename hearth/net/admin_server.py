@@ -60,7 +60,8 @@ async def handle_admin_request(runtime: Runtime, raw: bytes, uid: int) -> bytes:
             body = decode(operation.body, msgspec.json.encode(request.body or {}))
         # `uid` comes last, so that callers cannot spoof it.
         params = {**request.params, "uid": uid}
-        result = await dispatch(runtime, operation, OPERATOR, params, body)
+        async with runtime.revocation_barrier():
+            result = await dispatch(runtime, operation, OPERATOR, params, body)
         return msgspec.json.encode({"value": result.value})
     except ApiError as exc:
         body = exc.body

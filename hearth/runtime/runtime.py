@@ -250,6 +250,8 @@ class Runtime:
         """Called with each newly loaded aggregate, before its first commit."""
         self.commit_guard: Callable[[int], AbstractAsyncContextManager[object]] = nullcontext
         """Surrounds each transaction of an aggregate and its publication. May raise `ApiError`."""
+        self.revocation_barrier: Callable[[], AbstractAsyncContextManager[object]] = nullcontext
+        """Surrounds a call, and ends once all leaders reject the tokens that it has revoked."""
         self.account_guard: Callable[[Commit], AbstractAsyncContextManager[object]] = nullcontext
         """Surrounds the storing and publishing of a change that may affect users or tokens."""
         self.confirm_replica: Callable[[Aggregate], Awaitable[None]] | None = None

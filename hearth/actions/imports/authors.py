@@ -9,7 +9,7 @@ from typing import NamedTuple
 from msgspec.structs import replace
 
 from hearth.actions.messages.files.assets import MAX_ASSET_BYTES, as_chunks, asset_type
-from hearth.core.commits import Entity
+from hearth.core.commits import Commit, Entity
 from hearth.core.guilds.bans import Ban
 from hearth.core.guilds.channels import ChannelType
 from hearth.core.ids import MAX_ID, first_id
@@ -260,10 +260,11 @@ class AuthorImporter:
                 # Avoid pushing users that no one has loaded into every process's cache.
                 if user != account and (account or runtime.cached_user(user.id)):
                     changed.append(user)
-            if save or changed:
-                await runtime.write([*save, *changed])
-            if changed:
-                await runtime.save(changed)
+            async with runtime.account_guard(Commit(0, 0, 0, changed)):
+                if save or changed:
+                    await runtime.write([*save, *changed])
+                if changed:
+                    await runtime.save(changed)
         return known_authors
 
     async def _create(

@@ -1,15 +1,16 @@
 """Connects a leader's runtime to the rest of its cluster."""
 
 import asyncio
-from collections.abc import Callable, Mapping
-from contextlib import suppress
+from collections.abc import AsyncGenerator, Callable, Mapping
+from contextlib import asynccontextmanager, suppress
 from functools import partial
 from pathlib import Path
 
 from hearth.core.errors import ApiError
 from hearth.core.ports.broker import Broker, Position, Topic
+from hearth.core.users.models import Token
 from hearth.net.cluster.bus.broadcast import BroadcastListener
-from hearth.net.cluster.bus.leader_bus import ClusterBus
+from hearth.net.cluster.bus.leader_bus import ClusterBus, revoked_tokens
 from hearth.net.cluster.bus.publisher import OUTAGE_GRACE_S, Publisher, bus_unavailable
 from hearth.net.cluster.bus.records import BROADCAST
 from hearth.net.cluster.bus.recovery import BusRecovery
@@ -70,6 +71,7 @@ class LeaderNetwork:
             self.placement, self.discovery, self._recover, is_durable=self._is_durable
         )
         self.subscriber.repair = streams.repair
+        runtime.revocation_barrier = self.revocation_barrier
         runtime.voice.has_bus = lambda: self.subscriber.is_current
         runtime.tasks.start(self.recovery.run(), name="bus-checkpoints")
         runtime.tasks.start(self._subscribe(runtime), name="bus-subscribe")
@@ -98,11 +100,23 @@ class LeaderNetwork:
             return await self.subscriber.check_revocations(seen)
         return await self.subscriber.check_current(seen)
 
-    async def publish_revocations(self) -> None:
-        """Make revocations hold in all leaders, without calling them. Raises a 503."""
-        await self.publish()
-        if self._is_durable:
-            await asyncio.sleep(REVOCATION_DELAY_S)
+    def knows_revocations_after(self, position: Position) -> bool:
+        """Return whether this leader has received every revocation after a broadcast."""
+        start, takeover = self.subscriber.start_of(BROADCAST), self.broadcast.unannounced_at
+        if start is None or start.generation != position.generation or position < start:
+            return False
+        return takeover is None or takeover.generation != start.generation or takeover <= position
+
+    @asynccontextmanager
+    async def revocation_barrier(self) -> AsyncGenerator[None]:
+        """Make a block's revocations hold in all leaders, without calling them. Raises a 503."""
+        revoked: list[Token] = []
+        revoked_tokens.set(revoked)
+        yield
+        if revoked:
+            await self.publish()
+            if self._is_durable:
+                await asyncio.sleep(REVOCATION_DELAY_S)
 
     async def publish(self) -> None:
         """Wait until the broker has all commits so far. Raises a 503."""

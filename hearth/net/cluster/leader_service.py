@@ -15,8 +15,6 @@ from hearth.core.errors import UNAUTHORIZED, ApiError
 from hearth.core.guilds.partial import replica_snapshot
 from hearth.core.operations import OPERATIONS, Principal
 from hearth.core.ports.errors import StorageFullError
-from hearth.core.users.models import Token
-from hearth.net.cluster.bus.leader_bus import revoked_tokens
 from hearth.net.cluster.bus.publisher import bus_unavailable
 from hearth.net.cluster.bus.records import BROADCAST, aggregate_topic
 from hearth.net.cluster.bus.subscriber import MAX_STALENESS_S
@@ -172,11 +170,13 @@ class LeaderService(RpcService):
             self._require_led(aggregate_id)
             is_current = await network.check_current(request.broadcast)
             is_degraded = not is_current or request.is_stale or not bus.publisher.is_available
-            if is_degraded:
-                try:
+            try:
+                if is_degraded:
                     await self._admit_without_broker(request, is_current=is_current)
-                except ApiError as error:
-                    return Response(Status.OK, rpc.encode_error(error), is_published=False)
+                elif (at := request.authenticated_at) and not network.knows_revocations_after(at):
+                    await self._require_stored_token(request)
+            except ApiError as error:
+                return Response(Status.OK, rpc.encode_error(error), is_published=False)
         # No await follows before the dispatcher counts the call, so a handover waits for it.
         self._require_led(aggregate_id)
         epoch = 0 if aggregate_id is None else bus.epochs[partition_of(aggregate_id)]
@@ -206,6 +206,11 @@ class LeaderService(RpcService):
             self._caches_expire_at = time.monotonic() + MAX_STALENESS_S
             self._runtime.clear_caches()
         if caller.token and not await self._runtime.tokens.verify(caller):
+            raise ApiError(UNAUTHORIZED)
+
+    async def _require_stored_token(self, request: Request) -> None:
+        token = rpc.decode_request(request.payload).who.token
+        if await self._runtime.metadata.token_owner(token) is None:
             raise ApiError(UNAUTHORIZED)
 
     async def _wait_for_partition(self, aggregate_id: int) -> None:
@@ -238,7 +243,8 @@ class LeaderService(RpcService):
         runtime = self._runtime
         match kind:
             case FrameKind.CALL:
-                return await self._call(payload)
+                async with self._network.revocation_barrier():
+                    return await rpc.handle_call(runtime, payload, self._admit)
             case FrameKind.SNAPSHOT:
                 return _encode(self._seed(await self._load(aggregate_id), int.from_bytes(payload)))
             case FrameKind.COPY:
@@ -257,14 +263,6 @@ class LeaderService(RpcService):
             case _:
                 return await self._handle_storage_request(kind, payload)
         return b""
-
-    async def _call(self, frame: bytes) -> bytes:
-        revoked: list[Token] = []
-        revoked_tokens.set(revoked)
-        result = await rpc.handle_call(self._runtime, frame, self._admit)
-        if revoked:
-            await self._network.publish_revocations()
-        return result
 
     async def _load(self, aggregate_id: int) -> Aggregate:
         if self._network.bus.publisher.is_full and aggregate_id not in self._runtime.aggregates:

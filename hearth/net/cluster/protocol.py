@@ -49,6 +49,8 @@ class Request(Struct, array_like=True, gc=False):
     """Whether the request changes nothing, and so is served even without the broker."""
     is_stale: bool = False
     """Whether the caller may have missed the revocation of the call's token."""
+    authenticated_at: Position | None = None
+    """A worker's position in the broadcast topic when it accepted that token."""
 
 
 class Status(IntEnum):

@@ -16,6 +16,7 @@ from hearth.core.errors import INTERNAL, SHUTTING_DOWN, ApiError
 from hearth.core.guilds.models import Snapshot
 from hearth.core.messages.files.attachments import Upload
 from hearth.core.operations import OPERATIONS, OperationResult, Principal
+from hearth.core.ports.broker import Position
 from hearth.core.ports.workers import LeaderChangedError
 from hearth.core.rate_limits import RateLimitStatus
 from hearth.net.cluster.bus.records import BROADCAST
@@ -140,6 +141,7 @@ class Router:
         any_leader: bool = False,
         is_read: bool = False,
         is_stale: bool = False,
+        authenticated_at: Position | None = None,
         is_urgent: bool = True,
     ) -> Response:
         """Send a request to the leader of an aggregate, or to one leader. Raises `ApiError`.
@@ -147,11 +149,11 @@ class Router:
         If the leader fails before it answers, only an idempotent request goes to the next one. A
         request that has reached a live leader has no timeout, because its outcome would be unknown.
         With `any_leader`, the target is only a preference. Urgent requests bypass a new leader's
-        backlog. `Request` explains `is_read` and `is_stale`.
+        backlog. `Request` explains the other options.
         """
         is_pinned = isinstance(target, LeaderLink)
         aggregate_id = None if isinstance(target, LeaderLink) or any_leader else target
-        request = Request(aggregate_id, None, payload, is_read, is_stale)
+        request = Request(aggregate_id, None, payload, is_read, is_stale, authenticated_at)
         deadline = time.monotonic() + FAILOVER_TIMEOUT_S
         link = self.link_for(target)
         while not self._discovery.view.cut_off and (link or not is_pinned):
@@ -301,6 +303,7 @@ class RemoteLeader:
         # A worker's internal calls set state. A leader's can be any step of a larger change.
         safe_methods = ("GET",) if router.local else ("GET", "")
         is_safe = operation is None or operation.method in safe_methods or rpc.has_nonce(body)
+        authenticated_at = self._authenticated_at(caller)
         response = await router.request(
             self._target,
             FrameKind.CALL,
@@ -309,6 +312,7 @@ class RemoteLeader:
             any_leader=operation is not None and operation.any_leader,
             is_read=is_read,
             is_stale=await self._is_stale(caller),
+            authenticated_at=authenticated_at,
             is_urgent=caller.kind == "system",
         )
         await self._settle(response)
@@ -318,14 +322,25 @@ class RemoteLeader:
         self, name: str, caller: Principal, params: dict[str, int | str]
     ) -> RateLimitStatus | None:
         """Charge a call's rate limit, and bring the replica up to date or clear `is_synced`."""
+        authenticated_at = self._authenticated_at(caller)
         is_stale = not await self._router.subscriber.check_current()
         frame = rpc.encode_count(name, caller, params)
         response = await self._router.request(
-            self._target, FrameKind.CALL, frame, is_read=True, is_stale=is_stale, is_urgent=False
+            self._target,
+            FrameKind.CALL,
+            frame,
+            is_read=True,
+            is_stale=is_stale,
+            authenticated_at=authenticated_at,
+            is_urgent=False,
         )
         await self._settle(response)
         self._is_behind |= is_stale
         return rpc.decode_result(name, response.payload).limit
+
+    def _authenticated_at(self, caller: Principal) -> Position | None:
+        router = self._router
+        return router.subscriber.position(BROADCAST) if caller.token and not router.local else None
 
     async def _is_stale(self, caller: Principal) -> bool:
         """A new leader doesn't know the tokens that were revoked before it, so workers must."""

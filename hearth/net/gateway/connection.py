@@ -577,6 +577,10 @@ class GatewayConnection(WebSocketConnection):
                         runtime, caller.user_id, aggregates, login_data
                     )
                 )
+                # If a revocation was lost with its leader, the cleared cache is the only sign.
+                tokens = runtime.tokens
+                if not tokens.is_cached(caller) and not await tokens.authenticate(request.token):
+                    pending.revoked = True
             if pending.revoked:
                 self.close(protocol.AUTHENTICATION_FAILED)
             elif gateway.closing or pending.has_gap:

@@ -39,6 +39,8 @@ class BroadcastListener(CacheReloader):
         self._deliver, self._producer = deliver, producer
         self.epochs: dict[int, int] = {}
         """The epoch in which each partition was last taken from a failed leader."""
+        self.unannounced_at: Position | None = None
+        """The last takeover from a leader that may have revoked tokens without a broadcast."""
         self.on_takeover: Callable[[TakenOver], None] = lambda record: None
         self.on_progress: Callable[[Progress], None] = lambda record: None
         self.loss_hooks: list[Callable[[], None]] = []
@@ -57,6 +59,8 @@ class BroadcastListener(CacheReloader):
                     self.refresh_soon()
             elif isinstance(record, TakenOver):
                 self.epochs |= record.epochs
+                if record.user_ids is None or record.user_ids:
+                    self.unannounced_at = position
                 self.refresh_soon(record.user_ids)
                 self.on_takeover(record)
             elif isinstance(record, Progress):

@@ -30,7 +30,7 @@ MAX_STALENESS_S = 3.0
 """How long caches are trusted after the broadcast topic was last synced."""
 
 REVOCATION_DELAY_S = 0.25
-"""A leader's calls see every broadcast that is older than this."""
+"""Calls and logins see every broadcast that is older than this."""
 
 SWEEP_HEARTBEATS = 600
 """Every topic is synced within this many heartbeats, which also keeps its stream from expiring."""

@@ -19,7 +19,8 @@ class UserFeed:
     async def follow(self, user_id: int) -> None:
         """Deliver a user's events from now on. The user needs a pending session. Raises a 503."""
         await self._subscriber.follow(user_topic(user_id))
-        await self._subscriber.require_current()  # The token may have come from a stale cache.
+        await self._subscriber.check_revocations(None)  # The token may be from a stale cache.
+        await self._subscriber.require_current()
 
     def sweep(self) -> None:
         """Stop following the users whose sessions have ended."""
