@@ -1,7 +1,8 @@
 """Checks a worker's replicas and sessions for what a failed leader stored but never published."""
 
 import asyncio
-from collections import defaultdict
+import time
+from collections import defaultdict, deque
 from collections.abc import Iterable, Mapping, Sequence, Set
 from functools import partial
 
@@ -36,6 +37,9 @@ from hearth.runtime.aggregate import Aggregate
 BACKLOG_DELAY_S = 1.0
 """How long background checks leave a new leader to the calls that have waited for it."""
 
+MAX_PROGRESS_HISTORY = 8
+"""Older rows would be too far back for a replay."""
+
 
 class FailoverChecks:
     """Reacts to new leaders and to losses in the broker."""
@@ -57,6 +61,8 @@ class FailoverChecks:
         self._rows: dict[int, int] = {}
         """Without Valkey: the journal row of each partition up to which all events have arrived."""
         self._announced_rows: dict[int, int] = {}
+        self._progress: dict[int, deque[tuple[float, int]]] = {}
+        """With Valkey: each partition's last announced rows, with the times of their arrival."""
         broadcast.on_takeover, broadcast.on_progress = self._on_takeover, self._on_progress
         broadcast.reload_tokens = partial(reload_tokens, gateway)
         broadcast.loss_hooks.append(self._drop_everything)
@@ -131,6 +137,11 @@ class FailoverChecks:
     # Entries that were lost with both the broker and their leader
 
     def _on_progress(self, progress: Progress) -> None:
+        if self._is_durable:
+            for partition, row in progress.rows.items():
+                history = self._progress.setdefault(partition, deque(maxlen=MAX_PROGRESS_HISTORY))
+                history.append((time.monotonic(), row))
+            return
         self._announced_rows |= progress.rows
         if not self._subscriber.has_gaps:  # One connection orders all topics.
             self._rows |= self._announced_rows
@@ -139,8 +150,8 @@ class FailoverChecks:
     async def recover(self, gaps: Mapping[Topic, Gap]) -> set[Topic]:
         """Make up for unknown entries. Return the topics where that fails. Raises `ApiError`."""
         self._announced_rows = {}
-        read = {topic.id: gap.after for topic, gap in gaps.items() if topic.kind == USER}
-        lost = {*map(user_topic, await find_users_behind(self._gateway.runtime, read))}
+        users = {topic.id: gap for topic, gap in gaps.items() if topic.kind == USER}
+        lost = {*map(user_topic, await find_users_behind(self._gateway.runtime, users))}
         if BROADCAST in gaps:
             await reload_tokens(self._gateway)  # Even an acknowledged revocation can be lost here.
         if BROADCAST in gaps or self._is_durable:  # The leader's checkpoints may be outdated.
@@ -153,13 +164,21 @@ class FailoverChecks:
             else:
                 by_leader[self._router.leader_key(topic.id)].append(replica)
         for replicas in by_leader.values():
-            lost |= await self._find_missed(replicas)
+            lost |= await self._find_missed(replicas, gaps)
         self._check_later()
         return lost
 
-    async def _find_missed(self, replicas: Sequence[Replica]) -> set[Topic]:
+    def _complete_row(self, replica: Replica, gap: Gap) -> int:
+        """Return the journal row up to which a replica has all of its messages."""
+        partition = partition_of(replica.id)
+        announced = (row for at, row in self._progress.get(partition, ()) if at < gap.since)
+        return max(replica.row, self._rows.get(partition, 0), *announced)
+
+    async def _find_missed(
+        self, replicas: Sequence[Replica], gaps: Mapping[Topic, Gap]
+    ) -> set[Topic]:
         """Have one leader read its predecessors' messages from the journal."""
-        rows = {r.id: max(r.row, self._rows.get(partition_of(r.id), 0)) for r in replicas}
+        rows = {r.id: self._complete_row(r, gaps[aggregate_topic(r.id)]) for r in replicas}
         epochs = [*map(self._router.epoch_for, rows)]
         payload = msgspec.msgpack.encode(rows)
         response = await self._router.request(replicas[0].id, FrameKind.MISSED, payload)

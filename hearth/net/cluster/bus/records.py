@@ -134,7 +134,7 @@ class TakenOver(_Record, tag=8):
 
 
 class Progress(_Record, tag=9):
-    """Broadcasts the last published journal row of partitions, in a cluster without Valkey."""
+    """Broadcasts the last published journal row of partitions, which bounds a later replay."""
 
     rows: dict[int, int]
 

@@ -54,6 +54,9 @@ CHECKPOINT_TTL_S, REFRESH_INTERVAL_S = 86_400.0, 3600.0
 
 RETRY_DELAY_S = 0.25
 
+PROGRESS_ROWS = 500
+"""With Valkey: how often a journal's row is broadcast. A quiet guild's topic never tells it."""
+
 
 class Checkpoint(Struct, array_like=True):
     """The point from which a partition's next leader looks for unpublished changes."""
@@ -76,6 +79,7 @@ class BusRecovery:
         self._is_durable = is_durable
         self._inherited_rows: dict[int, int] = {}
         """The last row that earlier leaders wrote, by partition."""
+        self._announced_rows: dict[int, int] = {}
         self._inherited: dict[int, Checkpoint] = {}
         """Checkpoints that must not advance until their `_unpublished` records are out."""
         self._unpublished: dict[int, list[Replayed | Interrupted]] = {}
@@ -133,14 +137,18 @@ class BusRecovery:
                 raise
 
     async def _store(self, checkpoints: Mapping[int, Checkpoint]) -> None:
+        rows = {partition: each.row for partition, each in checkpoints.items() if each.row}
         if self._is_durable:
             values = [
                 CacheEntry(_name(partition), msgspec.msgpack.encode(checkpoint), CHECKPOINT_TTL_S)
                 for partition, checkpoint in checkpoints.items()
             ]
             await self._broker.put(GROUP, values)
-        elif rows := {partition: each.row for partition, each in checkpoints.items() if each.row}:
-            self._bus.digests.flush_all()  # Paused replicas must have these rows too.
+            announced = self._announced_rows
+            rows = {p: row for p, row in rows.items() if row >= announced.get(p, 0) + PROGRESS_ROWS}
+            announced |= rows
+        if rows:
+            self._bus.digests.flush_all(rows)  # Paused replicas must have these rows too.
             await self._bus.publisher.flush()
             self._bus.publisher.add(BROADCAST, Progress(0, rows))
 

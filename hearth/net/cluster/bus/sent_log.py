@@ -2,7 +2,7 @@
 
 import time
 from collections import deque
-from collections.abc import Sequence
+from collections.abc import Sequence, Set
 from math import inf
 
 from msgspec import Struct
@@ -57,6 +57,15 @@ class SentLog:
             oldest = segments.popleft()
             self._size_bytes -= oldest.size_bytes
             self._trimmed_until = oldest.ends_at
+
+    def ends(self, topics: Set[Topic]) -> dict[tuple[Topic, int], int]:
+        """Return the last offset that this leader has in each generation of some topics."""
+        return {
+            (topic, position.generation): position.offset
+            for segment in self._segments
+            for topic in segment.entries.keys() & topics
+            for position, _ in segment.entries[topic]
+        }
 
     def find(self, streams: Sequence[LostStream]) -> list[SentEntries | None]:
         """Return what each stream's subscriber may lack, or None if some of it is evicted."""

@@ -65,6 +65,8 @@ class Gap(NamedTuple):
     """All entries that were published before this time have arrived."""
     batches: Mapping[int, int]
     """The last delivered batch of each producer."""
+    repaired: tuple[int, ...]
+    """The last few generations before `after`, which lack nothing."""
 
 
 MissedEntries = list[tuple[Position, Entry]]
@@ -73,7 +75,7 @@ Repair = Callable[[Mapping[Topic, Gap]], Awaitable[Mapping[Topic, MissedEntries]
 
 
 class _Cursor:
-    __slots__ = ("batches", "position", "start")
+    __slots__ = ("batches", "position", "repaired", "start")
 
     def __init__(self) -> None:
         self.position: Position | None = None
@@ -81,6 +83,7 @@ class _Cursor:
         """The position after which every entry was delivered."""
         self.batches: dict[int, int] | None = None
         """See `Gap`. An aggregate's records have sequences instead."""
+        self.repaired: tuple[int, ...] = ()
 
 
 class Subscriber:
@@ -415,7 +418,8 @@ class Subscriber:
         if after is None or after.generation == target.generation:
             return None
         since = self._behind.get(topic, self._complete_until(topic))
-        return Gap(after, target.generation, since, self._cursors[topic].batches or {})
+        cursor = self._cursors[topic]
+        return Gap(after, target.generation, since, cursor.batches or {}, cursor.repaired)
 
     async def _reread(self, targets: Mapping[Topic, Position]) -> dict[Topic, Position]:
         """Return newer positions. If a stream was lost meanwhile, leave it to the next round."""
@@ -429,6 +433,7 @@ class Subscriber:
     ) -> None:
         """Read a topic's stream up to `target`. Pub/sub may deliver the same entries meanwhile."""
         while self._cursors.get(topic) is cursor and (after := cursor.position) is not None:
+            generation = after.generation
             if missed is not None:
                 after = Position(target.generation, 0)
             elif after.generation != target.generation:
@@ -446,6 +451,7 @@ class Subscriber:
                 for position, entry in (*missed, (after, Entry(0, []))):
                     self._deliver(topic, cursor, position, entry)
                 cursor.start, missed = after, None
+                cursor.repaired = (*cursor.repaired[-3:], generation)
             elif not entries and cursor.position == after:
                 self._skip_to(topic, cursor, target)
             for offset, data in enumerate(entries or (), after.offset + 1):

@@ -1,9 +1,15 @@
 """Sessions outlast a broker that loses its streams, and get each event once."""
 
-import pytest
+import time
 
+import pytest
+from msgspec.structs import replace
+
+from hearth.core.cluster.partitions import PARTITIONS
+from hearth.core.guilds.members import Member
+from hearth.core.guilds.models import Guild
 from hearth.core.ports.broker import Position
-from hearth.net.cluster.bus import repair
+from hearth.net.cluster.bus import recovery, repair, replay
 from hearth.net.cluster.bus.records import AGGREGATE, BROADCAST, USER, aggregate_topic, user_topic
 from tests.support.harness import wait_until
 from tests.support.integration.bus import ClusterWorker, InProcessCluster
@@ -120,3 +126,41 @@ async def test_a_dm_whose_start_was_lost_leaves_no_gap(
     await other.say("two", dm)
     await worker.catch_up()
     assert (messages(bob), INVALID_SESSION in bob.ops()) == ([], True)
+
+
+async def test_a_quiet_guild_outlasts_the_leader_and_broker_of_a_busy_partition(
+    cluster: InProcessCluster,
+    worker: ClusterWorker,
+    bob: MemoryClient,
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr(replay, "MAX_ROWS", 4)
+    monkeypatch.setattr(recovery, "PROGRESS_ROWS", 1, raising=False)
+    leader, busy = cluster.leader, GUILD_ID + 100 * PARTITIONS
+    rows = [
+        Guild(id=busy, name="Busy", owner_id=ANN),
+        replace(
+            worker.runtime.aggregates[GUILD_ID].snapshot.roles[GUILD_ID], id=busy, guild_id=busy
+        ),
+        replace(
+            worker.runtime.aggregates[GUILD_ID].snapshot.channels[TEXT], id=busy + 1, guild_id=busy
+        ),
+        Member(guild_id=busy, user_id=ANN, joined_at_ms=1),
+    ]
+    await leader.runtime.save(rows, aggregate_id=busy)
+    for _ in range(5):
+        await leader.say("elsewhere", busy + 1)
+    await leader.network.flush()
+    await worker.catch_up()
+    subscriber, topic = worker.client.subscriber, aggregate_topic(GUILD_ID)
+    # Only the guild's shard fails, so later progress still arrives.
+    worker.broker.muted, failed_at = {AGGREGATE}, time.monotonic()
+    monkeypatch.setattr(subscriber, "_complete_until", lambda topic: failed_at)
+    await leader.say("lost")
+    for _ in range(2):
+        await leader.network.flush()
+    worker.broker.cut()
+    del cluster.broker._streams[topic]
+    await cluster.fail_over()
+    await worker.verify()
+    assert ([text for _, text in messages(bob)], INVALID_SESSION in bob.ops()) == (["lost"], False)

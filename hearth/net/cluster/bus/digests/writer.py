@@ -1,8 +1,9 @@
 """In a leader: summarizes the entries that it has published for large guilds."""
 
 import asyncio
-from collections.abc import Mapping
+from collections.abc import Container, Mapping
 
+from hearth.core.cluster.partitions import partition_of
 from hearth.core.commits import Commit
 from hearth.core.events.base import Event
 from hearth.core.ids import created_ms
@@ -47,10 +48,11 @@ class DigestWriter:
             self._covered.add(aggregate_id)
         return aggregate_id in self._covered
 
-    def flush_all(self) -> None:
-        """Publish the open digests now."""
+    def flush_all(self, partitions: Container[int] | None = None) -> None:
+        """Publish the open digests of some partitions, or of all, now."""
         for guild_id in [*self._open]:
-            self._flush(guild_id)
+            if partitions is None or partition_of(guild_id) in partitions:
+                self._flush(guild_id)
 
     def _flush(self, guild_id: int) -> None:
         if timer := self._timers.pop(guild_id, None):
