@@ -17,7 +17,7 @@ from msgspec import Struct
 from hearth.core.cluster.partitions import partition_of
 from hearth.core.errors import ApiError
 from hearth.core.outbox import AffectedUsers, OutboxEntry, StreamPosition
-from hearth.core.ports.errors import ConflictError, StorageFullError
+from hearth.core.ports.errors import ConflictError, StorageFullError, StorageUnavailableError
 from hearth.core.ports.metadata import MetadataStore
 from hearth.runtime.partitions import LedPartitions
 from hearth.util.tasks import BackgroundTasks
@@ -113,16 +113,20 @@ class Outbox:
         with self.on_failure(aggregate_id, *steps) as entries:
             yield entries
 
-    async def cover_published(self, user_ids: Collection[int]) -> None:
-        """Precede a delayed write, whose events to these users may still be in this process."""
+    async def cover_published(self, user_ids: Collection[int]) -> Sequence[StreamPosition]:
+        """Precede a delayed write, whose events to these users may still be in this process.
+
+        Return the positions to store with it.
+        """
         if self.confirm is None:
-            return
+            return ()
         try:
             async with asyncio.timeout(PUBLISH_TIMEOUT_S):
-                await self.confirm(())
-        except TimeoutError:
+                return await self.confirm([*user_ids])
+        except (TimeoutError, StorageUnavailableError):
             with self.announcing(0, user_ids) as entries:
                 await self._metadata.commit(entries, ())
+            return ()
 
     def finish(self, entries: Sequence[OutboxEntry]) -> None:
         """Delete claimed entries, once everything published so far has left this process."""

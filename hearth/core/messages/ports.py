@@ -5,6 +5,7 @@ from typing import Protocol
 
 from hearth.core.cluster.partitions import PartitionFilter
 from hearth.core.messages.mentions import Mention
+from hearth.core.outbox import StreamPosition
 from hearth.core.users.models import ReadState
 
 
@@ -19,7 +20,12 @@ class ReadStateStore(Protocol):
         """Return the read states for these pairs of user and channel."""
         ...
 
-    async def mark_read(self, forward: Sequence[ReadState], back: Sequence[ReadState]) -> None:
+    async def mark_read(
+        self,
+        forward: Sequence[ReadState],
+        back: Sequence[ReadState],
+        positions: Sequence[StreamPosition] = (),
+    ) -> None:
         """Store how far users have read. Only those in `back` can move back."""
         ...
 

@@ -2,9 +2,10 @@
 
 import asyncio
 import logging
-from collections.abc import AsyncGenerator, Awaitable, Callable, Collection, Iterable
+from collections.abc import AsyncGenerator, Awaitable, Callable, Collection, Iterable, Sequence
 from contextlib import asynccontextmanager
 
+from hearth.core.outbox import StreamPosition
 from hearth.core.ports.errors import ConflictError, DatabaseUnavailableError, StorageFullError
 from hearth.core.ports.metadata import MetadataStore
 from hearth.core.users.models import ReadState
@@ -28,8 +29,10 @@ class ReadStateBuffer:
         self._has_peers = has_peers
         self.has_failed = False
         """Whether the last flush has to be repeated."""
-        self.before_write: Callable[[Collection[int]], Awaitable[None]] | None = None
-        """Called with the users of each flush."""
+        self.before_write: (
+            Callable[[Collection[int]], Awaitable[Sequence[StreamPosition]]] | None
+        ) = None
+        """Called with the users of each flush. Its result joins the transaction."""
         self._metadata = metadata
         self._tasks = tasks
         self._pending: dict[tuple[int, int], ReadState] = {}
@@ -114,11 +117,12 @@ class ReadStateBuffer:
                 return
             rewind, self._rewinds = self._rewinds, set()
             try:
-                if self.before_write is not None:
-                    await self.before_write({user_id for user_id, _ in states})
+                user_ids = {user_id for user_id, _ in states}
+                positions = await self.before_write(user_ids) if self.before_write else ()
                 await self._metadata.mark_read(
                     [state for key, state in states.items() if key not in rewind],
                     [state for key, state in states.items() if key in rewind],
+                    positions,
                 )
                 self.has_failed = False
             # In a conflict, another leader was deleting a user. The next write skips their rows.

@@ -12,6 +12,7 @@ from msgspec.structs import replace
 
 from hearth.core.cluster.partitions import partition_of
 from hearth.core.messages.log import LogEntry
+from hearth.core.outbox import StreamPosition
 from hearth.core.users.models import ReadState
 from hearth.store.metadata.backends import open_metadata
 from perf.scenarios.cluster.scaleout import total_cpu_ns
@@ -137,7 +138,12 @@ async def _read_mark_cost(node: Node, pid: int, states: list[ReadState]) -> Resu
         sql.execute("ANALYZE")
         before = totals()
         for start in range(0, len(marks), MARKS_PER_FLUSH):
-            await store.mark_read(marks[start : start + MARKS_PER_FLUSH], [])
+            batch = marks[start : start + MARKS_PER_FLUSH]
+            positions = [
+                StreamPosition(user_id=user_id, generation=1, last_offset=start, at_ms=start)
+                for user_id in sorted({mark.user_id for mark in batch})
+            ]
+            await store.mark_read(batch, [], positions)
         costs = [(now - was) / len(marks) for was, now in zip(before, totals(), strict=True)]
     await store.close()
     return Result("scaleout.mark", " / ".join(f"{cost:.0f}" for cost in costs), "", None)

@@ -147,9 +147,9 @@ async def test_an_unsaved_read_state_counts(
     let = asyncio.Event()
     mark_read, personal = app.directory.mark_read, app.directory.user_state
 
-    async def held(marks: Any, back: Any) -> None:
+    async def held(*arguments: Any) -> None:
         await let.wait()
-        await mark_read(marks, back)
+        await mark_read(*arguments)
         order.append("written")
 
     async def noted(user_id: int) -> Any:

@@ -5,8 +5,10 @@ from collections.abc import Collection, Iterable, Sequence
 from hearth.core.cluster.partitions import PartitionFilter
 from hearth.core.ids import EPOCH_MS
 from hearth.core.messages.mentions import Mention
+from hearth.core.outbox import StreamPosition
 from hearth.core.users.models import ReadState
 from hearth.store.metadata.base import BaseQueries, in_partitions
+from hearth.store.metadata.queries.outbox import STREAM_POSITIONS
 from hearth.store.metadata.tables import Table
 from hearth.store.sql.database import SqlConnection
 
@@ -129,10 +131,16 @@ class ReadStateQueries(BaseQueries):
 
         return await self._database.read(read) if keys else []
 
-    async def mark_read(self, forward: Sequence[ReadState], back: Sequence[ReadState]) -> None:
+    async def mark_read(
+        self,
+        forward: Sequence[ReadState],
+        back: Sequence[ReadState],
+        positions: Sequence[StreamPosition] = (),
+    ) -> None:
         def write(connection: SqlConnection) -> None:
             MONOTONIC_READ_STATES.save(connection, forward)
             READ_STATES.save(connection, back)
+            STREAM_POSITIONS.save(connection, positions)
 
         await self._database.write(write)
 
