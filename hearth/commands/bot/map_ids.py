@@ -65,15 +65,18 @@ def map_ids(ids: dict[str, str], overwrite: bool, source: Path, destination: Pat
         f"Wrote {click.format_filename(destination)}. Files read: {copier.mapped_files}."
         f" IDs replaced: {sum(mapper.changed for mapper in mappers)}."
     )
-    if not overwrite and any(mapper.conflicts for mapper in mappers):
+    conflicts = {old for mapper in mappers for old, _ in mapper.conflicts}
+    for new in sorted({ids[old] for old in conflicts & copier.shared}):
+        click.echo(f"{new} has several old IDs. To choose one, remove the others from the map.")
+    if not overwrite and conflicts - copier.shared:
         click.echo("To replace the newer entries with the old ones, run again with --overwrite.")
 
 
 def _describe(mapper: IdMapper) -> Iterator[str]:
     if mapper.changed:
         yield f"replaced {mapper.changed} ID{'s' * (mapper.changed != 1)}"
-    for old in sorted(mapper.conflicts):
-        outcome = "overwritten by" if mapper.overwrite else "kept beside"
+    for old, was_overwritten in sorted(mapper.conflicts):
+        outcome = "overwritten by" if was_overwritten else "kept beside"
         yield f"the entry of {mapper.ids[old]} was {outcome} that of {old}"
     for part in dict.fromkeys(mapper.skipped):
         yield f"didn't map {part}"

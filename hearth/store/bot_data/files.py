@@ -4,6 +4,7 @@ import json
 import os
 import shutil
 import tempfile
+from collections import Counter
 from collections.abc import Mapping
 from contextlib import suppress
 from pathlib import Path
@@ -26,7 +27,10 @@ class DataCopier:
     """Makes one copy. `reports` has a mapper for each path within the source."""
 
     def __init__(self, ids: Mapping[str, str], *, overwrite: bool) -> None:
-        self._ids, self._overwrite = ids, overwrite
+        self._ids, counts = ids, Counter(ids.values())
+        self.shared = {old for old, new in ids.items() if counts[new] > 1}
+        """Old IDs of users who have several. Overwriting would lose the entry of another one."""
+        self._overwrite = frozenset(ids.keys() - self.shared if overwrite else ())
         self.reports: dict[Path, IdMapper] = {}
         self.mapped_files = 0
 

@@ -14,6 +14,8 @@ JOURNAL_SUFFIXES = "-wal", "-journal"
 
 def map_database(file: Path, mapper: IdMapper) -> None:
     """Map all tables in one transaction, without firing triggers. Raises `FormatError`."""
+    if sqlite3.sqlite_version_info < (3, 37):  # It would ignore `PRAGMA table_list`.
+        raise FormatError("this needs SQLite 3.37 or later, which the hearth executable includes")
     try:
         with closing(sqlite3.connect(file, isolation_level=None)) as db:
             db.text_factory = partial(bytes.decode, errors="surrogateescape")
@@ -25,6 +27,8 @@ def map_database(file: Path, mapper: IdMapper) -> None:
             for name, _ in triggers:
                 db.execute(f"DROP TRIGGER {_quote(name)}")
             for _, name, kind, _, without_rowid, _ in [*db.execute("PRAGMA main.table_list")]:
+                if mapper.find(name):
+                    mapper.skipped.append(f"the name of the table {name}")
                 if kind == "virtual":
                     mapper.skipped.append(f"the virtual table {name}")
                 elif kind == "table" and not name.startswith("sqlite_"):
@@ -63,9 +67,12 @@ def _map_table(db: sqlite3.Connection, table: str, without_rowid: bool, mapper: 
         values = *changes.values(), *row[: len(keys)]
         try:
             db.execute(f"UPDATE OR ABORT {update}", values)
-        except sqlite3.IntegrityError:
-            mapper.conflicts.update(_find(row, mapper))
-            if not mapper.overwrite:
+        except sqlite3.IntegrityError as error:
+            # The message lists the unique columns. Others can name a bystander, like a moderator.
+            unique = tuple(
+                row[len(keys) + i] for i, c in enumerate(info) if f".{c[1]}," in f"{error},"
+            )
+            if not mapper.resolve_conflict(_find(unique, mapper) or _find(row, mapper)):
                 continue
             db.execute(f"UPDATE OR REPLACE {update}", values)
         mapper.changed += attempt.changed

@@ -5,11 +5,17 @@ import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 
-ID_PATTERN = re.compile(r"(?<![0-9])(?<!/avatars/)[0-9]{15,19}(?![0-9])")
+ID_PATTERN = re.compile(
+    r"(?=[0-9]{15})"
+    r"(?:(?<![0-9])|(?<=\\u[0-9a-fA-F]{4}))"  # The digits of a JSON escape aren't part of the ID.
+    r"(?<!\\u)(?<!\\u[0-9a-fA-F])(?<!\\u[0-9a-fA-F]{2})(?<!\\u[0-9a-fA-F]{3})"
+    r"(?<!/avatars/)[0-9]{15,19}(?![0-9])"
+)
 """Also matches within mentions and compound keys. An avatar's URL works only with the old ID."""
 
 _SEPARATOR = re.compile(r"[\s:]*")
 _DECODER = json.JSONDecoder()
+_RED_SCOPES = frozenset(["GLOBAL", "GUILD", "TEXTCHANNEL", "ROLE", "USER", "MEMBER"])
 
 
 class FormatError(Exception):
@@ -18,13 +24,13 @@ class FormatError(Exception):
 
 @dataclass
 class IdMapper:
-    """Maps one file. With `overwrite`, a user's old entry replaces one under their new ID."""
+    """Maps one file. The entry of an old ID in `overwrite` replaces one under its new ID."""
 
     ids: Mapping[str, str]
-    overwrite: bool
+    overwrite: frozenset[str]
     changed: int = 0
-    conflicts: set[str] = field(default_factory=set[str])
-    """The old IDs of users with two entries."""
+    conflicts: set[tuple[str, bool]] = field(default_factory=set[tuple[str, bool]])
+    """The old IDs of users with two entries, and whether the newer entry was overwritten."""
     skipped: list[str] = field(default_factory=list[str])
 
     def find(self, text: str) -> list[str]:
@@ -35,6 +41,12 @@ class IdMapper:
         """Replace all old IDs, without counting them."""
         return ID_PATTERN.sub(lambda match: self.ids.get(match[0], match[0]), text)
 
+    def resolve_conflict(self, old_ids: list[str], *, may_overwrite: bool = True) -> bool:
+        """Record that an entry's new key is taken, and return whether to overwrite."""
+        overwrites = may_overwrite and self.overwrite.issuperset(old_ids)
+        self.conflicts.update((old, overwrites) for old in old_ids)
+        return overwrites
+
     def map_keys(self, keys: list[str]) -> dict[str, str]:
         """Map keys that must stay unique. The result lacks those that are overwritten."""
         result, taken = {key: key for key in keys}, set[str]()
@@ -42,8 +54,7 @@ class IdMapper:
             if (new := self.map_text(key)) == key:
                 continue
             if new in result or new in taken:
-                self.conflicts.update(self.find(key))
-                if new in taken or not self.overwrite:
+                if not self.resolve_conflict(self.find(key), may_overwrite=new not in taken):
                     continue
                 del result[new]
             result[key] = new
@@ -71,13 +82,25 @@ class IdMapper:
             self.changed += len(found)
             return self.map_text(text)
         items = [*_split_items(text[start + 1 : end], is_object=text[start] == "{")]
+        # Red files a cog's data under a number from its source code, often the author's user ID.
+        items = [
+            ("", head, value) if self.find(key) and _is_red_cog(value) else (key, head, value)
+            for key, head, value in items
+        ]
         keys = self.map_keys([*dict.fromkeys(key for key, _, _ in items)])
         mapped = [
-            head + value if self.find(keys[key]) else self.map_text(head) + self._map_value(value)
+            head + value
+            if self.find(keys[key])
+            else (self.map_text(head) if key else head) + self._map_value(value)
             for key, head, value in items
             if key in keys
         ]
         return text[: start + 1] + ",".join(mapped) + text[end:]
+
+
+def _is_red_cog(value: str) -> bool:
+    fields: dict[str, object] = json.loads(value) if value.startswith("{") else {}
+    return any(isinstance(fields.get(scope), dict) for scope in _RED_SCOPES)
 
 
 def _split_items(text: str, *, is_object: bool) -> Iterator[tuple[str, str, str]]:

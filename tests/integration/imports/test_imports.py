@@ -58,6 +58,20 @@ def test_the_commands_import_and_undo_without_a_server(tmp_path: Path) -> None:
     import_id = checked.split()[1]
     done = admin(data, "start", import_id, "--owner", "ann", "--open-channels")
     assert (done["state"], done["done"]["messages"]) == ("done", 60)
+
+    def author(verb: str, *args: str) -> Any:
+        ran = hearth("admin", "--data", data, "--json", "author", verb, str(GUILD_ID), *args)
+        assert ran.returncode == 0, ran.stderr
+        return json.loads(ran.stdout)
+
+    old = author("list")["authors"][1]["id"]
+    author("assign", old, "ann")
+    new = author("list")["authors"][1]["claimed_by"]["id"]
+    ids = author("map")
+    assert ids == {old: new}
+    (levels := tmp_path / "levels").write_text(json.dumps({old: 9}))
+    hearth("bot", "map-ids", "--map", "-", levels, tmp_path / "mapped", stdin=json.dumps(ids))
+    assert json.loads((tmp_path / "mapped").read_text()) == {new: 9}
     assert admin(data, "undo", import_id)["state"] == "undone"
 
 

@@ -38,6 +38,7 @@ def query(file, sql):
     [
         '{ "ID" : {"xp": 1.10, "by": [ID , "ID"], "rate": NaN},\r\n\t"9-ID": "<@ID> é,}\\"" }\r\n',
         f'["9{ANN}", {{}}, "https://cdn.discordapp.com/avatars/{ANN}/a.png", ID]',
+        r'["\u0027ID\u0027", "caf\u00e9ID"]',
         '{"user": ID}\n\n{"user": "xp_ID"}\n',
     ],
 )
@@ -55,6 +56,43 @@ def test_a_newer_entry_is_replaced_only_on_request():
     assert Path("kept").read_text() == json.dumps({NEW_ANN: 1, ANN: [ANN], NEW_BOB: 7})
     assert "overwritten" in map_ids("--overwrite", "kept", "new")
     assert json.loads(Path("new").read_text()) == {str(NEW_ANN): [NEW_ANN], str(NEW_BOB): 7}
+
+
+def test_two_old_accounts_of_one_member_never_overwrite_each_other():
+    Path("old").mkdir()
+    Path("old/xp.json").write_text(json.dumps({ANN: 90, BOB: 7}))
+    with closing(sqlite3.connect("old/xp.db")) as db:
+        db.execute("CREATE TABLE levels (user UNIQUE, xp)")
+        db.executescript(f"INSERT INTO levels VALUES ({ANN}, 90), ({BOB}, 7)")
+    for source, copy in ("old", "new"), ("new", "again"):
+        output = map_ids("--overwrite", source, copy, ids={ANN: NEW_ANN, BOB: NEW_ANN})
+        assert query(f"{copy}/xp.db", "SELECT * FROM levels") == [(NEW_ANN, 90), (BOB, 7)]
+        assert Path(copy, "xp.json").read_text() == json.dumps({NEW_ANN: 90, BOB: 7})
+        assert output.count(f"kept beside that of {BOB}") == 2
+        assert f"{NEW_ANN} has several old IDs" in output
+
+
+def test_the_report_names_only_real_conflicts_and_all_that_is_left():
+    with closing(sqlite3.connect("old")) as db:
+        db.executescript(f"""
+            CREATE TABLE mutes (guild, user, moderator, UNIQUE (guild, user));
+            INSERT INTO mutes VALUES (1, {ANN}, {BOB}), (1, {NEW_ANN}, 0);
+            CREATE TABLE items_{ANN} (name);
+        """)
+    output = map_ids("old", "new")
+    assert f"that of {ANN}" in output
+    assert str(BOB) not in output
+    assert f"didn't map the name of the table items_{ANN}" in output
+
+
+def test_a_red_cog_keeps_an_identifier_that_is_its_authors_id():
+    def settings(user):
+        return json.dumps({ANN: {"GLOBAL": {"owner": user}, "MEMBER": {"1": {user: {"xp": 9}}}}})
+
+    Path("old/cogs/Levels").mkdir(parents=True)
+    Path("old/cogs/Levels/settings.json").write_text(settings(ANN))
+    assert "IDs replaced: 2." in map_ids("old", "new")
+    assert Path("new/cogs/Levels/settings.json").read_text() == settings(NEW_ANN)
 
 
 def test_a_directory_with_a_database_that_was_not_closed():
