@@ -2,6 +2,7 @@
 
 import json
 import tarfile
+import zipfile
 from collections.abc import Callable
 from pathlib import Path
 
@@ -17,7 +18,7 @@ async def test_a_package_works_in_an_empty_root(
     release: Release, tree: Path, place: Path, install: Callable[[Release, Chroot], ChrootServer]
 ) -> None:
     root = Chroot(place / "root")
-    await use(install(release, root))
+    await use(install(release, root), with_relay=True)
     (installed,) = root.folder.glob("**/libexec")
     output("diff", "--recursive", "--brief", tree, installed.parent)
     if install is deb:
@@ -34,6 +35,8 @@ def test_docker_finds_the_image_in_the_archive(release: Release) -> None:
 
 
 def test_the_source_archive_and_the_wheel_lie_beside_the_packages(release: Release) -> None:
-    assert (release.folder / f"hearth-{__version__}-py3-none-any.whl").exists()
+    with zipfile.ZipFile(release.folder / f"hearth-{__version__}-py3-none-any.whl") as wheel:
+        for name in "preload.py", "preload.cjs", "issuer.py":
+            assert f"hearth/net/bot_relay/{name}" in wheel.namelist()
     with tarfile.open(release.folder / f"hearth-{__version__}.tar.gz") as archive:
         assert f"hearth-{__version__}/packaging/release/launcher/start.c" in archive.getnames()

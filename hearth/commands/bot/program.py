@@ -39,15 +39,14 @@ class Program:
     def _forward(self, task: asyncio.Task[object]) -> None:
         while True:
             received = signal.sigwaitinfo(_SIGNALS)
-            # A terminal signals the program too, and a second Ctrl+C means "quit now" to many.
-            is_shared = received.si_signo in _KEYBOARD_SIGNALS and received.si_code == _SI_KERNEL
             with self._starting:
-                if self._process is None:
+                if self._process is not None:
+                    if not _has_reached(received, self._process.pid):
+                        self._process.send_signal(received.si_signo)
+                elif signal.getsignal(received.si_signo) != signal.SIG_IGN:  # As under nohup.
                     self.interrupted_by = received.si_signo
                     with suppress(RuntimeError):
                         task.get_loop().call_soon_threadsafe(task.cancel)
-                elif not is_shared:
-                    self._process.send_signal(received.si_signo)
 
     async def run(self, env: Mapping[str, str]) -> int:
         """Return the program's exit code, or the negated signal that killed it."""
@@ -61,14 +60,23 @@ class Program:
             if self.interrupted_by:
                 return -self.interrupted_by
             try:
+                # Inherited descriptors, such as PM2's IPC channel, are meant for the program.
                 self._process = subprocess.Popen(  # noqa: S603, ASYNC220
-                    self._command, env=env, umask=self._umask, preexec_fn=prepare
+                    self._command, env=env, umask=self._umask, preexec_fn=prepare, close_fds=False
                 )
             except OSError as error:
                 click.echo(f"Error: Cannot run {self._command[0]}: {error.strerror}.", err=True)
                 status = 127 if isinstance(error, FileNotFoundError) else 126
                 raise click.exceptions.Exit(status) from None
         return await asyncio.to_thread(self._process.wait)
+
+
+def _has_reached(received: "signal.struct_siginfo", pid: int) -> bool:
+    """Return whether the terminal signaled a process too. Many quit at once on a second Ctrl+C."""
+    if received.si_signo in _KEYBOARD_SIGNALS and received.si_code == _SI_KERNEL:
+        with suppress(ProcessLookupError):
+            return os.getpgid(pid) == os.getpgrp()
+    return False
 
 
 def exit_like(status: int) -> NoReturn:

@@ -20,11 +20,12 @@ from hearth.commands.bot.options import (
     token_option,
 )
 from hearth.commands.bot.program import Program, exit_like
+from hearth.net.bot_relay.certificates import IDENTITY_FILE
 from hearth.net.bot_relay.launcher import serve_on_loopback
 from hearth.net.bot_relay.relay import Relay
 from hearth.net.bot_relay.sidecar import Sidecar, prepare_volume
 from hearth.net.bot_relay.tokens import BotToken
-from hearth.net.bot_relay.upstream import RelayError, Upstream
+from hearth.net.bot_relay.upstream import RelayError, ServerDownError, Upstream
 from hearth.util.hosts import is_private
 
 logger = logging.getLogger(__name__)
@@ -50,7 +51,7 @@ _CHECK_WIRING = (
 
 @asynccontextmanager
 async def _open_relay(
-    server: URL, server_ca: bytes, token: BotToken | None, remedy: str
+    server: URL, server_ca: bytes, token: BotToken | None, remedy: str, *, may_be_down: bool = False
 ) -> AsyncGenerator[Relay]:
     logging.basicConfig(format="hearth: %(message)s", level=logging.INFO)
     # Its messages about malformed requests quote them, tokens included.
@@ -59,7 +60,12 @@ async def _open_relay(
         logger.warning("%s doesn't use HTTPS, so the token is sent unencrypted.", server)
     upstream = Upstream(server, server_ca)
     try:
-        await upstream.verify(token)
+        try:
+            await upstream.verify(token)
+        except ServerDownError as error:
+            if not may_be_down:
+                raise
+            logger.warning("%s", error)
         if token is None:
             logger.warning("No token was given. Bots need %s or --token-file.", TOKEN_VARIABLE)
         else:
@@ -136,9 +142,13 @@ def run_sidecar(
     server: URL, server_ca: bytes, token: BotToken | None, clients: tuple[str, ...], directory: Path
 ) -> None:
     """Run the relay as a sidecar for a bot's container, on port 443."""
+    # After a reboot, the bot already runs. Without the relay, it would reach the real Discord.
+    has_run = os.access(directory / IDENTITY_FILE, os.F_OK)
 
     async def main() -> None:
-        async with _open_relay(server, server_ca, token, _CHECK_WIRING) as relay:
+        async with _open_relay(
+            server, server_ca, token, _CHECK_WIRING, may_be_down=has_run
+        ) as relay:
             prepare_volume(directory, server_ca)
             await Sidecar(relay, clients).listen(directory)
             stopped = asyncio.Event()

@@ -4,6 +4,8 @@ import ssl
 import sys
 from pathlib import Path
 
+import certifi
+
 from hearth.util import child_process
 from hearth.util.atomic_write import write_atomically
 
@@ -41,8 +43,8 @@ def load_identity(file: Path, required_name: str = "") -> ssl.SSLContext:
 def write_bundle(file: Path, extra: bytes, base: str | None = None) -> None:
     """Write a CA bundle with `extra` and the file `base`, which defaults to the system's."""
     if not (base and Path(base).is_file()):
-        base = ssl.get_default_verify_paths().cafile
-    write_atomically(file, extra + b"\n" + (Path(base).read_bytes() if base else b""), 0o644)
+        base = ssl.get_default_verify_paths().cafile or certifi.where()
+    write_atomically(file, extra + b"\n" + Path(base).read_bytes(), 0o644)
 
 
 def write_java_truststore(file: Path, bundle: Path) -> None:

@@ -157,7 +157,8 @@ class Relay:
             await server.close()
             raise
         # aiohttp cancels this handler when the program disconnects. Its close code must get out.
-        copies = _copy_frames(program, server, edit), _copy_frames(server, program, bytes)
+        outbound = asyncio.create_task(_copy_frames(program, server, edit))
+        copies = outbound, _copy_frames(server, program, bytes, outbound)
         self._websockets.add(copying := asyncio.gather(*copies, return_exceptions=True))
         copying.add_done_callback(self._websockets.discard)
         await asyncio.shield(copying)
@@ -195,7 +196,10 @@ async def _open_body(request: web.BaseRequest) -> bytes | aiohttp.StreamReader |
 
 
 async def _copy_frames(
-    source: _WebSocket, sink: _WebSocket, edit: Callable[[bytes], bytes]
+    source: _WebSocket,
+    sink: _WebSocket,
+    edit: Callable[[bytes], bytes],
+    sink_reader: asyncio.Task[None] | None = None,
 ) -> None:
     """Copy frames, and then the way the connection ended, which decides whether it can resume."""
     while (message := await source.receive()).type in (WSMsgType.TEXT, WSMsgType.BINARY):
@@ -203,6 +207,10 @@ async def _copy_frames(
         with suppress(OSError):  # The other direction notices that the sink is gone.
             await sink.send_frame(edit(data), message.type)
     if message.type is WSMsgType.CLOSE and message.data:
+        if sink_reader is not None:
+            # While it reads, aiohttp hangs up without awaiting a reply, and the program sees 1006.
+            sink_reader.cancel()
+            await asyncio.wait([sink_reader])
         await sink.close(code=message.data, message=(message.extra or "").encode())
     elif not sink.closed and (sock := sink.get_extra_info("socket")) is not None:
         # Every close code has a meaning, and aiohttp can't close without one.

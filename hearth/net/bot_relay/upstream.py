@@ -24,6 +24,10 @@ class RelayError(Exception):
     """A reason why the relay can't start."""
 
 
+class ServerDownError(RelayError):
+    """A failure that can end without a change to the relay's options."""
+
+
 class Upstream:
     """A Hearth server, whose certificate must be signed by a system CA or by one in `ca_pem`."""
 
@@ -85,17 +89,34 @@ class Upstream:
 
     async def verify(self, token: BotToken | None) -> None:
         """Raise `RelayError` unless this is a Hearth server that accepts the token."""
+        deadline = time.monotonic() + RESTART_WAIT_S
+        while True:
+            try:
+                return await self._verify_once(token)
+            except ServerDownError:
+                if time.monotonic() > deadline:
+                    raise
+                await asyncio.sleep(RETRY_INTERVAL_S)
+
+    async def _verify_once(self, token: BotToken | None) -> None:
         try:
             async with asyncio.timeout(2 * RESTART_WAIT_S):
                 await self._verify_server()
                 if token is not None:
                     await self._verify_token(token)
-        except (aiohttp.ClientError, TimeoutError) as error:
+        except aiohttp.ClientSSLError as error:
             raise RelayError(self._describe(error)) from None
+        except (aiohttp.ClientError, TimeoutError) as error:
+            raise ServerDownError(self._describe(error)) from None
 
     async def _verify_server(self) -> None:
         url = self.origin / "api/v10/gateway"
         async with self.session.get(url, allow_redirects=False) as response:
+            if response.status >= 500:  # A reverse proxy answers while Hearth starts.
+                raise ServerDownError(
+                    f"{self.origin} answers with HTTP {response.status}."
+                    " Check that the server is running."
+                )
             with suppress(ValueError, TypeError, LookupError, aiohttp.ContentTypeError):
                 if str((await response.json())["url"]).endswith("/gateway"):
                     return

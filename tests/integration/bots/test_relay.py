@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+import logging
 import os
 import pty
 import signal
@@ -13,13 +14,20 @@ from base64 import b64encode
 from pathlib import Path
 
 import aiohttp
+import click
 import pytest
+from aiohttp import web
+from aiohttp.test_utils import RawTestServer
+from click.testing import CliRunner
 from yarl import URL
 
+from hearth.commands.bot.relay import run_sidecar
+from hearth.net.bot_relay.certificates import write_bundle
+from hearth.net.bot_relay.sidecar import Sidecar
 from hearth.net.tls.local_ca import LocalCa
 from tests.support.bot_relay import API, bot_run, running_relay
 from tests.support.cli import hearth
-from tests.support.harness import Gateway, Server, is_running, poll_until, wait_until
+from tests.support.harness import Gateway, Server, is_running, poll_until, reserve_port, wait_until
 
 
 @pytest.fixture
@@ -143,6 +151,76 @@ async def test_files_pass_in_both_directions(guild_env, relay):
         assert await (await http.get(link, headers={"Range": "bytes=5-9"})).read() == content[5:10]
 
 
+async def test_an_upload_that_is_refused_midway_gets_the_servers_error(guild_env, relay):
+    async def endless():
+        while True:
+            yield bytes(1 << 16)
+
+    url = f"{API}/channels/{guild_env.channel}/messages"
+    async with asyncio.timeout(60), relay.client() as http:
+        for headers, error in ({}, (400, 50045)), ({"Authorization": "wrong"}, (401, 0)):
+            form = aiohttp.FormData()
+            form.add_field("files[0]", endless(), filename="zeros.bin")
+            async with http.post(url, data=form, headers=headers) as reply:
+                assert (reply.status, (await reply.json())["code"]) == error
+        assert (await http.post(url, json={"content": "Still here"})).status == 200
+
+
+async def test_the_start_waits_for_a_server_behind_a_proxy():
+    statuses = [502, None, None, 503, 200]
+
+    async def answer(request):
+        if (status := statuses.pop(0)) is None:  # As a published container port does.
+            request.transport.abort()
+        return web.json_response({"url": "ws://localhost/gateway"}, status=status or 500)
+
+    async with RawTestServer(answer) as proxy:
+        command = "bot", "run", "--server", proxy.make_url("/"), "echo", "started"
+        result = await asyncio.to_thread(hearth, *command)
+    assert (result.stdout, statuses) == ("started\n", []), result.stderr
+
+
+def test_a_sidecar_that_has_run_before_starts_without_its_server(tmp_path, monkeypatch):
+    async def listen(*_):
+        raise click.ClickException("Listening")
+
+    monkeypatch.setattr("hearth.net.bot_relay.upstream.RESTART_WAIT_S", 0.01)
+    monkeypatch.setattr(Sidecar, "listen", listen)  # Port 443 needs a network namespace.
+    monkeypatch.setattr(logging.getLogger("aiohttp"), "setLevel", lambda _: None)
+    args = f"--server=http://127.0.0.1:{reserve_port()}", "--client=bot", f"--directory={tmp_path}"
+    assert "Error: Listening" not in CliRunner().invoke(run_sidecar, args).output
+    (tmp_path / "relay.pem").touch()
+    assert "Error: Listening" in CliRunner().invoke(run_sidecar, args).output
+
+
+def test_other_hosts_stay_trusted_without_a_system_bundle(tmp_path, monkeypatch):
+    monkeypatch.setenv("SSL_CERT_FILE", str(tmp_path / "missing"))
+    write_bundle(bundle := tmp_path / "bundle.pem", b"")
+    assert bundle.read_text().count("BEGIN CERTIFICATE") > 50
+
+
+async def test_a_hangup_under_nohup_does_not_cancel_the_start():
+    async def answer(_request):
+        process.send_signal(signal.SIGHUP)
+        return web.json_response({"url": "ws://localhost/gateway"})
+
+    async with RawTestServer(answer) as server:
+        command = "nohup", *bot_run(str(server.make_url("/"))), "true"
+        process = await asyncio.create_subprocess_exec(*command, stdout=subprocess.DEVNULL)
+        assert await asyncio.wait_for(process.wait(), 60) == 0
+
+
+async def test_a_busy_program_still_gets_the_close_code(relay):
+    async with asyncio.timeout(30), relay.client() as http:
+        gateway = await http.ws_connect("wss://gateway.discord.gg/?v=10", autoclose=False)
+        await gateway.send_json({"op": 2, "d": {"token": "x", "properties": {}, "intents": 1}})
+        async for _ in gateway:
+            pass
+        await asyncio.sleep(0.2)  # The relay must not hang up before the reply.
+        await gateway.close()
+    assert gateway.close_code == 4004
+
+
 async def test_sessions_end_and_resume_as_without_the_relay(server, relay):
     refused = await log_in(relay, token="wrong")
     assert await refused.closed() == 4004
@@ -209,21 +287,26 @@ def test_token_files_may_come_from_windows(tmp_path, encoding):
 
 
 SIGNAL_PRINTER = """
-import os, signal, sitecustomize
+import os, signal, sitecustomize, sys
+signal.alarm(30)
+if sys.argv[1] == "own":
+    os.setpgrp()
 signals = signal.SIGHUP, signal.SIGINT, signal.SIGUSR1
 signal.pthread_sigmask(signal.SIG_BLOCK, signals)
-print(os.getpid(), oct(os.umask(0)), sitecustomize.OWN, flush=True)
+print(os.getpid(), oct(os.umask(0)), sitecustomize.OWN, os.isatty(int(sys.argv[2])), flush=True)
 while True:
     print(signal.sigwait(signals).name, flush=True)
 """
 
 
-@pytest.mark.parametrize("last", [signal.SIGTERM, signal.SIGKILL])
-def test_the_program_gets_each_signal_once_and_keeps_its_settings(server, tmp_path, last):
+@pytest.mark.parametrize(("last", "group"), [(signal.SIGTERM, "shared"), (signal.SIGKILL, "own")])
+def test_the_program_gets_each_signal_once_and_keeps_its_settings(server, tmp_path, last, group):
     (tmp_path / "sitecustomize.py").write_text("OWN = 'own'")
     keyboard, terminal = pty.openpty()
+    program = sys.executable, "-c", SIGNAL_PRINTER, group, str(terminal)
     with subprocess.Popen(
-        ["setsid", "--ctty", *bot_run(server.url), sys.executable, "-c", SIGNAL_PRINTER],
+        ["setsid", "--ctty", *bot_run(server.url), *program],
+        pass_fds=[terminal],
         env={**os.environ, "PYTHONPATH": str(tmp_path), "TMPDIR": str(tmp_path)},
         stdin=terminal,
         stdout=subprocess.PIPE,
@@ -232,7 +315,6 @@ def test_the_program_gets_each_signal_once_and_keeps_its_settings(server, tmp_pa
     ) as process:
         try:
             pid, *settings = process.stdout.readline().split()
-            assert settings == ["0o27", "own"]
             os.write(keyboard, b"\x03")
             assert process.stdout.readline() == "SIGINT\n"
             for number in signal.SIGUSR1, signal.SIGINT, signal.SIGHUP:
@@ -240,6 +322,7 @@ def test_the_program_gets_each_signal_once_and_keeps_its_settings(server, tmp_pa
                 assert process.stdout.readline() == f"{number.name}\n"
         finally:
             process.send_signal(last)
+    assert settings == ["0o27", "own", "True"]
     assert process.returncode == -last
     asyncio.run(wait_until(lambda: not is_running(int(pid))))
     os.close(keyboard)

@@ -29,6 +29,16 @@ zoneinfo.ZoneInfo("Europe/Berlin")
 print(len(ssl.create_default_context().get_ca_certs()))
 """
 
+RELAYED_BOT = """
+import os, pathlib, urllib.request
+from hearth.net.bot_relay.sidecar import prepare_volume
+directory = pathlib.Path(os.environ["PYTHONPATH"])
+assert all("BOT_RELAY" in (directory / n).read_text() for n in ("sitecustomize.py", "preload.cjs"))
+prepare_volume(directory / "volume", b"")
+assert "@127.0.0.1:" in os.environ["https_proxy"]
+print(urllib.request.urlopen("https://discord.com/api/v10/gateway").read().decode())
+"""
+
 
 def executable(release: Release, root: Chroot) -> ChrootServer:
     """Copy the executable. Media runs in a separate process."""
@@ -72,7 +82,14 @@ def image(release: Release, root: Chroot) -> ChrootServer:
 FORMS = (executable, deb, image)
 
 
-async def use(server: ChrootServer) -> None:
+def _run_relayed_bot(server: ChrootServer) -> str:
+    (python,) = server.root.folder.glob("**/bin/python3")
+    program = f"/{python.relative_to(server.root.folder)}", "-c", RELAYED_BOT
+    relay = server.command[0], "bot", "run", "--server", server.url, "--"
+    return output(*server.root.command(*relay, *program), timeout=120)
+
+
+async def use(server: ChrootServer, *, with_relay: bool = False) -> None:
     """Start a server, use each part that needs native code, and stop it."""
     server.root.variables |= {
         "HEARTH_HTTP_LISTEN": f"127.0.0.1:{reserve_port()}",
@@ -80,6 +97,8 @@ async def use(server: ChrootServer) -> None:
     }
     guild_env = GuildEnv(server.start(), PASSWORD)
     try:
+        if with_relay:
+            assert "wss://gateway.discord.gg" in _run_relayed_bot(server)
         async with aiohttp.ClientSession() as http, open_voice_guild(guild_env) as talk:
             async with http.get(server.url) as page:
                 assert 'type="module"' in await page.text()
