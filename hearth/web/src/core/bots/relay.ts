@@ -7,9 +7,10 @@ export function relayCommands(origin: string) {
     standIn: "hearth bot token --token-file token.txt",
     run: `hearth bot run --server ${origin} \\\n  --token-file token.txt -- python bot.py`,
     composeFile: "compose.yaml",
-    variables: "HEARTH_IMAGE, BOT_IMAGE, REAL_TOKEN, STAND_IN_TOKEN",
     variablesFile: ".env",
-    composeStandIn: "docker compose run --rm relay bot token",
+    variables: "HEARTH_IMAGE=hearth:VERSION\nBOT_IMAGE=the/bot\nREAL_TOKEN=…\n",
+    composeUp: `echo "STAND_IN_TOKEN=$(docker compose run --rm -T relay bot token)" >> .env\ndocker compose up --detach`,
+    isLoopback: /^((.+\.)?localhost|127[.\d]+|\[::1\])$/.test(new URL(origin).hostname),
   };
 }
 

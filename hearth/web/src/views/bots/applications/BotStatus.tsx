@@ -5,6 +5,7 @@ import type { Id } from "../../../core/api/types.ts";
 import { applications } from "../../../i18n/applications.ts";
 import { loaded } from "../../../ui/loaded.ts";
 import { createBackgroundResource } from "../../../ui/loading/resource.ts";
+import own from "./Applications.module.css";
 
 const POLL_INTERVAL_MS = 3000;
 
@@ -15,9 +16,13 @@ export function BotStatus(props: { id: Id }): JSX.Element {
   }, POLL_INTERVAL_MS);
   onCleanup(() => clearInterval(timer));
   return (
-    <p role="status">
+    <p role="status" class={own.status}>
       <Show when={loaded(status)}>
-        {(known) => <b>{known().connected ? applications.start.connected : applications.start.disconnected}</b>}
+        {(known) => (
+          <b data-connected={known().connected}>
+            {known().connected ? applications.start.connected : applications.start.disconnected}
+          </b>
+        )}
       </Show>
     </p>
   );

@@ -1,5 +1,5 @@
 // The first page of an application: the steps from here to a running bot.
-import type { JSX } from "solid-js";
+import { For, type JSX, Show } from "solid-js";
 import { installLink, installPermissions } from "../../../core/bots/applications.ts";
 import { codeOf, type Library, libraries } from "../../../core/bots/libraries.ts";
 import { composeFile, relayCommands } from "../../../core/bots/relay.ts";
@@ -7,8 +7,6 @@ import { applications } from "../../../i18n/applications.ts";
 import { settings } from "../../../i18n/settings.ts";
 import { CodeBlock } from "../../../parts/messages/markup/CodeBlock.tsx";
 import { draftOf } from "../../../parts/shell/drafts.ts";
-import { Button } from "../../../ui/Button.tsx";
-import { copy } from "../../../ui/clipboard.ts";
 import { SelectField } from "../../../ui/Field.tsx";
 import { follow } from "../../../ui/router.ts";
 import styles from "../../settings/Settings.module.css";
@@ -19,6 +17,7 @@ import { BASE, type Page, Token } from "./pieces.tsx";
 
 const text = applications.start;
 const code = codeOf(location.origin);
+const relay = relayCommands(location.origin);
 
 function placeOf({ place }: Library): JSX.Element {
   if (place === "preload") return text.preload({ file: <code>{code.preload.file}</code>, command: <code>{code.preload.command}</code> });
@@ -28,16 +27,34 @@ function placeOf({ place }: Library): JSX.Element {
   return text.before;
 }
 
+type Snippet = { language: string; lines: string; hint: () => JSX.Element };
+type Method = { name: string; setup: Snippet[]; start: Snippet[] };
+
+function renderSnippet(snippet: Snippet): JSX.Element {
+  return (
+    <>
+      <p class="soft">{snippet.hint()}</p>
+      <CodeBlock language={snippet.language} text={snippet.lines} />
+    </>
+  );
+}
+
 /** Return the ways to connect a bot: the relay for ready-made ones, then each library. */
-function connectionMethods() {
-  const relay = relayCommands(location.origin);
-  const command = () => text.commandHint({ file: <code>{relay.file}</code>, example: <code>{relay.example}</code>, command: <code>{relay.standIn}</code> });
-  const compose = () => text.composeHint({ file: <code>{relay.composeFile}</code>, variables: <code>{relay.variables}</code>, env: <code>{relay.variablesFile}</code>, command: <code>{relay.composeStandIn}</code> });
+function connectionMethods(): [Method, ...Method[]] {
+  const command = [
+    { language: "sh", lines: relay.standIn, hint: () => text.standInHint({ file: <code>{relay.file}</code> }) },
+    { language: "sh", lines: relay.run, hint: () => text.commandHint({ example: <code>{relay.example}</code> }) },
+  ];
+  const compose = [
+    { language: "yaml", lines: composeFile(location.origin), hint: () => text.composeHint({ file: <code>{relay.composeFile}</code> }) },
+    { language: "sh", lines: relay.variables, hint: () => text.variablesHint({ file: <code>{relay.variablesFile}</code> }) },
+    { language: "sh", lines: relay.composeUp, hint: () => text.composeUpHint },
+  ];
   return [
-    { name: text.command, language: "sh", lines: relay.run, hint: command },
-    { name: text.compose, language: "yaml", lines: composeFile(location.origin), hint: compose },
-    ...libraries(location.origin).map((library) => ({ ...library, name: text.ownCode({ library: library.name }), hint: () => placeOf(library) })),
-  ] as const;
+    { name: text.command, setup: command.slice(0, -1), start: command.slice(-1) },
+    { name: text.compose, setup: compose.slice(0, -1), start: compose.slice(-1) },
+    ...libraries(location.origin).map((library) => ({ name: text.ownCode({ library: library.name }), setup: [{ ...library, hint: () => placeOf(library) }], start: [] })),
+  ];
 }
 
 export function Start(props: Page): JSX.Element {
@@ -53,6 +70,7 @@ export function Start(props: Page): JSX.Element {
   return (
     <>
       <h1>{text.title({ name: props.application.name })}</h1>
+      <BotStatus id={id} />
       <ol class={own.steps}>
         <li class={styles.part}>
           <h2>{text.token}</h2>
@@ -69,19 +87,16 @@ export function Start(props: Page): JSX.Element {
         <li class={styles.part}>
           <h2>{text.connect}</h2>
           <SelectField label={text.method} options={all.map((one) => [one.name, one.name])} value={method().name} onChange={(event) => chosen.set(event.currentTarget.value)} />
-          <p class="soft">{method().hint()}</p>
-          <CodeBlock language={method().language} text={method().lines} />
-          <div>
-            <Button icon="copy" onClick={() => void copy(method().lines)}>
-              {text.copy}
-            </Button>
-          </div>
+          <Show when={relay.isLoopback && method() === all[1]}>
+            <p class={own.once}>{text.loopback({ address: <code>{location.origin}</code> })}</p>
+          </Show>
+          <For each={method().setup}>{renderSnippet}</For>
           <p class="soft small">{text.others({ api: <code>{code.api}</code>, link: <a href="/api/docs">{text.reference}</a> })}</p>
         </li>
         <li class={styles.part}>
           <h2>{text.run}</h2>
-          <BotStatus id={id} />
           <p class="soft">{text.intents({ link: link("bot", applications.intents.title) })}</p>
+          <For each={method().start}>{renderSnippet}</For>
           <p class="soft">{text.trouble({ link: link("log", settings.applicationTabs.log) })}</p>
         </li>
       </ol>
