@@ -22,6 +22,12 @@ class OutboxEntry(Struct, frozen=True, kw_only=True):
     """The operation's request in MessagePack."""
 
 
+class SealedBody(Struct):
+    """A step's encrypted request."""
+
+    content: bytes
+
+
 class AffectedUsers(Struct):
     """The users who must learn of a transaction."""
 

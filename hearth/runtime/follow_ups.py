@@ -1,29 +1,37 @@
 """Runs the later steps of a change, and retries them from the outbox until they succeed."""
 
+import asyncio
 import logging
 from collections.abc import AsyncGenerator
 from contextlib import asynccontextmanager
+from typing import TypeVar
 
 import msgspec
+from msgspec import Struct
 
-from hearth.core.errors import ApiError
+from hearth.core.encryption import unseal
+from hearth.core.errors import INVALID_FORM, ApiError
 from hearth.core.operations import OPERATIONS, SYSTEM
-from hearth.core.outbox import OutboxEntry
+from hearth.core.outbox import OutboxEntry, SealedBody
 from hearth.core.ports.errors import StorageFullError, failure_reason
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.outbox import Step
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import Scope
 
+T = TypeVar("T")
+
 logger = logging.getLogger(__name__)
 
 POLL_INTERVAL_S = 30.0
 """Finds entries that were stored after their partition moved. Takeovers and failures don't wait."""
 
+MAX_BACKOFF_S = 3600.0
+
 
 @asynccontextmanager
 async def follow_up(
-    scope: Scope, *steps: Step, background: bool = False
+    scope: Scope, *steps: Step, background: bool = False, name: str = "follow-up"
 ) -> AsyncGenerator[list[OutboxEntry]]:
     """Yield entries to store with the block's first write, and run them after the block.
 
@@ -40,7 +48,7 @@ async def follow_up(
         while entries:
             work = _run(runtime, entries.pop(0), is_retry=False)
             if background:
-                runtime.tasks.start(work, name="follow-up")
+                runtime.tasks.start(work, name=name)
             else:
                 await work
 
@@ -66,14 +74,45 @@ async def unfinished_entries(scope: Scope) -> list[OutboxEntry] | None:
     return None if entry is None else [entry]
 
 
+def seal_body(runtime: Runtime, body: Struct) -> SealedBody:
+    """Encrypt a step's request, because it holds private data."""
+    return SealedBody(runtime.seal("outbox", msgspec.msgpack.encode(body)))
+
+
+def unseal_body(runtime: Runtime, body: SealedBody, kind: type[T]) -> T:
+    """Decrypt a step's request. Reject the step if the server's key has changed."""
+    if (payload := unseal(runtime.settings.key, "outbox", body.content)) is None:
+        raise ApiError(INVALID_FORM)
+    return msgspec.msgpack.decode(payload, type=kind)
+
+
 async def drain_outbox(runtime: Runtime) -> None:
     """Retry each abandoned entry in a task of its own, so that none holds up the others."""
-    claimed = runtime.outbox.claimed
-    for entry in await runtime.metadata.outbox_entries(runtime.jobs.partitions):
-        # A newer version's operation waits for this leader's upgrade.
-        if entry.id not in claimed and entry.operation in OPERATIONS:
-            claimed.add(entry.id)
-            runtime.tasks.start(_run(runtime, entry, is_retry=True), name="follow-up")
+    outbox, entries = runtime.outbox, await runtime.metadata.outbox_entries(runtime.jobs.partitions)
+    for id in outbox.backoffs.keys() - {entry.id for entry in entries}:
+        del outbox.backoffs[id]
+    for entry in entries:
+        _start_retry(runtime, entry)
+
+
+async def retry_earlier(runtime: Runtime, new: OutboxEntry) -> None:
+    """Retry the abandoned entries with the same operation and parameters, and wait for them."""
+    for entry in await runtime.metadata.outbox_entries({new.partition_id}):
+        if (entry.operation, entry.params) == (new.operation, new.params):
+            _start_retry(runtime, entry)
+            if retry := runtime.outbox.retries.get(entry.id):
+                await asyncio.wait([retry])
+
+
+def _start_retry(runtime: Runtime, entry: OutboxEntry) -> None:
+    outbox, now = runtime.outbox, runtime.clock.now()
+    _, due_at = outbox.backoffs.get(entry.id, (0, now))
+    # A newer version's operation waits for this leader's upgrade.
+    if entry.id not in outbox.claimed and entry.operation in OPERATIONS and due_at <= now:
+        outbox.claimed.add(entry.id)
+        task = runtime.tasks.start(_run(runtime, entry, is_retry=True), name="follow-up")
+        outbox.retries[entry.id] = task
+        task.add_done_callback(lambda _: outbox.retries.pop(entry.id, None))
 
 
 async def _run(runtime: Runtime, entry: OutboxEntry, *, is_retry: bool) -> None:
@@ -89,7 +128,11 @@ async def _run(runtime: Runtime, entry: OutboxEntry, *, is_retry: bool) -> None:
         if not isinstance(error, ApiError) or error.error.status >= 500:
             logger.warning("step delayed name=%s reason=%s", entry.operation, failure_reason(error))
     except Exception:
-        logger.exception("step failed name=%s", entry.operation)
+        logger.exception("step failed name=%s id=%d", entry.operation, entry.id)
+        if is_retry:
+            last_s, _ = runtime.outbox.backoffs.get(entry.id, (0, 0))
+            delay_s = min(2 * last_s or POLL_INTERVAL_S, MAX_BACKOFF_S)
+            runtime.outbox.backoffs[entry.id] = delay_s, runtime.clock.now() + delay_s
     else:
         runtime.outbox.finish([entry])
 

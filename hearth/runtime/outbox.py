@@ -53,6 +53,10 @@ class Outbox:
         """
         self.claimed: set[int] = set()
         """The entries that the job must leave alone."""
+        self.retries: dict[int, asyncio.Task[None]] = {}
+        """The running retries, by entry."""
+        self.backoffs: dict[int, tuple[float, float]] = {}
+        """For entries that raised an unexpected error: the last delay, and when it ends."""
         self.wakeup = asyncio.Event()
         self._retry: asyncio.TimerHandle | None = None
         self._ids = count(secrets.randbits(62))

@@ -67,6 +67,7 @@ from hearth.core.messages.outlines import outline_events
 from hearth.core.messages.search.index import SearchIndex
 from hearth.core.messages.search.shards import ShardFiles
 from hearth.core.notifications.push.models import StoredDevice
+from hearth.core.outbox import OutboxEntry
 from hearth.core.ports.clock import Clock
 from hearth.core.ports.errors import ConflictError, DatabaseUnavailableError, StorageFullError
 from hearth.core.ports.metadata import MetadataStore
@@ -584,7 +585,7 @@ class Runtime:
 
         async def store_and_publish() -> Exception | None:
             try:
-                removed = [*delete, *hide]
+                removed = [row for row in (*delete, *hide) if type(row) is not OutboxEntry]
                 all_saved = with_capped_bots(aggregate.snapshot, save, removed)
                 user_ids = {event.user_id for event in events if event.to == "user"}
                 user_ids.update(find_joins(aggregate.snapshot, all_saved))

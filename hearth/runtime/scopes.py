@@ -206,9 +206,10 @@ class RelationshipScope(Scope):
         save: Sequence[Entity] = (),
         delete: Sequence[Entity] = (),
         events: Sequence[Event] = (),
+        store_only: Sequence[Entity] = (),
     ) -> None:
         """Commit a change and notify both users. See `Runtime.commit`."""
-        await self.runtime.commit(self.aggregate, save, delete, events)
+        await self.runtime.commit(self.aggregate, save, delete, events, store_only)
 
 
 class SystemScope(Scope):

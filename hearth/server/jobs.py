@@ -6,7 +6,7 @@ from collections.abc import Awaitable, Callable
 
 from hearth.actions.bots.interactions.ephemeral import delete_expired_interactions
 from hearth.actions.community.scheduled_events import scheduler as events
-from hearth.actions.guilds.bans import resume_ban_sweeps, retry_ban_sweeps
+from hearth.actions.guilds.bans import resume_ban_sweeps
 from hearth.actions.imports.claims.claim_secrets import delete_expired_bot_tokens
 from hearth.actions.imports.claims.erasure import apply_objections
 from hearth.actions.imports.claims.reassign_messages import sweep_all
@@ -122,8 +122,7 @@ LOG_JOBS = (
     Job("orphaned-messages", _PROCESS, scan_for_orphans),
     Job("channel-purges", _PARTITIONS, resume_purges),
     Job("account-purges", _COORDINATOR, finish_deletions),
-    Job("ban-sweeps", _PARTITIONS, retry_ban_sweeps, recover=resume_ban_sweeps,
-        wakeup=lambda runtime: runtime.messages.sweep_failed),
+    Job("ban-sweeps", _PARTITIONS, recover=resume_ban_sweeps),
     Job("temporary-members", _PARTITIONS, delay_s=RESUME_TIMEOUT_S,
         recover=remove_temporary_members),
     Job("exports", _PARTITIONS, _maintain_exports, HOUR_S, recover=resume_exports),

@@ -6,7 +6,9 @@ The keys identify them in the golden lists, so a key stays when its class is ren
 from hearth.actions.bots.interactions.http_endpoints import _Pong
 from hearth.actions.bots.interactions.payloads import ResolvedData
 from hearth.actions.imports import remote_source
+from hearth.actions.messages.automod_actions import PendingAction
 from hearth.actions.messages.scheduled_nonces import NonceRecord
+from hearth.actions.users.auth.security_emails import LoginFacts
 from hearth.actions.users.auth.sso import SsoFlowTicket, SsoSignupTicket
 from hearth.commands.doctor.findings import Finding
 from hearth.core.backups.manifest import BackupManifest
@@ -283,11 +285,13 @@ FORMATS: dict[str, object] = {
     "slack_channel": SlackChannel,
     "slack_message": SlackExportMessage,
     "slack_user": SlackUser,
+    "stored_automod_action": PendingAction,
     "stored_decision": Decision,
     "stored_email": OutgoingEmail,
     "stored_gifs": GifLibrary,
     "stored_journal_entry_type": EntryKind,
     "stored_locale": _LocaleSetting,
+    "stored_login": LoginFacts,
     "stored_nonce": NonceRecord,
     "stored_preferences": NotificationPreferences,
     "stored_shared_preferences": _ClientSettings,

@@ -58,16 +58,21 @@ CLASSIFIED = {
     """,
     "an outbox entry repeats it": """
         imports/claims/erasure: _withdraw_in
+        messages/automod_actions: executing_after _execute_action
+        messages/bulk_delete: delete_selection
+        oauth/installs: install_in_guild
         operator/account_deletion: delete_user purge_user _revoke_paused _delete_account
         operator/account_deletion: _remove_memberships _anonymize
         operator/operators: _request_change
         operator/purge: purge_users _request_deletion
+        users/auth/security_emails: check_login_device
         users/lost_events: resync_users
+        voice/calls: end_dm_call
         webhooks/webhooks: revoke_webhook
     """,
     "a job repeats it from its own rows or the journal": """
         community/scheduled_events/scheduler: advance_events
-        guilds/bans: _start_sweeps _request_sweep
+        guilds/bans: _request_sweep
         imports/claims/reassign_messages: sweep_all
         imports/guild_exports: create_guild_export
         imports/tasks: start_import_task
@@ -91,8 +96,7 @@ CLASSIFIED = {
         operator/exports: create_harvest
         threads/auto_archive: archive_idle
         threads/purge: sweep_threads
-        users/email_queue: enqueue_email _wake_leader
-        users/presence: _end_temporary_stays remove_temporary_members
+        users/email_queue: store_email _wake_leader
         webhooks/crossposts: _deliver
     """,
     "each part stands alone, and the caller repeats the rest": """
@@ -108,7 +112,6 @@ CLASSIFIED = {
         imports/claims/invitations: _create_invite greet_imported_author _send_link
         imports/claims/verification: claim_imported_author
         oauth/incoming_webhooks: grant_webhook
-        oauth/installs: install_in_guild
         oauth/tokens: _issue_tokens
         operator/account_recovery: recover_user
         users/auth/login: _complete_second_factor _begin_session
@@ -123,21 +126,19 @@ CLASSIFIED = {
         messages/system_messages: write_system_message
         notifications/calls: CallNotifier
         users/voice_remotes: poll_voice_remote_status send_voice_remote_signal
-        voice/calls: _on_ring_timeout end_dm_call
+        voice/calls: _on_ring_timeout
         voice/encryption: notify_bot_owner
         voice/reconnect: replace_voice_token
     """,
     "an exception in docs/develop/side-effects.md": """
         bots/request_log: _start_flush _flush
         messages/audit: store_if_possible
-        messages/automod_actions: _time_out
         messages/dm_access: open_dm_for
         messages/previews/unfurl: LinkUnfurler
         messages/thread_activity: prepare_thread_for_message
         notifications/push/device_state: _call_users_leader
         notifications/push/devices: DeliveryRecorder
         notifications/push/outbox: PushOutbox
-        users/auth/security_emails: notify_if_new_device _check_device
         users/last_seen: unsaved_visitors
     """,
 }

@@ -1,5 +1,9 @@
 """Bans (Discord reference, "Guild resource")."""
 
+from contextlib import AbstractAsyncContextManager
+
+from msgspec import Struct
+
 from hearth.actions.guilds.bot_removal import plan_bot_cleanup
 from hearth.actions.messages.bulk_delete import channels_active_since, sweep_channel
 from hearth.actions.messages.undo import new_moderator_action
@@ -32,9 +36,12 @@ from hearth.core.ids import first_id
 from hearth.core.messages.models import Message, MessageType
 from hearth.core.moderation.undo.models import ModeratorAction
 from hearth.core.operations import OPERATIONS, SYSTEM, operation
+from hearth.core.outbox import OutboxEntry
 from hearth.core.permissions import P, outranks
 from hearth.core.rate_limits import Rate
 from hearth.runtime.dispatch import dispatch
+from hearth.runtime.follow_ups import follow_up
+from hearth.runtime.outbox import Step
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import AuditDraft, GuildScope
 
@@ -77,8 +84,8 @@ async def ban_user_from_guild(scope: GuildScope, user_id: int, body: BanPut) -> 
         action = new_moderator_action(
             scope, AuditAction.MEMBER_BAN_ADD, user_id, sweeps[0].action_id
         )
-        await scope.runtime.write([*sweeps, *([action] if scope.caller.user_id else [])])
-    _start_sweeps(scope, sweeps)
+        async with _sweeping(scope, sweeps) as entries:
+            await scope.runtime.write([*entries, *([action] if scope.caller.user_id else [])])
 
 
 @operation(
@@ -106,7 +113,6 @@ async def bulk_ban_users_from_guild(scope: GuildScope, body: BulkBan) -> BulkBan
     delete_s = body.delete_message_seconds or 0
     sweeps = _plan_sweeps(scope, banned, delete_s)
     await _commit_bans(scope, banned, sweeps, delete_s)
-    _start_sweeps(scope, sweeps)
     return BulkBanObject(
         banned_users=[str(user_id) for user_id in banned],
         failed_users=[str(user_id) for user_id in requested if user_id not in banned],
@@ -139,17 +145,17 @@ async def remove_with_messages(scope: GuildScope, members: list[Member], *, ban:
             AuditDraft(AuditAction.MEMBER_KICK, s.user_id, id=s.action_id or 0) for s in sweeps
         ]
         cleanup = await plan_bot_cleanup(scope, user_ids)
-        await scope.commit(
-            save=cleanup.save,
-            delete=[*members, *cleanup.delete],
-            audit=[*kicks, *cleanup.audit],
-            events=[
-                *(GuildMemberRemove(member, kicked=True) for member in members),
-                *cleanup.events,
-            ],
-            store_only=sweeps,
-        )
-    _start_sweeps(scope, sweeps)
+        async with _sweeping(scope, sweeps) as entries:
+            await scope.commit(
+                save=cleanup.save,
+                delete=[*members, *cleanup.delete],
+                audit=[*kicks, *cleanup.audit],
+                events=[
+                    *(GuildMemberRemove(member, kicked=True) for member in members),
+                    *cleanup.events,
+                ],
+                store_only=entries,
+            )
 
 
 async def _require_ban(scope: GuildScope, user_id: int) -> Ban:
@@ -212,13 +218,14 @@ async def _commit_bans(
         for user_id in user_ids
     ]
     cleanup = await plan_bot_cleanup(scope, user_ids)
-    await scope.commit(
-        save=[*bans, *cleanup.save],
-        delete=[*delete, *cleanup.delete],
-        audit=[*audit, *cleanup.audit],
-        events=[*events, *cleanup.events],
-        store_only=sweeps,
-    )
+    async with _sweeping(scope, sweeps) as entries:
+        await scope.commit(
+            save=[*bans, *cleanup.save],
+            delete=[*delete, *cleanup.delete],
+            audit=[*audit, *cleanup.audit],
+            events=[*events, *cleanup.events],
+            store_only=entries,
+        )
 
 
 def _plan_sweeps(scope: GuildScope, user_ids: list[int], seconds: int) -> list[BanSweep]:
@@ -239,38 +246,32 @@ def _plan_sweeps(scope: GuildScope, user_ids: list[int], seconds: int) -> list[B
     ]
 
 
-def _start_sweeps(scope: GuildScope, sweeps: list[BanSweep]) -> None:
-    """Run sweeps in the background."""
-    if sweeps:
-        scope.runtime.jobs.start(scope.guild.id, _try_sweeps(scope, sweeps), name="ban-sweep")
+class BanSweeps(Struct):
+    """The sweeps of one request."""
+
+    sweeps: list[BanSweep]
 
 
-async def _try_sweeps(scope: GuildScope, sweeps: list[BanSweep]) -> None:
-    try:
-        await _run_sweeps(scope, sweeps)
-    except Exception:
-        scope.runtime.messages.failed_sweeps.add(scope.guild.id)
-        scope.runtime.messages.sweep_failed.set()
-        raise
+def _sweeping(
+    scope: GuildScope, sweeps: list[BanSweep]
+) -> AbstractAsyncContextManager[list[OutboxEntry]]:
+    """Surround a commit, after which the sweeps run in the background."""
+    step = Step("run_ban_sweeps", {"guild_id": scope.guild.id}, BanSweeps(sweeps))
+    return follow_up(scope, *([step] if sweeps else []), background=True, name="ban-sweep")
 
 
-async def retry_ban_sweeps(runtime: Runtime) -> None:
-    """Repeat the sweeps whose first run failed. A guild that fails again holds up no other."""
-    failed, errors = runtime.messages.failed_sweeps, list[Exception]()
-    for guild_id in [*failed]:
-        failed.remove(guild_id)
-        try:
-            if runtime.jobs.covers(guild_id):
-                await _request_sweep(runtime, guild_id)
-        except Exception as error:  # noqa: BLE001 - raised below
-            failed.add(guild_id)
-            errors.append(error)
-    if errors:
-        raise errors[0]
+# With `any_leader`, a handover doesn't wait for the call. The step ties it to the guild's leader.
+@operation(name="run_ban_sweeps", any_leader=True)
+async def run_ban_sweeps(scope: GuildScope, body: BanSweeps) -> None:
+    """Delete the messages of banned or kicked users."""
+    if scope.caller.kind != "system":
+        raise ApiError(UNAUTHORIZED)
+    async with scope.runtime.jobs.step(scope.guild.id):
+        await _run_sweeps(scope, body.sweeps)
 
 
 async def resume_ban_sweeps(runtime: Runtime, partitions: PartitionFilter = None) -> None:
-    """Continue sweeps that a restart or a handover has interrupted."""
+    """Continue the sweeps that a version without the outbox has left in their own table."""
     for guild_id in {sweep.guild_id for sweep in await runtime.metadata.ban_sweeps(partitions)}:
         await _request_sweep(runtime, guild_id)
 
@@ -290,11 +291,12 @@ async def sweep_banned(scope: GuildScope) -> None:
         raise ApiError(UNAUTHORIZED)
     pending_sweeps = await scope.runtime.metadata.ban_sweeps({partition_of(scope.guild.id)})
     if sweeps := [sweep for sweep in pending_sweeps if sweep.guild_id == scope.guild.id]:
-        await scope.runtime.jobs.run(scope.guild.id, _run_sweeps(scope, sweeps))
+        await run_ban_sweeps(scope, BanSweeps(sweeps))
+        await scope.runtime.write([], sweeps)
 
 
 async def _run_sweeps(scope: GuildScope, sweeps: list[BanSweep]) -> None:
-    """Delete the matching messages, then the threads, then the sweep rows."""
+    """Delete the matching messages, then the threads."""
     sweeps_by_user = {sweep.user_id: sweep for sweep in sweeps}
     ids = [sweep.action_id for sweep in sweeps if sweep.action_id]
     actions = {
@@ -315,4 +317,3 @@ async def _run_sweeps(scope: GuildScope, sweeps: list[BanSweep]) -> None:
         await sweep_channel(scope, channel_id, oldest, should_delete, action_of)
     titles = [ThreadSweep(s.user_id, s.oldest, s.newest, s.action_id) for s in sweeps]
     await sweep_threads(scope.runtime, scope.guild.id, titles)
-    await scope.runtime.write([], sweeps)

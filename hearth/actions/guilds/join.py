@@ -7,7 +7,7 @@ from msgspec.structs import replace
 
 from hearth.actions.guilds.raid_detection import count_join, count_queued_members, is_raid_active
 from hearth.actions.messages.automod import find_profile_violation, with_hold
-from hearth.actions.messages.automod_actions import execute_actions
+from hearth.actions.messages.automod_actions import executing_after
 from hearth.actions.messages.system_messages import (
     system_message_step,
 )
@@ -136,6 +136,7 @@ async def join_guild(scope: GuildScope, user_id: int, options: JoinOptions) -> M
     restrict = Step("restrict_guild", {"user_id": user_id, "guild_id": member.guild_id})
     privacy_steps = [restrict] if settings.default_guilds_restricted else []
     async with (
+        executing_after(scope, user_id, [violation] if violation else [], None),
         follow_up(scope, *join_message_steps(scope, member)) as greeting,
         # Waiting could deadlock: other calls take the user lock before the guild lock.
         follow_up(scope, *privacy_steps, background=True) as privacy,
@@ -147,8 +148,6 @@ async def join_guild(scope: GuildScope, user_id: int, options: JoinOptions) -> M
             audit=options.audit,
             events=[*events, *options.events],
         )
-    if violation is not None:  # A new account exists only now.
-        await execute_actions(scope, user_id, [violation], None)
     return member
 
 

@@ -13,7 +13,7 @@ from hearth.core.operations import operation
 from hearth.core.outbox import OutboxEntry
 from hearth.core.ports.errors import ConflictError
 from hearth.core.ports.preconditions import Insert
-from hearth.runtime.follow_ups import follow_up
+from hearth.runtime.follow_ups import follow_up, retry_earlier
 from hearth.runtime.outbox import Step
 from hearth.runtime.rollback import best_effort
 from hearth.runtime.scopes import AuditDraft, GuildScope
@@ -83,4 +83,6 @@ async def write_audit_once(scope: GuildScope, entry: AuditEntry) -> None:
 async def store_if_possible(scope: GuildScope, entries: Sequence[OutboxEntry]) -> None:
     """Store entries before a change to the log, which must also work while SQL is unavailable."""
     with best_effort("outbox entry"):
+        for entry in entries:  # A failed call's entry would mistake this change for its own.
+            await retry_earlier(scope.runtime, entry)
         await scope.runtime.write(entries)

@@ -2,12 +2,14 @@
 
 import asyncio
 import logging
-from collections.abc import Sequence
+from collections.abc import AsyncGenerator, Sequence
+from contextlib import asynccontextmanager, suppress
 
 import msgspec
 from msgspec import Struct
 from msgspec.structs import replace
 
+from hearth.actions.messages.system_messages import find_posted
 from hearth.core.errors import UNAUTHORIZED, ApiError
 from hearth.core.guilds.audit_log import AuditAction, AuditEntry
 from hearth.core.guilds.audit_log_access import with_entry_channel
@@ -29,12 +31,16 @@ from hearth.core.moderation.events import (
 )
 from hearth.core.moderation.reports.models import AUTOMOD_FAULT, Report
 from hearth.core.operations import OPERATIONS, SYSTEM, operation
+from hearth.core.outbox import OutboxEntry, SealedBody
 from hearth.core.patch import FieldChange
 from hearth.core.permissions import P, has_message_access, resolve_permissions
 from hearth.core.serialization import timestamp
 from hearth.core.text.unicode import truncate
 from hearth.runtime.dispatch import dispatch
+from hearth.runtime.follow_ups import is_retry, seal_body, unseal_body
 from hearth.runtime.moderation.age_gate import RESTRICTED_ALERT_FIELD
+from hearth.runtime.outbox import Step
+from hearth.runtime.rollback import best_effort
 from hearth.runtime.scopes import GuildScope
 
 logger = logging.getLogger(__name__)
@@ -75,6 +81,18 @@ class AutomodTimeout(Struct):
     user_id: int
     duration_s: int
     options: dict[str, str]
+    audit_id: int = 0
+
+
+class PendingAction(Struct):
+    """One action for a violation. It is done once its audit entry exists."""
+
+    audit_id: int
+    at_ms: int
+    user_id: int
+    violation: Violation
+    action: RuleAction
+    location: ViolationLocation | None
 
 
 async def execute_actions(
@@ -84,22 +102,87 @@ async def execute_actions(
     location: ViolationLocation | None,
 ) -> None:
     """Run the actions for a user's violations. `location` is None for a profile violation."""
-    for violation in violations:
-        for action in violation.rule.actions:
-            try:
-                await _execute_action(scope, user_id, violation, action, location)
-            except Exception as error:  # noqa: BLE001 - the other actions still count
-                await report_rule_error(scope, violation.rule, error)
+    async with executing_after(scope, user_id, violations, location):
+        pass
 
 
-async def _execute_action(
+@asynccontextmanager
+async def executing_after(
     scope: GuildScope,
     user_id: int,
-    violation: Violation,
-    action: RuleAction,
+    violations: Sequence[Violation],
     location: ViolationLocation | None,
+) -> AsyncGenerator[None]:
+    """Store the actions before a block that adds the message or member, and run them after it."""
+    runtime, now = scope.runtime, scope.runtime.wall_ms()
+    actions = [
+        PendingAction(runtime.make_id(), now, user_id, _without_lists(violation), action, location)
+        for violation in violations
+        for action in violation.rule.actions
+    ]
+    entries: list[OutboxEntry] = []
+    # Merely blocking a message changes nothing, and must stay cheap during a flood.
+    if any(each.action.type != ActionType.BLOCK_MESSAGE for each in actions):
+        bodies = (seal_body(runtime, each) for each in actions)
+        steps = [Step("resume_automod_action", {"guild_id": scope.guild.id}, b) for b in bodies]
+        entries = runtime.outbox.claim(scope.guild.id, steps)
+    with runtime.outbox.attempt(entries):
+        if entries:
+            with best_effort("outbox entry"):
+                await runtime.write(entries)
+        yield
+        for pending in actions:
+            work = _try_action(scope, pending, [entries.pop(0)] if entries else [])
+            if pending.action.type != ActionType.TIMEOUT:
+                await work
+                continue
+            task = runtime.tasks.start(work, name="automod-timeout")
+            # Waiting would deadlock if the caller holds the lock, as when it creates a thread.
+            if not scope.aggregate.call_state.lock.locked():
+                await asyncio.shield(task)
+
+
+def _without_lists(violation: Violation) -> Violation:
+    return replace(violation, rule=replace(violation.rule, keywords=(), patterns=(), allow_list=()))
+
+
+async def _try_action(
+    scope: GuildScope, pending: PendingAction, entries: list[OutboxEntry]
 ) -> None:
-    rule, alert_id = violation.rule, None
+    try:
+        with scope.runtime.outbox.attempt(entries):
+            await _execute_action(scope, pending)
+    except Exception as error:  # noqa: BLE001 - the other actions still count
+        await report_rule_error(scope, pending.violation.rule, error)
+    else:
+        scope.runtime.outbox.finish(entries)
+
+
+@operation(name="resume_automod_action")
+async def resume_automod_action(scope: GuildScope, body: SealedBody) -> None:
+    """Run an interrupted action, unless it is done, or its member or message doesn't exist."""
+    if scope.caller.kind != "system":
+        raise ApiError(UNAUTHORIZED)
+    runtime, pending = scope.runtime, unseal_body(scope.runtime, body, PendingAction)
+    id, location = pending.audit_id, pending.location
+    is_done = await runtime.metadata.audit_entries(scope.guild.id, 1, after=id - 1, before=id + 1)
+    if is_done or pending.user_id not in scope.snapshot.members:
+        return
+    if (
+        location
+        and location.channel_id
+        and location.message_id
+        and not await runtime.log.fetch([(location.channel_id, location.message_id)])
+    ):
+        return
+    await runtime.load_users([pending.user_id])
+    with suppress(LookupError):  # The channel for alerts is gone.
+        await _execute_action(scope, pending)
+
+
+async def _execute_action(scope: GuildScope, pending: PendingAction) -> None:
+    violation, action, location = pending.violation, pending.action, pending.location
+    user_id, rule, alert_id = pending.user_id, violation.rule, None
     options = {
         "auto_moderation_rule_name": rule.name,
         "auto_moderation_rule_trigger_type": str(rule.trigger_type),
@@ -107,11 +190,14 @@ async def _execute_action(
     if location is not None and location.channel_id and not location.is_private:
         options["channel_id"] = str(location.channel_id)
     if action.type == ActionType.SEND_ALERT:
-        alert_id = await _post_alert(scope, user_id, violation, action, location)
+        alert_id = await _post_alert(scope, pending)
     if action.type == ActionType.TIMEOUT:
-        await _time_out(scope, rule, AutomodTimeout(user_id, action.duration_s, options))
+        late_s = max(0, scope.runtime.wall_ms() - pending.at_ms) // 1000 if is_retry(scope) else 0
+        timeout = AutomodTimeout(user_id, action.duration_s - late_s, options, pending.audit_id)
+        params = {"guild_id": rule.guild_id}
+        await dispatch(scope.runtime, OPERATIONS["time_out_caught"], SYSTEM, params, timeout)
     else:
-        entry = _audit_entry(scope, user_id, ActionType(action.type), options)
+        entry = _audit_entry(scope, pending.audit_id, user_id, ActionType(action.type), options)
         await scope.runtime.write([entry])
         scope.publish([AuditLogEntryCreate(entry)])
     execution = AutomodExecution(
@@ -134,6 +220,7 @@ async def _execute_action(
 
 def _audit_entry(
     scope: GuildScope,
+    id: int,
     user_id: int,
     kind: ActionType,
     options: dict[str, str],
@@ -141,7 +228,7 @@ def _audit_entry(
 ) -> AuditEntry:
     """Build an action's audit entry. As on Discord, the offender is also its actor."""
     entry = AuditEntry(
-        id=scope.runtime.make_id(),
+        id=id or scope.runtime.make_id(),
         guild_id=scope.guild.id,
         user_id=user_id,
         action_type=_AUDIT_ACTIONS[kind],
@@ -155,14 +242,9 @@ def _audit_entry(
 # Alerts
 
 
-async def _post_alert(
-    scope: GuildScope,
-    user_id: int,
-    violation: Violation,
-    action: RuleAction,
-    location: ViolationLocation | None,
-) -> int:
+async def _post_alert(scope: GuildScope, pending: PendingAction) -> int:
     """Post an alert and return its ID. As on Discord, the offender is its author."""
+    violation, action, location = pending.violation, pending.action, pending.location
     if action.channel_id not in scope.snapshot.channels:
         raise LookupError("The channel for its alerts was deleted.")
     rule, match = violation.rule, violation.match
@@ -199,14 +281,17 @@ async def _post_alert(
             if value
         ],
     }
-    message = Message(
-        id=scope.runtime.make_id(),
+    draft = Message(
+        id=pending.audit_id,
         channel_id=action.channel_id or 0,
-        author_id=user_id,
+        author_id=pending.user_id,
         type=MessageType.AUTO_MODERATION_ACTION,
         content="",
         embeds=msgspec.json.encode([embed]),
     )
+    if is_retry(scope) and (posted_id := await find_posted(scope, draft)):
+        return posted_id
+    message = replace(draft, id=scope.runtime.make_id())
     entry = LogEntry(EntryKind.CREATE, message.channel_id, message.id, encode_record(message))
     await scope.runtime.append(scope.aggregate, entry, MessageCreate(message))
     return message.id
@@ -229,20 +314,6 @@ def _can_quote(scope: GuildScope, rule: AutomodRule, location: ViolationLocation
 # Timeouts
 
 
-async def _time_out(scope: GuildScope, rule: AutomodRule, request: AutomodTimeout) -> None:
-    async def commit() -> None:
-        params = {"guild_id": rule.guild_id}
-        try:
-            await dispatch(scope.runtime, OPERATIONS["time_out_caught"], SYSTEM, params, request)
-        except ApiError as exc:
-            await report_rule_error(scope, rule, exc)
-
-    task = scope.runtime.tasks.start(commit(), name="automod-timeout")
-    # Waiting would deadlock if the caller holds the lock, as when it creates a thread.
-    if not scope.aggregate.call_state.lock.locked():
-        await asyncio.shield(task)
-
-
 @operation(name="time_out_caught", commits=True)
 async def time_out_caught(scope: GuildScope, body: AutomodTimeout) -> None:
     """Time out a member for an automod violation. A longer timeout is not shortened."""
@@ -259,7 +330,9 @@ async def time_out_caught(scope: GuildScope, body: AutomodTimeout) -> None:
         after = replace(member, communication_disabled_until_ms=until_ms)
         old = None if old_ms is None else timestamp(old_ms)
         change = FieldChange("communication_disabled_until", old, timestamp(until_ms))
-        entry = _audit_entry(scope, member.user_id, ActionType.TIMEOUT, body.options, change)
+        entry = _audit_entry(
+            scope, body.audit_id, member.user_id, ActionType.TIMEOUT, body.options, change
+        )
         events = [GuildMemberUpdate(after), AuditLogEntryCreate(entry)]
         await scope.commit(save=[after, entry], events=events)
 

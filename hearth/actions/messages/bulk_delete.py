@@ -4,6 +4,8 @@ import asyncio
 from collections.abc import Awaitable, Callable, Sequence
 from typing import TypeVar
 
+from msgspec import Struct
+
 from hearth.actions.messages.audit import (
     DeletionAudit,
     audit_deletion,
@@ -13,13 +15,16 @@ from hearth.actions.messages.delete import delete_messages
 from hearth.actions.messages.files.attachments import delete_files
 from hearth.actions.messages.render import decode_messages, preload_messages
 from hearth.actions.messages.undo import UndoActionResolver, begin_deletion, retain_for_undo
-from hearth.core.errors import MESSAGE_TOO_OLD, SYSTEM_MESSAGE, ApiError
+from hearth.core.errors import MESSAGE_TOO_OLD, SYSTEM_MESSAGE, UNAUTHORIZED, ApiError
 from hearth.core.guilds.audit_log import AuditAction
 from hearth.core.ids import created_ms
-from hearth.core.messages.models import UNDELETABLE_TYPES, BulkDelete, Message
-from hearth.core.operations import operation
+from hearth.core.messages.models import UNDELETABLE_TYPES, BulkDelete, Message, MessageType
+from hearth.core.operations import Principal, operation
 from hearth.core.permissions import P
 from hearth.core.rate_limits import Rate
+from hearth.runtime.follow_ups import is_retry
+from hearth.runtime.outbox import Step
+from hearth.runtime.rollback import best_effort
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import AuditDraft, GuildScope, MessageScope
 
@@ -49,14 +54,83 @@ async def bulk_delete_messages(scope: MessageScope, body: BulkDelete) -> None:
     targets = decode_messages(runtime.log.get_many(keys))
     if any(message.type in UNDELETABLE_TYPES for message in targets):
         raise ApiError(SYSTEM_MESSAGE)
-    resolve_action = begin_deletion(scope, AuditAction.MESSAGE_BULK_DELETE, scope.channel.id)
-    draft = AuditDraft(AuditAction.MESSAGE_BULK_DELETE, scope.channel.id)
+    if ids := [message.id for message in targets]:
+        selection = MessageSelection([scope.channel.id], message_ids=ids)
+        await delete_selection(scope, AuditAction.MESSAGE_BULK_DELETE, scope.channel.id, selection)
 
-    async def delete() -> None:
-        async with audit_deletion(scope, scope.channel.id, draft) as audit:
-            await delete_with_undo(scope, scope.channel.id, targets, resolve_action, audit)
 
-    await run_shielded(runtime, delete())
+class MessageSelection(Struct):
+    """Either some `message_ids`, or an author's messages with IDs from `oldest` on."""
+
+    channel_ids: list[int]
+    message_ids: list[int] = []
+    author_id: int = 0
+    oldest: int = 0
+
+
+class BulkDeletion(Struct):
+    """An authorized deletion, and the moderator action that can undo it."""
+
+    selection: MessageSelection
+    action_id: int
+    kind: AuditAction
+    target_id: int
+    user_id: int
+    reason: str | None
+
+
+async def delete_selection(
+    scope: GuildScope, kind: AuditAction, target_id: int, selection: MessageSelection
+) -> int:
+    """Delete messages as one action, which survives a crash. Return their number."""
+    runtime, user_id = scope.runtime, scope.caller.user_id
+    deletion = BulkDeletion(selection, runtime.make_id(), kind, target_id, user_id, scope.reason)
+    step = Step("resume_bulk_deletion", {"guild_id": scope.guild.id}, deletion)
+
+    async def delete() -> int:
+        with runtime.outbox.on_failure(scope.guild.id, step) as entries:
+            with best_effort("outbox entry"):
+                await runtime.write(entries)
+            return await _run_deletion(scope, deletion)
+
+    return await run_shielded(runtime, delete())
+
+
+@operation(name="resume_bulk_deletion")
+async def resume_bulk_deletion(scope: GuildScope, body: BulkDeletion) -> None:
+    """Finish an interrupted deletion in its moderator's name, unless it was undone."""
+    if scope.caller.kind != "system":
+        raise ApiError(UNAUTHORIZED)
+    threads = scope.runtime.archived_threads
+    scope.snapshot = await threads.extend_snapshot(scope.snapshot, body.selection.channel_ids)
+    scope.caller, scope.reason = Principal(kind="system", user_id=body.user_id), body.reason
+    await _run_deletion(scope, body)
+
+
+async def _run_deletion(scope: GuildScope, deletion: BulkDeletion) -> int:
+    selection, kind, total = deletion.selection, deletion.kind, 0
+    action_of = begin_deletion(scope, kind, deletion.target_id, deletion.action_id)
+
+    def matches(message: Message) -> bool:
+        return (
+            message.author_id == selection.author_id
+            # An alert has the user as its author, but is evidence for moderators.
+            and message.type != MessageType.AUTO_MODERATION_ACTION
+            and not (is_retry(scope) and message.id > deletion.action_id)
+        )
+
+    for channel_id in selection.channel_ids:
+        options = {"channel_id": str(channel_id)} if kind == AuditAction.MESSAGE_DELETE else None
+        draft = AuditDraft(kind, deletion.target_id, options=options)
+        async with audit_deletion(scope, channel_id, draft) as audit:
+            if keys := [(channel_id, id) for id in selection.message_ids]:
+                await scope.runtime.log.preload(scope.guild.id, keys)
+                targets = decode_messages(scope.runtime.log.get_many(keys))
+                total += len(await delete_with_undo(scope, channel_id, targets, action_of, audit))
+            else:
+                oldest = selection.oldest
+                total += await sweep_channel(scope, channel_id, oldest, matches, action_of, audit)
+    return total
 
 
 async def run_shielded(runtime: Runtime, work: Awaitable[T]) -> T:

@@ -17,7 +17,8 @@ from collections.abc import Mapping
 from msgspec import UnsetType
 from msgspec.structs import replace
 
-from hearth.actions.messages.automod import flag_message, screen_message
+from hearth.actions.messages.automod import screen_message
+from hearth.actions.messages.automod_actions import ViolationLocation, executing_after
 from hearth.actions.messages.components import require_bot_for_components
 from hearth.actions.messages.dm_access import open_dm_for_all
 from hearth.actions.messages.expressions.emoji_access import with_usable_emojis
@@ -421,13 +422,17 @@ async def store_message(
 
     record = encode_record(message)
     entry = LogEntry(EntryKind.CREATE, message.channel_id, message.id, record, nonce=nonce_key)
-    await runtime.append(aggregate, entry, MessageCreate(message, referenced, nonce))
+    event = MessageCreate(message, referenced, nonce)
+    if violations := scope.automod_matches:
+        location, scope.automod_matches = ViolationLocation(scope.channel, message.id), ()
+        async with executing_after(scope, scope.caller.user_id, violations, location):
+            await runtime.append(aggregate, entry, event)
+    else:
+        await runtime.append(aggregate, entry, event)
 
     # The message is durable, so a later error must not roll back its attachments.
     scope.rollback.clear()
     runtime.messages.preview_links(aggregate, message)
-    if scope.automod_matches:
-        await flag_message(scope, message.id)
 
 
 async def _render_for_author(

@@ -38,18 +38,20 @@ def system_message_step(
 @operation(name="post_system_message")
 async def post_system_message(scope: ChannelScope, body: Message) -> None:
     """Post a draft, unless an interrupted attempt did so."""
-    if not (is_retry(scope) and await _is_posted(scope, body)):
+    if not (is_retry(scope) and await find_posted(scope, body)):
         await load_message_users(scope.runtime, [body])
         await _append(scope, replace(body, id=scope.runtime.make_id()))
 
 
-async def _is_posted(scope: ChannelScope, draft: Message) -> bool:
+async def find_posted(scope: GuildScope, draft: Message) -> int | None:
+    """Return the ID of a later message that equals a draft."""
     log, after = scope.runtime.log, draft.id
     while page := decode_messages(await log.page(draft.channel_id, PAGE_SIZE, after=after)):
-        if any(replace(message, id=draft.id) == draft for message in page):
-            return True
+        for message in page:
+            if replace(message, id=draft.id) == draft:
+                return message.id
         after = page[0].id
-    return False
+    return None
 
 
 async def write_system_message(scope: ChannelScope, kind: MessageType, **fields: Any) -> int:

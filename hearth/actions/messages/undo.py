@@ -58,7 +58,9 @@ def new_moderator_action(
     )
 
 
-def begin_deletion(scope: GuildScope, kind: AuditAction, target_id: int) -> UndoActionResolver:
+def begin_deletion(
+    scope: GuildScope, kind: AuditAction, target_id: int, id: int | None = None
+) -> UndoActionResolver:
     """Start one action for all messages that the caller deletes now.
 
     The caller's own messages are not kept, nor those that the operator deletes.
@@ -66,7 +68,7 @@ def begin_deletion(scope: GuildScope, kind: AuditAction, target_id: int) -> Undo
     caller_id = scope.caller.user_id
     if not caller_id or scope.snapshot.guild is None:
         return lambda message: None
-    action = new_moderator_action(scope, kind, target_id)
+    action = new_moderator_action(scope, kind, target_id, id)
     return lambda message: None if message.author_id == caller_id else action
 
 

@@ -116,8 +116,9 @@ async def ack_my_cases(scope: HumanScope) -> None:
     runtime, caller_id = scope.runtime, scope.caller.user_id
     unseen = await _list_unseen(runtime, caller_id)
     direct = [replace(case, seen=True) for case in unseen if case.guild_id is None]
+    ids = " ".join(str(case.id) for case in unseen)
     steps = [
-        Step("mark_cases_seen", {"guild_id": guild_id, "user_id": caller_id})
+        Step("mark_cases_seen", {"guild_id": guild_id, "user_id": caller_id, "ids": ids})
         for guild_id in {case.guild_id for case in unseen if case.guild_id}
     ]
     if unseen:
@@ -130,6 +131,8 @@ async def ack_my_cases(scope: HumanScope) -> None:
 async def mark_cases_seen(scope: GuildScope, user_id: int) -> None:
     """Mark a user's case outcomes in one guild as read, under the same lock as decisions."""
     unseen = await _list_unseen(scope.runtime, user_id)
+    if ids := str(scope.params.get("ids", "")).split():  # A retry must not hide later outcomes.
+        unseen = [case for case in unseen if str(case.id) in ids]
     seen = [replace(case, seen=True) for case in unseen if case.guild_id == scope.guild.id]
     await scope.runtime.write_and_notify(seen, [CasesUpdate(user_id)])
 

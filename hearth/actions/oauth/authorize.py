@@ -1,12 +1,13 @@
 """The routes behind the OAuth2 consent page, where users authorize applications and add bots."""
 
 import secrets
+from collections.abc import Sequence
 from urllib.parse import urlencode
 
 from msgspec.structs import replace
 
 from hearth.actions.oauth.incoming_webhooks import list_webhook_channels, validate_webhook_channel
-from hearth.actions.oauth.installs import install_in_guild, require_installable
+from hearth.actions.oauth.installs import install_in_guild, install_step, require_installable
 from hearth.actions.oauth.validation import AuthorizationRequest, validate_authorization_request
 from hearth.core.errors import invalid_form
 from hearth.core.oauth.integrations import BOT_SCOPE, InstallRequest
@@ -22,6 +23,7 @@ from hearth.core.oauth.models import (
     public_application_object,
 )
 from hearth.core.operations import operation
+from hearth.core.outbox import OutboxEntry
 from hearth.core.permissions import P, resolve_permissions
 from hearth.core.rate_limits import Rate
 from hearth.core.users.models import user_object
@@ -111,16 +113,17 @@ async def answer_oauth2_request(
     if WEBHOOK_SCOPE in request.scopes:
         await validate_webhook_channel(scope, channel_id, body.guild_id)
     params: dict[str, str] = {}
+    install = None
     if request.install_scopes:
         if body.guild_id is None:
             raise invalid_form((("guild_id",), "BASE_TYPE_REQUIRED", "This field is required"))
-        install_request = InstallRequest(
+        install = InstallRequest(
             application_id=request.application.id,
             scopes=request.install_scopes,
             permissions=permissions,
-            only_check=request.installs_on_exchange,
+            only_check=request.wants_code,
         )
-        await install_in_guild(runtime, scope.caller, body.guild_id, install_request)
+        await install_in_guild(runtime, scope.caller, body.guild_id, install)
         params = {"guild_id": str(body.guild_id), "permissions": str(permissions or 0)}
     if request.wants_code:
         text = params["code"] = secrets.token_urlsafe(32)
@@ -139,7 +142,14 @@ async def answer_oauth2_request(
             installs=request.installs_on_exchange,
             channel_id=channel_id,
         )
-        await _store_code(runtime, code)
+        if install is None or code.guild_id is None or code.installs:
+            await _store_code(runtime, code)
+        else:
+            install = replace(install, only_check=False)
+            step = install_step(code.user_id, code.guild_id, install)
+            with runtime.outbox.on_failure(code.user_id, step) as entries:
+                await _store_code(runtime, code, entries)
+                await install_in_guild(runtime, scope.caller, code.guild_id, install, entries)
     return _build_redirect(runtime, request, query, params)
 
 
@@ -153,12 +163,16 @@ async def extend_authorization(
     return replace(before, scopes=tuple(dict.fromkeys((*before.scopes, *scopes))))
 
 
-async def _store_code(runtime: Runtime, code: AuthorizationCode) -> None:
+async def _store_code(
+    runtime: Runtime, code: AuthorizationCode, entries: Sequence[OutboxEntry] = ()
+) -> None:
     """Store a code with its authorization, and delete the expired codes."""
     key, now = (code.user_id, code.application_id), runtime.wall_ms()
     known = await runtime.metadata.list_authorization_codes(*key)
     expired = [stored_code for stored_code in known if stored_code.expires_at_ms <= now]
-    await runtime.write([await extend_authorization(runtime, *key, code.scopes), code], expired)
+    await runtime.write(
+        [await extend_authorization(runtime, *key, code.scopes), code, *entries], expired
+    )
 
 
 def _build_redirect(

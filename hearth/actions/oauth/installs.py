@@ -1,5 +1,7 @@
 """Adds an application to a guild: its integration, its bot and the bot's managed role."""
 
+from collections.abc import Sequence
+
 from msgspec.structs import replace
 
 from hearth.actions.guilds.bot_removal import integration_audit
@@ -30,12 +32,15 @@ from hearth.core.guilds.roles import MAX_GUILD_ROLES, Role
 from hearth.core.oauth.events import GuildIntegrationsUpdate, IntegrationCreate, IntegrationUpdate
 from hearth.core.oauth.integrations import BOT_SCOPE, COMMANDS_SCOPE, InstallRequest, Integration
 from hearth.core.operations import OPERATIONS, Principal, operation
+from hearth.core.outbox import OutboxEntry
 from hearth.core.permissions import ALL_PERMISSIONS, P
 from hearth.core.users.models import Application
 from hearth.runtime.dispatch import dispatch
-from hearth.runtime.follow_ups import follow_up
+from hearth.runtime.follow_ups import follow_up, unfinished_entries
+from hearth.runtime.oauth import is_active, user_principal
+from hearth.runtime.outbox import Step
 from hearth.runtime.runtime import Runtime
-from hearth.runtime.scopes import AuditDraft, GuildScope
+from hearth.runtime.scopes import AuditDraft, GuildLeaderScope, GuildScope
 
 MAX_INTEGRATIONS = 200
 """Maximum number of applications that users add to one guild."""
@@ -49,12 +54,31 @@ def require_installable(application: Application, user_id: int) -> None:
 
 
 async def install_in_guild(
-    runtime: Runtime, caller: Principal, guild_id: int, request: InstallRequest
+    runtime: Runtime,
+    caller: Principal,
+    guild_id: int,
+    request: InstallRequest,
+    entries: Sequence[OutboxEntry] = (),
 ) -> None:
-    """Install an application in a guild on behalf of a user."""
-    await dispatch(
-        runtime, OPERATIONS["install_application"], caller, {"guild_id": guild_id}, request
-    )
+    """Install an application on behalf of a user, and use up the entry of its `install_step`."""
+    params = {"guild_id": guild_id} | ({"outbox_id": entries[0].id} if entries else {})
+    await dispatch(runtime, OPERATIONS["install_application"], caller, params, request)
+
+
+def install_step(user_id: int, guild_id: int, request: InstallRequest) -> Step:
+    """Return the step that installs an application if its grant is interrupted."""
+    return Step("resume_install", {"user_id": user_id, "guild_id": guild_id}, request)
+
+
+@operation(name="resume_install")
+async def resume_install(scope: GuildLeaderScope, user_id: int, body: InstallRequest) -> None:
+    """Finish an interrupted grant, if the user still authorizes it and may still give it."""
+    runtime = scope.runtime
+    authorization = await runtime.metadata.get_authorization(user_id, body.application_id)
+    entries = await unfinished_entries(scope)
+    if entries and authorization is not None and await is_active(runtime, user_id):
+        caller = await user_principal(runtime, user_id)
+        await install_in_guild(runtime, caller, scope.aggregate.id, body, entries)
 
 
 @operation(name="install_application", needs=P.MANAGE_GUILD, commits=True)
@@ -79,7 +103,8 @@ async def install_application(scope: GuildScope, body: InstallRequest) -> None:
         if with_bot
         else old_role
     )
-    if body.only_check:
+    # Repeating a finished install could bring back a bot that was removed since.
+    if body.only_check or (finished := await unfinished_entries(scope)) is None:
         return
 
     await runtime.load_users([bot_id, scope.caller.user_id])
@@ -117,7 +142,9 @@ async def install_application(scope: GuildScope, body: InstallRequest) -> None:
         steps = join_message_steps(scope, after) if member is None and after is not None else []
         events.append(GuildIntegrationsUpdate())
         async with follow_up(scope, *steps) as entries:
-            await scope.commit(save=save, audit=audit, events=events, store_only=entries)
+            await scope.commit(
+                save=save, delete=finished, audit=audit, events=events, store_only=entries
+            )
 
 
 async def _check_limits(scope: GuildScope, bot_id: int, *, with_bot: bool) -> None:

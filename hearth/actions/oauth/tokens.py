@@ -12,7 +12,7 @@ from hearth.actions.bots.request_log import log_failure
 from hearth.actions.oauth.authorize import extend_authorization
 from hearth.actions.oauth.clients import authenticate_client, invalid_client_error, oauth_error
 from hearth.actions.oauth.incoming_webhooks import grant_webhook
-from hearth.actions.oauth.installs import install_in_guild
+from hearth.actions.oauth.installs import install_in_guild, install_step
 from hearth.actions.oauth.openid import create_id_token
 from hearth.core.commits import Entity
 from hearth.core.errors import ApiError
@@ -29,11 +29,13 @@ from hearth.core.oauth.models import (
     parse_scopes,
 )
 from hearth.core.operations import OPERATIONS, SYSTEM, operation
+from hearth.core.outbox import OutboxEntry
 from hearth.core.ports.errors import ConflictError
 from hearth.core.rate_limits import Rate
 from hearth.core.users.models import Application
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.oauth import hash_secret, is_active, user_principal
+from hearth.runtime.outbox import Step
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import PublicScope, SystemUserScope
 
@@ -55,6 +57,7 @@ class TokenGrant(Struct):
     token: AccessToken
     for_code: bytes | None = None
     for_refresh: bytes | None = None
+    entries: list[OutboxEntry] = []
 
 
 @operation("POST", "/oauth2/token", rate=RATE, quiet=True, any_leader=True)
@@ -105,9 +108,22 @@ async def _grant_authorization_code(
         not code.used
     ):  # A second use must reach `_consume_code`, which revokes the first one's tokens.
         await _apply_guild_grants(runtime, code, None)
-    response = await _issue_tokens(runtime, application, code.user_id, code.scopes, code=code)
-    await _apply_guild_grants(runtime, code, response)
+    steps: list[Step] = []
+    if code.installs and code.guild_id is not None:
+        steps.append(install_step(code.user_id, code.guild_id, _install_request(code)))
+    # A webhook needs no step: only this response could reveal its token.
+    with runtime.outbox.on_failure(code.user_id, *steps) as entries:
+        response = await _issue_tokens(
+            runtime, application, code.user_id, code.scopes, code=code, entries=entries
+        )
+        await _apply_guild_grants(runtime, code, response, entries)
     return response
+
+
+def _install_request(code: AuthorizationCode) -> InstallRequest:
+    return InstallRequest(
+        application_id=code.application_id, scopes=[BOT_SCOPE], permissions=code.permissions
+    )
 
 
 def _verify_pkce(code: AuthorizationCode, verifier: str) -> bool:
@@ -119,7 +135,10 @@ def _verify_pkce(code: AuthorizationCode, verifier: str) -> bool:
 
 
 async def _apply_guild_grants(
-    runtime: Runtime, code: AuthorizationCode, response: OAuthTokenObject | None
+    runtime: Runtime,
+    code: AuthorizationCode,
+    response: OAuthTokenObject | None,
+    entries: Sequence[OutboxEntry] = (),
 ) -> None:
     """Install a code's bot and webhook, and add them to `response`. If None, only validate."""
     if code.guild_id is None and code.channel_id is None:
@@ -127,14 +146,8 @@ async def _apply_guild_grants(
     caller = await user_principal(runtime, code.user_id)
     try:
         if code.installs and code.guild_id is not None:
-            id, permissions = code.application_id, code.permissions
-            request = InstallRequest(
-                application_id=id,
-                scopes=[BOT_SCOPE],
-                permissions=permissions,
-                only_check=response is None,
-            )
-            await install_in_guild(runtime, caller, code.guild_id, request)
+            request = replace(_install_request(code), only_check=response is None)
+            await install_in_guild(runtime, caller, code.guild_id, request, entries)
         if code.channel_id is not None and response is None:
             await grant_webhook(runtime, caller, code.channel_id, None)
         elif code.channel_id is not None and response is not None:
@@ -188,6 +201,7 @@ async def _issue_tokens(
     *,
     code: AuthorizationCode | None = None,
     old: AccessToken | None = None,
+    entries: Sequence[OutboxEntry] = (),
 ) -> OAuthTokenObject:
     """Store and return new tokens, consuming `code` or replacing `old`."""
     if not await is_active(runtime, user_id):
@@ -211,7 +225,9 @@ async def _issue_tokens(
             response.id_token = await create_id_token(
                 runtime, token, access, code.nonce if code else None
             )
-    request = TokenGrant(token, code.hash if code else None, old.refresh_hash if old else None)
+    request = TokenGrant(
+        token, code.hash if code else None, old.refresh_hash if old else None, [*entries]
+    )
     await dispatch(runtime, OPERATIONS["store_oauth2_token"], SYSTEM, {"user_id": user_id}, request)
     return response
 
@@ -227,7 +243,7 @@ async def store_oauth2_token(scope: SystemUserScope, body: TokenGrant) -> None:
         if stored_token.refresh_hash is None
         and stored_token.expires_at_ms <= runtime.expiry_clock.now_ms()
     ]
-    save: list[Entity] = [token]
+    save: list[Entity] = [token, *body.entries]
     if body.for_code is not None:
         save.append(await _consume_code(runtime, body.for_code, existing))
     elif body.for_refresh is not None:

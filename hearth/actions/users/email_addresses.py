@@ -9,14 +9,16 @@ from msgspec.structs import replace
 
 from hearth.actions.users.email_queue import (
     acquire_email_quota,
-    enqueue_account_email,
     hash_email_address,
+    prepare_account_email,
+    store_email,
 )
 from hearth.core.commits import Entity
 from hearth.core.encryption import unseal, unseal_ticket
 from hearth.core.errors import FEATURE_DISABLED, INVALID_LINK, ApiError, invalid_form
 from hearth.core.notifications.email.models import (
     EmailAddress,
+    QueuedEmail,
     VerifiedEmailObject,
     VerifyEmailForm,
     email_address_problem,
@@ -92,40 +94,34 @@ async def prepare_email_change(
     return EmailChange(save=[row], row=row, old_address=old_address)
 
 
-async def notify_email_change(scope: Scope, user: User, change: EmailChange) -> None:
-    """Send a verification link to the new address, and a notice to the old one."""
-    if change.row is not None:
-        await send_confirmation(scope, user, change.row)
+async def prepare_change_emails(scope: Scope, user: User, change: EmailChange) -> list[QueuedEmail]:
+    """Return a verification link for the new address, and a notice for the old one."""
+    emails: list[QueuedEmail] = []
+    if change.row is not None and (link := await _prepare_confirmation(scope, user, change.row)):
+        emails.append(link)
     if change.old_address is not None:
         runtime = scope.runtime
         texts = await texts_for(runtime, user.id, accept_language(scope))
         url, template = f"{runtime.settings.origin}/settings/account", texts.address_changed
-        await enqueue_account_email(
-            runtime,
-            user,
-            change.old_address,
-            texts,
-            template,
-            url,
-            hours=CHANGE_NOTICE_TIMEOUT_HOURS,
-        )
+        to, hours = change.old_address, CHANGE_NOTICE_TIMEOUT_HOURS
+        emails.append(prepare_account_email(runtime, user, to, texts, template, url, hours=hours))
+    return emails
 
 
-async def send_confirmation(scope: Scope, user: User, row: EmailAddress) -> bool:
-    """Send a verification link. Return False if the address is rate limited."""
+async def _prepare_confirmation(scope: Scope, user: User, row: EmailAddress) -> QueuedEmail | None:
+    """Return an email with a verification link, unless the address is rate limited."""
     runtime = scope.runtime
     to = decrypt_address(runtime, row)
     if to is None or not await acquire_email_quota(runtime, row.user_id, "confirm", to):
-        return False
+        return None
     until = int(runtime.clock.wall()) + CONFIRMATION_TTL_HOURS * 3600
     payload = f"{row.user_id} {until} {row.hash.hex()[:16]}".encode()
     code = runtime.seal_ticket("verify", payload)
     texts = await texts_for(runtime, user.id, accept_language(scope))
     url = f"{runtime.settings.origin}/#verify={code}"
-    await enqueue_account_email(
+    return prepare_account_email(
         runtime, user, to, texts, texts.confirm, url, hours=CONFIRMATION_TTL_HOURS
     )
-    return True
 
 
 # Operations
@@ -166,7 +162,8 @@ async def resend_verification(scope: HumanScope) -> None:
         raise invalid_form((("email",), "BASE_TYPE_REQUIRED", "This field is required"))
     if row.verified_at_ms is None:
         await runtime.load_users([caller_id])
-        await send_confirmation(scope, runtime.user(caller_id), row)
+        if email := await _prepare_confirmation(scope, runtime.user(caller_id), row):
+            await store_email(runtime, email)
 
 
 class EmailConfirmation(Struct, kw_only=True):

@@ -61,20 +61,28 @@ async def enqueue_email(
     runtime: Runtime, user_id: int, email: OutgoingEmail, *, hours: int
 ) -> None:
     """Queue an email. It is dropped if it cannot be delivered within `hours`."""
+    await store_email(runtime, _seal_email(runtime, user_id, email, hours))
+
+
+def _seal_email(runtime: Runtime, user_id: int, email: OutgoingEmail, hours: int) -> QueuedEmail:
     id, now = runtime.make_id(), runtime.wall_ms()
     payload = msgspec.json.encode(email)
-    row = QueuedEmail(
+    return QueuedEmail(
         id=id,
         user_id=user_id,
         content=runtime.seal(f"letter {id}", payload),
         due_at_ms=now,
         expires_at_ms=now + hours * HOUR_S * 1000,
     )
+
+
+async def store_email(runtime: Runtime, row: QueuedEmail) -> None:
+    """Queue a prepared email."""
     await runtime.write([row])
-    if runtime.leads(user_id):
+    if runtime.leads(row.user_id):
         runtime.email.wakeup.set()
     else:  # Waiting would let the response time reveal that an address has an account.
-        runtime.tasks.start(_wake_leader(runtime, user_id), name="wake-email-queue")
+        runtime.tasks.start(_wake_leader(runtime, row.user_id), name="wake-email-queue")
 
 
 async def _wake_leader(runtime: Runtime, user_id: int) -> None:
@@ -88,7 +96,7 @@ async def wake_email_queue(scope: SystemUserScope) -> None:
     scope.runtime.email.wakeup.set()
 
 
-async def enqueue_account_email(
+def prepare_account_email(
     runtime: Runtime,
     user: User,
     to: str,
@@ -98,8 +106,8 @@ async def enqueue_account_email(
     *,
     hours: int,
     facts: str = "",
-) -> None:
-    """Render an account email and queue it with `enqueue_email`."""
+) -> QueuedEmail:
+    """Render an account email, for `store_email` or the transaction of the change it reports."""
     email = render_account_email(
         to,
         template,
@@ -110,7 +118,7 @@ async def enqueue_account_email(
         facts=facts,
     )
     email = brand_email(email, runtime.settings.identity, runtime.settings.origin, texts)
-    await enqueue_email(runtime, user.id, email, hours=hours)
+    return _seal_email(runtime, user.id, email, hours)
 
 
 async def send_due_emails(runtime: Runtime) -> int:

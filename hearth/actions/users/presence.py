@@ -29,6 +29,8 @@ from hearth.core.users.presence import (
     SessionPresences,
 )
 from hearth.runtime.dispatch import dispatch
+from hearth.runtime.follow_ups import follow_up
+from hearth.runtime.outbox import Step
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import (
     GuildScope,
@@ -133,17 +135,22 @@ def watch_departures(runtime: Runtime) -> None:
 async def _end_temporary_stays(runtime: Runtime, user_ids: list[int]) -> None:
     with suppress(DatabaseUnavailableError):
         for member in await runtime.metadata.temporary_memberships(user_ids):
-            params = {"guild_id": member.guild_id, "user_id": member.user_id}
-            with suppress(ApiError):  # The guild may be deleted, or the disk full.
-                await dispatch(runtime, OPERATIONS["end_temporary_stay"], SYSTEM, params)
+            await _request_removal(runtime, member.guild_id, member.user_id)
+
+
+async def _request_removal(runtime: Runtime, guild_id: int, user_id: int) -> None:
+    """End a temporary stay through the outbox, because it takes two leaders."""
+    scope = SystemScope(runtime, runtime.null_aggregate, SYSTEM, {})
+    step = Step("end_temporary_stay", {"guild_id": guild_id, "user_id": user_id})
+    with suppress(ApiError):  # The disk may be full.
+        async with follow_up(scope, step) as entries:
+            await runtime.write(entries)
 
 
 async def remove_temporary_members(runtime: Runtime, partitions: PartitionFilter = None) -> None:
     """Remove temporary members who did not return after a restart."""
     for member in await runtime.metadata.temporary_members(partitions):
-        params: dict[str, int | str] = {"guild_id": member.guild_id, "user_id": member.user_id}
-        with suppress(ApiError):  # The guild may be deleted, or the disk full.
-            await dispatch(runtime, OPERATIONS["end_temporary_stay"], SYSTEM, params)
+        await _request_removal(runtime, member.guild_id, member.user_id)
 
 
 @operation(name="end_temporary_stay", commits=True)

@@ -40,9 +40,11 @@ from hearth.core.users.relationships import (
     relationship_object,
 )
 from hearth.runtime.dispatch import dispatch
+from hearth.runtime.follow_ups import follow_up
 from hearth.runtime.moderation.dm_gate import hide_presence, is_unsanctioned_in
+from hearth.runtime.outbox import Step
 from hearth.runtime.runtime import Runtime
-from hearth.runtime.scopes import HumanScope, RelationshipScope
+from hearth.runtime.scopes import HumanScope, RelationshipScope, SystemScope
 
 FRIEND, BLOCKED = RelationshipType.FRIEND, RelationshipType.BLOCKED
 INCOMING, OUTGOING = RelationshipType.INCOMING, RelationshipType.OUTGOING
@@ -176,8 +178,17 @@ async def _block(
         delete.append(theirs)
         events.append(RelationshipRemove(user_id, caller_id, theirs.type, theirs.nickname))
     events += await hide_presence(runtime, caller_id, user_id)
-    await scope.commit(save=[after], delete=delete, events=events)
-    await end_dm_call(runtime, caller_id, user_id)
+    step = Step("end_blocked_call", {"user_id": caller_id, "blocked_id": user_id})
+    async with follow_up(scope, step) as entries:
+        await scope.commit(save=[after], delete=delete, events=events, store_only=entries)
+
+
+@operation(name="end_blocked_call", any_leader=True)
+async def end_blocked_call(scope: SystemScope, user_id: int, blocked_id: int) -> None:
+    """End two users' call, unless the block has been lifted."""
+    relationship = await scope.runtime.metadata.relationship(user_id, blocked_id)
+    if relationship is not None and relationship.type == BLOCKED:
+        await end_dm_call(scope.runtime, user_id, blocked_id)
 
 
 @operation("PATCH", "/users/@me/relationships/{user_id}", status=204, commits=True)

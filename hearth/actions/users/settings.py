@@ -6,7 +6,7 @@ and "Guild settings".)
 
 import base64
 import binascii
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 
 import msgspec
@@ -20,6 +20,7 @@ from hearth.core.events.base import Event
 from hearth.core.i18n.negotiation import negotiate_locale
 from hearth.core.ids import MAX_ID
 from hearth.core.operations import operation
+from hearth.core.outbox import OutboxEntry
 from hearth.core.rate_limits import Rate
 from hearth.core.users.events import (
     UserGuildSettingsUpdate,
@@ -47,6 +48,7 @@ from hearth.core.users.settings import (
     UserState,
     notification_settings_object,
 )
+from hearth.runtime.follow_ups import unfinished_entries
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import HumanScope, Scope, SystemUserScope
 from hearth.runtime.user_settings import load_user_settings
@@ -103,7 +105,11 @@ async def update_user_settings(scope: HumanScope, body: UserSettingsPatch) -> di
 
 
 async def _save_settings(
-    scope: Scope, user_id: int, before: UserSettingsPatch, body: UserSettingsPatch
+    scope: Scope,
+    user_id: int,
+    before: UserSettingsPatch,
+    body: UserSettingsPatch,
+    finished: Sequence[OutboxEntry] = (),
 ) -> UserSettingsPatch:
     """Apply a settings patch, and return all non-default settings."""
     changes = {name: value for name, value in _fields(body).items() if value is not UNSET}
@@ -114,13 +120,15 @@ async def _save_settings(
             me = await render_own_user(scope.runtime, user_id)
             events.append(UserUpdate(user_id, replace(me, locale=after.locale or me.locale)))
         setting = UserSetting(user_id=user_id, kind=JSON_SETTINGS, data=msgspec.json.encode(after))
-        await scope.runtime.commit(scope.aggregate, [], [], events, [setting])
+        await scope.runtime.commit(scope.aggregate, [], finished, events, [setting])
     return after
 
 
 @operation(name="restrict_guild", commits=True)
 async def restrict_guild(scope: SystemUserScope, guild_id: int) -> None:
     """Turn off direct messages from a guild that a user has just joined."""
+    if (finished := await unfinished_entries(scope)) is None:
+        return  # The user may have turned them on again.
     user_id = int(scope.params["user_id"])
     before = await load_user_settings(scope.runtime, user_id)
     requested = {*(before.restricted_guilds or ()), guild_id}
@@ -128,7 +136,9 @@ async def restrict_guild(scope: SystemUserScope, guild_id: int) -> None:
     restricted = [
         id for id in await scope.runtime.metadata.user_guild_ids(user_id) if id in requested
     ]
-    await _save_settings(scope, user_id, before, UserSettingsPatch(restricted_guilds=restricted))
+    await _save_settings(
+        scope, user_id, before, UserSettingsPatch(restricted_guilds=restricted), finished
+    )
 
 
 @operation(name="learn_locale", commits=True)

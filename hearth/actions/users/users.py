@@ -26,7 +26,7 @@ from hearth.actions.users.email_addresses import (
     EmailConfirmation,
     decrypt_address,
     mark_confirmed,
-    notify_email_change,
+    prepare_change_emails,
     prepare_email_change,
 )
 from hearth.core.commits import Entity
@@ -193,7 +193,7 @@ async def update_my_user(scope: UserScope, body: MyUserPatch) -> PrivateUserObje
     store_only += images + banner.save
     delete += banner.delete
     if email is not None:
-        store_only += email.save
+        store_only += [*email.save, *await prepare_change_emails(scope, user, email)]
         delete += email.delete
         delete += await emailed_reset_links(runtime, caller_id)
     rendered = await render_own_user(runtime, caller_id, user=user, account=account, email=email)
@@ -221,7 +221,7 @@ async def update_my_user(scope: UserScope, body: MyUserPatch) -> PrivateUserObje
     except ConflictError as error:
         raise username_taken_error() from error
     if email is not None:
-        await notify_email_change(scope, user, email)
+        runtime.email.wakeup.set()
     return rendered
 
 

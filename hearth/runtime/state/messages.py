@@ -25,9 +25,6 @@ class MessageState:
         """Per journal consumer: held during each step."""
         self.known_cursors = defaultdict[str, dict[int, int]](dict)
         """Per journal consumer: a lower bound of its cursor in each journal."""
-        self.failed_sweeps: set[int] = set()
-        """Guilds whose ban sweep must be retried. `sweep_failed` wakes the job for that."""
-        self.sweep_failed = asyncio.Event()
         self.trim_marks: dict[int, tuple[int, float]] = {}
         """Per journal: a fully consumed row, and when that was seen (infinity once trimmed)."""
         self.retention_seen_at: dict[RetentionRule, float] = {}

@@ -47,7 +47,7 @@ ADMITTED = {
 """The scopes that admit each set of callers. The user owns the guild and the bot."""
 
 SYSTEM_ONLY = (
-    "enable_expressions",
+    "enable_expressions", "resume_automod_action", "resume_bulk_deletion", "run_ban_sweeps",
     "archive_idle_threads", "delete_guild_messages_of", "delete_messages_of", "enter_thread",
     "announce_retention_rules", "cancel_retention_rules",
     "erase_actions", "erase_deletions", "expire_messages", "expire_thread", "finish_restoring",

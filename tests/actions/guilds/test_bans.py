@@ -4,9 +4,10 @@ import asyncio
 from typing import Any
 from unittest.mock import AsyncMock
 
+import msgspec
 import pytest
 
-from hearth.actions.guilds.bans import resume_ban_sweeps
+from hearth.actions.guilds.bans import BanSweeps, resume_ban_sweeps
 from hearth.core.errors import (
     MISSING_ACCESS,
     MISSING_PERMISSIONS,
@@ -16,8 +17,8 @@ from hearth.core.errors import (
     UNKNOWN_USER,
     ApiError,
 )
-from hearth.core.guilds.bans import BanSweep
 from hearth.core.guilds.members import Member
+from hearth.core.outbox import OutboxEntry
 from hearth.core.permissions import P
 from hearth.core.users.models import User
 from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, AppHarness
@@ -208,7 +209,9 @@ async def test_deleting_messages_of_banned_users_continues_after_a_crash(app: Ap
     log.page = held
     await ban(app, ANN, BOB, delete_message_seconds=DAY_S)
     # The pending deletion is saved together with the ban.
-    (sweep,) = await app.leader.metadata.ban_sweeps()
+    (entry,) = await app.leader.metadata.outbox_entries()
+    (sweep,) = msgspec.msgpack.decode(entry.body, type=BanSweeps).sweeps
+    await app.leader.write([sweep], [entry])  # As earlier versions stored it.
     assert (sweep.guild_id, sweep.user_id) == (GUILD, BOB)
     await reached.wait()
     for task in asyncio.all_tasks():
@@ -234,7 +237,7 @@ async def test_a_finished_deletion_is_removed_from_the_journal(app: AppHarness) 
     kept: list[Any] = []
 
     async def watched(save: list[Any], delete: list[Any]) -> None:
-        kept.extend(item for item in save if isinstance(item, BanSweep))
+        kept.extend(item for item in save if isinstance(item, OutboxEntry))
         await commit(save, delete)
 
     directory.commit = watched
@@ -244,6 +247,7 @@ async def test_a_finished_deletion_is_removed_from_the_journal(app: AppHarness) 
         await ban(app, ANN, BOB, delete_message_seconds=DAY_S)
         await swept(app)
         assert len(kept) == number
-        assert await directory.ban_sweeps() == []
+        await app.leader.tasks.wait("outbox-delete")
+        assert await directory.outbox_entries() == []
     await ban(app, ANN, BOB)
     assert len(kept) == 2

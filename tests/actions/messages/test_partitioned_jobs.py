@@ -237,10 +237,10 @@ async def test_a_failed_ban_sweep_is_retried(
             raise failures.pop()
         return await page(*arguments, **options)
 
-    monkeypatch.setattr(scheduler, "MIN_RETRY_DELAY_S", 0.0)
+    monkeypatch.setattr(outbox, "RETRY_DELAY_S", 0.0)
     monkeypatch.setattr(app.leader.log, "page", failing_page)
-    (job,) = (job for job in LOG_JOBS if job.name == "ban-sweeps")
-    start_job(app.leader, replace(job, recover=None))
+    (job,) = (job for job in LOG_JOBS if job.name == "outbox")
+    start_job(app.leader, replace(job, interval_s=None))
     body = {"delete_message_seconds": 3600}
     await app.call("ban_user_from_guild", ANN, body, guild_id=GUILD, user_id=CAT)
     await wait_until(lambda: app.log.get(TEXT, message_id) is None)

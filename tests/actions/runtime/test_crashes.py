@@ -5,41 +5,34 @@ from collections import Counter
 from contextlib import suppress
 from math import inf
 from typing import Any
-from unittest.mock import Mock
+from unittest.mock import AsyncMock, Mock
+from urllib.parse import parse_qsl, urlsplit
 
 import pytest
 from msgspec.structs import replace
 
-from hearth.actions.users.auth import registration
-from hearth.actions.users.email_addresses import prepare_email_change
+from hearth.actions.users import presence, relationships
+from hearth.actions.users.auth import registration, security_emails
 from hearth.core.errors import SHUTTING_DOWN, ApiError
 from hearth.core.messages.record import decode_record
 from hearth.core.ports.errors import StorageFullError
 from hearth.runtime import dispatch
-from hearth.runtime.follow_ups import drain_outbox
+from hearth.runtime.follow_ups import POLL_INTERVAL_S, drain_outbox
 from hearth.runtime.outbox import Outbox, Step
+from hearth.runtime.runtime import Runtime
 from hearth.store.sql.database import Database
 from tests.support.actions import accounts
 from tests.support.actions.app import ANN, BOB, GUILD, TEXT, AppHarness, all_rows
+from tests.support.actions.automod import ALERT, BLOCK, CATS, HOLD, NAMES, alerts, rule
+from tests.support.actions.messages import say
 from tests.support.memory_log import MemoryLog
+from tests.support.sweeps.account_recipes import ACCOUNT_RECIPES
 from tests.support.sweeps.recipes import IN_GUILD, NAMED, OF_BOT, PROOF, RECIPES, after, result
 from tests.support.sweeps.requests import Request
+from tests.support.sweeps.samples import NEW_PASSKEY, samples
 from tests.support.sweeps.tenant import Tenant
 
 pytestmark = pytest.mark.slow
-
-
-async def email(tenant: Tenant) -> int:
-    runtime, user_id = tenant.app.leader, await tenant.id("user")
-    for leader in tenant.app.leaders:
-        leader.email.mailer = Mock()
-    change = await prepare_email_change(runtime, user_id, f"{user_id}@mail.test")
-    await runtime.write([replace(change.row, verified_at_ms=1)])
-    return user_id
-
-
-async def reset_link(tenant: Tenant) -> str:
-    return await accounts.create_link_code(tenant.app.leader, "reset", await tenant.id("email"))
 
 
 async def only_author(tenant: Tenant) -> int:
@@ -49,10 +42,40 @@ async def only_author(tenant: Tenant) -> int:
     return await tenant.id("author")
 
 
+async def install_code(tenant: Tenant) -> str:
+    runtime = tenant.app.leader
+    application = await runtime.applications.find(await tenant.id("application"))
+    await runtime.save([replace(application, bot_require_code_grant=True)])
+    return dict(parse_qsl(urlsplit((await tenant.send(GRANT))["location"]).query))["code"]
+
+
+async def client_secret(tenant: Tenant) -> str:
+    return f"s{await tenant.id('application')}"
+
+
+GRANT = Request(
+    "answer_oauth2_request",
+    {"authorize": True, **IN_GUILD},
+    query={"client_id": "{application}", "scope": "bot identify", "response_type": "code"},
+)
+EXCHANGE = {
+    "grant_type": "authorization_code",
+    "code": "{install_code}",
+    "client_id": "{application}",
+    "client_secret": "{client_secret}",
+}
+FLAG = {"type": 2, "metadata": {"channel_id": "{target}"}}
+TIMEOUT = {"type": 3, "metadata": {"duration_seconds": 60}}
+ALL_NAMES = NAMES | {"trigger_metadata": {"keyword_filter": ["u*"]}, "actions": [HOLD, FLAG]}
+
 KINDS = RECIPES | {
-    "email": email,
+    **ACCOUNT_RECIPES,
+    "install_code": install_code,
+    "client_secret": client_secret,
+    "flagging": result("create_auto_moderation_rule", CATS | {"actions": [FLAG, TIMEOUT]}),
+    "name_rule": result("create_auto_moderation_rule", ALL_NAMES),
+    "elsewhere": result("create_message", {"content": "x"}, by="member", channel_id="{target}"),
     "only_author": only_author,
-    "reset_link": reset_link,
     "greeting": result("update_guild", {"system_channel_id": "{channel}"}, by="owner"),
     "last_use": result("create_channel_invite", {"max_uses": 1}, by="owner", given="greeting"),
     "private": after(
@@ -77,6 +100,15 @@ CHANGES = {
         query={"client_id": "{application}", "scope": "bot"},
         given="greeting",
     ),
+    "grant": GRANT,
+    "code exchange": Request("create_oauth2_token", EXCHANGE, by="anonymous"),
+    "guilds.join": samples("add_guild_member")[0],
+    "flagged name": Request("accept_invite", by="outsider", given="name_rule"),
+    "flagged message": Request("create_message", {"content": "cat"}, by="member", given="flagging"),
+    "ban": Request("ban_user_from_guild", {"delete_message_seconds": 60}, given="member_message"),
+    "login": Request("login", PROOF | {"login": "{user.username}"}, by="anonymous", given="email"),
+    "passkey": Request("create_passkey", NEW_PASSKEY, given="email"),
+    "address": Request("update_my_user", PROOF | {"email": "{name}@mail.test"}, given="email"),
     "rename": Request("update_my_user", PROOF | {"username": "{name}"}, given="guild owned_guild"),
     "password reset": Request("reset_password", PROOF | {"token": "{reset_link}"}, by="anonymous"),
     "template": Request("create_guild_from_template", NAMED, code="{template.code}"),
@@ -90,7 +122,9 @@ CHANGES = {
     "unpin": Request("delete_pin", message_id="{pinned}"),
     "deletion": Request("delete_message", message_id="{member_message}"),
     "bulk deletion": Request("bulk_delete_messages", {"messages": ["{member_message}", "{role}"]}),
-    "cleanup": Request("delete_recent_messages", {"user_id": "{member}"}, given="member_message"),
+    "cleanup": Request(
+        "delete_recent_messages", {"user_id": "{member}"}, given="member_message elsewhere"
+    ),
     "thread": Request("create_thread", NAMED | {"type": 11}),
     "thread from message": Request("create_thread_from_message", NAMED, message_id="{text}"),
     "post": Request("create_thread", NAMED | {"message": {"content": "x"}}, channel_id="{forum}"),
@@ -175,12 +209,13 @@ async def test_a_change_is_all_or_nothing(
         before, _, switch.left = await stored(app), app.take_events(), steps
         with suppress(*(() if steps is inf else (ApiError, StorageFullError))):
             await tenant.send(request)
-        await app.leader.tasks.wait("follow-up")
+        for name in "follow-up", "ban-sweep":
+            await app.leader.tasks.wait(name)
         was_killed, switch.left = switch.left < 0, inf
         await restart(app)
         assert await app.leader.metadata.outbox_entries() == []
         changed = Counter((row[0], row in before) for row in before ^ await stored(app))
-        if changed["letters", False] == 2:  # An email can be sent twice.
+        if changed["letters", False] == 2 and change != "address":  # An email can be sent twice.
             changed["letters", False] = 1
         return changed, {*app.take_events()}, was_killed
 
@@ -206,7 +241,9 @@ async def test_a_sign_up_that_loses_the_race_for_its_name_keeps_the_invite(
     await accounts.register(app, "dan", invite=code)
 
 
-async def test_a_bad_entry_holds_up_no_other(app: AppHarness) -> None:
+async def test_a_bad_entry_holds_up_no_other(
+    app: AppHarness, caplog: pytest.LogCaptureFixture
+) -> None:
     steps = [
         Step("from_a_newer_version", {}),
         Step("show_user", {"guild_id": GUILD}),  # Raises KeyError.
@@ -221,3 +258,108 @@ async def test_a_bad_entry_holds_up_no_other(app: AppHarness) -> None:
     await restart(app)
     assert app.take_events() == ["GUILD_MEMBER_UPDATE"]
     assert await app.leader.metadata.outbox_entries() == entries[:2]
+    for wait_s, failures in (0, 1), (POLL_INTERVAL_S + 1, 2), (POLL_INTERVAL_S + 1, 2):
+        app.clock.seconds += wait_s
+        await app.run_job(drain_outbox)
+        await settle(app)
+        assert caplog.text.count("step failed") == failures
+
+
+# Late retries
+
+
+async def interrupt(tenant: Tenant, request: Request, owner: object, name: str) -> None:
+    """Send a request while one function fails."""
+    await tenant.prepare(request)
+    with pytest.MonkeyPatch.context() as patch, suppress(ApiError):
+        patch.setattr(owner, name, Mock(side_effect=ApiError(SHUTTING_DOWN)))
+        await tenant.send(request)
+
+
+@pytest.mark.parametrize("change", ["pin", "unpin", "deletion", "bulk deletion"])
+async def test_a_repeated_request_is_audited_once(app: AppHarness, change: str) -> None:
+    tenant = Tenant(app, KINDS)
+    await interrupt(tenant, CHANGES[change], Runtime, "append")
+    app.take_events()
+    await tenant.send(CHANGES[change])
+    await settle(app)
+    await restart(app)
+    assert app.take_events().count("GUILD_AUDIT_LOG_ENTRY_CREATE") == 1
+
+
+async def test_a_resumed_cleanup_spares_later_messages(app: AppHarness) -> None:
+    tenant = Tenant(app, KINDS)
+    await interrupt(tenant, CHANGES["cleanup"], Runtime, "append")
+    later = await tenant.call("create_message", {"content": "x"}, by="member")
+    await restart(app)
+    assert [message["id"] for message in await tenant.call("list_messages")] == [later["id"]]
+    (entry,) = await app.leader.metadata.audit_entries(await tenant.id("guild"), 1)
+    assert entry.user_id == await tenant.id("user")
+
+
+LATER_CHANGES = {
+    "grant": Request("delete_guild_member", by="owner", user_id="{application}"),
+    "join": Request("update_user_settings", {"restricted_guilds": []}, by="private"),
+    "flagged message": Request("update_guild_member", {"communication_disabled_until": None}),
+    "outcomes": Request("decide_report", report_id="{member_report}"),
+}
+
+
+@pytest.mark.parametrize("change", LATER_CHANGES)
+async def test_a_retry_undoes_no_later_change(app: AppHarness, change: str) -> None:
+    tenant = Tenant(app, KINDS)
+    await tenant.prepare(CHANGES[change])
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(Outbox, "finish", Mock())  # The bus is stalled, so entries stay.
+        await tenant.send(CHANGES[change])
+        await settle(app)
+    await tenant.send(LATER_CHANGES[change])
+    before = await stored(app)
+    await restart(app)
+    assert await stored(app) == before
+
+
+async def test_an_outage_does_not_use_up_the_limit_of_a_security_email(app: AppHarness) -> None:
+    tenant = Tenant(app, KINDS)
+    await tenant.prepare(CHANGES["password reset"])
+    for leader in app.leaders:
+        leader.settings.scale = 0.2  # One email per hour.
+    await interrupt(tenant, CHANGES["password reset"], security_emails, "texts_for")
+    await restart(app)
+    assert [kind for kind, _ in await stored(app)].count("letters") == 1
+
+
+@pytest.mark.parametrize("is_lifted", [False, True])
+async def test_an_interrupted_block_still_ends_the_call(
+    app: AppHarness, monkeypatch: pytest.MonkeyPatch, is_lifted: bool
+) -> None:
+    end = AsyncMock(side_effect=[ApiError(SHUTTING_DOWN), None])
+    monkeypatch.setattr(relationships, "end_dm_call", end)
+    await app.call("create_relationship", ANN, {"type": 2}, user_id=BOB)
+    if is_lifted:
+        await app.call("delete_relationship", ANN, user_id=BOB)
+    await restart(app)
+    assert end.await_count == (1 if is_lifted else 2)
+
+
+async def test_blocked_text_waits_encrypted_for_its_alert(app: AppHarness) -> None:
+    await rule(app, actions=[BLOCK, ALERT])
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(Runtime, "append", Mock(side_effect=ApiError(SHUTTING_DOWN)))
+        with pytest.raises(ApiError, match="200000"):
+            await say(app, BOB, "secret cat")
+    await settle(app)
+    (entry,) = await app.leader.metadata.outbox_entries()
+    assert b"secret" not in entry.body
+    await restart(app)
+    assert [alert["text"] for alert in await alerts(app)] == ["secret cat"]
+
+
+async def test_a_temporary_stay_ends_after_a_leader_was_unreachable(app: AppHarness) -> None:
+    member = replace((await app.snapshot()).members[BOB], temporary=True)
+    await app.leader.commit(await app.leader.load_aggregate(GUILD), [member], [], [])
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(presence, "dispatch", AsyncMock(side_effect=ApiError(SHUTTING_DOWN)))
+        await presence.remove_temporary_members(app.leader)
+    await restart(app)
+    assert BOB not in (await app.snapshot()).members

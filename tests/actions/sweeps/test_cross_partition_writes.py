@@ -12,21 +12,42 @@ from hearth.core.outbox import OutboxEntry
 from hearth.runtime import dispatch
 from hearth.runtime.runtime import Runtime
 from tests.support.actions import exports
-from tests.support.sweeps.requests import client_operations
+from tests.support.sweeps.account_recipes import ACCOUNT_RECIPES, ENABLE_TOTP
+from tests.support.sweeps.recipes import NAMED, PROOF
+from tests.support.sweeps.requests import Request, client_operations
 from tests.support.sweeps.samples import samples
 from tests.support.sweeps.tenant import Tenant
 
-EXCEPTIONS = {"create_dm writes": "Nobody sees a DM until the second write opens it."}
+EXCEPTIONS = {
+    "create_dm writes": "Nobody sees a DM until the second write opens it.",
+    "login_with_backup_code writes": "A used code without a token equals a lost response.",
+    "login_with_totp writes": "A used code without a token equals a lost response.",
+}
 """Operations that need no outbox entry, with the reason."""
 
+TICKET = {"ticket": "{mfa_ticket}"}
+MORE_SAMPLES = [
+    ENABLE_TOTP,
+    Request("create_application", NAMED),
+    Request("delete_favorite_gif", key="x"),
+    Request("delete_my_account", PROOF, given="guild"),
+    Request("disable_my_account", PROOF),
+    Request("disable_totp", {"code": "{backup_code}"}),
+    Request("login", PROOF | {"login": "{user.username}"}, by="anonymous"),
+    Request("login_with_backup_code", TICKET | {"code": "{backup_code}"}, by="anonymous"),
+    Request("login_with_totp", TICKET | {"code": "{totp.next}"}, by="anonymous"),
+    Request("regenerate_backup_codes", PROOF | {"regenerate": True}, given="backup_code"),
+    Request("register", PROOF | {"username": "{name}", "invite": "{invite.code}"}, by="anonymous"),
+    Request("reset_password", PROOF | {"token": "{reset_link}"}, by="anonymous"),
+    Request("send_friend_request", {"username": "{user.username}"}, by="member"),
+    Request("update_my_application", {"description": "x"}, by="bot"),
+]
+
 WITHOUT_SAMPLE = """
-call_in_console check_voice create_application create_console_proof create_gif_upload
-delete_favorite_gif delete_my_account disable_my_account disable_totp enable_totp forgot_password
-get_voice_remote_status link_identity login login_with_backup_code login_with_passkey
-login_with_sso login_with_totp pair_voice_remote prove_with_passkey prove_with_sso put_import_piece
-regenerate_backup_codes register register_with_sso resend_verification reset_password
-send_friend_request send_voice_remote_signal start_my_sso start_sso_login update_my_application
-verify_email
+call_in_console check_voice create_console_proof create_gif_upload forgot_password
+get_voice_remote_status link_identity login_with_passkey login_with_sso pair_voice_remote
+prove_with_passkey prove_with_sso put_import_piece register_with_sso resend_verification
+send_voice_remote_signal start_my_sso start_sso_login verify_email
 """
 """Operations whose sample is rejected. `test_multi_step_changes.py` classifies their steps."""
 
@@ -56,8 +77,9 @@ async def test_writes_in_two_partitions_and_user_events_use_the_outbox(
     app.leader.outbox.confirm = AsyncMock(return_value=())
     unprotected = set()
     for name in sorted({*client_operations()} - {*WITHOUT_SAMPLE.split()}):
-        for request in [] if OPERATIONS[name].method == "GET" else samples(name)[:1]:
-            tenant = Tenant(app, tenant.recipes)
+        requests = [each for each in MORE_SAMPLES if each.name == name]
+        for request in [] if OPERATIONS[name].method == "GET" else requests or samples(name)[:1]:
+            tenant = Tenant(app, {**tenant.recipes, **ACCOUNT_RECIPES})
             await tenant.prepare(request)
             writes.clear()
             app.commits.clear()

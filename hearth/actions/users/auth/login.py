@@ -18,7 +18,7 @@ from msgspec.structs import replace
 
 from hearth.actions.users.auth.attempts import LoginAttempt, begin_attempt
 from hearth.actions.users.auth.passwords import hash_password, match_credential, verify_password
-from hearth.actions.users.auth.security_emails import notify_if_new_device
+from hearth.actions.users.auth.security_emails import new_device_steps
 from hearth.actions.users.auth.tickets import is_valid_proof, require_active_session
 from hearth.actions.users.auth.tokens import issue_token, reenable_account, require_enabled
 from hearth.actions.users.email_addresses import user_by_email
@@ -44,6 +44,7 @@ from hearth.core.users.auth.models import (
 from hearth.core.users.models import Credential, LoginForm, LoginObject, LoginSettings, Token, User
 from hearth.core.users.usernames import normalize_username
 from hearth.runtime.dispatch import dispatch
+from hearth.runtime.follow_ups import follow_up
 from hearth.runtime.languages import load_locale
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import HumanScope, Params, PublicScope, Scope, SystemUserScope
@@ -223,10 +224,10 @@ async def _redeem_mfa_ticket(runtime: Runtime, ticket: str) -> tuple[User, str, 
 async def _begin_session(scope: Scope, user: User, fingerprint: str) -> str:
     """Issue a token, unless the user's credentials no longer match `fingerprint`."""
     runtime = scope.runtime
-    token = await issue_token(runtime, user, scope)
-    session = NewLogin(token=hashlib.sha256(token.encode()).digest(), mark=fingerprint)
-    await dispatch(runtime, OPERATIONS["confirm_login"], SYSTEM, {"user_id": user.id}, session)
-    notify_if_new_device(scope, user)
+    async with follow_up(scope, *new_device_steps(scope, user), background=True) as entries:
+        token = await issue_token(runtime, user, scope, entries)
+        session = NewLogin(token=hashlib.sha256(token.encode()).digest(), mark=fingerprint)
+        await dispatch(runtime, OPERATIONS["confirm_login"], SYSTEM, {"user_id": user.id}, session)
     return token
 
 

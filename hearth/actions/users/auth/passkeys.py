@@ -17,9 +17,10 @@ from hearth.actions.users.auth.passkey_protocol import (
     InvalidCredentialError,
     RelyingParty,
 )
-from hearth.actions.users.auth.security_emails import notify_login_method_added
+from hearth.actions.users.auth.security_emails import security_email_steps
 from hearth.core.errors import ROUTE_NOT_FOUND, ApiError, invalid_form
 from hearth.core.operations import OPERATIONS, SYSTEM, operation
+from hearth.core.outbox import OutboxEntry
 from hearth.core.ports.errors import ConflictError
 from hearth.core.rate_limits import Rate
 from hearth.core.users.auth.login_methods import (
@@ -40,6 +41,7 @@ from hearth.core.users.auth.login_methods import (
 from hearth.core.users.auth.models import PasswordForm
 from hearth.core.users.models import LoginObject
 from hearth.runtime.dispatch import dispatch
+from hearth.runtime.follow_ups import follow_up
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import HumanScope, Params, PublicScope, Scope, SystemUserScope
 
@@ -209,12 +211,13 @@ async def create_passkey(scope: HumanScope, body: PasskeyCreate) -> PasskeyCreat
     passkey = Passkey(
         id=runtime.make_id(), user_id=caller_id, domain=site.domain, name=name, **key._asdict()
     )
+    steps = security_email_steps(scope, caller_id, "login method")
     try:
-        await _save_passkey(runtime, passkey, challenge, used_challenges)
+        async with follow_up(scope, *steps) as entries:
+            await _save_passkey(runtime, passkey, challenge, used_challenges, entries)
     except ConflictError:
         message = "This passkey is registered already."
         raise invalid_form((("credential",), "PASSKEY_EXISTS", message)) from None
-    await notify_login_method_added(scope, runtime.user(caller_id))
     return PasskeyCreated(id=str(passkey.id), type=WEBAUTHN, name=name)
 
 
@@ -243,14 +246,18 @@ async def _require_own_passkey(scope: HumanScope, passkey_id: int) -> Passkey:
 
 
 async def _save_passkey(
-    runtime: Runtime, passkey: Passkey, challenge: bytes, used_challenges: Sequence[UsedChallenge]
+    runtime: Runtime,
+    passkey: Passkey,
+    challenge: bytes,
+    used_challenges: Sequence[UsedChallenge],
+    entries: Sequence[OutboxEntry] = (),
 ) -> None:
     """Store a passkey and its used challenge, and prune expired challenges."""
     now = runtime.wall_ms()
     until = now + 2 * CHALLENGE_TTL_S * 1000  # Outlive the ticket, to allow for clock skew.
     used = UsedChallenge(user_id=passkey.user_id, challenge=challenge, expires_at_ms=until)
     await runtime.write(
-        [passkey, used],
+        [passkey, used, *entries],
         [row for row in used_challenges if row.expires_at_ms < runtime.expiry_clock.now_ms()],
     )
 

@@ -19,7 +19,7 @@ from hearth.actions.users.auth.passkey_protocol import relying_party
 from hearth.actions.users.auth.passwords import hash_password, make_credential
 from hearth.actions.users.auth.revoked_sessions import revocation_rows
 from hearth.actions.users.auth.security_emails import (
-    notify_if_new_device,
+    new_device_steps,
     security_email_steps,
 )
 from hearth.actions.users.auth.tokens import (
@@ -31,8 +31,9 @@ from hearth.actions.users.auth.tokens import (
 from hearth.actions.users.email_addresses import confirmed_address, email_disabled_error
 from hearth.actions.users.email_queue import (
     acquire_email_quota,
-    enqueue_account_email,
     hash_email_address,
+    prepare_account_email,
+    store_email,
 )
 from hearth.core.commits import Commit, Entity, decode_commit, encode_commit
 from hearth.core.errors import (
@@ -306,8 +307,8 @@ async def complete_registration(
         principal = Principal(kind="user", user_id=user.id)
         rows = NewAccountRows(encode_commit(Commit(0, 0, 0, entities, used)))
         await dispatch(runtime, OPERATIONS["register_member"], principal, {"code": invite}, rows)
-    notify_if_new_device(scope, user)
-    return NewAccountObject(token=await issue_token(runtime, user, scope))
+    async with follow_up(scope, *new_device_steps(scope, user), background=True) as entries:
+        return NewAccountObject(token=await issue_token(runtime, user, scope, entries))
 
 
 class NewAccountRows(msgspec.Struct):
@@ -436,9 +437,10 @@ async def _send_reset_emails(runtime: Runtime, login: str, language: str) -> Non
             runtime, EMAIL_RESET_KIND, user.id, seconds=EMAIL_RESET_TTL_S
         )
         texts = await texts_for(runtime, user.id, language)
-        await enqueue_account_email(
+        email = prepare_account_email(
             runtime, user, to, texts, texts.reset, link, hours=EMAIL_RESET_TTL_S // 3600
         )
+        await store_email(runtime, email)
 
 
 @operation("POST", "/auth/reset", any_leader=True)

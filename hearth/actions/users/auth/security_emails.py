@@ -5,16 +5,24 @@ from datetime import UTC, datetime
 from ipaddress import ip_address, ip_network
 from typing import Literal
 
+from msgspec import Struct
+
 from hearth.actions.users.email_addresses import confirmed_address
-from hearth.actions.users.email_queue import acquire_email_quota, enqueue_account_email
+from hearth.actions.users.email_queue import (
+    acquire_email_quota,
+    prepare_account_email,
+    store_email,
+)
 from hearth.core.encryption import keyed_hash
 from hearth.core.notifications.email.models import KnownDevice
 from hearth.core.notifications.email.templates import truncate_line
 from hearth.core.operations import OPERATIONS, SYSTEM, operation
+from hearth.core.outbox import SealedBody
 from hearth.core.users.models import User
 from hearth.core.users.settings import ClientLanguage
 from hearth.core.users.user_agents import identify_client
 from hearth.runtime.dispatch import dispatch
+from hearth.runtime.follow_ups import is_retry, seal_body, unseal_body
 from hearth.runtime.languages import accept_language, texts_for
 from hearth.runtime.outbox import Step
 from hearth.runtime.runtime import Runtime
@@ -28,13 +36,25 @@ MAX_KNOWN_DEVICES = 50
 DELIVERY_TIMEOUT_HOURS = 24
 
 
-def notify_if_new_device(scope: Scope, user: User) -> None:
-    """Warn a user by email if they log in from a new device. The login does not wait for it."""
+class LoginFacts(Struct):
+    """When and from where a user logged in."""
+
+    at_ms: int
+    agent: str
+    properties: str
+    address: str
+    fingerprint: str
+    language: str
+
+
+def new_device_steps(scope: Scope, user: User) -> list[Step]:
+    """Return the follow-up that warns a user by email if they log in from a new device."""
     runtime = scope.runtime
-    if runtime.email.is_enabled:
-        names = ("agent", "properties", "address", "fingerprint", "language")
-        facts = [str(scope.params.get(name, "")) for name in names]
-        runtime.tasks.start(_check_device(runtime, user, *facts), name="login-mail")
+    if not runtime.email.is_enabled:
+        return []
+    names = ("agent", "properties", "address", "fingerprint", "language")
+    facts = LoginFacts(runtime.wall_ms(), *(str(scope.params.get(name, "")) for name in names))
+    return [Step("check_login_device", {"user_id": user.id}, seal_body(runtime, facts))]
 
 
 def _network_prefix(address: str) -> str:
@@ -46,51 +66,60 @@ def _network_prefix(address: str) -> str:
     return str(ip_network((ip, 16 if ip.version == 4 else 32), strict=False))
 
 
-async def _check_device(
-    runtime: Runtime,
-    user: User,
-    agent: str,
-    properties: str,
-    address: str,
-    fingerprint: str,
-    language: str,
-) -> None:
+@operation(name="check_login_device")
+async def check_login_device(scope: SystemUserScope, user_id: int, body: SealedBody) -> None:
     """Record a login's device, and send an email if it is new.
 
     Clients send a device ID as `fingerprint`. Without one, the user agent and network identify it.
     """
+    runtime, login = scope.runtime, unseal_body(scope.runtime, body, LoginFacts)
+    address, fingerprint, language = login.address, login.fingerprint, login.language
+    (user,) = await runtime.metadata.users([user_id]) or (None,)
+    if user is None or user.is_deleted:
+        return
     learn = OPERATIONS["learn_locale"]
     await dispatch(runtime, learn, SYSTEM, {"user_id": user.id}, ClientLanguage(language=language))
-    system, client = identify_client(agent, properties)
+    system, client = identify_client(login.agent, login.properties)
 
     def device_hash(text: str) -> bytes:
         return keyed_hash(runtime.settings.key, f"device {user.id}", text.encode())[:16]
 
     device = f"id {fingerprint}" if fingerprint else f"{system}|{client}|{_network_prefix(address)}"
-    now = runtime.wall_ms()
-    new = KnownDevice(user_id=user.id, hash=device_hash(device), seen_at_ms=now)
+    new = KnownDevice(user_id=user.id, hash=device_hash(device), seen_at_ms=login.at_ms)
     # Earlier versions identified devices by user agent and address. Match such a row only once.
     old = device_hash(f"{system}|{client}|{address}")
     known_devices = await runtime.metadata.list_known_devices(user.id)
     is_known = any(row.hash in (new.hash, old) for row in known_devices)
     obsolete = [row for row in known_devices if row.hash == old != new.hash]
-    await runtime.write([new], [*obsolete, *known_devices[MAX_KNOWN_DEVICES - 1 :]])
-    to = await confirmed_address(runtime, user.id)
-    if to is None or is_known:
-        return
-    if not await acquire_email_quota(runtime, user.id, "login", to):
+    obsolete += known_devices[MAX_KNOWN_DEVICES - 1 :]
+    if is_known or (to := await _acquire_recipient(scope, "login")) is None:
+        await runtime.write([new], obsolete)
         return
     texts = await texts_for(runtime, user.id, language)
     device = client or system or texts.unknown_device
     if client and system:
         device = texts.device.format(client=client, system=system)
-    date = datetime.fromtimestamp(now // 1000, UTC).strftime(texts.date)
+    date = datetime.fromtimestamp(login.at_ms // 1000, UTC).strftime(texts.date)
     form = texts.login_facts_address if address else texts.login_facts
     facts = truncate_line(form.format(device=device, address=address, date=date), 200)
     url = f"{runtime.settings.origin}/settings/sessions"
-    await enqueue_account_email(
+    email = prepare_account_email(
         runtime, user, to, texts, texts.login, url, hours=DELIVERY_TIMEOUT_HOURS, facts=facts
     )
+    await runtime.write([new, email], obsolete)
+    runtime.email.wakeup.set()
+
+
+async def _acquire_recipient(scope: SystemUserScope, kind: str) -> str | None:
+    """Return the user's confirmed address, unless it is rate limited.
+
+    Retries are exempt. Otherwise, a short outage would use up the limit and drop the warning.
+    """
+    runtime, user_id = scope.runtime, scope.aggregate.id
+    to = await confirmed_address(runtime, user_id) if runtime.email.is_enabled else None
+    if to is None or is_retry(scope) or await acquire_email_quota(runtime, user_id, kind, to):
+        return to
+    return None
 
 
 def security_email_steps(
@@ -104,35 +133,15 @@ def security_email_steps(
 @operation(name="send_security_email")
 async def send_security_email(scope: SystemUserScope, change: str) -> None:
     """Queue the email about a new password or login method."""
-    notify = _notify_password_changed if change == "password" else notify_login_method_added
-    for user in await scope.runtime.metadata.users([scope.aggregate.id]):
-        await notify(scope, user)
-
-
-async def _notify_password_changed(scope: Scope, user: User) -> None:
-    """Tell a user by email that their password was changed."""
-    runtime = scope.runtime
-    to = await confirmed_address(runtime, user.id) if runtime.email.is_enabled else None
-    if to is None or not await acquire_email_quota(runtime, user.id, "password", to):
+    runtime, is_password = scope.runtime, change == "password"
+    if (to := await _acquire_recipient(scope, "password" if is_password else "way in")) is None:
         return
+    (user,) = await runtime.metadata.users([scope.aggregate.id])
     texts = await texts_for(runtime, user.id, accept_language(scope))
-    url = f"{runtime.settings.origin}/forgot"
-    await enqueue_account_email(
-        runtime, user, to, texts, texts.password_changed, url, hours=DELIVERY_TIMEOUT_HOURS
-    )
-
-
-async def notify_login_method_added(scope: Scope, user: User) -> None:
-    """Tell a user by email that their account has a new passkey or a new link to a provider."""
-    runtime = scope.runtime
-    to = await confirmed_address(runtime, user.id) if runtime.email.is_enabled else None
-    if to is None or not await acquire_email_quota(runtime, user.id, "way in", to):
-        return
-    texts = await texts_for(runtime, user.id, accept_language(scope))
-    url = f"{runtime.settings.origin}/settings/security"
-    await enqueue_account_email(
-        runtime, user, to, texts, texts.way_added, url, hours=DELIVERY_TIMEOUT_HOURS
-    )
+    mail = texts.password_changed if is_password else texts.way_added
+    url = runtime.settings.origin + ("/forgot" if is_password else "/settings/security")
+    email = prepare_account_email(runtime, user, to, texts, mail, url, hours=DELIVERY_TIMEOUT_HOURS)
+    await store_email(runtime, email)
 
 
 async def notify_operator_reset(runtime: Runtime, user: User, operator_name: str) -> None:
@@ -143,6 +152,7 @@ async def notify_operator_reset(runtime: Runtime, user: User, operator_name: str
     # No rate limit: an attacker could exhaust it beforehand to suppress this email.
     texts = await texts_for(runtime, user.id)
     mail, url = texts.operator_reset, f"{runtime.settings.origin}/settings/security"
-    await enqueue_account_email(
+    email = prepare_account_email(
         runtime, user, to, texts, mail, url, hours=DELIVERY_TIMEOUT_HOURS, facts=operator_name
     )
+    await store_email(runtime, email)

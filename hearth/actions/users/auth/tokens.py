@@ -3,11 +3,13 @@
 import base64
 import hashlib
 import secrets
+from collections.abc import Sequence
 
 from msgspec.structs import replace
 
 from hearth.core.encryption import keyed_hash
 from hearth.core.errors import ACCOUNT_DISABLED, ApiError
+from hearth.core.outbox import OutboxEntry
 from hearth.core.users.auth.models import ACTIVE, DISABLED
 from hearth.core.users.models import Token, User
 from hearth.core.users.user_agents import identify_client
@@ -15,11 +17,13 @@ from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import Scope
 
 
-async def issue_token(runtime: Runtime, user: User, scope: Scope | None = None) -> str:
+async def issue_token(
+    runtime: Runtime, user: User, scope: Scope | None = None, entries: Sequence[OutboxEntry] = ()
+) -> str:
     """Create and store a token, unless the account is disabled."""
     await require_enabled(runtime, user.id)
     text, row = make_token(runtime, user.id, scope)
-    await runtime.save([row])
+    await runtime.save([row], store_only=entries)
     return text
 
 
