@@ -4,6 +4,7 @@ import asyncio
 import logging
 import socket
 from collections.abc import Awaitable, Callable, Sequence
+from contextlib import suppress
 from functools import partial
 from importlib import import_module
 
@@ -100,9 +101,12 @@ def create_voice_gateway(
         logger.info("voice disabled: the server has no TCP address, and voice.udp is not set")
         return None
     settings = _media_settings(config, address, addresses)
+    bound_early: dict[int, socket.socket] = {}
 
     def bind(number: int) -> socket.socket:
         """Bind the UDP port of process `number`."""
+        if number in bound_early:
+            return bound_early.pop(number)
         port = address[1] + number if address[1] else 0
         try:
             return bind_udp(address[0], port)
@@ -112,6 +116,14 @@ def create_voice_gateway(
             # Another program uses this port. Clients are told the port that is used instead.
             logger.warning("UDP port unavailable port=%d reason=%s", port, error)
             return bind_udp(address[0], 0)
+
+    snapshots = (aggregate.snapshot for aggregate in gateway.runtime.aggregates.values())
+    if not node and any(snapshot and snapshot.voice_states for snapshot in snapshots):
+        # Bots keep playing through a restart. If their last packet hits a closed port, the ICMP
+        # error fails their next send, which is IP discovery, and discord.py never recovers.
+        with suppress(OSError, OverflowError):  # `open_media` tries again, and reports it.
+            for number in range(config.voice.processes or 1):
+                bound_early[number] = bind(number)
 
     async def open_media(listener: MediaListener) -> MediaBackend:
         # The modules are large, and a server without voice calls needs none of them.

@@ -8,7 +8,7 @@ import { Client, GatewayIntentBits } from "discord.js";
 const lines = createInterface({ input: process.stdin })[Symbol.asyncIterator]();
 const { url, token, channel, frames } = JSON.parse((await lines.next()).value);
 const intents = [GatewayIntentBits.Guilds, GatewayIntentBits.GuildVoiceStates];
-const client = new Client({ intents, rest: { api: `${url}/api` } });
+const client = new Client({ intents, rest: url ? { api: `${url}/api` } : {} });
 await Promise.all([once(client, "clientReady"), client.login(token)]);
 
 const { guild } = client.channels.cache.get(channel);

@@ -13,6 +13,7 @@ from typing import Any, Literal, NamedTuple, cast
 
 import av
 
+from hearth.net.bot_relay.tokens import BotToken
 from tests.support.conformance.discord_js import JS, node_binary
 from tests.support.harness import Client
 
@@ -59,24 +60,37 @@ def opus_tone(hertz: int = 440) -> list[bytes]:
 
 @asynccontextmanager
 async def library_bot(
-    library: Library, account: Client, channel_id: int, ca: Path, frames: Sequence[bytes]
+    library: Library,
+    account: Client,
+    channel_id: int,
+    ca: Path,
+    frames: Sequence[bytes],
+    relay: Sequence[str | Path] = (),
 ) -> AsyncGenerator[LibraryBot]:
-    """Start a bot. Voice libraries require TLS, and `ca` is the server's authority."""
+    """Start a bot. Voice libraries require TLS, and `ca` is the server's authority.
+
+    Under the command `relay`, the bot gets no address, CA or real token.
+    """
     command = [Path(sys.executable), Path(__file__).with_name("python_bot.py")]
     if library == "discord.js":
         command = [node_binary(), JS / "voice_bot.mjs"]
+    env = {"NODE_EXTRA_CA_CERTS": str(ca), "SSL_CERT_FILE": str(ca)}
+    url, token = account.server.url, account.token
+    if relay:
+        env, url, token = {"DISCORD_TOKEN": token}, "", BotToken(token).stand_in
     process = await asyncio.create_subprocess_exec(
+        *relay,
         *command,
         stdin=asyncio.subprocess.PIPE,
         stdout=asyncio.subprocess.PIPE,
-        env={**os.environ, "NODE_EXTRA_CA_CERTS": str(ca), "SSL_CERT_FILE": str(ca)},
+        env=os.environ | env,
         limit=1 << 26,
     )
     bot = LibraryBot(account.id, process)
     settings = {
         "name": library,
-        "url": account.server.url,
-        "token": account.token,
+        "url": url,
+        "token": token,
         "channel": str(channel_id),
         "frames": [frame.hex() for frame in frames],
     }

@@ -13,9 +13,10 @@ import yarl
 
 async def main(name: str, url: str, token: str, channel: str, frames: list[str]) -> None:
     library: Any = importlib.import_module(name)
-    library.http.Route.BASE = f"{url}/api/v10"
-    gateway = yarl.URL(url.replace("http", "ws", 1)) / "gateway"
-    library.gateway.DiscordWebSocket.DEFAULT_GATEWAY = gateway
+    if url:
+        library.http.Route.BASE = f"{url}/api/v10"
+        gateway = yarl.URL(url.replace("http", "ws", 1)) / "gateway"
+        library.gateway.DiscordWebSocket.DEFAULT_GATEWAY = gateway
     playlist = cycle(map(bytes.fromhex, frames))
 
     class Loop(library.AudioSource):
