@@ -106,7 +106,7 @@ def run(server: URL, server_ca: bytes, token: BotToken | None, command: tuple[st
         program.forward_signals()
         async with _open_relay(server, server_ca, token, _USE_SIDECAR) as relay:
             status = await program.run(env | await serve_on_loopback(relay, directory, server_ca))
-            relay.report_silence()
+            relay.report_silence(has_failed=status > 0)
             await relay.drain()
             return status
 

@@ -26,6 +26,9 @@ MAX_BUFFERED_BYTES = 1 << 16
 
 DRAIN_S = 1.0
 
+RECONNECT_DELAY_S = 2.0
+"""Paces reconnects during an outage, because libraries resume without a backoff."""
+
 SILENCE_S = 30.0
 """A program that hasn't connected after this long probably bypasses the relay."""
 
@@ -56,14 +59,30 @@ class Relay:
         self._websockets: set[asyncio.Future[Any]] = set()
         asyncio.get_running_loop().call_later(SILENCE_S, self.report_silence)
 
-    def report_silence(self) -> None:
+    def report_silence(self, *, has_failed: bool = False) -> None:
         """Warn if the program hasn't sent a request yet."""
-        if not self._has_request:
-            self._warn_once(f"No request from the program has reached the relay. {self._remedy}")
+        if self._has_request:
+            return
+        if has_failed:
+            self._warn_once("The program failed before its first request. Check its errors first.")
+        self._warn_once(f"No request from the program has reached the relay yet. {self._remedy}")
 
     def _report_missing_gateway(self) -> None:
         if not self._has_gateway:
             self._warn_once(f"No gateway connection has reached the relay. {self._remedy}")
+
+    def _report_unsupported_gateway(self, query: Mapping[str, str]) -> None:
+        """Explain refusals that precede the login, and so never reach the request log."""
+        if query.get("v") in ("6", "7", "8"):
+            self._warn_once(
+                f"The program uses gateway version {query['v']}, but Hearth needs 9 or 10."
+                " Install a newer release of the program."
+            )
+        elif query.get("encoding") == "etf":
+            self._warn_once(
+                "The program asks for ETF, but Hearth's gateway uses JSON."
+                " Node libraries switch to JSON after `npm remove erlpack`."
+            )
 
     def _warn_once(self, text: str) -> None:
         if text not in self._warnings:
@@ -142,14 +161,15 @@ class Relay:
             if not self._has_gateway:
                 self._has_gateway = True
                 logger.info("The program has opened its gateway connection.")
+            self._report_unsupported_gateway(request.query)
         try:
             server = await self._upstream.session.ws_connect(
                 url, headers=_end_to_end(request.headers), max_msg_size=0
             )
         except (aiohttp.ClientError, OSError) as error:
-            # All libraries retry after a network error, but some crash on an HTTP error here.
+            # Some libraries crash on an HTTP error here.
             self._upstream.report_failure(error)
-            return _abort(request)
+            return await _request_resume(request) if path == "/gateway" else _abort(request)
         program = web.WebSocketResponse(compress=False)
         try:
             await program.prepare(request)
@@ -184,6 +204,15 @@ def _abort(request: web.BaseRequest) -> web.Response:
     if request.transport is not None:
         request.transport.abort()
     return web.Response(status=502)
+
+
+async def _request_resume(request: web.BaseRequest) -> web.WebSocketResponse:
+    """Accept and close. After a failed handshake, discord.js drops its session and its calls."""
+    await asyncio.sleep(RECONNECT_DELAY_S)
+    program = web.WebSocketResponse(compress=False)
+    await program.prepare(request)
+    await program.close(code=aiohttp.WSCloseCode.GOING_AWAY)
+    return program
 
 
 async def _open_body(request: web.BaseRequest) -> bytes | aiohttp.StreamReader | None:

@@ -89,6 +89,17 @@ async def test_the_program_never_learns_the_real_token(guild_env, bot, relay):
     await gateway.close()
 
 
+async def test_an_unsupported_gateway_dialect_is_explained(server, bot, capfd):
+    cases = [("v=9&encoding=etf", 4002, "npm remove erlpack"), ("v=6", 4012, "newer release")]
+    with running_relay(server.url, bot.token) as relay:
+        for query, code, remedy in cases:
+            http = relay.client()
+            gateway = Gateway(http, await http.ws_connect(f"wss://gateway.discord.gg/?{query}"))
+            assert await gateway.closed() == code
+            await gateway.close()
+            assert remedy in capfd.readouterr().err
+
+
 async def test_the_owner_sees_whether_an_invisible_bot_is_connected(guild_env, bot):
     async def reports(connected):
         response = await guild_env.ann.get(f"/applications/{bot.id}/bot/status")
@@ -267,7 +278,8 @@ def test_the_servers_certificate_is_verified(tmp_path):
 @pytest.mark.parametrize(
     ("command", "token", "status", "message"),
     [
-        (["sh", "-c", "exit 26"], "", 26, "No request from the program has reached the relay"),
+        (["sh", "-c", "exit 26"], "", 26, "The program failed before its first request"),
+        (["true"], "", 0, "No request from the program has reached the relay"),
         (["no-such-program"], "", 127, "Cannot run no-such-program"),
         (["/opt/jdk/bin/java", "-jar", "bot.jar"], "", 1, "use the Compose sidecar"),
         (["true"], "MTIz.from.discord", 1, "rejected the token"),
