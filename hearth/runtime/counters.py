@@ -33,6 +33,9 @@ logger = logging.getLogger(__name__)
 
 CACHE_GROUP = "counters"
 
+STANDALONE_GROUP = "counts"
+"""One machine's group. After a rollback, it parses every value in `CACHE_GROUP` as JSON."""
+
 SAVE_INTERVAL_S = 0.5
 """Seconds between saves. A crash loses the counts since the last one."""
 
@@ -177,6 +180,7 @@ class PartitionCounters:
     ) -> None:
         self._cache, self._clock, self._led = cache, clock, led
         self._aggregate_id_of = aggregate_id_of
+        self._group = CACHE_GROUP if aggregate_id_of else STANDALONE_GROUP
         tables = counters.by_wire_name()
         names = ("uploads", "slow_mode", "calls") if aggregate_id_of else tables
         self._tables = {name: tables[name] for name in names}
@@ -232,7 +236,7 @@ class PartitionCounters:
 
     async def _load(self) -> None:
         partitions, clock = list(self._unloaded), self._clock
-        values = await self._cache.get(CACHE_GROUP, [b"%d" % number for number in partitions])
+        values = await self._cache.get(self._group, [b"%d" % number for number in partitions])
         for partition, value in zip(partitions, values, strict=True):
             for name, key, count in _decode_rows(value) if value else ():
                 if name in self._tables and partition in self._unloaded:
@@ -252,9 +256,9 @@ class PartitionCounters:
                     self._keys.setdefault(partition, set()).add((name, key))
                     self._unsaved.add(partition)
         if not self._unsaved:  # A no-op write notices an outage.
-            await self._cache.put(CACHE_GROUP, [CacheEntry(b"")])
+            await self._cache.put(self._group, [CacheEntry(b"")])
         while batch := [*islice(self._unsaved, BATCH_SIZE)]:
-            await self._cache.put(CACHE_GROUP, [*map(self._to_entry, batch)])
+            await self._cache.put(self._group, [*map(self._to_entry, batch)])
             self._unsaved.difference_update(batch)
 
     def _partition_of(self, key: CounterKey) -> int:

@@ -127,6 +127,8 @@ async def test_counts_of_an_earlier_version_are_adopted_once(cache: SharedCache)
         assert machine.counters.slow_mode.get((1, 2), 0)[:2] == (amount, 60)
         machine.counters.slow_mode.use((1, 2), 1, 9, 0)
         assert await machine.saved()
+    # After a rollback, that version stops saving if it finds anything but JSON there.
+    assert [value async for page in cache.scan("counters") for value in page] == []
 
 
 async def test_redis_can_neither_read_nor_change_values(valkey: Valkey) -> None:
@@ -149,7 +151,7 @@ async def test_counts_return_to_a_server_that_lost_them(valkey: Valkey) -> None:
         valkey.kill()
         valkey.start()
         await poll_until(machine.saved)
-        assert len(valkey.keys("counters")) == 1
+        assert len(valkey.keys("counts")) == 1
 
 
 @pytest.mark.parametrize("failure", ["killed", "silent", "replica"])
@@ -173,7 +175,7 @@ async def test_a_replica_takes_over(
             machine.counters.uploads.use(2, 1, 1, 0)
             replica.ask("REPLICAOF", "NO", "ONE")
             await poll_until(machine.saved)
-            assert len(replica.keys("counters")) == 2
+            assert len(replica.keys("counts")) == 2
 
 
 @pytest.mark.slow

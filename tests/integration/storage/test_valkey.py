@@ -61,7 +61,7 @@ async def test_counters_survive_a_crash(
     async with open_cache(address(valkey.port), load_secret_key(server.data)) as cache:
 
         async def is_saved() -> bool:
-            stored = b"".join([value async for page in cache.scan("counters") for value in page])
+            stored = b"".join([value async for page in cache.scan("counts") for value in page])
             return all(table in stored for table in (b"slow_mode", b"uploads", b"calls"))
 
         await poll_until(is_saved)
