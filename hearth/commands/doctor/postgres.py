@@ -21,7 +21,8 @@ SELECT current_setting('max_connections')::int
 
 _DENIED_TABLES_SQL = b"""
 SELECT DISTINCT relname FROM pg_class, unnest(ARRAY['SELECT', 'INSERT', 'UPDATE', 'DELETE']) needed
-WHERE relkind = 'r' AND relnamespace = to_regnamespace(quote_ident(current_schema()))
+WHERE (relkind = 'r' OR relkind = 'S' AND needed IN ('SELECT', 'UPDATE'))
+    AND relnamespace = to_regnamespace(quote_ident(current_schema()))
     AND NOT has_table_privilege(oid, needed)
 ORDER BY relname LIMIT 5
 """
@@ -69,7 +70,7 @@ def check_database(address: str | None) -> list[Finding]:
             for problem in find_database_problems(connection, parameters)
         ]
         if denied := ", ".join(name for (name,) in connection.execute(_DENIED_TABLES_SQL)):
-            text = f"The user lacks read or write access to some tables, such as {denied}."
+            text = f"The user lacks read or write access to tables or sequences, such as {denied}."
             remedy = "If Hearth created them, restore its user's ownership and privileges."
             problems.append(Finding("privileges", "warning", text, remedy))
         version = connection.info.server_version // 10_000

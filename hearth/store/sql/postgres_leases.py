@@ -61,7 +61,7 @@ SELECT json_agg(json_build_array(
 _RENEW_SQL = f"""
 WITH change AS (
     UPDATE hearth_leaders SET renewed_at = clock_timestamp(), state = greatest(state, ?1)
-    WHERE id = ?2 AND state < {_REVOKED} AND (state < ?1 OR ?4 = 1)
+    WHERE id = ?2 AND state < {_REVOKED} AND (state < ?1 OR ?4 = 1 OR {LEASE_CLOCK_SQL} IS NULL)
 ), renewal AS MATERIALIZED (
     SELECT setval({LEASE_CLOCK_SQL}, (1000 * extract(epoch FROM clock_timestamp()))::bigint)
     FROM hearth_leaders WHERE id = ?2 AND state < {_REVOKED}

@@ -13,6 +13,7 @@ import msgspec
 import psycopg
 import pytest
 
+from hearth.commands.doctor.postgres import check_database
 from hearth.core.cluster.leases import Generation, LeaseState
 from hearth.core.cluster.reachability import LinkReport
 from hearth.core.ports.errors import DatabaseUnavailableError, StorageOpenError
@@ -274,6 +275,29 @@ async def test_a_renewal_writes_a_row_only_for_earlier_versions(
         await store.leases.renew(holder, LeaseState.READY)
         assert not await store.leases.revoke(holder, 3600)
         assert ([*sql.execute("SELECT ctid FROM hearth_leaders")] != [(row,)]) == has_older_peer
+
+
+async def test_a_lease_outlives_its_sequence(address: str, store: PostgresClusterStore) -> None:
+    holder = await register(store)
+    with psycopg.connect(address, autocommit=True) as sql:
+        [(bits,)] = sql.execute(
+            "UPDATE hearth_leaders SET renewed_at = 'epoch' RETURNING node_bits"
+        )
+        sql.execute(f"DROP SEQUENCE hearth_lease_{bits}")
+    await store.leases.renew(holder, LeaseState.READY)
+    assert not await store.leases.revoke(holder, 3600)
+
+
+async def test_the_doctor_finds_a_lease_that_cannot_be_renewed(
+    address: str, store: PostgresClusterStore
+) -> None:
+    await register(store)
+    name = address.rpartition("/")[2]
+    server().run(f"CREATE ROLE {name} LOGIN PASSWORD 'x'")
+    for objects, is_denied in ("TABLES", True), ("SEQUENCES", False):
+        server().run(f"GRANT ALL ON ALL {objects} IN SCHEMA public TO {name}", name)
+        findings = check_database(f"postgresql://{name}:x@127.0.0.1:{server().port}/{name}")
+        assert ("hearth_lease_" in str(findings)) == is_denied
 
 
 async def test_a_large_cluster_reads_its_leases_in_turn(
