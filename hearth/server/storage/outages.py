@@ -1,10 +1,13 @@
 """Notices when an engine has kept a leader from writing for a while, even if nobody tries."""
 
 import asyncio
+import logging
 from collections import Counter
 from collections.abc import Awaitable, Callable
 
 from hearth.core.ports.errors import DatabaseUnavailableError, StorageFullError
+
+logger = logging.getLogger(__name__)
 
 CHECK_INTERVAL_S = 1.0
 
@@ -12,6 +15,9 @@ MAX_FAILED_CHECKS = 8
 """Checks in a row that make an outage. Unlike elapsed time, they ignore a stall of this process."""
 
 PROBE_INTERVAL_S = 3.0
+
+PROBE_TIMEOUT_S = 10.0
+"""A commit that loses its connection waits for the next one. Only a new probe gets an error."""
 
 
 class OutageMonitor:
@@ -41,8 +47,12 @@ class OutageMonitor:
             await asyncio.sleep(CHECK_INTERVAL_S if is_waiting else PROBE_INTERVAL_S)
             is_waiting = True
             try:
-                await commit()
-            except StorageFullError:
+                await asyncio.wait_for(commit(), PROBE_TIMEOUT_S)
+            except TimeoutError:
+                continue
+            except Exception as error:
+                if not (self.is_database_failing or isinstance(error, StorageFullError)):
+                    logger.exception("database probe failed")
                 self.is_database_failing = True
             else:
                 self.is_database_failing = is_waiting = False

@@ -48,3 +48,24 @@ async def test_an_idle_server_notices_a_hung_database_and_its_return(
         await wait_until(lambda: not monitor.is_database_failing)
         assert reasons_after(monitor, 1) == []
         probing.cancel()
+
+
+@pytest.mark.parametrize("first", ["in doubt", "unexpected error"])
+async def test_no_probe_is_the_last(monkeypatch: pytest.MonkeyPatch, first: str) -> None:
+    for name in "PROBE_INTERVAL_S", "PROBE_TIMEOUT_S", "CHECK_INTERVAL_S":
+        monkeypatch.setattr(outages, name, 0.001)
+    monitor, commits = OutageMonitor(), [asyncio.Future[None]() for _ in range(3)]
+    if first == "unexpected error":
+        commits[0].set_exception(RuntimeError("could not read block 0"))
+    commits[1].set_exception(DatabaseUnavailableError("Too many connections.", 1))
+    commits[2].set_result(None)
+    was_failing: list[bool] = []
+
+    def commit() -> asyncio.Future[None]:
+        was_failing.append(monitor.is_database_failing)
+        return commits[min(len(was_failing), 3) - 1]
+
+    probing = asyncio.create_task(monitor.probe_database(commit))
+    await asyncio.wait_for(wait_until(lambda: len(was_failing) > 3), WAIT_TIMEOUT_S)
+    probing.cancel()
+    assert was_failing[:4] == [False, first != "in doubt", True, False]
