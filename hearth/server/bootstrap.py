@@ -113,6 +113,7 @@ async def open_runtime(
                 _register_cassandra_metrics(metrics, log)
         files = await open_files(config, directory, clock.wall, keep_until)
         blobs, bucket = files.blobs, files.bucket
+        shards.bucket = bucket
         stack.push_async_callback(blobs.close)
         if metrics is not None and bucket is not None:
             register_bucket_metrics(metrics, bucket)

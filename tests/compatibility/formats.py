@@ -131,6 +131,7 @@ from hearth.store.imports.hearth_export import _WithFiles
 from hearth.store.imports.import_folder import _Upload
 from hearth.store.imports.slack.schema import SlackChannel, SlackExportMessage, SlackUser
 from hearth.store.metadata.queries.notifications import _ClientSettings
+from hearth.store.search.download import Download
 from hearth.store.search.tables import IndexChange
 from hearth.store.transfer.file_state import FileTransfer
 from hearth.store.transfer.files import FileCopyState
@@ -265,6 +266,7 @@ FORMATS: dict[str, object] = {
     "rpc_tally": MarkCount,
     "search_aggregate": IndexedAggregate,
     "search_change": IndexChange,
+    "search_download": Download,
     "search_document": SearchDocument,
     "search_embed": _Embed,
     "search_progress": IndexProgress,

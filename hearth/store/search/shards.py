@@ -1,30 +1,39 @@
 """The index files of a partitioned log. Only the recently used ones stay open."""
 
 import asyncio
-import os
 import shutil
 import sqlite3
 import threading
 from collections import defaultdict
-from collections.abc import AsyncGenerator, AsyncIterable, Awaitable, Callable
+from collections.abc import AsyncGenerator, Awaitable, Callable
 from contextlib import asynccontextmanager, closing
 from functools import partial
 from pathlib import Path
 from tempfile import mkdtemp
+from typing import TYPE_CHECKING
 
 from hearth.core.cluster.partitions import partition_of
 from hearth.core.messages.search.index import IndexedAggregate, IndexProgress
+from hearth.core.messages.search.shards import ReadBlob, ShardSnapshot
 from hearth.store.free_space import disk_full_error, free_bytes
+from hearth.store.search.download import Download
 from hearth.store.search.fts import FtsIndex
+
+if TYPE_CHECKING:
+    from hearth.store.files.bucket import S3Bucket
 
 MAX_OPEN_FILES = 16
 """Each takes up to three threads, seven descriptors and 3 MB of memory."""
 
 PART_BYTES = 4 << 20
 
+INLINE_PARTS = 3
+"""Downloading this many costs about as much as opening a shard. A subprocess gets larger ones."""
+
+CONCURRENT_DOWNLOADS = 4
+
 SPLIT_PAGE_SIZE = 2_000
 
-_WRITE_BYTES = 1 << 20
 _CANCEL_STEPS = 500_000
 
 
@@ -37,6 +46,9 @@ class ShardDirectory:
         self._open: dict[int, FtsIndex] = {}
         """Least recently used first."""
         self._is_upgraded, self._upgrade_lock = False, asyncio.Lock()
+        self._downloads = asyncio.Semaphore(CONCURRENT_DOWNLOADS)
+        self.bucket: S3Bucket | None = None
+        """Where a subprocess finds the snapshots."""
         for leftover in path.glob("*.tmp"):
             shutil.rmtree(leftover, ignore_errors=True)
 
@@ -100,19 +112,15 @@ class ShardDirectory:
                     await write(part)
         return totals
 
-    async def restore(self, partition: int, parts: AsyncIterable[bytes]) -> None:
-        async with self._temporary_file() as path:
-            with path.open("wb") as file:
-                batch = bytearray()
-                async for part in parts:
-                    batch += part
-                    if len(batch) >= _WRITE_BYTES:
-                        self._require_space(len(batch))
-                        await asyncio.to_thread(file.write, batch)
-                        batch.clear()
-                await asyncio.to_thread(file.write, batch)
-                file.flush()
-                await asyncio.to_thread(os.fsync, file.fileno())
+    async def restore(
+        self, partition: int, snapshot: ShardSnapshot, key: bytes, read: ReadBlob
+    ) -> None:
+        async with self._downloads, self._temporary_file() as path:
+            self._require_space(len(snapshot.blobs) * PART_BYTES)
+            download = Download(snapshot, key, str(path), self._reserve_bytes)
+            bucket = self.bucket if len(snapshot.blobs) > INLINE_PARTS else None
+            if bucket is None or not await download.run_in_subprocess(bucket):
+                await download.run(read)  # This also reports why a subprocess has failed.
             await self.get(partition).replace_file(path)
 
     async def delete(self, partition: int) -> None:

@@ -20,7 +20,7 @@ from hearth.runtime.cursors import save_cursors
 from hearth.runtime.maintenance import MIN_JOURNAL_AGE_S, check_stores, trim_journal
 from hearth.runtime.runtime import Runtime
 from hearth.server.storage.compaction import finish_pending
-from hearth.store.search import shards
+from hearth.store.search import download, shards
 from hearth.store.search.fts import FtsIndex
 from tests.support.actions.app import ANN, GUILD, HIDDEN, TEXT, AppHarness
 from tests.support.actions.messages import say
@@ -33,7 +33,8 @@ async def app(monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[AppHarness]:
     """A cluster in which the guild's index has a snapshot."""
     monkeypatch.setattr(lifecycle, "MIN_SNAPSHOT_DOCUMENTS", 3)
     monkeypatch.setattr(shards, "PART_BYTES", 20_000)
-    monkeypatch.setattr(snapshots, "_FRAME_BYTES", 5_000)
+    for module in snapshots, download:
+        monkeypatch.setattr(module, "FRAME_BYTES", 5_000)
     monkeypatch.setattr(search, "OPEN_TIMEOUT_S", 60)
     cluster = await AppHarness.build(2)
     for _ in range(5):
@@ -146,6 +147,16 @@ async def test_without_a_usable_snapshot_the_log_is_indexed(
     assert len(await found(app, "old")) == tokenized.count("old") == 5
     await maintain_shards(app.leader)
     assert blobs._values.keys() == {*snapshot(app).blobs}
+
+
+async def test_a_snapshot_that_does_not_fit_is_dropped_unread(app: AppHarness):
+    await app.move(GUILD, app.coordinator)
+    app.leader.search.files._reserve_bytes = 1 << 60
+    app.leader.blobs.read = lambda hash: pytest.fail("the download would fill the disk")
+    for _ in range(2):
+        await maintain_shards(app.leader)
+        app.clock.seconds += lifecycle.MOVE_GRACE_S
+    assert (snapshot(app), app.leader.blobs._values) == (None, {})
 
 
 async def test_a_file_that_is_damaged_while_closed_is_rebuilt(app: AppHarness):

@@ -6,7 +6,11 @@ from contextlib import suppress
 from msgspec.structs import replace
 
 from hearth.actions.messages.indexing import snapshots, steps
-from hearth.core.ports.errors import MessagesUnavailableError, StorageFullError
+from hearth.core.ports.errors import (
+    MessagesUnavailableError,
+    StorageFullError,
+    StorageUnavailableError,
+)
 from hearth.runtime.cursors import led_journals
 from hearth.runtime.partitions import NotLeaderError
 from hearth.runtime.runtime import Runtime
@@ -33,6 +37,7 @@ async def open_shard(runtime: Runtime, shard: Shard, *, can_wait: bool = False) 
     """Start from the local file or the snapshot, whichever leaves less to index.
 
     Unless the caller `can_wait` for the blob store, an outage leaves the local file in place.
+    So does a full disk, or the snapshot would keep its deleted text and journal rows indefinitely.
     """
     files, lookup, journal = runtime.search.files, runtime.log.lookup, shard.journal
     assert files is not None
@@ -51,7 +56,8 @@ async def open_shard(runtime: Runtime, shard: Shard, *, can_wait: bool = False) 
                 try:
                     await snapshots.restore(runtime, shard, snapshot)
                 except StorageFullError as error:
-                    if can_wait or isinstance(error, MessagesUnavailableError):
+                    awaited = StorageUnavailableError if can_wait else MessagesUnavailableError
+                    if isinstance(error, awaited):
                         raise
                     logger.warning("search snapshot skipped partition=%d reason=%s", journal, error)
         shard.progress = None

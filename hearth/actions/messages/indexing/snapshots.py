@@ -13,17 +13,14 @@ from contextlib import suppress
 
 import msgspec
 
-from hearth.core.encryption import NONCE_BYTES, SEAL_OVERHEAD_BYTES, seal, unseal
+from hearth.core.encryption import NONCE_BYTES, SEAL_OVERHEAD_BYTES, seal
 from hearth.core.messages.files.blobs import BlobNotFoundError
-from hearth.core.messages.search.shards import ShardSnapshot
+from hearth.core.messages.search.shards import FRAME_BYTES, ShardSnapshot, frame_purpose
 from hearth.core.ports.errors import StorageUnavailableError
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.state.search import Shard
 
 logger = logging.getLogger(__name__)
-
-_FRAME_BYTES = 64 * 1024
-"""Blobs are encrypted in small frames, because large buffers cost page faults."""
 
 
 async def save(runtime: Runtime, shard: Shard) -> None:
@@ -31,9 +28,9 @@ async def save(runtime: Runtime, shard: Shard) -> None:
     salt, blobs, now_ms = secrets.token_bytes(32), list[bytes](), runtime.wall_ms()
 
     async def encrypt(part: bytes) -> AsyncIterator[bytes]:
-        size = _FRAME_BYTES - SEAL_OVERHEAD_BYTES
+        size = FRAME_BYTES - SEAL_OVERHEAD_BYTES
         for frame, start in enumerate(range(0, len(part), size)):
-            purpose = _purpose(salt, len(blobs), frame, is_last=start + size >= len(part))
+            purpose = frame_purpose(salt, len(blobs), frame, is_last=start + size >= len(part))
             nonce = secrets.token_bytes(NONCE_BYTES)
             yield seal(runtime.settings.key, purpose, part[start : start + size], nonce)
 
@@ -62,35 +59,16 @@ async def publish(runtime: Runtime, shard: Shard, snapshot: ShardSnapshot | None
 
 async def restore(runtime: Runtime, shard: Shard, snapshot: ShardSnapshot) -> None:
     """Replace a shard's file with its snapshot, or delete the snapshot if it is unusable."""
-
-    def decrypt(sealed: bytes, blob: int, frame: int, *, is_last: bool) -> bytes:
-        purpose = _purpose(snapshot.salt, blob, frame, is_last=is_last)
-        if (plaintext := unseal(runtime.settings.key, purpose, sealed)) is None:
-            raise BlobNotFoundError
-        return plaintext
-
-    async def download() -> AsyncIterator[bytes]:
-        for blob, hash in enumerate(snapshot.blobs):
-            pending, frame = b"", 0
-            async for chunk in runtime.blobs.read(hash):
-                pending += chunk
-                while len(pending) > _FRAME_BYTES:
-                    yield decrypt(pending[:_FRAME_BYTES], blob, frame, is_last=False)
-                    pending, frame = pending[_FRAME_BYTES:], frame + 1
-            yield decrypt(pending, blob, frame, is_last=True)
-
     assert runtime.search.files is not None
     if snapshot.row_checksum == await _row_checksum(runtime, shard.journal, snapshot.cursor):
         with suppress(BlobNotFoundError):
-            await runtime.search.files.restore(shard.journal, download())
+            await runtime.search.files.restore(
+                shard.journal, snapshot, runtime.settings.key, runtime.blobs.read
+            )
             logger.info("search snapshot restored partition=%d", shard.journal)
             return
     logger.warning("search snapshot unusable partition=%d", shard.journal)
     await publish(runtime, shard, None)
-
-
-def _purpose(salt: bytes, blob: int, frame: int, *, is_last: bool) -> str:
-    return f"search snapshot {salt.hex()} {blob} {frame} {is_last}"
 
 
 async def _row_checksum(runtime: Runtime, journal: int, n: int) -> int:

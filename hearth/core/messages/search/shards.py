@@ -1,11 +1,16 @@
 """The interface of a partitioned log's search index, and the snapshots of its shards."""
 
-from collections.abc import AsyncIterable, Awaitable, Callable
+from collections.abc import AsyncIterator, Awaitable, Callable
 from typing import Protocol
 
 from msgspec import Struct
 
 from hearth.core.messages.search.index import SearchIndex
+
+FRAME_BYTES = 64 * 1024
+"""Blobs are encrypted in small frames, because large buffers cost page faults."""
+
+ReadBlob = Callable[[bytes], AsyncIterator[bytes]]
 
 
 class ShardSnapshot(Struct, frozen=True):
@@ -19,6 +24,11 @@ class ShardSnapshot(Struct, frozen=True):
     salt: bytes
     """Without it, the blobs cannot be decrypted."""
     blobs: list[bytes]
+
+
+def frame_purpose(salt: bytes, blob: int, frame: int, *, is_last: bool) -> str:
+    """Return the encryption purpose that ties a frame to its position in a snapshot."""
+    return f"search snapshot {salt.hex()} {blob} {frame} {is_last}"
 
 
 class ShardFiles(Protocol):
@@ -42,8 +52,10 @@ class ShardFiles(Protocol):
         """Write a copy without traces of deleted text. Return its cursor and document count."""
         ...
 
-    async def restore(self, partition: int, parts: AsyncIterable[bytes]) -> None:
-        """Replace a file with an exported one. A failure changes nothing."""
+    async def restore(
+        self, partition: int, snapshot: ShardSnapshot, key: bytes, read: ReadBlob
+    ) -> None:
+        """Replace a file with a snapshot, or change nothing. Raises `BlobNotFoundError`."""
         ...
 
     async def delete(self, partition: int) -> None:
