@@ -143,14 +143,14 @@ METRICS = {
         WORKERS, "cluster bus, full load", "leader CPU / own socket", "×"
     ),
     "successor": MetricLabel(WORKERS, "leader is killed", "chat downtime", "s"),
-    **{
-        f"scaleout.{mix}.{key}": MetricLabel(CLUSTER, f"a login with {guilds}", measure, unit)
-        for mix, guilds in (
-            ("replicas", "ten unshared guilds of 500"),
-            ("evening", "the evening's ten guilds, unshared"),
-        )
-        for key, measure, unit in (("memory", "worker memory", "KB"), ("cpu", "worker CPU", "ms"))
-    },
+    "scaleout.replicas.memory": MetricLabel(
+        CLUSTER, "a login with ten unshared guilds of 500", "worker memory", "KB"
+    ),
+    "scaleout.replicas.cpu": MetricLabel(CLUSTER, "the same login", "worker CPU / 107eb605", "×"),
+    "scaleout.evening.memory": MetricLabel(
+        CLUSTER, "a login with the evening's ten guilds, unshared", "worker memory", "KB"
+    ),
+    "scaleout.evening.cpu": MetricLabel(CLUSTER, "the same login", "worker CPU", "ms"),
     "scaleout.search": MetricLabel(
         CLUSTER, "first search after a crash, ten times the history", "leader CPU", "×"
     ),
