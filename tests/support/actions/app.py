@@ -18,6 +18,7 @@ from hearth.core.fingerprints import stored_parts
 from hearth.core.guilds.channels import Channel, ChannelType, Overwrite
 from hearth.core.guilds.members import Member
 from hearth.core.guilds.models import Guild, Snapshot
+from hearth.core.guilds.partial import summarize
 from hearth.core.guilds.roles import Role
 from hearth.core.ids import SnowflakeGenerator
 from hearth.core.messages.files.attachments import Upload
@@ -381,6 +382,8 @@ class AppHarness:
         for key, aggregate in [item for each in self.leaders for item in each.aggregates.items()]:
             if aggregate.snapshot is not None:
                 stored = await self.leader.metadata.load_snapshot(key)
+                if stored is not None and aggregate.snapshot.summary is not None:
+                    stored.summary = summarize(stored.members.values())  # As a successor would.
                 ours = stored_parts(aggregate.snapshot)
                 theirs = [None] * len(ours) if stored is None else stored_parts(stored)
                 found += [pair for pair in zip(ours, theirs, strict=True) if pair[0] != pair[1]]
