@@ -124,6 +124,7 @@ from hearth.store.backups.swap import RecoveryPlan
 from hearth.store.cassandra.bulk.ownership import Filling
 from hearth.store.cassandra.legacy.schema import ReplicaPosition
 from hearth.store.cassandra.tables import StoredBatch
+from hearth.store.files.bucket_location import BucketLocation
 from hearth.store.files.scrub import ScrubState
 from hearth.store.identity import ServerIdentity
 from hearth.store.imports.dce.schema import DceHeader, DceMessage
@@ -267,6 +268,7 @@ FORMATS: dict[str, object] = {
     "search_aggregate": IndexedAggregate,
     "search_change": IndexChange,
     "search_download": Download,
+    "search_download_bucket": BucketLocation,
     "search_document": SearchDocument,
     "search_embed": _Embed,
     "search_progress": IndexProgress,
