@@ -30,7 +30,10 @@ CREATE = {
 }
 """Commands for a first start. No other command can create a data directory."""
 
-WITHOUT_DATA = {"proxy", "backups key", "backups list", "doctor sso"}
+WITHOUT_DATA = {
+    *("proxy", "backups key", "backups list", "doctor sso"),
+    *("bot health", "bot map-ids", "bot relay", "bot run", "bot token"),
+}
 """Commands that never look at a data directory."""
 
 
