@@ -1,6 +1,7 @@
 """A revoked token gets nothing, even through a worker that has yet to hear of it."""
 
 import asyncio
+from contextlib import AsyncExitStack
 
 import msgspec
 import pytest
@@ -9,9 +10,13 @@ from hearth.core.errors import ApiError
 from hearth.net.admin_server import handle_admin_request
 from hearth.net.cluster.bus import subscriber
 from hearth.net.cluster.bus.records import BROADCAST
-from tests.support.harness import wait_until
-from tests.support.integration.bus import with_and_without_valkey
+from hearth.store.broker.valkey import ValkeyBroker
+from hearth.store.cache import connection
+from hearth.store.cache.url import parse_valkey_url
+from tests.support.harness import WAIT_TIMEOUT_S, wait_until
+from tests.support.integration.bus import in_process_cluster, with_and_without_valkey
 from tests.support.integration.gateway import ANN, BOB, TEXT
+from tests.support.services.valkey import Valkey, address
 
 
 @pytest.fixture(autouse=True)
@@ -47,6 +52,29 @@ async def test_the_leader_has_not_heard_of_it_either(cluster, worker, bob, reaso
     await cluster.leader.network.subscriber.sync([BROADCAST])
     worker.client.subscriber._synced_at = 0  # It catches up, but only after authenticating.
     await assert_only_bob_is_rejected(worker)
+
+
+async def test_both_were_left_on_a_fenced_primary(gateway_env, tmp_path, monkeypatch):
+    monkeypatch.setattr(connection, "REQUEST_TIMEOUT_S", WAIT_TIMEOUT_S)
+    async with AsyncExitStack() as stack:
+        old = stack.enter_context(Valkey(tmp_path))
+        new = stack.enter_context(Valkey(tmp_path))
+        left, moved = (
+            ValkeyBroker(parse_valkey_url(address(each.port)), bytes(32)) for each in (old, new)
+        )
+        for broker in left, moved:
+            stack.push_async_callback(broker.close)
+        cluster = await stack.enter_async_context(in_process_cluster(gateway_env, tmp_path, left))
+        worker, revoker = await cluster.add_worker(), cluster.leader_of(BOB)
+        await worker.call("get_channel", BOB, channel_id=TEXT)
+        await worker.catch_up()
+        old.ask("CONFIG", "SET", "min-replicas-to-write", 1)
+        revoker.broker.inner = moved
+        await revoker.call("logout", BOB)
+        await asyncio.sleep(subscriber.REVOCATION_DELAY_S)
+        with pytest.raises(ApiError) as rejected:
+            await worker.call("get_channel", BOB, channel_id=TEXT)
+        assert rejected.value.error.status == 401
 
 
 async def test_an_operator_command_returns_once_it_holds(cluster, worker, bob):
