@@ -60,6 +60,7 @@ CLASSIFIED = {
         imports/claims/erasure: _withdraw_in
         messages/automod_actions: executing_after _execute_action
         messages/bulk_delete: delete_selection
+        oauth/incoming_webhooks: grant_webhook
         oauth/installs: install_in_guild
         operator/account_deletion: delete_user purge_user _revoke_paused _delete_account
         operator/account_deletion: _remove_memberships _anonymize
@@ -111,7 +112,6 @@ CLASSIFIED = {
         imports/claims/admin: steer_imported_author
         imports/claims/invitations: _create_invite greet_imported_author _send_link
         imports/claims/verification: claim_imported_author
-        oauth/incoming_webhooks: grant_webhook
         oauth/tokens: _issue_tokens
         operator/account_recovery: recover_user
         users/auth/login: _complete_second_factor _begin_session

@@ -9,7 +9,7 @@ import msgspec
 from msgspec import Struct
 from msgspec.structs import replace
 
-from hearth.actions.messages.system_messages import find_posted
+from hearth.actions.messages.system_messages import find_posted, step_nonce
 from hearth.core.errors import UNAUTHORIZED, ApiError
 from hearth.core.guilds.audit_log import AuditAction, AuditEntry
 from hearth.core.guilds.audit_log_access import with_entry_channel
@@ -289,10 +289,13 @@ async def _post_alert(scope: GuildScope, pending: PendingAction) -> int:
         content="",
         embeds=msgspec.json.encode([embed]),
     )
-    if is_retry(scope) and (posted_id := await find_posted(scope, draft)):
+    nonce = step_nonce(pending.audit_id)
+    if is_retry(scope) and (posted_id := await find_posted(scope, draft, nonce)):
         return posted_id
     message = replace(draft, id=scope.runtime.make_id())
-    entry = LogEntry(EntryKind.CREATE, message.channel_id, message.id, encode_record(message))
+    entry = LogEntry(
+        EntryKind.CREATE, message.channel_id, message.id, encode_record(message), nonce=nonce
+    )
     await scope.runtime.append(scope.aggregate, entry, MessageCreate(message))
     return message.id
 

@@ -1,5 +1,6 @@
 """Writes system messages, such as "pinned a message" or the record of a call."""
 
+from hashlib import blake2b
 from typing import Any
 
 from msgspec.structs import replace
@@ -38,13 +39,27 @@ def system_message_step(
 @operation(name="post_system_message")
 async def post_system_message(scope: ChannelScope, body: Message) -> None:
     """Post a draft, unless an interrupted attempt did so."""
-    if not (is_retry(scope) and await find_posted(scope, body)):
+    nonce = step_nonce(scope.params["outbox_id"])
+    if not (is_retry(scope) and await find_posted(scope, body, nonce)):
         await load_message_users(scope.runtime, [body])
-        await _append(scope, replace(body, id=scope.runtime.make_id()))
+        await _append(scope, replace(body, id=scope.runtime.make_id()), nonce)
 
 
-async def find_posted(scope: GuildScope, draft: Message) -> int | None:
-    """Return the ID of a later message that equals a draft."""
+def step_nonce(step_id: int | str) -> bytes:
+    """Return the nonce to store with a step's message. It outlives the message's deletion."""
+    return blake2b(f"step/{step_id}".encode(), digest_size=16).digest()
+
+
+async def find_by_step_nonce(scope: GuildScope, nonce: bytes) -> int | None:
+    """Return the ID of a step's message, even by an expired nonce that the log still has."""
+    await scope.runtime.log.preload_nonce(scope.aggregate.id, nonce)
+    return scope.runtime.log.find_nonce(nonce, 0)
+
+
+async def find_posted(scope: GuildScope, draft: Message, nonce: bytes) -> int | None:
+    """Return the ID of the message with a nonce, or else of a later one that equals a draft."""
+    if posted_id := await find_by_step_nonce(scope, nonce):
+        return posted_id
     log, after = scope.runtime.log, draft.id
     while page := decode_messages(await log.page(draft.channel_id, PAGE_SIZE, after=after)):
         for message in page:
@@ -63,6 +78,8 @@ async def write_system_message(scope: ChannelScope, kind: MessageType, **fields:
     return message.id
 
 
-async def _append(scope: ChannelScope, message: Message) -> None:
-    entry = LogEntry(EntryKind.CREATE, message.channel_id, message.id, encode_record(message))
+async def _append(scope: ChannelScope, message: Message, nonce: bytes | None = None) -> None:
+    entry = LogEntry(
+        EntryKind.CREATE, message.channel_id, message.id, encode_record(message), nonce=nonce
+    )
     await scope.runtime.append(scope.aggregate, entry, MessageCreate(message))

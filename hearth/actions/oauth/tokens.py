@@ -11,7 +11,7 @@ from msgspec.structs import replace
 from hearth.actions.bots.request_log import log_failure
 from hearth.actions.oauth.authorize import extend_authorization
 from hearth.actions.oauth.clients import authenticate_client, invalid_client_error, oauth_error
-from hearth.actions.oauth.incoming_webhooks import grant_webhook
+from hearth.actions.oauth.incoming_webhooks import grant_webhook, webhook_step
 from hearth.actions.oauth.installs import install_in_guild, install_step
 from hearth.actions.oauth.openid import create_id_token
 from hearth.core.commits import Entity
@@ -111,7 +111,8 @@ async def _grant_authorization_code(
     steps: list[Step] = []
     if code.installs and code.guild_id is not None:
         steps.append(install_step(code.user_id, code.guild_id, _install_request(code)))
-    # A webhook needs no step: only this response could reveal its token.
+    if code.channel_id is not None:
+        steps.append(webhook_step(runtime, code.user_id, code.channel_id, application.id))
     with runtime.outbox.on_failure(code.user_id, *steps) as entries:
         response = await _issue_tokens(
             runtime, application, code.user_id, code.scopes, code=code, entries=entries
@@ -151,9 +152,7 @@ async def _apply_guild_grants(
         if code.channel_id is not None and response is None:
             await grant_webhook(runtime, caller, code.channel_id, None)
         elif code.channel_id is not None and response is not None:
-            response.webhook = await grant_webhook(
-                runtime, caller, code.channel_id, code.application_id
-            )
+            response.webhook = await grant_webhook(runtime, caller, code.channel_id, entries[-1])
     except ApiError as exc:
         if exc.error.status >= 500:
             raise

@@ -10,7 +10,9 @@ from hearth.actions.messages.render import (
 )
 from hearth.actions.messages.system_messages import (
     draft_system_message,
+    find_by_step_nonce,
     post_system_message,
+    step_nonce,
 )
 from hearth.actions.messages.thread_activity import eligible_thread_members
 from hearth.actions.threads.forum_posts import compose_post, publish_post
@@ -166,9 +168,13 @@ async def announce_thread(scope: ChannelScope, body: Message) -> None:
     log, thread, parent_id = scope.runtime.log, scope.channel, body.channel_id
     notice = replace(body, content=thread.name)
     if not scope.thread.count.starter_id:  # With the thread's ID, the notice carries the thread.
-        if not (is_retry(scope) and await log.fetch([(parent_id, thread.id)])):
+        nonce = step_nonce(thread.id)
+        is_posted = is_retry(scope) and (
+            await find_by_step_nonce(scope, nonce) or await log.fetch([(parent_id, thread.id)])
+        )
+        if not is_posted:
             await load_message_users(scope.runtime, [notice])
-            await _post(scope, replace(notice, id=thread.id, flags=MessageFlag.HAS_THREAD))
+            await _post(scope, replace(notice, id=thread.id, flags=MessageFlag.HAS_THREAD), nonce)
     elif not is_retry(scope) or await log.page(thread.id, 1):  # An empty thread is discarded.
         await set_thread_flag(scope, parent_id, thread.id, has_thread=True)
         newer = await log.count_after(parent_id, thread.id, RECENT_MESSAGE_COUNT)
@@ -176,8 +182,10 @@ async def announce_thread(scope: ChannelScope, body: Message) -> None:
             await post_system_message(scope, notice)
 
 
-async def _post(scope: ChannelScope, message: Message) -> None:
-    entry = LogEntry(EntryKind.CREATE, message.channel_id, message.id, encode_record(message))
+async def _post(scope: ChannelScope, message: Message, nonce: bytes | None = None) -> None:
+    entry = LogEntry(
+        EntryKind.CREATE, message.channel_id, message.id, encode_record(message), nonce=nonce
+    )
     await scope.runtime.append(
         scope.aggregate, entry, MessageCreate(message, get_referenced_message(scope, message))
     )

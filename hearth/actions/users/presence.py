@@ -4,6 +4,7 @@ The gateway publishes its sessions without an operation (`net/gateway/presence`)
 versions report theirs to the leader until a reload has replaced them.
 """
 
+import asyncio
 from collections.abc import Sequence
 from contextlib import suppress
 from functools import partial
@@ -30,7 +31,7 @@ from hearth.core.users.presence import (
 )
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.follow_ups import follow_up
-from hearth.runtime.outbox import Step
+from hearth.runtime.outbox import RETRY_DELAY_S, Step
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import (
     GuildScope,
@@ -133,18 +134,22 @@ def watch_departures(runtime: Runtime) -> None:
 
 
 async def _end_temporary_stays(runtime: Runtime, user_ids: list[int]) -> None:
-    with suppress(DatabaseUnavailableError):
-        for member in await runtime.metadata.temporary_memberships(user_ids):
-            await _request_removal(runtime, member.guild_id, member.user_id)
+    """Wait out a full disk or an outage. A successor runs `remove_temporary_members` instead."""
+    while user_ids:
+        with suppress(ApiError, DatabaseUnavailableError):
+            for member in await runtime.metadata.temporary_memberships(user_ids):
+                await _request_removal(runtime, member.guild_id, member.user_id)
+            return
+        await asyncio.sleep(RETRY_DELAY_S)
+        user_ids = [id for id in user_ids if runtime.partitions.leads(id)]
 
 
 async def _request_removal(runtime: Runtime, guild_id: int, user_id: int) -> None:
     """End a temporary stay through the outbox, because it takes two leaders."""
     scope = SystemScope(runtime, runtime.null_aggregate, SYSTEM, {})
     step = Step("end_temporary_stay", {"guild_id": guild_id, "user_id": user_id})
-    with suppress(ApiError):  # The disk may be full.
-        async with follow_up(scope, step) as entries:
-            await runtime.write(entries)
+    async with follow_up(scope, step) as entries:
+        await runtime.write(entries)
 
 
 async def remove_temporary_members(runtime: Runtime, partitions: PartitionFilter = None) -> None:

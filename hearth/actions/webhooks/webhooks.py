@@ -27,6 +27,7 @@ from hearth.core.errors import (
 from hearth.core.guilds.audit_log import AuditAction
 from hearth.core.guilds.channels import FORUM_TYPES, TEXT_CHANNELS, Channel
 from hearth.core.operations import OPERATIONS, SYSTEM, operation
+from hearth.core.outbox import OutboxEntry
 from hearth.core.patch import FieldChange, diff_fields
 from hearth.core.permissions import P
 from hearth.core.rate_limits import Rate
@@ -70,7 +71,13 @@ async def create_webhook(scope: ChannelScope, body: WebhookCreate) -> WebhookObj
 
 
 async def add_webhook(
-    scope: GuildScope, channel: Channel, body: WebhookCreate, application_id: int | None
+    scope: GuildScope,
+    channel: Channel,
+    body: WebhookCreate,
+    application_id: int | None,
+    *,
+    id: int = 0,
+    finished: Sequence[OutboxEntry] = (),
 ) -> Webhook:
     """Create a webhook on behalf of the caller, who must hold the guild lock.
 
@@ -82,7 +89,7 @@ async def add_webhook(
     if len(scope.snapshot.webhooks) >= MAX_WEBHOOKS_PER_GUILD:
         raise ApiError(MAX_GUILD_WEBHOOKS)
     blank = Webhook(
-        id=runtime.make_id(),
+        id=id or runtime.make_id(),
         guild_id=scope.guild.id,
         channel_id=channel.id,
         name=body.name,
@@ -97,6 +104,7 @@ async def add_webhook(
         webhook = replace(webhook, avatar=images[0].hash)
     await scope.commit(
         save=[webhook],
+        delete=finished,
         store_only=images,
         audit=[webhook_audit(None, webhook)],
         events=[WebhooksUpdate(channel.id)],

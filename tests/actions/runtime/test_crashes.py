@@ -1,6 +1,7 @@
 """A change with several steps completes or leaves nothing, whichever step a crash hits."""
 
 import asyncio
+import re
 from collections import Counter
 from contextlib import suppress
 from math import inf
@@ -11,8 +12,12 @@ from urllib.parse import parse_qsl, urlsplit
 import pytest
 from msgspec.structs import replace
 
+from hearth.actions.imports.claims import erasure
+from hearth.actions.messages import automod_actions
+from hearth.actions.oauth import incoming_webhooks, tokens
 from hearth.actions.users import presence, relationships
 from hearth.actions.users.auth import registration, security_emails
+from hearth.core.cluster.partitions import partition_of
 from hearth.core.errors import SHUTTING_DOWN, ApiError
 from hearth.core.messages.record import decode_record
 from hearth.core.ports.errors import StorageFullError
@@ -20,6 +25,7 @@ from hearth.runtime import dispatch
 from hearth.runtime.follow_ups import POLL_INTERVAL_S, drain_outbox
 from hearth.runtime.outbox import Outbox, Step
 from hearth.runtime.runtime import Runtime
+from hearth.server.jobs import LOG_JOBS
 from hearth.store.sql.database import Database
 from tests.support.actions import accounts
 from tests.support.actions.app import ANN, BOB, GUILD, TEXT, AppHarness, all_rows
@@ -42,11 +48,11 @@ async def only_author(tenant: Tenant) -> int:
     return await tenant.id("author")
 
 
-async def install_code(tenant: Tenant) -> str:
+async def install_code(tenant: Tenant, grant: Request) -> str:
     runtime = tenant.app.leader
     application = await runtime.applications.find(await tenant.id("application"))
     await runtime.save([replace(application, bot_require_code_grant=True)])
-    return dict(parse_qsl(urlsplit((await tenant.send(GRANT))["location"]).query))["code"]
+    return dict(parse_qsl(urlsplit((await tenant.send(grant))["location"]).query))["code"]
 
 
 async def client_secret(tenant: Tenant) -> str:
@@ -57,6 +63,11 @@ GRANT = Request(
     "answer_oauth2_request",
     {"authorize": True, **IN_GUILD},
     query={"client_id": "{application}", "scope": "bot identify", "response_type": "code"},
+)
+WEBHOOK_GRANT = Request(
+    "answer_oauth2_request",
+    {"authorize": True, "webhook_channel_id": "{channel}", **IN_GUILD},
+    query={"client_id": "{application}", "scope": "bot webhook.incoming", "response_type": "code"},
 )
 EXCHANGE = {
     "grant_type": "authorization_code",
@@ -70,7 +81,8 @@ ALL_NAMES = NAMES | {"trigger_metadata": {"keyword_filter": ["u*"]}, "actions": 
 
 KINDS = RECIPES | {
     **ACCOUNT_RECIPES,
-    "install_code": install_code,
+    "install_code": lambda tenant: install_code(tenant, GRANT),
+    "webhook_code": lambda tenant: install_code(tenant, WEBHOOK_GRANT),
     "client_secret": client_secret,
     "flagging": result("create_auto_moderation_rule", CATS | {"actions": [FLAG, TIMEOUT]}),
     "name_rule": result("create_auto_moderation_rule", ALL_NAMES),
@@ -102,6 +114,9 @@ CHANGES = {
     ),
     "grant": GRANT,
     "code exchange": Request("create_oauth2_token", EXCHANGE, by="anonymous"),
+    "webhook exchange": Request(
+        "create_oauth2_token", EXCHANGE | {"code": "{webhook_code}"}, by="anonymous"
+    ),
     "guilds.join": samples("add_guild_member")[0],
     "flagged name": Request("accept_invite", by="outsider", given="name_rule"),
     "flagged message": Request("create_message", {"content": "cat"}, by="member", given="flagging"),
@@ -231,6 +246,43 @@ async def test_a_change_is_all_or_nothing(
     assert not was_killed
 
 
+REPEATABLE = {
+    "recovery": Request("recover_user", {"user": "{user}", "remove": {"password": True}}),
+    "DM": Request("create_dm", {"recipient_id": "{member}"}),
+}
+
+
+@pytest.mark.parametrize("change", REPEATABLE)
+async def test_repeating_a_failed_request_finishes_it(
+    app: AppHarness, monkeypatch: pytest.MonkeyPatch, change: str
+) -> None:
+    switch, request, outcomes = KillSwitch(monkeypatch), REPEATABLE[change], []
+    for steps in range(1, 20):
+        tenant, response = Tenant(app, KINDS), None
+        await tenant.prepare(request)
+        await settle(app)
+        before, _, switch.left = await stored(app), app.take_events(), steps
+        with suppress(ApiError, StorageFullError):
+            response = await tenant.send(request)
+        was_killed, switch.left = switch.left < 0, inf
+        await restart(app)
+        response = response or await tenant.send(request)
+        await settle(app)
+        outcomes.append(Counter((row[0], row in before) for row in before ^ await stored(app)))
+        if change == "DM":
+            assert await tenant.call("list_private_channels") == [response]
+            assert app.take_events() == ["CHANNEL_CREATE"]
+        else:
+            (link,) = response.values()
+            token = re.split("[/#=]", link)[-1]
+            await tenant.call("reset_password", PROOF | {"token": token}, by="anonymous")
+        if not was_killed:
+            break
+    assert steps > 2
+    assert not was_killed
+    assert outcomes == [outcomes[-1]] * steps
+
+
 async def test_a_sign_up_that_loses_the_race_for_its_name_keeps_the_invite(
     app: AppHarness, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -319,6 +371,76 @@ async def test_a_retry_undoes_no_later_change(app: AppHarness, change: str) -> N
     assert await stored(app) == before
 
 
+@pytest.mark.parametrize("change", ["join", "follow", "pin", "thread", "flagged message"])
+async def test_a_retry_reposts_no_deleted_system_message(app: AppHarness, change: str) -> None:
+    tenant = Tenant(app, KINDS)
+    place = {"channel_id": "{target}" if change in ("follow", "flagged message") else "{channel}"}
+    await tenant.prepare(CHANGES[change])
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(Outbox, "finish", Mock())
+        patch.setattr(automod_actions, "_audit_entry", Mock(side_effect=ApiError(SHUTTING_DOWN)))
+        await tenant.send(CHANGES[change])
+        await settle(app)
+    notice, *others = await tenant.call("list_messages", **place)
+    assert notice["type"] != 0
+    await tenant.call("delete_message", by="owner", message_id=notice["id"], **place)
+    await restart(app)
+    assert await tenant.call("list_messages", **place) == others
+    assert await app.leader.metadata.outbox_entries() == []
+
+
+async def test_a_retry_applies_no_lifted_objection(app: AppHarness) -> None:
+    tenant = Tenant(app, KINDS)
+    await interrupt(tenant, CHANGES["objection"], erasure, "withdraw_author")
+    await tenant.call("record_objection", {"id": "{only_author}", "lift": True})
+    before = await stored(app)
+    await restart(app)
+    assert await stored(app) == before
+
+
+async def test_an_objection_lifted_during_its_retry_stays_lifted(
+    app: AppHarness, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    tenant, withdraw, marks = Tenant(app, KINDS), erasure.withdraw_author, []
+    await interrupt(tenant, CHANGES["objection"], erasure, "withdraw_author")
+
+    async def lift_first(runtime: Runtime, author: Any, state: int) -> None:
+        runtime.claims.lock = asyncio.Lock()  # Another leader has its own lock.
+        await erasure.remove_objections(runtime, await tenant.id("only_author"))
+        await withdraw(runtime, author, state)
+        marks.append(author.mark)
+
+    monkeypatch.setattr(erasure, "withdraw_author", lift_first)
+    await restart(app)
+    assert marks
+    assert await app.leader.metadata.get_objections(marks) == {}
+
+
+async def test_an_exchange_returns_the_webhook_of_a_retry_that_overtook_it(
+    app: AppHarness, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    tenant, install = Tenant(app, KINDS), tokens.install_in_guild
+
+    async def take_over(*args: Any) -> None:
+        await restart(app)
+        await install(*args)
+
+    monkeypatch.setattr(tokens, "install_in_guild", take_over)
+    response = await tenant.send(CHANGES["webhook exchange"])
+    (webhook,) = await tenant.call("list_channel_webhooks")
+    assert webhook["id"] == response["webhook"]["id"]
+
+
+async def test_a_revoked_grant_gets_no_webhook(app: AppHarness) -> None:
+    tenant = Tenant(app, KINDS)
+    await interrupt(tenant, CHANGES["webhook exchange"], incoming_webhooks, "add_webhook")
+    grants = await app.leader.metadata.list_authorizations(await tenant.id(WEBHOOK_GRANT.by))
+    assert grants
+    await app.leader.write([], grants)
+    await restart(app)
+    assert await tenant.call("list_channel_webhooks") == []
+
+
 async def test_an_outage_does_not_use_up_the_limit_of_a_security_email(app: AppHarness) -> None:
     tenant = Tenant(app, KINDS)
     await tenant.prepare(CHANGES["password reset"])
@@ -355,9 +477,41 @@ async def test_blocked_text_waits_encrypted_for_its_alert(app: AppHarness) -> No
     assert [alert["text"] for alert in await alerts(app)] == ["secret cat"]
 
 
+async def make_temporary(app: AppHarness, user_id: int) -> None:
+    member = replace((await app.snapshot()).members[user_id], temporary=True)
+    aggregate = await app.leader.load_aggregate(GUILD)
+    async with aggregate.call_state.lock:
+        await app.leader.commit(aggregate, [member], [], [])
+
+
+@pytest.mark.parametrize("does_leader_die", [False, True])
+async def test_a_temporary_stay_ends_although_its_entry_was_not_stored(
+    app: AppHarness, monkeypatch: pytest.MonkeyPatch, does_leader_die: bool
+) -> None:
+    await make_temporary(app, BOB)
+    await settle(app)
+    leader, write, errors = app.leader_of(BOB), Database.write, [StorageFullError("full")]
+
+    def fail_once(*args: Any) -> Any:
+        if errors:
+            raise errors.pop()
+        return write(*args)
+
+    monkeypatch.setattr(Database, "write", fail_once)
+    if does_leader_die:  # Its successor acquires only the user's partition.
+        assert partition_of(BOB) != partition_of(GUILD)
+        (job,) = (job for job in LOG_JOBS if job.name == "temporary-members")
+        with pytest.raises(ApiError):  # The scheduler repeats a job that raises.
+            await job.recover(leader, {partition_of(BOB)})
+        await job.recover(leader, {partition_of(BOB)})
+    else:
+        monkeypatch.setattr(presence, "RETRY_DELAY_S", 0)
+        await asyncio.wait_for(presence._end_temporary_stays(leader, [BOB]), 20)
+    assert BOB not in (await app.snapshot()).members
+
+
 async def test_a_temporary_stay_ends_after_a_leader_was_unreachable(app: AppHarness) -> None:
-    member = replace((await app.snapshot()).members[BOB], temporary=True)
-    await app.leader.commit(await app.leader.load_aggregate(GUILD), [member], [], [])
+    await make_temporary(app, BOB)
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(presence, "dispatch", AsyncMock(side_effect=ApiError(SHUTTING_DOWN)))
         await presence.remove_temporary_members(app.leader)

@@ -255,6 +255,7 @@ INTERNAL = {
     "resume_automod_action",
     "resume_bulk_deletion",
     "resume_install",
+    "resume_webhook_grant",
     "run_ban_sweeps",
     "resync_users",
     "send_security_email",

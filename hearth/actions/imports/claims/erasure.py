@@ -53,10 +53,20 @@ async def withdraw_author_by_hash(scope: GuildLeaderScope, id_hash: str, state: 
     """Withdraw a guild's author, if it has this one. Return whether that changed anything."""
     runtime = scope.runtime
     async with runtime.claims.lock:
+        if await _is_lifted(scope):
+            return False
         authors = await runtime.metadata.get_authors_by_hash(scope.aggregate.id, [id_hash])
         for author in authors:
             await withdraw_author(runtime, author, state)
+        if await _is_lifted(scope):  # The lock doesn't stop another leader from lifting it.
+            await runtime.write([], [Objection(mark=id_hash, state=state)])
     return any(author.state < state for author in authors)
+
+
+async def _is_lifted(scope: GuildLeaderScope) -> bool:
+    """Return whether this step belongs to a global objection that no longer exists."""
+    mark = scope.params.get("objection")
+    return mark is not None and not await scope.runtime.metadata.get_objections([str(mark)])
 
 
 async def _withdraw_in(runtime: Runtime, guild_id: int, id_hash: str, state: int) -> bool:
@@ -81,11 +91,12 @@ async def add_global_objection(runtime: Runtime, foreign_id: int) -> int:
         origins = await runtime.metadata.list_import_origins()
         return {each.guild_id: hash_author_id(key, each.foreign_id, foreign_id) for each in origins}
 
+    objection = Objection(mark=hash_author_id(key, ALL_GUILDS, foreign_id), state=ERASED)
+    params = {"state": ERASED, "objection": objection.mark}
     steps = [
-        Step("withdraw_author", {"guild_id": guild_id, "id_hash": id_hash, "state": ERASED})
+        Step("withdraw_author", {"guild_id": guild_id, "id_hash": id_hash, **params})
         for guild_id, id_hash in (await find_hashes()).items()
     ]
-    objection = Objection(mark=hash_author_id(key, ALL_GUILDS, foreign_id), state=ERASED)
     with runtime.outbox.on_failure(0, *steps) as entries:
         # A running import either sees this row, or has stored its author before the withdrawal.
         await runtime.write([objection, *entries])
