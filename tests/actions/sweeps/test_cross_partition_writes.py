@@ -22,6 +22,7 @@ EXCEPTIONS = {
     "create_dm writes": "Nobody sees a DM until the second write opens it.",
     "login_with_backup_code writes": "A used code without a token equals a lost response.",
     "login_with_totp writes": "A used code without a token equals a lost response.",
+    "register writes": "The second write is the token. Without it, the new member logs in.",
 }
 """Operations that need no outbox entry, with the reason."""
 
