@@ -24,6 +24,9 @@ from hearth.util.tasks import BackgroundTasks
 
 logger = logging.getLogger(__name__)
 
+REPAIRED_GENERATIONS = 32
+"""A recent change in a generation that a cursor has forgotten makes its user identify again."""
+
 HEARTBEAT_INTERVAL_S = 1.0
 
 MAX_STALENESS_S = 3.0
@@ -451,7 +454,7 @@ class Subscriber:
                 for position, entry in (*missed, (after, Entry(0, []))):
                     self._deliver(topic, cursor, position, entry)
                 cursor.start, missed = after, None
-                cursor.repaired = (*cursor.repaired[-3:], generation)
+                cursor.repaired = (*cursor.repaired, generation)[-REPAIRED_GENERATIONS:]
             elif not entries and cursor.position == after:
                 self._skip_to(topic, cursor, target)
             for offset, data in enumerate(entries or (), after.offset + 1):
