@@ -101,6 +101,10 @@ async def resume_bulk_deletion(scope: GuildScope, body: BulkDeletion) -> None:
     """Finish an interrupted deletion in its moderator's name, unless it was undone."""
     if scope.caller.kind != "system":
         raise ApiError(UNAUTHORIZED)
+    is_undoable = body.user_id not in (0, body.selection.author_id)
+    actions = await scope.runtime.metadata.get_moderator_actions(scope.guild.id, [body.action_id])
+    if is_undoable and not actions:
+        return  # It never began, so an undo in the meantime could not have canceled it.
     threads = scope.runtime.archived_threads
     scope.snapshot = await threads.extend_snapshot(scope.snapshot, body.selection.channel_ids)
     scope.caller, scope.reason = Principal(kind="system", user_id=body.user_id), body.reason

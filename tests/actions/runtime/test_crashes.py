@@ -13,7 +13,7 @@ import pytest
 from msgspec.structs import replace
 
 from hearth.actions.imports.claims import erasure
-from hearth.actions.messages import automod_actions
+from hearth.actions.messages import automod_actions, bulk_delete
 from hearth.actions.oauth import incoming_webhooks, tokens
 from hearth.actions.users import presence, relationships
 from hearth.actions.users.auth import registration, security_emails
@@ -337,6 +337,14 @@ async def test_a_repeated_request_is_audited_once(app: AppHarness, change: str) 
     await settle(app)
     await restart(app)
     assert app.take_events().count("GUILD_AUDIT_LOG_ENTRY_CREATE") == 1
+
+
+async def test_a_cleanup_that_an_undo_cannot_see_is_not_resumed(app: AppHarness) -> None:
+    tenant = Tenant(app, KINDS)
+    await interrupt(tenant, CHANGES["cleanup"], bulk_delete, "sweep_channel")
+    before = await tenant.call("list_messages")
+    await restart(app)
+    assert await tenant.call("list_messages") == before != []
 
 
 async def test_a_resumed_cleanup_spares_later_messages(app: AppHarness) -> None:
