@@ -9,7 +9,7 @@ import pytest
 from hypothesis import HealthCheck, settings
 from hypothesis.internal.conjecture import providers
 
-from tests.support import fork_server
+from tests.support import ast_workaround, fork_server
 from tests.support.requirements import missing
 from tests.support.sizes import SOAK
 
@@ -21,6 +21,7 @@ if TYPE_CHECKING:
 pytest.register_assert_rewrite(
     *(f"tests.support.{level}" for level in ("actions", "contract", "e2e", "integration"))
 )
+ast_workaround.enable()
 fork_server.enable()
 # Every server of a test inherits this, whichever way it starts. A test of previews turns them on.
 os.environ["HEARTH_PREVIEWS_ENABLED"] = "false"
