@@ -71,13 +71,15 @@ def _retry(session: pytest.Session, terminal: pytest.TerminalReporter) -> None:
     for category in ("failed", "error"):
         for report in terminal.stats.get(category, ()):
             if report.when != "collect":
-                failures[report.nodeid].append((category, report))
+                # One shared fixture can fail all tests of its file. That is one failure.
+                name = report.fspath if report.when == "setup" else report.nodeid
+                failures[name].append((category, report))
     if len(failures) > MAX_RETRIED_TESTS:
         return
-    for nodeid, reports in failures.items():
-        terminal.write_line(f"\nretrying alone: {nodeid}")
+    for name, reports in failures.items():
+        terminal.write_line(f"\nretrying alone: {name}")
         terminal.flush()
-        done = _run_alone(session.config, nodeid)
+        done = _run_alone(session.config, *(report.nodeid for _, report in reports))
         first = reports[0][1]
         if done.returncode:
             first.sections.append(("Output of the retry", done.stdout + done.stderr))
@@ -90,11 +92,11 @@ def _retry(session: pytest.Session, terminal: pytest.TerminalReporter) -> None:
         session.testsfailed -= len(reports)
 
 
-def _run_alone(config: pytest.Config, nodeid: str) -> subprocess.CompletedProcess[str]:
+def _run_alone(config: pytest.Config, *nodeids: str) -> subprocess.CompletedProcess[str]:
     # Without a folder of its own, each retry would delete the files of an earlier run.
     with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as folder:
         options = "-q", "--tb=short", "--require-programs", f"--basetemp={folder}"
-        command = sys.executable, "-m", "pytest", *options, nodeid
+        command = sys.executable, "-m", "pytest", *options, *dict.fromkeys(nodeids)
         return subprocess.run(command, cwd=config.rootpath, capture_output=True, text=True)
 
 

@@ -84,6 +84,19 @@ def test_a_test_that_passes_alone_is_flaky(tmp_path: Path) -> None:
     assert f"FLAKY {FILE}::test_voice_fails_once" in output
 
 
+def test_the_tests_of_a_failed_fixture_are_retried_together(tmp_path: Path) -> None:
+    source = f"""{SAMPLE}
+@pytest.fixture(scope="module")
+def shared(): test_voice_fails_once()
+
+@pytest.mark.parametrize("case", range(30))
+def test_shared(shared, case): pass
+"""
+    status, output = run(tmp_path, "--retry-alone", "-k", "test_shared", source=source)
+    assert status == 0, output
+    assert output.count("retrying alone") == output.count("FLAKY") == 1
+
+
 def test_a_test_that_fails_twice_fails_the_run(tmp_path: Path) -> None:
     status, output = run(tmp_path, "--tier=slow", "--retry-alone")
     assert status == 1
