@@ -196,10 +196,12 @@ async def test_images_are_shown_without_a_server(
     await asyncio.to_thread(server.start)
     await reader.connected()
     await page.get_by_role("button", name="Settings").click()
+    assert reader.faults == []
     await page.get_by_role("button", name="Log out").click()
     await expect(page.get_by_label("Username", exact=True)).to_be_visible()
     await page.evaluate(GONE)
-    assert reader.faults == []
+    # The logout can overtake a request that is in flight.
+    assert [fault for fault in reader.faults if "status of 401" not in fault] == []
 
 
 ATTACH = """(input, names) => {
