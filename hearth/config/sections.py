@@ -344,6 +344,15 @@ class DiscoveryConfig(Struct, frozen=True, kw_only=True):
     """
 
 
+class ArchiveConfig(Struct, frozen=True, kw_only=True):
+    """Channels that anyone can read on the web."""
+
+    enabled: Boolean = False
+    """Whether communities can publish forums and announcement channels for search engines and
+    readers without an account. Turning this off hides all published channels at once.
+    """
+
+
 class ConsoleConfig(Struct, frozen=True, kw_only=True):
     """The operator's console in the web client."""
 
@@ -891,6 +900,7 @@ class Config(Struct, frozen=True, kw_only=True):
     registration: RegistrationConfig = field(default_factory=RegistrationConfig)
     applications: ApplicationsConfig = field(default_factory=ApplicationsConfig)
     discovery: DiscoveryConfig = field(default_factory=DiscoveryConfig)
+    archive: ArchiveConfig = field(default_factory=ArchiveConfig)
     console: ConsoleConfig = field(default_factory=ConsoleConfig)
     storage: StorageConfig = field(default_factory=StorageConfig)
     backups: BackupsConfig = field(default_factory=BackupsConfig)
@@ -923,6 +933,7 @@ SECTIONS: dict[str, type[Struct]] = {
     "registration": RegistrationConfig,
     "applications": ApplicationsConfig,
     "discovery": DiscoveryConfig,
+    "archive": ArchiveConfig,
     "console": ConsoleConfig,
     "storage": StorageConfig,
     "backups": BackupsConfig,

@@ -39,6 +39,7 @@ EDITABLE_SETTINGS = (
     "limits.scale",
     *_qualify("applications", "creators per_person"),
     "discovery.enabled",
+    "archive.enabled",
     "tls.more_names",
     *_qualify("media", "file_bytes user_bytes_per_hour user_bytes guild_bytes"),
     *_qualify("media", "allowed_types denied_types sticker_packs"),

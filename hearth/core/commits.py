@@ -13,6 +13,7 @@ from hearth.core.bots.interactions.events import EphemeralCreate, EphemeralDelet
 from hearth.core.bots.interactions.models import EphemeralMessage, Interaction
 from hearth.core.bots.request_log import RequestLog
 from hearth.core.cluster.invalidations import RecipientChange, StandingChange, TokenRotation
+from hearth.core.community.archive.models import ArchiveConsent
 from hearth.core.community.models import (
     InviteTargets,
     JoinRequest,
@@ -204,6 +205,7 @@ Entity = (
     | InviteTargets
     | VanityUrl
     | WelcomeSettings
+    | ArchiveConsent
     | OnboardingAnswers
     | JoinRequest
     | Authorization

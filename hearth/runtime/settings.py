@@ -33,6 +33,8 @@ class RuntimeSettings(Struct, kw_only=True):
     """The guilds whose stickers everyone can send."""
     discovery: bool = True
     """Whether users can find and join the guilds that want to be listed."""
+    public_archive: bool = False
+    """Whether published channels can be read on the web."""
     console: bool = True
     """Whether operators can use the console."""
     discord_login: tuple[str, str] | None = None

@@ -26,6 +26,7 @@ def build_runtime_settings(config: Config, key: bytes) -> RuntimeSettings:
         sticker_packs=tuple(map(int, config.media.sticker_packs)),
         discord_login=_discord_login(config),
         discovery=config.discovery.enabled,
+        public_archive=config.archive.enabled,
         console=config.console.enabled,
         data=config.server.data,
         reserve_bytes=config.storage.reserve_bytes,

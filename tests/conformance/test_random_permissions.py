@@ -15,7 +15,9 @@ from typing import NamedTuple
 import discord
 import pytest
 from discord.state import ConnectionState
+from msgspec.structs import replace
 
+from hearth.core.community.archive.rules import public_channel
 from hearth.core.permissions import (
     ALL_PERMISSIONS,
     P,
@@ -435,6 +437,30 @@ def test_the_three_agree_in_random_guilds():
         # Delete reasons that never occur.
         assert [difference.name for difference in DIFFERENCES if not seen[difference.name]] == []
         assert seen["orphans"]
+
+
+def test_an_anonymous_reader_sees_only_published_channels_that_everyone_can_read():
+    nobody, seen = {"id": 0, "roles": [], "out": None}, Counter[bool]()
+    for seed in seeds():
+        spec, rng = random_guild(seed), random.Random(seed)
+        ours = to_snapshot(spec)
+        ours.channels = {
+            id: replace(channel, published=rng.random() < 0.8, nsfw=rng.random() < 0.2)
+            for id, channel in ours.channels.items()
+        }
+        for x in spec["channels"] + spec["threads"]:
+            ruling = ours.channels.get(x["parent"] or x["id"])
+            expected = (
+                ruling is not None
+                and (ruling.published, ruling.nsfw) == (True, False)
+                and ruling.type in (NEWS, FORUM, MEDIA)
+                and x["type"] != PRIVATE_THREAD
+                and {"VIEW_CHANNEL", "READ_MESSAGE_HISTORY"} <= documented(spec, nobody, x)
+            )
+            got = public_channel(ours, ours.channels[x["id"]])
+            assert got is (ruling if expected else None), f"HEARTH_WORLD={seed} in {x['id']}"
+            seen[expected] += 1
+    assert len(seeds()) == 1 or seen[True] > 100
 
 
 def test_ranks_are_those_of_discord_py():

@@ -67,7 +67,7 @@ async def update_guild_widget_settings(
     if not enabled or channel_id is None:
         new = None
     elif old is None or old.channel_id != channel_id:
-        new = _new_invite(scope, _require_invitable_channel(scope, channel_id))
+        new = new_permanent_invite(scope, _require_invitable_channel(scope, channel_id))
     after = replace(
         before, widget_enabled=enabled, widget_channel_id=channel_id, widget_code=new and new.code
     )
@@ -197,7 +197,8 @@ def _require_invitable_channel(scope: GuildScope, channel_id: int) -> Channel:
     return channel
 
 
-def _new_invite(scope: GuildScope, channel: Channel) -> Invite:
+def new_permanent_invite(scope: GuildScope, channel: Channel) -> Invite:
+    """Return an unsaved invite without limits, if the caller may create one."""
     if not scope.permissions_in(channel) & P.CREATE_INSTANT_INVITE:
         raise missing_permissions(P.CREATE_INSTANT_INVITE)
     return Invite(

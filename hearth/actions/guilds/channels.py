@@ -11,6 +11,7 @@ from hearth.actions.messages import dms
 from hearth.actions.messages.files.assets import IMAGE_BODY_BYTES
 from hearth.actions.threads.update import delete_thread, render_current_thread, update_thread
 from hearth.core.commits import Entity
+from hearth.core.community.archive.rules import ARCHIVE_FIELDS
 from hearth.core.errors import (
     CANNOT_DELETE_CHANNEL,
     MAX_CHANNELS,
@@ -480,6 +481,9 @@ def channel_lifecycle_audit(before: Channel | None, after: Channel | None) -> Au
 def update_audits(before: Channel, after: Channel) -> list[AuditDraft]:
     """Return the audit entry for changed fields of a channel, or nothing."""
     changed = [change for change in _audit_changes(before, after) if change.is_changed]
+    changed += [
+        change for change in diff_fields(before, after, ARCHIVE_FIELDS) if change.is_changed
+    ]
     return [AuditDraft(AuditAction.CHANNEL_UPDATE, after.id, changed)] if changed else []
 
 

@@ -11,6 +11,7 @@ from typing import Any
 from msgspec import UNSET
 from msgspec.structs import replace
 
+from hearth.actions.messages.archive import writes_in_public
 from hearth.actions.messages.automod import flag_message, screen_message
 from hearth.actions.messages.components import require_bot_for_components
 from hearth.actions.messages.consumers.unread import catch_up
@@ -203,6 +204,8 @@ def _apply_edit(
         values["flags"] = values.get("flags", before.flags) & ~MessageFlag.LOADING
     elif changes_content:
         values["edited_at_ms"] = scope.runtime.wall_ms()
+    if changes_content and not writes_in_public(scope):
+        values["public"] = None
 
     after = keep_previews(before, replace(before, **values))
     if before.author_id == scope.caller.user_id:

@@ -12,6 +12,7 @@ from collections.abc import Mapping, Sequence
 from msgspec import UNSET, Struct
 from msgspec.structs import replace
 
+from hearth.actions.messages.archive import is_public, writes_in_public
 from hearth.actions.messages.create import write_message
 from hearth.actions.messages.expressions.stickers import resolve_stickers
 from hearth.actions.messages.files.attachments import (
@@ -97,6 +98,7 @@ class ScheduledContent(Struct):
 
     files: PreparedFiles
     stickers: tuple[StickerItem, ...]
+    public: bool = False
 
 
 @operation("GET", PATH, rate=Rate(10, per=10), anywhere=True)
@@ -132,6 +134,7 @@ async def schedule_message(scope: HumanScope, body: ScheduleCreate) -> Scheduled
         _from_form(runtime.make_id(), caller_id, body),
         files=files.files,
         stickers=prepared.stickers,
+        public=prepared.public,
     )
     # One transaction: a crash leaves either the uploads or the scheduled message.
     rows = [replace(item, scheduled_id=message.id) for item in files.rows]
@@ -162,6 +165,8 @@ async def update_scheduled_message(
     message = await _require_pending(scope, scheduled_id)
     if body.content is not UNSET:
         scope.runtime.settings.limits.check_message(scope.caller, body.content, message.content)
+        if message.public and body.content.strip() != message.content:
+            message = replace(message, public=await is_public(scope.runtime, message.channel_id))
         message = replace(message, content=body.content.strip())
         if not (message.content or message.files or message.stickers):
             raise invalid_form(EMPTY_CONTENT_PROBLEM)
@@ -243,6 +248,7 @@ async def check_scheduled(scope: MessageScope, body: ScheduleCreate) -> Schedule
     return ScheduledContent(
         await prepare_attachments(scope, form),
         await resolve_stickers(scope, body.sticker_ids or ()),
+        writes_in_public(scope),
     )
 
 
@@ -341,7 +347,8 @@ async def post_scheduled(scope: MessageScope, body: ScheduledMessage) -> None:
     )
     started = runtime.make_id()
     try:
-        await write_message(scope, form, body.files, key=b"schedule" + body.id.to_bytes(8))
+        key = b"schedule" + body.id.to_bytes(8)
+        await write_message(scope, form, body.files, key=key, may_publish=body.public)
     except ApiError:
         raise
     except Exception:

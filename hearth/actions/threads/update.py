@@ -6,6 +6,7 @@ from typing import Any
 from msgspec import UNSET
 from msgspec.structs import replace
 
+from hearth.actions.messages.archive import writes_in_public
 from hearth.actions.messages.automod import screen_title
 from hearth.actions.messages.consumers.unread import catch_up
 from hearth.actions.messages.copy_sync import sync_copies
@@ -93,6 +94,8 @@ async def update_thread(scope: ChannelScope, body: ChannelPatch) -> ThreadObject
     after = replace(before, **values)
     if "name" in values:
         await screen_title(scope, after)
+        in_public = writes_in_public(scope)
+        after = replace(after, renamed_by=scope.caller.user_id, renamed_in_public=in_public)
     if after.archived and not before.archived:
         after = as_archived(replace(thread, channel=after), now_ms)
     elif "archived" in values or "auto_archive_duration" in values:

@@ -17,6 +17,7 @@ class ServerConfigObject(Struct, kw_only=True):
     direct_gifs: DirectGifsObject | None
     limits: ContentLimits
     identity: ServerIdentity
+    public_archive: bool = False
 
 
 def server_config_object(settings: RuntimeSettings) -> ServerConfigObject:
@@ -26,6 +27,7 @@ def server_config_object(settings: RuntimeSettings) -> ServerConfigObject:
         direct_gifs=settings.direct_gifs,
         limits=settings.limits,
         identity=settings.identity,
+        public_archive=settings.public_archive,
     )
 
 

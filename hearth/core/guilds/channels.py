@@ -134,6 +134,13 @@ class Channel(Struct, frozen=True, gc=False, kw_only=True):
     applied_tags: tuple[int, ...] = ()
     voice_encryption: str | None = None
     """Whether calls are end-to-end encrypted: `off`, `required`, or by default `preferred`."""
+    published: bool = False
+    """Whether a manager wants it in the public archive. `public_channel` says whether it is."""
+    publish_apps: bool = False
+    archive_invite: str | None = None
+    renamed_by: int | None = None
+    """The user who last renamed a thread. The public archive needs their consent."""
+    renamed_in_public: bool = False
 
     @property
     def is_thread(self) -> bool:
@@ -158,6 +165,13 @@ def overwrite_object(overwrite: Overwrite) -> OverwriteObject:
         allow=str(overwrite.allow),
         deny=str(overwrite.deny),
     )
+
+
+class ChannelArchiveObject(Struct, gc=False):
+    """Whether a published channel includes bots and webhooks, and lets readers join."""
+
+    apps: bool
+    invite: bool
 
 
 class ChannelObject(Struct, gc=False, kw_only=True):
@@ -193,6 +207,8 @@ class ChannelObject(Struct, gc=False, kw_only=True):
     """False if links in messages get no previews. Other channels lack the field."""
     voice_encryption: str | UnsetType = UNSET
     """`off` or `required`. Voice channels without the field encrypt calls when possible."""
+    archive: ChannelArchiveObject | UnsetType = UNSET
+    """Present if the channel is published on the web. Clients should tell writers."""
 
 
 _VOICE_TYPES = frozenset({ChannelType.GUILD_VOICE, ChannelType.GUILD_STAGE_VOICE})
@@ -226,6 +242,8 @@ def channel_object(
     rendered.rate_limit_per_user = channel.rate_limit_per_user
     if not channel.link_previews:
         rendered.link_previews = False
+    if channel.published:
+        rendered.archive = ChannelArchiveObject(channel.publish_apps, bool(channel.archive_invite))
     if in_event:
         rendered.member_list_id = member_list_id(visibility_key(channel.overwrites))
     if kind != ChannelType.GUILD_VOICE:

@@ -200,6 +200,8 @@ class Message(Struct, frozen=True, gc=False, cache_hash=True, array_like=True, k
     poll: Poll | None = None
     forward: Forward | None = None
     moves: tuple[AuthorReassignment, ...] | None = None
+    public: bool | None = None
+    """True if it was written, and each time edited, while its channel was on the web."""
 
     @property
     def by_webhook(self) -> bool:

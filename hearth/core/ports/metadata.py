@@ -11,6 +11,7 @@ from msgspec import Struct
 from hearth.core.bots.commands.ports import CommandStore
 from hearth.core.bots.interactions.ports import InteractionStore
 from hearth.core.bots.ports import ApplicationStore
+from hearth.core.community.archive.models import ArchiveStore
 from hearth.core.community.ports import CommunityStore, WelcomeStore
 from hearth.core.guilds.models import Snapshot
 from hearth.core.guilds.ports import GuildStore
@@ -72,6 +73,7 @@ class MetadataStore(
     ReadStateStore,
     WebhookStore,
     WelcomeStore,
+    ArchiveStore,
     Protocol,
 ):
     """All metadata, backed by an SQL database."""

@@ -208,6 +208,15 @@ class UserNoteUpdate(UserEvent):
         return {"id": str(self.other), "note": self.note}
 
 
+@event("ARCHIVE_CONSENT_UPDATE", intent=USERS_ONLY_INTENT, to="user")
+@wire_name("ArchiveConsentUpdate")
+class ArchiveConsentUpdate(UserEvent):
+    """The user's choices for public archives changed. Clients fetch them again."""
+
+    def data(self, context: EventContext) -> Any:
+        return {}
+
+
 @event("USER_GIFS_UPDATE", intent=USERS_ONLY_INTENT, to="user")
 @wire_name("UserGifsUpdate")
 class UserGifsUpdate(UserEvent):

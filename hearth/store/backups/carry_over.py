@@ -192,6 +192,45 @@ def postpone_retention(restored: Path, *newer: str) -> list[str]:
     return [warning, *rules] if rules else []
 
 
+def unpublish_channels(restored: Path, *newer: str) -> list[str]:
+    """Take restored channels off the web, and keep the authors' `newer` choices.
+
+    Deleted messages and old permissions are back, so a manager must decide again. Return the lines
+    that tell the operator, who also gets an alert. Raises OSError.
+    """
+    text = "Restoring older data turned off the public archive of every channel."
+    remedy = (
+        "Ask community managers to repeat recent deletions, have members check their privacy"
+        " settings, and publish again. Then run `hearth admin alert clear public-archive`."
+    )
+    consents = "guild_id, user_id, choice FROM archive_consents"
+    choices: list[Any] = []
+    for source in newer:
+        try:
+            with closing(_open(source)) as new:
+                choices += _select(new, "archive_consents", consents)
+        except sqlite3.DatabaseError as error:
+            _tolerate_corruption(error, "list of archive consents")
+    try:
+        with closing(_open(f"{restored.absolute().as_uri()}?mode=rw")) as sql, sql:
+            if not _columns(sql, "archive_consents"):
+                return []
+            sql.executemany(
+                "REPLACE INTO archive_consents (guild_id, user_id, choice)"
+                " SELECT g.id, u.id, ? FROM guilds g, users u WHERE g.id = ? AND u.id = ?",
+                # If sources disagree, the strictest choice sorts last.
+                sorted((choice, guild_id, user_id) for guild_id, user_id, choice in choices),
+            )
+            if not sql.execute("UPDATE channels SET published = 0 WHERE published = 1").rowcount:
+                return []
+            alert = "public-archive", text, remedy, int(time.time() * 1000)
+            sql.execute("REPLACE INTO alerts VALUES (?, ?, ?, ?, 0)", alert)
+    except sqlite3.DatabaseError as error:
+        _tolerate_corruption(error, "list of published channels")
+        return []
+    return [f"{text} {remedy}"]
+
+
 def _deleted_since(new: sqlite3.Connection, old: sqlite3.Connection) -> list[int]:
     deleted = {*_select(new, "accounts", _DELETED)} - {*_select(old, "accounts", _DELETED)}
     return sorted(id for (id,) in deleted.intersection(_select(old, "users", "id FROM users")))

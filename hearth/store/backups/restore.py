@@ -34,6 +34,7 @@ from hearth.store.backups.carry_over import (
     is_outdated,
     postpone_retention,
     readonly_uri,
+    unpublish_channels,
 )
 from hearth.store.backups.online import count_rows
 from hearth.store.data_directory import POSTGRES_ID_FILE, RESTORE_DIR
@@ -196,6 +197,7 @@ def finalize_restore(
     _verify_counts(stage, manifest)
     deleted = _reapply_deletions(stage, newer)
     retention = postpone_retention(stage / METADATA_FILE, *map(_metadata_uri, newer))
+    retention += unpublish_channels(stage / METADATA_FILE, *map(_metadata_uri, newer))
     if metadata is not None:
         load_into_postgres(stage / METADATA_FILE, stage / POSTGRES_ID_FILE, metadata)
     if messages is not None:

@@ -27,6 +27,7 @@ from hearth.store.backups.carry_over import (
     get_shared_key,
     postpone_retention,
     readonly_uri,
+    unpublish_channels,
 )
 from hearth.store.data_directory import PLAN_FILE, RESTORE_DIR
 from hearth.store.filesystem import fsync_dir, make_private_dirs, sync_filesystem, write_durably
@@ -178,6 +179,7 @@ def commit(data: Path, plan: RecoveryPlan) -> None:
     if key is not None and carry_deletions(*stores, key) is None:
         updated = replace(updated, returned=replace(plan.returned, authors=True))
     postpone_retention(stores[1], *([] if key is None else [stores[0]]))
+    unpublish_channels(stores[1], *([] if key is None else [stores[0]]))
     if updated != plan:
         save_plan(data / STAGING_DIR / PLAN_FILE, updated)
     make_private_dirs(data / STAGING_DIR / _OLD_DIR / UPGRADES_DIR)

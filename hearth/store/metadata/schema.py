@@ -19,6 +19,7 @@ from hearth.store.metadata.queries.applications import (
     APPLICATIONS,
     REQUEST_LOGS,
 )
+from hearth.store.metadata.queries.archive import ARCHIVE_CONSENTS
 from hearth.store.metadata.queries.assets import ASSETS
 from hearth.store.metadata.queries.attachments import ATTACHMENTS, UPLOADS
 from hearth.store.metadata.queries.audit_log import AUDIT_LOG
@@ -128,6 +129,7 @@ TABLES: tuple[Table[Any], ...] = (
     BANS,
     BAN_SWEEPS,
     DEPARTURES,
+    ARCHIVE_CONSENTS,
     AUTOMOD_RULES,
     REPORTS,
     APPEALS,

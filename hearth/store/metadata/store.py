@@ -13,6 +13,7 @@ from hearth.store.metadata import check, schema
 from hearth.store.metadata.queries import consumers, dms, guilds
 from hearth.store.metadata.queries.accounts import AccountQueries, require_other_operator
 from hearth.store.metadata.queries.applications import ApplicationQueries
+from hearth.store.metadata.queries.archive import ArchiveQueries
 from hearth.store.metadata.queries.assets import AssetQueries
 from hearth.store.metadata.queries.attachments import AttachmentQueries
 from hearth.store.metadata.queries.audit_log import AuditQueries
@@ -74,6 +75,7 @@ def _load_snapshots(connection: SqlConnection, keys: list[int]) -> dict[int, Sna
 class SqlMetadataStore(
     AccountQueries,
     ApplicationQueries,
+    ArchiveQueries,
     AssetQueries,
     AttachmentQueries,
     AuditQueries,

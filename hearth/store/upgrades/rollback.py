@@ -29,7 +29,12 @@ from hearth.core.backups.manifest import (
     BackupManifest,
 )
 from hearth.core.ports.errors import StorageFullError, StorageOpenError
-from hearth.store.backups.carry_over import carry_deletions, immutable_uri, postpone_retention
+from hearth.store.backups.carry_over import (
+    carry_deletions,
+    immutable_uri,
+    postpone_retention,
+    unpublish_channels,
+)
 from hearth.store.backups.offline import (
     copy_verified,
     create_offline_backup,
@@ -191,7 +196,7 @@ def _back_up_and_plan(
             older = work_dir / METADATA_FILE
             copy_verified(copier, snapshot / METADATA_FILE, older)
         is_lost = carry_deletions(newer, older, (data / KEY_FILE).read_bytes()) is None
-        retention = postpone_retention(older, newer)
+        retention = postpone_retention(older, newer) + unpublish_channels(older, newer)
         try:
             scratch = data / SCRATCH_DIR / METADATA_FILE
             changes = find_changes(snapshot, work_dir / "kept", upgrade.after, copier, scratch)

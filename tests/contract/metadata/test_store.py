@@ -8,7 +8,7 @@ import pytest
 from msgspec import NODEFAULT, Struct
 from msgspec.structs import fields, replace
 
-from hearth.core.guilds.channels import Overwrite
+from hearth.core.guilds.channels import Channel, Overwrite
 from hearth.core.guilds.members import Member
 from hearth.core.guilds.roles import Role
 from hearth.core.ids import EPOCH_MS, MAX_ID, first_id
@@ -126,6 +126,7 @@ async def test_saving_a_record_again_replaces_it(populated: SqlMetadataStore) ->
         replace(entities.guild_export, status=2, size_bytes=None),
         replace(entities.ban_sweep, newest=2),
         replace(entities.departure, queued=False),
+        replace(entities.archive_consent, choice="none"),
         replace(entities.scheduled_login, login=b"new"),
         *CHANGED_MEMBER_RECORDS,
         *CHANGED_AUTHORS,
@@ -249,6 +250,19 @@ async def test_deleting_a_guild_deletes_its_records(populated: SqlMetadataStore)
         "devices", "device_uses", "visits", "imports", "objections", "erasures", "scheduled_logins",
         "voice_remotes", "outbox", "stream_positions",
     }  # fmt: skip
+
+
+async def test_the_archive_pages_through_posts(populated: SqlMetadataStore) -> None:
+    posts = [
+        Channel(id=id, guild_id=GUILD, type=11, name="", parent_id=CHANNEL) for id in range(1, 6)
+    ]
+    accounts = [Account(user_id=ANN), Account(user_id=BOB, disabled=DELETED)]
+    await populated.commit([*posts, *accounts, replace(entities.ann, bot=False)], [])
+    assert await populated.publishing_guild_ids() == [GUILD]
+    assert await populated.post_ids(CHANNEL, 5, 2) == [4, 3]
+    assert await populated.post_cursors(CHANNEL, 2) == [5, 3]
+    assert await populated.archive_threads(CHANNEL, [1, CATEGORY]) == {1: posts[0]}
+    assert await populated.archive_choices(GUILD, [ANN, BOB, BOT]) == {ANN: "all", BOT: "app"}
 
 
 async def test_deleted_accounts_are_found_among_others(populated: SqlMetadataStore) -> None:

@@ -16,6 +16,7 @@ from hearth.core.bots.commands.models import (
 )
 from hearth.core.bots.interactions.models import EphemeralMessage, Interaction
 from hearth.core.bots.request_log import RequestLog, RequestLogEntry
+from hearth.core.community.archive.models import ArchiveConsent
 from hearth.core.guilds.audit_log import AuditEntry
 from hearth.core.guilds.bans import Ban, BanSweep
 from hearth.core.guilds.channels import Channel, Overwrite
@@ -190,6 +191,11 @@ channel = Channel(
     rtc_region="home",
     video_quality_mode=2,
     voice_encryption="required",
+    published=True,
+    publish_apps=True,
+    archive_invite="readers",
+    renamed_by=ANN,
+    renamed_in_public=True,
     default_auto_archive_duration=60,
     default_thread_rate_limit_per_user=9,
     flags=1 << 15,
@@ -325,6 +331,7 @@ scheduled_message = ScheduledMessage(
     files=(Attachment(id=1012, filename="b.png", size=5, blob=b"\x07\xf7"),),
     stickers=(StickerItem(id=1009, name="wave", format_type=1),),
     pushed=False,
+    public=True,
 )
 emoji = Emoji(
     id=1004,
@@ -448,6 +455,7 @@ harvest = Harvest(
     status=3,
     completed_at_ms=1_760_000_000_010,
 )
+archive_consent = ArchiveConsent(guild_id=GUILD, user_id=ANN, choice="all")
 departure = Departure(
     guild_id=GUILD,
     user_id=BOB,
@@ -590,6 +598,7 @@ ENTITIES: list[Struct] = [
     guild_export,
     ban_sweep,
     departure,
+    archive_consent,
     *MEMBER_RECORDS,
     *AUTHORS,
     *MAIL,
@@ -745,6 +754,11 @@ async def stored_entities(directory: MetadataStore) -> list[Struct]:
     found += await directory.list_access_tokens(ANN, application.id)
     found += await directory.list_integrations(application.id)
     found += await directory.voice_remotes(ANN)
+    found += [
+        ArchiveConsent(guild_id=int(row.guild_id), user_id=ANN, choice=row.choice)
+        for row in await directory.archive_consents(ANN)
+        if row.choice != "new"
+    ]
     found += [*await directory.outbox_entries(), *await directory.stream_positions([ANN])]
     found += [*await directory.list_devices(ANN), *(await directory.get_device_uses(ANN)).values()]
     return [entity for entity in found if entity is not None]

@@ -970,6 +970,11 @@ REST: dict[str, Row] = {
     "get_pending_retention": Row(in_guild(200), P.ADMINISTRATOR),
     "preview_guild_retention": Row(in_guild(200), P.ADMINISTRATOR, RETENTION),
     "set_guild_retention": Row(in_guild(204), P.ADMINISTRATOR, RETENTION),
+    "set_channel_archive": Row(
+        in_guild(204), P.MANAGE_GUILD | P.MANAGE_CHANNELS, {"published": False}, a_channel
+    ),
+    "list_archive_consents": Row(people(200)),
+    "set_archive_consent": Row(people(204) | {"stranger": 10004}, body={"choice": "none"}),
     "get_channel_retention": Row(in_channel(200, 200), prepare=a_channel),
     "preview_channel_retention": Row(in_guild(200), P.ADMINISTRATOR, RETENTION, a_channel),
     "set_channel_retention": Row(in_guild(204), P.ADMINISTRATOR, RETENTION, a_channel),

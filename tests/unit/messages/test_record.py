@@ -115,6 +115,7 @@ WRITTEN = {
     "message-v1-poll.bin": POLLED,
     "message-v1-forward.bin": FORWARDED,
     "message-v1-claimed.bin": CLAIMED,
+    "message-v1-public.bin": structs.replace(PLAIN, public=True),
     # The shortest array of version 1. It has only the fields without a default.
     "message-v1-short.bin": PLAIN,
 }
@@ -133,6 +134,7 @@ TODAY = {
     "message-v1-poll.bin",
     "message-v1-forward.bin",
     "message-v1-claimed.bin",
+    "message-v1-public.bin",
 }
 
 

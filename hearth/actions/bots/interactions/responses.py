@@ -17,6 +17,7 @@ from hearth.actions.bots.interactions.payloads import (
     is_blocked_by_cap,
     is_installed,
 )
+from hearth.actions.messages.archive import writes_in_public
 from hearth.actions.messages.create import compose_message, send_message
 from hearth.actions.messages.delete import remove_message
 from hearth.actions.messages.edit import compose_edit, send_edit
@@ -180,6 +181,7 @@ def compose_loading(scope: InteractionTokenScope, flags: int) -> Message:
         content="",
         flags=MessageFlag.LOADING | flags & MessageFlag.EPHEMERAL,
         via=_build_via(scope),
+        public=writes_in_public(scope) or None,
     )
 
 

@@ -5,6 +5,7 @@ from msgspec.structs import replace
 from hearth.actions.guilds.channels import can_grant, is_required_channel
 from hearth.actions.messages.render import decode_messages
 from hearth.actions.moderation.undo.step import UndoStep
+from hearth.core.community.archive.rules import ARCHIVE_FIELDS, PUBLISH_PERMISSIONS
 from hearth.core.guilds.channels import (
     MAX_CHANNEL_OVERWRITES,
     MAX_CHANNELS_PER_CATEGORY,
@@ -93,8 +94,9 @@ def revert_channel_field(step: UndoStep, effect: FieldChanged) -> None:
     elif (current := get_json_field(channel, field)) == effect.old:
         status = "done"
     else:
+        needs = PUBLISH_PERMISSIONS if field in ARCHIVE_FIELDS else P.MANAGE_CHANNELS
         status = step.get_status(
-            allowed=step.has_permission(P.MANAGE_CHANNELS, id),
+            allowed=step.has_permission(needs, id),
             changed=current != effect.new or step.conflicts_with(conflict_keys(effect)),
             fits=not parent_id or _category_has_room(step, parent_id),
         )

@@ -1,4 +1,4 @@
-"""What an anonymous reader gets. Every field is safe to publish, but none is escaped."""
+"""The views for anonymous readers. Every field is safe to publish, but none is escaped."""
 
 from msgspec import Struct
 

@@ -39,6 +39,8 @@ class ScheduledMessage(Struct, frozen=True, gc=False, kw_only=True):
     files: tuple[Attachment, ...] = ()
     stickers: tuple[StickerItem, ...] = ()
     pushed: bool = True
+    public: bool = False
+    """Whether the channel was on the web when the text was written."""
 
 
 @wire_name("ScheduledLogin")

@@ -9,6 +9,7 @@ import { noteScheduled, scheduled } from "../../src/store/messages/scheduled.ts"
 import { search, setSearch } from "../../src/store/messages/search.ts";
 import { ann, bob, cat, FORUM, GUILD, loadHistory, M1, M2, M3, message, OTHER_GUILD, OTHER_TEXT, ready, receive, TEXT, THREAD, thread, VOICE } from "../support/session.ts";
 import type { Row, Table } from "./table.ts";
+import { consentVersion } from "../../src/store/community/archive.ts";
 
 const history = () => stretches[TEXT]?.ids;
 const loadedChannels = () => Object.keys(stretches);
@@ -188,6 +189,10 @@ export const messageRows: Table = {
       receive("SCHEDULED_MESSAGE_UPDATE", scheduledFor("1", "2071"));
       expect(schedule()).toEqual(["2072"]);
     },
+  },
+  "store/community/archive.ts": {
+    READY: ({ invalidates }) => invalidates(ready(), consentVersion),
+    ARCHIVE_CONSENT_UPDATE: ({ invalidates }) => invalidates({}, consentVersion),
   },
   "store/messages/gifs/library.ts": {
     READY: ({ invalidates }) => invalidates(ready(), libraryVersion),

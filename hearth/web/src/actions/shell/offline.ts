@@ -70,7 +70,7 @@ function world(most: number): string {
     user_guild_settings: Object.values(notifications),
     user_settings: settings,
     // The GIF provider is left out, because the consent may be withdrawn on another device.
-    server_config: { limits: serverConfig().limits },
+    server_config: { limits: serverConfig().limits, public_archive: serverConfig().public_archive },
   });
 }
 

@@ -52,6 +52,10 @@ export type ApplicationObject = { id: string; name: string; owner: UserObject; b
 
 export type ApplicationPatch = { name?: string; bot_public?: boolean; bot_require_code_grant?: boolean; redirect_uris?: Array<string> | null; description?: string | Localized | null; icon?: string | null; cover_image?: string | null; tags?: Array<string> | null; flags?: string | number | null; interactions_endpoint_url?: string | null; custom_install_url?: string | null; install_params?: InstallParams | null; integration_types_config?: { [key: string]: InstallConfig | null } | null; team_id?: string | number | null; type?: number | null; max_participants?: number | null; explicit_content_filter?: number | null; role_connections_verification_url?: string | null; event_webhooks_status?: 1 | 2 | null; event_webhooks_url?: string | null; event_webhooks_types?: Array<string> | null };
 
+export type ArchiveConsentForm = { choice: "none" | "new" | "all" };
+
+export type ArchiveConsentObject = { guild_id: string; guild_name: string; choice: "none" | "new" | "all" };
+
 export type ArrivalObject = { code: string | null; inviter_id: string | null };
 
 export type AttachmentObject = { id: string; filename: string; size: number; url: string; proxy_url: string; content_type?: string; width?: number; height?: number; placeholder?: string; placeholder_version?: number; description?: string; title?: string; duration_secs?: number; waveform?: string; flags?: number };
@@ -132,11 +136,15 @@ export type CatchObject = { user: UserObject; channel_id: string | null; message
 
 export type ChallengeObject = { ticket: string; challenge: string };
 
+export type ChannelArchiveForm = { published: boolean; apps?: boolean; invite?: boolean };
+
+export type ChannelArchiveObject = { apps: boolean; invite: boolean };
+
 export type ChannelChoice = { id: string; name: string };
 
 export type ChannelCreate = { type?: 0 | 2 | 4 | 5 | 13 | 15 | 16 | null; position?: number | null; topic?: string | null; nsfw?: boolean | null; rate_limit_per_user?: number | null; bitrate?: number | null; user_limit?: number | null; parent_id?: string | number | null; permission_overwrites?: Array<OverwriteRequest> | null; rtc_region?: string | null; video_quality_mode?: 1 | 2 | null; default_auto_archive_duration?: 60 | 1440 | 4320 | 10080 | null; default_thread_rate_limit_per_user?: number | null; available_tags?: Array<TagRequest> | null; default_reaction_emoji?: EmojiChoice | null; default_sort_order?: 0 | 1 | null; default_forum_layout?: 0 | 1 | 2 | null; default_tag_setting?: "match_some" | "match_all" | null; link_previews?: boolean | null; voice_encryption?: "off" | "preferred" | "required" | null; name: string };
 
-export type ChannelObject = { id: string; type: number; guild_id: string; name: string; position: number; parent_id: string | null; permission_overwrites: Array<OverwriteObject>; nsfw: boolean; flags: number; topic?: string | null; last_message_id?: string | null; last_pin_timestamp?: string | null; rate_limit_per_user?: number; default_auto_archive_duration?: number; default_thread_rate_limit_per_user?: number; bitrate?: number; user_limit?: number; rtc_region?: string | null; video_quality_mode?: number; available_tags?: Array<TagObject>; default_reaction_emoji?: EmojiChoiceObject | null; default_sort_order?: number | null; default_tag_setting?: string; default_forum_layout?: number; member_list_id?: string; link_previews?: boolean; voice_encryption?: string };
+export type ChannelObject = { id: string; type: number; guild_id: string; name: string; position: number; parent_id: string | null; permission_overwrites: Array<OverwriteObject>; nsfw: boolean; flags: number; topic?: string | null; last_message_id?: string | null; last_pin_timestamp?: string | null; rate_limit_per_user?: number; default_auto_archive_duration?: number; default_thread_rate_limit_per_user?: number; bitrate?: number; user_limit?: number; rtc_region?: string | null; video_quality_mode?: number; available_tags?: Array<TagObject>; default_reaction_emoji?: EmojiChoiceObject | null; default_sort_order?: number | null; default_tag_setting?: string; default_forum_layout?: number; member_list_id?: string; link_previews?: boolean; voice_encryption?: string; archive?: ChannelArchiveObject };
 
 export type ChannelOfNew = { type?: 0 | 2 | 4 | 5 | 13 | 15 | 16 | null; position?: number | null; topic?: string | null; nsfw?: boolean | null; rate_limit_per_user?: number | null; bitrate?: number | null; user_limit?: number | null; parent_id?: string | number | null; permission_overwrites?: Array<OverwriteRequest> | null; rtc_region?: string | null; video_quality_mode?: 1 | 2 | null; default_auto_archive_duration?: 60 | 1440 | 4320 | 10080 | null; default_thread_rate_limit_per_user?: number | null; available_tags?: Array<TagRequest> | null; default_reaction_emoji?: EmojiChoice | null; default_sort_order?: 0 | 1 | null; default_forum_layout?: 0 | 1 | 2 | null; default_tag_setting?: "match_some" | "match_all" | null; link_previews?: boolean | null; voice_encryption?: "off" | "preferred" | "required" | null; name: string; id?: string | number | null; flags?: string | number | null };
 
@@ -832,7 +840,7 @@ export type SendError = { code: number; message: string };
 
 export type Separator = { id?: number | null; spacing?: 1 | 2 | null; divider?: boolean | null; type: 14 };
 
-export type ServerConfigObject = { gif_provider: string | null; direct_gifs: DirectGifsObject | null; limits: ContentLimits; identity: ServerIdentity };
+export type ServerConfigObject = { gif_provider: string | null; direct_gifs: DirectGifsObject | null; limits: ContentLimits; identity: ServerIdentity; public_archive: boolean };
 
 export type ServerIdentity = { name: string; icon: string | null; privacy_url: string | null; terms_url: string | null; legal_notice_url: string | null };
 
@@ -1102,6 +1110,7 @@ export type EventName =
   | "APPEALS_UPDATE"
   | "APPLICATION_COMMAND_AUTOCOMPLETE_RESPONSE"
   | "APPLICATION_COMMAND_PERMISSIONS_UPDATE"
+  | "ARCHIVE_CONSENT_UPDATE"
   | "AUTH_SESSION_CHANGE"
   | "AUTO_MODERATION_ACTION_EXECUTION"
   | "AUTO_MODERATION_RULE_CREATE"

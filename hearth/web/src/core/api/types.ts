@@ -98,6 +98,7 @@ export interface Channel extends ThreadFields {
   rtc_region?: string | null;
   /** False if links in messages get no previews. */
   link_previews?: boolean;
+  archive?: { apps: boolean; invite: boolean };
   /** Maximum people in a voice channel; 0 is no limit. */
   user_limit?: number;
   bitrate?: number;

@@ -21,6 +21,7 @@ import { unmet } from "../moderation/verification.ts";
 import { keptWhileViewing } from "../moderation/viewAs.ts";
 import { ageGate } from "../../i18n/ageGate.ts";
 import { isAgeConfirmed } from "../moderation/ageConfirmation.ts";
+import { serverConfig } from "../shell/serverConfig.ts";
 
 type Told = Channel & { recipients?: User[] };
 
@@ -140,6 +141,13 @@ export function isRestricted(channel: Channel): boolean {
   return ((granted | BigInt(everyone.permissions) & P.ADMINISTRATOR) & (P.VIEW_CHANNEL | P.ADMINISTRATOR)) === 0n;
 }
 
+/** Return a channel, or a thread's parent, if anyone can read it on the web. This mirrors the server's `public_channel`. */
+export function publicChannel(channel: Channel | undefined): Channel | undefined {
+  const root = isThread(channel) ? channels[channel?.parent_id ?? ""] : channel;
+  const world = root?.archive && root.type !== ChannelType.TEXT && !root.nsfw && serverConfig().public_archive && worldOf(root.guild_id as Id);
+  return world && resolve(world, { user: { id: "" }, roles: [], communication_disabled_until: null }, channel as Channel, 0) & P.READ_MESSAGE_HISTORY ? root : undefined;
+}
+
 /** Return whether the person has a permission in a channel. */
 export function may(channel: Channel | undefined, permission: Permission): boolean {
   if (permission === "SEND_MESSAGES" && channel?.thread_metadata?.locked && !may(channel, "MANAGE_THREADS")) return false;
@@ -237,7 +245,7 @@ function checkForum(post: Pick<Channel, "id" | "parent_id">): void {
 
 export function noteChannel(d: Told): void {
   previousIds.delete(d.id);
-  setChannels(d.id, shown(d));
+  setChannels(d.id, { archive: undefined, ...shown(d) });
 }
 
 /** How far the server's count of a thread's messages can be behind. */
@@ -331,7 +339,7 @@ export const reducers: Reducers = {
   },
   CHANNEL_UPDATE(d: Told) {
     // The store merges, and these fields are absent while they have their default.
-    setChannels(d.id, { link_previews: undefined, voice_encryption: undefined, ...shown(d), last_message_id: mergeLast(d) });
+    setChannels(d.id, { archive: undefined, link_previews: undefined, voice_encryption: undefined, ...shown(d), last_message_id: mergeLast(d) });
   },
   THREAD_UPDATE(d: Channel) {
     if (!channels[d.id] || isArchived(channels[d.id]) !== isArchived(d)) checkForum(d);

@@ -8,6 +8,7 @@ import { updateIdentity } from "./identity.ts";
 const DEFAULTS: Omit<ServerConfigObject, "identity"> = {
   gif_provider: null,
   direct_gifs: null,
+  public_archive: false,
   limits: { message_length: 4000, emojis: 250, stickers: 60, sounds: 48 },
 };
 

@@ -11,6 +11,7 @@ import { attempt } from "../../ui/toast.tsx";
 import styles from "../settings/Settings.module.css";
 import { directProvider } from "../../store/messages/gifs/consent.ts";
 import { gifs } from "../../i18n/gifs.ts";
+import { ConsentList } from "../../parts/community/archive/Consent.tsx";
 
 const FRIEND_SOURCES = ["all", "mutual_friends", "mutual_guilds"] as const;
 
@@ -80,6 +81,7 @@ export default function Privacy(): JSX.Element {
           </>
         )}
       </Show>
+      <ConsentList />
       <h2>{text.storage.title}</h2>
       <p class="soft">{text.storage.text}</p>
     </div>

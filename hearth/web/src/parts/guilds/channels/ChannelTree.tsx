@@ -7,7 +7,7 @@ import { isAside, isForum, isThread } from "../../../core/threads/threads.ts";
 import { type Channel, ChannelType, type Id } from "../../../core/api/types.ts";
 import { shell } from "../../../i18n/shell.ts";
 import { threadLinks } from "../../../i18n/threadLinks.ts";
-import { type Branch, channelName, channels, channelTree, isRestricted, isVoice, isWritten, may, mayIn } from "../../../store/guilds/channels.ts";
+import { type Branch, channelName, channels, channelTree, isRestricted, isVoice, isWritten, may, mayIn, publicChannel } from "../../../store/guilds/channels.ts";
 import { guilds } from "../../../store/guilds/guilds.ts";
 import { isHiddenByMute, mutedChannel } from "../../../store/notifications/notify.ts";
 import { isOnScreen, place, setPane } from "../../../store/shell/place.ts";
@@ -40,6 +40,7 @@ const EventsEntry = lazy(() => import("../../community/events/EventsEntry.tsx"))
 const text = shell.channels;
 
 export function channelIcon(channel: Channel): IconName {
+  if (publicChannel(channel)) return "globe";
   if (guilds[channel.guild_id ?? ""]?.rules_channel_id === channel.id) return "rules";
   if (channel.type === ChannelType.STAGE) return "stage";
   if (isVoice(channel)) return "volume";

@@ -25,6 +25,9 @@ import { draftOf } from "../../shell/drafts.ts";
 import { EditorField } from "../../messages/editor/EditorField.tsx";
 import { askToDeleteChannel } from "../../shell/questions.ts";
 import { createResource } from "../../../ui/loading/resource.ts";
+import { archive } from "../../../i18n/archive.ts";
+import { serverConfig } from "../../../store/shell/serverConfig.ts";
+import { ArchiveSettings } from "../../community/archive/ArchiveSettings.tsx";
 
 const Overwrites = lazy(() => import("./Overwrites.tsx"));
 const RetentionEditor = lazy(() => import("../../moderation/retention/RetentionEditor.tsx"));
@@ -34,7 +37,7 @@ const WebhookList = lazy(() => import("../../webhooks/WebhookList.tsx"));
 
 const text = dialogs.channel;
 
-type Tab = "overview" | "threads" | "permissions" | "webhooks" | "followers" | "retention";
+type Tab = "overview" | "threads" | "permissions" | "webhooks" | "followers" | "retention" | "archive";
 
 export default function EditChannel(props: { channelId: Id; onClose: () => void }): JSX.Element {
   const channel = () => channels[props.channelId];
@@ -76,7 +79,9 @@ export default function EditChannel(props: { channelId: Id; onClose: () => void 
     if (hasWebhooks() && channel()?.type === ChannelType.ANNOUNCEMENT) hooks.push(["followers", copies.followers.title]);
     const threads: [Tab, string][] = manage() && (forum() || hasThreads(channel())) ? [["threads", forum() ? forums.posts : threadLinks.list]] : [];
     const retention: [Tab, string][] = !category() && may(channel(), "ADMINISTRATOR") ? [["retention", channelSettings.retention]] : [];
-    return [["overview", text.overview], ...threads, ["permissions", text.permissions], ...hooks, ...retention];
+    const isPublishable = channel()?.archive || (serverConfig().public_archive && (forum() || channel()?.type === ChannelType.ANNOUNCEMENT));
+    const publishing: [Tab, string][] = isPublishable && manage() && may(channel(), "MANAGE_GUILD") ? [["archive", archive.title]] : [];
+    return [["overview", text.overview], ...threads, ["permissions", text.permissions], ...hooks, ...retention, ...publishing];
   };
   /** Send only what was changed here: somebody else may have changed the rest. */
   const apply = async () => {
@@ -144,6 +149,9 @@ export default function EditChannel(props: { channelId: Id; onClose: () => void 
               </Show>
               <Show when={tab() === "retention"}>
                 <RetentionEditor target={retentionOf("channel", props.channelId)} />
+              </Show>
+              <Show when={tab() === "archive"}>
+                <ArchiveSettings channel={one()} />
               </Show>
               <Show when={tab() === "followers"}>
                 <FollowerList channelId={props.channelId} />

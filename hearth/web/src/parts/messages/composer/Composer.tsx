@@ -43,15 +43,16 @@ import { isPanelActive, registerComposer } from "./active.ts";
 import { lastEditable, runAction } from "./builtins.ts";
 import styles from "./Composer.module.css";
 import { DropFiles } from "./DropFiles.tsx";
-import { Replying } from "./Replying.tsx";
-import { SlowMode } from "./SlowMode.tsx";
 import { typeAnywhere } from "./typeAnywhere.ts";
 import { Typing } from "./Typing.tsx";
 import { maxMessageLength } from "../../../store/shell/serverConfig.ts";
 import { later } from "../../bots/AnswerHosts.tsx";
+import { PublicNotice } from "../../community/archive/PublicNotice.tsx";
 
 const loadCommands = () => import("../../bots/commands/Commands.tsx");
 const Closed = later(async () => ({ default: (await import("./Closed.tsx")).Closed }));
+const Replying = later(async () => ({ default: (await import("./Replying.tsx")).Replying }));
+const SlowMode = later(async () => ({ default: (await import("./SlowMode.tsx")).SlowMode }));
 const Commands = lazy(loadCommands);
 const Recorder = lazy(() => import("./Recorder.tsx"));
 const loadScheduledLine = () => import("./ScheduledLine.tsx");
@@ -226,6 +227,7 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
 
   return (
     <div class={styles.composer} onMouseDown={keepFocus}>
+      <PublicNotice channel={props.channel} />
       <Show when={reply()}>
         <Replying guildId={guildId()} channelId={id} />
       </Show>
@@ -362,7 +364,9 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
             <ScheduledLine channelId={id} />
           </Suspense>
         </Show>
-        <SlowMode channelId={id} />
+        <Show when={props.channel.rate_limit_per_user}>
+          <SlowMode channelId={id} />
+        </Show>
       </div>
       <DropFiles channel={label()} inPanel={inPanel} onFiles={(files) => add([...files])} />
     </div>

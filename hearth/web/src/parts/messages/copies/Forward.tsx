@@ -1,5 +1,5 @@
 // Asks where a message is to be forwarded, and sends it there with a comment.
-import { createSignal, type JSX, Show } from "solid-js";
+import { createSignal, For, type JSX, Show } from "solid-js";
 import { forward } from "../../../actions/messages/copies.ts";
 import { send } from "../../../actions/messages/send.ts";
 import { parseMessage } from "../../../core/messages/editor/shorthand.ts";
@@ -21,6 +21,7 @@ import { MessagePreview } from "../markup/Markdown.tsx";
 import { Places } from "../share/Places.tsx";
 import styles from "../share/Share.module.css";
 import { maxMessageLength } from "../../../store/shell/serverConfig.ts";
+import { PublicNotice } from "../../community/archive/PublicNotice.tsx";
 
 const text = copies.forward;
 
@@ -77,6 +78,7 @@ export default function Forward(props: { message: Message; onClose: () => void }
         </p>
       </div>
       <Places files={(message.message_snapshots?.[0]?.message ?? message).attachments.length > 0} chosen={ids()} onChoose={toggle} />
+      <For each={chosen()}>{(channel) => <PublicNotice channel={channel} />}</For>
       <EditorField
         ref={(model) => (editor = model)}
         label={text.comment}

@@ -32,6 +32,7 @@ import styles from "./Scheduled.module.css";
 import { maxMessageLength } from "../../../store/shell/serverConfig.ts";
 import { createResource } from "../../../ui/loading/resource.ts";
 import { LoadError } from "../../../ui/loading/LoadError.tsx";
+import { PublicNotice } from "../../community/archive/PublicNotice.tsx";
 
 /** Return a time as a field for date and time has it: local, without a zone. */
 function fieldTime(ms: number): string {
@@ -142,6 +143,7 @@ function Edit(props: { one: ScheduledMessage; onDone: () => void }): JSX.Element
   };
   return (
     <div class={styles.edit}>
+      <PublicNotice channel={channels[props.one.channel_id]} />
       <EditorField
         ref={(model) => (editor = model)}
         label={text.text}

@@ -24,6 +24,7 @@ import { openThread } from "../navigation.ts";
 import styles from "./Forum.module.css";
 import { existing, PostTags, requiresTag } from "./Tags.tsx";
 import { maxMessageLength } from "../../../store/shell/serverConfig.ts";
+import { PublicNotice } from "../../community/archive/PublicNotice.tsx";
 
 const text = forums.new;
 
@@ -69,6 +70,7 @@ export function NewPost(props: { forum: Channel; title: Draft; onClose: () => vo
       onKeyDown={(event) => event.key === "Enter" && (event.ctrlKey || event.metaKey) && form.requestSubmit()}
       onPaste={(event) => attachPaste(event, forum)}
     >
+      <PublicNotice channel={forum} />
       <TextField label={threads.post.name} dir="auto" maxlength="100" autocomplete="off" value={title()} onInput={(event) => title.set(event.currentTarget.value)} />
       <EditorField
         label={text.text}

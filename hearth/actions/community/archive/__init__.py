@@ -1,0 +1,1 @@
+"""The public archive: channels that anyone can read on the web."""

@@ -1,0 +1,83 @@
+"""SQL for the public archive."""
+
+from collections.abc import Collection
+
+from hearth.core.community.archive.models import ArchiveConsent, ArchiveConsentObject
+from hearth.core.guilds.channels import Channel
+from hearth.core.users.auth.models import ACTIVE
+from hearth.store.metadata.base import BaseQueries
+from hearth.store.metadata.queries.channels import CHANNELS, IS_DELETED
+from hearth.store.metadata.queries.sanctions import suspended_condition
+from hearth.store.metadata.tables import Table
+from hearth.store.sql.database import SqlConnection
+
+ARCHIVE_CONSENTS = Table(
+    ArchiveConsent, "archive_consents", ["guild_id", "user_id"], parents=[("guilds", "guild_id")]
+)
+
+_CHOICES = f"""
+FROM users u
+LEFT JOIN accounts a ON a.user_id = u.id
+LEFT JOIN archive_consents c ON c.user_id = u.id AND c.guild_id = ?
+WHERE coalesce(a.disabled, {ACTIVE}) = {ACTIVE} AND (u.bot = 0 OR NOT {suspended_condition("u.id")})
+"""
+
+_CONSENTS = """
+SELECT g.id, g.name, coalesce(c.choice, 'new') FROM guilds g
+LEFT JOIN archive_consents c ON c.guild_id = g.id AND c.user_id = ?
+WHERE g.id IN (
+    SELECT guild_id FROM members WHERE user_id = ?
+    UNION SELECT guild_id FROM departures WHERE user_id = ?
+) AND (c.choice IS NOT NULL OR g.id IN (SELECT guild_id FROM channels WHERE published = 1))
+ORDER BY g.id
+"""
+
+_POSTS = "FROM channels WHERE parent_id = ? AND type = 11"
+
+# Skipping through the index is much cheaper than numbering every row.
+_CURSORS = f"""
+WITH RECURSIVE pages (first_id) AS (
+    SELECT CAST(0 AS BIGINT) UNION ALL
+    SELECT (SELECT id {_POSTS} AND id >= first_id ORDER BY id LIMIT 1 OFFSET ?)
+    FROM pages WHERE first_id IS NOT NULL
+) SELECT first_id FROM pages WHERE first_id > 0 ORDER BY first_id DESC
+"""  # noqa: S608
+
+
+class ArchiveQueries(BaseQueries):
+    """Queries for the public archive."""
+
+    async def publishing_guild_ids(self) -> list[int]:
+        source = "FROM channels WHERE published = 1 GROUP BY guild_id ORDER BY guild_id"
+        return await self._ids("guild_id", source)
+
+    async def archive_choices(self, guild_id: int, user_ids: Collection[int]) -> dict[int, str]:
+        def read(connection: SqlConnection) -> dict[int, str]:
+            condition, ids = connection.in_condition("u.id", list(user_ids))
+            source = f"{_CHOICES} AND {condition}"
+            rows = connection.bulk(["u.id", "u.bot", "c.choice"], source, (guild_id, ids))
+            return {id: "app" if bot else choice or "new" for id, bot, choice in rows}
+
+        return await self._database.read(read)
+
+    async def archive_consents(self, user_id: int) -> list[ArchiveConsentObject]:
+        rows = await self._database.read(lambda c: c.all(_CONSENTS, [user_id] * 3))
+        return [ArchiveConsentObject(str(id), name, choice) for id, name, choice in rows]
+
+    async def archive_threads(self, parent_id: int, ids: Collection[int]) -> dict[int, Channel]:
+        def read(connection: SqlConnection) -> list[Channel]:
+            condition, wanted = connection.in_condition("id", list(ids))
+            # The plus keeps SQLite from walking through all posts of the forum.
+            rest = f"WHERE {condition} AND +parent_id = ? AND type IN (10, 11) AND NOT {IS_DELETED}"
+            return CHANNELS.many(connection, rest, (wanted, parent_id))
+
+        return {thread.id: thread for thread in await self._database.read(read)}
+
+    async def post_ids(self, forum_id: int, before: int, limit: int) -> list[int]:
+        source = f"{_POSTS} AND id < ? AND NOT {IS_DELETED} ORDER BY id DESC LIMIT ?"
+        return await self._ids("id", source, forum_id, before, limit)
+
+    async def post_cursors(self, forum_id: int, step: int) -> list[int]:
+        return [
+            id for (id,) in await self._database.read(lambda c: c.all(_CURSORS, (forum_id, step)))
+        ]

@@ -1,0 +1,45 @@
+// The user's choice of which messages each community may show on the web.
+import { createMemo, Index, type JSX, Show } from "solid-js";
+import { listConsents, setConsent } from "../../../actions/community/archive.ts";
+import type { ArchiveConsentObject } from "../../../core/api/schema.ts";
+import { archive as text } from "../../../i18n/archive.ts";
+import { consentVersion } from "../../../store/community/archive.ts";
+import { channels } from "../../../store/guilds/channels.ts";
+import { SelectField } from "../../../ui/Field.tsx";
+import { loaded } from "../../../ui/loaded.ts";
+import { createResource } from "../../../ui/loading/resource.ts";
+import { attempt } from "../../../ui/toast.tsx";
+
+/** Load the choices, and follow changes to them and to the set of published channels. */
+export function createConsents(): () => ArchiveConsentObject[] {
+  const version = createMemo(() => `${consentVersion()}/${Object.values(channels).filter((channel) => channel.archive).length}`);
+  const [consents] = createResource(version, listConsents);
+  return () => loaded(consents) ?? [];
+}
+
+export function ConsentField(props: { label: string; consent: ArchiveConsentObject }): JSX.Element {
+  const save = async (select: HTMLSelectElement) => {
+    // A failed opt-out must not look saved.
+    if (!(await attempt(() => setConsent(props.consent.guild_id, select.value)))) select.value = props.consent.choice;
+  };
+  return (
+    <SelectField
+      label={props.label}
+      hint={props.consent.choice === "all" ? text.allHint : undefined}
+      options={Object.entries(text.choices)}
+      value={props.consent.choice}
+      onChange={(event) => void save(event.currentTarget)}
+    />
+  );
+}
+
+export function ConsentList(): JSX.Element {
+  const consents = createConsents();
+  return (
+    <Show when={consents().length}>
+      <h2>{text.title}</h2>
+      <p class="soft">{text.choiceHint}</p>
+      <Index each={consents()}>{(consent) => <ConsentField label={consent().guild_name} consent={consent()} />}</Index>
+    </Show>
+  );
+}

@@ -1,0 +1,46 @@
+"""Publishing a channel, and the notice and choices that writers get."""
+
+from playwright.async_api import expect
+
+from tests.support.e2e.accessibility import Inspector
+from tests.support.e2e.browser import WebUser
+
+
+async def test_writers_see_that_a_channel_is_public(server, browser, clients):
+    server.admin_call("change_server_settings", {"values": {"archive.enabled": True}})
+    api = clients("ann")
+    guild = (await api.get("/users/@me/guilds")).body[0]["id"]
+    forum = (await api.post(f"/guilds/{guild}/channels", {"name": "help", "type": 15})).body["id"]
+    ann, inspector = await WebUser.open(browser, server, "ann"), Inspector()
+    page, notice = ann.page, ann.page.get_by_role("note")
+    await page.goto(f"{server.url}/channels/{guild}/{forum}")
+    await page.get_by_role("link", name="help").click(button="right")
+    await page.get_by_role("menuitem", name="Edit channel").click()
+    await page.get_by_role("radio", name="Public archive").check(force=True)
+    await page.get_by_role("switch", name="Publish on the web").check()
+    await page.get_by_role("button", name="Save").click()
+    await expect(page.get_by_label("Public link")).to_have_value(f"{server.url}/archive/{forum}")
+    await inspector.look(page, "settings")
+    await page.keyboard.press("Escape")
+    await page.get_by_role("button", name="New post").first.click()
+    await expect(notice).to_contain_text("Anyone can read")
+    await inspector.look(page, "post")
+
+    body = {"name": "Why?", "message": {"content": "Tell me"}}
+    post = (await api.post(f"/channels/{forum}/threads", body)).body["id"]
+    await page.goto(f"{server.url}/channels/{guild}/{post}")
+    await notice.get_by_role("button", name="Change").click()
+    await page.get_by_label("Show on the web").select_option("none")
+    await expect(notice).to_contain_text("Your messages are hidden")
+    await inspector.look(page, "notice")
+    await api.put(f"/users/@me/archive-consents/{guild}", {"choice": "all"})
+    await expect(notice).to_contain_text("Anyone can read")
+    for enabled in (False, True):
+        server.admin_call("change_server_settings", {"values": {"archive.enabled": enabled}})
+        await expect(notice).to_have_count(int(enabled))
+    await api.put(f"/channels/{forum}/archive", {"published": False})
+    await expect(notice).to_have_count(0)
+    await page.goto(f"{server.url}/settings/privacy")
+    await expect(page.get_by_role("combobox", name="Den")).to_have_value("all")
+    await inspector.look(page, "privacy")
+    assert ann.faults == inspector.faults == []
