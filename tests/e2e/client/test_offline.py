@@ -145,8 +145,7 @@ async def test_the_last_channels_are_readable_without_a_server(
     # The copy follows, and goes with the session.
     await page.evaluate(KNOWN, ["a secret", False])
     await page.get_by_role("button", name="Settings").click()
-    await page.get_by_role("button", name="Log out").click()
-    await expect(page.get_by_label("Username", exact=True)).to_be_visible()
+    await reader.log_out()
     await page.evaluate("""async () => {
       const names = async () => (await indexedDB.databases()).map((one) => one.name);
       while ((await names()).includes("hearth-known")) await new Promise(requestAnimationFrame);
@@ -196,12 +195,9 @@ async def test_images_are_shown_without_a_server(
     await asyncio.to_thread(server.start)
     await reader.connected()
     await page.get_by_role("button", name="Settings").click()
-    assert reader.faults == []
-    await page.get_by_role("button", name="Log out").click()
-    await expect(page.get_by_label("Username", exact=True)).to_be_visible()
+    await reader.log_out()
     await page.evaluate(GONE)
-    # The logout can overtake a request that is in flight.
-    assert [fault for fault in reader.faults if "status of 401" not in fault] == []
+    assert reader.faults == []
 
 
 ATTACH = """(input, names) => {

@@ -214,8 +214,7 @@ async def test_a_user_chooses_what_notifies(server: Server, browser: Browser) ->
     await other.page.get_by_role("button", name="Remove these quiet hours").click()
     await expect(page.get_by_label("From")).to_have_count(0)
     # A log-out leaves nothing behind.
-    await page.get_by_role("button", name="Log out").click()
-    await expect(page.get_by_label("Username", exact=True)).to_be_visible()
+    await ann.log_out()
     await _shows(page, [])
     assert await page.evaluate("caches.has('hearth.person')") is False
     assert await page.evaluate("localStorage['hearth.alerts.on']") is None

@@ -145,6 +145,13 @@ class WebUser:
         await self.page.keyboard.type(password)
         await self.page.keyboard.press("Enter")
 
+    async def log_out(self) -> None:
+        """Log out from the open settings. That can overtake a request, which then gets a 401."""
+        start = len(self.faults)
+        await self.page.get_by_role("button", name="Log out").click()
+        await expect(self.page.get_by_label("Username", exact=True)).to_be_visible()
+        self.faults[start:] = [text for text in self.faults[start:] if "status of 401" not in text]
+
     async def connected(self) -> None:
         """Wait until the page says that it is connected.
 
