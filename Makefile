@@ -1,6 +1,6 @@
 # All tools live in .venv. The stamp files in it record what is installed.
 .DEFAULT_GOAL := help
-.PHONY: help setup setup-dev serve demo demo-cluster quick test test-slow format check bench tables docs dist wheel soak chaos mutate lock lock-debian
+.PHONY: help setup setup-dev serve demo demo-cluster quick test test-slow format check bench tables translations docs dist wheel soak chaos mutate lock lock-debian
 
 PYTHON ?=
 ARGS ?=
@@ -33,6 +33,7 @@ help:
 	@echo "make format  format the Python code"
 	@echo "make check   check format, lint, style and types"
 	@echo "make tables  write the generated pages of the documentation"
+	@echo "make translations  update the catalogs; list what a language lacks: ARGS=ru"
 	@echo "make setup   install Hearth into .venv and build the web client"
 	@echo "make docs    build the documentation site into site/"
 	@echo "make dist    build what this machine can into dist/; fewer: ARCH=amd64 FORM=executable"
@@ -122,12 +123,16 @@ mutate: $(DEV) $(WEB)
 bench: $(DEV)
 	@$(BIN)/python perf/run.py $(ARGS)
 
+translations: $(DEV)
+	@$(BIN)/python -m tests.translations $(ARGS)
+
 tables: $(DEV)
 	@for page in api errors events compatibility web_types; do \
 		PYTHONPATH=. $(BIN)/python tests/unit/docs/test_$$page.py || exit 1; done
 	@$(BIN)/python -m hearth.config >config.example.toml
 	@$(BIN)/python -m hearth.config page >docs/reference/configuration.md
 	@$(BIN)/python -m tests.compatibility.inventory
+	@$(BIN)/python -m tests.translations
 	@$(BIN)/python perf/run.py --render
 
 docs: $(DOCS)

@@ -56,15 +56,36 @@ function rnnoise(): Plugin {
 /** Files that the client can do without while there is no server. */
 const LATER = /\.(wasm|txt)$|^assets\/(prism|dave\.worker)-|^assets\/inter-(?!latin-wght)/;
 
+const LANGUAGES = readdirSync(join(import.meta.dirname, "src/i18n/languages")).map((name) => basename(name, ".json"));
+const TRANSLATION = new RegExp(`^/assets/(translator|${LANGUAGES.join("|")})-`);
+
+/** Reduce the English catalog to the server's messages. The bundle already has the other texts. */
+const serverMessages: Plugin = {
+  name: "server-messages",
+  apply: "build",
+  enforce: "pre",
+  transform: {
+    filter: { id: /i18n\/languages\/en\.json$/ },
+    handler: (json) => JSON.stringify(Object.fromEntries(Object.entries(JSON.parse(json)).filter(([key]) => key.startsWith("api.")))),
+  },
+};
+
+interface Shell {
+  files: string[];
+  translations: string[];
+  version: string;
+}
+
 /** Return the files that open the client without a server, and a hash of their content. */
-async function shellOf(assets: [string, string | Uint8Array][]): Promise<{ files: string[]; version: string }> {
+async function shellOf(assets: [string, string | Uint8Array][]): Promise<Shell> {
   const open = join(import.meta.dirname, "public");
   const own = readdirSync(open).map((name): [string, Uint8Array] => [name, readFileSync(join(open, name))]);
   const page = readFileSync(join(import.meta.dirname, "index.html"));
   const all = [...assets, ...own].filter(([name]) => !LATER.test(name) && name !== "index.html").sort(([a], [b]) => (a < b ? -1 : 1));
   const hash = createHash("sha256").update(page).update(await firstScript());
   for (const [name, body] of all) hash.update(name).update(body);
-  return { files: all.map(([name]) => `/${name}`), version: hash.digest("hex").slice(0, 16) };
+  const { files = [], translations = [] } = Object.groupBy(all.map(([name]) => `/${name}`), (path) => (TRANSLATION.test(path) ? "translations" : "files"));
+  return { files, translations, version: hash.digest("hex").slice(0, 16) };
 }
 
 /** Build a file with all its imports into one script. */
@@ -108,7 +129,7 @@ function early(): Plugin {
 
 /** The service worker as one script at a fixed address: its place decides which pages it serves. */
 function worker(): Plugin {
-  const made = (shell: { files: string[]; version: string }) => oneScript("src/worker/sw.ts", { SHELL: JSON.stringify(shell) });
+  const made = (shell: Shell) => oneScript("src/worker/sw.ts", { SHELL: JSON.stringify(shell) });
   return {
     name: "worker",
     generateBundle: {
@@ -123,7 +144,7 @@ function worker(): Plugin {
       server.middlewares.use("/sw.js", (_, reply) => {
         reply.setHeader("Content-Type", "text/javascript");
         // While the client is developed, its files always come from the server.
-        void made({ files: [], version: "" }).then((code) => reply.end(code));
+        void made({ files: [], translations: [], version: "" }).then((code) => reply.end(code));
       });
     },
   };
@@ -183,8 +204,9 @@ const phoneMedia = {
 };
 
 export default defineConfig({
+  json: { namedExports: false },
   css: { postcss: { plugins: [phoneMedia] } },
-  plugins: [solid({ babel: inlineClasses }), classNames(), early(), precompressed(), rnnoise(), chunkLoader(), worker()],
+  plugins: [solid({ babel: inlineClasses }), classNames(), early(), precompressed(), rnnoise(), serverMessages, chunkLoader(), worker()],
   worker: {
     format: "es",
     // Only the highlighter's worker has chunks. The prefix keeps them out of the precache.

@@ -32,6 +32,7 @@ from hearth.core.guilds.events import GuildUpdate, InviteCreate, InviteDelete
 from hearth.core.guilds.invites import Invite
 from hearth.core.guilds.models import Guild, Snapshot
 from hearth.core.guilds.public_access import is_open_to_everyone
+from hearth.core.i18n.english import ENGLISH
 from hearth.core.i18n.negotiation import get_translations
 from hearth.core.messages.files.image_processor import InvalidImageError, WidgetBanner
 from hearth.core.operations import PngImage, operation
@@ -152,12 +153,14 @@ async def get_guild_widget_png(scope: PublicScope, guild_id: int, query: WidgetQ
     snapshot = await _require_widget_guild(runtime, guild_id)
     guild = snapshot.required_guild
     strings = get_translations(guild.preferred_locale).notifications
+    english, online = ENGLISH.notifications, len(snapshot.presences)
     banner = WidgetBanner(
         style=query.style,
         name=guild.name,
         server=runtime.settings.name,
-        online=strings.widget_online.format(count=len(snapshot.presences)),
+        online=strings.widget_online.format(count=online),
         join=strings.widget_join,
+        english=(english.widget_online.format(count=online), english.widget_join),
     )
     icon = await runtime.metadata.asset(f"icons/{guild_id}") if guild.icon else None
     try:

@@ -12,6 +12,7 @@ from hearth.core.guilds.events import GuildMemberUpdate, GuildUpdate
 from hearth.core.guilds.members import Hold, Member
 from hearth.core.guilds.models import Guild
 from hearth.core.i18n.negotiation import get_translations
+from hearth.core.i18n.texts import pluralize
 from hearth.core.messages.events import MessageCreate
 from hearth.core.messages.log import EntryKind, LogEntry
 from hearth.core.messages.models import Message, MessageType, WebhookOrigin
@@ -137,7 +138,7 @@ async def _alert_moderators(scope: GuildScope, joins: int) -> None:
         and not role.managed
         and role.id != guild.id
     )
-    text = get_translations(guild.preferred_locale).raid_alert.format(count=joins)
+    text = pluralize(get_translations(guild.preferred_locale).raid_alert, joins)
     await post_alert(scope, text, roles)
 
 

@@ -47,6 +47,7 @@ from hearth.core.users.models import Application, User, user_object
 from hearth.core.users.relationships import note_object, relationship_object
 from hearth.core.users.settings import JSON_SETTINGS
 from hearth.core.webhooks.models import webhook_object
+from hearth.runtime.languages import texts_for
 from hearth.runtime.runtime import Runtime
 from hearth.util.zip_writer import ZipWriter
 
@@ -55,42 +56,13 @@ PAGE_SIZE = 250
 
 MESSAGES_FILE = "messages.jsonl"
 
-README = """\
-Your data, as this server keeps it.
-
-account.json        your account and profile, how and where you log in, your bots and webhooks
-relationships.json  friends, requests, and blocked people
-authorizations.json the applications that you have authorized
-notes.json          your notes about others
-moderation.json     your former names, invites and last visit, and your notes as a moderator
-settings.json       your client's settings and GIFs; clients' own forms are in base64
-notifications.json  your notification settings, by community
-decisions.json      why you were or were not notified of the last messages
-read_states.json    how far you have read, by channel
-saved.json          the messages that you saved, and their reminders
-scheduled.json      the messages that wait to be sent at a later time
-cases.json          your reports, your bans and your appeals
-join_requests.json  your requests to join communities, with your answers
-claims.json         the imported authors whom you have claimed or asked for
-threads.json        the threads that you have joined
-guilds.json         your communities, and your profile, roles and events there
-dms.json            your DMs and group DMs, and who is in them
-channels.json       the channels with your messages; without a name if you cannot see them
-pictures/           your avatar and banner, those that you have in guilds, and your groups' icons
-messages.jsonl      your messages, one in each line, also from places that you have left
-files/ID/NAME       the files that you sent; ID is the attachment's id in messages.jsonl
-deleted.json        IDs of your messages that moderators deleted, while they can be restored
-missing_files.txt   files that the server has lost, if there are any
-
-Passwords, tokens and secrets are kept only as hashes or sealed, and are not here.
-"""
-
 
 async def write_export(runtime: Runtime, user_id: int, path: Path) -> None:
     """Write the zip file. Raises OSError, and leaves no partial file."""
     await runtime.load_users([user_id])
+    texts = await texts_for(runtime, user_id)
     async with ZipWriter(path, reserve_bytes=runtime.settings.reserve_bytes) as archive:
-        await archive.write("README.txt", README.encode())
+        await archive.write("README.txt", texts.export_readme.encode())
         for name, value in (await _collect_account_data(runtime, user_id)).items():
             await archive.write(f"{name}.json", _format_json(value))
         await _write_images(runtime, archive, user_id)

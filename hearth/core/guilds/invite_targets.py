@@ -65,12 +65,12 @@ def read_user_ids(data: bytes) -> dict[int, int]:
                 f" {TEXT_FORMAT_HINT}"
             )
         elif _normalize_heading(cell) not in _HEADINGS:
-            description = (
-                f'"{cell[:_MAX_QUOTED_LENGTH]}" is not a user ID'
+            quoted = cell[:_MAX_QUOTED_LENGTH]
+            raise InvalidTargetListError(
+                f'Line {line}: "{quoted}" is not a user ID. Correct or delete the line.'
                 if cell
-                else "the user ID is missing"
+                else f"Line {line}: the user ID is missing. Correct or delete the line."
             )
-            raise InvalidTargetListError(f"Line {line}: {description}. Correct or delete the line.")
     if not user_ids:
         raise InvalidTargetListError("The file has no user IDs. Write one ID in each line.")
     if len(user_ids) > MAX_USERS:

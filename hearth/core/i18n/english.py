@@ -6,9 +6,40 @@ from hearth.core.i18n.texts import (
     AccountEmailTexts,
     DigestEmailTexts,
     NotificationTexts,
+    Plural,
     Translations,
     UnsubscribeTexts,
 )
+
+_EXPORT_README = """\
+Your data, as this server keeps it.
+
+account.json        your account and profile, how and where you log in, your bots and webhooks
+relationships.json  friends, requests, and blocked people
+authorizations.json the applications that you have authorized
+notes.json          your notes about others
+moderation.json     your former names, invites and last visit, and your notes as a moderator
+settings.json       your client's settings and GIFs; clients' own forms are in base64
+notifications.json  your notification settings, by community
+decisions.json      why you were or were not notified of the last messages
+read_states.json    how far you have read, by channel
+saved.json          the messages that you saved, and their reminders
+scheduled.json      the messages that wait to be sent at a later time
+cases.json          your reports, your bans and your appeals
+join_requests.json  your requests to join communities, with your answers
+claims.json         the imported authors whom you have claimed or asked for
+threads.json        the threads that you have joined
+guilds.json         your communities, and your profile, roles and events there
+dms.json            your DMs and group DMs, and who is in them
+channels.json       the channels with your messages; without a name if you cannot see them
+pictures/           your avatar and banner, those that you have in guilds, and your groups' icons
+messages.jsonl      your messages, one in each line, also from places that you have left
+files/ID/NAME       the files that you sent; ID is the attachment's id in messages.jsonl
+deleted.json        IDs of your messages that moderators deleted, while they can be restored
+missing_files.txt   files that the server has lost, if there are any
+
+Passwords, tokens and secrets are kept only as hashes or sealed, and are not here.
+"""
 
 ENGLISH: Final = Translations(
     language="en",
@@ -89,8 +120,8 @@ ENGLISH: Final = Translations(
     digest=DigestEmailTexts(
         subject="{missed} on {server}",
         intro="You missed {missed} on {server}.",
-        mentions=("{count} mention", "{count} mentions"),
-        direct=("{count} direct message", "{count} direct messages"),
+        mentions=Plural({"one": "{count} mention", "other": "{count} mentions"}),
+        direct=Plural({"one": "{count} direct message", "other": "{count} direct messages"}),
         both="{mentions} and {direct}",
         heading="Direct messages from {name}",
         more="And {count} more.",
@@ -119,10 +150,25 @@ ENGLISH: Final = Translations(
         " content (messages: {messages}, files: {files}, audit log entries: {entries})."
         " To stop it, revert the change under Recovery in the community settings."
     ),
-    raid_alert=(
-        "**Possible raid:** {count} accounts joined in a short time. They and all further "
-        "newcomers can only read until a moderator decides under Community settings → Raids."
+    raid_alert=Plural(
+        {
+            "one": "**Possible raid:** {count} account joined in a short time. It and all further "
+            "newcomers can only read until a moderator decides under Community settings → Raids.",
+            "other": "**Possible raid:** {count} accounts joined in a short time. They and all "
+            "further newcomers can only read until a moderator decides under Community settings "
+            "→ Raids.",
+        }
     ),
+    claim_code="Your code: **{code}**\n"
+    "The account `{account}` at <{server}> asks for your old messages. If this account is yours,"
+    " enter the code there within 15 minutes.\n"
+    "**Never pass the code on**, not even to a moderator. With it, that account can edit and"
+    " delete your old messages. If you did not ask for a code, ignore this message.",
+    claim_link="Your community has a new home. This personal link takes you there, with your old"
+    " messages. It works for a day:\n<{url}>\n"
+    "**Never pass the link on.** With it, anybody can edit and delete your old messages."
+    " If you did not ask for a link, ignore this message.",
+    export_readme=_EXPORT_README,
     notifications=NotificationTexts(
         hidden={
             "message": "New messages",
@@ -133,11 +179,10 @@ ENGLISH: Final = Translations(
             "reminder": "Reminder",
             "read": "Read on another device",
         },
-        messages=("{count} message", "{count} messages"),
+        messages=Plural({"one": "{count} message", "other": "{count} messages"}),
         and_more="{text} and {count} more",
-        burst=(
-            "{messages} messages in {count} community",
-            "{messages} messages in {count} communities",
+        burst=Plural(
+            {"one": "{messages} in {count} community", "other": "{messages} in {count} communities"}
         ),
         burst_body="{name} in {place}: {text}",
         call="{name} is calling",
@@ -149,10 +194,15 @@ ENGLISH: Final = Translations(
         age_restricted="Message in an age-restricted channel",
         voice_message="Voice message",
         sticker="Sticker: {name}",
-        images=("Picture", "{count} pictures"),
+        images=Plural({"one": "Picture", "other": "{count} pictures"}),
         video="Video",
         file="File: {name}",
-        event_soon=("The event starts in {count} minute.", "The event starts in {count} minutes."),
+        event_soon=Plural(
+            {
+                "one": "The event starts in {count} minute.",
+                "other": "The event starts in {count} minutes.",
+            }
+        ),
         event_started="The event has started.",
         widget_online="{count} online",
         widget_join="Join the community",

@@ -4,8 +4,14 @@ from typing import Any
 
 from msgspec import Struct
 
-PluralForms = tuple[str, str]
-"""Singular and plural forms, with `{count}` as the placeholder."""
+from hearth.core.i18n.plurals import LANGUAGES
+
+
+class Plural(Struct, frozen=True, gc=False):
+    """A counted text's forms by CLDR category, with `{count}` as the placeholder."""
+
+    forms: dict[str, str]
+    language: str = "en"
 
 
 class AccountEmailTexts(Struct, frozen=True, gc=False, kw_only=True):
@@ -22,8 +28,8 @@ class DigestEmailTexts(Struct, frozen=True, gc=False, kw_only=True):
 
     subject: str
     intro: str
-    mentions: PluralForms
-    direct: PluralForms
+    mentions: Plural
+    direct: Plural
     both: str
     heading: str
     more: str
@@ -49,9 +55,9 @@ class NotificationTexts(Struct, frozen=True, gc=False, kw_only=True):
     """Notification strings. `hidden` maps each kind to a title without names or message text."""
 
     hidden: dict[str, str]
-    messages: PluralForms
+    messages: Plural
     and_more: str
-    burst: PluralForms
+    burst: Plural
     burst_body: str
     call: str
     missed_call: str
@@ -63,12 +69,12 @@ class NotificationTexts(Struct, frozen=True, gc=False, kw_only=True):
     age_restricted: str
     voice_message: str
     sticker: str
-    images: PluralForms
+    images: Plural
     video: str
     file: str
     reminder: str
     reminder_lost: str
-    event_soon: PluralForms
+    event_soon: Plural
     event_started: str
     widget_online: str
     widget_join: str
@@ -107,9 +113,13 @@ class Translations(Struct, frozen=True, gc=False, kw_only=True):
     invite_title: str
     invite_description: str
     retention_alert: str
-    raid_alert: str
+    raid_alert: Plural
+    claim_code: str
+    claim_link: str
+    """The import bot's DMs. Their values must never be text that an attacker chooses freely."""
+    export_readme: str
 
 
-def pluralize(forms: PluralForms, count: int, **values: Any) -> str:
-    """Format the singular or plural form for `count`."""
-    return forms[count != 1].format(count=count, **values)
+def pluralize(text: Plural, count: int, **values: Any) -> str:
+    """Format the plural form for `count`."""
+    return text.forms[LANGUAGES[text.language].select(count)].format(count=count, **values)

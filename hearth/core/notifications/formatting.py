@@ -140,7 +140,7 @@ def build_burst_notification(
         if text
         else ""
     )
-    title = pluralize(strings.burst, guilds, messages=messages)
+    title = pluralize(strings.burst, guilds, messages=pluralize(strings.messages, messages))
     return replace(base, tag=BURST_TAG, title=title, body=body, icon="")
 
 

@@ -14,6 +14,7 @@ from pathlib import Path
 
 from aiohttp import web
 
+from hearth.core.i18n.plurals import LANGUAGES
 from hearth.core.messages.gifs.direct import DirectGifsObject
 from hearth.core.operator.identity import ServerIdentity
 from hearth.net.rest.cached_documents import accepted_encodings
@@ -217,10 +218,10 @@ _assets: dict[str, StaticFile] = {}
 
 def preload_assets() -> None:
     """Preload files that don't depend on settings, so forked workers share them."""
-    paths = _paths(DIST).items()
-    _assets.update(
-        {path: StaticFile(Path(path), name) for name, path in paths if name.startswith("/assets/")}
-    )
+    translations = tuple(f"/assets/{language}-" for language in LANGUAGES)
+    for name, path in _paths(DIST).items():
+        if name.startswith("/assets/") and not name.startswith(translations):
+            _assets[path] = StaticFile(Path(path), name)
 
 
 class StaticRoutes:

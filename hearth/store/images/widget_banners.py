@@ -3,6 +3,7 @@
 import unicodedata
 from functools import cache
 
+from msgspec.structs import replace
 from PIL import Image, ImageDraw, ImageFont, ImageOps
 
 from hearth.core.messages.files.image_processor import WidgetBanner
@@ -25,6 +26,9 @@ Box = tuple[float, float, float, float]
 
 def draw_banner(banner: WidgetBanner, icon: Image.Image | None) -> Image.Image:
     """Draw a banner. Without an icon, it shows the name's first letter."""
+    letters = set(filter(str.isalpha, banner.online + banner.join))
+    if not any(all(_has_glyph(font, char) for char in letters) for font in _load_fonts(36)):
+        banner = replace(banner, online=banner.english[0], join=banner.english[1])
     if banner.style == "shield":
         return _draw_shield(banner)
     width, height = SIZES[banner.style]

@@ -231,7 +231,7 @@ async def test_mails_are_in_the_language_of_the_account(app: AppHarness, box: Ma
 
 async def test_new_accounts_have_the_language_of_their_browser(app: AppHarness) -> None:
     app.entry.settings.registration = "open"
-    for header, locale in (("de-DE,en;q=0.9", "de"), ("fr,en-GB;q=0.8", "en-GB"), ("fr", "en-US")):
+    for header, locale in (("de-DE,en;q=0.9", "de"), ("eo,en-GB;q=0.8", "en-GB"), ("eo", "en-US")):
         body = {"username": f"dan_{locale.lower().replace('-', '_')}", "password": PASSWORD}
         token = (await call_with_token(app, None, "register", body, language=header))["token"]
         assert (await call_with_token(app, token, "get_my_user"))["locale"] == locale

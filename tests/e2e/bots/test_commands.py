@@ -29,7 +29,7 @@ COMMANDS = [
         "note",
         1,
         "Write a note",
-        name_localizations={"fr": "noter"},
+        name_localizations={"it": "nota"},
         options=[option("text", 3, "The note", required=True)],
     ),
     option("purge", 1, "For administrators", default_member_permissions="0"),
@@ -115,7 +115,7 @@ async def test_a_member_uses_commands(
     guild = (await ann.get("/users/@me/guilds")).body[0]["id"]
     channel = (await ann.get(f"/guilds/{guild}")).body["system_channel_id"]
     ann_id = (await ann.get("/users/@me")).body["id"]
-    bob = await WebUser.open(browser, server, "bob", locale="fr-FR")
+    bob = await WebUser.open(browser, server, "bob", locale="it-IT")
     page, inspector = bob.page, Inspector()
     await bob.go("Den")
     composer, offered = page.locator("[data-composer]"), page.get_by_role("option")
@@ -127,7 +127,7 @@ async def test_a_member_uses_commands(
         await composer.fill("/")
         path = f"/applications/{bot.id}/commands"
         note = (await bot.put(path, COMMANDS)).body[1]
-        await expect(of_bots).to_have_text(["/kiln fire", "/noter"])
+        await expect(of_bots).to_have_text(["/kiln fire", "/nota"])
         await inspector.look(page, "picker")
         await page.keyboard.type("fire\n")
         await fill_in(page, bot, inspector)
@@ -157,7 +157,7 @@ async def test_a_member_uses_commands(
         await page.get_by_role("menuitem", name="High five").click()
         assert (await answer(bot, content="Clap."))["target_id"] == ann_id
 
-        await composer.fill("/noter cone 10")
+        await composer.fill("/nota cone 10")
         await expect(page.get_by_label("text required")).to_have_value("cone 10")
         await page.keyboard.press("Escape")
         await expect(composer).to_be_focused()

@@ -36,16 +36,38 @@ async def _status(page: Page, path: str) -> int:
     return answer.status
 
 
+CACHED_LANGUAGES = """async () => {
+  const name = (await caches.keys()).find((name) => name.startsWith("hearth.shell."));
+  const requests = await (await caches.open(name)).keys();
+  return requests.flatMap(({url}) => /assets.(de|ja|ru|translator)-/.exec(url)?.[1] ?? []).sort();
+}"""
+
+RUSSIAN_WORKER = """async () => {
+  while (!navigator.serviceWorker.controller?.scriptURL.endsWith("?ru")) {
+    await new Promise(requestAnimationFrame);
+  }
+}"""
+
+
 async def test_the_client_opens_without_a_server(server: Server, browser: Browser) -> None:
     """Pages of the client come from the worker, and all others from the server alone."""
     reader = await _open(browser, server, "ann")
     page = reader.page
     for path in ("/unsubscribe/none", "/media/none", "/cdn/none", "/api/none"):
         assert await _status(page, server.url + path) == 404
+    await page.goto(server.url)
+    assert await page.evaluate(CACHED_LANGUAGES) == []
+    await page.evaluate("localStorage.setItem('hearth.language', '\"ru\"')")
+    await page.reload()
+    async with asyncio.timeout(30):
+        await page.evaluate(RUSSIAN_WORKER)
+    assert await page.evaluate(CACHED_LANGUAGES) == ["ru", "translator"]
     await asyncio.to_thread(server.stop)
     for path in ("/", "/channels/@me", "/settings/appearance", "/voice-check"):
         assert await _status(page, server.url + path) == 200
         await expect(page.locator("#root > *").first).to_be_attached()
+        await expect(page.locator("html")).to_have_attribute("lang", "ru")
+    await page.evaluate("localStorage.removeItem('hearth.language')")
     for path in ("/unsubscribe/none", "/media/none", "/api/docs"):
         other = await page.context.new_page()
         with pytest.raises(Error, match="ERR_CONNECTION_REFUSED"):

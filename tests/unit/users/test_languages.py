@@ -1,28 +1,34 @@
-"""Server texts have the same placeholders in every language, and headers select one."""
+"""Headers select a language, and each server text falls back to English on its own."""
 
-from string import Formatter
-from typing import Any
-
-import msgspec
 import pytest
 
+from hearth.core.i18n.catalogs import Entry, apply_catalog
 from hearth.core.i18n.english import ENGLISH
-from hearth.core.i18n.negotiation import LANGUAGES, get_translations, negotiate_locale
+from hearth.core.i18n.negotiation import get_translations, negotiate_locale
+from hearth.core.i18n.texts import pluralize
 
 
-def gaps(value: Any, path: str = "") -> dict[str, set[str | None]]:
-    """Return the names of the gaps in each text."""
-    if isinstance(value, str):
-        return {path: {name for _, name, _, _ in Formatter().parse(value) if name is not None}}
-    names: list[Any] = [*value] if isinstance(value, dict) else [*range(len(value))]
-    return {
-        at: found for name in names for at, found in gaps(value[name], f"{path}/{name}").items()
-    }
+@pytest.mark.parametrize(
+    "entry", ["", " ", "Komm", "{old}", "{guild} {", "{guild.__class__}", {"one": "{guild}"}]
+)
+def test_an_unusable_translation_stays_english(entry: Entry) -> None:
+    texts = apply_catalog("de", {"invite_title": entry, "login.text.1": "Also {facts}"})
+    assert texts.invite_title == ENGLISH.invite_title
+    assert texts.login.text[:2] == (ENGLISH.login.text[0], "Also {facts}")
 
 
-@pytest.mark.parametrize("language", LANGUAGES)
-def test_every_language_fills_the_same_gaps(language: str) -> None:
-    assert gaps(msgspec.to_builtins(LANGUAGES[language])) == gaps(msgspec.to_builtins(ENGLISH))
+@pytest.mark.parametrize(
+    ("language", "entry", "count", "expected"),
+    [
+        ("ru", {"one": "{count} a", "few": "b", "many": "c"}, 21, "21 a"),
+        ("ru", {"one": "", "few": "", "many": ""}, 21, "21 messages"),
+        ("fr", {"one": "a", "many": "", "other": "c"}, 10**6, "c"),
+        ("ja", "{count}件", 1, "1件"),
+    ],
+)
+def test_plurals(language: str, entry: Entry, count: int, expected: str) -> None:
+    texts = apply_catalog(language, {"notifications.messages": entry})
+    assert pluralize(texts.notifications.messages, count) == expected
 
 
 @pytest.mark.parametrize(
@@ -30,10 +36,15 @@ def test_every_language_fills_the_same_gaps(language: str) -> None:
     [
         ("", "en", ""),
         ("de", "de", "de"),
-        ("fr-FR, de-CH;q=0.7, en;q=0.3", "de", "de"),
+        ("pt", "pt-BR", "pt-BR"),
+        ("pt_PT,en;q=0.9", "pt-BR", "pt-BR"),
+        ("es-ES", "es", "es-ES"),
+        ("es-MX,es;q=0.9", "es", "es-419"),
+        ("ja-Jpan-JP", "ja", "ja"),
+        ("eo, de-CH;q=0.7, en;q=0.3", "de", "de"),
         ("en-GB,de;q=0.9", "en", "en-GB"),
         ("de;q=0.1,EN;q=0.2", "en", "en-US"),
-        ("de;q=0, fr", "en", ""),
+        ("de;q=0, eo", "en", ""),
         ("de;q=x,*,;;,=", "en", ""),
         ("de;q=nan", "en", ""),
     ],

@@ -31,7 +31,7 @@ from hearth.core.errors import (
     ApiError,
 )
 from hearth.core.guilds.invites import InviteCreateForm
-from hearth.core.imports.claims.bot_messages import format_link_message
+from hearth.core.i18n.negotiation import get_translations
 from hearth.core.imports.claims.forms import (
     ClaimGreetingForm,
     ClaimGreetingObject,
@@ -209,7 +209,7 @@ async def _send_link(
         params = {"guild_id": origin.guild_id, "author_id": author.id, "code": code}
         url = (await dispatch(runtime, OPERATIONS["create_author_link"], SYSTEM, params)).value
         await runtime.imports.discord().send_dm(
-            token, author.foreign_id, format_link_message(locale, url)
+            token, author.foreign_id, get_translations(locale).claim_link.format(url=url)
         )
     except ImportSourceError as failed:
         logger.info("personal link not sent guild=%d reason=%s", origin.guild_id, failed.reason)

@@ -12,8 +12,8 @@ from hearth.actions.imports.claims.assignment import (
 from hearth.actions.imports.claims.claim_secrets import MAX_HOURLY_PER_SENDER, get_bot_token
 from hearth.actions.users.auth import tickets
 from hearth.core.errors import USERS_ONLY, ApiError
+from hearth.core.i18n.negotiation import get_translations
 from hearth.core.imports.authors import hash_author_id
-from hearth.core.imports.claims.bot_messages import format_code_message
 from hearth.core.imports.claims.forms import ClaimForm, ClaimOutcome, MyAuthorObject, MyClaimsObject
 from hearth.core.imports.claims.models import DISCORD, PRESENT, ImportedAuthor, ImportOrigin
 from hearth.core.imports.ports import ImportSourceError
@@ -134,8 +134,8 @@ async def _send_code(scope: GuildScope, origin: ImportOrigin, author: ImportedAu
         raise claim_secrets.too_soon_error()
     code = await claim_secrets.create_code(runtime, author, caller_id)
     username = (await load_user_object(runtime, caller_id)).username
-    text = format_code_message(
-        scope.guild.preferred_locale, runtime.settings.origin, username, code
+    text = get_translations(scope.guild.preferred_locale).claim_code.format(
+        server=runtime.settings.origin, account=username, code=code
     )
     try:
         await runtime.imports.discord().send_dm(token, author.foreign_id, text)

@@ -30,6 +30,8 @@ class WidgetBanner(Struct, frozen=True, gc=False, kw_only=True):
     server: str
     online: str
     join: str
+    english: tuple[str, str]
+    """Replaces `online` and `join` if no font can render them."""
 
 
 class InvalidImageError(Exception):

@@ -156,7 +156,7 @@ export const applications = texts("applications", {
     },
     status: "status {status}",
     code: "code {code}",
-    times: "{count} times",
+    times: { one: "{count} time", other: "{count} times" },
   },
   fields: {
     URL_TYPE_INVALID_URL: "Enter a full URL without #, such as https://example.org/path.",

@@ -4,7 +4,7 @@ import { texts } from "./index.ts";
 export const copies = texts("copies", {
   forward: {
     title: "Forward message",
-    intro: "Choose up to {most} channels or conversations.",
+    intro: { one: "Choose up to {count} channel or conversation.", other: "Choose up to {count} channels or conversations." },
     comment: "Comment (optional)",
     action: "Forward",
     done: "Forwarded to {places}.",

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { choose, texts, words } from "./index.ts";
+import { choose, texts } from "./index.ts";
 
 const files = { one: "{count} file", other: "{count} files" };
 
@@ -16,11 +16,9 @@ test("a gap takes an element", () => {
   expect(texts("some", { to: "Message {channel}." }).to({ channel: element })).toEqual(["Message ", element, "."]);
 });
 
-test("a translation has its own plural forms and may lack texts", () => {
-  const polish = { files: { one: "{count} plik", few: "{count} pliki", many: "{count} plików", other: "{count} pliku" } };
-  const some = words({ files, send: "Send" }, polish, "pl") as { files: (values: object) => string; send: string };
-  expect([1, 2, 5, 22].map((count) => some.files({ count }))).toEqual(["1 plik", "2 pliki", "5 plików", "22 pliki"]);
-  expect(some.send).toBe("Send");
+test("a region falls back to another of its language", () => {
+  const had = ["en", "es", "pt-BR", "zh-CN", "zh-TW"];
+  expect(["pt", "pt-PT", "es-419", "zh", "zh-TW"].map((tag) => choose([tag, "en"], had))).toEqual(["pt-BR", "pt-BR", "es", "zh-CN", "zh-TW"]);
 });
 
 test("the reader's order of languages decides", () => {

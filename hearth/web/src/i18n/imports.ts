@@ -200,7 +200,7 @@ export const imports = texts("imports", {
     warning: "The community will be deleted with all its channels, messages and files, including those from other imports. This can't be undone.",
     members: { one: "{count} member who joined here will lose access.", other: "{count} members who joined here will lose access." },
     messages: { one: "{count} message sent here will be lost.", other: "{count} messages sent here will be lost." },
-    moreMessages: "More than {count} messages sent here will be lost.",
+    moreMessages: { one: "More than {count} message sent here will be lost.", other: "More than {count} messages sent here will be lost." },
     harmless: "No one has joined or posted here since the import.",
     action: "Delete community",
   },

@@ -20,11 +20,10 @@
 // - `%server%` is the server's name. Write "Hearth" only for the software.
 // - Write whole sentences. Never join two texts to one sentence: other languages order words otherwise.
 //
-// A translation is the file `i18n/languages/<language>.json`: { "composer": { "send": "Senden" } }. It
-// needs no code, and only its readers load it. The settings or the browser's list of languages choose the
-// file, and missing texts stay English. `I18N_ALL=1 vitest run src/i18n/languages` lists missing texts.
+// `make tables` writes these texts to `languages/en.json`. See docs/develop/translating.md.
 import type { JSX } from "solid-js";
 import { readIdentity } from "./identity.ts";
+import type { Catalog, Entry, Translator } from "./translator.ts";
 
 /** A text, its plural forms, or a group of texts. */
 export type Message = string | { readonly [name: string]: Message };
@@ -41,40 +40,30 @@ type Words<M> = M extends string
     ? Fill<Gaps<M[keyof M]> | "count">
     : { readonly [Name in keyof M]: Words<M[Name]> };
 
-const files = import.meta.glob<Record<string, Message>>("./languages/*.json", { import: "default" });
+const files = import.meta.glob<{ default: Catalog }>(["./*.json", "!./en.json"], { base: "./languages" });
+
+const sameLanguage = (a: string, b: string): boolean => a.split("-")[0] === b.split("-")[0];
 
 /** Return the first of the reader's languages that the client has, in the browser's order. */
 export function choose(wanted: readonly string[], had: readonly string[]): string {
   for (const each of wanted) {
-    const found = [each, each.split("-")[0] as string].find((name) => had.includes(name));
+    const found = had.includes(each) ? each : had.find((name) => sameLanguage(name, each));
     if (found) return found;
   }
   return "en";
 }
 
-const KEPT = "hearth.language";
-
 /** Return the language that was chosen in the settings of this device, or null for the browser's. */
 export function chosenLanguage(): string | null {
   try {
-    return JSON.parse(localStorage.getItem(KEPT) ?? "null");
+    return JSON.parse(localStorage.getItem("hearth.language") ?? "null");
   } catch {
     return null;
   }
 }
 
-/** Choose the language of this device, or null for the browser's. The page must load again to show it. */
-export function chooseLanguage(next: string | null): void {
-  try {
-    if (next === null) localStorage.removeItem(KEPT);
-    else localStorage.setItem(KEPT, JSON.stringify(next));
-  } catch {
-    // If the storage is blocked, the browser's list decides.
-  }
-}
-
 /** All languages that the client has. */
-export const languages = ["en", ...Object.keys(files).map((name) => name.slice(12, -5))];
+export const languages = ["en", ...Object.keys(files).map((name) => name.slice(2, -5))];
 
 const kept = chosenLanguage();
 
@@ -82,7 +71,7 @@ const kept = chosenLanguage();
 export const language = choose([...(kept ? [kept] : []), ...navigator.languages], languages);
 
 /** The language of dates. It has the region that the browser names, such as "en-GB". */
-export const locale = kept ? (navigator.languages.find((one) => one.split("-")[0] === language) ?? language) : undefined;
+export const locale = kept || language !== "en" ? (navigator.languages.find((one) => sameLanguage(one, language)) ?? language) : undefined;
 
 if (typeof document !== "undefined") document.documentElement.lang = language;
 
@@ -92,19 +81,22 @@ export const english: Record<string, Message> = {};
 /** Whether the texts are in English because the translation didn't load. */
 export let translationFailed = false;
 
-async function loadTranslation(retries = 2): Promise<Record<string, Message>> {
+async function loadTranslation(retries = 2): Promise<Translator | undefined> {
   try {
-    return (await files[`./languages/${language}.json`]?.()) ?? {};
+    const [module, catalog] = await Promise.all([import("./translator.ts"), files[`./${language}.json`]!()]);
+    return module.createTranslator(language, catalog.default);
   } catch {
     if (retries) return new Promise((resolve) => setTimeout(() => resolve(loadTranslation(retries - 1)), 1000));
     translationFailed = true;
     document.documentElement.lang = "en";
-    return {};
   }
 }
 
 // Modules that import this one run after the translation has arrived.
-const translated = language === "en" ? {} : await loadTranslation();
+const translator = language === "en" ? undefined : await loadTranslation();
+
+/** Translate a message that the server wrote in English. */
+export const serverText = (text: string): string => translator?.message(text) ?? text;
 
 const server = readIdentity().name;
 const named = (text: string): string => text.replaceAll("%server%", () => server);
@@ -112,30 +104,23 @@ const named = (text: string): string => text.replaceAll("%server%", () => server
 /** Return the texts of an area, translated where the reader's language has them. */
 export function texts<const English extends { readonly [name: string]: Message }>(area: string, own: English): Words<English> {
   if (import.meta.env.MODE === "test") english[area] = own;
-  return words(own, translated[area], language) as Words<English>;
+  return words(own, area) as Words<English>;
 }
 
 /** Return a message as the client uses it: a string, a function that fills gaps, or a group of both. */
-export function words(english: Message, other: Message | undefined, tongue: string): unknown {
-  if (typeof english === "string") {
-    const text = typeof other === "string" ? other : english;
-    return english.includes("{") ? (values: Values) => fill(text, values, tongue) : named(text);
-  }
-  const group = typeof other === "object" ? other : undefined;
-  if ("other" in english) {
-    const forms = (group ?? english) as Record<string, string>;
-    let plural: Intl.PluralRules | undefined;
-    return (values: Values) => fill(forms[(plural ??= new Intl.PluralRules(group ? tongue : "en")).select(Number(values.count))] ?? (forms.other as string), values, tongue);
-  }
-  return Object.fromEntries(Object.entries(english).map(([name, each]) => [name, words(each, group?.[name], tongue)]));
+function words(own: Message, key: string): unknown {
+  const plain = typeof own === "string";
+  if (!plain && !own.other) return Object.fromEntries(Object.entries(own).map(([name, each]) => [name, words(each, `${key}.${name}`)]));
+  const text = (count: number) => translator?.text(key, own as Entry, count) ?? ((plain ? own : count === 1 ? own.one : own.other) as string);
+  return plain && !own.includes("{") ? named(text(0)) : (values: Values) => fill(text(Number(values.count)), values);
 }
 
 type Values = Record<string, JSX.Element>;
 
-function fill(text: string, values: Values, tongue: string): JSX.Element {
+function fill(text: string, values: Values): JSX.Element {
   const parts = text.split(/\{(\w+)\}/).map((part, at) => {
     const value = at % 2 ? values[part] : named(part);
-    return typeof value === "number" ? value.toLocaleString(tongue) : value;
+    return typeof value === "number" ? value.toLocaleString(language) : value;
   });
   return parts.every((part) => typeof part === "string") ? parts.join("") : parts;
 }

@@ -33,7 +33,7 @@ export const later = texts("later", {
     noUnread: "You're all caught up. Channels with new messages show up here.",
     noSaved: "Nothing saved yet. Choose “Save” in a message's menu to find it here.",
     count: { one: "{count} new message", other: "{count} new messages" },
-    more: "More than {count} new messages",
+    more: { one: "More than {count} new message", other: "More than {count} new messages" },
     keys: "{key} marks a channel as read and moves to the next.",
     lost: "This message was deleted, or you no longer have access to it.",
     dueAt: "Reminder: {time}",

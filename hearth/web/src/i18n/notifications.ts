@@ -18,7 +18,7 @@ export const notifications = texts("notifications", {
   /** Titles that tell nothing about the people and the place. */
   hidden: { message: "New messages", mention: "New mention", direct: "New direct message", call: "Incoming call", missed: "Missed call" },
   count: { one: "{count} message", other: "{count} messages" },
-  burst: { one: "{messages} messages in {count} community", other: "{messages} messages in {count} communities" },
+  burst: { one: "{messages} in {count} community", other: "{messages} in {count} communities" },
   burstSaid: "{name} in {place}: {text}",
   call: "{name} is calling",
   missed: "Missed call from {name}",

@@ -13,7 +13,7 @@ export const polls = texts("polls", {
   winner: "Most votes",
   voters: { title: "Voters", answer: "Answer", none: "No one has voted for this answer.", more: "Show more" },
   result: {
-    won: "Won with {count} of {total} votes",
+    won: { one: "Won with {votes} of {count} vote", other: "Won with {votes} of {count} votes" },
     tie: "It's a tie",
     empty: "No one voted",
     view: "View poll",

@@ -34,7 +34,7 @@ export const raids = texts("raids", {
   automatic: "Detect raids automatically",
   limit: "Raid threshold",
   follow: "Unusual spike in joins",
-  joins: "{count} joins per minute",
+  joins: { one: "{count} join per minute", other: "{count} joins per minute" },
   young: "Hearth learns your normal join rate once 50 members have stayed for a week. Until then, only a fixed threshold triggers raid mode.",
   normal: "Peak joins per minute on a busy day: {normal}. Raid mode starts at {limit}.",
   channel: "Alerts channel",

@@ -78,7 +78,7 @@ export const refusals = texts("refusals", {
     USERNAME_INVALID: "This username is reserved. Choose another.",
     USERNAME_INVALID_CHARACTERS: "Use lowercase letters, numbers, dots and underscores, and no two dots in a row.",
   },
-  length: "Use {least} to {most} characters.",
-  tooLong: "Use at most {most} characters.",
-  tooShort: "Use at least {least} characters.",
+  length: { one: "Use {least} to {count} character.", other: "Use {least} to {count} characters." },
+  tooLong: { one: "Use at most {count} character.", other: "Use at most {count} characters." },
+  tooShort: { one: "Use at least {count} character.", other: "Use at least {count} characters." },
 });

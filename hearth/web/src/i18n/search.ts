@@ -12,7 +12,7 @@ export const search = texts("search", {
   sort: { label: "Sort by", newest: "Newest", oldest: "Oldest", relevance: "Most relevant" },
   searching: "Searching…",
   found: { one: "{count} message", other: "{count} messages" },
-  foundOver: "Over {count} messages",
+  foundOver: { one: "Over {count} message", other: "Over {count} messages" },
   none: "No messages",
   noResults: "No results. Try fewer words or filters.",
   start: "Search for words, or use a filter such as “from:”. Results come from channels you can read.",

@@ -6,8 +6,8 @@
 import { type FetchEvent, type Route, scope } from "./types.ts";
 
 /** The paths of all files that the client needs, and a hash of their content. The build sets both. */
-declare const SHELL: { files: string[]; version: string };
-const { files, version } = SHELL;
+declare const SHELL: { files: string[]; translations: string[]; version: string };
+const { files, translations, version } = SHELL;
 
 const NAME = "hearth.shell.";
 /** The last client stays for pages that still run it. Their later parts are no longer on the server. */
@@ -35,7 +35,8 @@ const ROUTES: Route[] = [
 async function keep(): Promise<void> {
   const mine = await caches.open(NAME + version);
   await mine.add(new Request("/", { cache: "no-cache" }));
-  const left = [...files];
+  const prefixes = location.search ? ["/assets/translator-", `/assets/${location.search.slice(1)}-`] : [];
+  const left = [...files, ...translations.filter((file) => prefixes.some((prefix) => file.startsWith(prefix)))];
   const lane = async () => {
     for (let file = left.shift(); file; file = left.shift()) {
       const had = await caches.match(file);

@@ -1,6 +1,8 @@
 // The service worker of this browser. It opens the client without a server, and receives pushes.
+import { language } from "../../i18n/index.ts";
 
-const WORKER = "/sw.js";
+/** The worker precaches only the translation that its URL names. */
+const WORKER = language === "en" ? "/sw.js" : `/sw.js?${language}`;
 
 interface Policy {
   createScriptURL(url: string): string;

@@ -1,11 +1,12 @@
 // Sentences for people in place of the server's messages, which are written for programs.
+import { serverText } from "../../i18n/index.ts";
 import { refusals } from "../../i18n/refusals.ts";
 
 /** Return the sentence for an error's reason or code, or the server's own message if the client has none. */
 export function wordsOf(code: number, message: string, reason = ""): string {
   const cause = (refusals.reason as Record<string, string>)[reason];
   if (cause) return cause;
-  return (refusals.code as Record<number, string>)[code] ?? message;
+  return (refusals.code as Record<number, string>)[code] ?? serverText(message);
 }
 
 /** Add sentences for error codes, which only a later part of the client needs. */
@@ -21,10 +22,10 @@ export function addFieldWords(words: Record<string, string>): void {
 /** Return the sentence for an error of a form field, such as "Use 8 to 128 characters." */
 export function fieldWords(code: string, message: string): string {
   // Limits on other things than characters use the same codes, with a sentence of their own.
-  if (/^BASE_TYPE_.*_LENGTH$/.test(code) && !message.includes(" in length")) return message;
+  if (/^BASE_TYPE_.*_LENGTH$/.test(code) && !message.includes(" in length")) return serverText(message);
   const [first = "", second = ""] = message.match(/\d+/g) ?? [];
-  if (code === "BASE_TYPE_BAD_LENGTH") return refusals.length({ least: first, most: second });
-  if (code === "BASE_TYPE_MAX_LENGTH") return refusals.tooLong({ most: first });
-  if (code === "BASE_TYPE_MIN_LENGTH") return refusals.tooShort({ least: first });
-  return (refusals.field as Record<string, string>)[code] ?? message;
+  if (code === "BASE_TYPE_BAD_LENGTH") return refusals.length({ least: first, count: second });
+  if (code === "BASE_TYPE_MAX_LENGTH") return refusals.tooLong({ count: first });
+  if (code === "BASE_TYPE_MIN_LENGTH") return refusals.tooShort({ count: first });
+  return (refusals.field as Record<string, string>)[code] ?? serverText(message);
 }

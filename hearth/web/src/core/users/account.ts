@@ -19,7 +19,7 @@ export function suggestUsername(text: string): string | null {
 
 function length(text: string, { least, most }: { least: number; most: number }): string {
   const count = [...text].length;
-  return count < least || count > most ? refusals.length({ least, most }) : "";
+  return count < least || count > most ? refusals.length({ least, count: most }) : "";
 }
 
 /** Return what is wrong with a new account, by field. An empty object means that both fields are valid. */

@@ -5,6 +5,7 @@ import { isOnlyMediaLink } from "../../core/messages/gifs/gif.ts";
 import { createdMs } from "../../core/api/snowflake.ts";
 import { full, stamp } from "../../core/time/time.ts";
 import { type Channel, type Message, MessageFlag, MessageType } from "../../core/api/types.ts";
+import { serverText } from "../../i18n/index.ts";
 import { messages as words } from "../../i18n/messages.ts";
 import { editing, setEditing } from "../../store/messages/targets.ts";
 import { isBlocked } from "../../store/users/relationships.ts";
@@ -27,6 +28,8 @@ import { meetThread } from "../../actions/threads/meeting.ts";
 import { isCopy, sourceGate } from "../../store/moderation/ageGate.ts";
 import { GatedQuote } from "../moderation/GatedQuote.tsx";
 import { directProvider } from "../../store/messages/gifs/consent.ts";
+
+const SOURCE_MESSAGE_DELETED = 1 << 3;
 
 const UnderMessage = lazy(() => import("../threads/UnderMessage.tsx"));
 const Poll = later(() => import("./polls/Poll.tsx"));
@@ -136,7 +139,7 @@ function Text(props: Place): JSX.Element {
   });
   /** Whether the bot lays the message out. It then shows only the files that it names, and changes at each press. */
   const laidOut = () => props.message.flags & MessageFlag.COMPONENTS_V2;
-  const text = createMemo(() => (isOnlyMediaLink(props.message, directProvider()) ? "" : props.message.content));
+  const text = createMemo(() => (isOnlyMediaLink(props.message, directProvider()) ? "" : (props.message.flags ?? 0) & SOURCE_MESSAGE_DELETED ? serverText(props.message.content) : props.message.content));
   return (
     <>
       {text() ? <Markdown class={styles.text} text={text()} guildId={guildId()} /> : null}

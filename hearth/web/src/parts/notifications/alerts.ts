@@ -85,7 +85,7 @@ function wordsOf(message: Message, channel: Channel, kind: "mention" | "message"
 /** Return the title and text of the notification for all these channels, with the newest message. */
 function wordsOfBurst(message: Message, channel: Channel, all: Shown[]): { title: string; body: string } {
   const messages = all.reduce((sum, one) => sum + one.count, 0);
-  const title = text.burst({ messages, count: new Set(all.map((one) => one.guild)).size });
+  const title = text.burst({ messages: text.count({ count: messages }), count: new Set(all.map((one) => one.guild)).size });
   if (!preferences.show_text) return { title, body: "" };
   const place = text.place({ channel: channelName(channel), community: guilds[channel.guild_id ?? ""]?.name ?? "" });
   const name = authorName(channel.guild_id, message.author);

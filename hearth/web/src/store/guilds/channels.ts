@@ -8,6 +8,7 @@ import { compare, createdMs, newer } from "../../core/api/snowflake.ts";
 import { isArchived, isForum, isThread, type ThreadMember } from "../../core/threads/threads.ts";
 import { type Channel, ChannelType, type Guild, type Id, type Message, MessageType, type User } from "../../core/api/types.ts";
 import { serverNow } from "../../core/time/serverClock.ts";
+import { serverText } from "../../i18n/index.ts";
 import { shell } from "../../i18n/shell.ts";
 import type { Reducers } from "../events.ts";
 import { confirmedFocus } from "../messages/focus.ts";
@@ -87,7 +88,7 @@ export function privateList(): Channel[] {
 /** Return the name of a channel. DMs and unnamed groups are named after their members. */
 export function channelName(channel: Channel): string {
   if (isThread(channel) && isAgeRestricted(channel) && !isAgeConfirmed(channel.guild_id ?? "")) return ageGate.thread;
-  if (channel.name) return channel.name;
+  if (channel.name) return channel.name === "[Deleted]" ? serverText(channel.name) : channel.name;
   if (!isPrivate(channel)) return "";
   const others = (channel.recipient_ids ?? []).map((id) => nameIn(undefined, id));
   return others.join(", ") || shell.direct.onlyYou;

@@ -20,7 +20,11 @@ import { runDraft } from "./run.ts";
 /** Pause after a key before the server is asked for more members of a large community. */
 const FIND_MS = 200;
 
-const wordsOf = (problem: Problem): string => ("limit" in problem ? words.problems[problem.kind]({ limit: problem.limit }) : words.problems[problem.kind]);
+function wordsOf(problem: Problem): string {
+  if (!("limit" in problem)) return words.problems[problem.kind];
+  const { kind, limit } = problem;
+  return kind === "short" || kind === "long" ? words.problems[kind]({ count: limit }) : words.problems[kind]({ limit });
+}
 
 /** `usable` are the commands as they are now: the bot can change `entry` while it is being filled in. */
 export function CommandForm(props: { channel: Channel; entry: Entry; usable: Entry[]; onClose: () => void }): JSX.Element {

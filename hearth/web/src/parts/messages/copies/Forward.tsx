@@ -37,7 +37,7 @@ export default function Forward(props: { message: Message; onClose: () => void }
   const nonce = makeNonce(serverNow(), Math.random);
   const ids = (): Id[] => chosen().map((one) => one.id);
   const without = (channel: Channel) => setChosen(chosen().filter((one) => one.id !== channel.id));
-  const toggle = (channel: Channel) => (ids().includes(channel.id) ? without(channel) : chosen().length < MOST ? setChosen([...chosen(), channel]) : say(text.intro({ most: MOST }), true));
+  const toggle = (channel: Channel) => (ids().includes(channel.id) ? without(channel) : chosen().length < MOST ? setChosen([...chosen(), channel]) : say(text.intro({ count: MOST }), true));
   // With destinations in several communities, typed names are resolved for each one on sending.
   const commentChannel = () => (new Set(chosen().map((channel) => channel.guild_id)).size > 1 ? undefined : chosen()[0]);
   let editor!: EditorModel;
@@ -58,7 +58,7 @@ export default function Forward(props: { message: Message; onClose: () => void }
   return (
     <Dialog
       title={text.title}
-      intro={text.intro({ most: MOST })}
+      intro={text.intro({ count: MOST })}
       onClose={props.onClose}
       onSubmit={() => chosen().length && void form.send()}
       actions={

@@ -21,7 +21,7 @@ export default function Result(props: { message: Message }): JSX.Element {
       <p>
         <b dir="auto">{won() ? <EmojiText text={field("victor_answer_text")} /> : total() ? text.result.tie : text.result.empty}</b>
         <Show when={total()}>
-          <span class="soft small">{won() ? text.result.won({ count: Number(field("victor_answer_votes")), total: total() }) : text.votes({ count: total() })}</span>
+          <span class="soft small">{won() ? text.result.won({ votes: Number(field("victor_answer_votes")), count: total() }) : text.votes({ count: total() })}</span>
         </Show>
       </p>
       <Button onClick={view}>{text.result.view}</Button>
