@@ -2,6 +2,7 @@
 import { createSignal, For, type JSX, onCleanup, Show } from "solid-js";
 import { type Command, FIXED, GROUPS, pressed } from "../../core/shell/keys.ts";
 import { type Problem, problemOf } from "../../core/shell/keyConflicts.ts";
+import { fixedKeys } from "../../i18n/fixedKeys.ts";
 import { keys as text } from "../../i18n/keys.ts";
 import { KeyCaps } from "../../parts/shell/keyboard/KeyCaps.tsx";
 import { keyNames } from "../../parts/shell/keyboard/keyWords.ts";
@@ -101,7 +102,7 @@ export default function Keys(): JSX.Element {
           <For each={Object.keys(FIXED) as (keyof typeof FIXED)[]}>
             {(one) => (
               <li>
-                <span>{text.fixed[one]}</span>
+                <span>{fixedKeys[one]}</span>
                 <KeyCaps keys={FIXED[one]} />
               </li>
             )}

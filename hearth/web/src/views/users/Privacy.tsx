@@ -10,6 +10,7 @@ import { Switch } from "../../ui/Field.tsx";
 import { attempt } from "../../ui/toast.tsx";
 import styles from "../settings/Settings.module.css";
 import { directProvider } from "../../store/messages/gifs/consent.ts";
+import { gifConsent } from "../../i18n/gifConsent.ts";
 import { gifs } from "../../i18n/gifs.ts";
 import { ConsentList } from "../../parts/community/archive/Consent.tsx";
 
@@ -73,8 +74,8 @@ export default function Privacy(): JSX.Element {
           <>
             <h2>{gifs.label}</h2>
             <Switch
-              label={gifs.consent.allow({ provider: provider() })}
-              hint={gifs.consent.hint({ provider: provider() })}
+              label={gifConsent.allow({ provider: provider() })}
+              hint={gifConsent.hint({ provider: provider() })}
               checked={settings.gif_consent === provider()}
               onChange={(on) => save({ gif_consent: on ? provider() : "" })}
             />

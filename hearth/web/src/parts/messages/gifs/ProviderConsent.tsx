@@ -1,7 +1,7 @@
 // Asks before the browser contacts the GIF provider.
 import { type JSX, Show } from "solid-js";
 import { changeSettings } from "../../../actions/users/settings.ts";
-import { gifs as text } from "../../../i18n/gifs.ts";
+import { gifConsent as text } from "../../../i18n/gifConsent.ts";
 import { allowedProvider, directProvider, hasGifConsent } from "../../../store/messages/gifs/consent.ts";
 import { Button } from "../../../ui/Button.tsx";
 import { attempt } from "../../../ui/toast.tsx";
@@ -18,9 +18,9 @@ export function ProviderConsent(props: { onAllow: () => void }): JSX.Element {
   return (
     <Show when={directProvider() && !allowedProvider()}>
       <div class={styles.consent}>
-        <p>{hasGifConsent() ? text.consent.needsReload(values()) : text.consent.question(values())}</p>
+        <p>{hasGifConsent() ? text.needsReload(values()) : text.question(values())}</p>
         <Button onClick={() => (hasGifConsent() ? reload() : allow())}>
-          {hasGifConsent() ? text.consent.reload : text.consent.allow(values())}
+          {hasGifConsent() ? text.reload : text.allow(values())}
         </Button>
       </div>
     </Show>

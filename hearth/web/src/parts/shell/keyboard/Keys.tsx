@@ -1,6 +1,7 @@
 // The list of keyboard shortcuts.
 import { For, type JSX } from "solid-js";
 import { FIXED, GROUPS } from "../../../core/shell/keys.ts";
+import { fixedKeys } from "../../../i18n/fixedKeys.ts";
 import { keys as text } from "../../../i18n/keys.ts";
 import { shortcut } from "../../../store/shell/keys.ts";
 import { Button } from "../../../ui/Button.tsx";
@@ -36,7 +37,7 @@ export default function Keys(props: { onClose: () => void }): JSX.Element {
       {/* The list scrolls, and the keyboard must reach it. */}
       <div class={styles.keys} tabindex="0">
         {(["everywhere", "message"] as const).map((name) => group(text.groups[name], GROUPS[name].map((one) => [text.names[one], shortcut(one)])))}
-        {group(text.groups.fixed, (Object.keys(FIXED) as (keyof typeof FIXED)[]).map((one) => [text.fixed[one], FIXED[one]]))}
+        {group(text.groups.fixed, (Object.keys(FIXED) as (keyof typeof FIXED)[]).map((one) => [fixedKeys[one], FIXED[one]]))}
       </div>
     </Dialog>
   );
