@@ -221,6 +221,13 @@ def unpublish_channels(restored: Path, *newer: str) -> list[str]:
                 # If sources disagree, the strictest choice sorts last.
                 sorted((choice, guild_id, user_id) for guild_id, user_id, choice in choices),
             )
+            # A row keeps the choice in a user's settings, where they can repeat a lost opt-out.
+            sql.execute(
+                "INSERT OR IGNORE INTO archive_consents SELECT guild_id, user_id, 'new' FROM"
+                " (SELECT guild_id, user_id FROM members"
+                " UNION SELECT guild_id, user_id FROM departures)"
+                " WHERE guild_id IN (SELECT guild_id FROM channels WHERE published = 1)"
+            )
             if not sql.execute("UPDATE channels SET published = 0 WHERE published = 1").rowcount:
                 return []
             alert = "public-archive", text, remedy, int(time.time() * 1000)

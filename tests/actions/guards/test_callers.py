@@ -42,7 +42,7 @@ ADMITTED = {
     "operator": "OperatorScope OperatorGuildScope",
     "system": "SystemScope SystemUserScope SystemAggregateScope GuildLeaderScope CopyScope"
     " NodeScope",
-    "": "BearerScope",
+    "": "BearerScope ArchiveScope",  # The channel is not published.
 }
 """The scopes that admit each set of callers. The user owns the guild and the bot."""
 

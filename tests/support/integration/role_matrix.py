@@ -971,7 +971,10 @@ REST: dict[str, Row] = {
     "preview_guild_retention": Row(in_guild(200), P.ADMINISTRATOR, RETENTION),
     "set_guild_retention": Row(in_guild(204), P.ADMINISTRATOR, RETENTION),
     "set_channel_archive": Row(
-        in_guild(204), P.MANAGE_GUILD | P.MANAGE_CHANNELS, {"published": False}, a_channel
+        in_guild(204) | {"blind": 50001},
+        P.MANAGE_GUILD | P.MANAGE_CHANNELS,
+        {"published": False},
+        a_channel,
     ),
     "list_archive_consents": Row(people(200)),
     "set_archive_consent": Row(people(204) | {"stranger": 10004}, body={"choice": "none"}),

@@ -4,6 +4,7 @@ import sqlite3
 from contextlib import closing
 
 from hearth.store.backups.carry_over import readonly_uri, unpublish_channels
+from tests.contract.samples.entities import ANN, BOB
 from tests.support.paths import GOLDEN_SCHEMAS
 
 
@@ -20,7 +21,8 @@ def test_channels_go_offline_and_newer_choices_stay(tmp_path):
             sql.executescript(dump + change)
     assert "public archive" in unpublish_channels(older, readonly_uri(newer))[0]
     with closing(sqlite3.connect(older)) as sql:
-        assert sql.execute("SELECT choice FROM archive_consents").fetchall() == [("none",)]
+        choices = sql.execute("SELECT user_id, choice FROM archive_consents")
+        assert dict(choices) == {ANN: "none", BOB: "new"}
         assert sql.execute("SELECT max(published) FROM channels").fetchone() == (0,)
         assert ("public-archive",) in sql.execute("SELECT key FROM alerts").fetchall()
     assert unpublish_channels(older) == []

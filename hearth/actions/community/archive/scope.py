@@ -4,7 +4,7 @@ from collections.abc import Mapping, Sequence
 
 from hearth.core.community.archive import rules
 from hearth.core.community.archive.views import ArchiveMessage, ArchivePost
-from hearth.core.errors import UNKNOWN_CHANNEL, ApiError
+from hearth.core.errors import UNAUTHORIZED, UNKNOWN_CHANNEL, ApiError
 from hearth.core.guilds.channels import FORUM_TYPES, Channel
 from hearth.core.messages.models import Message, display_author
 from hearth.core.text.message_parts import visible_files
@@ -19,7 +19,9 @@ class ArchiveScope(ChannelScope):
         return 0  # Crawlers must not load archived threads into the snapshot.
 
     def authorize(self) -> None:
-        if self.caller.kind != "system" or not self.runtime.settings.public_archive:
+        if self.caller.kind != "system":
+            raise ApiError(UNAUTHORIZED)
+        if not self.runtime.settings.public_archive:
             raise ApiError(UNKNOWN_CHANNEL)
         super().authorize()
         if rules.public_channel(self.snapshot, self.channel) is not self.channel:
