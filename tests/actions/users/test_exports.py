@@ -59,6 +59,7 @@ async def test_an_export_contains_all_personal_data(app: AppHarness, folder: Pat
     icon = (await app.call("update_channel", ANN, icon, channel_id=group_id))["icon"]
     await app.call("create_relationship", BOB, {}, user_id=ANN)
     await app.call("update_note", BOB, {"note": "the boss"}, user_id=ANN)
+    await app.call("set_archive_consent", BOB, {"choice": "none"}, guild_id=GUILD)
     await app.call("update_user_settings", BOB, {"theme": "light"})
     await app.call("update_my_nick", BOB, {"nick": "Bobby"}, guild_id=GUILD)
     await app.leader.save(
@@ -81,6 +82,7 @@ async def test_an_export_contains_all_personal_data(app: AppHarness, folder: Pat
     ]
     assert {message["author"]["id"] for message in found["messages"]} == {str(BOB)}
     assert found["account"]["user"]["bio"] == "I am bob"
+    assert found["account"]["archive_consents"][0]["choice"] == "none"
     assert [session["os"] for session in found["account"]["sessions"]] == ["Linux"]
     assert [application["name"] for application in found["account"]["applications"]] == ["Helper"]
     (friend,) = found["relationships"]
