@@ -184,6 +184,13 @@ pebble() {
     CGO_ENABLED=0 GOBIN=$folder go install -trimpath github.com/letsencrypt/pebble/v2/cmd/pebble@v2.10.3
 }
 
+# Maven's own unpacking truncates long names.
+keycloak() {
+    mvn -q -B dependency:copy -DoutputDirectory="$folder" \
+        -Dartifact="org.keycloak:keycloak-quarkus-dist:$1:tar.gz" &&
+        tar -xzf ./*.tar.gz && rm ./*.tar.gz
+}
+
 # Debian 13 has no Java 17.
 if lacks openjdk-17-jdk-headless; then provide openjdk-17 conda openjdk=17; fi
 provide cassandra-5.0.5 jars packaging/cassandra.xml
@@ -192,6 +199,7 @@ provide cassandra-5.0.5 jars packaging/cassandra.xml
 js=tests/conformance/js
 [ "$js/node_modules/.package-lock.json" -nt "$js/package-lock.json" ] ||
     (cd "$js" && attempt discord.js npm ci) || rm -rf "$js/node_modules"
+provide keycloak-26.7.3 keycloak 26.7.3
 provide pebble-2.10.3 pebble
 attempt "the companion's Go modules" go -C "$root/packaging/companion" mod download
 provide seaweedfs-4.18 conda seaweedfs=4.18

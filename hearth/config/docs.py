@@ -175,6 +175,9 @@ def _format_toml(value: object) -> str:
     match value:
         case tuple():
             return "[" + ", ".join(map(_format_toml, cast(tuple[object, ...], value))) + "]"
+        case dict():
+            items = cast(dict[str, object], value).items()
+            return "{ " + ", ".join(f"{key} = {_format_toml(item)}" for key, item in items) + " }"
         case bool():
             return str(value).lower()
         case int() | float():

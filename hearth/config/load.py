@@ -183,6 +183,8 @@ def build_config(values: ConfigValues) -> Config:
         raise ConfigError("voice.turn requires voice.turn_secret.")
     if bool(values["mail"].get("server")) != bool(values["mail"].get("sender")):
         raise ConfigError("mail.server and mail.sender must be set together.")
+    if values["registration"].get("sso_only") and not values["sso"]:
+        raise ConfigError("registration.sso_only requires a provider, such as [sso.club].")
     storage = values["storage"]
     missing = [key for key in ("s3_key_id", "s3_secret") if key not in storage]
     if storage.get("files", "disk") != "disk" and missing:
@@ -226,7 +228,7 @@ def _read_sso_providers(
                 f"{source}: a provider ID must be up to 32 lowercase letters and digits."
             )
         values.setdefault(id, {})[key] = _validate(
-            source, f"sso.{id}", key, value, strict=True, warn=warn
+            source, f"sso.{id}", key, value, strict=source == file, warn=warn
         )
     issuers: dict[str, str] = {}
     for id, table in values.items():

@@ -6,6 +6,7 @@ never quotes a secret.
 
 import os
 import re
+import tomllib
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from pathlib import Path
@@ -43,6 +44,9 @@ def has_type(kind: Any, *wanted: Any) -> bool:
 
 def normalize_value(kind: Any, value: Any, warn: Warn) -> Any:
     """Return the likely meaning of a value. The result may still be invalid."""
+    if has_type(kind, dict):
+        with suppress(tomllib.TOMLDecodeError):
+            return tomllib.loads(f"table = {value}")["table"] if isinstance(value, str) else value
     if not has_type(kind, tuple):
         return _normalize_text(kind, value, warn) if isinstance(value, str) else value
     items = cast(list[Any], value) if isinstance(value, list) else [value]

@@ -22,6 +22,7 @@ from hearth.config.values import (
     BucketSecret,
     Bytes,
     CassandraUrl,
+    ClaimText,
     ClientId,
     ClientSecret,
     ContactAddress,
@@ -31,6 +32,7 @@ from hearth.config.values import (
     FilePath,
     FileType,
     Fingerprint,
+    GroupGrants,
     GuildId,
     IconData,
     IconFile,
@@ -52,6 +54,7 @@ from hearth.config.values import (
     PrivateHosts,
     ProviderName,
     PublicEndpoint,
+    RecheckSeconds,
     RedirectAddress,
     Region,
     ReleaseKey,
@@ -60,6 +63,7 @@ from hearth.config.values import (
     ResponseSeconds,
     RetentionHours,
     RootFile,
+    Scopes,
     Seconds,
     Secret,
     SenderAddress,
@@ -319,6 +323,20 @@ class RegistrationConfig(Struct, frozen=True, kw_only=True):
     """Controls who can register. `open` means everyone, `invite` means anyone with an invite to a
     community on this server, and `closed` means no one. You can always create accounts or signup
     links with `hearth admin user create` and `hearth admin claim`.
+    """
+
+    sso_only: Boolean = False
+    """Whether [single sign-on](../operate/authentication.md#require-single-sign-on) is the only way
+    to register and log in. Links and tokens from `hearth admin` still work.
+    """
+
+
+class CommunitiesConfig(Struct, frozen=True, kw_only=True):
+    """New communities."""
+
+    creators: Literal["everyone", "operators"] = "everyone"
+    """The users who can create communities. Each owner can invite new users to the server.
+    With `operators`, bots can't create any, and operators can create them for others.
     """
 
 
@@ -873,6 +891,35 @@ class SsoConfig(Struct, frozen=True, kw_only=True):
     Choose `open` only if you decide who has an account at the provider.
     """
 
+    required_group: ClaimText | None = None
+    """The group that users must be in to log in through this provider, and to keep their access."""
+
+    groups: GroupGrants | None = None
+    """The [communities and roles](../operate/authentication.md#map-groups-to-roles) that each group
+    grants. The environment variable takes an inline TOML table.
+    """
+
+    groups_claim: ClaimText = "groups"
+    """The claim in the ID token or UserInfo that lists a user's groups. Dots select a nested claim,
+    as in `realm_access.roles`.
+    """
+
+    scopes: Scopes | None = None
+    """The scopes to request. The default is `openid profile`, plus `offline_access` and `groups` if
+    they are needed and the provider advertises them.
+    """
+
+    recheck_s: RecheckSeconds | None = None
+    """The longest pause between checks that the provider still accepts each linked account. 0 turns
+    them off. The default is 900 with `required_group`, `groups` or `registration.sso_only`, and
+    otherwise 0.
+    """
+
+    grace_hours: Annotated[int, Meta(ge=1, le=8760, description="hours from 1 to 8760")] = 24
+    """How long an account that can't be checked keeps its access without a new login at the
+    provider. This affects accounts without a usable refresh token.
+    """
+
 
 class ConfigSource(Struct, frozen=True):
     """Where the settings come from. They are named `section.key`."""
@@ -898,6 +945,7 @@ class Config(Struct, frozen=True, kw_only=True):
     log: LogConfig = field(default_factory=LogConfig)
     limits: LimitsConfig = field(default_factory=LimitsConfig)
     registration: RegistrationConfig = field(default_factory=RegistrationConfig)
+    communities: CommunitiesConfig = field(default_factory=CommunitiesConfig)
     applications: ApplicationsConfig = field(default_factory=ApplicationsConfig)
     discovery: DiscoveryConfig = field(default_factory=DiscoveryConfig)
     archive: ArchiveConfig = field(default_factory=ArchiveConfig)
@@ -931,6 +979,7 @@ SECTIONS: dict[str, type[Struct]] = {
     "log": LogConfig,
     "limits": LimitsConfig,
     "registration": RegistrationConfig,
+    "communities": CommunitiesConfig,
     "applications": ApplicationsConfig,
     "discovery": DiscoveryConfig,
     "archive": ArchiveConfig,

@@ -369,6 +369,34 @@ ClientSecret = Annotated[
     ),
 ]
 
+ClaimText = Annotated[
+    str,
+    Meta(
+        min_length=1,
+        max_length=500,
+        description="text of 1 to 500 characters",
+        examples=["members"],
+    ),
+]
+Scopes = Annotated[
+    str,
+    Meta(
+        pattern=r"^[ -~]+\Z",
+        description="scopes in one string, separated by spaces",
+        examples=["openid profile offline_access"],
+    ),
+]
+RecheckSeconds = Annotated[
+    int, Meta(ge=0, le=1800, description="seconds from 0 to 1800", examples=[900])
+]
+_ID = r"([1-8][0-9]{18}|[1-9][0-9]{0,17})"
+GroupGrants = Annotated[
+    dict[str, tuple[Annotated[str, Meta(pattern=rf"^{_ID}(/{_ID})?\Z")], ...]],
+    Meta(
+        description='a table such as { board = ["COMMUNITY_ID", "COMMUNITY_ID/ROLE_ID"] }',
+        examples=[{"board": ("1234/5678",)}],
+    ),
+]
 ProviderName = Annotated[
     str,
     Meta(min_length=1, max_length=40, description="text of 1 to 40 characters", examples=["Club"]),

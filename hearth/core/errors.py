@@ -681,6 +681,24 @@ LAST_OPERATOR = ErrorSpec(
     "The server would have no operator left",
     "Make another user an operator first.",
 )
+GUILD_CREATION_RESTRICTED = ErrorSpec(
+    990020,
+    403,
+    "Only operators can create guilds on this server",
+    "Ask an operator to create one for you. `communities.creators` decides who can.",
+)
+SSO_REQUIRED = ErrorSpec(
+    990021,
+    403,
+    "Single sign-on is required",
+    "Log in through your provider. Operators can use a link from `hearth admin user reset`.",
+)
+SSO_GROUP_REQUIRED = ErrorSpec(
+    990022,
+    403,
+    "This account is not in the required group",
+    "Ask the provider's administrator to add you to the group in `sso.ID.required_group`.",
+)
 
 # 9901xx, or no code: imports
 NOT_IMPORTED = ErrorSpec(

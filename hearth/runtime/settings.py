@@ -25,6 +25,11 @@ class RuntimeSettings(Struct, kw_only=True):
     """Multiplier for all rate limits."""
     registration: str = "invite"
     """The registration mode: open, invite or closed."""
+    has_sso: bool = False
+    sso_only: bool = False
+    """Whether only providers and the CLI can log users in."""
+    guild_creators: str = "everyone"
+    """The users who can create guilds: everyone or operators."""
     application_creators: str = "everyone"
     """The users who can create applications: everyone, operators or nobody."""
     applications_per_person: int = 10

@@ -30,6 +30,7 @@ from hearth.actions.operator import expiry_alerts
 from hearth.actions.operator.account_deletion import finish_deletions
 from hearth.actions.operator.dm_reports import update_report_alert
 from hearth.actions.operator.exports import prune_exports, resume_exports
+from hearth.actions.operator.sso_checks import recheck_identities
 from hearth.actions.threads import auto_archive
 from hearth.actions.users import email_queue
 from hearth.actions.users.auth.revoked_sessions import prune_revocations
@@ -110,6 +111,7 @@ LOG_JOBS = (
         expiry_alerts.POLL_INTERVAL_S, wakeup=lambda runtime: runtime.messages.expiry_changed),
     Job("search-shards", _PARTITIONS, lifecycle.maintain_shards, lifecycle.POLL_INTERVAL_S,
         wakeup=lambda runtime: runtime.search.built),
+    Job("sso-checks", _COORDINATOR, recheck_identities),
     Job("retention", _PARTITIONS, retention.delete_expired, HOUR_S),
     Job("expression-limits", _PARTITIONS, apply_expression_limits, DAY_S,
         wakeup=lambda runtime: runtime.messages.limits_changed),

@@ -3,10 +3,14 @@
 from typing import TYPE_CHECKING
 
 from hearth.config import Config
+from hearth.config.sections import SsoConfig
 from hearth.core.ports.clock import Clock
+from hearth.core.users.auth.sso_policy import SsoPolicy
 
 if TYPE_CHECKING:
     from hearth.net.outbound.oidc import OidcClient
+
+DEFAULT_RECHECK_S = 900
 
 
 def create_sso_providers(config: Config, clock: Clock) -> "dict[str, OidcClient]":
@@ -22,9 +26,22 @@ def create_sso_providers(config: Config, clock: Clock) -> "dict[str, OidcClient]
             client_id=provider.client_id or "",
             client_secret=provider.client_secret,
             new_accounts=None if provider.new_accounts == "registration" else provider.new_accounts,
+            policy=_build_policy(provider, sso_only=config.registration.sso_only),
+            scopes=provider.scopes,
             clock=clock,
             hosts=config.outside.allowed_hosts,
             proxy=config.outside.proxy,
         )
         for id, provider in config.sso.items()
     }
+
+
+def _build_policy(provider: SsoConfig, *, sso_only: bool) -> SsoPolicy:
+    default_s = DEFAULT_RECHECK_S if sso_only or provider.required_group or provider.groups else 0
+    return SsoPolicy(
+        groups_claim=provider.groups_claim,
+        required_group=provider.required_group,
+        groups=provider.groups or {},
+        recheck_s=default_s if provider.recheck_s is None else provider.recheck_s,
+        grace_ms=provider.grace_hours * 3_600_000,
+    )

@@ -72,7 +72,7 @@ from hearth.net.gateway.request_log import _LoginPayload
 from hearth.net.gateway.saved_sessions import SessionFile
 from hearth.net.gateway.trace import _Opcode
 from hearth.net.outbound.gif_providers import Rendition
-from hearth.net.outbound.oidc import IdTokenClaims, OidcDiscovery
+from hearth.net.outbound.oidc import IdTokenClaims, OidcDiscovery, RefreshState
 from hearth.net.outbound.push.fcm import ServiceAccount, _ErrorResponse, _Token
 from hearth.net.outbound.push.ipc import PushRequest, PushResponse, PushSenderConfig
 from hearth.net.tls.acme import _Authorization, _Directory, _Order, _RenewalInfo
@@ -225,6 +225,7 @@ FORMATS: dict[str, object] = {
     "import_upload": _Upload,
     "oidc_claims": IdTokenClaims,
     "oidc_discovery": OidcDiscovery,
+    "oidc_refresh_state": RefreshState,
     "p2p_allow": AllowSignal,
     "p2p_candidates": CandidatesSignal,
     "p2p_description": DescriptionSignal,

@@ -50,6 +50,7 @@ CLASSIFIED = {
         users/auth/login: _rehash_password
         users/auth/registration: complete_registration reset_password
         users/auth/sso: link_identity
+        users/auth/sso_groups: change_identity
         users/email_addresses: verify_email
         users/relationships: send_friend_request
         voice/stages: create_stage_instance
@@ -97,6 +98,7 @@ CLASSIFIED = {
         operator/exports: create_harvest
         threads/auto_archive: archive_idle
         threads/purge: sweep_threads
+        users/auth/sso_groups: sync_groups
         users/email_queue: store_email _wake_leader
         webhooks/crossposts: _deliver
     """,

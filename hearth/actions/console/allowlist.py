@@ -145,6 +145,9 @@ ALLOWED_OPERATIONS: dict[str, ConsolePolicy] = {
     "delete_import_file": audited("Delete the export {name}"),
 }
 
+PASSWORD_LINK_OPERATIONS = {"create_person", "create_reset_link", "recover_user"}
+"""Their links would not work on a server that requires single sign-on."""
+
 EXCLUDED_OPERATIONS: dict[str, str] = {
     "create_token": "prints a token",
     "reset_bot_token": "prints a token; the owner of a bot resets it in their own settings",

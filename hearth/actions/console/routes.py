@@ -7,7 +7,7 @@ import msgspec
 from msgspec import Struct
 from msgspec.structs import replace
 
-from hearth.actions.console.allowlist import ALLOWED_OPERATIONS
+from hearth.actions.console.allowlist import ALLOWED_OPERATIONS, PASSWORD_LINK_OPERATIONS
 from hearth.actions.console.log_summaries import summarize_request
 from hearth.actions.console.scopes import (
     ConsoleProofScope,
@@ -21,6 +21,7 @@ from hearth.actions.users.auth.attempts import begin_attempt
 from hearth.actions.users.auth.login import reauthenticate
 from hearth.actions.users.auth.mfa_codes import consume_mfa_code
 from hearth.actions.users.auth.tickets import require_active_session
+from hearth.actions.users.auth.tokens import require_local_logins
 from hearth.core.errors import NOT_IN_CONSOLE, ApiError, invalid_form
 from hearth.core.operations import OPERATIONS, OPERATOR, operation
 from hearth.core.ports.errors import StorageFullError
@@ -92,6 +93,8 @@ async def call_in_console(scope: ConsoleScope, name: str, body: ConsoleCall) -> 
     policy = ALLOWED_OPERATIONS.get(name)
     if policy is None:
         raise ApiError(NOT_IN_CONSOLE)
+    if name in PASSWORD_LINK_OPERATIONS:
+        require_local_logins(runtime)
     # Access may have been revoked while the request body was arriving.
     await require_active_session(scope)
     await require_operator(runtime, scope.caller)

@@ -12,6 +12,7 @@ from hearth.actions.messages.files.assets import IMAGE_BODY_BYTES, prepare_image
 from hearth.core.commits import Entity
 from hearth.core.community.discovery import DISCOVERABLE_FEATURE
 from hearth.core.errors import (
+    GUILD_CREATION_RESTRICTED,
     INVALID_GUILD,
     MAX_GUILDS,
     MISSING_PERMISSIONS,
@@ -154,6 +155,10 @@ async def save_new_guild(
 ) -> GuildObject:
     """Store the caller's new guild, in one transaction with `extra_rows`."""
     runtime, caller_id = scope.runtime, scope.caller.user_id
+    if runtime.settings.guild_creators != "everyone":
+        account = await runtime.metadata.account(caller_id)
+        if account is None or not account.operator:
+            raise ApiError(GUILD_CREATION_RESTRICTED)
     limit = MAX_GUILDS_PER_BOT if scope.caller.kind == "bot" else MAX_GUILDS_PER_USER
     if len(await runtime.metadata.user_guild_ids(caller_id)) >= limit:
         raise ApiError(MAX_GUILDS)

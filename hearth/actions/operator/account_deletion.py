@@ -1,6 +1,6 @@
 """Disables and deletes accounts. `docs/operate/accounts.md` lists what remains."""
 
-from collections.abc import Generator
+from collections.abc import Generator, Sequence
 from contextlib import contextmanager, nullcontext
 
 from msgspec import Struct
@@ -65,7 +65,7 @@ class UserDeleteForm(UserSelector):
 async def disable_my_account(scope: HumanScope, body: PasswordForm) -> None:
     """Disable the caller's account and end its sessions. Log in with `undelete` to revert."""
     await reauthenticate(scope, body.password)
-    await _set_account_state(scope.runtime, scope.aggregate, scope.caller.user_id, DISABLED)
+    await set_account_state(scope.runtime, scope.aggregate, scope.caller.user_id, DISABLED)
 
 
 @operation("POST", "/users/@me/delete", commits=True)
@@ -109,8 +109,11 @@ async def _request_suspension(
 async def set_disabled(scope: SystemUserScope, body: SuspensionForm) -> None:
     """Suspend or restore a user, under the lock of the user's aggregate."""
     runtime, user_id = scope.runtime, int(scope.params["user_id"])
-    await _set_account_state(
-        runtime, scope.aggregate, user_id, body.disabled, keep_one=body.keep_one
+    # The operator's decision replaces a provider's lock, which a login would lift.
+    identities = await runtime.metadata.identities(user_id)
+    rows = [replace(row, locked=False) for row in identities if row.locked]
+    await set_account_state(
+        runtime, scope.aggregate, user_id, body.disabled, keep_one=body.keep_one, rows=rows
     )
 
 
@@ -160,9 +163,16 @@ async def _get_account(runtime: Runtime, user_id: int) -> Account:
     return await runtime.metadata.account(user_id) or Account(user_id=user_id)
 
 
-async def _set_account_state(
-    runtime: Runtime, aggregate: Aggregate, user_id: int, state: int, *, keep_one: bool = False
+async def set_account_state(
+    runtime: Runtime,
+    aggregate: Aggregate,
+    user_id: int,
+    state: int,
+    *,
+    keep_one: bool = False,
+    rows: Sequence[Entity] = (),
 ) -> None:
+    """Change an account's state, in one transaction with `rows`. The caller holds its lock."""
     conditions = await protect_last_operator(runtime, user_id) if keep_one else []
     account = await _get_account(runtime, user_id)
     if account.disabled == DELETED:
@@ -173,7 +183,7 @@ async def _set_account_state(
     affects_bots = SUSPENDED in (account.disabled, state)
     applications = await runtime.metadata.owned_applications(user_id) if affects_bots else []
     async with runtime.account_guard(Commit(user_id, 0, 0, applications)):
-        await runtime.commit(aggregate, [], [*tokens, *links], [], extra_rows)
+        await runtime.commit(aggregate, [], [*tokens, *links], [], [*extra_rows, *rows])
         # Bot tokens stay stored, so they work again when the owner is re-enabled.
         for application in applications:
             paused = await runtime.metadata.user_tokens(application.bot_id)

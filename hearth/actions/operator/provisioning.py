@@ -238,7 +238,9 @@ async def find_guild(scope: OperatorScope, body: GuildSelector) -> ResolvedId:
 async def create_user(scope: OperatorScope, body: AdminUserForm) -> CreatedUser:
     """Create a user's account. Return its first token."""
     user = await provision_user(scope.runtime, body.username, body.password)
-    return CreatedUser(str(user.id), user.username, await issue_token(scope.runtime, user))
+    return CreatedUser(
+        str(user.id), user.username, await issue_token(scope.runtime, user, is_local=False)
+    )
 
 
 async def provision_user(runtime: Runtime, username: str, password: str | None) -> User:
@@ -284,7 +286,7 @@ async def create_token(scope: OperatorScope, body: UserSelector) -> CreatedToken
     """Create another token for a user or bot."""
     user = await find_user(scope.runtime, body.user)
     await log_operator_action(scope, "create_token", user.id)
-    return CreatedToken(await issue_token(scope.runtime, user))
+    return CreatedToken(await issue_token(scope.runtime, user, is_local=False))
 
 
 @operation(name="create_guild")

@@ -18,6 +18,8 @@ class ServerConfigObject(Struct, kw_only=True):
     limits: ContentLimits
     identity: ServerIdentity
     public_archive: bool = False
+    guild_creators: str = "everyone"
+    has_sso: bool = False
 
 
 def server_config_object(settings: RuntimeSettings) -> ServerConfigObject:
@@ -28,6 +30,8 @@ def server_config_object(settings: RuntimeSettings) -> ServerConfigObject:
         limits=settings.limits,
         identity=settings.identity,
         public_archive=settings.public_archive,
+        guild_creators=settings.guild_creators,
+        has_sso=settings.has_sso,
     )
 
 

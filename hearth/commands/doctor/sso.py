@@ -8,7 +8,12 @@ from hearth.commands.doctor.findings import Finding
 from hearth.config import Config
 from hearth.core.retry import FailureKind
 from hearth.core.users.auth.ports import SsoAuthRequest, SsoProviderError
-from hearth.net.outbound.oidc import ALGORITHMS, OidcClient, filter_signing_keys
+from hearth.net.outbound.oidc import (
+    ALGORITHMS,
+    OidcClient,
+    OidcDiscovery,
+    filter_signing_keys,
+)
 from hearth.net.outbound.oidc_errors import classify_token_error, describe_token_error
 from hearth.server.runtime_settings import build_runtime_settings
 from hearth.server.sso import create_sso_providers
@@ -63,4 +68,21 @@ async def _check_provider(id: str, provider: OidcClient, callback_url: str) -> l
         text = f"The client could not be tested. The provider responded: {problem}."
         findings.append(Finding(subject, "warning", text, remedy))
     text = f"The provider must allow this redirect URL: {callback_url}"
-    return [*findings, Finding(subject, "ok", text)]
+    return [*findings, _check_policy(id, provider, discovery), Finding(subject, "ok", text)]
+
+
+def _check_policy(id: str, provider: OidcClient, discovery: OidcDiscovery) -> Finding:
+    subject, policy, scopes = f"sso {id}", provider.policy, provider.choose_scopes(discovery)
+    if not policy.recheck_s:
+        text = f"Users whom the provider removes stay logged in, unless you set sso.{id}.recheck_s."
+        return Finding(subject, "ok", text)
+    if "offline_access" not in scopes and "refresh_token" not in (
+        discovery.grant_types_supported or ()
+    ):
+        text = "The provider advertises no refresh tokens, so removed users may keep their access."
+        remedy = f"Turn them on for this client, or lower sso.{id}.grace_hours."
+        return Finding(subject, "warning", text, remedy)
+    text = f"Accounts are checked every {policy.recheck_s} seconds. Scopes: {' '.join(scopes)}."
+    if policy.uses_groups:
+        text += f" The provider must send the claim {policy.groups_claim}."
+    return Finding(subject, "ok", text)

@@ -1,17 +1,26 @@
-"""An OpenID Connect client: discovery, the code flow with PKCE, and ID token validation."""
+"""An OpenID Connect client: discovery, the code flow with PKCE, ID tokens and refresh tokens."""
 
 import asyncio
 import hashlib
+import secrets
 from base64 import b64encode
 from collections.abc import Generator, Iterable, Mapping
 from contextlib import contextmanager, suppress
+from functools import partial
 from ipaddress import ip_address
 from typing import Any
 from urllib.parse import quote
 
 import msgspec
-from aiohttp import ClientConnectorCertificateError, ClientError, ClientTimeout
+from aiohttp import (
+    ClientConnectorCertificateError,
+    ClientConnectorError,
+    ClientError,
+    ClientTimeout,
+    ConnectionTimeoutError,
+)
 from msgspec import Struct
+from msgspec.structs import replace
 from yarl import URL
 
 from hearth.core.operator.models import AlertText
@@ -19,14 +28,19 @@ from hearth.core.ports.clock import Clock
 from hearth.core.retry import FailureKind, classify_status, parse_retry_after
 from hearth.core.service_health import ServiceHealth
 from hearth.core.users.auth.login_methods import base64url
-from hearth.core.users.auth.ports import SsoAuthRequest, SsoProfile, SsoProviderError
-from hearth.net.outbound.oidc_errors import classify_token_error, describe_token_error
+from hearth.core.users.auth.ports import SsoAuthRequest, SsoProfile, SsoProviderError, SsoRejection
+from hearth.core.users.auth.sso_policy import SsoPolicy
+from hearth.net.outbound.oidc_errors import (
+    classify_rejection,
+    classify_token_error,
+    describe_token_error,
+)
 from hearth.net.outbound.policy import BlockedHostError, OutboundPolicy
 
 ALGORITHMS = "RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512"
 """Accepted ID token signature algorithms."""
 
-TIMEOUT = ClientTimeout(total=6.0)
+TIMEOUT = ClientTimeout(total=6.0, connect=5.0)
 """Timeout per provider request. A login makes three of them."""
 
 MAX_RESPONSE_BYTES = 1 << 20
@@ -43,7 +57,9 @@ RETRY_DELAY_S, MAX_RETRY_DELAY_S = 0.25, 2.0
 USERINFO_TIMEOUT_S = 3.0
 """Timeout for fetching a user's names, which are optional for login."""
 
-_ISSUER_ALIASES = {"accounts.google.com": "https://accounts.google.com"}
+GOOGLE = "https://accounts.google.com"
+
+_ISSUER_ALIASES = {"accounts.google.com": GOOGLE}
 """Google documents both forms for its ID tokens."""
 
 
@@ -58,6 +74,8 @@ class OidcDiscovery(Struct, kw_only=True):
     id_token_signing_alg_values_supported: list[str] | None = None
     token_endpoint_auth_methods_supported: list[str] | None = None
     code_challenge_methods_supported: list[str] | None = None
+    scopes_supported: list[str] | None = None
+    grant_types_supported: list[str] | None = None
 
 
 class IdTokenClaims(Struct, kw_only=True):
@@ -75,6 +93,17 @@ class IdTokenClaims(Struct, kw_only=True):
     name: Any = None
 
 
+class RefreshState(Struct, kw_only=True):
+    """A refresh token, with the facts that tell its revocation from its mere expiry."""
+
+    subject: str
+    client_id: str
+    groups_in_id_token: bool
+    token: str = ""
+    rotates: bool = True
+    expires_at_s: float | None = None
+
+
 class OidcClient:
     """An SSO provider client. `hosts` are allowed internal hosts besides the issuer's own."""
 
@@ -87,17 +116,21 @@ class OidcClient:
         client_secret: str | None,
         new_accounts: str | None,
         clock: Clock,
+        policy: SsoPolicy | None = None,
+        scopes: str | None = None,
         hosts: Iterable[str] = (),
         proxy: str | None = None,
     ) -> None:
         self.name = name
         self.issuer = issuer.rstrip("/")
         self.new_accounts = new_accounts
+        self.policy = policy or SsoPolicy()
+        self._scopes = scopes
         self._client_id = client_id
         self._client_secret = client_secret
         self._clock = clock
         issuer_url = URL(issuer)
-        self._policy = OutboundPolicy(
+        self._outbound = OutboundPolicy(
             [f"{issuer_url.host_subcomponent}:{issuer_url.port}", *hosts], proxy=proxy
         )
         self._discovery: tuple[float, OidcDiscovery] | None = None
@@ -109,11 +142,14 @@ class OidcClient:
 
     async def login_url(self, visit: SsoAuthRequest) -> str:
         """Return the provider's authorization URL for a login attempt."""
+        with self._track_health():
+            discovery = await self.discover()
+        scopes = self.choose_scopes(discovery)
         query = {
             "response_type": "code",
             "client_id": self._client_id,
             "redirect_uri": visit.redirect_uri,
-            "scope": "openid profile",
+            "scope": " ".join(scopes),
             "state": visit.state,
             "nonce": visit.nonce,
             "code_challenge": base64url(hashlib.sha256(visit.verifier.encode()).digest()),
@@ -121,8 +157,24 @@ class OidcClient:
         }
         if visit.max_age_s is not None:
             query["max_age"] = str(visit.max_age_s)
-        with self._track_health():
-            return str(URL((await self.discover()).authorization_endpoint).update_query(query))
+        is_google = self.issuer == GOOGLE
+        prompts = ["select_account" if is_google else "login"] if visit.force_login else []
+        if is_google and self.policy.recheck_s:
+            query["access_type"] = "offline"
+        # Offline access needs consent. Entra would ask an administrator for it at every login.
+        is_offline = "offline_access" in scopes or "access_type" in query
+        if is_offline and ".microsoftonline." not in self.issuer:
+            prompts.append("consent")
+        if prompts:
+            query["prompt"] = " ".join(prompts)
+        return str(URL(discovery.authorization_endpoint).update_query(query))
+
+    def choose_scopes(self, discovery: OidcDiscovery) -> list[str]:
+        """Return the scopes to request. Providers reject those that they don't know."""
+        if self._scopes is not None:
+            return [*dict.fromkeys(["openid", *self._scopes.replace(",", " ").split()])]
+        needs = {"offline_access": self.policy.recheck_s, "groups": self.policy.uses_groups}
+        return ["openid", "profile", *filter(needs.get, discovery.scopes_supported or ())]
 
     async def exchange_code(self, visit: SsoAuthRequest, code: str) -> SsoProfile:
         """Exchange an authorization code, and return the authenticated user."""
@@ -132,30 +184,115 @@ class OidcClient:
             if status != 200 or not isinstance(token, str):
                 text = f"The provider gave no ID token: {describe_token_error(status, tokens)}."
                 raise SsoProviderError(text, classify_token_error(status, tokens))
-            # Keys are fetched on every login, so the provider can rotate them at any time.
-            claims = await asyncio.to_thread(_verify_signature, token, await self.fetch_keys())
-            self._validate_claims(claims, visit, (await self.discover()).issuer)
+            claims, raw = await self._read_id_token(token, visit)
         self._health.record_success(self._clock.now())
-        username, name = _clean_claim(claims.preferred_username), _clean_claim(claims.name)
-        info = {} if username and name else await self._fetch_userinfo(tokens, claims.sub)
-        return SsoProfile(
+        state = RefreshState(
             subject=claims.sub,
+            client_id=self._client_id,
+            groups_in_id_token=self.policy.read_groups(raw) is not None,
+        )
+        profile = await self._build_profile(state, tokens, raw)
+        username, name = _clean_claim(claims.preferred_username), _clean_claim(claims.name)
+        info: dict[str, Any] = {}
+        if not (username and name):
+            with suppress(SsoProviderError, TimeoutError):
+                async with asyncio.timeout(USERINFO_TIMEOUT_S):
+                    info = await self._fetch_userinfo(tokens, state.subject)
+        return replace(
+            profile,
             username=username or _clean_claim(info.get("preferred_username")),
             name=name or _clean_claim(info.get("name")),
         )
 
+    async def refresh(self, token: bytes, *, maybe_used: bool) -> SsoProfile | SsoRejection:
+        """Use a refresh token, and return its user's current groups and next token."""
+        state = msgspec.msgpack.decode(token, type=RefreshState)
+        is_stale = (
+            (maybe_used and state.rotates)
+            or state.client_id != self._client_id
+            or (state.expires_at_s is not None and state.expires_at_s < self._clock.wall())
+        )
+        with self._track_health():
+            # A retry after a lost response would use the token twice.
+            form = {"grant_type": "refresh_token", "refresh_token": state.token}
+            status, tokens = await self._post_grant(form, retry=False)
+            if rejection := classify_rejection(status, tokens, is_stale=is_stale):
+                return rejection
+            if status != 200 or "access_token" not in tokens:
+                text = f"The provider refreshed no token: {describe_token_error(status, tokens)}."
+                failure = classify_token_error(status, tokens)
+                raise SsoProviderError(
+                    text, failure, maybe_processed=status >= 500 and status != 503
+                )
+        self._health.record_success(self._clock.now())
+        return await self._build_profile(state, tokens, None)
+
+    async def require_available(self, redirect_uri: str) -> None:
+        """Raise unless the token endpoint accepts this client, and rejects a made-up code."""
+        random = secrets.token_urlsafe(48)
+        visit = SsoAuthRequest(
+            redirect_uri=redirect_uri, state="", nonce="", verifier=random, began_s=0
+        )
+        status, response = await self.request_tokens(visit, random)
+        if classify_rejection(status, response, is_stale=True) is None:
+            text = f"The provider responds with {describe_token_error(status, response)}."
+            raise SsoProviderError(text, classify_token_error(status, response))
+
+    async def _build_profile(
+        self, state: RefreshState, tokens: Mapping[str, Any], claims: Mapping[str, Any] | None
+    ) -> SsoProfile:
+        """Return the groups and the next refresh token, which no error may lose."""
+        token, lifetime_s = tokens.get("refresh_token"), tokens.get("refresh_expires_in")
+        token = token if token and isinstance(token, str) else state.token
+        state = replace(state, token=token, rotates=token != state.token)
+        if lifetime_s and isinstance(lifetime_s, int):
+            state.expires_at_s = self._clock.wall() + lifetime_s - LEEWAY_S
+        encoded = msgspec.msgpack.encode(state) if token and self.policy.recheck_s else None
+        profile = SsoProfile(subject=state.subject, refresh_token=encoded)
+        if not self.policy.uses_groups:
+            return profile
+        try:
+            return replace(profile, groups=await self._read_groups(state, tokens, claims))
+        except SsoProviderError as error:
+            return replace(profile, problem=str(error))
+
+    async def _read_groups(
+        self, state: RefreshState, tokens: Mapping[str, Any], claims: Mapping[str, Any] | None
+    ) -> tuple[str, ...]:
+        if claims is None and isinstance(token := tokens.get("id_token"), str):
+            _, claims = await self._read_id_token(token, None)
+        if claims is not None:
+            if claims["sub"] != state.subject:
+                raise SsoProviderError("The ID token is for another user.")
+            if (groups := self.policy.read_groups(claims)) is not None:
+                return groups
+            if self.policy.groups_claim in str(claims.get("_claim_names", "")):
+                raise SsoProviderError(
+                    "A user has too many groups for an ID token. Let the provider send only those"
+                    " that are assigned to this application."
+                )
+        groups = self.policy.read_groups(await self._fetch_userinfo(tokens, state.subject))
+        if groups is None and claims is None and state.groups_in_id_token:
+            raise SsoProviderError("The provider sends groups only at login. Add them to UserInfo.")
+        return groups or ()  # Keycloak omits an empty claim.
+
+    async def _read_id_token(
+        self, token: str, visit: SsoAuthRequest | None
+    ) -> tuple[IdTokenClaims, dict[str, Any]]:
+        # Keys are fetched for every token, so the provider can rotate them at any time.
+        claims, raw = await asyncio.to_thread(_verify_signature, token, await self.fetch_keys())
+        self._validate_claims(claims, visit, (await self.discover()).issuer)
+        return claims, raw
+
     async def _fetch_userinfo(self, tokens: Mapping[str, Any], subject: str) -> dict[str, Any]:
-        """Return the claims of the UserInfo endpoint, or none if it fails."""
-        with suppress(SsoProviderError, TimeoutError):
-            url, token = (await self.discover()).userinfo_endpoint, tokens.get("access_token")
-            if url and is_secure_url(url) and isinstance(token, str):
-                async with asyncio.timeout(USERINFO_TIMEOUT_S):
-                    _, info = await self._request(
-                        "GET", url, {"Authorization": f"Bearer {token}"}, None
-                    )
-                if info.get("sub") == subject:  # OpenID Connect Core, section 5.3.2.
-                    return info
-        return {}
+        """Return the claims of the UserInfo endpoint, if there is one."""
+        url, token = (await self.discover()).userinfo_endpoint, tokens.get("access_token")
+        if not (url and is_secure_url(url) and isinstance(token, str)):
+            return {}
+        status, info = await self._request("GET", url, {"Authorization": f"Bearer {token}"}, None)
+        if info.get("sub") != subject:  # OpenID Connect Core, section 5.3.2.
+            raise SsoProviderError(f"{url} does not describe the user (status {status}).")
+        return info
 
     @contextmanager
     def _track_health(self) -> Generator[None]:
@@ -170,7 +307,9 @@ class OidcClient:
     def _report(self, problem: AlertText | None) -> None:
         self.problem = None if problem is None else problem.text
 
-    def _validate_claims(self, claims: IdTokenClaims, visit: SsoAuthRequest, issuer: str) -> None:
+    def _validate_claims(
+        self, claims: IdTokenClaims, visit: SsoAuthRequest | None, issuer: str
+    ) -> None:
         """Raise `SsoProviderError` unless the ID token was issued for this client and login."""
         wall = self._clock.wall()
         audience = [claims.aud] if isinstance(claims.aud, str) else claims.aud
@@ -179,7 +318,7 @@ class OidcClient:
             raise SsoProviderError("The ID token names another issuer.")
         if self._client_id not in audience or party != self._client_id:
             raise SsoProviderError("The ID token is for another client.")
-        if claims.nonce != visit.nonce:
+        if visit is not None and claims.nonce != visit.nonce:
             raise SsoProviderError("The ID token belongs to another login.", FailureKind.ITEM)
         if not (claims.nbf or 0) - LEEWAY_S <= wall < claims.exp + LEEWAY_S:
             raise SsoProviderError(
@@ -188,7 +327,7 @@ class OidcClient:
         if not 1 <= len(claims.sub) <= 255 or not claims.sub.isprintable():
             raise SsoProviderError("The ID token has an invalid subject.", FailureKind.ITEM)
         # Some providers ignore `max_age` and omit `auth_time`, so we rely on their session.
-        if visit.max_age_s is None or claims.auth_time is None:
+        if visit is None or visit.max_age_s is None or claims.auth_time is None:
             return
         if claims.auth_time < visit.began_s - visit.max_age_s - LEEWAY_S:
             raise SsoProviderError(
@@ -237,16 +376,22 @@ class OidcClient:
 
     async def request_tokens(self, visit: SsoAuthRequest, code: str) -> tuple[int, dict[str, Any]]:
         """Return the token endpoint's status and body. Raises `SsoProviderError`."""
-        discovery = await self.discover()
         form = {
             "grant_type": "authorization_code",
             "code": code,
             "redirect_uri": visit.redirect_uri,
             "code_verifier": visit.verifier,
         }
-        url, secret = discovery.token_endpoint, self._client_secret
+        return await self._post_grant(form)
+
+    async def _post_grant(
+        self, form: dict[str, str], *, retry: bool = True
+    ) -> tuple[int, dict[str, Any]]:
+        discovery = await self.discover()
+        post = partial(self._request, "POST", discovery.token_endpoint, retry=retry)
+        secret = self._client_secret
         if secret is None:
-            return await self._request("POST", url, {}, form | {"client_id": self._client_id})
+            return await post({}, form | {"client_id": self._client_id})
         pair = f"{quote(self._client_id, safe='')}:{quote(secret, safe='')}"
         requests: dict[str, tuple[dict[str, str], dict[str, str]]] = {
             "client_secret_basic": (
@@ -264,9 +409,9 @@ class OidcClient:
         ]
         # Authelia lists both methods, but allows each client only one.
         first, *others = sorted(methods, key=lambda item: item != self._auth_method)
-        status, response = await self._request("POST", url, *requests[first])
+        status, response = await post(*requests[first])
         if others and response.get("error") in ("invalid_client", "unauthorized_client"):
-            status, response = await self._request("POST", url, *requests[others[0]])
+            status, response = await post(*requests[others[0]])
             if status == 200:
                 self._auth_method = others[0]
         return status, response
@@ -293,7 +438,7 @@ class OidcClient:
         body = bytearray()
         try:
             async with (
-                self._policy.create_session(timeout=TIMEOUT) as http,
+                self._outbound.create_session(timeout=TIMEOUT) as http,
                 http.request(
                     method, url, headers=headers, data=form, allow_redirects=False
                 ) as response,
@@ -310,7 +455,10 @@ class OidcClient:
             ) from None
         except (ClientError, OSError, TimeoutError, ValueError) as error:
             text = f"{url} does not answer ({type(error).__name__})."
-            raise SsoProviderError(text, FailureKind.TEMPORARY) from None
+            sent = bool(form) and not isinstance(
+                error, ClientConnectorError | ConnectionTimeoutError
+            )
+            raise SsoProviderError(text, FailureKind.TEMPORARY, maybe_processed=sent) from None
         if retry and classify_status(response.status) is FailureKind.TEMPORARY:
             wait_s = parse_retry_after(response.headers.get("Retry-After"), self._clock.wall())
             if wait_s <= MAX_RETRY_DELAY_S:
@@ -334,8 +482,8 @@ def is_secure_url(address: str) -> bool:
         return False
 
 
-def _verify_signature(token: str, keys: Mapping[str, Any]) -> IdTokenClaims:
-    """Verify an ID token's signature and return its claims. Blocking."""
+def _verify_signature(token: str, keys: Mapping[str, Any]) -> tuple[IdTokenClaims, dict[str, Any]]:
+    """Verify an ID token's signature and return its standard claims, and all of them. Blocking."""
     from joserfc import jwk, jws
 
     registry = jws.JWSRegistry(algorithms=ALGORITHMS, strict_check_header=False)
@@ -346,7 +494,8 @@ def _verify_signature(token: str, keys: Mapping[str, Any]) -> IdTokenClaims:
         except Exception:  # noqa: BLE001, S112  (another key may fit, whatever is wrong with this one)
             continue
         try:
-            return msgspec.json.decode(signed.payload, type=IdTokenClaims)
+            raw = msgspec.json.decode(signed.payload, type=dict[str, Any])
+            return msgspec.convert(raw, IdTokenClaims), raw
         except (ValueError, msgspec.DecodeError) as error:
             raise SsoProviderError(f"The ID token is malformed: {error}.") from None
     raise SsoProviderError(

@@ -8,6 +8,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from hearth.core.retry import FailureKind, classify_status
+from hearth.core.users.auth.ports import SsoRejection
 
 _ERRORS = {
     "invalid_client": FailureKind.OPERATOR,
@@ -57,6 +58,19 @@ def classify_token_error(status: int, response: Mapping[str, Any]) -> FailureKin
     return _ERRORS.get(str(response.get("error")), by_status)
 
 
+def classify_rejection(
+    status: int, response: Mapping[str, Any], *, is_stale: bool
+) -> SsoRejection | None:
+    """Return what the response to a refresh token says about its user, if anything."""
+    error, description = str(response.get("error")), str(response.get("error_description"))
+    if error not in _ERRORS or classify_token_error(status, response) is not FailureKind.ITEM:
+        return None
+    if error != "invalid_grant":  # A disabled Keycloak realm responds with 403.
+        return SsoRejection.UNCLEAR if status == 400 else None
+    is_disabled = description.startswith(("User disabled", "AADSTS50057"))  # Keycloak, Entra
+    return SsoRejection.UNCLEAR if is_stale and not is_disabled else SsoRejection.REVOKED
+
+
 def describe_token_error(status: int, response: Mapping[str, Any]) -> str:
     """Describe an error response. The provider's description is omitted, as it may hold secrets."""
     error = str(response.get("error"))
@@ -68,5 +82,7 @@ def _known_cause(response: Mapping[str, Any]) -> str | None:
     description = str(response.get("error_description"))
     if description.startswith("client_secret is missing"):  # Google calls it invalid_request.
         return "client_secret is missing"
+    if description.startswith("Offline tokens not allowed"):
+        return "the user lacks Keycloak's role offline_access"
     code = re.match(r"AADSTS(\d+)", description)
     return _ENTRA_ERRORS.get(code[1]) if code else None

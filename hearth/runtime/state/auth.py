@@ -13,3 +13,5 @@ class AuthState:
         """Held while the key for ID tokens is created."""
         self.sso_providers: dict[str, SsoProvider] = {}
         """The providers of single sign-on, by their ID in the settings."""
+        self.sso_problems: list[str] = []
+        """The problems that the last check of linked accounts found."""

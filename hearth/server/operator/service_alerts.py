@@ -59,9 +59,8 @@ def check_services(runtime: Runtime, counters: StoreHealth, *, has_bucket: bool)
     assert isinstance(runtime.metadata, SqlMetadataStore)
     alerts, log = runtime.alerts, runtime.log
     active = {alert.key: alert.text for alert in alerts.active()}
-    logins = " ".join(
-        provider.problem for provider in runtime.auth.sso_providers.values() if provider.problem
-    )
+    problems = [provider.problem for provider in runtime.auth.sso_providers.values()]
+    logins = " ".join(filter(None, [*problems, *runtime.auth.sso_problems]))
     for key, text, command in (
         ("database", runtime.metadata.problem(), "hearth doctor"),
         (

@@ -39,7 +39,7 @@ RETRY_DELAY_S = 5.0
 _LIVE_FIELDS = (
     "name", "scale", "registration", "application_creators", "applications_per_person",
     "sticker_packs", "discovery", "media", "answer_s", "keep_deleted_s", "guests_check_voice",
-    "gif_provider", "direct_gifs", "limits", "identity", "icon", "public_archive",
+    "gif_provider", "direct_gifs", "limits", "identity", "icon", "public_archive", "guild_creators",
 )  # fmt: skip
 """The runtime settings that change without a restart."""
 

@@ -238,6 +238,29 @@ def unpublish_channels(restored: Path, *newer: str) -> list[str]:
     return [f"{text} {remedy}"]
 
 
+def carry_refresh_tokens(restored: Path, *newer: str) -> None:
+    """Keep providers' outdated refresh tokens from locking users out. Raises OSError.
+
+    Tokens are taken from `newer` data, and count as possibly used, unless that has locked the user.
+    """
+    try:
+        with closing(_open(f"{restored.absolute().as_uri()}?mode=rw")) as old:
+            if "sent_at_ms" not in _columns(old, "identities"):
+                return
+            with old:
+                old.execute("UPDATE identities SET sent_at_ms = 0 WHERE refresh_token NOT NULL")
+            for source in newer:
+                with closing(_open(source)) as new, old:
+                    if "sent_at_ms" in _columns(new, "identities"):
+                        old.executemany(
+                            "UPDATE identities SET refresh_token = coalesce(?, refresh_token),"
+                            " sent_at_ms = CASE WHEN NOT ? THEN sent_at_ms END WHERE id = ?",
+                            new.execute("SELECT refresh_token, locked, id FROM identities"),
+                        )
+    except sqlite3.DatabaseError as error:
+        _tolerate_corruption(error, "list of refresh tokens")
+
+
 def _deleted_since(new: sqlite3.Connection, old: sqlite3.Connection) -> list[int]:
     deleted = {*_select(new, "accounts", _DELETED)} - {*_select(old, "accounts", _DELETED)}
     return sorted(id for (id,) in deleted.intersection(_select(old, "users", "id FROM users")))

@@ -29,6 +29,7 @@ from hearth.core.backups.manifest import (
 from hearth.core.ports.errors import StorageOpenError
 from hearth.store.backups.carry_over import (
     carry_deletions,
+    carry_refresh_tokens,
     get_shared_key,
     immutable_uri,
     is_outdated,
@@ -196,6 +197,7 @@ def finalize_restore(
     (stage / BLOB_LIST_FILE).unlink()
     _verify_counts(stage, manifest)
     deleted = _reapply_deletions(stage, newer)
+    carry_refresh_tokens(stage / METADATA_FILE, *map(_metadata_uri, newer))
     retention = postpone_retention(stage / METADATA_FILE, *map(_metadata_uri, newer))
     retention += unpublish_channels(stage / METADATA_FILE, *map(_metadata_uri, newer))
     if metadata is not None:

@@ -24,6 +24,7 @@ from hearth.core.operator.models import OperatorLogEntry
 from hearth.store.backups.carry_over import (
     carry_deletions,
     carry_operator_log,
+    carry_refresh_tokens,
     get_shared_key,
     postpone_retention,
     readonly_uri,
@@ -178,6 +179,7 @@ def commit(data: Path, plan: RecoveryPlan) -> None:
     key = get_shared_key(data, data / STAGING_DIR)
     if key is not None and carry_deletions(*stores, key) is None:
         updated = replace(updated, returned=replace(plan.returned, authors=True))
+    carry_refresh_tokens(stores[1], *([] if key is None else [stores[0]]))
     postpone_retention(stores[1], *([] if key is None else [stores[0]]))
     unpublish_channels(stores[1], *([] if key is None else [stores[0]]))
     if updated != plan:

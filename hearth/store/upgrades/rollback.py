@@ -31,6 +31,7 @@ from hearth.core.backups.manifest import (
 from hearth.core.ports.errors import StorageFullError, StorageOpenError
 from hearth.store.backups.carry_over import (
     carry_deletions,
+    carry_refresh_tokens,
     immutable_uri,
     postpone_retention,
     unpublish_channels,
@@ -196,6 +197,7 @@ def _back_up_and_plan(
             older = work_dir / METADATA_FILE
             copy_verified(copier, snapshot / METADATA_FILE, older)
         is_lost = carry_deletions(newer, older, (data / KEY_FILE).read_bytes()) is None
+        carry_refresh_tokens(older, newer)
         retention = postpone_retention(older, newer) + unpublish_channels(older, newer)
         try:
             scratch = data / SCRATCH_DIR / METADATA_FILE

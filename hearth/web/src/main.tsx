@@ -12,7 +12,7 @@ import { refusals } from "./i18n/refusals.ts";
 import { LoadStatus, Placeholder } from "./parts/shell/LoadStatus.tsx";
 import { watchUpdates } from "./parts/shell/update.ts";
 import { Authorize, Console, Entry, entryOf, Invite, isOpen, MailPage, Move, Settings, Setup, Sso, TalkButton, Trust, UseTemplate, VoiceCheck, Welcome, withoutSecret } from "./routes.ts";
-import { awaited, setAwaited } from "./store/oauth/awaited.ts";
+import { awaited, setAwaited, wanted } from "./store/oauth/awaited.ts";
 import { applyPrefs, places } from "./store/shell/prefs.ts";
 import { session } from "./store/users/session.ts";
 import { painted, whenSettled } from "./store/shell/settled.ts";
@@ -49,8 +49,7 @@ const HOME = "/channels/@me";
 const isView = (at: string) => /^\/(channels|console|discover|events|template|settings|welcome|oauth2\/authorize)(\/|$)/.test(at);
 const isRequest = () => path().startsWith("/oauth2/");
 
-/** The page that a person who was logged out asked for. The log-in leads there. */
-let wanted = isView(path()) ? path() : "";
+if (isView(path())) wanted.path = path();
 
 function App(): JSX.Element {
   // Stays true during a log-in, so that the form can finish its work, such as joining by an invite.
@@ -61,13 +60,13 @@ function App(): JSX.Element {
     if (isOpen(path())) return;
     if (session.phase === "out") {
       setArriving(true);
-      if (isRequest()) setAwaited((wanted = path() + location.search));
+      if (isRequest()) setAwaited((wanted.path = path() + location.search));
       if (!now) navigate("/login", { replace: true });
     } else if (!now) {
       setArriving(false);
-      if (!isView(path())) navigate(awaited() || wanted || places()[""] || HOME, { replace: true });
+      if (!isView(path())) navigate(awaited() || wanted.path || places()[""] || HOME, { replace: true });
       setAwaited("");
-      wanted = "";
+      wanted.path = "";
     } else if (!arriving() && (now.kind === "login" || now.kind === "register")) navigate(HOME, { replace: true });
   });
   const forms = () => {

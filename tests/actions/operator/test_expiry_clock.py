@@ -41,7 +41,7 @@ OTHER_JOBS = {
     ],
     "erases no content": [
         "unread", "search", "crossposts", "notifications", "alerts", "expiry-alerts", "scrub",
-        "token-uses", "digests", "report-alert", "expression-limits", "search-shards",
+        "token-uses", "digests", "report-alert", "expression-limits", "search-shards", "sso-checks",
     ],
 }
 # fmt: on

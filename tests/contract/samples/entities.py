@@ -496,7 +496,17 @@ passkey = Passkey(
     used_at_ms=12,
 )
 used_challenge = UsedChallenge(user_id=ANN, challenge=b"\x07\xf9", expires_at_ms=13)
-identity = SsoIdentity(id=972, user_id=ANN, issuer="https://login.example.org", subject="a-1")
+identity = SsoIdentity(
+    id=972,
+    user_id=ANN,
+    issuer="https://login.example.org",
+    subject="a-1",
+    refresh_token=b"sealed",
+    sent_at_ms=1 << 41,
+    unconfirmed_since_ms=1 << 40,
+    locked=True,
+    grants=("1/2",),
+)
 SIGN_IN = [passkey, used_challenge, identity]
 
 _GRANT: dict[str, Any] = {"user_id": ANN, "application_id": application.id, "scopes": ("openid",)}

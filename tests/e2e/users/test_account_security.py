@@ -5,6 +5,7 @@ import re
 import time
 from base64 import b32decode
 from collections.abc import Callable, Iterator
+from contextlib import ExitStack
 from pathlib import Path
 from shutil import copytree
 from zipfile import ZipFile
@@ -169,3 +170,53 @@ async def test_an_account_is_linked_and_unlinked(browser: Browser, server: Serve
     await page.get_by_role("dialog").get_by_label("Current password").fill(PASSWORD)
     await press(page, "Unlink")
     await expect(page.get_by_text("Not linked")).to_be_visible()
+
+
+async def test_a_server_with_only_single_sign_on(browser: Browser, tmp_path: Path) -> None:
+    with provider() as club, ExitStack() as stack:
+        env = club.settings(name="Club", new_accounts="open", recheck_s="0")
+        server = Server(tmp_path / "data", HEARTH_REGISTRATION_SSO_ONLY="true", **env).start()
+        stack.callback(server.stop)
+        page = await (await browser.new_context(service_workers="block")).new_page()
+
+        async def sign_up(name: str) -> None:
+            await log_in_at_the_club(page, name)
+            await page.get_by_label("Username").fill(name)
+            await press(page, "Create account")
+
+        await page.goto(server.admin_call("create_claim_link")["link"])
+        await expect(page.get_by_label("Who can create communities")).to_have_value("operators")
+        await press(page, "Continue with Club")
+        await sign_up("dan")
+        await expect(page).to_have_url(re.compile("/welcome#new$"))
+
+        await page.goto(f"{server.url}/console/settings")
+        await expect(page.get_by_label("Who can create communities")).to_have_value("operators")
+        await page.get_by_label("Server name").fill("Chess")
+        await page.keyboard.press("Enter")
+        async with page.expect_popup() as opened:
+            await page.get_by_role("button", name="Confirm with Club").click()
+        popup = await opened.value
+        async with popup.expect_event("close"):
+            await log_in_at_the_club(popup, "dan")
+        await page.get_by_role("dialog").locator("[type=submit]").click()
+        await expect(page).to_have_title(re.compile("Chess"))
+
+        await page.goto(f"{server.url}/settings/security")
+        await expect(page.get_by_text("Required by this server")).to_be_visible()
+        await press(page, "Log out")
+        await expect(page.get_by_role("button")).to_have_text(["Continue with Club"])
+        await page.goto(f"{server.url}/discover")
+        await press(page, "Continue with Club")
+        await expect(page).to_have_url(re.compile("prompt=login"))
+        await sign_up("eve")
+        await expect(page).to_have_url(f"{server.url}/discover")
+        await page.get_by_role("button", name="Add a community").click()
+        await expect(page.get_by_text("Only operators can create")).to_be_visible()
+        await expect(page.get_by_role("button", name="Create a community")).to_have_count(0)
+
+        server.create_user("fay")
+        await page.goto(server.admin_call("create_reset_link", {"user": "fay"})["link"])
+        await page.get_by_label("New password", exact=True).fill(PASSWORD)
+        await press(page, "Save password")
+        await expect(page.get_by_role("dialog", name="Link Club")).to_be_visible()

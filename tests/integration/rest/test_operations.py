@@ -269,6 +269,8 @@ INTERNAL = {
     "take_code",
     "use_passkey",
     "save_identity",
+    "update_identity",
+    "sync_sso_member",
     "remove_ways_in",
     "learn_locale",
     "note_refused_answer",

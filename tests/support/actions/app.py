@@ -58,7 +58,7 @@ GUILD, TEXT, HIDDEN, MODS = 2000, 2001, 2002, 2003
 CHANGED_ON_ERROR = {
     # A proof of identity works once, whatever the outcome. Otherwise it could be replayed.
     "login_with_passkey": {"passkeys", "used_challenges"},
-    "login_with_sso": {"links"},
+    "login_with_sso": {"links", "identities"},
     "link_identity": {"links"},
     "prove_with_sso": {"links"},
     # As on Discord, a deleted message is unknown. Its author still erases the copy for the undo.

@@ -43,6 +43,8 @@ class OidcProvider:
         self.key: Any = None
         """The key that signs ID tokens with other claims. None means the one that is published."""
         self.secret = "secret"
+        self.is_revoked = False
+        """Whether all refresh tokens are rejected."""
 
     def settings(self, id: str = "club", **more: str) -> dict[str, str]:
         """Return the environment of a server that uses this provider."""
@@ -66,6 +68,8 @@ class OidcProvider:
             return None
         if request.authorization is None or request.authorization.password != self.secret:
             return {"error": "invalid_client"}, 401
+        if "refresh_token" in request.form:
+            return ({"error": "invalid_grant"}, 400) if self.is_revoked else None
         shown = base64url(sha256(request.form["code_verifier"].encode()).digest())
         if self._challenges.get(request.form["code"]) != shown:
             return {"error": "invalid_grant"}, 400

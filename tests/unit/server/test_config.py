@@ -68,6 +68,7 @@ TEXTS = {
     "snapshot": "False",
     "snapshot_days": "3",
     "creators": "operators",
+    "sso_only": "True",
     "per_person": "3",
     "data": "/srv/hearth",
     "name": "Ann's",
@@ -203,6 +204,8 @@ def test_environment_overrides_every_key(section: str, key: str):
     environ = {env_var_name(section, key): TEXTS[key]}
     if section == "tls":
         environ |= {env_var_name("tls", other): TEXTS[other] for other in ("certificate", "key")}
+    if key == "sso_only":
+        environ |= {"HEARTH_SSO_A_ISSUER": "https://a.example", "HEARTH_SSO_A_CLIENT_ID": "a"}
     if key == "place":
         environ[env_var_name("backups", "public_keys")] = TEXTS["public_keys"]
     if key == "turn":

@@ -20,7 +20,12 @@ from hearth.actions.users.auth.attempts import LoginAttempt, begin_attempt
 from hearth.actions.users.auth.passwords import hash_password, match_credential, verify_password
 from hearth.actions.users.auth.security_emails import new_device_steps
 from hearth.actions.users.auth.tickets import is_valid_proof, require_active_session
-from hearth.actions.users.auth.tokens import issue_token, reenable_account, require_enabled
+from hearth.actions.users.auth.tokens import (
+    issue_token,
+    reenable_account,
+    require_enabled,
+    require_local_logins,
+)
 from hearth.actions.users.email_addresses import user_by_email
 from hearth.core.commits import Commit
 from hearth.core.encryption import unseal_ticket
@@ -72,6 +77,7 @@ async def login(scope: PublicScope, body: LoginForm) -> LoginObject:
     `login` is a username, or a verified email address that no other account shares.
     """
     runtime = scope.runtime
+    require_local_logins(runtime)
     user = await _find_user(runtime, body.login)
 
     # Unknown names are throttled and hashed too, so that responses do not reveal accounts.
@@ -101,14 +107,29 @@ async def complete_passwordless_login(
     if not users or credential is None:  # The account is being deleted.
         raise ApiError(ACCOUNT_DISABLED)
     fingerprint = await _credentials_fingerprint(runtime, credential, method.id)
-    return await _complete_first_factor(scope, users[0], fingerprint, attempt, undelete=undelete)
+    return await _complete_first_factor(
+        scope,
+        users[0],
+        fingerprint,
+        attempt,
+        undelete=undelete,
+        is_local=not isinstance(method, SsoIdentity),
+    )
 
 
 async def _complete_first_factor(
-    scope: Scope, user: User, fingerprint: str, attempt: LoginAttempt, *, undelete: bool
+    scope: Scope,
+    user: User,
+    fingerprint: str,
+    attempt: LoginAttempt,
+    *,
+    undelete: bool,
+    is_local: bool = True,
 ) -> LoginObject:
     """Return a token or a second-factor ticket. Every login method ends up here."""
     runtime = scope.runtime
+    if is_local:
+        require_local_logins(runtime)
     await require_enabled(runtime, user.id, undelete=undelete)
     factor = await runtime.metadata.second_factor(user.id)
     await attempt.succeed()
@@ -225,7 +246,8 @@ async def _begin_session(scope: Scope, user: User, fingerprint: str) -> str:
     """Issue a token, unless the user's credentials no longer match `fingerprint`."""
     runtime = scope.runtime
     async with follow_up(scope, *new_device_steps(scope, user), background=True) as entries:
-        token = await issue_token(runtime, user, scope, entries)
+        # The first factor has checked the login method.
+        token = await issue_token(runtime, user, scope, entries, is_local=False)
         session = NewLogin(token=hashlib.sha256(token.encode()).digest(), mark=fingerprint)
         await dispatch(runtime, OPERATIONS["confirm_login"], SYSTEM, {"user_id": user.id}, session)
     return token
@@ -250,11 +272,13 @@ async def _credentials_fingerprint(
 ) -> str:
     """Return a digest of a user's password hash, passkeys and SSO identities.
 
-    Reject the login if the passkey or identity `method_id` has been removed.
+    Reject the login if the passkey or identity `method_id` has been removed or locked.
     """
     passkeys = await runtime.metadata.passkeys(credential.user_id)
     identities = await runtime.metadata.identities(credential.user_id)
-    method_ids = [method.id for method in (*passkeys, *identities)]
+    method_ids = [
+        method.id for method in (*passkeys, *(row for row in identities if not row.locked))
+    ]
     if method_id is not None and method_id not in method_ids:
         raise invalid_login()
     state = " ".join([credential.password_hash, *map(str, method_ids)])

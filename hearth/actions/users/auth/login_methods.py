@@ -14,6 +14,7 @@ from hearth.core.users.auth.login_methods import (
     SsoIdentity,
     passkey_object,
 )
+from hearth.core.users.auth.sso_policy import SsoPolicy
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import HumanScope
 
@@ -70,10 +71,16 @@ def identity_object(runtime: Runtime, identity: SsoIdentity) -> IdentityObject:
         for id, provider in runtime.auth.sso_providers.items()
         if provider.issuer == identity.issuer
     ]
+    policy = runtime.auth.sso_providers[ids[0]].policy if ids else SsoPolicy()
+    since_ms = identity.unconfirmed_since_ms if policy.recheck_s else None
+    # Without refresh tokens, every login starts a grace period. Don't ask again right away.
+    is_due = since_ms is not None and runtime.wall_ms() >= since_ms + policy.grace_ms // 4
     return IdentityObject(
         id=str(identity.id),
         provider=ids[0] if ids else None,
         issuer=identity.issuer,
         subject=identity.subject,
         created_at=timestamp(created_ms(identity.id)),
+        managed=bool(policy.recheck_s or (ids and runtime.settings.sso_only)),
+        confirm_by=timestamp(since_ms + policy.grace_ms) if since_ms and is_due else None,
     )

@@ -27,6 +27,7 @@ from hearth.actions.users.auth.tokens import (
     reenable_account,
     request_info,
     require_enabled,
+    require_local_logins,
 )
 from hearth.actions.users.email_addresses import confirmed_address, email_disabled_error
 from hearth.actions.users.email_queue import (
@@ -45,11 +46,12 @@ from hearth.core.errors import (
     rate_limited,
 )
 from hearth.core.i18n.negotiation import negotiate_locale
-from hearth.core.operations import OPERATIONS, SYSTEM, Principal, operation
+from hearth.core.operations import OPERATIONS, OPERATOR, SYSTEM, Principal, operation
 from hearth.core.operator.models import UNKNOWN_UID, OperatorLogEntry
 from hearth.core.ports.errors import ConflictError
 from hearth.core.rate_limits import Rate
 from hearth.core.users import usernames
+from hearth.core.users.auth.login_methods import SsoRegister
 from hearth.core.users.auth.models import (
     ACTIVE,
     DISABLED,
@@ -194,7 +196,8 @@ async def get_registration(scope: PublicScope) -> RegistrationOptionsObject:
     runtime = scope.runtime
     site = relying_party(runtime.settings.origin)
     return RegistrationOptionsObject(
-        mode=runtime.settings.registration,
+        mode="closed" if runtime.settings.sso_only else runtime.settings.registration,
+        sso_only=runtime.settings.sso_only,
         mail=runtime.email.is_enabled,
         identity=runtime.settings.identity,
         passkey_origin=None if site is None else site.origin,
@@ -215,28 +218,37 @@ async def register(scope: PublicScope, body: RegisterForm) -> NewAccountObject:
     runtime = scope.runtime
     code = body.invite or None
     await throttle_by_ip(scope)
-    link = await _require_claim_link(runtime, body.claim) if body.claim else None
+    link = await require_claim_link(runtime, body.claim) if body.claim else None
+    is_local = link is None or link.user_id is not None
+    if is_local:
+        require_local_logins(runtime)
     await require_registration_allowed(
         runtime, "open" if link else runtime.settings.registration, code
     )
     user = await new_user(runtime, body.username, body.global_name, password_problem(body.password))
-    entities: list[Entity] = [await make_credential(user.id, body.password)]
-    if link is not None:
-        entities.append(Account(user_id=user.id, operator=True, claim=link.hash))
-        entities.append(_claim_entry(runtime, user.id, link.user_id))
-    return await complete_registration(scope, user, entities, code, [] if link is None else [link])
+    credential = await make_credential(user.id, body.password)
+    return await complete_registration(scope, user, [credential], body, link, is_local=is_local)
 
 
 @operation("POST", "/auth/claim/check", rate=Rate(20, per=60), any_leader=True)
 async def check_claim_link(scope: PublicScope, body: ClaimLinkForm) -> ClaimLinkStatusObject:
     """Return whether the link for a new operator still works. The link is not used up."""
     try:
-        await _require_claim_link(scope.runtime, body.claim)
+        await require_claim_link(scope.runtime, body.claim)
     except ApiError as error:
         if error.error is not INVALID_LINK:
             raise
         return ClaimLinkStatusObject(valid=False)
-    return ClaimLinkStatusObject(valid=True)
+    asks = await _can_choose_creators(scope.runtime)
+    return ClaimLinkStatusObject(valid=True, asks_guild_creators=asks or msgspec.UNSET)
+
+
+async def _can_choose_creators(runtime: Runtime) -> bool:
+    """Return whether the server is new, and its config file leaves open who creates guilds."""
+    settings = runtime.operator.settings
+    if settings is None or await runtime.metadata.has_accounts():
+        return False
+    return not settings.show().settings["communities.creators"].fixed
 
 
 def _claim_entry(runtime: Runtime, user_id: int, creator_id: int | None) -> OperatorLogEntry:
@@ -253,7 +265,7 @@ def _claim_entry(runtime: Runtime, user_id: int, creator_id: int | None) -> Oper
     )
 
 
-async def _require_claim_link(runtime: Runtime, code: str) -> OneTimeLink:
+async def require_claim_link(runtime: Runtime, code: str) -> OneTimeLink:
     """Return a claim link. One from the console works only while its creator is an operator."""
     link = await require_one_time_link(runtime, code, "claim")
     if link.user_id is not None:
@@ -292,12 +304,23 @@ async def complete_registration(
     scope: PublicScope,
     user: User,
     store_only: Sequence[Entity],
-    invite: str | None,
-    used: Sequence[OneTimeLink] = (),
+    body: RegisterForm | SsoRegister,
+    claim: OneTimeLink | None,
+    *,
+    is_local: bool,
 ) -> NewAccountObject:
-    """Save a new account, accept its invite, and return its first token."""
+    """Save a new account, use its invite and claim link, and return its first token."""
     runtime = scope.runtime
     entities: list[Entity] = [user, *store_only]
+    invite, used = body.invite or None, [] if claim is None else [claim]
+    if claim is not None:
+        entities.append(Account(user_id=user.id, operator=True, claim=claim.hash))
+        entities.append(_claim_entry(runtime, user.id, claim.user_id))
+        if body.guild_creators and await _can_choose_creators(runtime):
+            # This comes first: after a crash, the link still works and asks again.
+            change = OPERATIONS["change_server_settings"]
+            values = {"values": {"communities.creators": body.guild_creators}}
+            await dispatch(runtime, change, OPERATOR, {}, msgspec.convert(values, change.body))
     if locale := negotiate_locale(accept_language(scope)):
         data = msgspec.json.encode(UserSettingsPatch(locale=locale))
         entities.append(UserSetting(user_id=user.id, kind=JSON_SETTINGS, data=data))
@@ -308,7 +331,9 @@ async def complete_registration(
         rows = NewAccountRows(encode_commit(Commit(0, 0, 0, entities, used)))
         await dispatch(runtime, OPERATIONS["register_member"], principal, {"code": invite}, rows)
     async with follow_up(scope, *new_device_steps(scope, user), background=True) as entries:
-        return NewAccountObject(token=await issue_token(runtime, user, scope, entries))
+        return NewAccountObject(
+            token=await issue_token(runtime, user, scope, entries, is_local=is_local)
+        )
 
 
 class NewAccountRows(msgspec.Struct):
@@ -400,6 +425,7 @@ async def forgot_password(scope: PublicScope, body: ForgotPasswordForm) -> None:
     `login` is a username or an email address. Unknown accounts get the same response with the same
     timing. On a server without email, the operator can create a reset link.
     """
+    require_local_logins(scope.runtime)
     if not scope.runtime.email.is_enabled:
         raise email_disabled_error("login")
     await throttle_by_ip(scope, "forgot")
@@ -453,6 +479,10 @@ async def reset_password(scope: PublicScope, body: ResetPasswordForm) -> ResetOb
     runtime = scope.runtime
     await throttle_by_ip(scope)
     link = await require_one_time_link(runtime, body.token, "reset", EMAIL_RESET_KIND)
+    creator = await runtime.metadata.one_time_link(_creator_hash(link))
+    is_local = link.kind == EMAIL_RESET_KIND or creator is not None
+    if is_local:
+        require_local_logins(runtime)
     user_id = link.user_id or 0
     (user,) = await runtime.metadata.users([user_id]) or (None,)
     if user is None:
@@ -481,7 +511,7 @@ async def reset_password(scope: PublicScope, body: ResetPasswordForm) -> ResetOb
         await attempt.succeed()
     await runtime.counters.reset_failures(("name", user.username, None))
     await reenable_account(runtime, user_id)
-    return ResetObject(token=await issue_token(runtime, user, scope))
+    return ResetObject(token=await issue_token(runtime, user, scope, is_local=is_local))
 
 
 @operation(name="set_password", commits=True)

@@ -11,6 +11,7 @@ import secrets
 from unicodedata import normalize
 
 from msgspec import Struct, field
+from msgspec.structs import replace
 
 from hearth.actions.users.auth import tickets
 from hearth.actions.users.auth.attempts import LoginAttempt, begin_attempt
@@ -19,19 +20,28 @@ from hearth.actions.users.auth.login_methods import identity_object, require_oth
 from hearth.actions.users.auth.registration import (
     complete_registration,
     new_user,
+    require_claim_link,
     require_registration_allowed,
     throttle_by_ip,
 )
 from hearth.actions.users.auth.security_emails import (
     security_email_steps,
 )
-from hearth.core.errors import ROUTE_NOT_FOUND, ApiError, invalid_form
+from hearth.actions.users.auth.sso_groups import change_identity, sync_groups
+from hearth.core.errors import (
+    ROUTE_NOT_FOUND,
+    SSO_GROUP_REQUIRED,
+    SSO_REQUIRED,
+    ApiError,
+    invalid_form,
+)
 from hearth.core.notifications.email.templates import truncate_line
 from hearth.core.operations import OPERATIONS, SYSTEM, operation
 from hearth.core.ports.errors import ConflictError
 from hearth.core.rate_limits import Rate
 from hearth.core.users import usernames
 from hearth.core.users.auth.login_methods import (
+    IdentityChange,
     IdentityObject,
     MySsoStart,
     ProofObject,
@@ -46,6 +56,7 @@ from hearth.core.users.auth.login_methods import (
 )
 from hearth.core.users.auth.models import NewAccountObject, PasswordForm
 from hearth.core.users.auth.ports import SsoAuthRequest, SsoProfile, SsoProvider, SsoProviderError
+from hearth.core.users.auth.sso_policy import SsoPolicy
 from hearth.core.users.models import Credential
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.follow_ups import follow_up
@@ -60,6 +71,8 @@ FLOW_TIMEOUT_S = 900
 
 LOGIN_PURPOSE, SIGNUP_PURPOSE = "sso login", "sso newcomer"
 """Ticket purposes. Session-bound tickets use `sso link` and `sso proof`."""
+
+REFRESH_PURPOSE = "sso refresh token"
 
 
 class SsoFlowTicket(Struct, kw_only=True):
@@ -76,6 +89,7 @@ class SsoSignupTicket(Struct, kw_only=True):
     issuer: str
     subject: str
     nonce: str = field(default_factory=secrets.token_urlsafe)
+    profile: SsoProfile | None = None
 
 
 def redirect_uri(origin: str, provider_id: str) -> str:
@@ -89,7 +103,9 @@ def redirect_uri(origin: str, provider_id: str) -> str:
 @operation("POST", "/auth/sso/start", any_leader=True)
 async def start_sso_login(scope: PublicScope, body: SsoStart) -> SsoStarted:
     """Begin a login at a provider."""
-    return await _begin_flow(scope.runtime, body.provider, LOGIN_PURPOSE)
+    return await _begin_flow(
+        scope.runtime, body.provider, LOGIN_PURPOSE, force_login=body.force_login
+    )
 
 
 @operation("POST", "/auth/sso/finish", any_leader=True)
@@ -99,11 +115,13 @@ async def login_with_sso(scope: PublicScope, body: SsoLogin) -> SsoLoginObject:
     provider, profile, attempt = await _finish_flow(scope, LOGIN_PURPOSE, body)
     identity = await runtime.metadata.identity(provider.issuer, profile.subject)
     if identity is not None:
+        identity = await _record_login(runtime, provider, identity, profile)
         login = await complete_passwordless_login(scope, identity, attempt, undelete=body.undelete)
+        await _apply_groups(runtime, provider, identity, profile)
         return SsoLoginObject(login=login)
     await attempt.succeed()
     signup = SsoSignupTicket(
-        provider=body.provider, issuer=provider.issuer, subject=profile.subject
+        provider=body.provider, issuer=provider.issuer, subject=profile.subject, profile=profile
     )
     newcomer = SsoSignupObject(
         ticket=tickets.issue(runtime, SIGNUP_PURPOSE, signup, FLOW_TIMEOUT_S),
@@ -125,15 +143,50 @@ async def register_with_sso(scope: PublicScope, body: SsoRegister) -> NewAccount
     spent = await tickets.require_unspent(runtime, signup.nonce, FLOW_TIMEOUT_S)
     if await runtime.metadata.identity(signup.issuer, signup.subject) is not None:
         raise tickets.invalid_ticket_error()
-    await require_registration_allowed(
-        runtime, provider.new_accounts or runtime.settings.registration, invite
-    )
+    profile = signup.profile or SsoProfile(subject=signup.subject)
+    claim = await require_claim_link(runtime, body.claim) if body.claim else None
+    mode = "open" if claim else provider.new_accounts or runtime.settings.registration
+    await require_registration_allowed(runtime, mode, invite)
     user = await new_user(runtime, body.username, body.global_name)
     identity = SsoIdentity(
         id=runtime.make_id(), user_id=user.id, issuer=signup.issuer, subject=signup.subject
     )
-    no_password = Credential(user_id=user.id, password_hash="")
-    return await complete_registration(scope, user, [no_password, identity, spent], invite)
+    identity = confirmed_identity(runtime, provider.policy, identity, profile)
+    rows = [Credential(user_id=user.id, password_hash=""), identity, spent]
+    account = await complete_registration(scope, user, rows, body, claim, is_local=False)
+    await _apply_groups(runtime, provider, identity, profile)
+    return account
+
+
+def confirmed_identity(
+    runtime: Runtime, policy: SsoPolicy, identity: SsoIdentity, profile: SsoProfile
+) -> SsoIdentity:
+    """Return an identity as it is after its provider has vouched for it."""
+    token = profile.refresh_token
+    return replace(
+        identity,
+        refresh_token=token and runtime.seal(REFRESH_PURPOSE, token),
+        sent_at_ms=None,
+        unconfirmed_since_ms=runtime.wall_ms() if policy.recheck_s and not token else None,
+        locked=False,
+    )
+
+
+async def _record_login(
+    runtime: Runtime, provider: SsoProvider, identity: SsoIdentity, profile: SsoProfile
+) -> SsoIdentity:
+    """Store the new refresh token, and lift this provider's lock."""
+    after = confirmed_identity(runtime, provider.policy, identity, profile)
+    if after != identity:
+        await change_identity(runtime, IdentityChange(None, after))
+    return after
+
+
+async def _apply_groups(
+    runtime: Runtime, provider: SsoProvider, identity: SsoIdentity, profile: SsoProfile
+) -> None:
+    if profile.groups is not None:
+        await sync_groups(runtime, provider.policy, identity, profile.groups)
 
 
 def _suggest_username(profile: SsoProfile) -> str:
@@ -171,6 +224,8 @@ async def prove_with_sso(scope: HumanScope, body: SsoCallbackForm) -> ProofObjec
         message = "This is not the linked account. Log in to the linked one at the provider."
         raise invalid_form((("provider",), "OTHER_IDENTITY", message))
     await attempt.succeed()
+    identity = await _record_login(scope.runtime, provider, identity, profile)
+    await _apply_groups(scope.runtime, provider, identity, profile)
     return tickets.issue_proof(scope)
 
 
@@ -185,9 +240,11 @@ async def link_identity(scope: HumanScope, body: SsoCallbackForm) -> IdentityObj
     identity = SsoIdentity(
         id=runtime.make_id(), user_id=caller_id, issuer=provider.issuer, subject=profile.subject
     )
+    identity = confirmed_identity(runtime, provider.policy, identity, profile)
     link = LinkIdentityRequest(identity=identity, session=scope.caller.token)
     params = {"user_id": caller_id, "language": accept_language(scope)}
     await dispatch(runtime, OPERATIONS["save_identity"], SYSTEM, params, link)
+    await _apply_groups(runtime, provider, identity, profile)
     return identity_object(runtime, identity)
 
 
@@ -215,7 +272,7 @@ async def save_identity(scope: SystemUserScope, body: LinkIdentityRequest) -> No
 
 @operation("DELETE", "/users/@me/sso/identities/{identity_id}", commits=True)
 async def unlink_identity(scope: HumanScope, identity_id: int, body: PasswordForm) -> None:
-    """Remove the link to an account at a provider, unless it is the caller's last login method."""
+    """Unlink an account at a provider, unless it is managed or the caller's last login method."""
     runtime, caller_id = scope.runtime, scope.caller.user_id
     identities = [
         identity
@@ -224,6 +281,8 @@ async def unlink_identity(scope: HumanScope, identity_id: int, body: PasswordFor
     ]
     if not identities:
         raise ApiError(ROUTE_NOT_FOUND)
+    if identity_object(runtime, identities[0]).managed:
+        raise ApiError(SSO_REQUIRED)
     await reauthenticate(scope, body.password)
     await require_other_login_method(runtime, caller_id, identity_id)
     await runtime.write([], identities)
@@ -233,7 +292,12 @@ async def unlink_identity(scope: HumanScope, identity_id: int, body: PasswordFor
 
 
 async def _begin_flow(
-    runtime: Runtime, provider_id: str, purpose: str, max_age_s: int | None = None
+    runtime: Runtime,
+    provider_id: str,
+    purpose: str,
+    max_age_s: int | None = None,
+    *,
+    force_login: bool = False,
 ) -> SsoStarted:
     provider = _require_provider(runtime, provider_id)
     request = SsoAuthRequest(
@@ -243,6 +307,7 @@ async def _begin_flow(
         verifier=secrets.token_urlsafe(48),
         began_s=int(runtime.clock.wall()),
         max_age_s=max_age_s,
+        force_login=force_login,
     )
     try:
         url = await provider.login_url(request)
@@ -272,6 +337,11 @@ async def _finish_flow(
         profile = await provider.exchange_code(flow.visit, body.code)
     except SsoProviderError as error:
         raise _provider_error(flow.provider, error) from None
+    if not provider.policy.admits(profile.groups or ()):
+        if profile.groups is None:
+            raise _provider_error(flow.provider, SsoProviderError(profile.problem))
+        logger.info("login without the required group provider=%s", flow.provider)
+        raise ApiError(SSO_GROUP_REQUIRED)
     # Record it only after success, so that anonymous callers cannot fill the table.
     await tickets.spend(scope.runtime, flow.visit.state, FLOW_TIMEOUT_S)
     return provider, profile, attempt

@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from msgspec.structs import replace
 
 from hearth.core.encryption import keyed_hash
-from hearth.core.errors import ACCOUNT_DISABLED, ApiError
+from hearth.core.errors import ACCOUNT_DISABLED, SSO_REQUIRED, ApiError
 from hearth.core.outbox import OutboxEntry
 from hearth.core.users.auth.models import ACTIVE, DISABLED
 from hearth.core.users.models import Token, User
@@ -18,9 +18,19 @@ from hearth.runtime.scopes import Scope
 
 
 async def issue_token(
-    runtime: Runtime, user: User, scope: Scope | None = None, entries: Sequence[OutboxEntry] = ()
+    runtime: Runtime,
+    user: User,
+    scope: Scope | None = None,
+    entries: Sequence[OutboxEntry] = (),
+    *,
+    is_local: bool = True,
 ) -> str:
-    """Create and store a token, unless the account is disabled."""
+    """Create and store a token, unless the account is disabled. Every session begins here.
+
+    A login `is_local` unless a provider or the CLI vouches for the user.
+    """
+    if is_local:
+        require_local_logins(runtime)
     await require_enabled(runtime, user.id)
     text, row = make_token(runtime, user.id, scope)
     await runtime.save([row], store_only=entries)
@@ -53,10 +63,18 @@ def make_token(runtime: Runtime, user_id: int, scope: Scope | None = None) -> tu
     return text, row
 
 
+def require_local_logins(runtime: Runtime) -> None:
+    """Raise if only SSO is allowed. Call this before a local login changes or reveals anything."""
+    if runtime.settings.sso_only:
+        raise ApiError(SSO_REQUIRED)
+
+
 async def require_enabled(runtime: Runtime, user_id: int, *, undelete: bool = False) -> None:
     """Reject a disabled account. `undelete` allows one that the user disabled themselves."""
     account = await runtime.metadata.account(user_id)
     state = ACTIVE if account is None else account.disabled
+    if state != ACTIVE and any(row.locked for row in await runtime.metadata.identities(user_id)):
+        raise ApiError(SSO_REQUIRED)
     if state != ACTIVE and not (state == DISABLED and undelete):
         raise ApiError(ACCOUNT_DISABLED)
 

@@ -8,7 +8,7 @@ from msgspec import UNSET, Meta, Struct, UnsetType
 from hearth.core.guilds.display_names import name_limits
 from hearth.core.ids import created_ms
 from hearth.core.serialization import timestamp
-from hearth.core.users.auth.models import CurrentPassword, GlobalName
+from hearth.core.users.auth.models import ACTIVE, CurrentPassword, GlobalName, GuildCreators
 from hearth.core.users.models import LoginObject
 from hearth.core.wire_names import wire_name
 
@@ -53,6 +53,24 @@ class SsoIdentity(Struct, frozen=True, gc=False, kw_only=True):
     user_id: int
     issuer: str
     subject: str
+    refresh_token: bytes | None = None
+    """Encrypted."""
+    sent_at_ms: int | None = None
+    """When the token was sent without a stored response. The provider may have replaced it."""
+    unconfirmed_since_ms: int | None = None
+    """The start of the grace period, in which the user must log in at the provider."""
+    locked: bool = False
+    """Whether the account is disabled until the user logs in at this provider."""
+    grants: tuple[str, ...] = ()
+    """The grants of the user's groups when they were last applied."""
+
+
+class IdentityChange(Struct):
+    """Replaces `before`, or any version. The account gets `state` if `locked` changes."""
+
+    before: SsoIdentity | None
+    after: SsoIdentity
+    state: int = ACTIVE
 
 
 def base64url(data: bytes) -> str:
@@ -154,14 +172,19 @@ def passkey_object(passkey: Passkey, domain: str | None) -> PasskeyObject:
 
 
 class SsoStart(Struct, kw_only=True):
-    """Request body for start_sso_login: the ID of a provider."""
+    """Request body for start_sso_login: the ID of a provider.
+
+    With `force_login`, the provider asks for credentials even if it has a session.
+    """
 
     provider: ProviderId
+    force_login: bool = False
 
 
-class MySsoStart(SsoStart, kw_only=True):
+class MySsoStart(Struct, kw_only=True):
     """Request body for start_my_sso. To `link` an account, the caller gives the password."""
 
+    provider: ProviderId
     purpose: Literal["link", "proof"]
     password: CurrentPassword | UnsetType | None = UNSET
 
@@ -212,22 +235,30 @@ class SsoLoginObject(Struct, gc=False, kw_only=True):
 
 
 class SsoRegister(Struct, kw_only=True):
-    """Request body for register_with_sso. `invite` is accepted immediately."""
+    """Request body for register_with_sso. The optional fields are those of register."""
 
-    ticket: Ticket
+    ticket: Annotated[str, Meta(max_length=32_768)]
     username: Annotated[str, Meta(extra_json_schema={"minLength": 2, "maxLength": 32})]
     global_name: GlobalName | UnsetType | None = UNSET
     invite: Annotated[str, Meta(max_length=64)] | UnsetType | None = UNSET
+    claim: Annotated[str, Meta(max_length=128)] | UnsetType | None = UNSET
+    guild_creators: GuildCreators | UnsetType = UNSET
 
 
 class IdentityObject(Struct, gc=False, kw_only=True):
-    """A linked account. `provider` is null if the server no longer has this issuer."""
+    """A linked account. `provider` is null if the server no longer has this issuer.
+
+    A `managed` one cannot be unlinked. If `confirm_by` is set, the user must log in or
+    reauthenticate at the provider by then to stay logged in.
+    """
 
     id: str
     provider: str | None
     issuer: str
     subject: str
     created_at: str
+    managed: bool = False
+    confirm_by: str | None = None
 
 
 # Common to all login methods

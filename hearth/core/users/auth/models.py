@@ -49,6 +49,7 @@ MfaCode = Annotated[str, Meta(min_length=1, max_length=32)]
 GlobalName = Annotated[str, name_limits(0, 32)]
 Bio = Annotated[str, Meta(max_length=190)]
 Pronouns = Annotated[str, Meta(max_length=40)]
+GuildCreators = Literal["everyone", "operators"]
 Color = Annotated[int, Meta(ge=0, le=0xFFFFFF)]
 
 ACTIVE, DISABLED, SUSPENDED, DELETED = range(4)
@@ -112,7 +113,8 @@ class OneTimeLink(Struct, frozen=True, gc=False, kw_only=True):
 class RegisterForm(Struct, kw_only=True):
     """Request body for register.
 
-    `claim` is the code of a claim link; `invite` is accepted at once.
+    `claim` is the code of a claim link; `invite` is accepted at once. The server's first account
+    can choose `guild_creators`, the users who may create guilds.
 
     Other fields that clients send (email, birthday, fingerprint, consent) are not stored. The
     operation checks the name and the password itself, to report all invalid fields together.
@@ -126,6 +128,7 @@ class RegisterForm(Struct, kw_only=True):
     global_name: GlobalName | UnsetType | None = UNSET
     invite: Annotated[str, Meta(max_length=64)] | UnsetType | None = UNSET
     claim: Annotated[str, Meta(max_length=128)] | UnsetType | None = UNSET
+    guild_creators: GuildCreators | UnsetType = UNSET
 
 
 class ProviderObject(Struct, gc=False, kw_only=True):
@@ -145,9 +148,10 @@ class ClaimLinkForm(Struct, gc=False):
 
 @wire_name("ClaimLinkChecked")
 class ClaimLinkStatusObject(Struct, gc=False):
-    """Whether a claim link can still create an account."""
+    """Whether a claim link can still create an account, and choose `guild_creators`."""
 
     valid: bool
+    asks_guild_creators: bool | UnsetType = UNSET
 
 
 @wire_name("Registration")
@@ -155,7 +159,7 @@ class RegistrationOptionsObject(Struct, gc=False, kw_only=True):
     """The registration mode: `open` to everyone, with an `invite`, or `closed`.
 
     `mail` says whether this server sends email, and so can reset passwords. Passkeys work on pages
-    of `passkey_origin` only.
+    of `passkey_origin` only. With `sso_only`, only the providers log users in.
     """
 
     mode: str
@@ -163,6 +167,7 @@ class RegistrationOptionsObject(Struct, gc=False, kw_only=True):
     passkey_origin: str | None = None
     providers: list[ProviderObject] = []
     identity: ServerIdentity = ServerIdentity()
+    sso_only: bool = False
 
 
 @wire_name("Registered")

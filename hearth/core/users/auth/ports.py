@@ -1,6 +1,7 @@
 """Interfaces for account queries and SSO providers."""
 
 from collections.abc import Iterable
+from enum import Enum, auto
 from typing import Protocol
 
 from msgspec import Struct
@@ -9,6 +10,7 @@ from hearth.core.operator.exports import Harvest
 from hearth.core.retry import FailureKind
 from hearth.core.users.auth.login_methods import Passkey, SsoIdentity, UsedChallenge
 from hearth.core.users.auth.models import Account, OneTimeLink, RecoveryCode, SecondFactor
+from hearth.core.users.auth.sso_policy import SsoPolicy
 from hearth.core.users.models import Application, Credential, Token, User
 
 
@@ -119,13 +121,33 @@ class LoginMethodStore(Protocol):
         """Return a user's accounts at providers, the oldest link first."""
         ...
 
+    async def active_identities(self, issuer: str) -> list[SsoIdentity]:
+        """Return a provider's links, except those of locked, suspended and deleted accounts."""
+        ...
+
 
 class SsoProviderError(Exception):
     """The provider returned no usable response. The message contains no secrets."""
 
-    def __init__(self, text: str, failure: FailureKind = FailureKind.OPERATOR) -> None:
+    def __init__(
+        self,
+        text: str,
+        failure: FailureKind = FailureKind.OPERATOR,
+        *,
+        maybe_processed: bool = False,
+    ) -> None:
         super().__init__(text)
         self.failure = failure
+        self.maybe_processed = maybe_processed
+        """Whether the request may have succeeded, and only its response was lost."""
+
+
+class SsoRejection(Enum):
+    """Why a provider rejects a refresh token."""
+
+    REVOKED = auto()
+    UNCLEAR = auto()
+    """The token may just be outdated, so this says nothing about its user."""
 
 
 class SsoAuthRequest(Struct, frozen=True, gc=False, kw_only=True):
@@ -140,6 +162,7 @@ class SsoAuthRequest(Struct, frozen=True, gc=False, kw_only=True):
     verifier: str
     began_s: int
     max_age_s: int | None = None
+    force_login: bool = False
 
 
 class SsoProfile(Struct, frozen=True, gc=False, kw_only=True):
@@ -148,6 +171,12 @@ class SsoProfile(Struct, frozen=True, gc=False, kw_only=True):
     subject: str
     username: str = ""
     name: str = ""
+    groups: tuple[str, ...] | None = None
+    """Only those that the policy names. None if they are unknown or not needed."""
+    problem: str = ""
+    """Why the groups are unknown."""
+    refresh_token: bytes | None = None
+    """The argument for `SsoProvider.refresh`."""
 
 
 class SsoProvider(Protocol):
@@ -158,6 +187,7 @@ class SsoProvider(Protocol):
     """Has no trailing slash."""
     new_accounts: str | None
     """The registration mode for its users. None means the server's."""
+    policy: SsoPolicy
     problem: str | None
     """Why logins fail, if the operator must know. The next successful login clears it."""
 
@@ -167,4 +197,12 @@ class SsoProvider(Protocol):
 
     async def exchange_code(self, visit: SsoAuthRequest, code: str) -> SsoProfile:
         """Exchange an authorization code for the user's profile. Raises `SsoProviderError`."""
+        ...
+
+    async def refresh(self, token: bytes, *, maybe_used: bool) -> SsoProfile | SsoRejection:
+        """Return a user's current groups and next token. Raises `SsoProviderError`."""
+        ...
+
+    async def require_available(self, redirect_uri: str) -> None:
+        """Raise `SsoProviderError` if an outage or a wrong client secret prevents logins."""
         ...

@@ -1,6 +1,7 @@
 """Passkeys and accounts at providers in SQL."""
 
 from hearth.core.users.auth.login_methods import Passkey, SsoIdentity, UsedChallenge
+from hearth.core.users.auth.models import DELETED, SUSPENDED
 from hearth.store.metadata.base import BaseQueries
 from hearth.store.metadata.tables import Table
 
@@ -26,3 +27,10 @@ class LoginMethodQueries(BaseQueries):
 
     async def identities(self, user_id: int) -> list[SsoIdentity]:
         return await self._few(IDENTITIES, "WHERE user_id = ? ORDER BY id", user_id)
+
+    async def active_identities(self, issuer: str) -> list[SsoIdentity]:
+        clause = (
+            "WHERE issuer = ? AND locked = 0 AND NOT EXISTS (SELECT 1 FROM accounts a"
+            " WHERE a.user_id = identities.user_id AND a.disabled IN (?, ?))"
+        )
+        return await self._few(IDENTITIES, clause, issuer, SUSPENDED, DELETED)

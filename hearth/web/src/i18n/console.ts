@@ -34,6 +34,7 @@ export const consoleFrame = texts("consoleFrame", {
     action: "Confirm",
     cancelled: "Nothing was changed.",
   },
+  ssoOnly: "This server requires single sign-on. For a password link, run “hearth admin user reset” on the server.",
   lastOperator: "The server needs at least one operator. Make someone else an operator first.",
   more: "Show more",
   actions: "Actions",

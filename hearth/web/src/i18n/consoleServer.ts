@@ -69,7 +69,7 @@ export const consoleServer = texts("consoleServer", {
     cluster: { title: "Check the nodes", text: "Make sure that each node is running, has the same “cluster.key” in its config file, and can reach the others. The command `hearth doctor cluster` shows each step." },
     files: { title: "Check the bucket", text: "Make sure that the bucket exists, and that its key can read, write and delete. Both are in the [storage] section of the config file. The command `hearth doctor files` shows each step." },
     gifs: { title: "Check GIF search", text: "GIF search needs link previews. Use a proxy key only with the provider's approval. Otherwise, enter an API key in the settings." },
-    sso: { title: "Check single sign-on", text: "Compare “issuer”, “client_id” and “client_secret” in the config file with the provider's page for this client. The provider must also allow Hearth's redirect URL, which begins with “http.public_url”. Restart Hearth after a change." },
+    sso: { title: "Check single sign-on", text: "Compare “issuer”, “client_id” and “client_secret” in the config file with the provider's page for this client. The provider must also allow Hearth's redirect URL, which begins with “http.public_url”. If you use groups, also check “required_group”, “groups” and “groups_claim”. Restart Hearth after a change." },
   },
   nodes: {
     title: "Cluster nodes",

@@ -31,6 +31,7 @@ export const consoleSettings = texts("consoleSettings", {
     "server.legal_notice_url": { label: "Legal notice URL" },
     "registration.mode": { label: "Registration", options: { open: "Anyone can register", invite: "Invite only", closed: "Closed (operators create accounts)" } },
     "archive.enabled": { label: "Allow public archives", hint: "Communities can publish forums and announcement channels for search engines and readers without an account." },
+    "communities.creators": { label: "Who can create communities", hint: "A community's owner can invite new people to this server.", options: { everyone: "Everyone", operators: "Operators" } },
     "discovery.enabled": { label: "Allow communities in Discover", hint: "Everyone with an account can find and join a listed community." },
     "moderation.keep_deleted_hours": { label: "Retention of deleted content (hours)", hint: "How long moderators can restore deleted content. Lowering it also purges older deletions, after a day." },
     "limits.scale": { label: "Rate limit multiplier", hint: "2 allows twice as many requests. The minimum is 0.5." },

@@ -69,6 +69,8 @@ export const dialogs = texts("dialogs", {
     bring: "Import a community",
     bringHint: "From Discord, Slack or another Hearth, with its history.",
     invite: "Or join with an invite link",
+    inviteOnly: "Join with an invite link",
+    restricted: "Only operators can create communities on this server.",
     inviteHint: "Paste an invite link or code.",
     joinAction: "Join",
   },

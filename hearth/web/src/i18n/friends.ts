@@ -5,6 +5,8 @@ export const friends = texts("friends", {
   firstTitle: "You haven't joined a community yet",
   first: "Create one and invite people, or join with an invite link.",
   firstAction: "Create or join",
+  firstJoin: "Ask a member for an invite link.",
+  firstJoinAction: "Join a community",
   restore: "Replacing a lost server? {link}",
   restoreLink: "Restore a backup",
   add: "Add a friend by username",

@@ -18,6 +18,10 @@ export const signIn = texts("signIn", {
     unknown: "No account here yet",
     hasAccount: "Already have an account here? Log in to it, then link {provider} in Settings → Security.",
   },
+  reminder: {
+    confirm: "To stay logged in, confirm that you still have your {provider} account.",
+    link: "This server requires single sign-on. Link {provider} now, or you won't be able to log in again.",
+  },
   resets: {
     title: "Password reset links from operators",
     intro: "Anyone with one of these links can log in as you. If you didn't ask for one, contact the server operators.",
@@ -58,6 +62,7 @@ export const signIn = texts("signIn", {
   links: {
     title: "Linked accounts",
     intro: "Log in with an account from another service.",
+    managed: "Required by this server",
     notLinked: "Not linked",
     linked: "Linked on {date}",
     gone: "This server no longer offers it.",

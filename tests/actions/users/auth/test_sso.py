@@ -287,6 +287,8 @@ def test_the_doctor_names_what_is_wrong(idp: OidcProvider) -> None:
         return " ".join(finding.text for finding in findings if finding.state != "ok")
 
     assert troubles() == ""
+    idp.described = {"scopes_supported": [], "grant_types_supported": []}
+    assert "no refresh tokens" in troubles(required_group="members")
     assert "rejected this client" in troubles(client_secret="wrong")
     assert "status 404" in troubles(issuer=f"{idp.issuer}/realms/none")
     closed = f"http://127.0.0.1:{reserve_port()}"
@@ -318,6 +320,9 @@ def test_providers_come_from_the_file_and_the_environment(tmp_path: Path) -> Non
         (CLUB.replace("https", "http"), "must be a URL with https://"),
         (CLUB.replace("example", "example:99999"), "must be a URL with https://"),
         (CLUB + "client_secret = 12345", r"must be the value issued by the provider\.$"),
+        (CLUB + "groups = { board = ['Club/Board'] }", "COMMUNITY_ID/ROLE_ID"),
+        (CLUB + "groups = 'board'", "must be a table"),
+        ("[registration]\nsso_only = true", "requires a provider"),
         (CLUB + "secret = 'x'", "unknown setting sso.*secret"),
         (CLUB + CLUB.replace("club", "work"), "the same issuer"),
     ):

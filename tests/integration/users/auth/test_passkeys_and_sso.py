@@ -10,7 +10,7 @@ import pytest
 from tests.support.cli import hearth
 from tests.support.cluster.nodes import Node
 from tests.support.cluster.outages import three_nodes
-from tests.support.harness import Client, Server, reserve_port
+from tests.support.harness import Client, Server, poll_until, reserve_port
 from tests.support.passkey_authenticator import Authenticator
 from tests.support.services.oidc import OidcProvider, provider
 from tests.support.services.s3 import S3Server
@@ -81,7 +81,10 @@ async def test_log_ins_go_on_in_other_processes(tmp_path: Path) -> None:
 def nodes(tmp_path: Path, s3: S3Server) -> Iterator[tuple[OidcProvider, list[Node]]]:
     """A provider, and a cluster that uses it."""
     with provider() as club:
-        settings = {**club.settings(new_accounts="open"), "HEARTH_HTTP_PUBLIC_URL": PUBLIC}
+        settings = {
+            **club.settings(new_accounts="open", recheck_s="1"),
+            "HEARTH_HTTP_PUBLIC_URL": PUBLIC,
+        }
         with three_nodes(tmp_path, s3, **settings) as created:
             yield club, created
 
@@ -100,3 +103,10 @@ async def test_each_step_can_reach_another_node(nodes: tuple[OidcProvider, list[
     body = device.get(await post(one, "/auth/passwordless/start"))
     assert "token" in await post(three, FINISH, body)
     assert "ticket" in (await post(two, FINISH, body))["errors"]
+
+    async def is_locked() -> bool:
+        return "Unauthorized" in (await post(three, "/guilds/1/roles", {}, token))["message"]
+
+    assert not await is_locked()
+    club.is_revoked = True
+    await poll_until(is_locked)

@@ -6,6 +6,7 @@ import { askForProof, consoleProof, consoleProofIs } from "../../store/console/c
 
 const PROOF_NEEDED = 990003;
 const LAST_OPERATOR = 990005;
+const SSO_REQUIRED = 990021;
 
 /** For calls that read or write all data. */
 export const LONG = { timeoutMs: 6 * 3600_000 };
@@ -28,6 +29,7 @@ export async function consoleCall<T = unknown>(name: string, args: object = {}, 
     return (await withProof((headers) => request<{ value: T }>("POST", `/console/calls/${name}`, { ...options, headers, body: { arguments: args } }))).value;
   } catch (error) {
     if (error instanceof Refusal && error.code === LAST_OPERATOR) error.message = text.lastOperator;
+    if (error instanceof Refusal && error.code === SSO_REQUIRED) error.message = text.ssoOnly;
     throw error;
   }
 }

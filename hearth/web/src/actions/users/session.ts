@@ -11,6 +11,7 @@ import { apply } from "../../store/index.ts";
 import { forget, keep, read } from "../../store/shell/kept.ts";
 import * as outbox from "../../store/messages/outbox.ts";
 import { DEVICE } from "../../store/shell/prefs.ts";
+import { serverConfig } from "../../store/shell/serverConfig.ts";
 import * as store from "../../store/users/session.ts";
 import { VOICE_DEVICE } from "../../store/voice/voiceDevice.ts";
 import { flushMarks, reconcileMarks, resetMarks } from "../notifications/readMarks.ts";
@@ -162,6 +163,7 @@ export interface Registration {
   /** The address of the pages on which passkeys work. */
   passkey_origin: string | null;
   providers: Provider[];
+  sso_only?: boolean;
 }
 
 /** A provider of single sign-on. `mode` says which of its people may create an account. */
@@ -178,7 +180,7 @@ export function registration(): Promise<Registration> {
 
 /** Create an account by a claim link or an invite, or freely if the server is open. */
 export async function register(
-  username: string, password: string, by: { claim?: string; invite?: string; global_name?: string } = {},
+  username: string, password: string, by: { claim?: string; invite?: string; global_name?: string; guild_creators?: string } = {},
 ): Promise<void> {
   const reply = await request<{ token: string }>("POST", "/auth/register", { body: { username, password, ...by } });
   start(reply.token);
@@ -192,6 +194,9 @@ export async function resetPassword(link: string, password: string, code: string
   return !!reply.token;
 }
 
+/** Set after a logout. Otherwise the provider's session would let the next person in with one click. */
+export const LOGGED_OUT = "loggedOut";
+
 /** Log out, and delete drafts and unsent messages of this browser. `ended` means that the server has ended the session. */
 export async function logOut(ended = false): Promise<void> {
   if (!ended) await flushMarks();
@@ -202,7 +207,9 @@ export async function logOut(ended = false): Promise<void> {
     if (!(error instanceof Refusal)) throw error;
   }
   end("");
-  await clean();
+  const cleaned = clean();
+  if (serverConfig().has_sso) keep(LOGGED_OUT, true);
+  await cleaned;
 }
 
 export async function listSessions(): Promise<AuthSession[]> {

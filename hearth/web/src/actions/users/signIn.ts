@@ -3,13 +3,15 @@ import { request } from "../../api/client.ts";
 import { createCredential, getCredential } from "../../core/users/passkeys.ts";
 import { Refusal } from "../../core/api/refusal.ts";
 import { addFieldWords } from "../../core/api/refusals.ts";
+import type { ClaimLinkChecked } from "../../core/api/schema.ts";
 import type { Id } from "../../core/api/types.ts";
 import { signIn as text } from "../../i18n/signIn.ts";
+import { awaited, wanted } from "../../store/oauth/awaited.ts";
 import { carryOver } from "../../store/shell/carried.ts";
 import { keep, read } from "../../store/shell/kept.ts";
 import { myId } from "../../store/users/session.ts";
 import { proofIs, type WaysIn, waysInAre } from "../../store/users/waysIn.ts";
-import { enter, type LoggedIn, registration, type Ticket } from "./session.ts";
+import { enter, LOGGED_OUT, type LoggedIn, registration, type Ticket } from "./session.ts";
 
 addFieldWords(text.refused);
 
@@ -21,20 +23,24 @@ function post<T>(path: string, body: object = {}): Promise<T> {
 }
 
 /** Return whether the link for a new operator can still create an account. */
-export async function claimLinkWorks(claim: string): Promise<boolean> {
-  return (await request<{ valid: boolean }>("POST", "/auth/claim/check", { body: { claim } })).valid;
+export function checkClaimLink(claim: string): Promise<ClaimLinkChecked> {
+  return request("POST", "/auth/claim/check", { body: { claim } });
 }
 
 /** Load the ways in which the person can log in, and those that the server offers. */
 export async function loadWaysIn(): Promise<void> {
   const me = myId();
   const [own, server] = await Promise.all([request<WaysIn>("GET", "/users/@me/ways-in"), registration()]);
-  waysInAre(me, { ...own, passkeyOrigin: server.passkey_origin, providers: server.providers });
+  waysInAre(me, { ...own, passkeyOrigin: server.passkey_origin, providers: server.providers, ssoOnly: server.sso_only });
 }
 
-async function keepProof(path: string, body: object): Promise<void> {
+/** The channel on which a popup returns its proof. Providers cut the link to the opener. */
+const PROOFS = "hearth.proofs";
+
+async function keepProof(path: string, body: object, inPopup = false): Promise<void> {
   const reply = await post<{ proof: string; expires_in: number }>(path, body);
   proofIs(reply.proof, reply.expires_in);
+  if (inPopup) new BroadcastChannel(PROOFS).postMessage(reply);
 }
 
 // Passkeys
@@ -77,15 +83,24 @@ export async function deletePasskey(id: Id, password: string): Promise<void> {
 
 // Single sign-on
 
+/** The values that an entry page adds to a new account. */
+export interface Signup {
+  invite?: string;
+  claim?: string;
+  guild_creators?: string;
+}
+
 /** This browser keeps these values while the person is at a provider. Without the ticket, the provider's answer is worthless. */
-export interface Visit {
+export interface Visit extends Signup {
   purpose: "login" | "link" | "proof";
   ticket: string;
   /** The provider's name. */
   name: string;
   /** The page where the visit began. */
   from: string;
-  invite?: string;
+  /** The page to which a login leads. */
+  to?: string;
+  inPopup?: boolean;
 }
 
 /** In the storage of all windows, because some providers send a link by mail. */
@@ -93,24 +108,42 @@ const VISIT = "visit";
 
 /** Leave the page for a provider. To `link` an account, give the password. */
 export async function visit(
-  provider: { id: string; name: string }, purpose: Visit["purpose"], more: { password?: string; invite?: string } = {},
+  provider: { id: string; name: string }, purpose: Visit["purpose"], { password, popup, ...signup }: Signup & { password?: string; popup?: Window | null } = {},
 ): Promise<void> {
   const started = await post<{ url: string; redirect_uri: string; ticket: string }>(
     purpose === "login" ? "/auth/sso/start" : "/users/@me/sso/start",
-    { provider: provider.id, purpose, password: more.password },
+    { provider: provider.id, purpose, password, force_login: read(LOGGED_OUT, false) },
   );
   const { origin } = new URL(started.redirect_uri);
   if (origin !== location.origin) throw new Refusal(400, 0, text.elsewhere({ address: origin }));
-  keep(VISIT, { purpose, ticket: started.ticket, name: provider.name, from: location.pathname, invite: more.invite } satisfies Visit);
+  const from = location.pathname + location.search + location.hash;
+  keep(VISIT, { purpose, ticket: started.ticket, name: provider.name, from, to: awaited() || wanted.path, inPopup: !!popup, ...signup } satisfies Visit);
+  if (popup) return popup.location.replace(started.url);
   // Forms that asked for a proof are still filled in afterwards.
   if (purpose === "proof") carryOver();
   location.assign(started.url);
+}
+
+/** Get a proof in a popup if possible, so that a change that waits on this page isn't lost. */
+export async function proveInPopup(provider: { id: string; name: string }): Promise<void> {
+  // An installed app's popups may not share its storage.
+  const popup = matchMedia("(display-mode: standalone)").matches ? null : window.open("", "_blank", "width=520,height=720");
+  const channel = new BroadcastChannel(PROOFS);
+  channel.onmessage = ({ data }) => {
+    proofIs(data.proof, data.expires_in);
+    channel.close();
+  };
+  await visit(provider, "proof", { popup }).catch((error) => {
+    popup?.close();
+    throw error;
+  });
 }
 
 /** Return the visit that this browser began, once. */
 export function takeVisit(): Visit | null {
   const found = read<Visit | null>(VISIT, null);
   keep(VISIT, null);
+  if (found?.to) wanted.path = found.to;
   return found;
 }
 
@@ -124,20 +157,24 @@ export interface Newcomer {
 
 /** Finish a visit with the query that the provider sent. Return what a log-in still needs, if anything. */
 export async function finishVisit(
-  { purpose, ticket }: Visit, provider: string, query: URLSearchParams,
+  { purpose, ticket, inPopup }: Visit, provider: string, query: URLSearchParams,
 ): Promise<{ second?: Ticket | null; newcomer?: Newcomer }> {
   const body = { ticket, provider, code: query.get("code"), state: query.get("state") ?? "", iss: query.get("iss") };
   if (purpose === "login") {
+    // If this account is refused, the next attempt must be able to choose another one.
+    keep(LOGGED_OUT, true);
     const { login, newcomer } = await post<{ login?: LoggedIn; newcomer?: Newcomer }>("/auth/sso/finish", { ...body, undelete: true });
+    if (login) keep(LOGGED_OUT, null);
     return { second: login && enter(login), newcomer };
   }
-  await (purpose === "link" ? post(IDENTITIES, body) : keepProof("/users/@me/proofs/sso", body));
+  await (purpose === "link" ? post(IDENTITIES, body) : keepProof("/users/@me/proofs/sso", body, inPopup));
   return {};
 }
 
 /** Create the account of a newcomer, and log in. */
-export async function registerNewcomer({ ticket, global_name }: Newcomer, username: string, invite?: string): Promise<void> {
-  enter(await post("/auth/sso/register", { ticket, username, global_name, invite }));
+export async function registerNewcomer({ ticket, global_name }: Newcomer, username: string, { invite, claim, guild_creators }: Signup): Promise<void> {
+  enter(await post("/auth/sso/register", { ticket, username, global_name, invite, claim, guild_creators }));
+  keep(LOGGED_OUT, null);
 }
 
 export async function unlink(id: Id, password: string): Promise<void> {

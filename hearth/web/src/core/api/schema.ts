@@ -174,7 +174,7 @@ export type ChoicesAnswer = { data?: Choices; type: 8 };
 
 export type ClaimAsked = { step: "send_code" | "code" | "link" | "start_login" | "login" | "request"; author_id?: string | number | null; username?: string; secret?: string; state?: string; note?: string };
 
-export type ClaimLinkChecked = { valid: boolean };
+export type ClaimLinkChecked = { valid: boolean; asks_guild_creators?: boolean };
 
 export type ClaimLinkQuestion = { claim: string };
 
@@ -288,7 +288,7 @@ export type EndedSessionQuestion = { token: string };
 
 export type EntityMetadata = { location?: string | null };
 
-export type Error = { message: string; code: 0 | 10002 | 10003 | 10004 | 10005 | 10006 | 10007 | 10008 | 10009 | 10011 | 10013 | 10014 | 10015 | 10026 | 10029 | 10031 | 10057 | 10060 | 10061 | 10062 | 10063 | 10065 | 10066 | 10067 | 10070 | 10097 | 10129 | 20001 | 20002 | 20013 | 20016 | 20024 | 30001 | 30002 | 30003 | 30004 | 30005 | 30007 | 30008 | 30010 | 30013 | 30016 | 30018 | 30019 | 30031 | 30032 | 30033 | 30034 | 30038 | 30039 | 30045 | 30047 | 30058 | 30060 | 40005 | 40006 | 40007 | 40011 | 40032 | 40033 | 40060 | 40061 | 40067 | 40069 | 50001 | 50002 | 50003 | 50004 | 50005 | 50006 | 50007 | 50008 | 50009 | 50013 | 50014 | 50020 | 50021 | 50024 | 50025 | 50026 | 50027 | 50028 | 50033 | 50034 | 50035 | 50041 | 50045 | 50055 | 50068 | 50074 | 50081 | 50083 | 50109 | 50142 | 50159 | 50160 | 50161 | 50162 | 50167 | 50168 | 50173 | 60001 | 60002 | 60003 | 60008 | 60011 | 80000 | 80002 | 80003 | 80004 | 80006 | 80007 | 90001 | 110000 | 130000 | 150006 | 160002 | 160004 | 160005 | 160006 | 160011 | 160014 | 180000 | 200000 | 200001 | 220001 | 220002 | 220003 | 350000 | 500000 | 520001 | 520003 | 520006 | 990001 | 990002 | 990003 | 990004 | 990005 | 990050 | 990051 | 990052 | 990101 | 990102 | 990201 | 990202 | 990203 | 990204 | 990205 | 990206 | 990207 | 990208; errors?: FormErrors };
+export type Error = { message: string; code: 0 | 10002 | 10003 | 10004 | 10005 | 10006 | 10007 | 10008 | 10009 | 10011 | 10013 | 10014 | 10015 | 10026 | 10029 | 10031 | 10057 | 10060 | 10061 | 10062 | 10063 | 10065 | 10066 | 10067 | 10070 | 10097 | 10129 | 20001 | 20002 | 20013 | 20016 | 20024 | 30001 | 30002 | 30003 | 30004 | 30005 | 30007 | 30008 | 30010 | 30013 | 30016 | 30018 | 30019 | 30031 | 30032 | 30033 | 30034 | 30038 | 30039 | 30045 | 30047 | 30058 | 30060 | 40005 | 40006 | 40007 | 40011 | 40032 | 40033 | 40060 | 40061 | 40067 | 40069 | 50001 | 50002 | 50003 | 50004 | 50005 | 50006 | 50007 | 50008 | 50009 | 50013 | 50014 | 50020 | 50021 | 50024 | 50025 | 50026 | 50027 | 50028 | 50033 | 50034 | 50035 | 50041 | 50045 | 50055 | 50068 | 50074 | 50081 | 50083 | 50109 | 50142 | 50159 | 50160 | 50161 | 50162 | 50167 | 50168 | 50173 | 60001 | 60002 | 60003 | 60008 | 60011 | 80000 | 80002 | 80003 | 80004 | 80006 | 80007 | 90001 | 110000 | 130000 | 150006 | 160002 | 160004 | 160005 | 160006 | 160011 | 160014 | 180000 | 200000 | 200001 | 220001 | 220002 | 220003 | 350000 | 500000 | 520001 | 520003 | 520006 | 990001 | 990002 | 990003 | 990004 | 990005 | 990020 | 990021 | 990022 | 990050 | 990051 | 990052 | 990101 | 990102 | 990201 | 990202 | 990203 | 990204 | 990205 | 990206 | 990207 | 990208; errors?: FormErrors };
 
 export type EventCreate = { description?: string | null; image?: string | null; scheduled_end_time?: string | null; privacy_level?: 2; channel_id?: string | number | null; entity_metadata?: EntityMetadata | null; recurrence_rule?: RecurrenceForm | null; name: string; scheduled_start_time: string; entity_type: 1 | 2 | 3 };
 
@@ -422,7 +422,7 @@ export type HarvestObject = { harvest_id: string; user_id: string; status: numbe
 
 export type IceServer = { urls: Array<string>; username: string; credential: string };
 
-export type IdentityObject = { id: string; provider: string | null; issuer: string; subject: string; created_at: string };
+export type IdentityObject = { id: string; provider: string | null; issuer: string; subject: string; created_at: string; managed: boolean; confirm_by: string | null };
 
 export type ImageConversion = { image: string; size: number; format?: "webp" | "gif"; max_bytes?: number; crop?: Crop | null };
 
@@ -576,7 +576,7 @@ export type MyUserPatch = { username?: string; global_name?: string | null; bio?
 
 export type NewcomerObject = { ticket: string; mode: string; username: string; global_name: string | null };
 
-export type NotReady = { message: string; code: 0 | 10002 | 10003 | 10004 | 10005 | 10006 | 10007 | 10008 | 10009 | 10011 | 10013 | 10014 | 10015 | 10026 | 10029 | 10031 | 10057 | 10060 | 10061 | 10062 | 10063 | 10065 | 10066 | 10067 | 10070 | 10097 | 10129 | 20001 | 20002 | 20013 | 20016 | 20024 | 30001 | 30002 | 30003 | 30004 | 30005 | 30007 | 30008 | 30010 | 30013 | 30016 | 30018 | 30019 | 30031 | 30032 | 30033 | 30034 | 30038 | 30039 | 30045 | 30047 | 30058 | 30060 | 40005 | 40006 | 40007 | 40011 | 40032 | 40033 | 40060 | 40061 | 40067 | 40069 | 50001 | 50002 | 50003 | 50004 | 50005 | 50006 | 50007 | 50008 | 50009 | 50013 | 50014 | 50020 | 50021 | 50024 | 50025 | 50026 | 50027 | 50028 | 50033 | 50034 | 50035 | 50041 | 50045 | 50055 | 50068 | 50074 | 50081 | 50083 | 50109 | 50142 | 50159 | 50160 | 50161 | 50162 | 50167 | 50168 | 50173 | 60001 | 60002 | 60003 | 60008 | 60011 | 80000 | 80002 | 80003 | 80004 | 80006 | 80007 | 90001 | 110000 | 130000 | 150006 | 160002 | 160004 | 160005 | 160006 | 160011 | 160014 | 180000 | 200000 | 200001 | 220001 | 220002 | 220003 | 350000 | 500000 | 520001 | 520003 | 520006 | 990001 | 990002 | 990003 | 990004 | 990005 | 990050 | 990051 | 990052 | 990101 | 990102 | 990201 | 990202 | 990203 | 990204 | 990205 | 990206 | 990207 | 990208; documents_indexed: number; retry_after: number };
+export type NotReady = { message: string; code: 0 | 10002 | 10003 | 10004 | 10005 | 10006 | 10007 | 10008 | 10009 | 10011 | 10013 | 10014 | 10015 | 10026 | 10029 | 10031 | 10057 | 10060 | 10061 | 10062 | 10063 | 10065 | 10066 | 10067 | 10070 | 10097 | 10129 | 20001 | 20002 | 20013 | 20016 | 20024 | 30001 | 30002 | 30003 | 30004 | 30005 | 30007 | 30008 | 30010 | 30013 | 30016 | 30018 | 30019 | 30031 | 30032 | 30033 | 30034 | 30038 | 30039 | 30045 | 30047 | 30058 | 30060 | 40005 | 40006 | 40007 | 40011 | 40032 | 40033 | 40060 | 40061 | 40067 | 40069 | 50001 | 50002 | 50003 | 50004 | 50005 | 50006 | 50007 | 50008 | 50009 | 50013 | 50014 | 50020 | 50021 | 50024 | 50025 | 50026 | 50027 | 50028 | 50033 | 50034 | 50035 | 50041 | 50045 | 50055 | 50068 | 50074 | 50081 | 50083 | 50109 | 50142 | 50159 | 50160 | 50161 | 50162 | 50167 | 50168 | 50173 | 60001 | 60002 | 60003 | 60008 | 60011 | 80000 | 80002 | 80003 | 80004 | 80006 | 80007 | 90001 | 110000 | 130000 | 150006 | 160002 | 160004 | 160005 | 160006 | 160011 | 160014 | 180000 | 200000 | 200001 | 220001 | 220002 | 220003 | 350000 | 500000 | 520001 | 520003 | 520006 | 990001 | 990002 | 990003 | 990004 | 990005 | 990020 | 990021 | 990022 | 990050 | 990051 | 990052 | 990101 | 990102 | 990201 | 990202 | 990203 | 990204 | 990205 | 990206 | 990207 | 990208; documents_indexed: number; retry_after: number };
 
 export type NoteCreate = { content: string };
 
@@ -730,11 +730,11 @@ export type RefreshedUrls = { refreshed_urls: Array<RefreshedUrl> };
 
 export type Refusal = { source: "rest" | "gateway" | "interaction"; subject: string; reason: string; remedy: string; code: number; status: number; details: Array<string>; at_ms: number; count: number };
 
-export type Register = { username: string; password: string; global_name?: string | null; invite?: string | null; claim?: string | null };
+export type Register = { username: string; password: string; global_name?: string | null; invite?: string | null; claim?: string | null; guild_creators?: "everyone" | "operators" };
 
 export type Registered = { token: string; show_verification_form: boolean };
 
-export type Registration = { mode: string; mail: boolean; passkey_origin: string | null; providers: Array<ProviderObject>; identity: ServerIdentity };
+export type Registration = { mode: string; mail: boolean; passkey_origin: string | null; providers: Array<ProviderObject>; identity: ServerIdentity; sso_only: boolean };
 
 export type RelationshipObject = { id: string; type: number; nickname: string | null; since: string; user?: UserObject; user_ignored: boolean };
 
@@ -840,7 +840,7 @@ export type SendError = { code: number; message: string };
 
 export type Separator = { id?: number | null; spacing?: 1 | 2 | null; divider?: boolean | null; type: 14 };
 
-export type ServerConfigObject = { gif_provider: string | null; direct_gifs: DirectGifsObject | null; limits: ContentLimits; identity: ServerIdentity; public_archive: boolean };
+export type ServerConfigObject = { gif_provider: string | null; direct_gifs: DirectGifsObject | null; limits: ContentLimits; identity: ServerIdentity; public_archive: boolean; guild_creators: string; has_sso: boolean };
 
 export type ServerIdentity = { name: string; icon: string | null; privacy_url: string | null; terms_url: string | null; legal_notice_url: string | null };
 
@@ -892,9 +892,9 @@ export type SsoLogin = { ticket: string; provider: string; code: string; state: 
 
 export type SsoLoginObject = { login?: LoginObject; newcomer?: NewcomerObject };
 
-export type SsoRegister = { ticket: string; username: string; global_name?: string | null; invite?: string | null };
+export type SsoRegister = { ticket: string; username: string; global_name?: string | null; invite?: string | null; claim?: string | null; guild_creators?: "everyone" | "operators" };
 
-export type SsoStart = { provider: string };
+export type SsoStart = { provider: string; force_login?: boolean };
 
 export type SsoStarted = { url: string; redirect_uri: string; ticket: string };
 
@@ -1050,7 +1050,7 @@ export type Vote = { answer_ids: Array<number> };
 
 export type VotersObject = { users: Array<UserObject> };
 
-export type Wait = { message: string; code: 0 | 10002 | 10003 | 10004 | 10005 | 10006 | 10007 | 10008 | 10009 | 10011 | 10013 | 10014 | 10015 | 10026 | 10029 | 10031 | 10057 | 10060 | 10061 | 10062 | 10063 | 10065 | 10066 | 10067 | 10070 | 10097 | 10129 | 20001 | 20002 | 20013 | 20016 | 20024 | 30001 | 30002 | 30003 | 30004 | 30005 | 30007 | 30008 | 30010 | 30013 | 30016 | 30018 | 30019 | 30031 | 30032 | 30033 | 30034 | 30038 | 30039 | 30045 | 30047 | 30058 | 30060 | 40005 | 40006 | 40007 | 40011 | 40032 | 40033 | 40060 | 40061 | 40067 | 40069 | 50001 | 50002 | 50003 | 50004 | 50005 | 50006 | 50007 | 50008 | 50009 | 50013 | 50014 | 50020 | 50021 | 50024 | 50025 | 50026 | 50027 | 50028 | 50033 | 50034 | 50035 | 50041 | 50045 | 50055 | 50068 | 50074 | 50081 | 50083 | 50109 | 50142 | 50159 | 50160 | 50161 | 50162 | 50167 | 50168 | 50173 | 60001 | 60002 | 60003 | 60008 | 60011 | 80000 | 80002 | 80003 | 80004 | 80006 | 80007 | 90001 | 110000 | 130000 | 150006 | 160002 | 160004 | 160005 | 160006 | 160011 | 160014 | 180000 | 200000 | 200001 | 220001 | 220002 | 220003 | 350000 | 500000 | 520001 | 520003 | 520006 | 990001 | 990002 | 990003 | 990004 | 990005 | 990050 | 990051 | 990052 | 990101 | 990102 | 990201 | 990202 | 990203 | 990204 | 990205 | 990206 | 990207 | 990208; retry_after: number; global: boolean };
+export type Wait = { message: string; code: 0 | 10002 | 10003 | 10004 | 10005 | 10006 | 10007 | 10008 | 10009 | 10011 | 10013 | 10014 | 10015 | 10026 | 10029 | 10031 | 10057 | 10060 | 10061 | 10062 | 10063 | 10065 | 10066 | 10067 | 10070 | 10097 | 10129 | 20001 | 20002 | 20013 | 20016 | 20024 | 30001 | 30002 | 30003 | 30004 | 30005 | 30007 | 30008 | 30010 | 30013 | 30016 | 30018 | 30019 | 30031 | 30032 | 30033 | 30034 | 30038 | 30039 | 30045 | 30047 | 30058 | 30060 | 40005 | 40006 | 40007 | 40011 | 40032 | 40033 | 40060 | 40061 | 40067 | 40069 | 50001 | 50002 | 50003 | 50004 | 50005 | 50006 | 50007 | 50008 | 50009 | 50013 | 50014 | 50020 | 50021 | 50024 | 50025 | 50026 | 50027 | 50028 | 50033 | 50034 | 50035 | 50041 | 50045 | 50055 | 50068 | 50074 | 50081 | 50083 | 50109 | 50142 | 50159 | 50160 | 50161 | 50162 | 50167 | 50168 | 50173 | 60001 | 60002 | 60003 | 60008 | 60011 | 80000 | 80002 | 80003 | 80004 | 80006 | 80007 | 90001 | 110000 | 130000 | 150006 | 160002 | 160004 | 160005 | 160006 | 160011 | 160014 | 180000 | 200000 | 200001 | 220001 | 220002 | 220003 | 350000 | 500000 | 520001 | 520003 | 520006 | 990001 | 990002 | 990003 | 990004 | 990005 | 990020 | 990021 | 990022 | 990050 | 990051 | 990052 | 990101 | 990102 | 990201 | 990202 | 990203 | 990204 | 990205 | 990206 | 990207 | 990208; retry_after: number; global: boolean };
 
 export type WaysInObject = { password: boolean; passkeys: Array<PasskeyObject>; identities: Array<IdentityObject>; operator_resets?: Array<OperatorResetObject> };
 
@@ -1244,6 +1244,7 @@ export const GIF_PROVIDER_DOWN = 990204;
 export const GIF_QUOTA_EXCEEDED = 990203;
 export const GIF_SEARCH_DISABLED = 990201;
 export const GIF_SEARCH_IS_DIRECT = 990208;
+export const GUILD_CREATION_RESTRICTED = 990020;
 export const HAS_TEMPLATE = 30031;
 export const IMPORT_FILE_IN_USE = 990102;
 export const INDEX_NOT_READY = 110000;
@@ -1320,6 +1321,8 @@ export const PROOF_NEEDED = 990003;
 export const REACTION_BLOCKED = 90001;
 export const REGISTRATION_CLOSED = 20024;
 export const SLOWMODE = 20016;
+export const SSO_GROUP_REQUIRED = 990022;
+export const SSO_REQUIRED = 990021;
 export const STAGE_OPEN = 150006;
 export const STORAGE_FULL = 130000;
 export const SYSTEM_MESSAGE = 50021;

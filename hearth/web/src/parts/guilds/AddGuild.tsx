@@ -7,6 +7,7 @@ import { parseInvite, type PastedInvite } from "../../core/moderation/invites.ts
 import { dialogs } from "../../i18n/dialogs.ts";
 import { safety } from "../../i18n/safety.ts";
 import { session } from "../../store/users/session.ts";
+import { canCreateGuilds } from "../../store/guilds/creation.ts";
 import { Button } from "../../ui/Button.tsx";
 import { Dialog } from "../../ui/Dialog.tsx";
 import { TextField } from "../../ui/Field.tsx";
@@ -51,7 +52,7 @@ export default function AddGuild(props: { onClose: () => void }): JSX.Element {
   return (
     <Dialog
       title={text.title}
-      intro={text.intro}
+      intro={canCreateGuilds() ? text.intro : text.restricted}
       cancel
       onClose={props.onClose}
       onSubmit={() => void send()}
@@ -61,11 +62,13 @@ export default function AddGuild(props: { onClose: () => void }): JSX.Element {
         </Button>
       }
     >
-      <Way autofocus icon="plus" title={text.create} about={text.createHint} onClick={() => go("/welcome#new")} />
+      <Show when={canCreateGuilds()}>
+        <Way autofocus icon="plus" title={text.create} about={text.createHint} onClick={() => go("/welcome#new")} />
+      </Show>
       <Show when={session.me?.operator}>
         <Way icon="download" title={text.bring} about={text.bringHint} onClick={() => go("/console/imports")} />
       </Show>
-      <TextField label={text.invite} placeholder={`${location.origin}/invite/…`} hint={hint()} error={invite().kind === "local" ? error() : undefined} value={link()} onInput={(event) => setLink(event.currentTarget.value)} />
+      <TextField autofocus={!canCreateGuilds()} label={canCreateGuilds() ? text.invite : text.inviteOnly} placeholder={`${location.origin}/invite/…`} hint={hint()} error={invite().kind === "local" ? error() : undefined} value={link()} onInput={(event) => setLink(event.currentTarget.value)} />
       <Show when={asked()}>
         <Button icon="clock" onClick={() => openDialog({ kind: "requests" })}>
           {text.requests}

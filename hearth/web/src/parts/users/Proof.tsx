@@ -1,9 +1,10 @@
 // Asks who the person is before a sensitive change: by their password, a passkey, or a log-in at their provider.
 import { createSignal, For, type JSX, Show } from "solid-js";
-import { loadWaysIn, proveWithPasskey, visit } from "../../actions/users/signIn.ts";
+import { loadWaysIn, proveInPopup, proveWithPasskey, visit } from "../../actions/users/signIn.ts";
 import { passkeysWork } from "../../core/users/passkeys.ts";
 import { settings } from "../../i18n/settings.ts";
 import { signIn } from "../../i18n/signIn.ts";
+import { proofWanted } from "../../store/console/console.ts";
 import { proof, waysIn } from "../../store/users/waysIn.ts";
 import { Button } from "../../ui/Button.tsx";
 import { Dialog } from "../../ui/Dialog.tsx";
@@ -65,7 +66,7 @@ export function ProofField(props: { proof: Proof; hint?: string; error?: string;
             </Show>
             <For each={providers()}>
               {(one) => (
-                <Button kind={hasPassword() ? "quiet" : "plain"} icon="link" onClick={() => void attempt(() => visit(one, "proof"))}>
+                <Button kind={hasPassword() ? "quiet" : "plain"} icon="link" onClick={() => void attempt(() => (proofWanted() ? proveInPopup(one) : visit(one, "proof")))}>
                   {text.provider({ provider: one.name })}
                 </Button>
               )}

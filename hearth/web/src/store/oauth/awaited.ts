@@ -17,3 +17,6 @@ export function setAwaited(address: string): void {
     // If the storage is blocked, the person opens the link again after the log-in.
   }
 }
+
+/** The page that a person who was logged out asked for. The log-in leads there. */
+export const wanted = { path: "" };

@@ -9,6 +9,8 @@ const DEFAULTS: Omit<ServerConfigObject, "identity"> = {
   gif_provider: null,
   direct_gifs: null,
   public_archive: false,
+  guild_creators: "everyone",
+  has_sso: false,
   limits: { message_length: 4000, emojis: 250, stickers: 60, sounds: 48 },
 };
 

@@ -18,6 +18,8 @@ export interface Identity {
   /** Null if the server no longer has this provider. */
   provider: string | null;
   issuer: string;
+  managed?: boolean;
+  confirm_by?: string | null;
   created_at: string;
 }
 
@@ -29,6 +31,7 @@ export interface WaysIn {
   operator_resets?: { operator: string; created_at: string }[];
   /** The address of the pages on which passkeys work. */
   passkeyOrigin: string | null;
+  ssoOnly?: boolean;
   providers: { id: string; name: string }[];
 }
 

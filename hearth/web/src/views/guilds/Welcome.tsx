@@ -10,6 +10,8 @@ import { common } from "../../i18n/common.ts";
 import { welcome as text } from "../../i18n/starter.ts";
 import { InviteCode, localHint, ShareInvite } from "../../parts/guilds/sharing.tsx";
 import { guilds } from "../../store/guilds/guilds.ts";
+import { canCreateGuilds } from "../../store/guilds/creation.ts";
+import { dialogs } from "../../i18n/dialogs.ts";
 import { Button } from "../../ui/Button.tsx";
 import { copy } from "../../ui/clipboard.ts";
 import { TextField } from "../../ui/Field.tsx";
@@ -22,11 +24,19 @@ import { Create } from "./starter/Create.tsx";
 export default function Welcome(): JSX.Element {
   const settingUp = !/^(new|\d+)$/.test(hash());
   return (
-    <Show when={/^\d+$/.test(hash())} fallback={<Create settingUp={settingUp} onCreated={(id) => navigate(`/welcome#${id}`, { replace: true })} />}>
+    <Show when={/^\d+$/.test(hash())} fallback={!canCreateGuilds() ? <Restricted /> : <Create settingUp={settingUp} onCreated={(id) => navigate(`/welcome#${id}`, { replace: true })} />}>
       <Show when={guilds[hash()]} fallback={<Missing />}>
         {(guild) => <Invite guild={guild()} settingUp={settingUp} />}
       </Show>
     </Show>
+  );
+}
+
+function Restricted(): JSX.Element {
+  return (
+    <Page title={text.title} intro={dialogs.add.restricted}>
+      <Button onClick={() => navigate("/", { replace: true })}>{common.close}</Button>
+    </Page>
   );
 }
 

@@ -8,12 +8,14 @@ import { setSwitching, switching } from "../../parts/shell/keyboard/switcher.ts"
 import { own, ringing } from "../../store/voice/voice.ts";
 import { KeyBuffer } from "../../ui/loading/KeyBuffer.ts";
 import { preloadMenus } from "../../ui/Menu.tsx";
+import { serverConfig } from "../../store/shell/serverConfig.ts";
 import { whenSettled } from "../../store/shell/settled.ts";
 import styles from "./GlobalLayer.module.css";
 
 const Switcher = lazy(async () => ({ default: (await import("../../parts/shell/keyboard/Switcher.tsx")).Switcher }));
 const Keys = lazy(() => import("../../parts/shell/keyboard/Keys.tsx"));
 const Ringing = lazy(() => import("../../parts/voice/Ringing.tsx"));
+const SsoReminder = lazy(() => import("../../parts/users/SsoReminder.tsx"));
 const VoiceStrip = lazy(() => import("../../parts/voice/VoiceStrip.tsx"));
 
 export function GlobalLayer(): JSX.Element {
@@ -42,6 +44,11 @@ export function GlobalLayer(): JSX.Element {
       <Show when={dialog()?.kind === "keys"}>
         <Suspense>
           <Keys onClose={closeDialog} />
+        </Suspense>
+      </Show>
+      <Show when={serverConfig().has_sso && own.phase === "none" && inMainWindow()}>
+        <Suspense>
+          <SsoReminder />
         </Suspense>
       </Show>
       <Show when={switching()}>

@@ -104,6 +104,7 @@ export function Security(): JSX.Element {
       <h1>{settings.tabs.security}</h1>
       <OperatorResets resets={waysIn()?.operator_resets} />
       <form
+        style={{ display: waysIn()?.ssoOnly ? "none" : undefined }}
         class={styles.part}
         onSubmit={(event) => {
           event.preventDefault();
@@ -127,7 +128,9 @@ export function Security(): JSX.Element {
       <Show when={waysIn()}>
         {(ways) => (
           <>
-            <Passkeys ways={ways()} />
+            <Show when={!ways().ssoOnly || ways().passkeys.length}>
+              <Passkeys ways={ways()} />
+            </Show>
             <Providers ways={ways()} />
           </>
         )}

@@ -9,6 +9,7 @@ import { guildList, nameIn } from "../../store/guilds/guilds.ts";
 import { relationships } from "../../store/users/relationships.ts";
 import { session } from "../../store/users/session.ts";
 import { statusOf } from "../../store/users/users.ts";
+import { canCreateGuilds } from "../../store/guilds/creation.ts";
 import { Button, IconButton } from "../../ui/Button.tsx";
 import { Choice, TextField } from "../../ui/Field.tsx";
 import { Flame } from "../../ui/Icon.tsx";
@@ -53,9 +54,9 @@ export default function Friends(): JSX.Element {
       <Show when={guildList().length === 0}>
         <section class={styles.first}>
           <h2>{text.firstTitle}</h2>
-          <p class="soft">{text.first}</p>
+          <p class="soft">{canCreateGuilds() ? text.first : text.firstJoin}</p>
           <Button kind="primary" icon="plus" onClick={() => openDialog({ kind: "add" })}>
-            {text.firstAction}
+            {canCreateGuilds() ? text.firstAction : text.firstJoinAction}
           </Button>
           <Show when={session.me?.operator}>
             <p class="soft small">{text.restore({ link: <a href="/console/backups" onClick={follow}>{text.restoreLink}</a> })}</p>

@@ -119,6 +119,7 @@ export function Providers(props: { ways: WaysIn }): JSX.Element {
   ];
   const state = ({ identity }: Row) => {
     if (!identity) return text.notLinked;
+    if (identity.managed) return text.managed;
     return identity.provider ? text.linked({ date: longDate(Date.parse(identity.created_at)) }) : text.gone;
   };
   const linking = () => all().find((one) => open() === `link ${one.id}`);
@@ -137,9 +138,11 @@ export function Providers(props: { ways: WaysIn }): JSX.Element {
                   <b>{one.name}</b>
                   <span class="soft small">{state(one)}</span>
                 </span>
-                <Button kind={one.identity ? "quiet" : "plain"} onClick={() => open.set(one.identity ? `unlink ${one.identity.id}` : `link ${one.id}`)}>
-                  {one.identity ? text.unlink : text.link}
-                </Button>
+                <Show when={!one.identity?.managed}>
+                  <Button kind={one.identity ? "quiet" : "plain"} onClick={() => open.set(one.identity ? `unlink ${one.identity.id}` : `link ${one.id}`)}>
+                    {one.identity ? text.unlink : text.link}
+                  </Button>
+                </Show>
               </li>
             )}
           </For>

@@ -6,6 +6,8 @@ import { Refusal, reasonOf } from "../../../core/api/refusal.ts";
 import { common } from "../../../i18n/common.ts";
 import { outside } from "../../../i18n/discovery.ts";
 import { userName } from "../../../store/users/users.ts";
+import { canCreateGuilds } from "../../../store/guilds/creation.ts";
+import { dialogs } from "../../../i18n/dialogs.ts";
 import { Button } from "../../../ui/Button.tsx";
 import { TextField } from "../../../ui/Field.tsx";
 import { loaded } from "../../../ui/loaded.ts";
@@ -55,10 +57,12 @@ export default function UseTemplate(): JSX.Element {
           {(one) => (
             <>
               <Contents template={one()} />
-              <TextField required label={text.name} minlength="2" maxlength="100" error={error()} value={name()} onInput={(event) => setName(event.currentTarget.value)} />
+              <Show when={canCreateGuilds()} fallback={<p>{dialogs.add.restricted}</p>}>
+                <TextField required label={text.name} minlength="2" maxlength="100" error={error()} value={name()} onInput={(event) => setName(event.currentTarget.value)} />
+              </Show>
               <div class={styles.choice}>
                 <Button onClick={leave}>{common.cancel}</Button>
-                <Button type="submit" kind="primary" busy={busy()}>
+                <Button type="submit" kind="primary" busy={busy()} disabled={!canCreateGuilds()}>
                   {text.use}
                 </Button>
               </div>

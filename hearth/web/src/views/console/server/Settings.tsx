@@ -8,7 +8,7 @@ import { createSettings, SettingsForm } from "./SettingsForm.tsx";
 
 const PARTS: [keyof typeof text.parts, Name[]][] = [
   ["identity", ["server.icon_data", "server.name", "server.privacy_url", "server.terms_url", "server.legal_notice_url"]],
-  ["general", ["registration.mode", "moderation.keep_deleted_hours", "media.sticker_packs", "discovery.enabled", "archive.enabled"]],
+  ["general", ["registration.mode", "communities.creators", "moderation.keep_deleted_hours", "media.sticker_packs", "discovery.enabled", "archive.enabled"]],
   ["content", ["limits.message_length", "limits.emojis", "limits.stickers", "limits.sounds"]],
   ["files", ["media.file_bytes", "media.user_bytes_per_hour", "media.user_bytes", "media.guild_bytes", "media.allowed_types", "media.denied_types"]],
   ["bots", ["applications.creators", "applications.per_person", "interactions.answer_seconds", "limits.scale"]],

@@ -1,7 +1,7 @@
 // The way in: log in or create an account, freely or by a claim, invite or reset link.
 import { createEffect, createSignal, type JSX, Match, Show, Switch } from "solid-js";
 import { logIn, logInWithCode, register, type Registration, registration, resetPassword, type Ticket } from "../../../actions/users/session.ts";
-import { claimLinkWorks, logInWithPasskey } from "../../../actions/users/signIn.ts";
+import { checkClaimLink, logInWithPasskey } from "../../../actions/users/signIn.ts";
 import { problems, suggestUsername } from "../../../core/users/account.ts";
 import { passkeysWork } from "../../../core/users/passkeys.ts";
 import { Refusal } from "../../../core/api/refusal.ts";
@@ -11,7 +11,7 @@ import { movingBy } from "../../../store/imports/moving.ts";
 import { takeRestoring } from "../../../store/console/restoring.ts";
 import { session } from "../../../store/users/session.ts";
 import { Button } from "../../../ui/Button.tsx";
-import { TextField } from "../../../ui/Field.tsx";
+import { SelectField, TextField } from "../../../ui/Field.tsx";
 import { follow, navigate, path } from "../../../ui/router.ts";
 import { Brand } from "./Brand.tsx";
 import styles from "./Entry.module.css";
@@ -53,9 +53,11 @@ export default function Entry(props: { kind: Kind; code: string }): JSX.Element 
   const appointed = () => props.kind === "claim" && path() === "/console";
   /** The code of a claim link that no longer works. If the check fails, the form stays. */
   const [spent, setSpent] = createSignal<string>();
+  /** Set only if the server asks its first account who can create communities. */
+  const [creators, setCreators] = createSignal<string>();
   createEffect(() => {
     const claim = props.kind === "claim" && props.code;
-    if (claim) claimLinkWorks(claim).then((works) => works || setSpent(claim), () => {});
+    if (claim) checkClaimLink(claim).then((link) => (link.valid ? link.asks_guild_creators && setCreators("operators") : setSpent(claim)), () => {});
   });
   const expired = () => {
     if (spent() === props.code) return { title: text.claim.spent, reason: appointed() ? text.claim.spentOperator : text.claim.spentIntro };
@@ -69,6 +71,8 @@ export default function Entry(props: { kind: Kind; code: string }): JSX.Element 
     return invited() || !mode() || mode() === "open" ? "create" : "closed";
   };
   const creating = () => step() === "create" || step() === "claim";
+  /** Whether the page has only the providers' buttons. Links from the CLI still take a password. */
+  const onlyProviders = () => !!server()?.sso_only && (step() === "log" || step() === "closed" || appointed());
   /** A provider through which this visitor can get an account. */
   const admitting = () => server()?.providers.find((one) => one.mode === "open" || (one.mode === "invite" && invited() && !guessable()));
   /** People type their real name as the username. It becomes the display name. */
@@ -93,13 +97,14 @@ export default function Entry(props: { kind: Kind; code: string }): JSX.Element 
     const lost = expired();
     if (lost) return lost.reason;
     if (appointed()) return text.claim.operatorIntro;
-    if (step() === "log" && restored) return text.restored;
+    if (step() === "log" && restored && !onlyProviders()) return text.restored;
     if (step() === "log" && !invited() && awaited()) return text.awaited;
     const provider = admitting()?.name;
     if (step() === "closed" && provider) return text.create.byProvider({ provider });
     if (step() === "closed") return mode() === "invite" ? text.create.inviteOnlyIntro : text.create.closedIntro;
     if (!invited() || step() === "second") return text[step() as Exclude<Step, "closed">].intro;
     if (step() === "create") return text.invite.create;
+    if (onlyProviders() && provider) return text.invite.logIn;
     if (mode() === "closed" && provider) return text.invite.byProvider({ provider });
     return mode() === "closed" ? text.invite.noNew : text.invite.logIn;
   };
@@ -114,17 +119,18 @@ export default function Entry(props: { kind: Kind; code: string }): JSX.Element 
   const inviteCode = () => (invited() ? props.code : undefined);
   const providers = () => {
     const all = expired() ? [] : (server()?.providers ?? []);
+    if (onlyProviders()) return all;
     if (step() === "closed") return all.filter((one) => one.mode === "open");
-    return step() === "log" || step() === "create" ? all : [];
+    return step() === "log" || creating() ? all : [];
   };
-  const withPasskey = () => step() === "log" && !expired() && passkeysWork(server()?.passkey_origin);
+  const withPasskey = () => step() === "log" && !expired() && !onlyProviders() && passkeysWork(server()?.passkey_origin);
 
   const run = async () => {
     const [name, now] = [username().trim(), step()];
     if (now === "second") return logInWithCode((ticket() as Ticket).ticket, code());
     if (now === "reset") return void setGuarded(!(await resetPassword(props.code, password(), code())));
     const global_name = displayName().trim() || undefined;
-    if (now === "claim") return register(name, password(), { claim: props.code, global_name });
+    if (now === "claim") return register(name, password(), { claim: props.code, global_name, guild_creators: creators() });
     if (now === "create") return register(name, password(), { invite: inviteCode(), global_name });
     setTicket(await logIn(name, password()));
   };
@@ -172,11 +178,20 @@ export default function Entry(props: { kind: Kind; code: string }): JSX.Element 
           <p class="soft">{intro()}</p>
         </div>
         <Show
-          when={!expired() && step() !== "closed"}
+          when={!expired() && step() !== "closed" && !onlyProviders()}
           fallback={
-            <Button kind="primary" wide onClick={() => navigate("/login")}>
-              {text.log.action}
-            </Button>
+            <>
+              <Show when={providers().length && error()}>
+                <p class="bad" role="alert">
+                  {error()}
+                </p>
+              </Show>
+              <Show when={expired() || !onlyProviders()}>
+                <Button kind="primary" wide onClick={() => navigate("/login")}>
+                  {text.log.action}
+                </Button>
+              </Show>
+            </>
           }
         >
           <Show when={step() !== "second"}>
@@ -219,6 +234,15 @@ export default function Entry(props: { kind: Kind; code: string }): JSX.Element 
               onInput={(event) => setDisplayName(event.currentTarget.value)}
             />
           </Show>
+          <Show when={creators()}>
+            <SelectField
+              label={text.claim.creators}
+              hint={text.claim.creatorsHint}
+              options={[["operators", text.claim.onlyOperators], ["everyone", text.claim.everyone]]}
+              value={creators()}
+              onChange={(event) => setCreators(event.currentTarget.value)}
+            />
+          </Show>
           <Show when={step() === "second" || guarded()}>
             <TextField
               label={text.code}
@@ -244,7 +268,8 @@ export default function Entry(props: { kind: Kind; code: string }): JSX.Element 
         </Show>
         <OtherWays
           providers={providers()}
-          invite={inviteCode()}
+          signup={props.kind === "claim" ? { claim: props.code, guild_creators: creators() } : { invite: inviteCode() }}
+          alone={onlyProviders()}
           busy={busy()}
           run={(work) => void send(work)}
           onPasskey={withPasskey() ? () => void send(() => logInWithPasskey().then(setTicket)) : undefined}
@@ -260,7 +285,7 @@ export default function Entry(props: { kind: Kind; code: string }): JSX.Element 
               {known() ? text.invite.noAccount : text.invite.hasAccount}
             </Button>
           </Match>
-          <Match when={props.kind === "login"}>
+          <Match when={props.kind === "login" && !onlyProviders()}>
             <p class={styles.foot}>
               <Show when={mode() === "open"}>
                 <span>{text.log.noAccount({ link: <a href="/register" onClick={follow}>{text.log.create}</a> })}</span>

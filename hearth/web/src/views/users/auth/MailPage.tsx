@@ -46,7 +46,7 @@ function Forgot(): JSX.Element {
   const [login, setLogin] = createSignal("");
   const [state, setState] = createSignal<"asking" | "busy" | "sent" | "off">("asking");
   const [error, setError] = createSignal("");
-  createBackgroundResource(() => registration().then((found) => found.mail || setState("off")));
+  createBackgroundResource(() => registration().then((found) => (found.sso_only ? navigate("/login", { replace: true }) : found.mail || setState("off"))));
   const submit = async () => {
     setError("");
     setState("busy");

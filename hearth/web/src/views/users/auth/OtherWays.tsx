@@ -1,7 +1,7 @@
 // The buttons below the log-in form: a passkey, and the providers of single sign-on.
 import { For, type JSX, Show } from "solid-js";
 import type { Provider } from "../../../actions/users/session.ts";
-import { visit } from "../../../actions/users/signIn.ts";
+import { type Signup, visit } from "../../../actions/users/signIn.ts";
 import { signIn as text } from "../../../i18n/signIn.ts";
 import { Button } from "../../../ui/Button.tsx";
 import styles from "./Entry.module.css";
@@ -9,7 +9,9 @@ import styles from "./Entry.module.css";
 /** `run` shows the error of a button's work. Without `onPasskey`, there is no button for passkeys. */
 export function OtherWays(props: {
   providers: Provider[];
-  invite?: string;
+  signup: Signup;
+  /** Whether there is no form above the buttons. */
+  alone: boolean;
   busy: boolean;
   run: (work: () => Promise<unknown>) => void;
   onPasskey?: () => void;
@@ -17,10 +19,12 @@ export function OtherWays(props: {
   return (
     <Show when={props.onPasskey || props.providers.length}>
       <div class={styles.others}>
-        <p>{text.or}</p>
+        <Show when={!props.alone}>
+          <p>{text.or}</p>
+        </Show>
         <For each={props.providers}>
           {(one) => (
-            <Button wide disabled={props.busy} onClick={() => props.run(() => visit(one, "login", { invite: props.invite }))}>
+            <Button wide kind={props.alone ? "primary" : undefined} disabled={props.busy} onClick={() => props.run(() => visit(one, "login", props.signup))}>
               {text.withProvider({ provider: one.name })}
             </Button>
           )}

@@ -5,6 +5,7 @@ import { finishVisit, type Newcomer, registerNewcomer, takeVisit } from "../../.
 import { reasonOf } from "../../../core/api/refusal.ts";
 import { entry } from "../../../i18n/entry.ts";
 import { signIn } from "../../../i18n/signIn.ts";
+import { movingBy } from "../../../store/imports/moving.ts";
 import { Button } from "../../../ui/Button.tsx";
 import { TextField } from "../../../ui/Field.tsx";
 import { navigate } from "../../../ui/router.ts";
@@ -28,24 +29,28 @@ export default function Sso(props: { provider: string }): JSX.Element {
   const [second, setSecond] = createSignal<Ticket | null>();
   const [newcomer, setNewcomer] = createSignal<Newcomer>();
   const [typed, setTyped] = createSignal("");
-  const leave = () => navigate(visit?.from ?? "/login", { replace: true });
+  const leave = () => {
+    if (visit?.inPopup) window.close();
+    navigate(visit?.from ?? "/login", { replace: true });
+  };
 
   const finish = async () => {
     if (!visit) return setFailure(text.otherBrowser);
     if (!query.get("code")) return setFailure(text.refused({ provider }));
     const needed = await finishVisit(visit, props.provider, query);
-    setTyped(needed.newcomer?.username ?? "");
+    if (needed.newcomer) setTyped(movingBy(visit.invite)?.username || needed.newcomer.username);
     if (setSecond(needed.second) || setNewcomer(needed.newcomer)) return;
     if (visit.purpose === "link") say(text.linked({ provider }));
     return visit.purpose === "login" ? arrive(visit.invite) : leave();
   };
   finish().catch((error) => setFailure(reasonOf(error)));
 
-  const mayCreate = () => newcomer()?.mode === "open" || (newcomer()?.mode === "invite" && !!visit?.invite);
+  const mayCreate = () => (newcomer() && visit?.claim) || newcomer()?.mode === "open" || (newcomer()?.mode === "invite" && !!visit?.invite);
   const { busy, error, send } = sending(async () => {
     const [ticket, person] = [second(), newcomer()];
     if (ticket) await logInWithCode(ticket.ticket, typed());
-    else if (person) await registerNewcomer(person, typed().trim(), visit?.invite);
+    else if (person) await registerNewcomer(person, typed().trim(), visit ?? {});
+    if (person && visit?.claim) return navigate(visit.to || "/welcome#new", { replace: true });
     await arrive(visit?.invite);
   });
   const words = (): { title: string; intro: string } => {

@@ -1,0 +1,91 @@
+"""Gives users the guilds and roles that their groups at a provider grant."""
+
+import logging
+from collections.abc import Collection, Iterable
+
+from msgspec import Struct
+from msgspec.structs import replace
+
+from hearth.actions.guilds.join import JoinOptions, join_guild
+from hearth.actions.guilds.roles import check_role_change, set_roles
+from hearth.core.errors import ApiError
+from hearth.core.guilds.members import Member
+from hearth.core.operations import OPERATIONS, OPERATOR, SYSTEM, Principal, operation
+from hearth.core.permissions import P
+from hearth.core.users.auth.login_methods import IdentityChange, SsoIdentity
+from hearth.core.users.auth.sso_policy import SsoPolicy
+from hearth.runtime.dispatch import dispatch
+from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import GuildScope
+
+logger = logging.getLogger(__name__)
+
+
+class MemberSync(Struct):
+    """Of the `mapped` roles, a member should have exactly the `granted` ones."""
+
+    join: bool
+    mapped: set[int]
+    granted: set[int]
+
+
+async def change_identity(runtime: Runtime, change: IdentityChange) -> bool:
+    """Store a change to an identity. Return False if another change came first."""
+    params = {"user_id": change.after.user_id}
+    return (await dispatch(runtime, OPERATIONS["update_identity"], SYSTEM, params, change)).value
+
+
+def roles_by_guild(grants: Iterable[str]) -> dict[int, set[int]]:
+    """Return the role IDs in each guild that the grants name."""
+    guilds: dict[int, set[int]] = {}
+    for grant in grants:
+        guild_id, *role_ids = map(int, grant.split("/"))
+        guilds.setdefault(guild_id, set()).update(role_ids)
+    return guilds
+
+
+async def sync_groups(
+    runtime: Runtime, policy: SsoPolicy, identity: SsoIdentity, groups: Collection[str]
+) -> None:
+    """Apply a user's groups. A guild that refuses, as after a ban, is tried again next time.
+
+    Only a new grant joins a guild, so that leaving and kicks last.
+    """
+    user_id, mapped = identity.user_id, policy.grants_of(policy.groups)
+    grants = policy.grants_of(groups)
+    others = [row for row in await runtime.metadata.identities(user_id) if row.id != identity.id]
+    granted = roles_by_guild(grants.union(*(row.grants for row in others)))
+    new = roles_by_guild(grants).keys() - roles_by_guild(identity.grants).keys()
+    joined = await runtime.metadata.user_guild_ids(user_id)
+    for guild_id, role_ids in roles_by_guild(mapped).items():
+        if guild_id not in joined and guild_id not in new:
+            continue
+        params = {"guild_id": guild_id, "user_id": user_id}
+        body = MemberSync(guild_id in new, role_ids, granted.get(guild_id, set()))
+        earlier = {grant for grant in identity.grants if guild_id in roles_by_guild([grant])}
+        try:
+            await dispatch(runtime, OPERATIONS["sync_sso_member"], OPERATOR, params, body)
+            if earlier and str(guild_id) in mapped and guild_id not in granted:
+                user = Principal(kind="user", user_id=user_id)
+                await dispatch(runtime, OPERATIONS["leave_guild"], user, {"guild_id": guild_id})
+        except ApiError as error:
+            logger.info("groups not applied user=%d guild=%d reason=%s", user_id, guild_id, error)
+            grants = earlier | {item for item in grants if guild_id not in roles_by_guild([item])}
+    if grants != {*identity.grants}:
+        after = replace(identity, grants=tuple(sorted(grants)))
+        await change_identity(runtime, IdentityChange(identity, after))
+
+
+@operation(name="sync_sso_member", needs=P.ADMINISTRATOR, commits=True)
+async def sync_sso_member(scope: GuildScope, user_id: int, body: MemberSync) -> None:
+    """Add a member if requested, and set their mapped roles. Deleted roles are ignored."""
+    guild_id, roles = scope.guild.id, scope.snapshot.roles
+    mapped = {id for id in body.mapped - {guild_id} if id in roles and not roles[id].managed}
+    if body.join and user_id not in scope.snapshot.members:
+        member = Member(guild_id=guild_id, user_id=user_id, joined_at_ms=scope.runtime.wall_ms())
+        await join_guild(scope, user_id, JoinOptions(member=member, expected=True))
+    member = scope.get_member(user_id)
+    after = tuple(sorted(({*member.roles} - mapped) | (body.granted & mapped)))
+    added, removed = check_role_change(scope, member.roles, after)
+    if added or removed:
+        await set_roles(scope, member, after, added=added, removed=removed)

@@ -1,0 +1,44 @@
+"""The access rules for a provider's groups."""
+
+from collections.abc import Collection, Mapping
+from typing import Any, cast
+
+from msgspec import Struct
+
+
+class SsoPolicy(Struct, frozen=True, kw_only=True):
+    """The access rules of one provider. With the defaults, it only identifies users."""
+
+    groups_claim: str = "groups"
+    required_group: str | None = None
+    groups: Mapping[str, tuple[str, ...]] = {}
+    """The grants of each group: `GUILD_ID` or `GUILD_ID/ROLE_ID`."""
+    recheck_s: int = 0
+    grace_ms: int = 0
+
+    @property
+    def uses_groups(self) -> bool:
+        """Return whether any rule depends on a user's groups."""
+        return bool(self.required_group or self.groups)
+
+    def admits(self, groups: Collection[str]) -> bool:
+        """Return whether a member of these groups may use the server."""
+        return self.required_group is None or self.required_group in groups
+
+    def grants_of(self, groups: Collection[str]) -> set[str]:
+        """Return what these groups grant."""
+        return {grant for group in groups for grant in self.groups.get(group, ())}
+
+    def read_groups(self, claims: Mapping[str, Any]) -> tuple[str, ...] | None:
+        """Return the configured groups that the claims list, or None if the claim is absent."""
+        value: Any = claims
+        name = self.groups_claim  # Auth0's names are URLs, whose dots are no path.
+        for key in [name] if name in claims else name.split("."):
+            value = cast(dict[str, Any], value).get(key) if isinstance(value, dict) else None
+        if value is None:
+            return None
+        # A single group may come as a string, and Zitadel's roles are the keys of an object.
+        listed = cast(list[Any], value) if isinstance(value, list | dict) else [value]
+        names = {str(item).removeprefix("/") for item in listed}  # Keycloak sends paths.
+        known = filter(None, {self.required_group, *self.groups})
+        return tuple(sorted(group for group in known if group.removeprefix("/") in names))

@@ -1,0 +1,331 @@
+"""The provider decides who has access: groups, periodic checks, outages, and SSO-only servers."""
+
+import asyncio
+import re
+from pathlib import Path
+
+import pytest
+from aiohttp import test_utils
+from yarl import URL
+
+from hearth import actions
+from hearth.actions.operator.sso_checks import recheck_identities
+from hearth.actions.users.auth.registration import create_one_time_link
+from hearth.config import load
+from hearth.core.errors import ACCOUNT_DISABLED, SSO_GROUP_REQUIRED, SSO_REQUIRED
+from hearth.runtime.oauth import is_active
+from hearth.server.sso import create_sso_providers
+from tests.support.actions.accounts import (
+    PASSWORD,
+    add_passkey,
+    call_with_token,
+    expect_error,
+    field_error,
+    log_in,
+    operate,
+    passkey_login_body,
+    register,
+)
+from tests.support.actions.app import ANN, GUILD, MODS
+from tests.support.actions.console import ConsoleClient
+from tests.support.services.directory import Directory
+
+LOGIN, HOUR_S = "login_with_sso", 3600
+MEMBER = {"groups": ["members"]}
+GROUPS = f'{{ members = ["{GUILD}"], board = ["{GUILD}/{MODS}", "{GUILD}/7", "8"] }}'
+
+one_process = pytest.mark.parametrize("app", [1], indirect=True)
+
+
+class Club(Directory):
+    def configure(self, **keys):
+        keys = {"issuer": self.issuer, "client_id": "hearth", "new_accounts": "open", **keys}
+        config = load(None, {f"HEARTH_SSO_CLUB_{key.upper()}": keys[key] for key in keys})
+        for leader in self.app.leaders:
+            leader.auth.sso_providers = create_sso_providers(config, self.app.clock)
+
+    async def start(self, **body):
+        return await call_with_token(
+            self.app, None, "start_sso_login", {"provider": "club", **body}
+        )
+
+    async def callback(self, name):
+        return self.visit(await self.start(), name)
+
+    async def log_in(self, name="dan", claims=MEMBER, **signup):
+        self.users[name] = claims
+        body = await call_with_token(self.app, None, LOGIN, await self.callback(name))
+        if "login" in body:
+            return body["login"]["token"]
+        form = {"ticket": body["newcomer"]["ticket"], "username": name, **signup}
+        return (await call_with_token(self.app, None, "register_with_sso", form))["token"]
+
+    async def confirm(self, token, purpose):
+        self.users["dan"] = MEMBER
+        body = {"provider": "club", "purpose": purpose, "password": PASSWORD}
+        back = self.visit(await call_with_token(self.app, token, "start_my_sso", body), "dan")
+        finish = "link_identity" if purpose == "link" else "prove_with_sso"
+        return await call_with_token(self.app, token, finish, back)
+
+    async def keeps(self, token, after_s=900):
+        """Run a check, and return whether a session survives it."""
+        self.app.clock.seconds += after_s
+        await recheck_identities(self.app.coordinator)
+        await asyncio.sleep(0)
+        return await self.app.entry.tokens.authenticate(token) is not None
+
+    @property
+    def alert(self):
+        return "".join(self.app.coordinator.auth.sso_problems)
+
+
+@pytest.fixture
+async def club(app):
+    created = Club()
+    async with test_utils.RawTestServer(created.handle) as server:
+        created.app, created.issuer = app, str(server.make_url(""))
+        created.configure(required_group="members")
+        yield created
+
+
+async def user_id(app, name="dan"):
+    return (await app.leader.metadata.user_by_name(name)).id
+
+
+async def link_code(app, kind, *user, **more):
+    return (await create_one_time_link(app.coordinator, kind, *user, **more)).partition("=")[2]
+
+
+@pytest.mark.parametrize("remaining", [{}, {"dan": {}}], ids=["disabled", "left"])
+async def test_a_removed_user_returns_only_through_the_provider(app, club, remaining):
+    token = await register(app, "dan")
+    device, _ = await add_passkey(app, token)
+    link, dan = int((await club.confirm(token, "link"))["id"]), await user_id(app)
+    password = {"login": "dan", "password": PASSWORD, "undelete": True}
+    await expect_error(app, SSO_REQUIRED, token, "unlink_identity", password, identity_id=link)
+    assert await club.keeps(token)
+    (stored,), (secret,) = await app.leader.metadata.identities(dan), club.tokens
+    assert secret.encode() not in stored.refresh_token
+
+    club.users = {**remaining}
+    assert not await club.keeps(token)
+    assert await app.leader.sanctions.is_suspended(dan)
+    for name, body in (
+        ("login", password),
+        ("login_with_passkey", await passkey_login_body(app, device)),
+        ("reset_password", {**password, "token": await link_code(app, "forgot", dan)}),
+    ):
+        await expect_error(app, SSO_REQUIRED, None, name, body)
+    club.users["dan"] = {"groups": ["former members"]}
+    await expect_error(app, SSO_GROUP_REQUIRED, None, LOGIN, await club.callback("dan"))
+    await club.log_in()
+    assert await club.keeps((await log_in(app, "dan"))["token"])
+
+
+@one_process
+async def test_a_login_does_not_lift_the_operators_lock(app, club):
+    for name in "before", "after":
+        token = await club.log_in(name)
+        del club.users[name]
+        if name == "after":
+            assert not await club.keeps(token)
+        await operate(app, "suspend_user", {"user": name})
+        await club.keeps(token)
+        club.users[name] = MEMBER
+        await expect_error(app, ACCOUNT_DISABLED, None, LOGIN, await club.callback(name))
+
+
+async def test_groups_grant_guilds_and_roles(app, club):
+    club.configure(groups=GROUPS)
+    token = await club.log_in(claims={"groups": ["board"]})
+    dan = await user_id(app)
+    at = {"guild_id": GUILD, "user_id": dan}
+
+    async def roles_with(*groups):
+        club.users["dan"] = {"groups": groups}
+        assert await club.keeps(token)
+        member = (await app.leader.load_membership(GUILD, [dan])).members.get(dan)
+        return member and {*member.roles}
+
+    assert (await app.call("get_guild_member", ANN, **at))["roles"] == [str(MODS)]
+    own = int((await app.call("create_guild_role", ANN, guild_id=GUILD))["id"])
+    await app.call("add_guild_member_role", ANN, role_id=own, **at)
+    assert await roles_with("members") == {own}
+    assert "unknown ID" in club.alert
+    assert await roles_with("members", "board") == {own, MODS}
+    assert await roles_with() is None
+    await app.call("ban_user_from_guild", ANN, **at)
+    await club.log_in()
+    assert await roles_with("members") is None
+    await app.call("unban_user_from_guild", ANN, **at)
+    assert await roles_with("members") == set()
+    await app.call("delete_guild_member", ANN, **at)
+    assert await roles_with("members", "board") is None
+
+    club.configure(groups=f'{{ board = ["{GUILD}/{MODS}"] }}')
+    assert await roles_with() is None
+    assert await roles_with("board") == {MODS}
+    assert await roles_with() == set()
+
+
+@one_process
+async def test_no_failure_logs_anyone_out(app, club, monkeypatch):
+    monkeypatch.setattr("hearth.net.outbound.oidc.RETRY_DELAY_S", 0)
+    club.claims_in = {"userinfo"}
+    token = await club.log_in()
+    for path in (
+        "/.well-known/openid-configuration",
+        "/token",
+        "refresh_token",
+        "/keys",
+        "/userinfo",
+    ):
+        for failure in (
+            *((status, "<h1>Sorry</h1>") for status in (0, 200, 302, 400, 404, 502)),
+            (401, {"error": "invalid_client"}),
+            (403, {"error": "access_denied"}),
+            (500, {"error": "invalid_grant"}),
+        ):
+            club.failures = {path: failure}
+            assert await club.keeps(token, 25 * HOUR_S), club.failures
+    assert "does not describe the user" in club.alert
+    club.failures, club.users = {"/token": (502, "")}, {}
+    assert await club.keeps(token)
+    club.failures = {}
+    assert not await club.keeps(token)
+
+
+@one_process
+@pytest.mark.parametrize("cause", ["lost", "crash", "expired", "old link", "no tokens"])
+async def test_an_account_that_cannot_be_checked_has_a_grace_period(app, club, cause):
+    if cause == "old link":
+        club.configure()
+    club.omitted = {"refresh_token"} if cause == "no tokens" else set()
+    club.extra = {"refresh_expires_in": 600} if cause == "expired" else {}
+    token = await register(app, "dan")
+    await club.confirm(token, "link")
+    club.configure(required_group="members")
+    if cause == "lost":
+        club.failures, club.processes_failures = {"refresh_token": (0, "")}, True
+        assert await club.keeps(token)
+    elif cause == "crash":
+        app.coordinator.auth.sso_providers["club"]._build_profile = lambda *_: 1 / 0
+        with pytest.raises(ZeroDivisionError):
+            await club.keeps(token)
+        club.configure(required_group="members")
+    elif cause == "expired":
+        club.tokens.clear()
+    club.failures = {}
+    assert await club.keeps(token)
+    assert await club.keeps(token, 23 * HOUR_S)
+    assert (await call_with_token(app, token, "get_ways_in"))["identities"][0]["confirm_by"]
+    club.failures = {"/token": (401, {"error": "invalid_client"})}
+    assert await club.keeps(token, 2 * HOUR_S)
+    club.failures = {}
+    assert not await club.keeps(token)
+    assert not await is_active(app.leader, await user_id(app))
+    body = {"login": "dan", "password": PASSWORD, "undelete": True}
+    await expect_error(app, SSO_REQUIRED, None, "login", body)
+    token = await club.log_in()
+    assert await club.keeps(token, 23 * HOUR_S)
+    await club.confirm(token, "proof")
+    assert await club.keeps(token, 23 * HOUR_S)
+
+
+async def test_two_coordinators_use_a_token_once(app, club):
+    token = await club.log_in()
+    await asyncio.gather(*map(recheck_identities, [app.coordinator, *app.leaders]))
+    assert await club.keeps(token)
+    assert await club.keeps(token, 25 * HOUR_S)
+
+
+@one_process
+async def test_losing_everyone_at_once_counts_as_a_mistake(app, club):
+    tokens = [await club.log_in(name) for name in ("dan", "eve", "fay")]
+    club.configure(required_group="membrs")
+    assert await club.keeps(tokens[0])
+    assert "nearly all users" in club.alert
+    club.configure(required_group="members")
+    assert await club.keeps(tokens[0], 25 * HOUR_S)
+    assert not club.alert
+    club.tokens.clear()
+    assert await club.keeps(tokens[0])
+    assert not await club.keeps(tokens[0], 25 * HOUR_S)
+
+
+@one_process
+async def test_groups_come_in_many_forms(app, club):
+    for claim, claims in (
+        ("realm_access.roles", {"realm_access": {"roles": [7, None, "members"]}}),
+        ("https://a.example/groups", {"https://a.example/groups": "members"}),
+        ("roles", {"roles": {"members": {"1": "club"}}}),
+        ("groups", {"groups": ["/members"]}),
+    ):
+        club.configure(required_group="members", groups_claim=claim)
+        assert await club.keeps(token := await club.log_in(claims=claims))
+    club.claims_in, club.omitted = {"id_token"}, {"id_token"}
+    assert await club.keeps(token)
+    assert "only at login" in club.alert
+    club.users["dan"], club.omitted = {"_claim_names": {"groups": "src1"}}, set()
+    assert await club.keeps(token)
+    assert "too many groups" in club.alert
+    assert await field_error(app, None, LOGIN, await club.callback("dan")) == "PROVIDER_FAILED"
+    for groups in "former members", ["/other/members"], True:
+        club.users["dan"] = {"groups": groups}
+        await expect_error(app, SSO_GROUP_REQUIRED, None, LOGIN, await club.callback("dan"))
+
+
+@one_process
+async def test_a_provider_without_rules_only_identifies_users(app, club):
+    query = URL((await club.start(force_login=True))["url"]).query
+    assert query["scope"] == "openid profile groups offline_access"
+    assert query["prompt"] == "login consent"
+    club.configure()
+    query = URL((await club.start())["url"]).query
+    assert (query["scope"], query.get("prompt")) == ("openid profile", None)
+    token, club.users = await club.log_in(claims={}), {}
+    assert await club.keeps(token, 25 * HOUR_S)
+    assert (await app.leader.metadata.identities(await user_id(app)))[0].refresh_token is None
+
+
+async def test_sso_only_leaves_the_provider_and_the_cli(app, club):
+    console = await ConsoleClient.open(app)
+    device, _ = await add_passkey(app, console.token)
+    for runtime in app.entry, *app.leaders:
+        runtime.settings.sso_only = True
+    form, dan = {"login": "dan", "username": "eve", "password": PASSWORD}, console.id
+    claim = await link_code(app, "claim", dan)
+    for name, body in (
+        ("login", {}),
+        ("login_with_passkey", await passkey_login_body(app, device)),
+        ("register", {}),
+        ("register", {"claim": claim}),
+        ("forgot_password", {}),
+        ("reset_password", {"token": await link_code(app, "forgot", dan)}),
+        ("reset_password", {"token": await link_code(app, "reset", dan, creator_id=dan)}),
+    ):
+        await expect_error(app, SSO_REQUIRED, None, name, form | body)
+    for name in "create_person", "create_reset_link", "recover_user":
+        await console.expect_error(SSO_REQUIRED, name)
+
+    club.configure(new_accounts="closed")
+    await club.log_in("fay", claim=claim)
+    assert (await app.leader.metadata.account(await user_id(app, "fay"))).operator
+    form["token"] = (await operate(app, "create_reset_link", {"user": "dan"})).link.split("=")[1]
+    token = (await call_with_token(app, None, "reset_password", form))["token"]
+    await (await ConsoleClient.of(app, token)).prove(password=PASSWORD)
+    await call_with_token(app, None, "register", {**form, "claim": await link_code(app, "claim")})
+    assert (await operate(app, "create_token", {"user": "eve"})).token
+
+
+def test_only_known_code_issues_tokens_on_an_sso_only_server():
+    files = Path(actions.__file__).parent.rglob("*.py")
+    assert {
+        file.stem
+        for file in files
+        if re.search(r"make_token\(|(?s:issue_token.*is_local=)", file.read_text())
+    } == {
+        *("login", "registration", "provisioning", "tokens"),  # Tested above.
+        "sessions",  # Replaces the token of a session.
+        "developer_portal",  # For bots.
+    }
