@@ -75,6 +75,8 @@ def assemble(build: Build, wheel: Path, public_key: Path | None, release_url: st
     for schema in packages.glob("pyasn1_modules/rfc*.py"):
         if schema.stem != "rfc5280":  # The only one that webauthn imports.
             schema.unlink()
+    for asset in packages.glob("hearth/web/dist/assets/*.gz"):
+        asset.with_suffix("").unlink()  # The server reads only the compressed copies.
     replace_hevc_encoder(build.architecture.tool("gcc"), packages)
     if public_key is not None:
         shutil.copyfile(public_key, packages / "hearth" / "release.pub")

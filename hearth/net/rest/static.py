@@ -120,11 +120,14 @@ class StaticFile:
     """One file in all available encodings, with its headers."""
 
     def __init__(self, path: Path, name: str, bucket: str | None = None) -> None:
-        self.bodies: dict[str, bytes] = {"": path.read_bytes()}
+        self.bodies: dict[str, bytes] = {}
         for encoding, suffix in (("br", ".br"), ("gzip", ".gz")):
             compressed = path.with_name(path.name + suffix)
             if compressed.exists():
                 self.bodies[encoding] = compressed.read_bytes()
+        # Every browser accepts gzip, so packages and memory do without an asset's plain copy.
+        if "gzip" not in self.bodies or not name.startswith("/assets/"):
+            self.bodies[""] = path.read_bytes()
         if path.suffix == ".html" and bucket is not None:
             self._add_meta("bucket", bucket)
         self.etag = self._make_etag()
@@ -140,8 +143,6 @@ class StaticFile:
         if name.startswith("/assets/"):
             # The names of these files contain a hash of their content.
             self.headers["Cache-Control"] = "public, max-age=31536000, immutable"
-            if "gzip" in self.bodies:
-                del self.bodies[""]  # This saves 2 MB, and every browser accepts gzip.
 
     def _add_meta(self, name: str, origins: str) -> None:
         """Name allowed origins in the page, so that it can detect an outdated policy."""
@@ -150,7 +151,8 @@ class StaticFile:
         self.bodies = {"": page, "gzip": gzip.compress(page, mtime=0)}
 
     def _make_etag(self) -> str:
-        return f'W/"{sha256(self.bodies[""]).hexdigest()[:16]}"'
+        body = self.bodies["" if "" in self.bodies else "gzip"]
+        return f'W/"{sha256(body).hexdigest()[:16]}"'
 
     def edited(self, edit: Callable[[str], str]) -> "StaticFile":
         """Return a copy with other text, under the same policy."""
@@ -194,7 +196,11 @@ def _paths(dist: Path) -> dict[str, str]:
     if not (dist / "index.html").exists():
         return {}
     root, suffixes = str(dist), tuple(_CONTENT_TYPES)
-    paths = (f"{folder}/{name}" for folder, _, names in os.walk(root) for name in names)
+    paths = (
+        f"{folder}/{name}".removesuffix(".gz")
+        for folder, _, names in os.walk(root)
+        for name in names
+    )
     return {path.removeprefix(root): path for path in paths if path.endswith(suffixes)}
 
 

@@ -102,7 +102,6 @@ def test_a_missing_build_is_explained_on_the_page(tmp_path: Path) -> None:
 def test_a_client_without_gzip_gets_a_plain_asset(tmp_path: Path) -> None:
     (tmp_path / "assets").mkdir()
     (tmp_path / "index.html").touch()
-    (tmp_path / "assets/a.js").write_bytes(b"let a")
     (tmp_path / "assets/a.js.gz").write_bytes(gzip.compress(b"let a"))
     response = StaticRoutes(tmp_path).respond("/assets/a.js", {})
     assert response is not None
