@@ -133,6 +133,13 @@ async def test_the_widget_shows_open_channels_and_its_own_invite(app: AppHarness
     assert (await app.call("get_guild_widget", DAN, guild_id=GUILD))["instant_invite"] is None
 
 
+async def test_a_widget_that_no_font_can_render_is_english(app: AppHarness) -> None:
+    await app.call("update_guild_widget_settings", ANN, {"enabled": True}, guild_id=GUILD)
+    english = await app.call("get_guild_widget_png", DAN, guild_id=GUILD)
+    await app.call("update_guild", ANN, {"preferred_locale": "ja"}, guild_id=GUILD)
+    assert await app.call("get_guild_widget_png", DAN, guild_id=GUILD) == english
+
+
 async def test_the_widget_has_five_images(app: AppHarness) -> None:
     looks = {"name": "Gärten 🌱 " * 10, "icon": data_uri(still())}
     await app.call("update_guild", ANN, looks, guild_id=GUILD)

@@ -14,5 +14,6 @@ export const common = texts("common", {
   waiting: "Can't reach the server. Retrying…",
   close: "Close",
   cancel: "Cancel",
+  sizeUnits: { bytes: "B", kilobytes: "KB", megabytes: "MB", gigabytes: "GB" },
   legal: { privacy_url: "Privacy notice", terms_url: "Terms of use", legal_notice_url: "Legal notice" },
 });

@@ -103,7 +103,7 @@ const named = (text: string): string => text.replaceAll("%server%", () => server
 
 /** Return the texts of an area, translated where the reader's language has them. */
 export function texts<const English extends { readonly [name: string]: Message }>(area: string, own: English): Words<English> {
-  if (import.meta.env.MODE === "test") english[area] = own;
+  if (import.meta.env.MODE === "test") english[area] = { ...(english[area] as object), ...own };
   return words(own, area) as Words<English>;
 }
 

@@ -3,7 +3,6 @@ import { texts } from "./index.ts";
 
 export const search = texts("search", {
   title: "Search",
-  label: "Search in messages",
   placeholder: "Search {name}",
   here: "Search this conversation",
   filters: "Filters",

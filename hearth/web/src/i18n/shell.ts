@@ -119,3 +119,5 @@ export const shell = texts("shell", {
   },
   members: { label: "Members", online: "Online", offline: "Offline" },
 });
+
+export const searchLabel = texts("search", { label: "Search in messages" }).label;

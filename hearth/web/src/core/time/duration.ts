@@ -1,4 +1,5 @@
 // Lengths of time and sizes of files, in the reader's language.
+import { common } from "../../i18n/common.ts";
 import { language } from "../../i18n/index.ts";
 
 const UNITS = [
@@ -22,7 +23,7 @@ export function countdown(seconds: number): string {
 
 /** Return a file's size, such as "1.5 MB". */
 export function bytes(size: number): string {
-  const units = ["B", "KB", "MB", "GB"];
+  const units = Object.values(common.sizeUnits);
   let [at, left] = [0, size];
   while (left >= 1024 && at < units.length - 1) {
     left /= 1024;

@@ -20,7 +20,7 @@ export { dragged, over, told };
 
 /** Return the name of a folder, or the names of its communities. */
 export function folderName(folder: Folder): string {
-  return folder.name || new Intl.ListFormat(language, { type: "unit" }).format(folder.guild_ids.map((id) => guilds[id]?.name ?? ""));
+  return folder.name || new Intl.ListFormat(language, { style: "narrow" }).format(folder.guild_ids.map((id) => guilds[id]?.name ?? ""));
 }
 
 /** An ID for a new folder, as Discord's clients choose it. */

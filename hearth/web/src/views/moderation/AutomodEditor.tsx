@@ -210,7 +210,7 @@ function Problems(props: { error: unknown; sent: RuleForm }): JSX.Element {
         {([path, reason]) => {
           const [, list = "", index] = path.split(".");
           const letters = [...(lists[list]?.[Number(index)] ?? names[list] ?? "")];
-          const place = Number(reason.match(/^At character (\d+)/)?.[1] ?? 0);
+          const place = Number(reason.match(/^\D*(\d+)\D{0,12}[:：]/)?.[1] ?? 0);
           return (
             <div>
               <p class={own.pattern}>

@@ -40,7 +40,7 @@ export function LanguagePicker(): JSX.Element {
   const options = languages.map((tag): [string, string] => [tag, nativeName(tag)]);
   const unreviewed = languages.filter((tag) => !REVIEWED.has(tag)).map((tag) => nameIn(language, tag));
   return (
-    <div>
+    <>
       <SelectField
         label={text.language}
         hint={text.languageHint}
@@ -52,6 +52,6 @@ export function LanguagePicker(): JSX.Element {
         {text.unreviewed({ languages: new Intl.ListFormat(language).format(unreviewed) })}{" "}
         {text.helpTranslate({ file: <code>CONTRIBUTING.md</code> })}
       </p>
-    </div>
+    </>
   );
 }

@@ -1,6 +1,6 @@
 // The search field for the moment in which the search panel loads: typed letters must not go elsewhere.
 import { type JSX, onMount } from "solid-js";
-import { search } from "../../../i18n/search.ts";
+import { searchLabel } from "../../../i18n/shell.ts";
 
 const nothing = { text: "", entered: false };
 let typed = nothing;
@@ -20,7 +20,7 @@ export function EarlySearch(): JSX.Element {
       <input
         ref={field}
         class="unseen"
-        aria-label={search.label}
+        aria-label={searchLabel}
         onInput={() => void (typed = { text: field.value, entered: false })}
         onKeyDown={(event) => event.key === "Enter" && (typed = { text: field.value, entered: true })}
       />

@@ -5,6 +5,7 @@ import { find } from "../../../actions/messages/search.ts";
 import { begunFilter, splitFilters, withFilter } from "../../../core/messages/search.ts";
 import type { Channel } from "../../../core/api/types.ts";
 import { search as words } from "../../../i18n/search.ts";
+import { searchLabel } from "../../../i18n/shell.ts";
 import { guilds } from "../../../store/guilds/guilds.ts";
 import { search } from "../../../store/messages/search.ts";
 import offered from "../../../ui/Choices.module.css";
@@ -103,7 +104,7 @@ export function SearchBox(props: { channel: Channel; onDown: () => void }): JSX.
           ref={input}
           role="combobox"
           dir="auto"
-          aria-label={words.label}
+          aria-label={searchLabel}
           aria-expanded={choices().length > 0}
           aria-controls={choices().length ? id : undefined}
           aria-activedescendant={choices()[chosen()] ? `${id}-${chosen()}` : undefined}
