@@ -1,10 +1,12 @@
 """The supported languages, with their CLDR plural rules for whole numbers."""
 
 from collections.abc import Callable
-from typing import Final, NamedTuple
+from typing import Final
+
+from msgspec import Struct
 
 
-class PluralRule(NamedTuple):
+class PluralRule(Struct, frozen=True):
     """A language's plural forms in CLDR's order, and the function that selects one for a count."""
 
     forms: tuple[str, ...]

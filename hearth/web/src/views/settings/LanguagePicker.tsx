@@ -50,7 +50,7 @@ export function LanguagePicker(): JSX.Element {
       />
       <p class="soft small">
         {text.unreviewed({ languages: new Intl.ListFormat(language).format(unreviewed) })}{" "}
-        {text.helpTranslate({ file: <code>CONTRIBUTING.md</code> })}
+        {text.helpTranslate({ file: "CONTRIBUTING.md" })}
       </p>
     </>
   );
