@@ -4,6 +4,7 @@ from typing import Final
 
 from hearth.core.i18n.texts import (
     AccountEmailTexts,
+    ArchiveTexts,
     DigestEmailTexts,
     NotificationTexts,
     Plural,
@@ -139,6 +140,33 @@ ENGLISH: Final = Translations(
         done_text="You can turn them on again in the settings, under Notifications.",
         invalid="This link is not valid",
         invalid_text="To stop these emails, open the settings and choose Notifications.",
+    ),
+    archive=ArchiveTexts(
+        title="Public channels",
+        join="Join community",
+        open="Open in the app",
+        feed="Atom feed",
+        newest_posts="Newest posts",
+        older_posts="Older posts",
+        no_posts="There are no public posts on this page.",
+        first_replies="First replies",
+        more_replies="More replies",
+        reply_to="Replying to {name}",
+        edited="(edited)",
+        bot="Bot",
+        user="member",
+        role="role",
+        channel="channel",
+        not_found="Page not found",
+        not_public="This page doesn't exist, or it isn't public.",
+        unavailable="Page unavailable",
+        try_later="The server is busy. Try again later.",
+        hidden=Plural(
+            {
+                "one": "{count} reply is visible only to members.",
+                "other": "{count} replies are visible only to members.",
+            }
+        ),
     ),
     privacy="Privacy notice",
     terms="Terms of use",

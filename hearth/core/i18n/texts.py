@@ -86,6 +86,31 @@ class NotificationTexts(Struct, frozen=True, gc=False, kw_only=True):
     bot_encryption_problems: dict[str, str]
 
 
+class ArchiveTexts(Struct, frozen=True, gc=False, kw_only=True):
+    """The public archive's pages. `user`, `role` and `channel` stand in for hidden mentions."""
+
+    title: str
+    join: str
+    open: str
+    feed: str
+    newest_posts: str
+    older_posts: str
+    no_posts: str
+    first_replies: str
+    more_replies: str
+    reply_to: str
+    edited: str
+    bot: str
+    user: str
+    role: str
+    channel: str
+    not_found: str
+    not_public: str
+    unavailable: str
+    try_later: str
+    hidden: Plural
+
+
 class Translations(Struct, frozen=True, gc=False, kw_only=True):
     """All strings for one language. `language` is its tag for pages and emails."""
 
@@ -107,6 +132,7 @@ class Translations(Struct, frozen=True, gc=False, kw_only=True):
     digest: DigestEmailTexts
     unsubscribe: UnsubscribeTexts
     notifications: NotificationTexts
+    archive: ArchiveTexts
     privacy: str
     terms: str
     legal_notice: str

@@ -1,6 +1,6 @@
 """Reads Discord's Markdown as the web client displays it, in linear time.
 
-The result is flat, because the server needs the text and not its style. The grammar is that of
+The result is flat, because most callers need the text but no style. The grammar is that of
 `web/src/core/messages/markup/markdown.ts`, and a test compares the two parsers on generated texts.
 """
 
@@ -8,19 +8,20 @@ import re
 from bisect import bisect_left
 from collections.abc import Iterable, Iterator
 from functools import cached_property, lru_cache
-from typing import Literal, NamedTuple, cast
+from typing import Literal, NamedTuple, Self, cast
 from unicodedata import category
 
 TokenKind = Literal[
     "text", "code", "url", "target", "language", "bullet", "break", "spoiler", "spoiler_end",
-    "user", "role", "everyone", "channel", "time", "emoji", "command", "page",
+    "user", "role", "everyone", "channel", "time", "emoji", "command", "page", "open", "close",
 ]  # fmt: skip
 
 
 class MarkdownToken(NamedTuple):
     """A piece of a string.
 
-    A `target` is the URL behind a link's label, and a `break` ends a block.
+    A `target` is the URL behind a link's label, a `language` precedes a code block, and a `break`
+    ends a block.
 
     `text` is an ID for mentions, seconds and style for a time, and otherwise what is written.
     """
@@ -46,7 +47,7 @@ _PAIRS = {"|": ("||",), "*": ("**", "*"), "_": ("__", "_"), "~": ("~~",)}
 
 _SPECIAL = re.compile(r"[\\`<\[|*_~/@\n]")
 _LINE = re.compile(
-    r"(?:#{1,3}|-#|(?P<indent> *+)(?P<bullet>[-*]|[0-9]{1,9}\.)) ++(?P<text>\S.*)\n?"
+    r"(?P<mark>#{1,3}|-#|(?P<indent> *+)(?P<bullet>[-*]|[0-9]{1,9}\.)) ++(?P<text>\S.*)\n?"
 )
 _INDENT = re.compile(r" ++(?=(?:[-*]|[0-9]{1,9}\.) ++\S)")
 _QUOTE = re.compile(r" *+>>> (?P<rest>(?s:.*))|(?: *+> .*\n?)++")
@@ -92,6 +93,16 @@ def _parse(source: str) -> tuple[MarkdownToken, ...]:
     return tuple(tokens)
 
 
+def parse_styled(source: str) -> list[MarkdownToken]:
+    """Like `parse`, but with `open` and `close` around each nested part, and a final `close`.
+
+    The text of `open` is the mark, such as `**`, `>` or `[`. An emoji keeps its whole tag.
+    """
+    tokens: list[MarkdownToken] = []
+    _StyledParser(source, tokens, 0, quoted=False).read(starts_line=True)
+    return tokens
+
+
 _PLACEHOLDERS = {
     **dict.fromkeys(("user", "role", "channel", "time", "page"), "<>"),
     "target": "",
@@ -125,13 +136,15 @@ def outside_spoilers(tokens: Iterable[MarkdownToken]) -> Iterator[MarkdownToken]
 class _Parser:
     """Appends the tokens of one nesting level to `out`."""
 
+    _keeps_emoji_tags = False
+
     def __init__(self, source: str, out: list[MarkdownToken], depth: int, *, quoted: bool) -> None:
         self._source, self._out, self._depth, self._quoted = source, out, depth, quoted
         self._dead_ends: dict[str, set[int]] = {}
         """Positions from which a delimiter never closes, memoized to keep parsing linear."""
 
-    def _nested(self, source: str, *, quoted: bool = False) -> "_Parser":
-        return _Parser(source, self._out, self._depth + 1, quoted=quoted or self._quoted)
+    def _nested(self, source: str, mark: str) -> Self:
+        return type(self)(source, self._out, self._depth + 1, quoted=self._quoted or mark == ">")
 
     def read(self, *, starts_line: bool = False, linked: bool = False) -> None:
         """Read blocks and inline markup in one pass, so that a spoiler can contain a block."""
@@ -161,10 +174,9 @@ class _Parser:
         close = source.find("```", at + 3) if source.startswith("```", at) else -1
         if close < 0 or not (code := source[at + 3 : close]).strip():
             return 0
-        if language := _LANGUAGE.match(code):
-            out.append(MarkdownToken("language", language[1]))
-            code = code[language.end() :]
-        out.append(MarkdownToken("code", code))
+        language = _LANGUAGE.match(code)
+        out.append(MarkdownToken("language", language[1] if language else ""))
+        out.append(MarkdownToken("code", code[language.end() :] if language else code))
         return close + 3 + source.startswith("\n", close + 3)
 
     def _read_block(self, at: int) -> int:
@@ -176,19 +188,19 @@ class _Parser:
             inner = quote["rest"]
             if inner is None:
                 inner = _QUOTE_PREFIX.sub("", quote[0].removesuffix("\n"))
-            self._nested(inner, quoted=True).read(starts_line=True)
+            self._nested(inner, ">").read(starts_line=True)
             return quote.end()
         if (line := _LINE.match(source, at)) is None:
             return 0
         if line["bullet"]:
             self._out.append(MarkdownToken("bullet", f"{line['bullet']} "))
-        self._nested(line["text"]).read()
+        self._nested(line["text"], "-" if line["bullet"] else line["mark"]).read()
         end = line.end()
         while line["bullet"] and (indent := _INDENT.match(source, end)):
             if len(indent[0]) <= len(line["indent"]):
                 break
             inner, end = self._prefixed_lines(end, indent[0])
-            self._nested(inner).read(starts_line=True)
+            self._nested(inner, "-").read(starts_line=True)
         return end
 
     def _prefixed_lines(self, at: int, prefix: str) -> tuple[str, int]:
@@ -220,14 +232,15 @@ class _Parser:
             return everyone.end()
         if tag := _TAG.match(source, at):
             kind = cast("TokenKind", tag.lastgroup)
-            out.append(MarkdownToken(kind, tag[kind]))
+            group = 0 if kind == "emoji" and self._keeps_emoji_tags else kind
+            out.append(MarkdownToken(kind, tag[group]))
             return tag.end()
         return 0 if linked else self._read_link(at)
 
     def _read_link(self, at: int) -> int:
         source, out = self._source, self._out
         if (masked := _MASKED.match(source, at)) and _VALID_URL.match(masked[2]):
-            self._nested(masked[1]).read(linked=True)
+            self._nested(masked[1], "[").read(linked=True)
             out.append(MarkdownToken("target", masked[2]))
             return masked.end()
         if (angled := _ANGLED.match(source, at)) and _VALID_URL.match(angled[1]):
@@ -253,16 +266,16 @@ class _Parser:
             is_triple = close and mark == "**" and source[start] == "*"
             if is_triple and (outer_close := self._find_closing(start + 1, "*")) > close + 1:
                 # In `***a** b*`, the single mark is the outer one.
-                self._nested(source[at + 1 : outer_close]).read(linked=linked)
+                self._nested(source[at + 1 : outer_close], "*").read(linked=linked)
                 return outer_close + 1
             inner = source[start:close]
             if close and mark == "||":
                 self._out.append(MarkdownToken("spoiler"))
-                self._nested(inner).read(linked=linked)
+                self._nested(inner, mark).read(linked=linked)
                 self._out.append(MarkdownToken("spoiler_end"))
                 return close + 2
             if close:
-                self._nested(inner).read(linked=linked)
+                self._nested(inner, mark).read(linked=linked)
                 return close + len(mark)
         return 0
 
@@ -310,6 +323,20 @@ class _Parser:
             ends.append(run.end())
             starts.setdefault(len(run[0]), []).append(run.start())
         return ends, starts
+
+
+class _StyledParser(_Parser):
+    """Also records the nesting, which the message hot path doesn't need."""
+
+    _keeps_emoji_tags = True
+
+    def _nested(self, source: str, mark: str) -> Self:
+        self._out.append(MarkdownToken("open", mark))
+        return super()._nested(source, mark)
+
+    def read(self, *, starts_line: bool = False, linked: bool = False) -> None:
+        super().read(starts_line=starts_line, linked=linked)
+        self._out.append(MarkdownToken("close"))
 
 
 def _in_word(character: str) -> bool:

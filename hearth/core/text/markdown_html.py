@@ -1,0 +1,152 @@
+"""Renders Discord's Markdown as HTML, with the same structure as the web client."""
+
+import re
+from collections.abc import Iterator, Mapping
+from datetime import UTC, datetime
+from itertools import groupby
+from typing import NamedTuple
+
+from hearth.core.i18n.texts import Translations
+from hearth.core.text.markdown import MarkdownToken, parse_styled
+from hearth.core.text.markup import Markup, fill, join, lines, tag
+from hearth.core.text.shortcodes import replace_shortcodes
+from hearth.core.text.unicode import normalize, unicode_pattern
+
+_STYLES = {"**": "strong", "*": "em", "_": "em", "__": "u", "~~": "s"}
+_BLOCKS = {">": "blockquote", "#": "h2", "##": "h3", "###": "h4", "-#": "small"}
+
+_URL_LIKE = re.compile(
+    r"://|\bwww\.|\w\.(?:[a-z]{2,24}/|(?:com|org|net|edu|gov|io|gg|co|tv|de|uk|ru|gift)\b)"
+)
+_URL_START = re.compile(r"^(?:https?://(?:www\.)?|www\.|mailto:)")
+
+
+class Fragment(NamedTuple):
+    """Rendered Markdown. `text` has no markup and no spoilers. Only list items have a `bullet`."""
+
+    html: str
+    text: str
+    bullet: str = ""
+
+
+class HtmlRenderer(NamedTuple):
+    """Renders texts that may mention `names`. Feeds drop spoilers, because they have no CSS."""
+
+    texts: Translations
+    names: Mapping[int, str]
+    origin: str = ""
+    drops_spoilers: bool = False
+
+    def render(self, source: str) -> Fragment:
+        """Return a text as HTML and as plain text."""
+        html, text, _ = self._read(iter(parse_styled(source)))
+        return Fragment(html, text.strip())
+
+    def _read(self, tokens: Iterator[MarkdownToken]) -> Fragment:
+        """Render the tokens up to the next unmatched `close`."""
+        parts: list[Fragment] = []
+        for kind, text in tokens:
+            if kind == "close":
+                break
+            if kind == "bullet" or (kind == "open" and text in _BLOCKS):
+                _drop_line_break(parts)
+            if kind == "bullet":
+                parts.append(Fragment("", f"\n{text}", text))
+            elif kind == "open" and text == "-":
+                item, inner = parts.pop(), self._read(tokens)
+                html = join(item.html, inner.html)
+                parts.append(Fragment(html, f"{item.text}{inner.text}\n", item.bullet))
+            elif kind == "open" and text == "[":
+                parts.append(_masked_link(self._read(tokens), next(tokens).text))
+            elif kind == "open":
+                parts.append(self._style(text, self._read(tokens)))
+            elif kind == "language":
+                code = next(tokens).text.strip("\n")
+                block = tag("pre", tag("code", code), dir="ltr", data_language=text or None)
+                parts.append(Fragment(block, f"\n{code}\n"))
+            elif kind not in ("break", "spoiler", "spoiler_end"):
+                parts.append(self._leaf(kind, text))
+        if len(parts) == 1 and not parts[0].bullet:
+            return parts[0]
+        return Fragment(join(*_group_lists(parts)), "".join([part.text for part in parts]))
+
+    def _style(self, mark: str, inner: Fragment) -> Fragment:
+        if mark in _STYLES:
+            return Fragment(tag(_STYLES[mark], inner.html), inner.text)
+        if mark in _BLOCKS:
+            return Fragment(tag(_BLOCKS[mark], inner.html, dir="auto"), f"\n{inner.text}\n")
+        label = self.texts.notifications.spoiler
+        content = tag("span", inner.html)
+        spoiler = tag("span.spoiler", content, tabindex=0, title=label, data_nosnippet="")
+        return Fragment(join(label) if self.drops_spoilers else spoiler, label)
+
+    def _leaf(self, kind: str, text: str) -> Fragment:
+        match kind:
+            case "text":
+                text = replace_shortcodes(text)
+                return Fragment(lines(text), text)
+            case "code":
+                return Fragment(tag("code", text, dir="ltr"), text)
+            case "url":
+                return Fragment(_link(text, text), text)
+            case "time":
+                return self._time(text)
+            case "emoji":
+                _, name, id = text[:-1].split(":")
+                url = f"{self.origin}/cdn/emojis/{id}.webp?size=64"
+                image = tag("img.emoji", src=url, alt=f":{name}:", height=22, loading="lazy")
+                return Fragment(image, f":{name}:")
+            case "user" | "role" | "channel":
+                name = self.names.get(int(text)) or getattr(self.texts.archive, kind)
+                text = f"#{name}" if kind == "channel" else f"@{name}"
+            case _:
+                pass
+        return Fragment(tag("bdi.mention", text), text)
+
+    def _time(self, source: str) -> Fragment:
+        """Render a time in UTC. A relative one would go stale in a search engine."""
+        seconds, _, style = source.partition(":")
+        strings = self.texts.notifications
+        try:
+            moment = datetime.fromtimestamp(int(seconds), UTC)
+        except (OverflowError, OSError, ValueError):
+            return Fragment(tag("time", strings.unknown), strings.unknown)
+        formats = {"t": strings.time, "d": strings.day}
+        text = moment.strftime(formats.get(style.lower(), f"{strings.day}, {strings.time}"))
+        return Fragment(tag("time", text, datetime=moment.isoformat()), text)
+
+
+def _drop_line_break(parts: list[Fragment]) -> None:
+    """Remove the line break before a block, which starts a line anyway."""
+    if parts and not parts[-1].bullet and parts[-1].html.endswith("<br/>"):
+        text = parts[-1].text[:-1]
+        parts[-1] = Fragment(lines(text), text)
+
+
+def _group_lists(parts: list[Fragment]) -> Iterator[str]:
+    for name, group in groupby(parts, lambda p: p.bullet and ("ol" if "." in p.bullet else "ul")):
+        if not name:
+            yield from (part.html for part in group)
+            continue
+        items = [*group]
+        # "1." before every item asks for automatic numbers.
+        is_automatic = name == "ul" or all(int(item.bullet[:-2]) == 1 for item in items)
+        rows = (tag("li", i.html, value=None if is_automatic else i.bullet[:-2]) for i in items)
+        yield tag(name, *rows, dir="auto")
+
+
+def _link(label: str, url: str) -> Markup:
+    # The parser accepts only http, https and mailto.
+    return fill('<a href="{}" rel="nofollow ugc noreferrer" dir="auto">{}</a>', url, label)
+
+
+def _masked_link(label: Fragment, url: str) -> Fragment:
+    """Render a link. A label that is blank or poses as another URL is followed by the real one."""
+    visible = label.text
+    if not visible.isascii():
+        visible = unicode_pattern(r"[\p{Default_Ignorable_Code_Point}\u2800]").sub("", visible)
+    visible = normalize("NFKC", visible).strip().lower()
+    claimed, actual = (_URL_START.sub("", text).rstrip("/") for text in (visible, url.lower()))
+    if visible and (claimed in (actual, actual.partition("/")[0]) or not _URL_LIKE.search(visible)):
+        return Fragment(_link(label.html, url), label.text)
+    return Fragment(join(tag("bdi", label.html), " (", _link(url, url), ")"), label.text)
