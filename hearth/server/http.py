@@ -76,6 +76,7 @@ def create_http_server(
         metrics_token=config.metrics.token,
         # Loading the web client in a cluster's leader would slow down failover.
         has_clients=config.cluster.address is None or not runtime.is_leader,
+        workers=1 if worker is None else worker.pool_size,
     )
     rest.trust = create_trust_page(config)
     server = HttpServer(

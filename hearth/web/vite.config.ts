@@ -222,7 +222,7 @@ export default defineConfig({
   },
   server: {
     proxy: {
-      "^/(api|cdn|media|upload)/": "http://127.0.0.1:8080",
+      "^/(api|archive|cdn|media|upload)/": "http://127.0.0.1:8080",
       "^/(gateway|voice)/?(\\?|$)": { target: "ws://127.0.0.1:8080", ws: true },
     },
   },

@@ -5,7 +5,7 @@ import hmac
 import logging
 import re
 from collections.abc import Awaitable, Callable, Mapping
-from functools import partial
+from functools import cached_property, partial
 from typing import Any
 
 from aiohttp import StreamReader, web
@@ -124,6 +124,7 @@ class HttpApp:
         unready: Callable[[], Awaitable[str | None]],
         metrics_token: str | None = None,
         has_clients: bool = True,
+        workers: int = 1,
     ) -> None:
         self.runtime = runtime
         self.gateway = gateway
@@ -153,6 +154,13 @@ class HttpApp:
         self._files = FileRoutes(runtime)
         self._icons = IconRoutes(runtime)
         self._urls: dict[str, str] = {}
+        self._workers = workers
+
+    @cached_property
+    def _serve_archive(self) -> Callable[[web.BaseRequest, str], Awaitable[web.StreamResponse]]:
+        from hearth.net.rest.archive.routes import ArchiveRoutes
+
+        return ArchiveRoutes(self.runtime, self._workers).respond
 
     def create_request(
         self,
@@ -244,6 +252,9 @@ class HttpApp:
             if path == SHARE_PATH and request.method == "POST":
                 return web.Response(status=303, headers={"Location": "/"}), "share"
             if request.method in ("GET", "HEAD"):
+                if self.runtime.settings.public_archive and path.startswith(_ARCHIVE_PATHS):
+                    address = rate_limit_key(self.client_ip(request))
+                    return await self._serve_archive(request, address), "archive"
                 page = await self.page(path, request)
                 if page is not None:
                     return page, name
@@ -445,6 +456,7 @@ class HttpApp:
 
 
 _GATEWAY_PATHS = "/gateway", "/gateway/"
+_ARCHIVE_PATHS = "/archive", "/sitemap", "/robots.txt"
 
 _PROXY_HEADERS = (FORWARDED_FOR, "Forwarded", "Via", "X-Real-IP")
 """Headers that proxies add to requests."""

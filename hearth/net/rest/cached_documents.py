@@ -1,4 +1,4 @@
-"""Serves documents that never change while the server runs. Clients can cache them."""
+"""Serves documents from memory, with an ETag by which clients can cache them."""
 
 import gzip
 import re
@@ -13,10 +13,15 @@ class CachedDocument:
     """A body, stored plain and compressed, with its headers."""
 
     def __init__(
-        self, body: bytes, content_type: str, headers: Mapping[str, str] | None = None
+        self,
+        body: bytes,
+        content_type: str,
+        headers: Mapping[str, str] | None = None,
+        *,
+        gzip_level: int = 9,
     ) -> None:
         self._plain = body
-        self._gzipped = gzip.compress(body, mtime=0)
+        self._gzipped = gzip.compress(body, gzip_level, mtime=0)
         self.etag = f'W/"{sha256(body).hexdigest()[:16]}"'
         """Weak, because it stands for both encodings."""
         self._headers = {

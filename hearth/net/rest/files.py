@@ -2,7 +2,8 @@
 
 import asyncio
 import re
-from collections.abc import AsyncIterator, Callable, Mapping
+from collections.abc import AsyncIterator, Callable, Generator, Mapping
+from contextlib import contextmanager
 from functools import partial
 from urllib.parse import quote
 
@@ -13,7 +14,7 @@ from hearth.core.community.widget_avatars import resolve_widget_avatar
 from hearth.core.errors import ROUTE_NOT_FOUND, ApiError
 from hearth.core.ids import MAX_ID
 from hearth.core.messages.files.assets import Asset
-from hearth.core.messages.files.attachments import StoredFile, has_valid_signature
+from hearth.core.messages.files.attachments import Attachment, StoredFile, has_valid_signature
 from hearth.core.messages.files.blobs import BlobNotFoundError, BlobStore
 from hearth.core.messages.files.cdn_urls import DEFAULT_AVATAR_PATH
 from hearth.core.messages.files.filenames import content_disposition
@@ -28,6 +29,7 @@ from hearth.runtime.runtime import Runtime
 
 CACHE_FOREVER = "public, max-age=31536000, immutable"
 CACHE_ONE_DAY = "private, max-age=86400, immutable"
+CACHE_REVALIDATE = "private, no-cache"
 
 SECURITY_HEADERS: Mapping[str, str] = {
     "X-Content-Type-Options": "nosniff",
@@ -75,14 +77,20 @@ class FileRoutes:
 
     async def respond(self, request: web.BaseRequest, path: str) -> web.StreamResponse:
         """Return the file at `path`, the part after /cdn/ or /media/, or reject with 404."""
-        try:
+        with _storage_errors():
             return await self._route(
                 request, resolve_widget_avatar(self._runtime.settings.key, path)
             )
-        except BlobNotFoundError:
-            raise ApiError(ROUTE_NOT_FOUND) from None
-        except StorageFullError as error:
-            raise error.to_api_error() from error
+
+    async def serve_public(self, request: web.BaseRequest, file: Attachment) -> web.StreamResponse:
+        """Serve a file of the public archive. No cache or bucket URL may outlive its access check.
+
+        There is only one preview size, so that visitors can't keep the image processor busy.
+        """
+        preview = {"format": "webp", "width": "1024", "quality": "preview"}
+        query = preview if "preview" in request.query else {}
+        with _storage_errors():
+            return await self._serve_file(request, file, query, is_public=True)
 
     async def _route(self, request: web.BaseRequest, path: str) -> web.StreamResponse:
         asset = await find_asset(self._runtime, path)
@@ -183,6 +191,17 @@ class FileRoutes:
             runtime.settings.key, runtime.clock.wall(), signed_path, *signature
         ):
             raise ApiError(ROUTE_NOT_FOUND)
+        return await self._serve_file(request, file, query)
+
+    async def _serve_file(
+        self,
+        request: web.BaseRequest,
+        file: StoredFile | Attachment,
+        query: Mapping[str, str],
+        *,
+        is_public: bool = False,
+    ) -> web.StreamResponse:
+        runtime = self._runtime
         content_type = file.content_type or "application/octet-stream"
         inline = (
             content_type.startswith(("image/", "audio/", "video/"))
@@ -194,13 +213,13 @@ class FileRoutes:
         disposition = "inline" if inline else "attachment"
         headers = {
             "Content-Type": content_type,
-            "Cache-Control": CACHE_ONE_DAY,
+            "Cache-Control": CACHE_REVALIDATE if is_public else CACHE_ONE_DAY,
             "Content-Disposition": content_disposition(disposition, file.filename, file.title),
         }
         requested = _requested_variant(query)
         # Pages read the preview of a text file, which a bucket without a CORS rule would reject.
         is_preview = query.get("quality") == "preview"
-        if requested is None and request.method == "GET" and not is_preview:
+        if requested is None and request.method == "GET" and not is_preview and not is_public:
             redirect = await self._redirect_to_bucket(file, content_type, inline=inline)
             if redirect is not None:
                 return redirect
@@ -215,13 +234,14 @@ class FileRoutes:
                 file.blob, form, size or MAX_SIZE, animated=animated, max_bytes=max_bytes
             )
         except InvalidImageError as error:
-            headers |= {"X-Preview-Error": error.cause, "Cache-Control": "private, max-age=60"}
+            caching = CACHE_REVALIDATE if is_public else "private, max-age=60"
+            headers |= {"X-Preview-Error": error.cause, "Cache-Control": caching}
             return await self._serve_blob(request, runtime.blobs, file.blob, headers)
         headers["Content-Type"] = IMAGE_MIME_TYPES[form]
         return await self._serve_blob(request, runtime.images.cache, key, headers)
 
     async def _redirect_to_bucket(
-        self, file: StoredFile, content_type: str, *, inline: bool
+        self, file: StoredFile | Attachment, content_type: str, *, inline: bool
     ) -> web.Response | None:
         """Redirect to a presigned bucket URL if direct downloads are enabled."""
         direct = self._runtime.files.presigner
@@ -315,6 +335,17 @@ class FileRoutes:
             raise ConnectionResetError("The file cannot be read to its end.") from error
         await response.write_eof()
         return response
+
+
+@contextmanager
+def _storage_errors() -> Generator[None]:
+    """Turn the blob store's errors into API errors."""
+    try:
+        yield
+    except BlobNotFoundError:
+        raise ApiError(ROUTE_NOT_FOUND) from None
+    except StorageFullError as error:
+        raise error.to_api_error() from error
 
 
 def png_response(image: PngImage, extra_headers: Mapping[str, str]) -> web.Response:

@@ -1,0 +1,1 @@
+"""The web pages of the public archive. They are imported at the first request."""

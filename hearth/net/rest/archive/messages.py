@@ -1,0 +1,151 @@
+"""Renders one public message: as HTML, as structured data and as a feed entry."""
+
+from collections.abc import Mapping
+from datetime import UTC, datetime
+from functools import lru_cache
+from typing import Any
+from urllib.parse import quote
+from zlib import crc32
+
+from hearth.core.community.archive.views import ArchiveMessage
+from hearth.core.i18n.texts import Translations
+from hearth.core.ids import created_ms
+from hearth.core.messages.files.attachments import Attachment
+from hearth.core.messages.files.images import IMAGE_MIME_TYPES
+from hearth.core.text.markdown_html import HtmlRenderer
+from hearth.core.text.markup import Markup, fill, join, tag
+from hearth.core.text.unicode import ellipsize, single_line
+
+SUMMARY_LENGTH = 200
+PREVIEW_HEIGHT = 420
+
+
+def iso_time(at_ms: int) -> str:
+    """Format a time for machines."""
+    return datetime.fromtimestamp(at_ms // 1000, UTC).isoformat()
+
+
+@lru_cache(256)
+def _format_day(day: int, pattern: str) -> str:
+    return datetime.fromtimestamp(day * 86_400, UTC).strftime(pattern)
+
+
+@lru_cache(512)
+def avatar(name: str) -> Markup:
+    """Return an initial on a color that depends on the name."""
+    initial = next(filter(str.isalnum, name), name[:1]).upper()
+    template = '<span class="avatar" data-color="{}" aria-hidden="true">{}</span>'
+    return fill(template, crc32(name.encode()) % 6, initial)
+
+
+def _is_image(file: Attachment) -> bool:
+    return file.content_type in IMAGE_MIME_TYPES.values()
+
+
+def _is_spoiler(file: Attachment) -> bool:
+    return file.filename.startswith("SPOILER_")
+
+
+class MessageView:
+    """A message of the post at `path`.
+
+    Pages use relative URLs, so that they work under each of the server's names.
+    """
+
+    def __init__(
+        self, message: ArchiveMessage, texts: Translations, origin: str, path: str, *, in_feed: bool
+    ) -> None:
+        self._message, self._texts, self._origin, self.path = message, texts, origin, path
+        self._in_feed, self._base = in_feed, origin if in_feed else ""
+        self._content = HtmlRenderer(texts, message.names, self._base, in_feed).render(message.text)
+        self._sent_at = iso_time(created_ms(message.id))
+        self.images = [
+            f"{origin}{self._file_path(file)}?preview"
+            for file in message.files
+            if _is_image(file) and not _is_spoiler(file)
+        ]
+
+    def summary(self) -> str:
+        """Return the start of the text, in one line."""
+        return ellipsize(single_line(self._content.text[: 2 * SUMMARY_LENGTH]), SUMMARY_LENGTH)
+
+    def byline(self, href: str) -> Markup:
+        """Return the author and the date."""
+        message, strings = self._message, self._texts.archive
+        return fill(
+            '<div class="byline">{}<bdi class="author">{}</bdi>{}'
+            '<a href="{}"><time datetime="{}">{}</time></a>{}</div>',
+            avatar(message.author),
+            message.author,
+            tag("span.tag", strings.bot) if message.is_bot else "",
+            href,
+            self._sent_at,
+            _format_day(created_ms(message.id) // 86_400_000, self._texts.notifications.day),
+            tag("span", strings.edited) if message.edited_at_ms else "",
+        )
+
+    def article(self, authors: Mapping[int, str]) -> Markup:
+        """Return the whole message. `authors` has the names for the page's message IDs."""
+        id, reply_to, reply = self._message.id, self._message.reply_to, ""
+        if reply_to and reply_to in authors:
+            label = self._texts.archive.reply_to.format(name=authors[reply_to])
+            reply = tag("a.reply", label, href=f"#m{reply_to}")
+        byline = self.byline(f"#m{id}")
+        return fill('<article id="m{}">{}{}{}</article>', id, byline, reply, self._body())
+
+    def structured_data(self, type: str, url: str) -> dict[str, Any]:
+        """Return the message in schema.org's vocabulary, without empty properties."""
+        message = self._message
+        data = {
+            "@type": type,
+            "url": url,
+            "author": {"@type": "Person", "name": message.author},
+            "datePublished": self._sent_at,
+            "dateModified": message.edited_at_ms and iso_time(message.edited_at_ms),
+            "text": self._content.text,
+            "image": self.images,
+        }
+        return {key: value for key, value in data.items() if value}
+
+    def feed_entry(self, title: str, tags: list[str]) -> Markup:
+        """Return an Atom entry. Its content is escaped twice: as HTML, and then as XML."""
+        message, url = self._message, self._origin + self.path
+        return tag(
+            "entry",
+            tag("id", url),
+            tag("link", href=url),
+            tag("title", title),
+            tag("author", tag("name", message.author)),
+            tag("published", self._sent_at),
+            tag("updated", iso_time(message.edited_at_ms or created_ms(message.id))),
+            *(tag("category", term=name) for name in tags),
+            tag("content", str(self._body()), type="html"),
+        )
+
+    def _body(self) -> Markup:
+        text = fill('<div class="text" dir="auto">{}</div>', self._content.html)
+        files = self._message.files
+        return join(text, tag("div.files", *map(self._file, files))) if files else text
+
+    def _file_path(self, file: Attachment) -> str:
+        return f"{self.path}/files/{self._message.id}/{file.id}/{quote(file.filename, safe='')}"
+
+    def _file(self, file: Attachment) -> Markup:
+        url, name = self._base + self._file_path(file), file.title or file.filename
+        kind = (file.content_type or "").partition("/")[0]
+        size = f"{file.size / 1e6:.1f} MB" if file.size >= 1e6 else f"{-(-file.size // 1000)} kB"
+        html = tag("a.file", tag("bdi", name), " ", tag("span", size), href=url, rel="nofollow ugc")
+        if _is_image(file):
+            scale = min(1, PREVIEW_HEIGHT / (file.height or 1))
+            width, height = (n and max(1, round(n * scale)) for n in (file.width, file.height))
+            source, alt = f"{url}?preview", file.description or name
+            image = tag("img", src=source, alt=alt, width=width, height=height, loading="lazy")
+            html = tag("a", image, href=url)
+        elif kind in ("audio", "video"):
+            html = tag("div", tag(kind, src=url, controls="", preload="none"), html)
+        if not _is_spoiler(file):
+            return html
+        label = self._texts.notifications.spoiler
+        if self._in_feed:
+            return tag("a", label, href=url)
+        return tag("details", tag("summary.file", label), html)

@@ -1,0 +1,221 @@
+"""Assembles the archive's pages and feeds from data that is already safe to publish."""
+
+from collections.abc import Sequence
+from hashlib import sha256
+from itertools import groupby
+from pathlib import Path
+from typing import Any
+
+from hearth.core.community.archive.views import (
+    ArchiveChannel,
+    ArchiveMessage,
+    ArchivePost,
+    ArchivePostList,
+    ArchivePostPage,
+)
+from hearth.core.i18n.negotiation import get_translations
+from hearth.core.i18n.texts import pluralize
+from hearth.core.ids import created_ms
+from hearth.core.operator.identity import ServerIdentity
+from hearth.core.text.markdown_html import HtmlRenderer
+from hearth.core.text.markup import Markup, join, json_ld, tag
+from hearth.net.rest.archive.messages import MessageView, avatar, iso_time
+from hearth.net.rest.archive.throttle import Throttle
+
+STYLE = Path(__file__).with_name("style.css").read_bytes()
+STYLE_PATH = "/archive/style.css"
+STYLE_VERSION = sha256(STYLE).hexdigest()[:8]
+
+ATOM = "application/atom+xml"
+
+
+class Pages:
+    """The pages in one language."""
+
+    def __init__(
+        self, identity: ServerIdentity, origin: str, locale: str, throttle: Throttle
+    ) -> None:
+        self._identity, self._origin, self._map = identity, origin, throttle.map
+        self._texts = get_translations(locale)
+        self._strings = self._texts.archive
+
+    async def directory(self, channels: Sequence[ArchiveChannel]) -> str:
+        """Return the list of the server's public channels."""
+
+        def section(group: list[ArchiveChannel]) -> Markup:
+            links = (tag("a.file", tag("bdi", c.name), href=f"/archive/{c.id}") for c in group)
+            name = tag("h2", tag("bdi", group[0].guild_name))
+            return tag("section.post", name, tag("div.files", *links))
+
+        guilds = ([*group] for _, group in groupby(channels, lambda channel: channel.guild_id))
+        title = self._strings.title
+        main = join(tag("h1", title), *await self._map(section, guilds))
+        return self._layout(title, self._metadata(title, "", "/archive"), main)
+
+    async def channel(self, page: ArchivePostList, before: int) -> str:
+        """Return a page of a channel's posts."""
+        channel, strings, path = page.channel, self._strings, f"/archive/{page.channel.id}"
+
+        def card(post: ArchivePost) -> Markup:
+            view = self._view(channel, post, post.first)
+            title = tag("h2", tag("a", post.title or channel.name, href=view.path), dir="auto")
+            repeated = "" if channel.is_forum else post.title  # An announcement's first line.
+            summary = tag("p", view.summary().removeprefix(repeated), dir="auto")
+            details = tag("div.row", view.byline(view.path), *_tags(post))
+            return tag("section.post", title, summary, details)
+
+        topic = HtmlRenderer(self._texts, {}).render(channel.topic)
+        older = f"{path}?before={page.next_before}"
+        main = join(
+            tag("h1", channel.name, dir="auto"),
+            tag("div.text topic", topic.html, dir="auto"),
+            *(await self._map(card, page.posts) or [tag("p.note", strings.no_posts)]),
+            tag(
+                "nav.pages",
+                tag("a", strings.newest_posts, href=path) if before else None,
+                tag("a", strings.older_posts, href=older, rel="next") if page.next_before else None,
+            ),
+        )
+        own_path = f"{path}?before={before}" if before else path
+        head = self._metadata(channel.name, topic.text, own_path)
+        return self._layout(channel.name, head, main, channel)
+
+    async def post(self, page: ArchivePostPage, after: int) -> str:
+        """Return a post with a page of its replies. Each page is its own canonical URL."""
+        channel, post, strings = page.channel, page.post, self._strings
+        first, title = self._view(channel, post, post.first), post.title or channel.name
+        path = f"{first.path}?after={after}" if after else first.path
+        authors = {message.id: message.author for message in (post.first, *page.replies)}
+        comments: list[dict[str, Any]] = []
+
+        def reply(message: ArchiveMessage) -> Markup:
+            view = self._view(channel, post, message)
+            comment = view.structured_data("Comment", f"{self._origin}{path}#m{message.id}")
+            if "text" in comment or "image" in comment:  # Google rejects any other.
+                comments.append(comment)
+            return view.article(authors)
+
+        later = f"{first.path}?after={page.next_after}"
+        main = join(
+            tag("a.back", tag("bdi", channel.name), href=f"/archive/{channel.id}"),
+            tag("h1", title, dir="auto"),
+            tag("div.row", *_tags(post)),
+            first.article(authors),
+            tag("nav.pages", tag("a", strings.first_replies, href=first.path)) if after else None,
+            *await self._map(reply, page.replies),
+            tag("p.note", pluralize(strings.hidden, page.hidden)) if page.hidden else None,
+            tag(
+                "nav.pages",
+                tag("a", strings.open, href=_client_path(channel, post), rel="nofollow"),
+                tag("a", strings.more_replies, href=later, rel="next") if page.next_after else None,
+            ),
+        )
+        data = {
+            "@context": "https://schema.org",
+            "headline": title,
+            "text": title,  # For a post that has only files.
+            **first.structured_data("DiscussionForumPosting", self._origin + first.path),
+            "mainEntityOfPage": self._origin + first.path,
+            "comment": comments,
+        }
+        head = self._metadata(title, first.summary(), path, "article", first.images)
+        return self._layout(title, join(head, json_ld(data)), main, channel)
+
+    async def feed(self, page: ArchivePostList) -> str:
+        """Return the Atom feed of a channel's newest posts."""
+        channel, url = page.channel, f"{self._origin}/archive/{page.channel.id}"
+
+        def entry(post: ArchivePost) -> Markup:
+            view = self._view(channel, post, post.first, in_feed=True)
+            return view.feed_entry(post.title or channel.name, post.tags)
+
+        changes = (post.first.edited_at_ms or created_ms(post.id) for post in page.posts)
+        return tag(
+            "feed",
+            tag("id", url),
+            tag("link", href=url),
+            tag("link", href=f"{url}/feed.xml", rel="self", type=ATOM),
+            tag("title", f"{channel.name} · {channel.guild_name}"),
+            tag("updated", iso_time(max(changes, default=created_ms(channel.id)))),
+            *await self._map(entry, page.posts),
+            xmlns="http://www.w3.org/2005/Atom",
+        )
+
+    def error(self, status: int) -> str:
+        """Return the page for a failed request. It doesn't reveal whether something exists."""
+        title, hint = self._strings.unavailable, self._strings.try_later
+        if status == 404:
+            title, hint = self._strings.not_found, self._strings.not_public
+        return self._layout(title, "", join(tag("h1", title), tag("p.topic", hint)))
+
+    def _view(
+        self,
+        channel: ArchiveChannel,
+        post: ArchivePost,
+        message: ArchiveMessage,
+        *,
+        in_feed: bool = False,
+    ) -> MessageView:
+        path = f"/archive/{channel.id}/{post.id}"
+        return MessageView(message, self._texts, self._origin, path, in_feed=in_feed)
+
+    def _metadata(
+        self, title: str, summary: str, path: str, type: str = "website", images: Sequence[str] = ()
+    ) -> Markup:
+        graph = {
+            "type": type,
+            "title": title,
+            "description": summary,
+            "url": self._origin + path,
+            "site_name": self._identity.name,
+            "image": images[0] if images else self._origin + self._identity.icon_url(),
+        }
+        return join(
+            tag("link", rel="canonical", href=graph["url"]),
+            summary and tag("meta", name="description", content=summary),
+            tag(
+                "meta", name="twitter:card", content="summary_large_image" if images else "summary"
+            ),
+            *(tag("meta", property=f"og:{key}", content=v) for key, v in graph.items() if v),
+        )
+
+    def _layout(
+        self, title: str, head: str, main: Markup, channel: ArchiveChannel | None = None
+    ) -> str:
+        identity, strings = self._identity, self._strings
+        site, home, button = identity.name, "/", None
+        links = [(strings.title, "/archive"), *identity.legal_links(self._texts)]
+        if channel is not None:
+            site, home, code = channel.guild_name, f"/archive/{channel.id}", channel.invite_code
+            target = f"/invite/{code}" if code else _client_path(channel)
+            label = strings.join if code else strings.open
+            button = tag("a.join", label, href=target, rel="nofollow")
+            links.insert(1, (strings.feed, feed := f"{home}/feed.xml"))
+            head = join(tag("link", rel="alternate", type=ATOM, href=feed), head)
+        head = tag(
+            "head",
+            tag("meta", charset="utf-8"),
+            tag("meta", name="viewport", content="width=device-width, initial-scale=1"),
+            tag("title", f"{title} · {site}"),
+            tag("link", rel="stylesheet", href=f"{STYLE_PATH}?v={STYLE_VERSION}"),
+            tag("link", rel="icon", href=identity.icon_url()),
+            head,
+        )
+        body = tag(
+            "body",
+            tag("header", tag("a.site", avatar(site), tag("bdi", site), href=home), button),
+            tag("main", main),
+            tag("footer", *(tag("a", label, href=url) for label, url in links)),
+        )
+        return "<!doctype html>" + tag("html", head, body, lang=self._texts.language)
+
+
+def _tags(post: ArchivePost) -> list[Markup]:
+    return [tag("bdi.tag", name) for name in post.tags]
+
+
+def _client_path(channel: ArchiveChannel, post: ArchivePost | None = None) -> str:
+    guild = f"/channels/{channel.guild_id}"
+    if post is None:
+        return f"{guild}/{channel.id}"
+    return f"{guild}/{post.id}" if channel.is_forum else f"{guild}/{channel.id}/{post.id}"

@@ -1,0 +1,190 @@
+"""Serves the public archive. Nothing is cached, so each request repeats every check."""
+
+import asyncio
+import math
+import re
+from collections.abc import Iterable
+from typing import Any
+
+from aiohttp import web
+
+from hearth.core.community.archive.views import ArchiveChannel
+from hearth.core.errors import ROUTE_NOT_FOUND, ApiError
+from hearth.core.i18n.negotiation import get_translations
+from hearth.core.ids import MAX_ID
+from hearth.core.operations import OPERATIONS, SYSTEM
+from hearth.core.rate_limits import Rate
+from hearth.core.text.markup import tag
+from hearth.net.rest.archive.pages import ATOM, STYLE, STYLE_PATH, STYLE_VERSION, Pages
+from hearth.net.rest.archive.throttle import Throttle
+from hearth.net.rest.cached_documents import CachedDocument
+from hearth.net.rest.files import CACHE_FOREVER, CACHE_REVALIDATE, FileRoutes
+from hearth.runtime.dispatch import dispatch
+from hearth.runtime.runtime import Runtime
+
+PAGES_PER_ADDRESS, PAGES_IN_TOTAL = Rate(30, per=15), Rate(40, per=4)
+FILES_PER_ADDRESS, FILES_IN_TOTAL = Rate(600, per=60), Rate(1200, per=30)
+"""A page has at most 510 files."""
+
+SITEMAP_COST = 5
+"""A sitemap counts as this many pages."""
+
+READ_CPU_S = 0.001
+"""An estimate, because a read may run in another process."""
+
+MAX_CONCURRENT_PAGES = 48
+MAX_CONCURRENT_REFUSALS = 1000
+REFUSAL_DELAY_S = 0.5
+"""Slows down crawlers that ignore Retry-After. They would otherwise fill the CPU with refusals."""
+
+RETRY_AFTER_S = 10
+
+SITEMAP_ENTRIES = 50_000
+"""The most that the sitemap protocol allows in one file."""
+
+_PAGE = re.compile(r"/archive/(\d+)(?:/(\d+|feed\.xml))?")
+_FILE = re.compile(r"/archive/(\d+)/(\d+)/files/(\d+)/(\d+)/[^/]+")
+_SITEMAP = re.compile(r"/sitemap-(\d+)-(\d+)\.xml")
+"""Sitemaps are at the root, because one may list only URLs below its own directory."""
+
+_XML = '<?xml version="1.0" encoding="utf-8"?>'
+
+_HEADERS = {
+    "Cache-Control": CACHE_REVALIDATE,
+    "Content-Security-Policy": "default-src 'none'; style-src 'self'; img-src 'self'; "
+    "media-src 'self'; form-action 'none'; base-uri 'none'; frame-ancestors 'none'",
+    "Referrer-Policy": "no-referrer",
+}
+
+# Link previews obey this file too, so invites and their icons stay allowed.
+_ROBOTS = """User-agent: *
+Disallow: /api/
+Disallow: /channels/
+
+Sitemap: {origin}/sitemap.xml
+"""
+
+
+class ArchiveRoutes:
+    """Serves /archive, the sitemaps and robots.txt."""
+
+    def __init__(self, runtime: Runtime, workers: int) -> None:
+        self._runtime = runtime
+        self._page_throttle = Throttle(runtime, PAGES_PER_ADDRESS, PAGES_IN_TOTAL, workers)
+        self._file_throttle = Throttle(runtime, FILES_PER_ADDRESS, FILES_IN_TOTAL, workers)
+        self._style = CachedDocument(STYLE, "text/css; charset=utf-8")
+        self._rendering = asyncio.Semaphore(MAX_CONCURRENT_PAGES)
+        self._refusing = asyncio.Semaphore(MAX_CONCURRENT_REFUSALS)
+
+    async def respond(self, request: web.BaseRequest, address: str) -> web.StreamResponse:
+        """Handle a GET or HEAD request from `address`, which is a rate limit key."""
+        path = request.path.removesuffix("/")
+        if path == "/robots.txt":  # After a 429 here, a crawler would drop the whole site.
+            return web.Response(text=_ROBOTS.format(origin=self._runtime.settings.origin))
+        if path == STYLE_PATH:
+            response = self._style.respond(request)
+            if request.query.get("v") == STYLE_VERSION:
+                response.headers["Cache-Control"] = CACHE_FOREVER
+            return response
+        file = _FILE.fullmatch(path)
+        if self._runtime.shedder.is_overloaded or (not file and self._rendering.locked()):
+            return await self._refuse(request, RETRY_AFTER_S)
+        throttle = self._file_throttle if file else self._page_throttle
+        if wait_s := throttle.admit(address, SITEMAP_COST if path.startswith("/sitemap") else 1):
+            return await self._refuse(request, wait_s)
+        try:
+            if file:
+                return await self._serve_file(request, file)
+            async with self._rendering:
+                text, type = await self._render(request, path)
+                document = await asyncio.to_thread(
+                    CachedDocument, text.encode(), f"{type}; charset=utf-8", _HEADERS, gzip_level=1
+                )
+            return document.respond(request)
+        except ApiError as error:
+            status = error.error.status
+            page = self._pages(_language(request)).error(status)
+            headers = _HEADERS | ({} if status == 404 else {"Retry-After": str(RETRY_AFTER_S)})
+            return web.Response(status=status, text=page, content_type="text/html", headers=headers)
+
+    async def _refuse(self, request: web.BaseRequest, wait_s: float) -> web.Response:
+        if not self._refusing.locked():
+            async with self._refusing:
+                await asyncio.sleep(REFUSAL_DELAY_S)
+        text = get_translations(_language(request)).archive.try_later
+        return web.Response(status=429, text=text, headers={"Retry-After": str(math.ceil(wait_s))})
+
+    async def _render(self, request: web.BaseRequest, path: str) -> tuple[str, str]:
+        """Return a document and its content type."""
+        if found := _PAGE.fullmatch(path):
+            return await self._render_channel(request, _parse_id(found[1]), found[2])
+        if path == "/archive" and (channels := await self._list_channels()):
+            locales = {channel.locale for channel in channels}
+            pages = self._pages(locales.pop() if len(locales) == 1 else _language(request))
+            return await pages.directory(channels), "text/html"
+        if path == "/sitemap.xml" and (channels := await self._list_channels()):
+            paths = [
+                f"/sitemap-{channel.id}-{before}.xml"
+                for channel in channels
+                for before in await self._read("list_archive_sitemaps", channel_id=channel.id)
+            ]
+            return await self._render_sitemap("sitemapindex", "sitemap", paths[:SITEMAP_ENTRIES])
+        if found := _SITEMAP.fullmatch(path):
+            channel_id, before = map(_parse_id, found.groups())
+            ids = await self._read("get_archive_sitemap", channel_id=channel_id, before=before)
+            # The channel is always listed, because an empty sitemap is invalid.
+            paths = [f"/archive/{channel_id}", *(f"/archive/{channel_id}/{id}" for id in ids)]
+            return await self._render_sitemap("urlset", "url", paths)
+        raise ApiError(ROUTE_NOT_FOUND)
+
+    async def _render_channel(
+        self, request: web.BaseRequest, channel_id: int, part: str | None
+    ) -> tuple[str, str]:
+        if part == "feed.xml":
+            page = await self._read("list_archive_posts", channel_id=channel_id, before=0)
+            return _XML + await self._pages(page.channel.locale).feed(page), ATOM
+        if part is None:
+            before = _parse_id(request.query.get("before", "0"))
+            page = await self._read("list_archive_posts", channel_id=channel_id, before=before)
+            return await self._pages(page.channel.locale).channel(page, before), "text/html"
+        id, after = _parse_id(part), _parse_id(request.query.get("after", "0"))
+        page = await self._read("get_archive_post", channel_id=channel_id, post_id=id, after=after)
+        return await self._pages(page.channel.locale).post(page, after), "text/html"
+
+    async def _render_sitemap(self, root: str, entry: str, paths: Iterable[str]) -> tuple[str, str]:
+        urls = (self._runtime.settings.origin + path for path in paths)
+        entries = await self._page_throttle.map(lambda url: tag(entry, tag("loc", url)), urls)
+        namespace = "http://www.sitemaps.org/schemas/sitemap/0.9"
+        return _XML + tag(root, *entries, xmlns=namespace), "application/xml"
+
+    async def _serve_file(self, request: web.BaseRequest, ids: re.Match[str]) -> web.StreamResponse:
+        names = "channel_id", "post_id", "message_id", "file_id"
+        params = dict[str, int](zip(names, map(_parse_id, ids.groups()), strict=True))
+        await self._file_throttle.pause(READ_CPU_S)
+        found = await dispatch(self._runtime, OPERATIONS["get_archive_file"], SYSTEM, params)
+        return await FileRoutes(self._runtime).serve_public(request, found.value)
+
+    async def _list_channels(self) -> list[ArchiveChannel]:
+        return [
+            channel
+            for guild_id in await self._read("list_archive_guilds")
+            for channel in await self._read("list_archive_channels", guild_id=guild_id)
+        ]
+
+    async def _read(self, operation: str, **params: int) -> Any:
+        await self._page_throttle.pause(READ_CPU_S)
+        return (await dispatch(self._runtime, OPERATIONS[operation], SYSTEM, params)).value
+
+    def _pages(self, locale: str) -> Pages:
+        settings = self._runtime.settings
+        return Pages(settings.identity, settings.origin, locale, self._page_throttle)
+
+
+def _language(request: web.BaseRequest) -> str:
+    return request.headers.get("Accept-Language", "")
+
+
+def _parse_id(text: str) -> int:
+    if not re.fullmatch("[0-9]{1,19}", text) or int(text) >= MAX_ID:
+        raise ApiError(ROUTE_NOT_FOUND)
+    return int(text)

@@ -1,0 +1,118 @@
+"""Users' text stays text in the archive's HTML, JSON-LD and XML, and crawlers are limited."""
+
+import random
+import re
+from types import SimpleNamespace
+from xml.etree.ElementTree import XML
+
+import pytest
+
+from hearth.core.community.archive import views
+from hearth.core.messages.files.attachments import Attachment
+from hearth.core.operator.identity import ServerIdentity
+from hearth.net.rest.archive import routes, throttle
+from hearth.net.rest.archive.pages import Pages
+from tests.support.html_page import HtmlPage
+from tests.support.sizes import size
+
+PIECES = [
+    "<evil>", "</script><evil>", "</title><evil>", '" evil="', "' evil='", '"evil="', "<!--", "]]>",
+    "<script>", "&", "&lt;", "{name}", "\\", "\x00", "\x1b", "\uffff", "\u202e", "\u2028", "😀",
+    " ", "\n", "**", "||", "`", "```", "> ", "- ", "[", "](https://a.test/", "](javascript:", ")",
+    "https://a.test/", "<mailto:", ">", "<@1>", "<:e:1>", "</", ":1>", "../",
+]  # fmt: skip
+ORIGIN = "https://chat.test"
+
+
+@pytest.fixture
+def runtime():
+    return SimpleNamespace(
+        clock=SimpleNamespace(now=lambda: 0),
+        settings=SimpleNamespace(scale=1),
+        shedder=SimpleNamespace(running=0),
+    )
+
+
+@pytest.fixture
+def limits(runtime, monkeypatch):
+    monkeypatch.setattr(throttle, "PAUSE_FACTOR", 0)
+    return throttle.Throttle(runtime, routes.PAGES_PER_ADDRESS, routes.PAGES_IN_TOTAL, 1)
+
+
+def sample(name, text, types=("image/png", "video/mp4", "text/html")):
+    """Return a post and a list of posts, with `name` in every plain field."""
+    files = [
+        Attachment(id=5, filename=name, size=1, blob=b"", content_type=type, description=name)
+        for type in types
+    ]
+    message = views.ArchiveMessage(
+        id=3, author=name, is_bot=True, text=text, names={1: name}, files=files, edited_at_ms=1,
+        reply_to=3,
+    )  # fmt: skip
+    channel = views.ArchiveChannel(
+        id=2, name=name, topic=text, is_forum=True, guild_id=1, guild_name=name, locale="en-US",
+        invite_code="code",
+    )  # fmt: skip
+    post = views.ArchivePost(id=3, title=name, tags=[name], first=message)
+    return (
+        views.ArchivePostPage(
+            channel=channel, post=post, replies=[message], hidden=1, next_after=4
+        ),
+        views.ArchivePostList(channel=channel, posts=[post], next_before=3),
+    )
+
+
+def parse_inert(html):
+    page = HtmlPage(html)
+    assert "<!--" not in html
+    for element in page.root.iter():
+        assert "evil" not in "".join([element.tag, *element.attrib])
+        assert element.tag != "script" or element.get("type") == "application/ld+json"
+        assert re.match(rf"({ORIGIN})?/\w", element.get("src", "/none"))
+        if not re.match(rf"#|({ORIGIN})?/(?!/)", href := element.get("href", "/")):
+            assert href.startswith(("https://", "mailto:"))
+            assert "nofollow ugc" in element.attrib["rel"]
+    return page
+
+
+async def test_text_stays_text(limits):
+    for seed in range(size(150, 20_000)):
+        print("seed", seed)  # noqa: T201
+        rng = random.Random(seed)
+        name, text = ("".join(rng.choices(PIECES, k=count)) for count in (5, 40))
+        shown = re.sub("[\x00\x1b\uffff]", "\ufffd", name)
+        pages = Pages(ServerIdentity(name=name), ORIGIN, "en", limits)
+        post, posts = sample(name, text)
+        page = parse_inert(await pages.post(post, 0))
+        assert page.texts("h1") == page.values("*[@property='og:title']", "content") == [shown]
+        data = page.structured_data()
+        assert data["headline"] == data["comment"][0]["author"]["name"] == name
+        assert parse_inert(await pages.channel(posts, 0)).texts("section/h2") == [shown]
+        assert parse_inert(await pages.directory([post.channel])).texts("h2") == [shown]
+        feed = XML((await pages.feed(posts)).encode())
+        assert feed.findtext("{*}entry/{*}title") == shown
+        content = parse_inert(f"<div>{feed.findtext('{*}entry/{*}content')}</div>")
+        assert shown in content.values("img", "alt")
+
+
+async def test_spoilers_stay_out_of_previews_and_feeds(limits):
+    pages = Pages(ServerIdentity(), ORIGIN, "en", limits)
+    post, posts = sample("SPOILER_a.png", "He ||dies||")
+    head, _, body = (await pages.post(post, 0)).partition("<body>")
+    for secret in ("dies", "?preview"):
+        assert secret in body
+        assert secret not in head + await pages.feed(posts)
+
+
+async def test_structured_data_has_no_empty_items(limits):
+    post, _ = sample("Logs", "", ["application/zip"])
+    html = await Pages(ServerIdentity(), ORIGIN, "en", limits).post(post, 0)
+    assert HtmlPage(html).structured_data().items() >= {"text": "Logs", "comment": []}.items()
+
+
+def test_one_address_cannot_use_up_the_total(limits, runtime):
+    own, total = routes.PAGES_PER_ADDRESS, routes.PAGES_IN_TOTAL
+    assert [limits.admit("a") for _ in range(own.limit + 99)] == [0] * own.limit + [own.per] * 99
+    assert [limits.admit(str(n)) for n in range(99)].count(0) == total.limit - own.limit > 0
+    runtime.clock.now = lambda: own.per
+    assert limits.admit("a") == 0
