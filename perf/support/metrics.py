@@ -70,6 +70,12 @@ METRICS = {
     "overload.lost": MetricLabel(EVENING, _OVERLOAD, "acknowledged and lost", "messages"),
     "overload.memory": MetricLabel(EVENING, _OVERLOAD, "peak memory / at capacity", "×"),
     "overload.recovery": MetricLabel(EVENING, _OVERLOAD, "time until shedding ends afterward", "s"),
+    "archive.page": MetricLabel(
+        EVENING, "public archive of 100,000 posts", "CPU per page of 50 messages", "ms"
+    ),
+    "archive.flood": MetricLabel(
+        EVENING, "500 crawler requests per second", "ack p99 / without crawlers", "×"
+    ),
     "wss": MetricLabel(DELIVERY, _WSS, "deliveries per second / InspIRCd", "×"),
     "tls": MetricLabel(
         DELIVERY, "one message to 1,000 sessions with TLS", "CPU per delivery / plain TCP", "×"
