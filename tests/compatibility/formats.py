@@ -57,6 +57,7 @@ from hearth.net.admin_server import AdminRequest
 from hearth.net.cluster.bus.records import Entry as BusEntry
 from hearth.net.cluster.bus.recovery import Checkpoint as BusCheckpoint
 from hearth.net.cluster.bus.repair import ResendRequest
+from hearth.net.cluster.bus.split_brain import GenerationRequest
 from hearth.net.cluster.leader_discovery import ClusterView, WorkerLoad
 from hearth.net.cluster.presence.relay import ProcessReport
 from hearth.net.cluster.protocol import ProcessIdentity, ReplicaSeed, Request, Response, Welcome
@@ -186,6 +187,7 @@ FORMATS: dict[str, object] = {
     "cluster_process": ProcessIdentity,
     "cluster_replica_seed": ReplicaSeed,
     "resend_request": ResendRequest,
+    "generation_request": GenerationRequest,
     "cluster_request": Request,
     "cluster_response": Response,
     "cluster_load": WorkerLoad,

@@ -12,6 +12,7 @@ from pathlib import Path
 from hearth.core.cluster.partitions import COORDINATOR_PARTITION
 from hearth.core.errors import ApiError
 from hearth.core.ports.broker import Broker, Position, Topic
+from hearth.core.ports.errors import StorageFullError
 from hearth.net.cluster.bus.broadcast import BroadcastListener
 from hearth.net.cluster.bus.digests.reader import DigestReader
 from hearth.net.cluster.bus.failover import FailoverChecks
@@ -19,6 +20,7 @@ from hearth.net.cluster.bus.publisher import OUTAGE_GRACE_S
 from hearth.net.cluster.bus.records import AGGREGATE, BROADCAST, USER, aggregate_topic
 from hearth.net.cluster.bus.repair import StreamRepair
 from hearth.net.cluster.bus.replicas import ReplicaFeed
+from hearth.net.cluster.bus.split_brain import WorkerPrimaryCheck
 from hearth.net.cluster.bus.subscriber import Subscriber
 from hearth.net.cluster.bus.users import UserFeed
 from hearth.net.cluster.leader_discovery import Discovery
@@ -28,6 +30,7 @@ from hearth.net.cluster.read_states import ClusterReadStates
 from hearth.net.cluster.remote_log import RemoteLog
 from hearth.net.cluster.router import FAILOVER_TIMEOUT_S, Router
 from hearth.net.gateway.connection import Gateway
+from hearth.net.workers.cache_reload import end_revoked_sessions
 from hearth.net.workers.connection import FrameKind
 from hearth.net.workers.stale_state import retry_until_available
 from hearth.runtime.bus import MemoryBus
@@ -71,6 +74,10 @@ class ClusterClient:
         self.router = Router(identity, discovery, path, self.subscriber, self.tasks)
         self.leader_for, self.leaders = self.router.leader_for, self.router.leaders
         self.leader_key = self.router.leader_key
+        self._primary = WorkerPrimaryCheck(self.router, self._nearest_leader)
+        if is_durable:
+            self.subscriber.verify_primary = self._primary.verify
+        self._checking_tokens: asyncio.Task[None] | None = None
         pages = broker if is_durable else None
         self.log = RemoteLog(self.router.read, self._aggregate_id_of, pages)
         self.isolated = self.router.isolated
@@ -194,12 +201,23 @@ class ClusterClient:
         self.lag_s = None if status is None else now - started_at
         if link is not None and link.welcome is not None:
             self._apply_welcome(link.welcome)
+        if status and status.broadcast:
+            self._primary.compare(status.broadcast)
         is_healthy = status and (self.subscriber.is_current or await self._is_outage_shared())
+        is_idle = self._checking_tokens is None or self._checking_tokens.done()
+        if self.subscriber.is_down and is_idle and not (is_healthy or self.isolated.is_set()):
+            self._checking_tokens = self.tasks.start(self._check_tokens(), name="bus-tokens")
         if is_healthy and not self.discovery.view.cut_off:
             self._healthy_at = now
             self.isolated.clear()
         elif now - self._healthy_at > ISOLATION_TIMEOUT_S:
             self._isolate()
+
+    async def _check_tokens(self) -> None:
+        """End revoked sessions without the broker, because other nodes still accept logouts."""
+        with suppress(StorageFullError):
+            # They may identify again, because a rotated token looks the same in SQL.
+            await end_revoked_sessions(self._gateway, self._gateway.invalidate)
 
     async def _is_outage_shared(self) -> bool:
         """Return whether another node lacks the broker too, so clients gain nothing by leaving."""

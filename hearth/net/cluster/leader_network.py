@@ -6,15 +6,16 @@ from contextlib import asynccontextmanager, suppress
 from functools import partial
 from pathlib import Path
 
+from hearth.core.commits import Commit
 from hearth.core.errors import ApiError
 from hearth.core.ports.broker import Broker, Position, Topic
-from hearth.core.users.models import Token
 from hearth.net.cluster.bus.broadcast import BroadcastListener
-from hearth.net.cluster.bus.leader_bus import ClusterBus, revoked_tokens
+from hearth.net.cluster.bus.leader_bus import ClusterBus, revocations
 from hearth.net.cluster.bus.publisher import OUTAGE_GRACE_S, Publisher, bus_unavailable
 from hearth.net.cluster.bus.records import BROADCAST
 from hearth.net.cluster.bus.recovery import BusRecovery
 from hearth.net.cluster.bus.repair import StreamRepair, resend
+from hearth.net.cluster.bus.split_brain import LeaderPrimaryCheck
 from hearth.net.cluster.bus.stream_positions import confirm_published
 from hearth.net.cluster.bus.subscriber import REVOCATION_DELAY_S, Gap, Subscriber
 from hearth.net.cluster.leader_discovery import Discovery
@@ -53,6 +54,9 @@ class LeaderNetwork:
         self.subscriber = Subscriber(broker)
         local = LocalLeader(holder_id, partitions, self.publish, self.try_publish)
         self.placement = Router(identity, discovery, path, self.subscriber, self._tasks, local)
+        self.primary = LeaderPrimaryCheck(holder_id, self.placement, discovery, self.bus, on_fatal)
+        if is_durable:
+            self.subscriber.verify_primary = self.primary.verify
         self.recovery: BusRecovery
         self.broadcast: BroadcastListener
         self._tasks.start(self.bus.publisher.run(), name="bus-publish")
@@ -65,6 +69,7 @@ class LeaderNetwork:
         )
         self.recovery = BusRecovery(runtime, self.bus, self.broker, is_durable=self._is_durable)
         self.broadcast = BroadcastListener(runtime, self.bus.deliver, self.bus.publisher.producer)
+        self.primary.reload_caches = self.broadcast.refresh_soon
         self.broadcast.loss_hooks.append(self.recovery.save_all_soon)
         self.subscriber.listeners[BROADCAST.kind] = self.broadcast
         streams = StreamRepair(
@@ -110,12 +115,13 @@ class LeaderNetwork:
     @asynccontextmanager
     async def revocation_barrier(self) -> AsyncGenerator[None]:
         """Make a block's revocations hold in all leaders, without calling them. Raises a 503."""
-        revoked: list[Token] = []
-        revoked_tokens.set(revoked)
+        revoked: list[Commit] = []
+        revocations.set(revoked)
         yield
         if revoked:
             await self.publish()
             if self._is_durable:
+                await self.subscriber.sync([BROADCAST])  # Fails on a primary that others don't use.
                 await asyncio.sleep(REVOCATION_DELAY_S)
 
     async def publish(self) -> None:

@@ -164,6 +164,8 @@ class LeaderService(RpcService):
         bus, subscriber = network.bus, network.subscriber
         if kind is FrameKind.RESEND:  # It must not wait for this leader's own repair.
             return Response(Status.OK, await network.resend(request.payload))
+        if kind is FrameKind.SYNC:
+            return Response(Status.OK, await network.primary.answer(request.payload))
         if aggregate_id is not None and not self._runtime.leads(aggregate_id):
             await self._wait_for_partition(aggregate_id)
         if kind is FrameKind.CALL:

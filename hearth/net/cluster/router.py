@@ -352,7 +352,10 @@ class RemoteLeader:
         if response.is_published and not self._router.subscriber.is_down:
             with suppress(ApiError):  # The call has taken effect, even if its events are late here.
                 await self._router.settle(self._target, response)
-                self._is_behind = False
+                seen, has_generation = response.broadcast, self._router.subscriber.has_generation
+                self._is_behind = seen is not None and not has_generation(
+                    BROADCAST, seen.generation
+                )
 
     async def snapshot(
         self, aggregate_id: int, members: Collection[int] | None = None

@@ -489,7 +489,9 @@ class GatewayConnection(WebSocketConnection):
     async def _log_in(self, request: Identify) -> None:
         tokens = self.gateway.runtime.tokens
         await self.gateway.login_queue.wait_for_batch()
-        caller = await tokens.authenticate(request.token)
+        # No leader checks this token, and a cluster's worker may be on a replaced Valkey primary.
+        is_fresh = self.gateway.hub.follow_user is not None
+        caller = await tokens.authenticate(request.token, is_fresh=is_fresh)
         if caller is not None:
             async with self.gateway.login_queue.slot(caller.user_id):
                 # The token may have been revoked during the wait.

@@ -5,6 +5,7 @@ from collections.abc import Awaitable, Callable, Set
 from functools import partial
 
 from hearth.net.gateway.connection import Gateway
+from hearth.net.gateway.session import Session
 from hearth.net.workers.stale_state import retry_until_available
 from hearth.runtime.caches.users import BATCH_SIZE
 from hearth.runtime.runtime import Runtime
@@ -71,6 +72,13 @@ class CacheReloader:
 async def reload_tokens(gateway: Gateway, user_ids: Set[int] | None = None) -> None:
     """Reload tokens, because a leader may have revoked some without publishing it."""
     gateway.runtime.clear_caches(user_ids)
+    await end_revoked_sessions(gateway, gateway.revoke, user_ids)
+
+
+async def end_revoked_sessions(
+    gateway: Gateway, end: Callable[[Session], None], user_ids: Set[int] | None = None
+) -> None:
+    """End the sessions whose tokens SQL no longer has."""
     sessions = [s for s in gateway.sessions.values() if user_ids is None or s.user_id in user_ids]
     if not sessions:
         return
@@ -78,4 +86,4 @@ async def reload_tokens(gateway: Gateway, user_ids: Set[int] | None = None) -> N
     valid = await gateway.runtime.metadata.token_hashes({session.user_id for session in sessions})
     for session, token in zip(sessions, tokens, strict=True):
         if token not in valid and session.token == token:  # It may have been rotated meanwhile.
-            gateway.revoke(session)
+            end(session)

@@ -74,7 +74,7 @@ class FrameKind(IntEnum):
     MISSED = 41
     """Return the messages that earlier leaders stored, but that a worker never got."""
     SYNC = 42
-    """Reserved: leaders of earlier versions send it to each other."""
+    """Return a topic's generation in the broker. Leaders of earlier versions return nothing."""
     RESEND = 50
     """Return recently published entries that the broker has lost."""
 

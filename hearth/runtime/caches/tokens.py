@@ -42,21 +42,23 @@ class TokenCache:
         self.ask_peers: Callable[[int, bytes], Awaitable[Principal | None]] | None = None
         """In a cluster's worker: finds a connected user's token and channels without SQL."""
 
-    async def authenticate(self, token: str) -> Principal | None:
+    async def authenticate(self, token: str, *, is_fresh: bool = False) -> Principal | None:
         """Return the caller with this token, or None if the token is invalid.
 
-        The prefixes `Bot ` and `Bearer ` are optional.
+        The prefixes `Bot ` and `Bearer ` are optional. `is_fresh` bypasses the cache.
         """
         bare = token.removeprefix("Bot ").removeprefix("Bearer ").strip()
         # The HTTP parser decodes invalid UTF-8 as lone surrogates.
         digest = hashlib.sha256(bare.encode(errors="surrogateescape")).digest()
         cached = self._principals.get(digest)
-        if cached is not None:
+        if cached is not None and not is_fresh:
             self.used.add(digest)
             return cached
         try:
             principal = await self._reads.read(digest, partial(self._load, digest))
         except DatabaseUnavailableError:
+            if cached is not None and self.is_cached(cached):
+                return cached
             if self.ask_peers is None or (user_id := _claimed_user_id(bare)) is None:
                 raise
             principal = await self._reads.read(digest, partial(self.ask_peers, user_id, digest))

@@ -145,6 +145,8 @@ class _Leader:
     async def _lead(self) -> None:
         # The broker connects lazily. A node that stepped down over it would look healthy at first.
         await retry_during_outage(lambda: self._network.host.broker.get("counters", [b"probe"]))
+        if self._services.config.storage.counters is not None:
+            await self._network.check_current(None)  # So would a node on another primary.
         await self._agent.lead(RuntimeHost(self._runtime, self._log, self._network.flush))
 
     def _find_engine_fault(self) -> Fault | None:

@@ -24,6 +24,7 @@ from hearth.core.ids import SnowflakeGenerator
 from hearth.core.ports.broker import Broker, OnEntry, Position, Publication, Topic
 from hearth.core.ports.errors import StorageUnavailableError
 from hearth.net.cluster import protocol, remote_broker
+from hearth.net.cluster.bus.records import BROADCAST
 from hearth.net.cluster.client import ClusterClient
 from hearth.net.cluster.encryption import ClusterKey
 from hearth.net.cluster.leader_discovery import ClusterView, Discovery
@@ -66,6 +67,13 @@ class UnreliableBroker:
         self.is_cut = True
         self._on_reset([*self.topics])
 
+    async def switch(self, broker: Broker) -> None:
+        """Reconnect to another primary."""
+        await self._subscription.close()
+        self.inner, self._subscription = broker, None
+        self.subscription(self._on_entry, self._on_reset)
+        self._on_reset([*self.topics])
+
     def _fail_if(self, condition: object) -> None:
         if condition:
             raise StorageUnavailableError("The broker does not answer.", "broker away", 1)
@@ -92,7 +100,7 @@ class UnreliableBroker:
         created = self.inner.subscription(forward, on_reset)
         if self._subscription is not None:
             return created
-        self._subscription, self._on_reset = created, on_reset
+        self._subscription, self._on_entry, self._on_reset = created, on_entry, on_reset
         self.ping, self.close = created.ping, created.close
         return self
 
@@ -337,6 +345,8 @@ async def in_process_cluster(
         apart = set() if broker is None else {partition_of(GUILD_ID)}
         for partitions in filter(None, ({*range(PARTITIONS)} - apart, apart)):
             await cluster.assign(await cluster.add_leader(), partitions, is_clean=True)
+        for leader in cluster.leaders if broker else ():
+            await leader.network.subscriber.sync([BROADCAST])  # They agree on the primary.
         yield cluster
 
 

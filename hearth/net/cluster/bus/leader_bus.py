@@ -7,6 +7,7 @@ from contextvars import ContextVar
 from msgspec import Struct
 from msgspec.structs import replace
 
+from hearth.core.cluster.invalidations import StandingChange
 from hearth.core.cluster.partitions import partition_of
 from hearth.core.cluster.undo import undo_commit
 from hearth.core.commits import Commit, Entity, broadcast_part, encode_commit, find_joins
@@ -16,6 +17,7 @@ from hearth.core.guilds.channels import Channel
 from hearth.core.guilds.models import Snapshot
 from hearth.core.messages.log import EntryKind, LogEntry
 from hearth.core.users.models import Token, User
+from hearth.core.users.relationships import Relationship, RelationshipType
 from hearth.net.cluster.bus.digests.writer import DigestWriter
 from hearth.net.cluster.bus.publisher import Publisher
 from hearth.net.cluster.bus.records import (
@@ -38,8 +40,8 @@ from hearth.runtime.runtime import Runtime
 
 _PINNING = EntryKind.PIN, EntryKind.UNPIN, EntryKind.DELETE
 
-revoked_tokens: ContextVar[list[Token]] = ContextVar("revoked_tokens")
-"""Collects the tokens that the current call revokes."""
+revocations: ContextVar[list[Commit]] = ContextVar("revocations")
+"""Collects the current call's broadcasts that revoke access."""
 
 
 class _Route(Struct, gc=False):
@@ -65,6 +67,7 @@ class ClusterBus(MemoryBus):
         self.rows: dict[int, int] = {}
         """Each partition's last journal row whose events were given to the publisher."""
         self.on_row: Callable[[int], None] = lambda partition: None
+        self.invalidations = 0
         self.digests: DigestWriter
         self._runtime: Runtime
         self._aggregates: dict[int, Aggregate] = {}
@@ -167,7 +170,9 @@ class ClusterBus(MemoryBus):
             encode_commit(part),
         )
         self.publisher.add(BROADCAST, record)
-        revoked_tokens.get([]).extend(each for each in part.delete if type(each) is Token)
+        self.invalidations += 1
+        if _revokes_access(part):
+            revocations.get([]).append(part)
 
     def _publish_heads(self, results: Sequence[tuple[LogEntry, Exception | None]]) -> None:
         """Publish a log batch's heads. Its events follow in this step, and so in the same entry."""
@@ -187,6 +192,14 @@ class ClusterBus(MemoryBus):
             if aggregate_id in self._aggregates:
                 heads = [channel_head(log, i, with_pins=changed) for i, changed in pins.items()]
                 self.add(aggregate_id, HeadsChanged(self.next_sequence(aggregate_id), heads))
+
+
+def _revokes_access(broadcast: Commit) -> bool:
+    return any(type(each) is Token for each in broadcast.delete) or any(
+        (type(each) is StandingChange and each.disabled)
+        or (type(each) is Relationship and each.type == RelationshipType.BLOCKED)
+        for each in broadcast.save
+    )
 
 
 def _route(commit: Commit, before: Snapshot | None) -> _Route:

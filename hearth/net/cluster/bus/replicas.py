@@ -19,6 +19,7 @@ from hearth.core.guilds.models import Snapshot
 from hearth.core.messages.dms.models import Recipient
 from hearth.core.ports.broker import Position, Topic
 from hearth.core.ports.errors import StorageUnavailableError
+from hearth.net.cluster.bus.publisher import bus_unavailable
 from hearth.net.cluster.bus.records import (
     Committed,
     Entry,
@@ -32,6 +33,7 @@ from hearth.net.cluster.bus.records import (
     read_back,
     with_epoch,
 )
+from hearth.net.cluster.bus.split_brain import GenerationRequest, ask_generation
 from hearth.net.cluster.bus.subscriber import Subscriber
 from hearth.net.cluster.channel_heads import ChannelHead
 from hearth.net.cluster.protocol import ReplicaSeed, Response
@@ -70,6 +72,7 @@ class Replica:
         "row",
         "seen_message_id",
         "sequence",
+        "superseded",
         "version",
     )
 
@@ -78,6 +81,8 @@ class Replica:
         self.aggregate: Aggregate | None = None
         """None until the snapshot has arrived."""
         self.position: Position | None = None
+        self.superseded: Position | None = None
+        """The leader's last position, if it is in a stream that the leader has lost too."""
         self.sequence = 0
         """Records below this sequence are already applied."""
         self.complete_from = 0
@@ -397,7 +402,23 @@ class ReplicaFeed:
             await self._subscriber.sync([aggregate_topic(aggregate_id)])
         else:
             await self._subscriber.catch_up(aggregate_topic(aggregate_id), response.position)
+            await self._require_same_primary(replica, response.position)
         replica.require_epoch(response.epoch)
+
+    async def _require_same_primary(self, replica: Replica, position: Position) -> None:
+        """Raise a 503 if the leader publishes to another primary, as one shard alone can cause."""
+        topic, subscriber = aggregate_topic(replica.id), self._subscriber
+        if (
+            subscriber.verify_primary is None
+            or subscriber.has_generation(topic, position.generation)
+            or position == replica.superseded
+        ):
+            return
+        generation = await ask_generation(self._router, replica.id, GenerationRequest(topic))
+        await subscriber.sync([topic])
+        if subscriber.position(topic) and not subscriber.has_generation(topic, generation):
+            raise bus_unavailable()
+        replica.superseded = position
 
     def in_partitions(self, partitions: Iterable[int]) -> list[Replica]:
         """Return the replicas of some partitions."""

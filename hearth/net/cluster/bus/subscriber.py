@@ -102,6 +102,8 @@ class Subscriber:
         """The listener for each kind of topic."""
         self.repair: Repair | None = None
         """Returns what the broker has lost. The topics that it omits report a loss."""
+        self.verify_primary: Callable[[int], Awaitable[None]] | None = None
+        """Raises `StorageUnavailableError` for a broadcast generation that others don't share."""
         self.bridged_restarts = 0
         self.restart_hooks: list[Callable[[], None]] = []
         """Called whenever the broker turns out to have lost streams."""
@@ -122,6 +124,7 @@ class Subscriber:
         self._wake = asyncio.Event()
         self._synced_at = -inf
         self._failing_since: float | None = None
+        self._logged_errors: set[str] = set()
 
     def start(self, tasks: BackgroundTasks) -> None:
         """Follow the broadcast topic, and whatever else is asked for, until `tasks` closes."""
@@ -160,6 +163,11 @@ class Subscriber:
         """Return the position of a topic's last delivered entry."""
         cursor = self._cursors.get(topic)
         return None if cursor is None else cursor.position
+
+    def has_generation(self, topic: Topic, generation: int) -> bool:
+        """Return whether a topic's entries come from a generation."""
+        position = self.position(topic)
+        return position is not None and position.generation == generation
 
     def start_of(self, topic: Topic) -> Position | None:
         """Return the position after which all of a topic's entries were delivered."""
@@ -358,7 +366,9 @@ class Subscriber:
                 await self._sync_batch(batch)
         except Exception as error:
             if self._failing_since is None:
-                self._failing_since = started_at
+                self._failing_since, self._logged_errors = started_at, set[str]()
+            if str(error) not in self._logged_errors:
+                self._logged_errors.add(str(error))
                 is_bug = not isinstance(error, StorageUnavailableError)
                 logger.warning("events are delayed reason=%s", error, exc_info=is_bug)
             for waiter in (waiter for waiter in waiters if not waiter.done()):
@@ -393,6 +403,8 @@ class Subscriber:
             if cursors[topic].position is None:
                 cursors[topic].position = cursors[topic].start = target
         if BROADCAST in targets:
+            if self.verify_primary is not None:
+                await self.verify_primary(targets[BROADCAST].generation)
             await self._fill_all(cursors, {BROADCAST: targets.pop(BROADCAST)})
         await self._fill_all(cursors, targets)
 
