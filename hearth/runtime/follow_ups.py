@@ -89,7 +89,9 @@ def unseal_body(runtime: Runtime, body: SealedBody, kind: type[T]) -> T:
 async def drain_outbox(runtime: Runtime) -> None:
     """Retry each abandoned entry in a task of its own, so that none holds up the others."""
     outbox, entries = runtime.outbox, await runtime.metadata.outbox_entries(runtime.jobs.partitions)
-    for id in outbox.backoffs.keys() - {entry.id for entry in entries}:
+    now = runtime.clock.now()
+    outbox.found_at = {entry.id: outbox.found_at.get(entry.id, now) for entry in entries}
+    for id in outbox.backoffs.keys() - outbox.found_at.keys():
         del outbox.backoffs[id]
     for entry in entries:
         _start_retry(runtime, entry)

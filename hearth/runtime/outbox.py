@@ -57,11 +57,17 @@ class Outbox:
         """The running retries, by entry."""
         self.backoffs: dict[int, tuple[float, float]] = {}
         """For entries that raised an unexpected error: the last delay, and when it ends."""
+        self.found_at: dict[int, float] = {}
+        """When the job first found each entry that is still stored."""
         self.wakeup = asyncio.Event()
         self._retry: asyncio.TimerHandle | None = None
         self._ids = count(secrets.randbits(62))
         self._finished: list[OutboxEntry] = []
         self._deleting: asyncio.Task[None] | None = None
+
+    def oldest_age_s(self, now: float) -> float:
+        """Return for how long this leader has known its oldest unfinished entry."""
+        return now - min(self.found_at.values(), default=now) if self._led.epochs else 0.0
 
     def claim(self, aggregate_id: int, steps: Sequence[Step]) -> list[OutboxEntry]:
         """Return unsaved entries, in a partition that is taken over if this process dies."""

@@ -74,6 +74,8 @@ def register_store_metrics(
           log.queue_length)  # fmt: skip
     gauge("hearth_search_lag", "Seconds by which the search index is behind.",
           lambda: runtime.search.lag_s(runtime.clock.now()))  # fmt: skip
+    gauge("hearth_outbox_age_seconds", "Age of the oldest unfinished step of a change.",
+          lambda: runtime.outbox.oldest_age_s(runtime.clock.now()))  # fmt: skip
     register_readiness(
         metrics, lambda: not (rest.closing or log.rejection_reason() or outages.reasons())
     )

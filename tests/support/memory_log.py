@@ -11,7 +11,6 @@ from itertools import groupby
 from hearth.core.cluster.partitions import PartitionGrant, partition_of
 from hearth.core.messages.log import (
     ADDITIONS,
-    NONCE_TTL_MS,
     REMOVALS,
     CommitCallback,
     EntryKind,
@@ -20,6 +19,7 @@ from hearth.core.messages.log import (
     MarkCount,
     MessageMarks,
     NotLoadedError,
+    nonce_ttl_ms,
 )
 from hearth.core.messages.log_rules import ChannelState, replaces_record
 from hearth.core.messages.models import Message
@@ -349,7 +349,7 @@ class MemoryLog:
             data.aggregate_ids[channel] = entry.aggregate_id
             data.max_id = max(data.max_id, id)
             if entry.nonce is not None:
-                data.nonces[entry.nonce] = (id, int(self._wall() * 1000) + NONCE_TTL_MS)
+                data.nonces[entry.nonce] = id, int(self._wall() * 1000) + nonce_ttl_ms(entry.nonce)
         elif entry.kind is EntryKind.DELETE:
             ids = data.ids[channel]
             del ids[bisect_left(ids, id)]

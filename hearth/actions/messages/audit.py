@@ -7,7 +7,7 @@ import msgspec
 from msgspec import Struct
 from msgspec.structs import replace
 
-from hearth.core.guilds.audit_log import AuditEntry
+from hearth.core.guilds.audit_log import AuditAction, AuditEntry
 from hearth.core.guilds.events import AuditLogEntryCreate
 from hearth.core.operations import operation
 from hearth.core.outbox import OutboxEntry
@@ -17,6 +17,8 @@ from hearth.runtime.follow_ups import follow_up, retry_earlier
 from hearth.runtime.outbox import Step
 from hearth.runtime.rollback import best_effort
 from hearth.runtime.scopes import AuditDraft, GuildScope
+
+LATER_UPDATES_LIMIT = 10_000
 
 
 class DeletionProgress(Struct):
@@ -78,6 +80,21 @@ async def write_audit_once(scope: GuildScope, entry: AuditEntry) -> None:
     with suppress(ConflictError):
         await scope.runtime.write([Insert(entry)])
         scope.publish([AuditLogEntryCreate(entry)])
+
+
+async def has_member_update(
+    scope: GuildScope, key: str, *, after: int, user_id: int | None = None
+) -> bool:
+    """Return whether a later audit entry may have changed `key`, which a retry must respect."""
+    entries = await scope.runtime.metadata.audit_entries(
+        scope.guild.id,
+        LATER_UPDATES_LIMIT,
+        after=after,
+        action_type=AuditAction.MEMBER_UPDATE,
+        target_id=user_id,
+    )
+    changes = (each for entry in entries for each in msgspec.json.decode(entry.changes or b"[]"))
+    return len(entries) == LATER_UPDATES_LIMIT or any(each["key"] == key for each in changes)
 
 
 async def store_if_possible(scope: GuildScope, entries: Sequence[OutboxEntry]) -> None:

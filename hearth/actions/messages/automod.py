@@ -45,21 +45,12 @@ async def screen_message(
 ) -> None:
     """Raise 200000 if a rule blocks a message. For an edit, only changed parts are checked.
 
-    Non-blocking matches are left in `scope.automod_matches`. Call `flag_message` after storing the
-    message.
+    Non-blocking matches are left in `scope.automod_matches`, for `executing_after`.
     """
     old = set(message_parts(before)) if before else ()
     submission = Submission(part for part in message_parts(message) if part not in old)
     scope.automod_matches = await _screen(
         scope, scope.channel, submission, MESSAGE_BLOCKED, edit=bool(before)
-    )
-
-
-async def flag_message(scope: ChannelScope, message_id: int) -> None:
-    """Run the actions of rules that matched a message without blocking it."""
-    violations, scope.automod_matches = scope.automod_matches, ()
-    await execute_actions(
-        scope, scope.caller.user_id, violations, ViolationLocation(scope.channel, message_id)
     )
 
 

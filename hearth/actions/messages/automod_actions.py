@@ -9,6 +9,8 @@ import msgspec
 from msgspec import Struct
 from msgspec.structs import replace
 
+from hearth.actions.messages.audit import has_member_update
+from hearth.actions.messages.render import try_fetch_message
 from hearth.actions.messages.system_messages import find_posted, step_nonce
 from hearth.core.errors import UNAUTHORIZED, ApiError
 from hearth.core.guilds.audit_log import AuditAction, AuditEntry
@@ -63,6 +65,7 @@ class ViolationLocation(Struct, frozen=True, gc=False):
     """None for guild-wide text, such as a bio."""
     message_id: int | None = None
     blocked: bool = False
+    edited_at_ms: int = 0
 
     @property
     def channel_id(self) -> int | None:
@@ -113,7 +116,7 @@ async def executing_after(
     violations: Sequence[Violation],
     location: ViolationLocation | None,
 ) -> AsyncGenerator[None]:
-    """Store the actions before a block that adds the message or member, and run them after it."""
+    """Store the actions before a block that saves the message or member; run them after it."""
     runtime, now = scope.runtime, scope.runtime.wall_ms()
     actions = [
         PendingAction(runtime.make_id(), now, user_id, _without_lists(violation), action, location)
@@ -160,7 +163,7 @@ async def _try_action(
 
 @operation(name="resume_automod_action")
 async def resume_automod_action(scope: GuildScope, body: SealedBody) -> None:
-    """Run an interrupted action, unless it is done, or its member or message doesn't exist."""
+    """Run an interrupted action, unless it is done, or its member, message or edit is missing."""
     if scope.caller.kind != "system":
         raise ApiError(UNAUTHORIZED)
     runtime, pending = scope.runtime, unseal_body(scope.runtime, body, PendingAction)
@@ -168,13 +171,14 @@ async def resume_automod_action(scope: GuildScope, body: SealedBody) -> None:
     is_done = await runtime.metadata.audit_entries(scope.guild.id, 1, after=id - 1, before=id + 1)
     if is_done or pending.user_id not in scope.snapshot.members:
         return
-    if (
-        location
-        and location.channel_id
-        and location.message_id
-        and not await runtime.log.fetch([(location.channel_id, location.message_id)])
-    ):
-        return
+    if location and location.channel_id and location.message_id:
+        message = await try_fetch_message(runtime, location.channel_id, location.message_id)
+        if message is None or (message.edited_at_ms or 0) < location.edited_at_ms:
+            return
+    if pending.action.type == ActionType.TIMEOUT:
+        rule = scope.snapshot.automod_rules.get(pending.violation.rule.id)
+        if not (rule and rule.enabled and rule.find_action(ActionType.TIMEOUT)):
+            return
     await runtime.load_users([pending.user_id])
     with suppress(LookupError):  # The channel for alerts is gone.
         await _execute_action(scope, pending)
@@ -194,7 +198,7 @@ async def _execute_action(scope: GuildScope, pending: PendingAction) -> None:
     if action.type == ActionType.TIMEOUT:
         late_s = max(0, scope.runtime.wall_ms() - pending.at_ms) // 1000 if is_retry(scope) else 0
         timeout = AutomodTimeout(user_id, action.duration_s - late_s, options, pending.audit_id)
-        params = {"guild_id": rule.guild_id}
+        params = {"guild_id": rule.guild_id, "is_retry": int(is_retry(scope))}
         await dispatch(scope.runtime, OPERATIONS["time_out_caught"], SYSTEM, params, timeout)
     else:
         entry = _audit_entry(scope, pending.audit_id, user_id, ActionType(action.type), options)
@@ -322,6 +326,10 @@ async def time_out_caught(scope: GuildScope, body: AutomodTimeout) -> None:
     """Time out a member for an automod violation. A longer timeout is not shortened."""
     if scope.caller.kind != "system":
         raise ApiError(UNAUTHORIZED)
+    if is_retry(scope) and await has_member_update(
+        scope, "communication_disabled_until", after=body.audit_id, user_id=body.user_id
+    ):
+        return  # A moderator has decided since.
     member, wall_ms = scope.snapshot.members.get(body.user_id), scope.runtime.wall_ms()
     if (
         member is None

@@ -9,10 +9,11 @@ from functools import partial
 from typing import Any
 
 from msgspec import UNSET
-from msgspec.structs import replace
+from msgspec.structs import asdict, replace
 
 from hearth.actions.messages.archive import writes_in_public
-from hearth.actions.messages.automod import flag_message, screen_message
+from hearth.actions.messages.automod import screen_message
+from hearth.actions.messages.automod_actions import ViolationLocation, executing_after
 from hearth.actions.messages.components import require_bot_for_components
 from hearth.actions.messages.consumers.unread import catch_up
 from hearth.actions.messages.create import is_interactive, resolve_mentions, strip_content
@@ -224,16 +225,38 @@ def _removed_files(before: Message, remaining: Sequence[Attachment]) -> list[Att
 async def send_edit(scope: ChannelScope, before: Message, after: Message) -> MessageObject:
     """Store and publish an edited message, then render it for the caller."""
     if after != before:
-        entry = LogEntry(EntryKind.UPDATE, after.channel_id, after.id, encode_record(after))
-        await post_change(scope, entry, MessageUpdate(after, get_referenced_message(scope, after)))
-        scope.rollback.clear()
-        scope.runtime.messages.preview_links(scope.aggregate, after)
         if scope.automod_matches:
-            await flag_message(scope, after.id)
+            before, after = await _store_flagged_edit(scope, before, after)
+        else:
+            await _store_edit(scope, after)
         with best_effort("file cleanup"):
             await delete_files(scope.runtime, _removed_files(before, after.attachments))
     (rendered,) = await render_messages(scope, [after])
     return rendered
+
+
+async def _store_edit(scope: ChannelScope, after: Message) -> None:
+    entry = LogEntry(EntryKind.UPDATE, after.channel_id, after.id, encode_record(after))
+    await post_change(scope, entry, MessageUpdate(after, get_referenced_message(scope, after)))
+    scope.rollback.clear()
+    scope.runtime.messages.preview_links(scope.aggregate, after)
+
+
+async def _store_flagged_edit(
+    scope: ChannelScope, before: Message, after: Message
+) -> tuple[Message, Message]:
+    """Store the rules' actions first, and keep what others change in the message meanwhile."""
+    violations, scope.automod_matches = scope.automod_matches, ()
+    location = ViolationLocation(scope.channel, after.id, edited_at_ms=after.edited_at_ms or 0)
+    async with executing_after(scope, scope.caller.user_id, violations, location):
+        await preload_messages(scope, with_referenced_key(before))
+        if (current := require_message(scope, after.id)) != before:
+            changes = {
+                key: new for key, new in asdict(after).items() if new != getattr(before, key)
+            }
+            after = keep_previews(current, replace(current, **changes))
+        await _store_edit(scope, after)
+    return current, after
 
 
 async def post_change(

@@ -1,13 +1,12 @@
 """Writes system messages, such as "pinned a message" or the record of a call."""
 
-from hashlib import blake2b
 from typing import Any
 
 from msgspec.structs import replace
 
 from hearth.actions.messages.render import decode_messages, load_message_users
 from hearth.core.messages.events import MessageCreate
-from hearth.core.messages.log import EntryKind, LogEntry
+from hearth.core.messages.log import STEP_NONCE_PREFIX, EntryKind, LogEntry
 from hearth.core.messages.models import Message, MessageType
 from hearth.core.messages.record import encode_record
 from hearth.core.operations import operation
@@ -47,7 +46,7 @@ async def post_system_message(scope: ChannelScope, body: Message) -> None:
 
 def step_nonce(step_id: int | str) -> bytes:
     """Return the nonce to store with a step's message. It outlives the message's deletion."""
-    return blake2b(f"step/{step_id}".encode(), digest_size=16).digest()
+    return STEP_NONCE_PREFIX + str(step_id).encode()
 
 
 async def find_by_step_nonce(scope: GuildScope, nonce: bytes) -> int | None:

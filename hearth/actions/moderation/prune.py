@@ -3,7 +3,10 @@
 from collections.abc import Sequence
 from functools import cache
 
+from msgspec import Struct
+
 from hearth.actions.guilds.members import require_members_intent
+from hearth.actions.messages.audit import has_member_update
 from hearth.actions.moderation.member_search import (
     MemberFilter,
     build_member_page,
@@ -11,10 +14,13 @@ from hearth.actions.moderation.member_search import (
     inactivity_filter,
 )
 from hearth.actions.moderation.scopes import load_signals
+from hearth.actions.users.last_seen import today
+from hearth.core.errors import UNAUTHORIZED, ApiError
 from hearth.core.guilds.audit_log import AuditAction
 from hearth.core.guilds.events import GuildMemberRemove
 from hearth.core.guilds.members import Member
-from hearth.core.moderation.member_records import RosterObject
+from hearth.core.ids import created_ms
+from hearth.core.moderation.member_records import DAY_MS, RosterObject
 from hearth.core.moderation.prune import (
     DEFAULT_DAYS,
     PruneBody,
@@ -23,9 +29,11 @@ from hearth.core.moderation.prune import (
     PruneQuery,
     parse_role_ids,
 )
-from hearth.core.operations import operation
+from hearth.core.operations import Principal, operation
+from hearth.core.outbox import OutboxEntry
 from hearth.core.permissions import P, outranks
 from hearth.core.rate_limits import Rate
+from hearth.runtime.outbox import Step
 from hearth.runtime.scopes import AuditDraft, GuildScope
 
 REQUIRED_PERMISSIONS = P.KICK_MEMBERS | P.MANAGE_GUILD
@@ -65,18 +73,61 @@ async def prune_guild(scope: GuildScope, body: PruneBody) -> PruneObject:
 
     Members with roles are kept, unless `include_roles` lists all their roles.
     """
-    days = body.days or DEFAULT_DAYS
-    filters = await _prune_filters(scope, days, parse_role_ids(body.include_roles))
+    days, included = body.days or DEFAULT_DAYS, parse_role_ids(body.include_roles)
+    filters = await _prune_filters(scope, days, included)
     pruned = [member async for members in filter_members(scope, filters) for member in members]
-    for start in range(0, len(pruned), BATCH_SIZE):
-        batch = pruned[start : start + BATCH_SIZE]
+    steps: list[Step] = []
+    if rest := [member.user_id for member in pruned[BATCH_SIZE:]]:
+        id, user_id = scope.runtime.make_id(), scope.caller.user_id
+        pending = PendingPrune(id, user_id, scope.reason, days, [*included], rest)
+        steps.append(Step("resume_prune", {"guild_id": scope.guild.id}, pending))
+    with scope.runtime.outbox.on_failure(scope.guild.id, *steps) as entries:
+        await _remove(scope, pruned, days, entries)
+    return PruneObject(pruned=None if body.compute_prune_count is False else len(pruned))
+
+
+class PendingPrune(Struct):
+    """A moderator's prune, and the members that its first commit leaves."""
+
+    id: int
+    user_id: int
+    reason: str | None
+    days: int
+    role_ids: list[int]
+    member_ids: list[int]
+
+
+@operation(name="resume_prune", commits=True)
+async def resume_prune(scope: GuildScope, body: PendingPrune) -> None:
+    """Remove those who are still inactive, unless a prune was undone or its moderator demoted."""
+    if scope.caller.kind != "system":
+        raise ApiError(UNAUTHORIZED)
+    if await has_member_update(scope, "restored_members", after=body.id):
+        return
+    if body.user_id:
+        scope.caller = Principal(kind="user", user_id=body.user_id, mfa=True)
+        scope.authorize()
+        scope.require(REQUIRED_PERMISSIONS)
+    scope.reason, named = body.reason, {*body.member_ids}
+    # The period keeps its start, so that a visit during a long delay counts.
+    late_days = max(0, today(scope.runtime) - created_ms(body.id) // DAY_MS)
+    filters = await _prune_filters(scope, body.days + late_days, frozenset(body.role_ids))
+    found = [member async for members in filter_members(scope, filters) for member in members]
+    await _remove(scope, [member for member in found if member.user_id in named], body.days)
+
+
+async def _remove(
+    scope: GuildScope, members: Sequence[Member], days: int, entries: Sequence[OutboxEntry] = ()
+) -> None:
+    for start in range(0, len(members), BATCH_SIZE):
+        batch = members[start : start + BATCH_SIZE]
         options = {"delete_member_days": str(days), "members_removed": str(len(batch))}
         await scope.commit(
             delete=batch,
             audit=[AuditDraft(AuditAction.MEMBER_PRUNE, None, options=options)],
             events=[GuildMemberRemove(member, kicked=True) for member in batch],
+            store_only=() if start else entries,
         )
-    return PruneObject(pruned=None if body.compute_prune_count is False else len(pruned))
 
 
 async def _prune_filters(

@@ -52,13 +52,21 @@ REMOVALS = frozenset({EntryKind.DELETE, EntryKind.UNMARK, EntryKind.CLEAR, Entry
 NONCE_TTL_MS = 600_000
 """How long a nonce finds its message."""
 
+STEP_NONCE_PREFIX, STEP_NONCE_TTL_MS = b"step/", 90 * 86_400_000
+"""The nonce of an outbox step must outlast any delay of its retry."""
+
+
+def nonce_ttl_ms(nonce: bytes) -> int:
+    """Return how long the log keeps a nonce."""
+    return STEP_NONCE_TTL_MS if nonce.startswith(STEP_NONCE_PREFIX) else NONCE_TTL_MS
+
 
 class LogEntry(Struct, gc=False):
     """One change to the message log.
 
     `value` is the record of a message, for `ADDITIONS` and UPDATE only. With a CREATE, `nonce`
-    is a key that finds the message's ID for ten minutes. `context` belongs to the caller and comes
-    back unchanged.
+    is a key that finds the message's ID for `nonce_ttl_ms`. `context` belongs to the caller and
+    comes back unchanged.
 
     `name` identifies a mark and has 2 to 100 bytes. Its first byte is its family, such as all
     reactions. A CLEAR with one byte removes the whole family. The first mark of a name also stores
@@ -88,7 +96,9 @@ class LogEntry(Struct, gc=False):
     outlines: tuple[EventOutline, ...] | None = None
     """The entry's events, which a partitioned log keeps for a cluster's next leader."""
     uses_reserve: bool = False
-    """Whether a full disk accepts this update, because freeing space depends on it."""
+    """Whether a full disk accepts this entry, because it frees space or completes a change."""
+    has_next: bool = False
+    """Whether the next entry shares its transaction. Queue that at once, with `uses_reserve`."""
 
     def pin_time_ms(self, pins: Sequence[tuple[int, int]]) -> int:
         """Return a timestamp that is unique among `pins`, because clients paginate by it."""
@@ -374,7 +384,7 @@ class MessageLog(Protocol):
         ...
 
     def find_nonce(self, key: bytes, wall_ms: int) -> int | None:
-        """Return the ID that was created with the nonce `key` in the last ten minutes."""
+        """Return the ID that was created with the nonce `key`, unless that has expired."""
         ...
 
     async def journal(

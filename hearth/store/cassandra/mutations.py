@@ -4,8 +4,9 @@ import asyncio
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any, TypeVar
 
+from hearth.core.messages.log import STEP_NONCE_PREFIX
 from hearth.store.cassandra.session import CassandraSession, Statement
-from hearth.store.cassandra.tables import MAX_IN_VALUES, WRITES, Mutation, Write
+from hearth.store.cassandra.tables import MAX_IN_VALUES, STEP_NONCE_WRITE, WRITES, Mutation, Write
 
 T = TypeVar("T")
 
@@ -58,7 +59,8 @@ def pack_requests(mutations: Iterable[Mutation]) -> Iterator[list[Statement]]:
 def _group_by_partition(mutations: Iterable[Mutation]) -> Iterator[tuple[list[Statement], int]]:
     groups: dict[tuple[str, tuple[Any, ...]], tuple[list[Statement], int]] = {}
     for kind, timestamp, values in mutations:
-        write = WRITES[kind]
+        is_step = kind is Write.NONCE and values[-1].startswith(STEP_NONCE_PREFIX)
+        write = STEP_NONCE_WRITE if is_step else WRITES[kind]
         key = write.table, values[write.partition_key]
         statements, size = groups.pop(key, None) or (list[Statement](), 0)
         statements.append((write.cql, (timestamp, *values)))

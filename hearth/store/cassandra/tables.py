@@ -41,7 +41,7 @@ import msgspec
 from msgspec import Struct
 
 from hearth.core.ids import MAX_ID
-from hearth.core.messages.log import NONCE_TTL_MS
+from hearth.core.messages.log import NONCE_TTL_MS, STEP_NONCE_TTL_MS
 from hearth.core.messages.log_rules import Tally
 from hearth.core.messages.models import Message
 from hearth.core.messages.outlines import OUTLINE_TTL_S
@@ -192,6 +192,11 @@ WRITES = {
     Write.CHECKPOINT: _statement("partitions", "writer checkpoint last_batch", "part"),
     Write.LAST_BATCH: _statement("partitions", "writer last_batch", "part"),
 }
+
+STEP_NONCE_WRITE = _statement(
+    "nonces", "id expires_ms", "nonce", ttl=f" AND TTL {STEP_NONCE_TTL_MS // 1000}"
+)
+"""Stored as `Write.NONCE`, so that an earlier version can apply its batch."""
 
 Mutation = tuple[Write, int, tuple[Any, ...]]
 """A statement of `WRITES`, its timestamp, and its other values. Repeating it is harmless."""

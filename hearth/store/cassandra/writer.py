@@ -158,7 +158,9 @@ class CassandraWriter:
         queue, size = self._queue, 0
         batch: list[LogEntry] = []
         resumed: dict[_Channel, _Load] = {}
-        while queue and len(batch) < MAX_BATCH_SIZE and size < MAX_BATCH_BYTES:
+        while queue and (
+            (len(batch) < MAX_BATCH_SIZE and size < MAX_BATCH_BYTES) or batch[-1].has_next
+        ):
             if isinstance(item := queue[0], _Job):
                 break
             queue.popleft()

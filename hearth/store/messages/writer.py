@@ -9,7 +9,7 @@ from collections import deque
 from collections.abc import Callable, Generator, Iterable, Iterator
 from contextlib import AbstractContextManager, contextmanager
 from functools import partial
-from itertools import chain
+from itertools import chain, pairwise
 from queue import Empty, SimpleQueue
 from typing import Any
 
@@ -18,11 +18,11 @@ from msgspec import Struct
 
 from hearth.core.messages.log import (
     ADDITIONS,
-    NONCE_TTL_MS,
     EntryExistsError,
     EntryKind,
     EntryNotFoundError,
     LogEntry,
+    nonce_ttl_ms,
 )
 from hearth.core.messages.record import add_checksum
 from hearth.core.ports.errors import StorageFullError
@@ -215,9 +215,9 @@ class LogWriter:
             batch: list[QueuedEntry] = []
             while not isinstance(item, _Job):
                 batch.append(item)
-                if len(batch) == MAX_BATCH_SIZE or queue.empty():
+                if (len(batch) >= MAX_BATCH_SIZE or queue.empty()) and not item[1].has_next:
                     break
-                item = queue.get_nowait()
+                item = queue.get()
             else:
                 self._job = item
             if batch and self._can_linger(batch):
@@ -253,9 +253,12 @@ class LogWriter:
         That entry then joins an open transaction instead of waiting for an fsync.
         """
         deadline = time.monotonic() + _LINGER_S
-        while len(batch) < MAX_BATCH_SIZE and batch[-1][1].low_priority:
+        while (last := batch[-1][1]).has_next or (
+            len(batch) < MAX_BATCH_SIZE and last.low_priority
+        ):
             try:
-                item = self._queue.get(timeout=max(deadline - time.monotonic(), 0.0))
+                timeout_s = None if last.has_next else max(deadline - time.monotonic(), 0.0)
+                item = self._queue.get(timeout=timeout_s)
             except Empty:
                 return
             if isinstance(item, _Job):
@@ -269,27 +272,32 @@ class LogWriter:
     ) -> BatchOutcome:
         """Write a batch and `late_entries` durably.
 
-        If that fails as a whole, write one entry at a time.
+        If that fails as a whole, write one change at a time.
         """
         try:
             outcome = self._transact(chain(batch.copy(), late_entries))
         except Exception as error:
             # The writer must survive any error.
-            if len(batch) == 1:
+            if batch[-1][1].has_next:
+                deque(late_entries, maxlen=0)  # Collects the rest of that change.
+            ends = [end for end, (_, entry) in enumerate(batch, 1) if not entry.has_next]
+            if len(ends) == 1:
                 entry = batch[0][1]
                 failure = self._translate_error(error)
                 if isinstance(failure, StorageFullError):
                     self._record_full(failure)
                 else:
                     logger.exception("commit failed channel=%d id=%d", entry.channel_id, entry.id)
-                return [(entry, failure)]
+                return [(entry, failure) for _, entry in batch]
         else:
             if self.last_full_error is not None and any(
                 entry.kind is EntryKind.CREATE for _, entry in batch
             ):
                 self.last_full_error = None
             return outcome
-        return [self._commit([item])[0] for item in batch]
+        return [
+            each for start, end in pairwise([0, *ends]) for each in self._commit(batch[start:end])
+        ]
 
     def _transact(self, batch: Iterable[QueuedEntry]) -> BatchOutcome:
         """Write one transaction with one row of the journal. It is on disk when this returns."""
@@ -298,7 +306,7 @@ class LogWriter:
         outcome: BatchOutcome = []
         row: list[tuple[int, int, int]] = []
         changed_channels: dict[int, None] = {}
-        expires_ms = n = 0
+        wall_ms = n = 0
         with self._begin() as txn:
             put = txn.put
             for key, entry in batch:
@@ -320,7 +328,8 @@ class LogWriter:
                 elif kind is not EntryKind.UPDATE:
                     done = put(key, add_checksum(key, value), overwrite=False, db=messages)
                     if done and entry.nonce is not None:
-                        expires_ms = expires_ms or int(self._wall() * 1000) + NONCE_TTL_MS
+                        wall_ms = wall_ms or int(self._wall() * 1000)
+                        expires_ms = wall_ms + nonce_ttl_ms(entry.nonce)
                         put(entry.nonce, _pack(entry.id, expires_ms), db=tables.nonces)
                         self._unpruned += 1
                 elif done := txn.get(key, db=messages) is not None:

@@ -47,9 +47,9 @@ ADMITTED = {
 """The scopes that admit each set of callers. The user owns the guild and the bot."""
 
 SYSTEM_ONLY = (
-    "enable_expressions", "resume_automod_action", "resume_bulk_deletion", "run_ban_sweeps",
+    "enable_expressions", "resume_automod_action", "resume_bulk_deletion", "resume_prune",
     "archive_idle_threads", "delete_guild_messages_of", "delete_messages_of", "enter_thread",
-    "announce_retention_rules", "cancel_retention_rules",
+    "announce_retention_rules", "cancel_retention_rules", "run_ban_sweeps",
     "erase_actions", "erase_deletions", "expire_messages", "expire_thread", "finish_restoring",
     "finish_restoring_threads", "judge_newcomers", "list_role_member_ids", "show_user",
     "summarize_missed", "sweep_authors", "sweep_banned", "sweep_thread", "time_out_caught",

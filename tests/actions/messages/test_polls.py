@@ -86,6 +86,14 @@ async def test_users_vote_change_their_vote_and_take_it_back(app: AppHarness) ->
     assert "reactions" not in await app.call("get_message", BOB, **at)
 
 
+async def test_a_changed_vote_is_one_transaction(app: AppHarness) -> None:
+    at, written = await ask(app), []
+    await vote(app, CAT, at, 1)
+    app.leader.before_batch_hooks.append(written.extend)
+    await vote(app, CAT, at, 2)
+    assert [entry.has_next for entry, _ in written] == [True, False]
+
+
 async def test_simultaneous_votes_leave_one_answer(app: AppHarness) -> None:
     at = await ask(app)
     await asyncio.gather(*(vote(app, CAT, at, id) for id in (1, 2, 3)))

@@ -14,21 +14,26 @@ from msgspec.structs import replace
 
 from hearth.actions.imports.claims import erasure
 from hearth.actions.messages import automod_actions, bulk_delete
+from hearth.actions.moderation import prune
 from hearth.actions.oauth import incoming_webhooks, tokens
 from hearth.actions.users import presence, relationships
 from hearth.actions.users.auth import registration, security_emails
+from hearth.actions.users.last_seen import flush_last_seen, today
 from hearth.core.cluster.partitions import partition_of
 from hearth.core.errors import SHUTTING_DOWN, ApiError
 from hearth.core.messages.record import decode_record
+from hearth.core.moderation.member_records import LastSeen
 from hearth.core.ports.errors import StorageFullError
+from hearth.core.serialization import timestamp
 from hearth.runtime import dispatch
 from hearth.runtime.follow_ups import POLL_INTERVAL_S, drain_outbox
 from hearth.runtime.outbox import Outbox, Step
 from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import GuildScope
 from hearth.server.jobs import LOG_JOBS
 from hearth.store.sql.database import Database
 from tests.support.actions import accounts
-from tests.support.actions.app import ANN, BOB, GUILD, TEXT, AppHarness, all_rows
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, MODS, TEXT, AppHarness, all_rows
 from tests.support.actions.automod import ALERT, BLOCK, CATS, HOLD, NAMES, alerts, rule
 from tests.support.actions.messages import say
 from tests.support.memory_log import MemoryLog
@@ -120,6 +125,13 @@ CHANGES = {
     "guilds.join": samples("add_guild_member")[0],
     "flagged name": Request("accept_invite", by="outsider", given="name_rule"),
     "flagged message": Request("create_message", {"content": "cat"}, by="member", given="flagging"),
+    "flagged edit": Request(
+        "update_message",
+        {"content": "cat"},
+        by="member",
+        given="flagging",
+        message_id="{member_message}",
+    ),
     "ban": Request("ban_user_from_guild", {"delete_message_seconds": 60}, given="member_message"),
     "login": Request("login", PROOF | {"login": "{user.username}"}, by="anonymous", given="email"),
     "passkey": Request("create_passkey", NEW_PASSKEY, given="email"),
@@ -207,7 +219,7 @@ async def stored(app: AppHarness) -> set[tuple[object, object]]:
     for channel_id in [*app.log.data.ids]:
         found.update(("pin", pin) for pin in await app.log.pins(channel_id))
         for message in map(decode_record, await app.log.page(channel_id, 100)):
-            found.add(((message.type, message.flags), message.id))
+            found.add(((message.type, message.flags, bool(message.edited_at_ms)), message.id))
     return found
 
 
@@ -315,6 +327,10 @@ async def test_a_bad_entry_holds_up_no_other(
         await app.run_job(drain_outbox)
         await settle(app)
         assert caplog.text.count("step failed") == failures
+    assert app.leader.outbox.oldest_age_s(app.clock.now()) > 2 * POLL_INTERVAL_S
+    await app.leader.write([], entries)
+    await app.run_job(drain_outbox)
+    assert app.leader.outbox.oldest_age_s(app.clock.now()) == 0
 
 
 # Late retries
@@ -339,9 +355,17 @@ async def test_a_repeated_request_is_audited_once(app: AppHarness, change: str) 
     assert app.take_events().count("GUILD_AUDIT_LOG_ENTRY_CREATE") == 1
 
 
-async def test_a_cleanup_that_an_undo_cannot_see_is_not_resumed(app: AppHarness) -> None:
+@pytest.mark.parametrize("change", ["cleanup", "webhook cleanup"])
+@pytest.mark.parametrize("point", [(bulk_delete, "sweep_channel"), (Runtime, "append")])
+async def test_a_cleanup_is_not_resumed_after_an_undo(
+    app: AppHarness, change: str, point: Any
+) -> None:
     tenant = Tenant(app, KINDS)
-    await interrupt(tenant, CHANGES["cleanup"], bulk_delete, "sweep_channel")
+    await interrupt(tenant, CHANGES[change], *point)
+    user_id, guild_id = await tenant.id("user"), await tenant.id("guild")
+    actions = await app.leader.metadata.list_undoable_actions(guild_id, 9, after=0, user_id=user_id)
+    if ids := [str(action.id) for action in actions if not action.effects]:
+        await app.call("undo_moderator_actions", user_id, {"action_ids": ids}, guild_id=guild_id)
     before = await tenant.call("list_messages")
     await restart(app)
     assert await tenant.call("list_messages") == before != []
@@ -392,9 +416,72 @@ async def test_a_retry_reposts_no_deleted_system_message(app: AppHarness, change
     notice, *others = await tenant.call("list_messages", **place)
     assert notice["type"] != 0
     await tenant.call("delete_message", by="owner", message_id=notice["id"], **place)
+    nonces, tomorrow_ms = app.log.data.nonces, app.leader.wall_ms() + 86_400_000
+    app.log.data.nonces = {key: each for key, each in nonces.items() if each[1] > tomorrow_ms}
     await restart(app)
     assert await tenant.call("list_messages", **place) == others
     assert await app.leader.metadata.outbox_entries() == []
+
+
+@pytest.mark.parametrize("later", ["nothing", "undo", "visit", "moderator left"])
+async def test_an_interrupted_prune(app: AppHarness, later: str) -> None:
+    await app.run_job(flush_last_seen)
+    app.clock.seconds += 40 * 86_400
+    commit = GuildScope.commit
+
+    async def commit_and_fail(*args: Any, **parts: Any) -> None:
+        await commit(*args, **parts)
+        raise ApiError(SHUTTING_DOWN)
+
+    with pytest.MonkeyPatch.context() as patch, suppress(ApiError):
+        patch.setattr(prune, "BATCH_SIZE", 1)
+        patch.setattr(GuildScope, "commit", commit_and_fail)
+        await app.call("prune_guild", ANN, {"include_roles": [str(MODS)]}, guild_id=GUILD)
+    (left,) = (await app.snapshot()).members.keys() & {BOB, CAT}
+    if later == "undo":
+        await app.call("undo_moderator_actions", ANN, {"user_id": str(ANN)}, guild_id=GUILD)
+    elif later == "visit":
+        await app.leader.write([LastSeen(user_id=left, day=today(app.leader))])
+        app.clock.seconds += 40 * 86_400
+    elif later == "moderator left":
+        aggregate = await app.leader.load_aggregate(GUILD)
+        async with aggregate.call_state.lock:
+            await app.leader.commit(aggregate, [], [aggregate.snapshot.members[ANN]], [])
+    await restart(app)
+    assert (left in (await app.snapshot()).members) == (later != "nothing")
+    (entry,) = await app.leader.metadata.audit_entries(GUILD, 1)
+    assert (entry.user_id, await app.leader.metadata.outbox_entries()) == (ANN, [])
+
+
+@pytest.mark.parametrize("later", ["nothing", "lifted", "rule deleted"])
+async def test_an_interrupted_timeout(app: AppHarness, later: str) -> None:
+    tenant = Tenant(app, KINDS)
+    await interrupt(tenant, CHANGES["flagged message"], automod_actions, "dispatch")
+    if later == "lifted":
+        for until in timestamp(app.leader.wall_ms() + 9000), None:
+            await tenant.call("update_guild_member", {"communication_disabled_until": until})
+    elif later == "rule deleted":
+        await tenant.call("delete_auto_moderation_rule", rule_id="{flagging}")
+    await restart(app)
+    member = await tenant.call("get_guild_member")
+    assert bool(member["communication_disabled_until"]) == (later == "nothing")
+
+
+async def test_a_flagged_edit_keeps_a_concurrent_change(
+    app: AppHarness, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    tenant, write = Tenant(app, KINDS), Runtime.write
+    await tenant.prepare(CHANGES["flagged edit"])
+    at = {"channel_id": await tenant.id("channel"), "message_id": await tenant.id("member_message")}
+
+    async def suppress_embeds_first(*args: Any) -> None:
+        monkeypatch.setattr(Runtime, "write", write)
+        await app.call("update_message", await tenant.id("owner"), {"flags": 4}, **at)
+        await write(*args)
+
+    monkeypatch.setattr(Runtime, "write", suppress_embeds_first)
+    edited = await tenant.send(CHANGES["flagged edit"])
+    assert (edited["content"], edited["flags"]) == ("cat", 4)
 
 
 async def test_a_retry_applies_no_lifted_objection(app: AppHarness) -> None:

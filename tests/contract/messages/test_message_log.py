@@ -3,6 +3,7 @@
 import asyncio
 import contextlib
 import tempfile
+import time
 from collections.abc import AsyncIterator
 from pathlib import Path
 
@@ -11,6 +12,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from hearth.core.messages.log import (
+    STEP_NONCE_PREFIX,
     EntryExistsError,
     EntryKind,
     EntryNotFoundError,
@@ -18,6 +20,7 @@ from hearth.core.messages.log import (
 )
 from hearth.core.messages.record import decode_record
 from hearth.core.ports.errors import StorageFullError
+from hearth.store.cassandra import writer as cassandra_writer
 from hearth.store.messages import journal_cache, reader, writer
 from tests.support.contract.message_log import TEN_MINUTES_S, Rig, message
 from tests.support.memory_log import MemoryLog
@@ -265,6 +268,28 @@ async def test_a_nonce_is_stored_for_ten_minutes(rig: Rig):
     assert rig.log.find_nonce(b"n", rig.now_ms()) is None
     await rig.create(1, 3, nonce=b"n")
     assert rig.log.find_nonce(b"n", rig.now_ms()) == 3
+
+
+async def test_the_nonce_of_a_step_lasts_longer(rig: Rig):
+    await rig.create(1, 2, nonce=STEP_NONCE_PREFIX)
+    await rig.log.preload_nonce(0, STEP_NONCE_PREFIX)
+    assert rig.log.find_nonce(STEP_NONCE_PREFIX, rig.now_ms() + 86_400_000) == 2
+    if rig.log.is_partitioned:
+        query = "SELECT TTL(id) FROM {}.nonces WHERE nonce = ?"
+        assert (await rig.log._select(query, STEP_NONCE_PREFIX))[0][0] > 86_400
+
+
+@pytest.mark.parametrize("is_lingering", [False, True])
+async def test_linked_entries_share_a_transaction(rig: Rig, monkeypatch, is_lingering: bool):
+    for module in writer, cassandra_writer:
+        monkeypatch.setattr(module, "MAX_BATCH_SIZE", 2)
+    futures = [rig.put(EntryKind.CREATE, 1, 2, b"x", low_priority=is_lingering)]
+    for user_id in 1, 2, 3:
+        time.sleep(0.005)  # noqa: ASYNC251 - the writer's thread gets ahead
+        mark = {"name": b"v1", "user_id": user_id, "has_next": user_id < 3}
+        futures.append(rig.put(EntryKind.MARK, 1, 2, None, **mark))
+    await asyncio.gather(*futures)
+    assert (await rig.log.journal(0, 9))[-1].entries[-3:] == ((EntryKind.MARK, 1, 2),) * 3
 
 
 async def test_the_journal_can_be_read_from_a_position(rig: Rig):

@@ -15,7 +15,7 @@ import lmdb
 import msgspec
 import pytest
 
-from hearth.core.messages.log import EntryNotFoundError
+from hearth.core.messages.log import EntryKind, EntryNotFoundError
 from hearth.core.messages.record import decode_record
 from hearth.core.ports.errors import StorageFullError
 from hearth.store.messages import journal, writer
@@ -107,6 +107,12 @@ async def test_an_older_result_does_not_hide_a_newer_change(disk: Rig):
         await created
         assert disk.log.get(1, id) == b"new"
         await edited
+
+
+async def test_linked_entries_fail_together(disk: Rig):
+    first = disk.put(EntryKind.CREATE, 1, 1, b"x", has_next=True)
+    errors = await asyncio.gather(first, disk.create(1, 2, nonce=b"n" * 9999), disk.create(1, 3))
+    assert ([*map(bool, errors)], disk.log.count()) == ([True, True, False], 1)
 
 
 async def test_an_invalid_entry_does_not_affect_its_batch(disk: Rig):

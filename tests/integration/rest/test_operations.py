@@ -261,6 +261,7 @@ INTERNAL = {
     "end_blocked_call",
     "resume_automod_action",
     "resume_bulk_deletion",
+    "resume_prune",
     "resume_install",
     "resume_webhook_grant",
     "run_ban_sweeps",

@@ -68,10 +68,11 @@ class Rig:
         id: int,
         value: bytes | None,
         nonce: bytes | None = None,
+        **fields: Any,
     ) -> asyncio.Future[Exception | None]:
         """Queue a change. Return a future with the error, or None."""
         future: asyncio.Future[Exception | None] = asyncio.get_running_loop().create_future()
-        self.log.put(LogEntry(kind, channel, id, value, nonce, future))
+        self.log.put(LogEntry(kind, channel, id, value, nonce, future, **fields))
         return future
 
     def create(self, channel: int, id: int, value: bytes = b"new", nonce: bytes | None = None):

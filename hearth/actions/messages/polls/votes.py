@@ -113,6 +113,8 @@ async def _vote(scope: ChannelScope, message_id: int, chosen: list[int]) -> None
             name=vote_mark(id),
             user_id=caller_id,
             at_ms=runtime.wall_ms(),
+            uses_reserve=bool(posted),
+            has_next=len(posted) + 1 < len(changes),
         )
         posted.append(
             runtime.append(
