@@ -9,7 +9,7 @@ from hearth.net.cluster.bus import repair, split_brain, subscriber
 from hearth.net.cluster.bus.records import BROADCAST, aggregate_topic
 from hearth.store.broker.memory import MemoryBroker
 from tests.support.harness import WAIT_TIMEOUT_S, wait_until
-from tests.support.integration.followers import INVALID_SESSION, id_of
+from tests.support.integration.followers import INVALID_SESSION
 from tests.support.integration.gateway import ANN, BOB, GUILD_ID, TEXT
 
 
@@ -50,7 +50,7 @@ async def recovered(*processes):
 
 async def read(worker, user_id=BOB):
     caller = await worker.runtime.tokens.authenticate(f"token{user_id}")
-    return await status(worker.call("get_channel", caller, channel_id=TEXT)) if caller else 401
+    return await status(worker.call("list_messages", caller, channel_id=TEXT)) if caller else 401
 
 
 async def wait_for_close(worker, client):
@@ -136,13 +136,12 @@ async def test_a_ban_holds_if_only_the_guilds_shard_is_split(cluster, worker, bo
     assert (await read(worker), await read(worker, ANN)) == (403, 200)
 
 
-async def test_a_block_holds_without_pub_sub(cluster, worker):
-    dm = id_of(await worker.call("create_dm", ANN, {"recipient_id": str(BOB)}))
-    if cluster.leader_of(dm) is cluster.leader_of(BOB):
-        await cluster.hand_over(dm)
-    leader = cluster.leader_of(dm)
-    await worker.say("before", dm)
-    worker.broker.muted = leader.broker.muted = {BROADCAST.kind}
-    async with cluster.leader_of(BOB).network.revocation_barrier():
-        await cluster.leader_of(BOB).call("create_relationship", BOB, {"type": 2}, user_id=ANN)
-    assert await status(worker.say("after", dm)) == 403
+async def test_a_block_holds_in_other_leaders_without_pub_sub(cluster, worker):
+    leader, is_blocked = cluster.leader, cluster.leader.runtime.relationships.is_blocked
+    await worker.catch_up()
+    assert not await is_blocked(ANN, BOB)
+    leader.broker.muted = {BROADCAST.kind}
+    await leader.network.subscriber.sync([BROADCAST])
+    await worker.call("create_relationship", BOB, {"type": 2}, user_id=ANN)
+    assert await leader.network.check_current(None)
+    assert await is_blocked(ANN, BOB)
