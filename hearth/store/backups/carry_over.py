@@ -201,7 +201,7 @@ def unpublish_channels(restored: Path, *newer: str) -> list[str]:
     text = "Restoring older data turned off the public archive of every channel."
     remedy = (
         "Ask community managers to repeat recent deletions, have members check their privacy"
-        " settings, and publish again. Then run `hearth admin alert clear public-archive`."
+        " settings, and publish again. Then clear the alert in the console."
     )
     consents = "guild_id, user_id, choice FROM archive_consents"
     choices: list[Any] = []

@@ -37,6 +37,7 @@ const OF_ALERT: Record<string, Remedy[]> = {
   "import": [{ words: "imports", page: "imports" }],
   "direct-reports": [{ words: "reports", page: "reports" }],
   "retention": [{ words: "retention", page: "retention" }],
+  "public-archive": [],
   "undo-period": [{ words: "settings", page: "settings" }],
   "expiry-clock": [{ words: "guide", guide: "clock", manual: "operate/deletion.md#wrong-clocks-and-downtime" }],
   "orphaned-messages": [{ words: "guide", guide: "orphans", manual: "operate/restore.md#orphaned-messages" }],
