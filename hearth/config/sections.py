@@ -367,7 +367,8 @@ class ArchiveConfig(Struct, frozen=True, kw_only=True):
 
     enabled: Boolean = False
     """Whether communities can publish forums and announcement channels for search engines and
-    readers without an account. Turning this off hides all published channels at once.
+    readers without an account. Their Join buttons are invites, so anyone can sign up unless
+    registration is closed. Turning this off hides all published channels and pauses those invites.
     """
 
 

@@ -120,20 +120,18 @@ async def write_message(
     files: tuple[Attachment, ...] = (),
     *,
     key: bytes | None = None,
-    may_publish: bool = True,
 ) -> MessageObject:
     """Validate, compose and send a message.
 
     A scheduled message passes its stored `files`, and an idempotency `key` that acts as its nonce.
-    Without `may_publish`, the public archive treats it as an earlier message.
     """
     _validate_message(scope, body, files)
     nonce = body.nonce or None
     if nonce is not None and body.enforce_nonce:
         key = _nonce_key(scope, nonce)
     if key is not None:
-        return await _write_once(scope, body, files, nonce, key, may_publish=may_publish)
-    message, referenced = await _compose(scope, body, files, may_publish=may_publish)
+        return await _write_once(scope, body, files, nonce, key)
+    message, referenced = await _compose(scope, body, files)
     return await send_message(scope, message, referenced, nonce)
 
 
@@ -143,8 +141,6 @@ async def _write_once(
     files: tuple[Attachment, ...],
     nonce: str | int | None,
     key: bytes,
-    *,
-    may_publish: bool,
 ) -> MessageObject:
     """Send a message, or return the one that an earlier request with this nonce created."""
     # Serialize requests with the same nonce, so that a retry finds the first one's message.
@@ -157,7 +153,7 @@ async def _write_once(
         original = await _find_by_nonce(scope, key)
         if original is not None:
             return await _render_for_author(scope, original, nonce, is_new=False)
-        message, referenced = await _compose(scope, body, files, may_publish=may_publish)
+        message, referenced = await _compose(scope, body, files)
         return await send_message(scope, message, referenced, nonce, key)
     finally:
         inflight.pop(key).set_result(None)
@@ -258,8 +254,6 @@ async def _compose(
     body: MessageCreateForm,
     files: tuple[Attachment, ...],
     via: WebhookOrigin | None = None,
-    *,
-    may_publish: bool = True,
 ) -> tuple[Message, Message | None]:
     """Build a message, and return it with the message that it replies to."""
     if via is None and scope.channel.type in TEXT_CHANNELS:
@@ -320,7 +314,7 @@ async def _compose(
         stickers=stickers,
         via=via,
         poll=poll,
-        public=(may_publish and writes_in_public(scope)) or None,
+        public=(body.archive_consent and writes_in_public(scope)) or None,
     )
     if previews:
         message = with_previews(message, previews)

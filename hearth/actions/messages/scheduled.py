@@ -344,11 +344,11 @@ async def post_scheduled(scope: MessageScope, body: ScheduledMessage) -> None:
         message_reference=reference,
         allowed_mentions=allowed,
         sticker_ids=[sticker.id for sticker in body.stickers] or UNSET,
+        archive_consent=body.public,
     )
     started = runtime.make_id()
     try:
-        key = b"schedule" + body.id.to_bytes(8)
-        await write_message(scope, form, body.files, key=key, may_publish=body.public)
+        await write_message(scope, form, body.files, key=b"schedule" + body.id.to_bytes(8))
     except ApiError:
         raise
     except Exception:

@@ -540,6 +540,8 @@ class MessageCreateForm(FieldsWithPoll, kw_only=True):
     tts: bool | None = None
     message_reference: ReferenceRequest | None = None
     shared_client_theme: Any = UNSET
+    archive_consent: bool = True
+    """False if the author saw no notice of a public archive, which then needs their opt-in."""
 
 
 class MessageEdit(MessageFields, kw_only=True):

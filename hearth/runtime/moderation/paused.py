@@ -3,6 +3,7 @@
 The state is computed at each use, so lifting or undoing a sanction needs no cleanup.
 """
 
+from hearth.core.community.archive.rules import public_channel
 from hearth.core.guilds.invites import Invite
 from hearth.core.guilds.members import Hold
 from hearth.core.guilds.models import Snapshot
@@ -50,7 +51,13 @@ async def is_silenced(runtime: Runtime, snapshot: Snapshot, user_id: int) -> boo
 
 
 async def is_invite_paused(runtime: Runtime, snapshot: Snapshot, invite: Invite) -> bool:
-    """Return whether a sanction has paused an invite."""
+    """Return whether a sanction has paused an invite, or its public archive is offline."""
+    channel = snapshot.channels.get(invite.channel_id)
+    is_for_readers = channel and channel.archive_invite == invite.code
+    if is_for_readers and not (
+        runtime.settings.public_archive and public_channel(snapshot, channel)
+    ):
+        return True
     needs = P.CREATE_INSTANT_INVITE
     return await is_paused(runtime, snapshot, invite.inviter_id, needs, invite.channel_id)
 

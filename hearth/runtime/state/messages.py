@@ -27,6 +27,8 @@ class MessageState:
         """Per journal consumer: a lower bound of its cursor in each journal."""
         self.trim_marks: dict[int, tuple[int, float]] = {}
         """Per journal: a fully consumed row, and when that was seen (infinity once trimmed)."""
+        self.sitemap_cursors: dict[int, tuple[float, list[int]]] = {}
+        """Per public announcement channel: when its cursors expire, and the cursors."""
         self.retention_seen_at: dict[RetentionRule, float] = {}
         """The rules as this process last advanced them, and when."""
         self.retention_edited, self.expiry_changed = asyncio.Event(), asyncio.Event()

@@ -1,17 +1,24 @@
 """What an anonymous reader sees of a published channel."""
 
+import asyncio
+
 import msgspec
 import pytest
 
 from hearth.actions.community.archive import reads
+from hearth.actions.guilds import bans
 from hearth.actions.messages.scheduled import send_due_messages
+from hearth.actions.webhooks import crossposts
+from hearth.core.community.archive.rules import own_text, redact
 from hearth.core.errors import (
     INVALID_FORM,
     MISSING_PERMISSIONS,
     UNKNOWN_CHANNEL,
     UNKNOWN_GUILD,
+    UNKNOWN_INVITE,
     ApiError,
 )
+from hearth.core.messages.models import Message, MessageFlag
 from hearth.core.operations import OPERATIONS, OPERATOR, SYSTEM
 from hearth.core.permissions import P
 from hearth.core.serialization import timestamp
@@ -20,10 +27,12 @@ from tests.support.actions.app import ANN, BOB, CAT, GUILD, TEXT
 from tests.support.actions.attachments import uploaded_file
 from tests.support.actions.commands import add_bots
 from tests.support.actions.forums import make_forum
+from tests.support.actions.imported_guild import EVE, ImportedGuild
 from tests.support.actions.interactions import InteractionEnv
-from tests.support.actions.retention import run_for, set_rule
+from tests.support.actions.retention import DAY_S, run_for, set_rule
 from tests.support.actions.undo import list_undoable, send_message, set_mod_permissions, undo
 from tests.support.actions.webhooks import Hook
+from tests.support.samples.images import still
 
 
 class Site:
@@ -74,6 +83,9 @@ class Site:
     async def page(self, post, after=0):
         return await self.read("get_archive_post", post_id=post, after=after)
 
+    async def texts(self):
+        return [post.first.text for post in (await self.read("list_archive_posts")).posts]
+
     async def replies(self, post):
         return [reply.text for reply in (await self.page(post)).replies]
 
@@ -86,9 +98,19 @@ async def site(app):
     return site
 
 
-async def expire(site, post):
-    await set_rule(site.app, GUILD, message_days=1)
-    await run_for(site.app, 3)
+@pytest.fixture
+async def news(app, site):
+    news = Site(app, TEXT)
+    await news.edit(type=5)
+    await news.publish(apps=True)
+    return news
+
+
+async def expire(site, limit="message_days"):
+    """Let everything so far reach its maximum age, before any job notices."""
+    await set_rule(site.app, GUILD, **{limit: 2})
+    await run_for(site.app, 1)
+    site.app.clock.seconds += DAY_S
 
 
 HIDE_CHANNEL = {
@@ -108,7 +130,8 @@ HIDE_POST = HIDE_CHANNEL | {
     "message deleted": lambda s, id: s.app.call(
         "delete_message", ANN, channel_id=id, message_id=id
     ),
-    "retention": expire,
+    "retention": lambda s, _: expire(s),
+    "guild deleted": lambda s, _: s.app.call("delete_guild", ANN, guild_id=GUILD),
 }
 
 
@@ -284,3 +307,133 @@ async def test_pages_cover_everything(app, site, monkeypatch, is_forum):
     last = await site.page(ids[0], first.next_after)
     assert [reply.text for reply in first.replies + last.replies] == [*"abc"]
     assert last.next_after is None
+
+
+async def test_sitemaps_reach_the_oldest_announcement(app, news, monkeypatch):
+    monkeypatch.setattr(reads, "POSTS_PER_SITEMAP", 1)
+    ids = []
+    for count in (11, 2):
+        for _ in range(count):
+            app.clock.seconds += 5
+            ids.insert(0, await send_message(app, BOB, "news"))
+        cursors, again = await asyncio.gather(*map(news.read, ["list_archive_sitemaps"] * 2))
+        assert cursors == again
+        assert [(await news.read("get_archive_sitemap", before=c))[0] for c in cursors] == ids
+
+
+async def test_pins_and_answered_posts_outlast_retention(app, site):
+    _, answered, with_pin, pinned = [await site.post() for _ in range(4)]
+    await app.call("update_channel", ANN, {"flags": 2}, channel_id=pinned)
+    for post in (answered, with_pin, pinned):
+        await send_message(app, ANN, "old", post)
+    id = await send_message(app, ANN, "pin", with_pin)
+    await app.call("create_pin", ANN, channel_id=with_pin, message_id=id)
+    await expire(site)
+    await send_message(app, ANN, "new", answered)
+    for _ in ("before the job", "after it"):
+        posts = await site.read("get_archive_sitemap")
+        assert [await site.replies(post) for post in posts] == [["old"], ["pin"], ["new"]]
+        await run_for(app, 0)
+
+
+async def test_an_expired_file_goes_before_its_message(app, site):
+    post = await site.post(uploads=[await uploaded_file(app)])
+    (file,) = (await site.page(post)).post.first.files
+    await expire(site, "file_days")
+    assert (await site.page(post)).post.first.files == []
+    assert not await site.read("get_archive_file", post_id=post, message_id=post, file_id=file.id)
+
+
+async def test_a_ban_hides_messages_while_their_deletion_runs(app, site, monkeypatch):
+    earlier, done = await site.post(), asyncio.Event()
+    await site.post()
+    monkeypatch.setattr(bans, "_run_sweeps", lambda *_: done.wait())
+    body = {"delete_message_seconds": 30}
+    await app.call("ban_user_from_guild", ANN, body, guild_id=GUILD, user_id=BOB)
+    shown = await site.read("get_archive_sitemap")
+    done.set()
+    assert shown == [earlier]
+
+
+@pytest.mark.parametrize("step", ["release", "erase"])
+async def test_an_imported_message_needs_a_current_claim_and_an_opt_in(app, news, step):
+    imported = await ImportedGuild.open(app)
+    await imported.write(EVE)
+    assert await news.texts() == []
+    await imported.steer("assign", BOB)
+    assert (await imported.writers(), await news.texts()) == (["bob"], [])
+    await news.choose(BOB, "all")
+    assert await news.texts() == ["old"]
+    await imported.steer(step)
+    assert await news.texts() == []
+
+
+async def test_copies_are_not_published(app, news):
+    source = await app.call("get_channel", ANN, channel_id=TEXT)
+    clone = await app.call("create_guild_channel", ANN, source, guild_id=GUILD)
+    assert "archive" in source.keys() - clone.keys()
+    code = (await app.call("create_guild_template", ANN, {"name": "Club"}, guild_id=GUILD))["code"]
+    await app.call("create_guild_from_template", BOB, {"name": "Club"}, code=code)
+    assert await news.read("list_archive_guilds") == [GUILD]
+    await news.edit(type=0)
+    await app.call("follow_channel", ANN, {"webhook_channel_id": TEXT}, channel_id=int(clone["id"]))
+    await news.edit(type=5)
+    id = await send_message(app, ANN, "secret", int(clone["id"]))
+    await app.call("crosspost_message", ANN, channel_id=int(clone["id"]), message_id=id)
+    await app.run_job(crossposts.step)
+    assert (await app.call("list_messages", ANN, channel_id=TEXT))[0]["content"] == "secret"
+    assert await news.texts() == []
+
+
+async def test_a_message_sent_without_the_notice_stays_hidden_after_an_undo(app, site):
+    post = await site.post()
+    for text, consent in (("shown", True), ("hidden", False)):
+        body = {"content": text, "archive_consent": consent}
+        id = int((await app.call("create_message", BOB, body, channel_id=post))["id"])
+        await set_mod_permissions(app, P.MANAGE_MESSAGES)
+        await app.call("delete_message", CAT, channel_id=post, message_id=id)
+    await undo(app, user_id=str(CAT))
+    assert (await site.replies(post), (await site.page(post)).hidden) == (["shown"], 1)
+
+
+async def test_a_title_follows_the_choice_of_whoever_changed_it(app, site):
+    post = await site.post()
+    await app.call("update_channel", ANN, {"name": "Renamed"}, channel_id=post)
+    assert (await site.page(post)).post.title == "Renamed"
+    await site.choose(ANN, "none")
+    assert (await site.page(post)).post.title == "Question"
+
+
+@pytest.mark.parametrize("change", ["operator", "private", "undo"])
+async def test_the_invite_ends_with_the_archive(app, site, change):
+    await set_mod_permissions(app, P.ADMINISTRATOR)
+    await site.publish(CAT, invite=True)
+    code = (await site.read("list_archive_posts")).channel.invite_code
+    await app.call("invite_resolve", BOB, code=code)
+    await (undo(app, user_id=str(CAT)) if change == "undo" else HIDE_CHANNEL[change](site, 0))
+    app.take_events()
+    await app.expect_error(UNKNOWN_INVITE, "invite_resolve", BOB, code=code)
+
+
+async def test_a_suppressed_embed_hides_its_image(app, news):
+    body = {"content": "Look", "embeds": [{"image": {"url": "attachment://a.png"}}]}
+    uploads = [await uploaded_file(app, filename="a.png", data=still())]
+    id = int((await app.call("create_message", BOB, body, channel_id=TEXT, uploads=uploads))["id"])
+    (file,) = (await news.page(id)).post.first.files
+    edit = {"flags": MessageFlag.SUPPRESS_EMBEDS}
+    await app.call("update_message", ANN, edit, channel_id=TEXT, message_id=id)
+    assert (await news.page(id)).post.first.files == []
+    assert not await news.read("get_archive_file", post_id=id, message_id=id, file_id=file.id)
+
+
+def test_an_imported_link_preview_is_not_the_authors_text():
+    embeds = b'[{"type": "rich", "description": "A tweet"}]'
+    message = Message(id=1, channel_id=2, author_id=3, type=0, content="Look", embeds=embeds)
+    assert own_text(message) == "Look"
+
+
+@pytest.mark.parametrize("origin", ["https://chat.example", "chat.example", ""])
+@pytest.mark.parametrize("query", ["ex=1&amp;is=2&amp;hm=ab", "utm_source=a.b&ex=1&is=2&hm=ab&"])
+def test_no_form_of_a_link_keeps_its_signature(origin, query):
+    url = f"{origin}/cdn/attachments/1/2/a.png"
+    assert redact(f"__{url}?{query}__.") == f"__{url}__."

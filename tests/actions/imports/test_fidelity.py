@@ -7,6 +7,7 @@ import pytest
 
 from hearth.actions.imports import ledger
 from hearth.actions.imports.claims.reassign_messages import sweep_all
+from hearth.actions.messages.render import decode_messages
 from hearth.core.imports.foreign import (
     ForeignAttachment,
     ForeignEmoji,
@@ -138,6 +139,33 @@ async def test_details_survive_an_import_and_an_export(move: ImportEnv, tmp_path
     assert await move.runtime.metadata.asset(f"emojis/{emoji_id}") is not None
     guild = await move.app.call("get_guild", move.owner, guild_id=OLD)
     assert guild["explicit_content_filter"] == 2
+
+
+@single_process
+async def test_an_export_carries_no_consent_to_publish(move: ImportEnv, tmp_path: Path) -> None:
+    async def state() -> tuple[list[int], str, bool | None]:
+        (newest,) = decode_messages(await move.runtime.log.page(NEWS, 1))
+        return await move.runtime.metadata.publishing_guild_ids(), newest.content, newest.public
+
+    async def open_export(wish: SourceSpec) -> ImportSource:
+        return HearthExportSource(ImportArchive(Path(wish.path)))
+
+    await run_import(move)
+    call, settings = move.app.call, move.runtime.settings
+    settings.data, settings.public_archive = tmp_path, True
+    everyone = {"id": OLD, "allow": P.VIEW_CHANNEL | P.READ_MESSAGE_HISTORY}
+    edit = {"type": 5, "permission_overwrites": [everyone]}
+    await call("update_channel", move.owner, edit, channel_id=NEWS)
+    await call("set_channel_archive", move.owner, {"published": True}, channel_id=NEWS)
+    await call("create_message", move.owner, {"content": "Hi"}, channel_id=NEWS)
+    assert await state() == ([OLD], "Hi", True)
+    move.app.clock.seconds += 3600
+    path = (await run_admin(move.app, "export_guild", guild=str(OLD)))["path"]
+    await call("delete_guild", move.owner, guild_id=OLD)
+    await move.rested()
+    move.runtime.imports.open_source = open_export
+    await move.whole(kind="hearth", path=path)
+    assert await state() == ([], "Hi", None)
 
 
 async def test_denials_come_with_a_claim_and_grants_with_the_roles(move: ImportEnv) -> None:

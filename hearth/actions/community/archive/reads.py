@@ -1,8 +1,11 @@
 """The reads behind the public archive's pages. A cursor of 0 means the first page."""
 
+import time
+
 from hearth.actions.community.archive.scope import ArchiveScope
+from hearth.actions.messages.consumers.journal import throttle_since
 from hearth.actions.messages.render import decode_messages
-from hearth.core.community.archive.rules import public_channel, redact
+from hearth.core.community.archive.rules import own_files, public_channel, redact
 from hearth.core.community.archive.views import ArchiveChannel, ArchivePostList, ArchivePostPage
 from hearth.core.errors import UNKNOWN_CHANNEL, ApiError
 from hearth.core.guilds.channels import FORUM_TYPES, Channel
@@ -11,7 +14,6 @@ from hearth.core.ids import MAX_ID
 from hearth.core.messages.files.attachments import Attachment
 from hearth.core.messages.models import USER_MESSAGE_TYPES, Message
 from hearth.core.operations import operation
-from hearth.core.text.message_parts import visible_files
 from hearth.runtime.moderation.paused import is_invite_paused
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import GuildLeaderScope, SystemScope
@@ -21,8 +23,8 @@ POSTS_PER_PAGE, REPLIES_PER_PAGE, POSTS_PER_SITEMAP = 25, 50, 500
 POST_SCAN_SIZE = 100
 """How many posts are examined to fill a page. This bounds the work if most are hidden."""
 
-ANNOUNCEMENT_SITEMAPS = 10
-"""The log can't skip ahead, so crawlers reach older announcements only through page links."""
+CURSOR_TTL_S = 86_400
+"""How long sitemap cursors are reused. An undo or import can add announcements between them."""
 
 
 @operation(name="list_archive_guilds", any_leader=True)
@@ -89,7 +91,7 @@ async def get_archive_file(
     threads = await scope.runtime.metadata.archive_threads(scope.channel.id, [post_id])
     reply = decode_messages(await scope.runtime.log.fetch([(id, message_id) for id in threads]))
     for message in await _require_post(scope, post_id, reply, has_thread=bool(threads)):
-        for file in visible_files(message):
+        for file in own_files(message):
             if (message.id, file.id) == (message_id, file_id):
                 return file
     raise ApiError(UNKNOWN_CHANNEL)
@@ -98,15 +100,22 @@ async def get_archive_file(
 @operation(name="list_archive_sitemaps")
 async def list_archive_sitemaps(scope: ArchiveScope) -> list[int]:
     """Return the cursors of a channel's sitemaps. The first two can overlap."""
-    runtime, channel_id, cursors = scope.runtime, scope.channel.id, [0]
+    runtime, channel_id, limit = scope.runtime, scope.channel.id, POSTS_PER_SITEMAP
     if scope.is_forum:
-        return cursors + await runtime.metadata.post_cursors(channel_id, POSTS_PER_SITEMAP)
-    for _ in range(ANNOUNCEMENT_SITEMAPS - 1):
-        page = await runtime.log.page(channel_id, POSTS_PER_SITEMAP + 1, before=cursors[-1] or None)
-        if not page[POSTS_PER_SITEMAP:]:
-            break
-        cursors += [last.id for last in decode_messages([page[-2]])]
-    return cursors
+        return [0, *await runtime.metadata.post_cursors(channel_id, limit)]
+    # The log can't skip ahead, so all requests continue one scan from the oldest announcement.
+    cache, now = runtime.messages.sitemap_cursors, runtime.clock.now()
+    if channel_id not in cache or cache[channel_id][0] < now:
+        cache[channel_id] = now + CURSOR_TTL_S, [1]
+    cursors = cache[channel_id][1]
+    while True:
+        start, started_at = cursors[-1], time.monotonic()
+        page = await runtime.log.page(channel_id, limit + 1, after=start - 1)
+        if len(page) <= limit or not (newest := decode_messages(page[:1])):
+            return [0, *reversed(cursors[1:])]
+        if start == cursors[-1]:
+            cursors.append(newest[0].id)
+        await throttle_since(started_at)
 
 
 @operation(name="get_archive_sitemap")
@@ -140,7 +149,7 @@ async def _require_post(
     key = post_id if scope.is_forum and has_thread else scope.channel.id, post_id
     first = decode_messages(await scope.runtime.log.fetch([key]))
     public = await scope.filter_public([*first, *replies])
-    if not first or public[:1] != first:
+    if not public or (public[0].channel_id, public[0].id) != key:
         raise ApiError(UNKNOWN_CHANNEL)
     return public
 

@@ -2,12 +2,12 @@
 
 from collections.abc import Mapping, Sequence
 
+from hearth.actions.community.archive.pending_deletions import drop_expired, drop_swept
 from hearth.core.community.archive import rules
 from hearth.core.community.archive.views import ArchiveMessage, ArchivePost
 from hearth.core.errors import UNAUTHORIZED, UNKNOWN_CHANNEL, ApiError
 from hearth.core.guilds.channels import FORUM_TYPES, Channel
 from hearth.core.messages.models import Message, display_author
-from hearth.core.text.message_parts import visible_files
 from hearth.runtime.scopes import ChannelScope, Params
 
 
@@ -40,7 +40,8 @@ class ArchiveScope(ChannelScope):
             webhook = self.snapshot.webhooks.get(id)
             if not (webhook and await self.runtime.sanctions.is_suspended(webhook.user_id or 0)):
                 choices[id] = "app"
-        return [item for item in messages if rules.is_public_message(self.channel, item, choices)]
+        public = [item for item in messages if rules.is_public_message(self.channel, item, choices)]
+        return await drop_expired(self, await drop_swept(self, public))
 
     async def render_messages(self, public: Sequence[Message]) -> list[ArchiveMessage]:
         """Render a page of public messages. Mentions name only its authors and public channels."""
@@ -66,7 +67,7 @@ class ArchiveScope(ChannelScope):
                     is_bot=author.bot,
                     text=rules.redact(text, names),
                     names=names,
-                    files=[*visible_files(message)],
+                    files=rules.own_files(message),
                     edited_at_ms=message.edited_at_ms,
                     reply_to=reply_to if reply_to in message_ids else None,
                 )

@@ -36,6 +36,7 @@ from hearth.core.guilds.events import (
     GuildRoleDelete,
     GuildRoleUpdate,
     GuildUpdate,
+    InviteDelete,
 )
 from hearth.core.guilds.members import Hold, Member
 from hearth.core.guilds.roles import Role
@@ -121,6 +122,7 @@ class UndoCommit(Struct):
         self._add_rules()
         await self._add_members()
         await self._add_channels()
+        await self._revoke_archive_invites()
         threads = self._add_threads()
         self._restore_raid_notice()
         for _, guild in draft.guild.accepted_changes():
@@ -270,6 +272,15 @@ class UndoCommit(Struct):
             for id in restored:
                 active = ThreadFilter(parent_id=id, archived=False)
                 self._add_active_threads(await scope.runtime.metadata.find_threads(active, MAX_ID))
+
+    async def _revoke_archive_invites(self) -> None:
+        draft = self.draft
+        for old, _ in (*draft.channels.accepted_changes(), *draft.deleted.accepted_changes()):
+            new = old and draft.channel(old.id)
+            code = old and new and old.archive_invite != new.archive_invite and old.archive_invite
+            if code and (invite := await self.scope.runtime.metadata.invite(code)):
+                self.delete.append(invite)
+                self.events.append(InviteDelete(invite))
 
     def _add_threads(self) -> list[Channel]:
         """Add the restored threads, and return them. Those of a deleted channel stay hidden."""

@@ -6,11 +6,12 @@ from collections.abc import Container, Mapping
 from hearth.core.guilds.channels import FORUM_TYPES, Channel, ChannelType
 from hearth.core.guilds.models import Snapshot
 from hearth.core.guilds.public_access import is_open_to_everyone
-from hearth.core.messages.embeds import decode_embeds
-from hearth.core.messages.files.cdn_urls import SIGNED_URL
+from hearth.core.messages.embeds import decode_embeds, embedded_files
+from hearth.core.messages.files.attachments import Attachment
 from hearth.core.messages.models import USER_MESSAGE_TYPES, Message, MessageFlag
 from hearth.core.permissions import P
 from hearth.core.text.markdown import outside_spoilers, parse, visible_text
+from hearth.core.text.message_parts import visible_files
 from hearth.core.text.unicode import ellipsize
 
 ARCHIVE_FIELDS = ("published", "publish_apps", "archive_invite")
@@ -22,6 +23,7 @@ _PUBLISHABLE_TYPES = FORUM_TYPES | {ChannelType.GUILD_ANNOUNCEMENT}
 _ADULT_GUILD_LEVELS = (1, 3)
 _HIDDEN_FLAGS = MessageFlag.IS_CROSSPOST | MessageFlag.HAS_SNAPSHOT | MessageFlag.LOADING
 _MESSAGE_COMMAND = 3
+_FILE_QUERY = re.compile(r"(/attachments/\d+/\d+/[^\s/?#]+)\?[\w=&;%.+-]*[A-Za-z0-9&]", re.ASCII)
 _MENTION = re.compile(r"<(@[!&]?|#)([0-9]{1,20})>")
 
 
@@ -73,13 +75,24 @@ def own_text(message: Message) -> str:
     parts: list[object] = [message.text, *(f":{sticker.name}:" for sticker in message.stickers)]
     if poll := message.poll:
         parts += [poll.question, *(f"- {answer.text}" for answer in poll.answers)]
-    if message.embeds and not message.flags & MessageFlag.SUPPRESS_EMBEDS:
+    if message.embeds and _shows_embeds(message):
         for embed in decode_embeds(message.embeds):
             if embed.type == "rich":
                 fields = (f"**{field.name}**\n{field.value}" for field in embed.fields or ())
                 parts += [embed.title and f"**{embed.title}**", embed.description]
                 parts += [*fields, embed.url]
     return "\n".join(str(part) for part in parts if part)
+
+
+def own_files(message: Message) -> list[Attachment]:
+    """Return the author's files, except those of hidden embeds."""
+    hidden = () if _shows_embeds(message) else embedded_files(message.embeds, message.attachments)
+    return [file for file in visible_files(message) if file not in hidden]
+
+
+def _shows_embeds(message: Message) -> bool:
+    # Imported link previews can be rich embeds too, and imports are never written in public.
+    return bool(message.public) and not message.flags & MessageFlag.SUPPRESS_EMBEDS
 
 
 def mentioned_ids(text: str) -> set[int]:
@@ -89,7 +102,7 @@ def mentioned_ids(text: str) -> set[int]:
 
 def redact(text: str, named: Container[int] = ()) -> str:
     """Remove the IDs of other mentions than `named`, and the signatures that unlock files."""
-    text = SIGNED_URL.sub(lambda match: match[0].partition("?")[0], text)
+    text = _FILE_QUERY.sub(r"\1", text)
     return _MENTION.sub(
         lambda match: match[0] if int(match[2]) in named else f"<{match[1]}0>", text
     )

@@ -7,7 +7,7 @@ export const archive = texts("archive", {
   publishHint:
     "Anyone can read new messages, and search engines can list them. Members can opt out. Earlier messages need their author's consent.",
   invite: "Let readers join",
-  inviteHint: "The Join button gets a permanent invite to this community.",
+  inviteHint: "The Join button gets a permanent invite. Anyone can use it to sign up, even on an invite-only server.",
   apps: "Include bots and webhooks",
   appsHint: "Publishes their new messages. Leave this off if they relay other people, who can't opt out.",
   saved: "Public archive updated",

@@ -106,7 +106,7 @@ export const community = texts("community", {
     by: "by {name}",
     used: { one: "used {count} time", other: "used {count} times" },
     unused: "not used yet",
-    paused: "paused: its creator was restricted or removed",
+    paused: "paused: its creator was restricted or removed, or its public archive is off",
     usedOf: { one: "{used} of {count} use", other: "{used} of {count} uses" },
     until: "expires {date}",
     copy: "Copy link",

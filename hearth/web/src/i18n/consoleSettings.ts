@@ -30,7 +30,7 @@ export const consoleSettings = texts("consoleSettings", {
     "server.terms_url": { label: "Terms of use URL" },
     "server.legal_notice_url": { label: "Legal notice URL" },
     "registration.mode": { label: "Registration", options: { open: "Anyone can register", invite: "Invite only", closed: "Closed (operators create accounts)" } },
-    "archive.enabled": { label: "Allow public archives", hint: "Communities can publish forums and announcement channels for search engines and readers without an account." },
+    "archive.enabled": { label: "Allow public archives", hint: "Communities can publish forums and announcement channels for search engines and readers without an account. Their Join buttons let anyone sign up, unless registration is closed." },
     "communities.creators": { label: "Who can create communities", hint: "A community's owner can invite new people to this server.", options: { everyone: "Everyone", operators: "Operators" } },
     "discovery.enabled": { label: "Allow communities in Discover", hint: "Everyone with an account can find and join a listed community." },
     "moderation.keep_deleted_hours": { label: "Retention of deleted content (hours)", hint: "How long moderators can restore deleted content. Lowering it also purges older deletions, after a day." },

@@ -46,7 +46,7 @@ test("buttons mark a message as read, and reply to it", async () => {
   await click(PATH, { action: "reply" });
   expect(log).toEqual([
     "closed", ["/api/v10/channels/2/messages/3/ack", "secret", { token: null }],
-    "closed", ["/api/v10/channels/2/messages", "secret", { content: "on my way", message_reference: { message_id: "3", fail_if_not_exists: false } }],
+    "closed", ["/api/v10/channels/2/messages", "secret", { content: "on my way", message_reference: { message_id: "3", fail_if_not_exists: false }, archive_consent: false }],
     "closed", [0, { open: PATH, reply: true }], [0, "focus"],
   ]);
 });

@@ -87,7 +87,7 @@ export async function clicked(scope: Scope, event: ClickEvent): Promise<void> {
   if (about && action === "read") return tell(scope, notification, `/channels/${about.channel}/messages/${about.message}/ack`, { token: null });
   if (about && reply?.trim()) {
     const message_reference = { message_id: about.message, fail_if_not_exists: false };
-    return tell(scope, notification, `/channels/${about.channel}/messages`, { content: reply, message_reference });
+    return tell(scope, notification, `/channels/${about.channel}/messages`, { content: reply, message_reference, archive_consent: false });
   }
   await open(scope, path, action === "reply");
 }
