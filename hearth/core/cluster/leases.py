@@ -88,7 +88,8 @@ class LeaseTable(Struct, frozen=True):
             if id in holders and lease.generation.serves(node)
         }
         visible = tuple(id if id in leaders else 0 for id in assignment.holders)
-        return PartitionMap(assignment.version, leaders, visible, assignment.epochs)
+        live = frozenset(id for id, each in self.leases.items() if each.state < LeaseState.REVOKED)
+        return PartitionMap(assignment.version, leaders, visible, assignment.epochs, live - holders)
 
 
 def initial_state(leases: Iterable[Lease], generation: Generation) -> LeaseState | None:

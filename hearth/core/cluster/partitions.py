@@ -42,6 +42,8 @@ class PartitionMap(Struct, frozen=True):
     holders: tuple[int, ...] = (0,) * PARTITIONS
     """The leader's ID by partition, or 0 while it has none."""
     epochs: tuple[int, ...] = (0,) * PARTITIONS
+    unassigned: frozenset[int] = frozenset()
+    """The IDs of live leaders without partitions. One that is stopping still answers its calls."""
 
     def leader_of(self, partition: int) -> LeaseHolder | None:
         """Return the leader of a partition, if it has one."""

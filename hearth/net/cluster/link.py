@@ -14,6 +14,9 @@ from hearth.util.tasks import BackgroundTasks
 RETRY_DELAY_S = 0.1
 """The least time between two attempts to connect."""
 
+DRAIN_TIMEOUT_S = 10.0
+"""How long a leader that has released its last partition may take to answer."""
+
 Dialer = Callable[[LeaseHolder, RpcConnection], Awaitable[None]]
 
 
@@ -69,6 +72,12 @@ class LeaderLink:
             self._attempt.cancel()
         if self._connection is not None:
             self._connection.abort()
+
+    def drain(self) -> None:
+        """Send no more requests, and give those in flight time to finish."""
+        self._is_stopping = True
+        self._backlog.lift()
+        asyncio.get_running_loop().call_later(DRAIN_TIMEOUT_S, self.abort)
 
     async def _open(self) -> None:
         connection = RpcConnection(self._on_frame, lambda connection: None)

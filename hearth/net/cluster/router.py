@@ -253,7 +253,11 @@ class Router:
     def _update_links(self) -> None:
         leaders = self._map.leaders
         for holder_id in self.links.keys() - leaders.keys():
-            self.links.pop(holder_id).abort()
+            link = self.links.pop(holder_id)
+            if holder_id in self._map.unassigned:
+                link.drain()
+            else:
+                link.abort()
         for holder_id in leaders.keys() - self.links.keys():
             self.links[holder_id] = LeaderLink(
                 leaders[holder_id], self.identity, self._dial, self._render_metrics, self._tasks

@@ -5,10 +5,11 @@ from collections.abc import Awaitable
 
 import pytest
 
+from hearth.core.cluster.leases import Assignment, Generation, Lease, LeaseState, LeaseTable
 from hearth.core.cluster.partitions import partition_of
 from hearth.core.errors import ApiError
 from hearth.core.ports.broker import Topic
-from hearth.net.cluster import client
+from hearth.net.cluster import client, link
 from hearth.net.cluster.bus import publisher, subscriber
 from hearth.net.cluster.bus.records import (
     AGGREGATE,
@@ -18,7 +19,7 @@ from hearth.net.cluster.leader_discovery import ClusterView
 from hearth.net.gateway.protocol import RECONNECT
 from hearth.net.workers import backlog
 from hearth.runtime.handover import release_partitions
-from tests.support.harness import wait_until
+from tests.support.harness import WAIT_TIMEOUT_S, wait_until
 from tests.support.integration.bus import ClusterWorker, InProcessCluster
 from tests.support.integration.followers import id_of, messages, next_event
 from tests.support.integration.gateway import (
@@ -83,6 +84,42 @@ async def test_a_stopping_leader_fails_no_call(
     await cluster.fail_over()
     await crossing
     assert (await next_event(bob, "MESSAGE_CREATE"))["content"] == "one"
+
+
+@pytest.mark.parametrize("freezes", [False, True])
+async def test_a_call_crosses_the_release_of_its_leaders_last_partition(
+    cluster: InProcessCluster,
+    worker: ClusterWorker,
+    bob: MemoryClient,
+    monkeypatch: pytest.MonkeyPatch,
+    freezes: bool,
+) -> None:
+    monkeypatch.setattr(link, "DRAIN_TIMEOUT_S", 0 if freezes else WAIT_TIMEOUT_S)
+    old, arrived, resumed = cluster.leader, asyncio.Event(), asyncio.Event()
+    serve = old.service._serve
+
+    async def serve_late(*arguments):
+        arrived.set()
+        await resumed.wait()
+        return await serve(*arguments)
+
+    monkeypatch.setattr(old.service, "_serve", serve_late)
+    crossing = asyncio.create_task(worker.say("one"))
+    await wait_until(arrived.is_set)
+    await cluster.hand_over()
+    moved, generation = cluster.view.partitions, Generation(1, has_broker=True)
+    leases = {
+        id: Lease(holder, generation, LeaseState.LEAVING if id == old.id else LeaseState.READY, id)
+        for id, holder in moved.leaders.items()
+    }
+    table = LeaseTable(leases, Assignment(moved.version, moved.holders, moved.epochs))
+    worker.update(ClusterView(table.partition_map(generation)))
+    if freezes:
+        assert await status_of(crossing) == 503
+    else:
+        resumed.set()
+        await crossing
+        assert (await next_event(bob, "MESSAGE_CREATE"))["content"] == "one"
 
 
 async def test_a_read_on_a_replica_sees_earlier_writes(
