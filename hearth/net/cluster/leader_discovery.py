@@ -67,9 +67,16 @@ class Discovery:
         """Set with the first view."""
         self.hooks: list[Callable[[], None]] = []
         """Called after each new view."""
+        self._is_closed = False
+
+    def close(self) -> None:
+        """Ignore further views."""
+        self._is_closed = True
 
     def update(self, view: ClusterView) -> None:
         """Replace the view, and call the hooks."""
+        if self._is_closed:
+            return
         self.view = view
         self.has_view.set()
         for hook in self.hooks:

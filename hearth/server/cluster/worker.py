@@ -55,6 +55,7 @@ async def serve_node_worker(
         client = await _connect(stack, config, worker, discovery, on_waiting)
         # Writes run in the leaders, so this process needs only a subset of the log's methods.
         runtime = await open_worker_runtime(stack, config, client, cast(MessageLog, client.log))
+        stack.callback(discovery.close)  # Its hooks start tasks, which a closed runtime rejects.
         config = get_live_settings(runtime).config
         services = WorkerServices(config, worker, runtime, client)
         gateway = services.gateway

@@ -122,6 +122,17 @@ async def test_a_call_crosses_the_release_of_its_leaders_last_partition(
         assert (await next_event(bob, "MESSAGE_CREATE"))["content"] == "one"
 
 
+async def test_an_exiting_worker_ignores_a_new_leader(
+    cluster: InProcessCluster, worker: ClusterWorker
+) -> None:
+    changes = []
+    worker.client.router.leader_change_hooks.append(changes.append)
+    await cluster.hand_over()
+    worker.close()
+    await cluster.hand_over()
+    assert changes == [{partition_of(GUILD_ID)}]
+
+
 async def test_a_read_on_a_replica_sees_earlier_writes(
     cluster: InProcessCluster, worker: ClusterWorker, bob: MemoryClient
 ) -> None:
