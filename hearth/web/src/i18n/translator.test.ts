@@ -66,3 +66,13 @@ test("a German reader gets German refusals and dates", async () => {
   expect(fieldWords("UNLISTED", "Must be 5 or fewer saved messages.")).toBe("Höchstens 5");
   expect(longDate(Date.UTC(2026, 9, 15))).toContain("Oktober");
 });
+
+test.each([
+  ["ru", "16 декабря"],
+  ["pl", "16 grudnia"],
+])("the day after 'since' is grammatical in %s", async (language, expected) => {
+  vi.stubGlobal("navigator", { languages: [language] });
+  vi.resetModules();
+  const { sinceWhen } = await import("../core/time/time.ts");
+  expect(sinceWhen(new Date(2026, 11, 16).getTime(), new Date(2026, 11, 18).getTime())).toBe(expected);
+});

@@ -1,5 +1,5 @@
 // Times in the reader's language and time zone.
-import { locale } from "../../i18n/index.ts";
+import { language, locale } from "../../i18n/index.ts";
 import { markup } from "../../i18n/markup.ts";
 import { time as text } from "../../i18n/time.ts";
 
@@ -46,13 +46,14 @@ export function longDate(ms: number): string {
   return date.format(ms);
 }
 
-const weekday = dateFormat({ weekday: "long" });
+// Many languages inflect a weekday after "since", and Intl has only its basic form.
+const recentDay = dateFormat(/^(en|de|fr|pt)/.test(language) ? { weekday: "long" } : { day: "numeric", month: "long" });
 
 /** "14:02" for today, "Tuesday" for the last days, "27 November 2026" for earlier ones. */
 export function sinceWhen(ms: number, nowMs: number): string {
   const days = Math.round((dayOf(nowMs) - dayOf(ms)) / 86_400_000);
   if (days === 0) return clock.format(ms);
-  return days < 7 ? weekday.format(ms) : date.format(ms);
+  return days < 7 ? recentDay.format(ms) : date.format(ms);
 }
 
 const UNITS: [Intl.RelativeTimeFormatUnit, number][] = [
