@@ -46,6 +46,8 @@ async def test_a_user_chooses_the_language(
     await page.keyboard.press("Enter")
     await page.get_by_role("button", name="Chor öffnen").click()
     await expect(page.get_by_role("heading", name="Willkommen in #allgemein")).to_be_visible()
+    guild = await clients("ann").get(f"/guilds/{page.url.split('/')[-2]}")
+    assert guild.body["preferred_locale"] == "de"
     for name in ("Textkanäle", "Sprachkanäle"):
         await expect(page.get_by_role("button", name=name, exact=True)).to_be_visible()
     await page.set_viewport_size({"width": 1440, "height": 900})

@@ -2,9 +2,11 @@
 import { createSignal, For, type JSX, Show } from "solid-js";
 import { createMutable } from "solid-js/store";
 import { createCommunity } from "../../../actions/guilds/firstSteps.ts";
+import { commandLocale } from "../../../core/bots/commands.ts";
 import { CHANNEL_KINDS, channelsOf, entranceOf, type Named, ROLE_KINDS, starterForm } from "../../../core/guilds/starter.ts";
 import type { Id } from "../../../core/api/types.ts";
 import { common } from "../../../i18n/common.ts";
+import { locale } from "../../../i18n/index.ts";
 import { welcome as text } from "../../../i18n/starter.ts";
 import { guildList } from "../../../store/guilds/guilds.ts";
 import { places } from "../../../store/shell/prefs.ts";
@@ -35,7 +37,7 @@ export function Create(props: { settingUp: boolean; onCreated: (guildId: Id) => 
   const starter = () => starters[set()]!;
   const enterable = () => entranceOf(channelsOf(starter())) !== undefined;
   const { busy, error, send } = sending(async () => {
-    props.onCreated(await createCommunity({ name: name().trim(), icon: icon(), ...starterForm(starter(), text.categories) }));
+    props.onCreated(await createCommunity({ name: name().trim(), icon: icon(), preferred_locale: commandLocale([locale ?? "en-US"]), ...starterForm(starter(), text.categories) }));
   });
   const moving = () => <a href="/console/imports" onClick={follow}>{text.movingLink}</a>;
   return (
