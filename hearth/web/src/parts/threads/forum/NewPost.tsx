@@ -111,10 +111,12 @@ export function NewPost(props: { forum: Channel; title: Draft; onClose: () => vo
           </Button>
         </Show>
         <span class="grow" />
-        <Button onClick={props.onClose}>{common.cancel}</Button>
-        <Button type="submit" kind="primary" busy={busy()}>
-          {text.send}
-        </Button>
+        <div class={styles.row}>
+          <Button onClick={props.onClose}>{common.cancel}</Button>
+          <Button type="submit" kind="primary" busy={busy()}>
+            {text.send}
+          </Button>
+        </div>
       </div>
       <DropFiles channel={signedName(forum)} onFiles={(files) => add([...files])} />
     </form>
