@@ -1,7 +1,7 @@
-"""Write hearth/web/src/core/messages/emoji/data.json: emoji by group, with Discord's short names.
+"""Write the client's emoji tables: groups and Discord's short names, and keywords by language.
 
 The source is the npm package emojibase-data, unpacked into a folder. Run the script when the server
-learns new emoji (hearth/core/text/emoji.py):
+learns new emoji (hearth/core/text/emoji.py) or a new language:
 
     .venv/bin/python packaging/derive_emoji.py FOLDER
 """
@@ -14,6 +14,7 @@ from typing import Any
 from hearth.core.text.emoji import normalize_emoji
 
 TARGET = Path(__file__).resolve().parent.parent / "hearth/web/src/core/messages/emoji/data.json"
+CATALOGS = TARGET.parents[3] / "i18n/languages"
 
 GROUPS = {
     "smileys": 0,
@@ -33,7 +34,7 @@ STOP_WORDS = {"of", "the", "with", "and", "a", "in", "on"}
 
 
 def main() -> int:
-    """Write the table; return the exit status."""
+    """Write the tables; return the exit status."""
     if len(sys.argv) != 2:
         print(__doc__)
         return 2
@@ -51,7 +52,24 @@ def main() -> int:
         ]
     text = json.dumps(table, ensure_ascii=False, indent=1)
     TARGET.write_text(text + "\n")
+    known = {line.split()[0] for lines in table.values() for line in lines}
+    for catalog in CATALOGS.glob("*.json"):
+        source = english.with_name(catalog.stem.split("-")[0])
+        if source != english and source.exists():
+            text = json.dumps(_read_keywords(source, known), ensure_ascii=False, indent=1)
+            (TARGET.parent / "keywords" / catalog.name).write_text(text + "\n")
     return 0
+
+
+def _read_keywords(source: Path, known: set[str]) -> dict[str, str]:
+    """Return "label|word word" for each known emoji, in one language."""
+    keywords: dict[str, str] = {}
+    for emoji in json.loads((source / "compact.json").read_text()):
+        if (text := normalize_emoji(emoji["unicode"])) and text in known:
+            label = emoji["label"].lower().replace(":", "").split()
+            words = set(" ".join(emoji.get("tags", [])).split()) - set(label)
+            keywords[text] = f"{' '.join(label)}|{' '.join(sorted(words))}"
+    return keywords
 
 
 def _format_entry(emoji: dict[str, Any], names: str | list[str] | None) -> str | None:

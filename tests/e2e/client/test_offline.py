@@ -61,7 +61,7 @@ async def test_the_client_opens_without_a_server(server: Server, browser: Browse
     await page.reload()
     async with asyncio.timeout(30):
         await page.evaluate(RUSSIAN_WORKER)
-    assert await page.evaluate(CACHED_LANGUAGES) == ["ru", "translator"]
+    assert await page.evaluate(CACHED_LANGUAGES) == ["ru", "ru", "translator"]  # Texts and emoji
     await asyncio.to_thread(server.stop)
     for path in ("/", "/channels/@me", "/settings/appearance", "/voice-check"):
         assert await _status(page, server.url + path) == 200

@@ -10,7 +10,12 @@ export { table as emojiTable };
 
 /** Load the table of all emoji once. */
 export async function loadEmoji(): Promise<Table> {
-  return table() ?? setTable(await import("../../core/messages/emoji/index.ts"));
+  const loaded = table();
+  if (loaded) return loaded;
+  const module = await import("../../core/messages/emoji/index.ts");
+  // English names work without the keywords.
+  await module.loadKeywords().catch(() => null);
+  return setTable(module);
 }
 
 /** Return a text for display, with the names that bots and webhooks send as emoji. It updates once the table is loaded. */

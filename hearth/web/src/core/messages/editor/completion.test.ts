@@ -9,13 +9,25 @@ test.each([
   ["**#gen", "gen"],
   ["+:tad", "tad"],
   ["🎉:tad", "tad"],
+  ["это :огонь", "огонь"],
+  ["＠さくら", "さくら"],
   ["don`t @an", "an"],
 ])("%s suggests", (text, query) => expect(triggerAt(text, text.length)?.query).toBe(query));
 
-test.each(["me@an", "@ann ", "# Title", "C#", "10:30", ":p", "std::map", "`@an", "```\n#inc", "https://a.b/#gen"])(
-  "%s suggests nothing",
-  (text) => expect(triggerAt(text, text.length)).toBeUndefined(),
-);
+test.each([
+  "me@an",
+  "@ann ",
+  "# Title",
+  "C#",
+  "10:30",
+  ":p",
+  "std::map",
+  "Ответ:да",
+  "昼食:寿司",
+  "`@an",
+  "```\n#inc",
+  "https://a.b/#gen",
+])("%s suggests nothing", (text) => expect(triggerAt(text, text.length)).toBeUndefined());
 
 test.each([
   [":DD", "ddr", false],

@@ -14,8 +14,9 @@ export const MAX_SUGGESTIONS = 8;
 const Rank = { EXACT: 0, PREFIX: 1, WORD: 2, SUBSTRING: 3, NONE: 4 };
 
 export function triggerAt(text: string, caret: number): Trigger | undefined {
-  const before = text.slice(0, caret);
-  const emoji = /(?<=^|^\+|[\s(*_~|]|[^ -~]):[\w+-]{2,32}$/.exec(before);
+  // Japanese input methods type full-width sigils.
+  const before = text.slice(0, caret).replace(/[＠＃]/g, fold);
+  const emoji = /(?<=^|^\+|[\s(*_~|]|[^ -~]):[\w+-]{2,32}$|(?<!\S):[\p{L}_]{2,32}$/u.exec(before);
   const match = emoji ?? /[@#](?! )[^@#\n\ufffc]{0,32}(?<! )$/.exec(before);
   if (!match || codeAt(text, caret)) return undefined;
   // The added letter lets a bare sigil count.

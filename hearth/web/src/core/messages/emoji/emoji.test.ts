@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { emojiNamed, findEmoji, GROUPS, nameOf, takesTone, withTone } from "./index.ts";
 import { hasNames, namesToEmoji } from "./names.ts";
 
@@ -39,4 +39,17 @@ test("one person or hand takes a skin tone", () => {
   expect(["👋", "☝️", "🧑‍🚀", "👨‍👩‍👧", "🤼", "🔥"].map(takesTone)).toEqual([true, true, true, false, false, false]);
   expect(["👋", "☝️", "🧑‍🚀", "🔥"].map((text) => withTone(text, 5))).toEqual(["👋🏿", "☝🏿", "🧑🏿‍🚀", "🔥"]);
   expect([withTone("👋", 0), nameOf("👋🏿")]).toEqual(["👋", "wave"]);
+});
+
+test.each([
+  ["ru", { Огонь: "🔥", самолет: "✈️", "красное яблоко": "🍎", tada: "🎉" }],
+  ["ja", { 寿司: "🍣", ぴざ: "🍕", ケーキ: "🍰" }],
+  ["pl", { zolw: "🐢" }],
+  ["pt-BR", { foguete: "🚀" }],
+  ["tlh", { tada: "🎉" }],
+])("a search finds emoji in %s", async (language, expected) => {
+  vi.resetModules();
+  const table = await import("./index.ts");
+  await table.loadKeywords(language);
+  for (const [query, text] of Object.entries(expected)) expect(table.findEmoji(query, 4).map((one) => one.text), query).toContain(text);
 });

@@ -1,4 +1,6 @@
 // All emoji with their names, in the order of the picker. Loaded when the first name is needed.
+import { language } from "../../../i18n/index.ts";
+import { fold, UNSPACED } from "../../text/words.ts";
 import data from "./data.json" with { type: "json" };
 
 export interface Known {
@@ -7,6 +9,8 @@ export interface Known {
   names: string[];
   /** Other words that find it. */
   words: string[];
+  /** Its name in the reader's language, in the form of a query. */
+  label?: string;
 }
 
 export type GroupName = keyof typeof data;
@@ -23,6 +27,28 @@ const ALL = GROUPS.flatMap(([, list]) => list);
 const byName = new Map(ALL.flatMap((one) => one.names.map((name) => [name, one.text] as const)));
 
 const names = new Map(ALL.map((one) => [one.text, one.names[0] as string]));
+
+const KEYWORDS = import.meta.glob<{ default: Record<string, string> }>("./keywords/*.json");
+const UNSPACED_LETTER = new RegExp(`[${UNSPACED}]`, "u");
+
+/** Split a text into folded words. Katakana becomes hiragana, which an input method shows first. */
+function searchWords(text: string): string[] {
+  const folded = fold(text).replace(/[ァ-ヶ]/g, (kana) => String.fromCharCode(kana.charCodeAt(0) - 0x60));
+  return folded.split(/[\s_]+/).filter(Boolean);
+}
+
+/** Let searches match a language's keywords as well as the English ones. */
+export async function loadKeywords(tag = language): Promise<void> {
+  const keywords = (await KEYWORDS[`./keywords/${tag}.json`]?.())?.default;
+  if (!keywords) return;
+  for (const emoji of ALL) {
+    const [label = "", tags = ""] = keywords[emoji.text]?.split("|") ?? [];
+    const text = `${label} ${tags}`;
+    emoji.label = searchWords(label).join("_");
+    // The editor compares the original spelling.
+    emoji.words = [...new Set([...emoji.words, ...searchWords(text), ...text.split(" ")])];
+  }
+}
 
 /** Return the most common name of an emoji, or the emoji itself if it has none. */
 export function nameOf(text: string): string {
@@ -62,15 +88,18 @@ export function emojiNamed(name: string): string | undefined {
 /** Rank how well an emoji fits a search: lower is better, Infinity is no match. */
 export function rank(one: Known, query: string): number {
   if (one.names.includes(query)) return 0;
+  if (one.label === query) return 0.5;
   if (one.names[0]?.startsWith(query)) return 1;
   if (one.names.some((name) => name.startsWith(query))) return 2;
+  if (one.label?.startsWith(query)) return 2.5;
   if ([...one.names.flatMap((name) => name.split("_")), ...one.words].some((word) => word.startsWith(query))) return 3;
+  if (UNSPACED_LETTER.test(query) && one.words.some((word) => word.includes(query))) return 4;
   return one.names.some((name) => name.includes(query)) ? 4 : Infinity;
 }
 
 /** Return the emoji that fit a search, the best first: among equals, those with the shorter name. */
 export function findEmoji(query: string, most: number): Known[] {
-  const words = query.toLowerCase().split(/[\s_]+/).filter(Boolean);
+  const words = searchWords(query);
   const fit = (one: Known) => {
     const whole = rank(one, words.join("_"));
     return words.length > 1 ? Math.min(whole, 1 + Math.max(...words.map((word) => rank(one, word)))) : whole;
