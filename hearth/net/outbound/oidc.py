@@ -57,6 +57,9 @@ RETRY_DELAY_S, MAX_RETRY_DELAY_S = 0.25, 2.0
 USERINFO_TIMEOUT_S = 3.0
 """Timeout for fetching a user's names, which are optional for login."""
 
+IDLE_TOKEN_S = 75 * 60
+"""Only an outage leaves a refresh token unused for so long."""
+
 GOOGLE = "https://accounts.google.com"
 
 _ISSUER_ALIASES = {"accounts.google.com": GOOGLE}
@@ -102,6 +105,7 @@ class RefreshState(Struct, kw_only=True):
     token: str = ""
     rotates: bool = True
     expires_at_s: float | None = None
+    issued_at_s: float = 0.0
 
 
 class OidcClient:
@@ -207,16 +211,19 @@ class OidcClient:
     async def refresh(self, token: bytes, *, maybe_used: bool) -> SsoProfile | SsoRejection:
         """Use a refresh token, and return its user's current groups and next token."""
         state = msgspec.msgpack.decode(token, type=RefreshState)
-        is_stale = (
+        is_idle = self._clock.wall() > state.issued_at_s + IDLE_TOKEN_S
+        default = SsoRejection.IDLE if is_idle else SsoRejection.REVOKED
+        if (
             (maybe_used and state.rotates)
             or state.client_id != self._client_id
             or (state.expires_at_s is not None and state.expires_at_s < self._clock.wall())
-        )
+        ):
+            default = SsoRejection.UNCLEAR
         with self._track_health():
             # A retry after a lost response would use the token twice.
             form = {"grant_type": "refresh_token", "refresh_token": state.token}
             status, tokens = await self._post_grant(form, retry=False)
-            if rejection := classify_rejection(status, tokens, is_stale=is_stale):
+            if rejection := classify_rejection(status, tokens, default):
                 return rejection
             if status != 200 or "access_token" not in tokens:
                 text = f"The provider refreshed no token: {describe_token_error(status, tokens)}."
@@ -234,7 +241,7 @@ class OidcClient:
             redirect_uri=redirect_uri, state="", nonce="", verifier=random, began_s=0
         )
         status, response = await self.request_tokens(visit, random)
-        if classify_rejection(status, response, is_stale=True) is None:
+        if classify_rejection(status, response, SsoRejection.UNCLEAR) is None:
             text = f"The provider responds with {describe_token_error(status, response)}."
             raise SsoProviderError(text, classify_token_error(status, response))
 
@@ -245,6 +252,7 @@ class OidcClient:
         token, lifetime_s = tokens.get("refresh_token"), tokens.get("refresh_expires_in")
         token = token if token and isinstance(token, str) else state.token
         state = replace(state, token=token, rotates=token != state.token)
+        state.issued_at_s = self._clock.wall()
         if lifetime_s and isinstance(lifetime_s, int):
             state.expires_at_s = self._clock.wall() + lifetime_s - LEEWAY_S
         encoded = msgspec.msgpack.encode(state) if token and self.policy.recheck_s else None
@@ -279,8 +287,14 @@ class OidcClient:
     async def _read_id_token(
         self, token: str, visit: SsoAuthRequest | None
     ) -> tuple[IdTokenClaims, dict[str, Any]]:
-        # Keys are fetched for every token, so the provider can rotate them at any time.
-        claims, raw = await asyncio.to_thread(_verify_signature, token, await self.fetch_keys())
+        verified = None
+        if visit is None and self._keys:
+            with suppress(SsoProviderError):
+                verified = await asyncio.to_thread(_verify_signature, token, self._keys)
+        # Keys are fetched on every login, so the provider can revoke them at any time.
+        claims, raw = verified or await asyncio.to_thread(
+            _verify_signature, token, await self.fetch_keys()
+        )
         self._validate_claims(claims, visit, (await self.discover()).issuer)
         return claims, raw
 

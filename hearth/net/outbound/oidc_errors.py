@@ -59,16 +59,19 @@ def classify_token_error(status: int, response: Mapping[str, Any]) -> FailureKin
 
 
 def classify_rejection(
-    status: int, response: Mapping[str, Any], *, is_stale: bool
+    status: int, response: Mapping[str, Any], default: SsoRejection
 ) -> SsoRejection | None:
-    """Return what the response to a refresh token says about its user, if anything."""
+    """Return what the response to a refresh token says about its user, if anything.
+
+    `default` applies to an `invalid_grant` without a known cause.
+    """
     error, description = str(response.get("error")), str(response.get("error_description"))
     if error not in _ERRORS or classify_token_error(status, response) is not FailureKind.ITEM:
         return None
     if error != "invalid_grant":  # A disabled Keycloak realm responds with 403.
         return SsoRejection.UNCLEAR if status == 400 else None
     is_disabled = description.startswith(("User disabled", "AADSTS50057"))  # Keycloak, Entra
-    return SsoRejection.UNCLEAR if is_stale and not is_disabled else SsoRejection.REVOKED
+    return SsoRejection.REVOKED if is_disabled else default
 
 
 def describe_token_error(status: int, response: Mapping[str, Any]) -> str:

@@ -271,6 +271,17 @@ async def test_deleted_accounts_are_found_among_others(populated: SqlMetadataSto
     assert await populated.deleted_user_ids([ANN]) == await populated.deleted_user_ids([]) == set()
 
 
+async def test_users_are_listed_by_their_provider(populated: SqlMetadataStore) -> None:
+    issuer = entities.identity.issuer
+    await populated.commit([Account(user_id=ANN), replace(entities.ann, bot=False)], [])
+    assert await populated.linked_user_ids(issuer) == [ANN]
+    assert await populated.unlinked_user_ids(["other", issuer], 5) == []
+    assert await populated.unlinked_user_ids(["other"], 5) == [ANN]
+    await populated.commit([Account(user_id=ANN, operator=True, disabled=DELETED)], [])
+    assert await populated.linked_user_ids(issuer) == []
+    assert await populated.unlinked_user_ids(["other"], 5) == []
+
+
 async def test_deleting_a_user_deletes_their_records(populated: SqlMetadataStore) -> None:
     await populated.commit([replace(entities.guild, owner_id=BOB)], [entities.application])
     await populated.commit([], [entities.ann])

@@ -45,15 +45,22 @@ def roles_by_guild(grants: Iterable[str]) -> dict[int, set[int]]:
 
 
 async def sync_groups(
-    runtime: Runtime, policy: SsoPolicy, identity: SsoIdentity, groups: Collection[str]
+    runtime: Runtime,
+    policy: SsoPolicy,
+    identity: SsoIdentity,
+    groups: Collection[str],
+    *,
+    stay: bool = False,
 ) -> None:
     """Apply a user's groups. A guild that refuses, as after a ban, is tried again next time.
 
-    Only a new grant joins a guild, so that leaving and kicks last.
+    Only a new grant joins a guild, so that leaving and kicks last. `stay` postpones leaving.
     """
     user_id, mapped = identity.user_id, policy.grants_of(policy.groups)
     grants = policy.grants_of(groups)
-    others = [row for row in await runtime.metadata.identities(user_id) if row.id != identity.id]
+    providers = runtime.auth.sso_providers.values()
+    issuers = {item.issuer for item in providers if item.policy.groups} - {identity.issuer}
+    others = [row for row in await runtime.metadata.identities(user_id) if row.issuer in issuers]
     granted = roles_by_guild(grants.union(*(row.grants for row in others)))
     new = roles_by_guild(grants).keys() - roles_by_guild(identity.grants).keys()
     joined = await runtime.metadata.user_guild_ids(user_id)
@@ -65,13 +72,13 @@ async def sync_groups(
         earlier = {grant for grant in identity.grants if guild_id in roles_by_guild([grant])}
         try:
             await dispatch(runtime, OPERATIONS["sync_sso_member"], OPERATOR, params, body)
-            if earlier and str(guild_id) in mapped and guild_id not in granted:
+            if earlier and str(guild_id) in mapped and guild_id not in granted and not stay:
                 user = Principal(kind="user", user_id=user_id)
                 await dispatch(runtime, OPERATIONS["leave_guild"], user, {"guild_id": guild_id})
         except ApiError as error:
             logger.info("groups not applied user=%d guild=%d reason=%s", user_id, guild_id, error)
             grants = earlier | {item for item in grants if guild_id not in roles_by_guild([item])}
-    if grants != {*identity.grants}:
+    if grants != {*identity.grants} and not stay:
         after = replace(identity, grants=tuple(sorted(grants)))
         await change_identity(runtime, IdentityChange(identity, after))
 

@@ -8,7 +8,7 @@ from msgspec import UNSET, Meta, Struct, UnsetType
 from hearth.core.guilds.display_names import name_limits
 from hearth.core.ids import created_ms
 from hearth.core.serialization import timestamp
-from hearth.core.users.auth.models import ACTIVE, CurrentPassword, GlobalName, GuildCreators
+from hearth.core.users.auth.models import CurrentPassword, GlobalName, GuildCreators
 from hearth.core.users.models import LoginObject
 from hearth.core.wire_names import wire_name
 
@@ -66,11 +66,10 @@ class SsoIdentity(Struct, frozen=True, gc=False, kw_only=True):
 
 
 class IdentityChange(Struct):
-    """Replaces `before`, or any version. The account gets `state` if `locked` changes."""
+    """Replaces `before`, or any version. A change of `locked` suspends or restores the account."""
 
     before: SsoIdentity | None
     after: SsoIdentity
-    state: int = ACTIVE
 
 
 def base64url(data: bytes) -> str:

@@ -1,6 +1,6 @@
 """Interfaces for account queries and SSO providers."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from enum import Enum, auto
 from typing import Protocol
 
@@ -121,8 +121,12 @@ class LoginMethodStore(Protocol):
         """Return a user's accounts at providers, the oldest link first."""
         ...
 
-    async def active_identities(self, issuer: str) -> list[SsoIdentity]:
-        """Return a provider's links, except those of locked, suspended and deleted accounts."""
+    async def linked_user_ids(self, issuer: str) -> list[int]:
+        """Return a provider's users, except suspended and deleted ones."""
+        ...
+
+    async def unlinked_user_ids(self, issuers: Sequence[str], limit: int) -> list[int]:
+        """Return users with a session but no link to these issuers, except bots and operators."""
         ...
 
 
@@ -146,6 +150,8 @@ class SsoRejection(Enum):
     """Why a provider rejects a refresh token."""
 
     REVOKED = auto()
+    IDLE = auto()
+    """The token is revoked, or has expired without notice during an outage."""
     UNCLEAR = auto()
     """The token may just be outdated, so this says nothing about its user."""
 

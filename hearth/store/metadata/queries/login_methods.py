@@ -1,5 +1,7 @@
 """Passkeys and accounts at providers in SQL."""
 
+from collections.abc import Sequence
+
 from hearth.core.users.auth.login_methods import Passkey, SsoIdentity, UsedChallenge
 from hearth.core.users.auth.models import DELETED, SUSPENDED
 from hearth.store.metadata.base import BaseQueries
@@ -28,9 +30,18 @@ class LoginMethodQueries(BaseQueries):
     async def identities(self, user_id: int) -> list[SsoIdentity]:
         return await self._few(IDENTITIES, "WHERE user_id = ? ORDER BY id", user_id)
 
-    async def active_identities(self, issuer: str) -> list[SsoIdentity]:
-        clause = (
-            "WHERE issuer = ? AND locked = 0 AND NOT EXISTS (SELECT 1 FROM accounts a"
-            " WHERE a.user_id = identities.user_id AND a.disabled IN (?, ?))"
+    async def linked_user_ids(self, issuer: str) -> list[int]:
+        source = (
+            "FROM identities i WHERE issuer = ? AND NOT EXISTS"
+            " (SELECT 1 FROM accounts a WHERE a.user_id = i.user_id AND a.disabled IN (?, ?))"
         )
-        return await self._few(IDENTITIES, clause, issuer, SUSPENDED, DELETED)
+        return await self._ids("user_id", source, issuer, SUSPENDED, DELETED)
+
+    async def unlinked_user_ids(self, issuers: Sequence[str], limit: int) -> list[int]:
+        source = (
+            "FROM users u WHERE bot = 0 AND EXISTS (SELECT 1 FROM tokens WHERE user_id = u.id)"  # noqa: S608
+            " AND NOT EXISTS (SELECT 1 FROM accounts a WHERE user_id = u.id AND a.operator = 1)"
+            " AND NOT EXISTS (SELECT 1 FROM identities WHERE user_id = u.id"
+            f" AND issuer IN ({', '.join('?' * len(issuers))})) ORDER BY id LIMIT ?"
+        )
+        return await self._ids("id", source, *issuers, limit)

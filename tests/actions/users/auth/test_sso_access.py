@@ -9,11 +9,12 @@ from aiohttp import test_utils
 from yarl import URL
 
 from hearth import actions
+from hearth.actions.operator import sso_checks
 from hearth.actions.operator.sso_checks import recheck_identities
 from hearth.actions.users.auth.registration import create_one_time_link
 from hearth.config import load
-from hearth.core.errors import ACCOUNT_DISABLED, SSO_GROUP_REQUIRED, SSO_REQUIRED
-from hearth.runtime.oauth import is_active
+from hearth.core.errors import ACCOUNT_DISABLED, SSO_GROUP_REQUIRED, SSO_REQUIRED, ApiError
+from hearth.core.users.auth.login_methods import SsoIdentity
 from hearth.server.sso import create_sso_providers
 from tests.support.actions.accounts import (
     PASSWORD,
@@ -28,7 +29,13 @@ from tests.support.actions.accounts import (
 )
 from tests.support.actions.app import ANN, GUILD, MODS
 from tests.support.actions.console import ConsoleClient
+from tests.support.actions.digests import has_address, post
+from tests.support.actions.exports import export, folder
+from tests.support.actions.oauth import create_application, obtain_tokens, use_token
+from tests.support.actions.push import DeviceEnv
 from tests.support.services.directory import Directory
+
+__all__ = ["folder", "post"]
 
 LOGIN, HOUR_S = "login_with_sso", 3600
 MEMBER = {"groups": ["members"]}
@@ -73,6 +80,9 @@ class Club(Directory):
         await recheck_identities(self.app.coordinator)
         await asyncio.sleep(0)
         return await self.app.entry.tokens.authenticate(token) is not None
+
+    async def log_in_three(self, claims=MEMBER):
+        return [await self.log_in(name, claims) for name in ("dan", "eve", "fay")]
 
     @property
     def alert(self):
@@ -223,7 +233,7 @@ async def test_an_account_that_cannot_be_checked_has_a_grace_period(app, club, c
     assert await club.keeps(token, 2 * HOUR_S)
     club.failures = {}
     assert not await club.keeps(token)
-    assert not await is_active(app.leader, await user_id(app))
+    assert await app.leader.sanctions.is_suspended(await user_id(app))  # This pauses their bots.
     body = {"login": "dan", "password": PASSWORD, "undelete": True}
     await expect_error(app, SSO_REQUIRED, None, "login", body)
     token = await club.log_in()
@@ -240,17 +250,132 @@ async def test_two_coordinators_use_a_token_once(app, club):
 
 
 @one_process
-async def test_losing_everyone_at_once_counts_as_a_mistake(app, club):
-    tokens = [await club.log_in(name) for name in ("dan", "eve", "fay")]
+@pytest.mark.parametrize("how", ["deleted", "left"])
+async def test_losing_everyone_leaves_time_to_fix_a_mistake_but_not_an_hour(app, club, how):
+    token, *_ = await club.log_in_three()
     club.configure(required_group="membrs")
-    assert await club.keeps(tokens[0])
+    assert await club.keeps(token)
     assert "nearly all users" in club.alert
-    club.configure(required_group="members")
-    assert await club.keeps(tokens[0], 25 * HOUR_S)
+    club.configure(
+        required_group="members", groups=f'{{ members = ["{GUILD}"] }}', recheck_s="1800"
+    )
+    assert await club.keeps(token, 25 * HOUR_S)
     assert not club.alert
+    club.users = {name: {} for name in club.users if how == "left"}
+    assert await club.keeps(token, 1800)
+    wait_s = await recheck_identities(app.coordinator)
+    assert wait_s < 1800
+    assert not await club.keeps(token, wait_s)
+    assert GUILD in await app.leader.metadata.user_guild_ids(await user_id(app))
+
+
+@one_process
+async def test_losing_all_groups_takes_roles_before_memberships(app, club):
+    club.configure(groups=GROUPS)
+    token, *_ = await club.log_in_three({"groups": ["board"]})
+    club.users, dan = {name: {} for name in club.users}, await user_id(app)
+    for _ in range(3):
+        assert await club.keeps(token)
+    assert (await app.call("get_guild_member", ANN, guild_id=GUILD, user_id=dan))["roles"] == []
+    assert await club.keeps(token, 25 * HOUR_S)
+    assert not await app.leader.metadata.user_guild_ids(dan)
+
+
+@one_process
+async def test_tokens_that_expire_in_an_outage_log_nobody_out(app, club):
+    dan, eve, fay = await club.log_in_three()
+    del club.users["fay"]  # The other tokens survive this outage, so hers was revoked.
+    assert not await club.keeps(fay, 2 * HOUR_S)
     club.tokens.clear()
-    assert await club.keeps(tokens[0])
-    assert not await club.keeps(tokens[0], 25 * HOUR_S)
+    assert await club.keeps(dan, 2 * HOUR_S)
+    await club.confirm(dan, "proof")
+    assert await club.keeps(eve)
+    disabled = {"error": "invalid_grant", "error_description": "User disabled"}
+    club.failures = {"refresh_token": (400, disabled)}
+    assert not await club.keeps(eve)
+
+
+@one_process
+async def test_one_failed_lock_does_not_spare_the_others(app, club, monkeypatch):
+    tokens, original = (
+        [await club.log_in(name) for name in ("dan", "eve")],
+        sso_checks.set_account_state,
+    )
+
+    async def fail_once(*args, **kwargs):
+        monkeypatch.setattr(sso_checks, "set_account_state", original)
+        raise ApiError(ACCOUNT_DISABLED)
+
+    monkeypatch.setattr(sso_checks, "set_account_state", fail_once)
+    club.users = {}
+    assert await club.keeps(tokens[0]) != bool(await app.entry.tokens.authenticate(tokens[1]))
+
+
+@one_process
+async def test_a_slow_check_shortens_the_wait_and_then_alerts(app, club):
+    await club.log_in()
+
+    async def stall(_):
+        app.clock.seconds += delay_s
+
+    app.coordinator.auth.sso_providers["club"].require_available = stall
+    club.failures, delay_s = {"/keys": (404, "")}, 600  # The keys from the login suffice.
+    assert (await recheck_identities(app.coordinator), club.alert) == (pytest.approx(300), "")
+    delay_s = 2000
+    await recheck_identities(app.coordinator)
+    assert "more than an hour" in club.alert
+
+
+@one_process
+async def test_a_former_provider_grants_nothing(app, club):
+    club.configure(groups=GROUPS)
+    token, dan = await club.log_in(), await user_id(app)
+    old = SsoIdentity(id=1, user_id=dan, issuer="old", subject="d", grants=(f"{GUILD}/{MODS}",))
+    await app.leader.write([old])
+    assert await club.keeps(token)
+    assert (await app.call("get_guild_member", ANN, guild_id=GUILD, user_id=dan))["roles"] == []
+
+
+@one_process
+async def test_an_alert_names_users_whom_no_provider_can_remove(app, club):
+    token = await register(app, "dan")
+    await operate(app, "create_bot", {"username": "helper", "owner": "dan"})
+    app.leader.settings.sso_only = True
+    assert await club.keeps(token)
+    assert ": dan." in club.alert
+    await club.confirm(token, "link")
+    assert await club.keeps(token)
+    assert not club.alert
+
+
+@one_process
+async def test_a_lock_ends_pushes_emails_grants_and_bots(app, club, post):
+    token, dan, phones = await club.log_in(), await user_id(app), DeviceEnv(app)
+    await operate(app, "add_member", {"guild": str(GUILD), "user": "dan"})
+    bot = (await operate(app, "create_bot", {"username": "helper", "owner": "dan"})).token
+    await phones.add(dan)
+    await has_address(app.leader, dan, "dan")
+    await create_application(app)
+    grant = await obtain_tokens(app, dan, "identify")
+    for has_access in True, False:
+        assert await club.keeps(token) is has_access
+        await post.say(ANN, f"<@{dan}>")
+        assert bool(await phones.new(60)) is has_access
+        assert bool(await post.later(70)) is has_access
+        assert await use_token(app, grant) is has_access
+        assert bool(await app.entry.tokens.authenticate(bot)) is has_access
+        club.users["dan"] = {}
+
+
+@one_process
+async def test_the_refresh_token_is_deleted_and_never_exported(app, club, folder):
+    await club.log_in()
+    dan = await user_id(app)
+    exported = str(await export(app, dan))
+    assert club.issuer in exported
+    assert "refresh_token" not in exported
+    await operate(app, "delete_user", {"user": "dan"})
+    assert not await app.leader.metadata.identities(dan)
 
 
 @one_process

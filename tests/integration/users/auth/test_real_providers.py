@@ -10,6 +10,7 @@ from yarl import URL
 from hearth.commands.doctor.sso import check_sso
 from hearth.config import load
 from hearth.core.errors import SSO_GROUP_REQUIRED, SSO_REQUIRED
+from tests.support.cli import hearth as run_hearth
 from tests.support.harness import PASSWORD, Client, Server, reserve_port
 from tests.support.services.keycloak import TIMEOUT_S, run_keycloak
 
@@ -146,7 +147,7 @@ async def test_another_hearth_decides_who_has_access(tmp_path: Path) -> None:
         ]
         env = settings(issuer=home.url, client_id=id, client_secret=secret)
         away = Server(tmp_path / "away", port=port, **env).start()
-        stack.callback(away.stop)
+        stack.callback(lambda: away.process and away.stop())
         dan = Client(away, 0, "", name="dan")
         for client in ann, at_home, dan:
             stack.push_async_callback(client.close)
@@ -161,7 +162,17 @@ async def test_another_hearth_decides_who_has_access(tmp_path: Path) -> None:
             }
 
         assert await log_in(dan, visit) is None
+        backup, restored = tmp_path / "backup", Server(tmp_path / "restored", port=port, **env)
+        assert run_hearth("admin", "--data", away.data, "backup", backup).returncode == 0
         await asyncio.sleep(5)  # Two checks, which must log nobody out.
         assert (await dan.get("/users/@me")).status == 200
+
+        await dan.close()
+        away.stop()
+        assert run_hearth("admin", "--data", restored.data, "restore", backup).returncode == 0
+        stack.callback(restored.start().stop)
+        await asyncio.sleep(3)  # Nor must the backup's outdated refresh token.
+        assert (await dan.get("/users/@me")).status == 200
+        assert await log_in(dan, visit) is None
         home.admin_call("suspend_user", {"user": "dan"})
         await expect_logout(dan)
