@@ -88,7 +88,6 @@ class _ProviderCheck:
 
     async def run(self) -> str:
         """Check the provider's users. Return what the operator must fix, if anything."""
-        await self._validate_grants()
         pending = await self._runtime.metadata.linked_user_ids(self._provider.issuer)
         try:
             # An outage must neither leave tokens in doubt, nor end a grace period.
@@ -106,7 +105,9 @@ class _ProviderCheck:
         if self._runtime.clock.now() - self._started_at > MAX_RUN_S:
             self._problem = "They are so slow that removing a user can take more than an hour."
         await self._apply_losses()
-        return self._problem and f"Account checks with {self._provider.name} fail. {self._problem}"
+        name = self._provider.name
+        failure = self._problem and f"Account checks with {name} fail. {self._problem}"
+        return f"{failure} {await self._describe_unknown_ids()}".strip()
 
     async def _apply_losses(self) -> None:
         for identity in self._idle:
@@ -143,11 +144,16 @@ class _ProviderCheck:
         if after and groups is not None:
             await sync_groups(self._runtime, self._policy, after, groups, stay=stay)
 
-    async def _validate_grants(self) -> None:
+    async def _describe_unknown_ids(self) -> str:
+        unknown: list[str] = []
         for guild_id, roles in roles_by_guild(self._policy.grants_of(self._policy.groups)).items():
             snapshot = await self._runtime.load_membership(guild_id, ())
-            if unknown := roles - snapshot.roles.keys() if snapshot else {guild_id}:
-                self._problem = f"The setting groups has an unknown ID: {min(unknown)}."
+            if snapshot:
+                unknown += [f"{guild_id}/{id}" for id in roles - snapshot.roles.keys()]
+            else:
+                unknown.append(str(guild_id))
+        ids = ", ".join(sorted(unknown))
+        return ids and f"sso.{self._id}.groups has unknown IDs: {ids}. Correct them and restart."
 
     async def _drain(self, pending: list[int]) -> None:
         while pending and self._failures < OUTAGE_FAILURES:

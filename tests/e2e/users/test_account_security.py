@@ -181,7 +181,8 @@ async def test_a_server_with_only_single_sign_on(browser: Browser, tmp_path: Pat
 
         async def sign_up(name: str) -> None:
             await log_in_at_the_club(page, name)
-            await page.get_by_label("Username").fill(name)
+            await expect(page.get_by_text("ask the server operator for a reset")).to_be_visible()
+            await page.get_by_label("Username").fill(f"{name} Lee")
             await press(page, "Create account")
 
         await page.goto(server.admin_call("create_claim_link")["link"])
@@ -202,6 +203,23 @@ async def test_a_server_with_only_single_sign_on(browser: Browser, tmp_path: Pat
         await page.get_by_role("dialog").locator("[type=submit]").click()
         await expect(page).to_have_title(re.compile("Chess"))
 
+        await page.goto(f"{server.url}/console/people")
+        await expect(page.get_by_role("button", name="Invite an operator")).to_be_visible()
+        await expect(page.get_by_role("button", name="Create an account")).to_have_count(0)
+
+        # The chosen device survives the redirects, even after a proof with the wrong account.
+        server.admin_call("create_token", {"user": "dan.lee"})
+        await page.goto(f"{server.url}/settings/sessions")
+        await page.get_by_role("listitem").get_by_role("button", name="Log out").click()
+        await press(page, "Confirm with Club")
+        await log_in_at_the_club(page, "eve")
+        await press(page, "Back")
+        await press(page, "Confirm with Club")
+        await expect(page).to_have_url(re.compile("prompt=login"))
+        await log_in_at_the_club(page, "dan")
+        await page.locator("form [type=submit]").click()
+        await expect(page.get_by_text("Unknown device")).to_have_count(0)
+
         await page.goto(f"{server.url}/settings/security")
         await expect(page.get_by_text("Required by this server")).to_be_visible()
         await press(page, "Log out")
@@ -218,5 +236,8 @@ async def test_a_server_with_only_single_sign_on(browser: Browser, tmp_path: Pat
         server.create_user("fay")
         await page.goto(server.admin_call("create_reset_link", {"user": "fay"})["link"])
         await page.get_by_label("New password", exact=True).fill(PASSWORD)
+        await expect(page.get_by_text("The password only confirms changes")).to_be_visible()
         await press(page, "Save password")
-        await expect(page.get_by_role("dialog", name="Link Club")).to_be_visible()
+        dialog = page.get_by_role("dialog", name="Link Club")
+        await dialog.get_by_role("button", name="Continue").click()
+        await expect(dialog.get_by_label("Current password")).to_be_visible()

@@ -74,6 +74,11 @@ LOGIN_PURPOSE, SIGNUP_PURPOSE = "sso login", "sso newcomer"
 
 REFRESH_PURPOSE = "sso refresh token"
 
+_ASCII_LETTERS = str.maketrans(
+    {"æ": "ae", "œ": "oe", "ø": "o", "ł": "l", "đ": "d", "ð": "d", "þ": "th", "ı": "i"}  # noqa: RUF001
+)
+"""Latin letters that Unicode does not decompose."""
+
 
 class SsoFlowTicket(Struct, kw_only=True):
     """The state of a login flow, which the browser keeps."""
@@ -193,7 +198,7 @@ def _suggest_username(profile: SsoProfile) -> str:
     """Return a valid username like the one at the provider, or ""."""
     candidate = normalize(
         "NFKD", usernames.normalize_username(profile.username.partition("@")[0] or profile.name)
-    )
+    ).translate(_ASCII_LETTERS)
     name = re.sub(r"[^a-z0-9._]", "", re.sub(r"[\s.-]+", ".", candidate))[:32]
     return "" if usernames.username_problem(name) else name
 
@@ -207,10 +212,10 @@ async def start_my_sso(scope: HumanScope, body: MySsoStart) -> SsoStarted:
     purpose = tickets.session_purpose(scope, f"sso {body.purpose}")
     if body.purpose == "proof":
         return await _begin_flow(
-            scope.runtime, body.provider, purpose, max_age_s=tickets.PROOF_TTL_S
+            scope.runtime, body.provider, purpose, tickets.PROOF_TTL_S, force_login=body.force_login
         )
     await reauthenticate(scope, body.password or None)
-    return await _begin_flow(scope.runtime, body.provider, purpose)
+    return await _begin_flow(scope.runtime, body.provider, purpose, force_login=body.force_login)
 
 
 @operation("POST", "/users/@me/proofs/sso")

@@ -186,6 +186,7 @@ class MySsoStart(Struct, kw_only=True):
     provider: ProviderId
     purpose: Literal["link", "proof"]
     password: CurrentPassword | UnsetType | None = UNSET
+    force_login: bool = False
 
 
 class SsoStarted(Struct, gc=False, kw_only=True):

@@ -39,6 +39,11 @@ class SsoPolicy(Struct, frozen=True, kw_only=True):
             return None
         # A single group may come as a string, and Zitadel's roles are the keys of an object.
         listed = cast(list[Any], value) if isinstance(value, list | dict) else [value]
-        names = {str(item).removeprefix("/") for item in listed}  # Keycloak sends paths.
         known = filter(None, {self.required_group, *self.groups})
-        return tuple(sorted(group for group in known if group.removeprefix("/") in names))
+        return tuple(sorted(group for group in known if _is_member(listed, group)))
+
+
+def _is_member(listed: list[Any], group: str) -> bool:
+    """Return whether a claim lists a group. Keycloak sends paths, and omits their parents."""
+    name = group.removeprefix("/")
+    return any(str(item) == name or f"{item}/".startswith(f"/{name}/") for item in listed)

@@ -119,6 +119,7 @@ export const consolePeople = texts("consolePeople", {
     who: "By",
     when: "Time",
     command: "Command line",
+    sso: "Single sign-on",
     refused: "Failed",
     none: "No operator actions yet.",
   },

@@ -52,6 +52,7 @@ export const entry = texts("entry", {
   reset: {
     title: "Choose a new password",
     intro: "You'll be logged in here, and logged out on all other devices.",
+    ssoOnly: "This link logs you in once, and logs out your other devices. The password only confirms changes, because this server requires single sign-on.",
     action: "Save password",
   },
   second: {

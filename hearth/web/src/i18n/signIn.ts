@@ -17,6 +17,10 @@ export const signIn = texts("signIn", {
     createIntro: "You'll log in with {provider}, so you don't need a password.",
     unknown: "No account here yet",
     hasAccount: "Already have an account here? Log in to it, then link {provider} in Settings → Security.",
+    hasAccountSsoOnly: "Already have an account here? Don't create another. Link {provider} on a device where you're still logged in, or ask the server operator for a reset link.",
+    denied: "You don't have access",
+    deniedIntro: "Your {provider} account isn't in the group that can use this server. Ask the server operator, or go back and use another account.",
+    claimUnused: "You're logged in to your existing account. This link only makes new accounts operators.",
   },
   reminder: {
     confirm: "To stay logged in, confirm that you still have your {provider} account.",

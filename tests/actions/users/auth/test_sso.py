@@ -96,9 +96,9 @@ async def proof(app: AppHarness, idp: OidcProvider, token: str) -> str:
 async def test_the_first_log_in_creates_an_account(app: AppHarness, idp: OidcProvider) -> None:
     use(app, idp)
     await register(app, "dan")
-    idp.claims = {"preferred_username": "Dän Ray@example.org", "name": "Dan\nRay"}
+    idp.claims = {"preferred_username": "Dän Røy@example.org", "name": "Dan\nRay"}
     found = (await call_with_token(app, None, LOGIN, await back(app, idp, "dan")))["newcomer"]
-    assert (found["username"], found["global_name"]) == ("dan.ray", "Dan Ray")
+    assert (found["username"], found["global_name"]) == ("dan.roy", "Dan Ray")
     body = {"ticket": found["ticket"], "username": "dan"}
     assert await field_error(app, None, REGISTER, body) == "USERNAME_ALREADY_TAKEN"
     token = (await call_with_token(app, None, REGISTER, {**body, "username": "ray"}))["token"]

@@ -161,7 +161,7 @@ async def test_groups_grant_guilds_and_roles(app, club):
     own = int((await app.call("create_guild_role", ANN, guild_id=GUILD))["id"])
     await app.call("add_guild_member_role", ANN, role_id=own, **at)
     assert await roles_with("members") == {own}
-    assert "unknown ID" in club.alert
+    assert club.alert.startswith(f"sso.club.groups has unknown IDs: {GUILD}/7, 8.")
     assert await roles_with("members", "board") == {own, MODS}
     assert await roles_with() is None
     await app.call("ban_user_from_guild", ANN, **at)
@@ -385,6 +385,7 @@ async def test_groups_come_in_many_forms(app, club):
         ("https://a.example/groups", {"https://a.example/groups": "members"}),
         ("roles", {"roles": {"members": {"1": "club"}}}),
         ("groups", {"groups": ["/members"]}),
+        ("groups", {"groups": ["/members/Teams/First Team"]}),
     ):
         club.configure(required_group="members", groups_claim=claim)
         assert await club.keeps(token := await club.log_in(claims=claims))
@@ -395,7 +396,7 @@ async def test_groups_come_in_many_forms(app, club):
     assert await club.keeps(token)
     assert "too many groups" in club.alert
     assert await field_error(app, None, LOGIN, await club.callback("dan")) == "PROVIDER_FAILED"
-    for groups in "former members", ["/other/members"], True:
+    for groups in "former members", ["/other/members", "/members2", "members/former"], True:
         club.users["dan"] = {"groups": groups}
         await expect_error(app, SSO_GROUP_REQUIRED, None, LOGIN, await club.callback("dan"))
 

@@ -160,14 +160,15 @@ export async function finishVisit(
   { purpose, ticket, inPopup }: Visit, provider: string, query: URLSearchParams,
 ): Promise<{ second?: Ticket | null; newcomer?: Newcomer }> {
   const body = { ticket, provider, code: query.get("code"), state: query.get("state") ?? "", iss: query.get("iss") };
+  // If this account is refused, the next attempt must be able to choose another one.
+  keep(LOGGED_OUT, true);
   if (purpose === "login") {
-    // If this account is refused, the next attempt must be able to choose another one.
-    keep(LOGGED_OUT, true);
     const { login, newcomer } = await post<{ login?: LoggedIn; newcomer?: Newcomer }>("/auth/sso/finish", { ...body, undelete: true });
     if (login) keep(LOGGED_OUT, null);
     return { second: login && enter(login), newcomer };
   }
   await (purpose === "link" ? post(IDENTITIES, body) : keepProof("/users/@me/proofs/sso", body, inPopup));
+  keep(LOGGED_OUT, null);
   return {};
 }
 

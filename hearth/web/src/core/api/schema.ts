@@ -570,7 +570,7 @@ export type MyProfilePatch = { bio?: string | null; pronouns?: string | null; ac
 
 export type MyReportObject = { id: string; guild_id: string | null; created_at: string; state: string; answer: string; decided_at: string | null; guild_name: string; names: Array<string>; message_id: string | null; category: string; comment: string; seen: boolean };
 
-export type MySsoStart = { provider: string; purpose: "link" | "proof"; password?: string | null };
+export type MySsoStart = { provider: string; purpose: "link" | "proof"; password?: string | null; force_login?: boolean };
 
 export type MyUserPatch = { username?: string; global_name?: string | null; bio?: string | null; pronouns?: string | null; accent_color?: number | null; password?: string | null; new_password?: string | null; avatar?: string | null; banner?: string | null; email?: string | null };
 

@@ -7,6 +7,7 @@ import { Button } from "../../ui/Button.tsx";
 import { Dialog } from "../../ui/Dialog.tsx";
 import { navigate } from "../../ui/router.ts";
 import { attempt } from "../../ui/toast.tsx";
+import { draftOf } from "../shell/drafts.ts";
 
 const text = signIn.reminder;
 const INTERVAL_MS = 30 * 60_000;
@@ -31,8 +32,10 @@ export default function SsoReminder(): JSX.Element {
           cancel
           onClose={() => setDismissed(true)}
           onSubmit={() => {
-            if (mustLink()) navigate("/settings/security");
-            else void attempt(() => visit(found(), "proof"));
+            if (mustLink()) {
+              if (waysIn()?.providers.length === 1) draftOf("security.dialog", () => "").set(`link ${found().id}`);
+              navigate("/settings/security");
+            } else void attempt(() => visit(found(), "proof"));
             setDismissed(true);
           }}
           actions={

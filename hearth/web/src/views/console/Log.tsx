@@ -31,7 +31,7 @@ export default function Log(): JSX.Element {
         nothing={query() ? consoleFrame.noResults : text.none}
         columns={[
           { title: text.what, cell: (one) => <Action of={one} /> },
-          { title: text.who, cell: (one) => one.person ?? text.command },
+          { title: text.who, cell: (one) => one.person ?? (one.action.startsWith("sso_") ? text.sso : text.command) },
           { title: text.when, cell: (one) => <When at={one.timestamp} clock /> },
         ]}
       />

@@ -1,9 +1,11 @@
 // The console's lists of people and of bots, with search and new accounts.
 import { createSignal, type JSX, Show } from "solid-js";
 import { consoleCall } from "../../actions/console/console.ts";
+import { loadWaysIn } from "../../actions/users/signIn.ts";
 import { consoleFrame } from "../../i18n/console.ts";
 import { consolePeople as text } from "../../i18n/consolePeople.ts";
 import { me } from "../../store/users/session.ts";
+import { waysIn } from "../../store/users/waysIn.ts";
 import { Button } from "../../ui/Button.tsx";
 import { SelectField, TextField } from "../../ui/Field.tsx";
 import { navigate } from "../../ui/router.ts";
@@ -48,6 +50,7 @@ function PeopleList(): JSX.Element {
   const [inviting, setInviting] = createSignal(false);
   const [made, setMade] = createSignal<{ username: string; link: string }>();
   const list = accounts(() => ({ query: query(), only: only() }));
+  loadWaysIn().catch(() => {});
   return (
     <Page
       title={names.people}
@@ -55,9 +58,11 @@ function PeopleList(): JSX.Element {
       actions={
         <>
           <Button onClick={() => setInviting(true)}>{text.invite.title}</Button>
-          <Button kind="primary" icon="plus" onClick={() => setCreating(true)}>
-            {text.create.title}
-          </Button>
+          <Show when={!waysIn()?.ssoOnly}>
+            <Button kind="primary" icon="plus" onClick={() => setCreating(true)}>
+              {text.create.title}
+            </Button>
+          </Show>
         </>
       }
     >

@@ -1,11 +1,12 @@
 // The page in a community's settings that exports the whole community.
-import { createSignal, type JSX, Show } from "solid-js";
+import { type JSX, Show } from "solid-js";
 import { lastGuildExport, startGuildExport } from "../../actions/imports/guildExport.ts";
 import { bytes } from "../../core/time/duration.ts";
 import { roughly } from "../../core/imports/imports.ts";
 import { full, longDate } from "../../core/time/time.ts";
 import type { Id } from "../../core/api/types.ts";
 import { guildExport as text } from "../../i18n/guildExport.ts";
+import { draftOf } from "../../parts/shell/drafts.ts";
 import { ProofDialog } from "../../parts/users/Proof.tsx";
 import { guilds } from "../../store/guilds/guilds.ts";
 import { myId } from "../../store/users/session.ts";
@@ -40,7 +41,7 @@ function Last(props: { guildId: Id }): JSX.Element {
   const status = () => last.value()?.status;
   const wait = () => (status() === "completed" && last.value()?.wait_s) || 0;
   keepLooking(last, () => (status() === "running" ? LOOK_MS : Math.min(wait(), 60) * 1000));
-  const [asking, setAsking] = createSignal(false);
+  const asking = draftOf(`export.${props.guildId}`, () => "");
   const start = (password: string) => startGuildExport(props.guildId, password, (seconds) => text.tooEarly({ time: roughly(seconds) })).then(last.reload);
   // The address on this page may have expired.
   const download = async () => {
@@ -74,13 +75,13 @@ function Last(props: { guildId: Id }): JSX.Element {
             <Note bad>{text.failed}</Note>
           </Show>
           <div>
-            <Button kind={status() === "completed" ? "plain" : "primary"} disabled={status() === "running" || wait() > 0} onClick={() => setAsking(true)}>
+            <Button kind={status() === "completed" ? "plain" : "primary"} disabled={status() === "running" || wait() > 0} onClick={() => asking.set("open")}>
               {status() === "completed" ? text.again : text.create}
             </Button>
           </div>
           <Show when={wait()}>{(seconds) => <p class="soft small">{text.tooEarly({ time: roughly(seconds()) })}</p>}</Show>
           <Show when={asking()}>
-            <ProofDialog title={text.question({ community: guilds[props.guildId]?.name ?? "" })} intro={text.warning} action={text.create} run={start} onClose={() => setAsking(false)} />
+            <ProofDialog title={text.question({ community: guilds[props.guildId]?.name ?? "" })} intro={text.warning} action={text.create} run={start} onClose={asking.clear} />
           </Show>
         </>
       )}

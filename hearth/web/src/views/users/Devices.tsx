@@ -1,5 +1,5 @@
 // Devices that are logged in to the own account. Logging one out takes the password or a proof.
-import { createSignal, type JSX, Show } from "solid-js";
+import { type JSX, onCleanup, Show } from "solid-js";
 import { createResource } from "../../ui/loading/resource.ts";
 import { listRemotes, removeRemote } from "../../actions/voice/remotes/manage.ts";
 import { endSessions, listSessions } from "../../actions/users/session.ts";
@@ -7,6 +7,7 @@ import { ago } from "../../core/time/time.ts";
 import type { AuthSession } from "../../core/api/types.ts";
 import { remotes as remoteText } from "../../i18n/remotes.ts";
 import { settings } from "../../i18n/settings.ts";
+import { draftOf } from "../../parts/shell/drafts.ts";
 import { createProof, ProofField } from "../../parts/users/Proof.tsx";
 import { session } from "../../store/users/session.ts";
 import { now } from "../../store/time/clock.ts";
@@ -26,7 +27,11 @@ function nameOf({ client_info: { platform, os } }: AuthSession): string {
 export function Devices(): JSX.Element {
   const [list, { refetch }] = createResource(listSessions);
   const [remotes, { refetch: refetchRemotes }] = createResource(listRemotes, { initialValue: [] });
-  const [ending, setEnding] = createSignal<string[] | null>(null);
+  // A draft survives a proof at a provider.
+  const chosen = draftOf("devices.ending", () => "");
+  const ending = () => (chosen() ? chosen().split(" ") : null);
+  const setEnding = (hashes: string[] | null) => chosen.set(hashes?.join(" ") ?? "");
+  onCleanup(chosen.clear);
   const password = createProof();
   const others = () => (list.latest ?? []).filter((one) => one.id_hash !== session.authSessionHash).map((one) => one.id_hash);
   const end = () =>

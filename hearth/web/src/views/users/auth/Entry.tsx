@@ -97,6 +97,7 @@ export default function Entry(props: { kind: Kind; code: string }): JSX.Element 
     const lost = expired();
     if (lost) return lost.reason;
     if (appointed()) return text.claim.operatorIntro;
+    if (step() === "reset" && server()?.sso_only) return text.reset.ssoOnly;
     if (step() === "log" && restored && !onlyProviders()) return text.restored;
     if (step() === "log" && !invited() && awaited()) return text.awaited;
     const provider = admitting()?.name;

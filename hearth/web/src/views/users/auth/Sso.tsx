@@ -1,8 +1,9 @@
 // The page to which a provider sends people back. It asks for a code or a username if the log-in needs one.
 import { createEffect, createSignal, type JSX, Match, Show, Switch } from "solid-js";
-import { logInWithCode, type Ticket } from "../../../actions/users/session.ts";
+import { logInWithCode, registration, type Ticket } from "../../../actions/users/session.ts";
 import { finishVisit, type Newcomer, registerNewcomer, takeVisit } from "../../../actions/users/signIn.ts";
-import { reasonOf } from "../../../core/api/refusal.ts";
+import { reasonOf, Refusal } from "../../../core/api/refusal.ts";
+import { suggestUsername } from "../../../core/users/account.ts";
 import { entry } from "../../../i18n/entry.ts";
 import { signIn } from "../../../i18n/signIn.ts";
 import { movingBy } from "../../../store/imports/moving.ts";
@@ -18,6 +19,7 @@ import { Brand } from "./Brand.tsx";
 import { serverName } from "../../../store/shell/identity.ts";
 
 const text = signIn.back;
+const SSO_GROUP_REQUIRED = 990022;
 
 export default function Sso(props: { provider: string }): JSX.Element {
   const query = new URLSearchParams(location.search);
@@ -29,6 +31,9 @@ export default function Sso(props: { provider: string }): JSX.Element {
   const [second, setSecond] = createSignal<Ticket | null>();
   const [newcomer, setNewcomer] = createSignal<Newcomer>();
   const [typed, setTyped] = createSignal("");
+  const [denied, setDenied] = createSignal(false);
+  const [ssoOnly, setSsoOnly] = createSignal(false);
+  registration().then((server) => setSsoOnly(!!server.sso_only), () => {});
   const leave = () => {
     if (visit?.inPopup) window.close();
     navigate(visit?.from ?? "/login", { replace: true });
@@ -41,19 +46,25 @@ export default function Sso(props: { provider: string }): JSX.Element {
     if (needed.newcomer) setTyped(movingBy(visit.invite)?.username || needed.newcomer.username);
     if (setSecond(needed.second) || setNewcomer(needed.newcomer)) return;
     if (visit.purpose === "link") say(text.linked({ provider }));
+    if (visit.claim) say(text.claimUnused, true);
     return visit.purpose === "login" ? arrive(visit.invite) : leave();
   };
-  finish().catch((error) => setFailure(reasonOf(error)));
+  finish().catch((error) => {
+    setDenied(error instanceof Refusal && error.code === SSO_GROUP_REQUIRED);
+    setFailure(reasonOf(error));
+  });
 
   const mayCreate = () => (newcomer() && visit?.claim) || newcomer()?.mode === "open" || (newcomer()?.mode === "invite" && !!visit?.invite);
   const { busy, error, send } = sending(async () => {
     const [ticket, person] = [second(), newcomer()];
     if (ticket) await logInWithCode(ticket.ticket, typed());
-    else if (person) await registerNewcomer(person, typed().trim(), visit ?? {});
+    else if (person) await registerNewcomer(person, setTyped(suggestUsername(typed()) ?? typed().trim()), visit ?? {});
     if (person && visit?.claim) return navigate(visit.to || "/welcome#new", { replace: true });
+    if (visit?.claim) say(text.claimUnused, true);
     await arrive(visit?.invite);
   });
   const words = (): { title: string; intro: string } => {
+    if (denied()) return { title: text.denied, intro: text.deniedIntro({ provider }) };
     if (failure()) return { title: text.failed, intro: failure() };
     if (second()) return entry.second;
     if (mayCreate()) return { title: text.create, intro: text.createIntro({ provider }) };
@@ -97,7 +108,7 @@ export default function Sso(props: { provider: string }): JSX.Element {
           </Button>
         </Show>
         <Show when={newcomer()}>
-          <p class={styles.foot}>{text.hasAccount({ provider })}</p>
+          <p class={styles.foot}>{(ssoOnly() ? text.hasAccountSsoOnly : text.hasAccount)({ provider })}</p>
         </Show>
       </form>
       <LegalLinks />
