@@ -16,6 +16,7 @@ import { logIn } from "./support/session.ts";
 
 const tray = vi.hoisted(() => new Map<string | undefined, string>());
 vi.mock("../src/actions/notifications/push.ts");
+vi.mock("../src/actions/users/strangers.ts", () => ({}));
 vi.mock("../src/actions/voice/sounds.ts");
 vi.mock("../src/parts/voice/showCall.ts");
 vi.mock("../src/parts/notifications/leader.ts", () => ({ isLeader: () => true, joinWindows: () => {} }));

@@ -1,5 +1,12 @@
 // `make test` runs all test files in one process, for speed. Each must still start with fresh stores and globals.
+import { Socket } from "node:net";
 import { vi } from "vitest";
+
+// A timer can outlive its file's `fetch` stub. happy-dom would then send the request to localhost:3000.
+Socket.prototype.connect = function (this: Socket) {
+  process.nextTick(() => this.destroy(new Error("Unit tests must not open sockets.")));
+  return this;
+};
 
 vi.useRealTimers();
 vi.unstubAllGlobals();
