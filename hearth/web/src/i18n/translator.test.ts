@@ -38,6 +38,15 @@ test("server messages keep their values and limits", () => {
   ]);
 });
 
+test("a message that wraps another one is translated whole", () => {
+  const translator = createTranslator(
+    "de",
+    { "api.a": "Bei {position}: {reason}", "api.b": "{source} geht nicht." },
+    { "api.a": "At {position}: {reason}", "api.b": "{source} is not supported." },
+  );
+  expect(translator.message("At 3: (?= is not supported.")).toBe("Bei 3: (?= geht nicht.");
+});
+
 test("every extracted server message finds its translation", () => {
   const templates = Object.entries(source as Catalog)
     .filter(([key]) => key.startsWith("api."))

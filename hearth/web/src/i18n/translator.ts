@@ -35,9 +35,11 @@ function messagePatterns(sources: Catalog): { key: string; english: Entry; patte
       const template = typeof english === "string" ? english : (english.other ?? "");
       const body = template.replace(/\{(\w+)\}|[^\w ]/g, (sign, name?: string) => (name ? `(?<${name}>.*?)` : `\\${sign}`));
       const pattern = new RegExp(`^${body}(?<_limit> \\(\\d+\\))?$`, "s");
-      return { key, english, pattern, literals: template.replace(/\{\w+\}/g, "").length };
+      // Otherwise, an inner message that starts with a placeholder would swallow the outer one.
+      const wraps = /(reason|hint)\}/.test(template);
+      return { key, english, pattern, wraps, literals: template.replace(/\{\w+\}/g, "").length };
     })
-    .toSorted((a, b) => b.literals - a.literals);
+    .toSorted((a, b) => Number(b.wraps) - Number(a.wraps) || b.literals - a.literals);
 }
 
 export function createTranslator(language: string, catalog: Catalog, sources: Catalog = source): Translator {
