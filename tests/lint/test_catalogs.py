@@ -8,7 +8,7 @@ from translate.storage.jsonl10n import GoI18NV2JsonFile
 
 from hearth.core.i18n.plurals import LANGUAGES
 from tests.translations.components import CLIENT, SERVER, TRANSLATED, Component
-from tests.translations.sources import client_texts, run_node, server_texts
+from tests.translations.sources import client_texts, find_additions, run_node, server_texts
 
 each_component = pytest.mark.parametrize("component", [CLIENT, SERVER], ids=["client", "server"])
 
@@ -17,9 +17,7 @@ each_component = pytest.mark.parametrize("component", [CLIENT, SERVER], ids=["cl
 def test_translators_have_every_text_and_refusal(component: Component) -> None:
     source = component.read("en")
     current = client_texts(source) if component is CLIENT else server_texts()
-    added, removed = current.keys() - source.keys(), source.keys() - current.keys()
-    # Rewording never fails, not even if it gives an API message another key.
-    assert len(added) <= len(removed), f"run `make tables` to add {sorted(added)}"
+    assert find_additions(source, current) == [], "run `make tables`"
     assert {path.stem for path in component.path("en").parent.iterdir()} == set(LANGUAGES)
 
 

@@ -13,6 +13,8 @@ from hearth.actions.notifications.notifier import (
 from hearth.actions.notifications.push.outbox import MAX_REQUESTS_PER_SERVICE
 from hearth.actions.notifications.recipients import RecipientCache
 from hearth.actions.notifications.saved_messages import requeue_lost_reminders, send_due_reminders
+from hearth.core.i18n.negotiation import get_translations
+from hearth.core.i18n.texts import pluralize
 from hearth.core.notifications.models import PREFERENCES_SETTING_KIND
 from hearth.core.notifications.push.errors import DELIVERY_ERRORS
 from hearth.core.notifications.push.ports import DeliveryResult
@@ -281,11 +283,13 @@ async def test_notifications_are_in_the_readers_language(app: AppHarness, phones
     # A change counts for the next notification.
     await app.call("update_user_settings", BOB, {"locale": "de"})
     await say(app, ANN, f"||a secret|| <@{BOB}>")
-    assert await phones.new(1) == [(BOB, "ann: (Spoiler) @bob und 1 weitere")]
+    german = get_translations("de").notifications
+    body = german.and_more.format(text=f"ann: {german.spoiler} @bob", count=1)
+    assert await phones.new(1) == [(BOB, body)]
     await app.call("update_notification_preferences", BOB, {"show_text": False})
     await say(app, ANN, f"again <@{BOB}>")
     ((_, notice),) = await phones.notices(1)
-    expected = ("Neue Erwähnung", "3 Nachrichten", "de")
+    expected = (german.hidden["mention"], pluralize(german.messages, 3), "de")
     assert (notice.title, notice.body, notice.language) == expected
 
 

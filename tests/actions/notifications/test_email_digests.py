@@ -5,6 +5,8 @@ from zoneinfo import ZoneInfo
 
 from hearth.actions.messages.consumers import unread
 from hearth.actions.notifications.unsubscribe import unsubscribe, unsubscribe_url
+from hearth.core.i18n.negotiation import get_translations
+from hearth.core.i18n.texts import pluralize
 from hearth.core.notifications.email.digests import digest_due_ms
 from hearth.core.notifications.models import NotificationPreferences
 from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT
@@ -119,7 +121,9 @@ async def test_mails_are_in_the_readers_language(post: DigestEnv) -> None:
     await post.app.call("update_user_settings", BOB, {"locale": "de"})
     await post.say(ANN, f"<@{BOB}> <@{CAT}> hello")
     found = dict(await post.later(20))
-    assert found["bob"].startswith("Du hast auf Hearth 1 Erwähnung verpasst.")
+    german = get_translations("de").digest
+    intro = german.intro.format(server="Hearth", missed=pluralize(german.mentions, 1))
+    assert found["bob"].startswith(intro)
     assert found["cat"].startswith("You missed 1 mention on Hearth.")
 
 

@@ -12,6 +12,7 @@ import aiohttp
 import pytest
 
 from hearth.core.encryption import seal_ticket
+from hearth.core.i18n.negotiation import get_translations
 from hearth.core.notifications.email.models import email_address_problem
 from hearth.core.notifications.email.ports import OutgoingEmail
 from hearth.core.notifications.email.templates import EmailQuote, render_email, truncate_line
@@ -160,7 +161,7 @@ async def test_one_click_ends_digests_and_opening_the_page_does_not(server: Serv
             assert (page.status, "Stop these emails?" in await page.text()) == (200, True)
         async with mail_program.get(url, headers={"Accept-Language": "de"}) as page:
             assert '<html lang="de">' in await page.text()
-            assert "Diese E-Mails abbestellen?" in await page.text()
+            assert get_translations("de").unsubscribe.ask in await page.text()
         assert await digest_frequency() == "hourly"
         async with mail_program.post(f"{url}x", data={}) as wrong:
             assert wrong.status == 404

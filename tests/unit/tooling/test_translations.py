@@ -6,9 +6,10 @@ from pathlib import Path
 
 import pytest
 
-from hearth.core.i18n.catalogs import Entry
+from hearth.core.i18n.catalogs import Catalog, Entry
 from tests.translations.api_messages import assign_keys, find_sentences
 from tests.translations.components import Component
+from tests.translations.sources import find_additions
 
 
 @pytest.fixture
@@ -64,3 +65,11 @@ def test_a_reworded_refusal_keeps_its_key() -> None:
         "api.no_room": "No room",
         "api.no_room_2": "No room.",
     }
+
+
+def test_rewording_adds_no_text() -> None:
+    source: Catalog = {"api.a": "Must be a text channel.", "title": "Hello"}
+    assert find_additions(source, {"api.b": "Pick another one.", "title": "Hi"}) == []
+    # Two places had the same message, and one of them was reworded.
+    assert find_additions(source, source | {"api.b": "Choose a text channel."}) == []
+    assert find_additions(source, source | {"api.b": "No room", "c": "Hello"}) == ["api.b", "c"]

@@ -6,6 +6,7 @@ from hearth.core.i18n.catalogs import Entry, apply_catalog
 from hearth.core.i18n.english import ENGLISH
 from hearth.core.i18n.negotiation import get_translations, negotiate_locale
 from hearth.core.i18n.texts import pluralize
+from tests.translations.components import SERVER
 
 
 @pytest.mark.parametrize(
@@ -51,3 +52,7 @@ def test_plurals(language: str, entry: Entry, count: int, expected: str) -> None
 )
 def test_a_header_chooses_the_language(header: str, language: str, locale: str) -> None:
     assert (get_translations(header).language, negotiate_locale(header)) == (language, locale)
+
+
+def test_a_language_reads_its_own_catalog() -> None:
+    assert get_translations("de") == apply_catalog("de", SERVER.read("de"))
