@@ -112,7 +112,7 @@ SETTINGS = {
         },
     ),
     "update_user_settings": Effects(
-        "custom_status status guild_folders guild_checklists gif_consent",
+        "custom_status status guild_folders guild_checklists gif_consent locale_confirmed",
         {
             "runtime/languages.py": "locale",
             "runtime/moderation/dm_gate.py": "restricted_guilds",

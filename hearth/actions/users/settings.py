@@ -112,6 +112,8 @@ async def _save_settings(
     finished: Sequence[OutboxEntry] = (),
 ) -> UserSettingsPatch:
     """Apply a settings patch, and return all non-default settings."""
+    if body.locale is not UNSET:
+        body = replace(body, locale_confirmed=True)
     changes = {name: value for name, value in _fields(body).items() if value is not UNSET}
     after = replace(before, **changes)
     if after != before:

@@ -403,6 +403,8 @@ class UserSettingsPatch(Form, kw_only=True, omit_defaults=True):
     inline_attachment_media: bool | UnsetType = UNSET
     inline_embed_media: bool | UnsetType = UNSET
     locale: Annotated[str, Meta(min_length=2, max_length=16)] | UnsetType = UNSET
+    locale_confirmed: bool | UnsetType = UNSET
+    """Set with `locale`. If false, English may only be a fallback. Discord has no such setting."""
     message_display_compact: bool | UnsetType = UNSET
     native_phone_integration_enabled: bool | UnsetType = UNSET
     passwordless: bool | UnsetType = UNSET
@@ -454,6 +456,7 @@ DEFAULT_USER_SETTINGS: dict[str, Any] = {
     "inline_attachment_media": True,
     "inline_embed_media": True,
     "locale": "en-US",
+    "locale_confirmed": False,
     "message_display_compact": False,
     "native_phone_integration_enabled": False,
     "passwordless": False,

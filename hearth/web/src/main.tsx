@@ -7,6 +7,7 @@ import { tellOfLimits } from "./actions/shell/limits.ts";
 import { keepStatus } from "./actions/users/presence.ts";
 import { resume } from "./actions/users/session.ts";
 import { duration } from "./core/time/duration.ts";
+import { language } from "./i18n/index.ts";
 import { common as text } from "./i18n/common.ts";
 import { refusals } from "./i18n/refusals.ts";
 import { LoadStatus, Placeholder } from "./parts/shell/LoadStatus.tsx";
@@ -166,6 +167,7 @@ createRoot((dispose) =>
 // Chromium can keep the boxes that it drew before the emoji font arrived, until a font property changes.
 document.fonts.addEventListener("loadingdone", () => (document.body.style.textRendering = "optimizeLegibility"));
 createRoot(() => whenSettled(() => import("./parts/notifications/alerts.ts").then((alerts) => alerts.startAlerts())));
+if (language !== "en") createRoot(() => whenSettled(() => import("./actions/users/locale.ts").then((locale) => locale.adoptLanguage())));
 // Without a service worker, no page opens while the server is away.
 if (navigator.serviceWorker) createRoot(() => whenSettled(() => import("./actions/shell/offline.ts").then((offline) => offline.prepare())));
 guardImeKeys();

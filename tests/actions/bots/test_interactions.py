@@ -80,7 +80,7 @@ async def test_a_command_reaches_the_bot_with_all_that_it_names(play: Interactio
     data = await play.command(slash("give", options=[slash("all", type=1, options=declared)]))
     given = [{"name": name, "type": t, "value": str(value)} for name, (t, value) in kinds.items()]
     data["options"] = [{"name": "all", "type": 1, "options": given}]
-    got = await play.start(2, data, locale="de-AT", uploads=[await uploaded_file(play.app)])
+    got = await play.start(2, data, locale="es-MX", uploads=[await uploaded_file(play.app)])
     resolved = got["data"]["resolved"]
     values = [option["value"] for option in got["data"]["options"][0]["options"]]
     assert values == [str(CAT), str(TEXT), str(MODS), *resolved["attachments"]]
@@ -94,7 +94,9 @@ async def test_a_command_reaches_the_bot_with_all_that_it_names(play: Interactio
         str(BOB),
         str(DEFAULT_PERMISSIONS),
     )
-    assert (got["locale"], got["guild_locale"], got["context"]) == ("de", "en-US", 0)
+    assert (got["locale"], got["guild_locale"], got["context"]) == ("es-419", "en-US", 0)
+    bare = data | {"options": [{"name": "all", "type": 1}]}
+    assert (await play.start(2, bare, locale="de-AT"))["locale"] == "de"
     assert got["authorizing_integration_owners"] == {"0": got["guild_id"]} == {"0": str(GUILD)}
     assert "user" not in got
     assert (await play.say(got))["interaction"]["name"] == "give all"

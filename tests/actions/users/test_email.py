@@ -8,6 +8,7 @@ import pytest
 from hearth.actions.users.email_addresses import CONFIRMATION_TTL_HOURS
 from hearth.actions.users.email_queue import MAX_HOURLY_PER_ADDRESS, send_due_emails
 from hearth.core.errors import FEATURE_DISABLED, INVALID_FORM, INVALID_LINK, INVALID_MFA_CODE
+from hearth.core.i18n.negotiation import get_translations
 from tests.support.actions.accounts import (
     PASSWORD,
     add_passkey,
@@ -213,12 +214,14 @@ async def test_mails_are_in_the_language_of_the_account(app: AppHarness, box: Ma
     # The browser decides until the account has a language.
     await call_with_token(app, None, "forgot_password", {"login": "dan"}, **german)
     await poll_until(lambda: app.run_job(send_due_emails))
-    email = await box.next("Neues Passwort festlegen")
-    assert "Du kannst ein neues Passwort für dein Konto dan auf Hearth festlegen." in text_of(email)
+    texts = get_translations("de")
+    email = await box.next(texts.reset.subject)
+    assert texts.reset.text[0].format(user="dan", server="Hearth") in text_of(email)
     assert '<html lang="de">' in text_of(email, "html")
     await log_in(app, "dan", **FIREFOX, **german)
     await poll_until(lambda: app.run_job(send_due_emails))
-    assert "Firefox auf Linux, von der Adresse" in text_of(await box.next("Neue Anmeldung"))
+    device = texts.device.format(client="Firefox", system="Linux")
+    assert device in text_of(await box.next(texts.login.subject))
     assert (await call_with_token(app, token, "get_my_user"))["locale"] == "de"
     app.take_events()
     await call_with_token(app, token, "update_user_settings", {"locale": "en-GB"})
@@ -235,7 +238,10 @@ async def test_new_accounts_have_the_language_of_their_browser(app: AppHarness) 
         body = {"username": f"dan_{locale.lower().replace('-', '_')}", "password": PASSWORD}
         token = (await call_with_token(app, None, "register", body, language=header))["token"]
         assert (await call_with_token(app, token, "get_my_user"))["locale"] == locale
-        assert (await call_with_token(app, token, "get_user_settings"))["locale"] == locale
+        settings = await call_with_token(app, token, "get_user_settings")
+        assert (settings["locale"], settings["locale_confirmed"]) == (locale, header != "eo")
+        settings = await call_with_token(app, token, "update_user_settings", {"locale": "en-US"})
+        assert settings["locale_confirmed"]
 
 
 async def test_a_device_stays_known_at_another_address(app: AppHarness, box: Mailbox) -> None:

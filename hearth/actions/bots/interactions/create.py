@@ -62,6 +62,7 @@ from hearth.core.errors import (
     invalid_form,
 )
 from hearth.core.guilds.channels import TEXT_CHANNELS
+from hearth.core.i18n.negotiation import negotiate_locale
 from hearth.core.ids import created_ms
 from hearth.core.messages.files.attachments import Attachment, AttachmentRequest, PreparedFiles
 from hearth.core.messages.models import Message, MessageFields
@@ -82,8 +83,8 @@ RATE = Rate(50, per=5)
 COMMAND_RATE = Rate(10, per=5)
 """Per-user rate limit for commands in one guild or DM."""
 
-_REGIONAL_LOCALES = {"en": "en-US", "es": "es-ES", "pt": "pt-BR", "sv": "sv-SE", "zh": "zh-CN"}
-"""Default locales for languages that Discord supports only with a region."""
+_REGIONAL_LOCALES = {"sv": "sv-SE", "zh": "zh-CN"}
+"""Default locales for untranslated languages that Discord supports only with a region."""
 
 
 class InteractionCreateScope(HumanScope):
@@ -350,5 +351,5 @@ async def _prepare_files(
 def _closest_locale(tag: str) -> str:
     """Map a language tag such as "de-AT" to a locale that bot libraries accept."""
     language = tag.partition("-")[0]
-    candidates = (tag, language, _REGIONAL_LOCALES.get(language))
+    candidates = (tag, language, negotiate_locale(tag), _REGIONAL_LOCALES.get(language))
     return next((locale for locale in candidates if locale in LOCALES), "en-US")

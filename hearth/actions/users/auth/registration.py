@@ -322,7 +322,7 @@ async def complete_registration(
             values = {"values": {"communities.creators": body.guild_creators}}
             await dispatch(runtime, change, OPERATOR, {}, msgspec.convert(values, change.body))
     if locale := negotiate_locale(accept_language(scope)):
-        data = msgspec.json.encode(UserSettingsPatch(locale=locale))
+        data = msgspec.json.encode(UserSettingsPatch(locale=locale, locale_confirmed=True))
         entities.append(UserSetting(user_id=user.id, kind=JSON_SETTINGS, data=data))
     if invite is None:
         await save_account(runtime, entities, used)

@@ -2,14 +2,14 @@
 import { request } from "../../api/client.ts";
 import { commandLocale, type Index, type Limit, type Limits, TargetType } from "../../core/bots/commands.ts";
 import type { Id, User } from "../../core/api/types.ts";
-import { chosenLanguage } from "../../i18n/index.ts";
+import { chosenLanguage, locale as regional } from "../../i18n/index.ts";
 import { channels } from "../../store/guilds/channels.ts";
 import { changesOf, commandsOf, isCurrent, keepIndex } from "../../store/bots/commands.ts";
 import { myId } from "../../store/users/session.ts";
 import { learn, users } from "../../store/users/users.ts";
 
 /** The language of commands. It can be one that the client has no texts for. */
-export const locale = commandLocale([chosenLanguage() ?? "", ...navigator.languages]);
+export const locale = commandLocale([(chosenLanguage() && regional) ?? "", ...navigator.languages]);
 
 const loading = new Map<Id, Promise<void>>();
 

@@ -81,6 +81,7 @@ test("typed text fills the fields, and errors of the server find their field", (
 
 test("the language of commands can be one that the client lacks", () => {
   expect([["", "eo", "fr-CA"], ["en-GB"], ["nb"], []].map(commandLocale)).toEqual(["fr", "en-GB", "no", "en-US"]);
+  expect([["es"], ["es-ES"], ["es-MX"], ["pt-PT"]].map(commandLocale)).toEqual(["es-ES", "es-ES", "es-419", "pt-BR"]);
 });
 
 test("a mention names a command", () => {

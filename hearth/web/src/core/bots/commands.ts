@@ -168,6 +168,7 @@ const LOCALES = "ar bg cs da de el en-US en-GB es-ES es-419 fi fr he hi hr hu id
 export function commandLocale(wanted: readonly string[]): string {
   const base = (tag: string) => tag.split("-")[0]?.replace(/^n[bn]$/, "no");
   for (const tag of wanted) {
+    if (/^es-(?!ES)/i.test(tag)) return "es-419";
     const found = LOCALES.find((one) => one === tag) ?? LOCALES.find((one) => base(one) === base(tag));
     if (found) return found;
   }

@@ -1,7 +1,7 @@
 // Selects the language of this device, and of the account's emails and notifications.
 import type { JSX } from "solid-js";
+import { localeOf } from "../../actions/users/locale.ts";
 import { changeSettings } from "../../actions/users/settings.ts";
-import { commandLocale } from "../../core/bots/commands.ts";
 import { choose, chosenLanguage, language, languages } from "../../i18n/index.ts";
 import { settings } from "../../i18n/settings.ts";
 import { own } from "../../store/voice/voice.ts";
@@ -20,9 +20,7 @@ const nativeName = (tag: string): string => nameIn(tag, tag).replace(/^./u, (fir
 
 async function changeLanguage(field: HTMLSelectElement): Promise<void> {
   const tag = field.value || choose(navigator.languages, languages);
-  // Apps expect Discord's name for a locale, such as "es-ES".
-  const known = commandLocale([tag]);
-  if (!(await attempt(() => changeSettings({ locale: known.startsWith(tag) ? known : tag })))) {
+  if (!(await attempt(() => changeSettings({ locale: localeOf(tag) })))) {
     field.value = chosenLanguage() ?? "";
     return;
   }
