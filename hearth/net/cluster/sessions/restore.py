@@ -93,7 +93,9 @@ class SessionRestorer:
         """Resume the voice states, presence and subscriptions of a session that is ours now."""
         hub, session, checkpoint = self._hub, arrival.session, arrival.checkpoint
         arrival.activate(i for _, i in arrival.topics if self._is_in_call(arrival, i))
-        hub.presences.catch_up(session, checkpoint.wall)
+        # Across a split, the session may have seen users go offline who never did here.
+        is_split = self._client.discovery.view.broken_links > 0
+        hub.presences.catch_up(session, 0.0 if is_split else checkpoint.wall)
         for call in arrival.lost_calls:
             self._runtime.tasks.start(self._rejoin(arrival, call), name="rejoin-voice")
 

@@ -10,6 +10,7 @@ from hearth.core.operations import Principal
 from hearth.core.permissions import P
 from hearth.net.cluster.bus.digests import writer
 from hearth.net.cluster.huge_guilds import replicas
+from hearth.net.cluster.leader_discovery import ClusterView
 from hearth.net.cluster.sessions import journal, locations, mailbox, service
 from hearth.net.cluster.sessions.service import ClusterSessions
 from hearth.net.gateway import ready, session_mover
@@ -454,3 +455,16 @@ async def test_presence_and_member_lists_survive_a_crash(old: Worker, new: Worke
     assert bob.client.session.presence.status == "dnd"
     await new.call("update_guild_member", ANN, {"nick": "Bobby"}, guild_id=GUILD_ID, user_id=BOB)
     await wait_until(lambda: any("LIST" in t and "Bobby" in str(d) for t, d in bob.events()))
+
+
+@pytest.mark.parametrize("broken_links", [0, 1])
+async def test_a_session_gets_all_presences_during_a_network_split(
+    cluster: InProcessCluster, monkeypatch: pytest.MonkeyPatch, broken_links: int
+) -> None:
+    old, new, since = await add_worker(cluster), await add_worker(cluster), []
+    monkeypatch.setattr(new.gateway.hub.presences, "catch_up", lambda _, wall: since.append(wall))
+    user = await User.at(old)
+    await old.leave("drain")
+    new.update(ClusterView(cluster.view.partitions, broken_links=broken_links))
+    assert await user.resume(new) == "RESUMED"
+    assert [wall == 0 for wall in since] == [bool(broken_links)]
