@@ -77,7 +77,8 @@ class LeaderLink:
         """Send no more requests, and give those in flight time to finish."""
         self._is_stopping = True
         self._backlog.lift()
-        asyncio.get_running_loop().call_later(DRAIN_TIMEOUT_S, self.abort)
+        timer = self._tasks.start(asyncio.sleep(DRAIN_TIMEOUT_S), name="drain")
+        timer.add_done_callback(lambda _: self.abort())  # Also when this process stops.
 
     async def _open(self) -> None:
         connection = RpcConnection(self._on_frame, lambda connection: None)
