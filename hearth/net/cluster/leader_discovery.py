@@ -1,8 +1,10 @@
 """Leader discovery within a node: the agent tells its workers who leads each partition."""
 
 import asyncio
+import time
 from collections.abc import Callable
 from contextlib import suppress
+from math import inf
 from pathlib import Path
 from typing import TypeVar
 
@@ -68,6 +70,12 @@ class Discovery:
         self.hooks: list[Callable[[], None]] = []
         """Called after each new view."""
         self._is_closed = False
+        self._healed_at = -inf
+
+    @property
+    def since_split_s(self) -> float:
+        """Time since a link to another node was last broken."""
+        return 0.0 if self.view.broken_links else time.monotonic() - self._healed_at
 
     def close(self) -> None:
         """Ignore further views."""
@@ -77,6 +85,8 @@ class Discovery:
         """Replace the view, and call the hooks."""
         if self._is_closed:
             return
+        if self.view.broken_links:
+            self._healed_at = time.monotonic()
         self.view = view
         self.has_view.set()
         for hook in self.hooks:

@@ -39,6 +39,9 @@ logger = logging.getLogger(__name__)
 
 BATCH_SIZE = 256
 
+SPLIT_RECOVERY_S = 30.0
+"""How long after a network split a node's presences can still be wrong."""
+
 CHANGES_PER_STEP = 50
 """How many commits are replayed per event loop iteration."""
 
@@ -94,8 +97,9 @@ class SessionRestorer:
         hub, session, checkpoint = self._hub, arrival.session, arrival.checkpoint
         arrival.activate(i for _, i in arrival.topics if self._is_in_call(arrival, i))
         # Across a split, the session may have seen users go offline who never did here.
-        is_split = self._client.discovery.view.broken_links > 0
-        hub.presences.catch_up(session, 0.0 if is_split else checkpoint.wall)
+        age_s = self._runtime.clock.wall() - checkpoint.wall
+        saw_split = self._client.discovery.since_split_s <= max(age_s, 0) + SPLIT_RECOVERY_S
+        hub.presences.catch_up(session, 0.0 if saw_split else checkpoint.wall)
         for call in arrival.lost_calls:
             self._runtime.tasks.start(self._rejoin(arrival, call), name="rejoin-voice")
 

@@ -457,14 +457,15 @@ async def test_presence_and_member_lists_survive_a_crash(old: Worker, new: Worke
     await wait_until(lambda: any("LIST" in t and "Bobby" in str(d) for t, d in bob.events()))
 
 
-@pytest.mark.parametrize("broken_links", [0, 1])
-async def test_a_session_gets_all_presences_during_a_network_split(
-    cluster: InProcessCluster, monkeypatch: pytest.MonkeyPatch, broken_links: int
+@pytest.mark.parametrize("broken_links", [[0], [1], [1, 0]], ids=["none", "split", "healed"])
+async def test_a_session_gets_all_presences_after_a_network_split(
+    cluster: InProcessCluster, monkeypatch: pytest.MonkeyPatch, broken_links: list[int]
 ) -> None:
     old, new, since = await add_worker(cluster), await add_worker(cluster), []
     monkeypatch.setattr(new.gateway.hub.presences, "catch_up", lambda _, wall: since.append(wall))
     user = await User.at(old)
     await old.leave("drain")
-    new.update(ClusterView(cluster.view.partitions, broken_links=broken_links))
+    for count in broken_links:
+        new.update(ClusterView(cluster.view.partitions, broken_links=count))
     assert await user.resume(new) == "RESUMED"
-    assert [wall == 0 for wall in since] == [bool(broken_links)]
+    assert [wall == 0 for wall in since] == [any(broken_links)]
