@@ -30,7 +30,8 @@ async def test_writers_see_that_a_channel_is_public(server, browser, clients):
     post = (await api.post(f"/channels/{forum}/threads", body)).body["id"]
     await page.goto(f"{server.url}/channels/{guild}/{post}")
     await notice.get_by_role("button", name="Change").click()
-    await page.get_by_label("Show on the web").select_option("none")
+    await expect(notice).to_contain_text("even from when a channel was private")
+    await page.get_by_label("Show on the web").press("ArrowDown")  # Must not pass through "all".
     await expect(notice).to_contain_text("Your messages are hidden")
     await inspector.look(page, "notice")
     await api.put(f"/users/@me/archive-consents/{guild}", {"choice": "all"})

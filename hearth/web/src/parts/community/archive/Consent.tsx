@@ -10,6 +10,9 @@ import { loaded } from "../../../ui/loaded.ts";
 import { createResource } from "../../../ui/loading/resource.ts";
 import { attempt } from "../../../ui/toast.tsx";
 
+// Arrow keys save each option that they pass, so opting out must not pass "all".
+const CHOICES = ["all", "new", "none"] as const;
+
 /** Load the choices, and follow changes to them and to the set of published channels. */
 export function createConsents(): () => ArchiveConsentObject[] {
   const version = createMemo(() => `${consentVersion()}/${Object.values(channels).filter((channel) => channel.archive).length}`);
@@ -25,8 +28,8 @@ export function ConsentField(props: { label: string; consent: ArchiveConsentObje
   return (
     <SelectField
       label={props.label}
-      hint={props.consent.choice === "all" ? text.allHint : undefined}
-      options={Object.entries(text.choices)}
+      hint={`${text.choices.all}: ${text.allHint}`}
+      options={CHOICES.map((choice) => [choice, text.choices[choice]])}
       value={props.consent.choice}
       onChange={(event) => void save(event.currentTarget)}
     />
@@ -37,7 +40,7 @@ export function ConsentList(): JSX.Element {
   const consents = createConsents();
   return (
     <Show when={consents().length}>
-      <h2>{text.title}</h2>
+      <h2>{text.choice}</h2>
       <p class="soft">{text.choiceHint}</p>
       <Index each={consents()}>{(consent) => <ConsentField label={consent().guild_name} consent={consent()} />}</Index>
     </Show>
