@@ -180,7 +180,7 @@ async def test_text_written_without_the_notice_needs_an_opt_in(app, site, change
     app.clock.seconds += 120
     await app.run_job(send_due_messages)
     page = await site.page(post)
-    assert (page.post.title, page.hidden, await site.replies(post)) == ("Question", 4, ["planned"])
+    assert (page.post.title, page.hidden, await site.replies(post)) == ("", 4, ["planned"])
     await site.choose(ANN, "all")
     assert await site.replies(post) == ["a", "b", "planned", "c", "d"]
     assert (await site.page(post)).post.title == "Renamed"
@@ -289,7 +289,7 @@ async def test_pages_cover_everything(app, site, monkeypatch, is_forum):
         site = Site(app, TEXT)
         await site.edit(type=5)
         await site.publish()
-        ids = [await send_message(app, who, "# **Title**||!||\nText") for who in authors]
+        ids = [await send_message(app, who, "Text") for who in authors]
         at = {"channel_id": TEXT, "message_id": ids[0]}
         await app.call("create_thread_from_message", CAT, {"name": "secret"}, **at)
     listed, mapped, cursor = [], set(), 0
@@ -299,7 +299,7 @@ async def test_pages_cover_everything(app, site, monkeypatch, is_forum):
     for before in await site.read("list_archive_sitemaps"):
         mapped.update(await site.read("get_archive_sitemap", before=before))
     assert (mapped, cursor) == ({ids[0], *ids[4:]}, None)
-    assert listed == [(id, "Title") for id in sorted(mapped, reverse=True)]
+    assert listed == [(id, "Title" if is_forum else "") for id in sorted(mapped, reverse=True)]
     for text in "abc":
         await send_message(app, ANN, text, ids[0])
     await app.call("update_channel", ANN, {"archived": True}, channel_id=ids[0])
@@ -401,7 +401,7 @@ async def test_a_title_follows_the_choice_of_whoever_changed_it(app, site):
     await app.call("update_channel", ANN, {"name": "Renamed"}, channel_id=post)
     assert (await site.page(post)).post.title == "Renamed"
     await site.choose(ANN, "none")
-    assert (await site.page(post)).post.title == "Question"
+    assert (await site.page(post)).post.title == ""
 
 
 @pytest.mark.parametrize("change", ["operator", "private", "undo"])

@@ -117,7 +117,8 @@ async def test_a_crawler_finds_everything_until_it_is_withdrawn(forum):
     await forum.call("PATCH", f"/guilds/{forum.guild}", preferred_locale="de")
     (later,) = page.values("a[@rel='next']")
     second = await forum.page(later)
-    assert second.values("*[@rel='canonical']") == [ORIGIN + later]
+    assert second.values("*[@rel='canonical']") == [ORIGIN + later.removesuffix("#replies")]
+    assert second.values("nav[@id]", "id") == [later.partition("#")[2]]
     assert second.root.get("lang") == "de"
     data = second.structured_data()
     assert (data["url"], data["text"], data["author"]["name"]) == (post, "It fails", "ann")

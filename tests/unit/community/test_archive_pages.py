@@ -93,6 +93,8 @@ async def test_text_stays_text(limits):
         assert feed.findtext("{*}entry/{*}title") == shown
         content = parse_inert(f"<div>{feed.findtext('{*}entry/{*}content')}</div>")
         assert shown in content.values("img", "alt")
+        post.post.title = ""
+        parse_inert(await pages.post(post, 0))
 
 
 async def test_spoilers_stay_out_of_previews_and_feeds(limits):
@@ -102,6 +104,29 @@ async def test_spoilers_stay_out_of_previews_and_feeds(limits):
     for secret in ("dies", "?preview"):
         assert secret in body
         assert secret not in head + await pages.feed(posts)
+
+
+@pytest.mark.parametrize(
+    ("name", "text", "title", "summary"),
+    [
+        ("Ann", "@everyone <@&0>\n# <:logo:1> **2.4** is out\nGet it", "2.4 is out", "Get it"),
+        ("Ann", "Thanks <@1> and <@0> :tada:", "Thanks @Ann and @member 🎉", ""),
+        ("Ann", "He ||dies\nearly||", "He (spoiler)", ""),
+        ("Ann", "Version 2.4 is out today. " + "x" * 99, "Version 2.4 is out today.", "x" * 99),
+        ("Ann", "x" * 101, "x" * 99 + "…", "x" * 101),
+        ("a.png", "@here", "a.png", ""),
+        ("SPOILER_dies.png", "", "news", ""),
+    ],
+)
+async def test_an_untitled_post_is_named_after_its_start(limits, name, text, title, summary):
+    pages = Pages(ServerIdentity(), ORIGIN, "en", limits)
+    post, posts = sample(name, text)
+    post.post.title, post.channel.name = "", "news"
+    cards = HtmlPage(await pages.channel(posts, 0))
+    assert cards.texts("section/h2") + cards.texts("section/p") == [title, summary]
+    assert len(cards.values("section/img", "src")) == ("SPOILER" not in name)
+    assert HtmlPage(await pages.post(post, 0)).structured_data()["headline"] == title
+    assert XML(await pages.feed(posts)).findtext("{*}entry/{*}title") == title
 
 
 async def test_structured_data_has_no_empty_items(limits):

@@ -93,7 +93,7 @@ class ArchiveScope(ChannelScope):
             ):
                 title = rules.redact(thread.name)
             else:
-                title = rules.derive_title(first.text) or channel.name
+                title = ""
             applied = thread.applied_tags if thread else ()
             tags = [tag.name for tag in channel.available_tags if tag.id in applied and tag.name]
             posts.append(ArchivePost(id=first.id, title=title, tags=tags, first=first))

@@ -10,9 +10,7 @@ from hearth.core.messages.embeds import decode_embeds, embedded_files
 from hearth.core.messages.files.attachments import Attachment
 from hearth.core.messages.models import USER_MESSAGE_TYPES, Message, MessageFlag
 from hearth.core.permissions import P
-from hearth.core.text.markdown import outside_spoilers, parse, visible_text
 from hearth.core.text.message_parts import visible_files
-from hearth.core.text.unicode import ellipsize
 
 ARCHIVE_FIELDS = ("published", "publish_apps", "archive_invite")
 """The fields of `Channel` that need `PUBLISH_PERMISSIONS`."""
@@ -106,10 +104,3 @@ def redact(text: str, named: Container[int] = ()) -> str:
     return _MENTION.sub(
         lambda match: match[0] if int(match[2]) in named else f"<{match[1]}0>", text
     )
-
-
-def derive_title(text: str) -> str:
-    """Return the first line of some Markdown as plain text, without spoilers and mentions."""
-    tokens = (token for token in outside_spoilers(parse(text)) if token.kind != "everyone")
-    plain = visible_text(tokens).replace("<>", "…")
-    return ellipsize(plain.lstrip("… \n").partition("\n")[0], 100)

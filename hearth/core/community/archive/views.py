@@ -36,7 +36,10 @@ class ArchiveMessage(Struct, kw_only=True):
 
 
 class ArchivePost(Struct, kw_only=True):
-    """A forum post, or an announcement. It has the ID of its first message."""
+    """A forum post, or an announcement. It has the ID of its first message.
+
+    `title` is empty for an announcement, and if the title isn't public.
+    """
 
     id: int
     title: str

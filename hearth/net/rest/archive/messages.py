@@ -1,5 +1,6 @@
 """Renders one public message: as HTML, as structured data and as a feed entry."""
 
+import re
 from collections.abc import Mapping
 from datetime import UTC, datetime
 from functools import lru_cache
@@ -16,8 +17,12 @@ from hearth.core.text.markdown_html import HtmlRenderer
 from hearth.core.text.markup import Markup, fill, join, tag
 from hearth.core.text.unicode import ellipsize, single_line
 
+TITLE_LENGTH = 100
 SUMMARY_LENGTH = 200
 PREVIEW_HEIGHT = 420
+
+_SENTENCE = re.compile(r".{15,}?(?:[.!?]\s|[\u3002\uff01\uff1f])")
+"""The minimum length skips greetings."""
 
 
 def iso_time(at_ms: int) -> str:
@@ -36,6 +41,10 @@ def avatar(name: str) -> Markup:
     initial = next(filter(str.isalnum, name), name[:1]).upper()
     template = '<span class="avatar" data-color="{}" aria-hidden="true">{}</span>'
     return fill(template, crc32(name.encode()) % 6, initial)
+
+
+def _shorten(text: str, length: int) -> str:
+    return ellipsize(single_line(text[: 2 * length]), length)
 
 
 def _is_image(file: Attachment) -> bool:
@@ -59,15 +68,28 @@ class MessageView:
         self._in_feed, self._base = in_feed, origin if in_feed else ""
         self._content = HtmlRenderer(texts, message.names, self._base, in_feed).render(message.text)
         self._sent_at = iso_time(created_ms(message.id))
-        self.images = [
-            f"{origin}{self._file_path(file)}?preview"
+        self.previews = [
+            f"{self._file_path(file)}?preview"
             for file in message.files
             if _is_image(file) and not _is_spoiler(file)
         ]
+        self.images = [origin + path for path in self.previews]
 
-    def summary(self) -> str:
-        """Return the start of the text, in one line."""
-        return ellipsize(single_line(self._content.text[: 2 * SUMMARY_LENGTH]), SUMMARY_LENGTH)
+    def title_and_summary(self, title: str, fallback: str) -> tuple[str, str]:
+        """Describe a post. Without a `title`, its first line or first file provides one."""
+        text = self._content.text
+        if not title:
+            role = re.escape(self._texts.archive.role)
+            text = re.sub(rf"^(?:@(?:everyone|here|{role})\b[,:]?|:\w+:|\s)+", "", text)
+            line = text.partition("\n")[0]
+            if len(line) > TITLE_LENGTH and (sentence := _SENTENCE.match(line, 0, TITLE_LENGTH)):
+                line = sentence[0]
+            if len(line) <= TITLE_LENGTH:
+                text = text.removeprefix(line)
+            files = (file for file in self._message.files if not _is_spoiler(file))
+            labels = (file.description or file.title or file.filename for file in files)
+            title = _shorten(line or next(labels, ""), TITLE_LENGTH) or fallback
+        return title, _shorten(text, SUMMARY_LENGTH)
 
     def byline(self, href: str) -> Markup:
         """Return the author and the date."""

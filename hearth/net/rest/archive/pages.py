@@ -58,11 +58,14 @@ class Pages:
 
         def card(post: ArchivePost) -> Markup:
             view = self._view(channel, post, post.first)
-            title = tag("h2", tag("a", post.title or channel.name, href=view.path), dir="auto")
-            repeated = "" if channel.is_forum else post.title  # An announcement's first line.
-            summary = tag("p", view.summary().removeprefix(repeated), dir="auto")
-            details = tag("div.row", view.byline(view.path), *_tags(post))
-            return tag("section.post", title, summary, details)
+            title, summary = view.title_and_summary(post.title, channel.name)
+            return tag(
+                "section.post",
+                *(tag("img", src=url, alt="", loading="lazy") for url in view.previews[:1]),
+                tag("h2", tag("a", title, href=view.path), dir="auto"),
+                tag("p", summary, dir="auto"),
+                tag("div.row", view.byline(view.path), *_tags(post)),
+            )
 
         topic = HtmlRenderer(self._texts, {}).render(channel.topic)
         older = f"{path}?before={page.next_before}"
@@ -83,7 +86,8 @@ class Pages:
     async def post(self, page: ArchivePostPage, after: int) -> str:
         """Return a post with a page of its replies. Each page is its own canonical URL."""
         channel, post, strings = page.channel, page.post, self._strings
-        first, title = self._view(channel, post, post.first), post.title or channel.name
+        first = self._view(channel, post, post.first)
+        title, summary = first.title_and_summary(post.title, channel.name)
         path = f"{first.path}?after={after}" if after else first.path
         authors = {message.id: message.author for message in (post.first, *page.replies)}
         comments: list[dict[str, Any]] = []
@@ -95,13 +99,14 @@ class Pages:
                 comments.append(comment)
             return view.article(authors)
 
-        later = f"{first.path}?after={page.next_after}"
+        later = f"{first.path}?after={page.next_after}#replies"
+        earlier = tag("a", strings.first_replies, href=first.path)
         main = join(
             tag("a.back", tag("bdi", channel.name), href=f"/archive/{channel.id}"),
-            tag("h1", title, dir="auto"),
+            tag("h1" if post.title else "h1.derived", title, dir="auto"),
             tag("div.row", *_tags(post)),
             first.article(authors),
-            tag("nav.pages", tag("a", strings.first_replies, href=first.path)) if after else None,
+            tag("nav.pages", earlier, id="replies") if after else None,
             *await self._map(reply, page.replies),
             tag("p.note", pluralize(strings.hidden, page.hidden)) if page.hidden else None,
             tag(
@@ -118,7 +123,7 @@ class Pages:
             "mainEntityOfPage": self._origin + first.path,
             "comment": comments,
         }
-        head = self._metadata(title, first.summary(), path, "article", first.images)
+        head = self._metadata(title, summary, path, "article", first.images)
         return self._layout(title, join(head, json_ld(data)), main, channel)
 
     async def feed(self, page: ArchivePostList) -> str:
@@ -127,7 +132,8 @@ class Pages:
 
         def entry(post: ArchivePost) -> Markup:
             view = self._view(channel, post, post.first, in_feed=True)
-            return view.feed_entry(post.title or channel.name, post.tags)
+            title, _ = view.title_and_summary(post.title, channel.name)
+            return view.feed_entry(title, post.tags)
 
         changes = (post.first.edited_at_ms or created_ms(post.id) for post in page.posts)
         return tag(
