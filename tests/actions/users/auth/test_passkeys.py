@@ -236,10 +236,10 @@ async def test_a_log_in_during_a_recovery_gets_no_session(
     device, _ = await add_passkey(app, await register(app, "dan"))
     give_token = login.issue_token
 
-    async def late(*given: Any) -> str:
+    async def late(*given: Any, **options: Any) -> str:
         """Let the recovery come between the check of the login and its token."""
         await operate(app, "recover_user", {"user": "dan", "remove": {way: True}})
-        return await give_token(*given)
+        return await give_token(*given, **options)
 
     monkeypatch.setattr(login, "issue_token", late)
     name, body = "login", {"login": "dan", "password": PASSWORD}
