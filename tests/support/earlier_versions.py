@@ -16,7 +16,7 @@ from typing import Any
 import aiohttp
 import lmdb
 
-from hearth.store.backups.carry_over import postpone_retention
+from hearth.store.backups.carry_over import postpone_retention, unpublish_channels
 from hearth.store.sql.migrate import load_migrations
 from tests.support.harness import Client, Server
 from tests.support.paths import GOLDEN_FORMATS, GOLDEN_SCHEMAS, ROOT, SITECUSTOMIZE_DIR
@@ -45,7 +45,8 @@ def from_dump(data: Path, schema: str) -> Path:
         sql.executescript(
             f"PRAGMA synchronous = OFF; {(GOLDEN_SCHEMAS / f'{schema}.sql').read_text()}"
         )
-    postpone_retention(data / "metadata.db")  # So does a rollback, which then changes no row.
+    for step in postpone_retention, unpublish_channels:
+        step(data / "metadata.db")  # So does a rollback, which then changes no row.
     log = gzip.decompress((GOLDEN_FORMATS / "log-6742cc8.mdb.gz").read_bytes())
     (data / "messages" / "data.mdb").write_bytes(log)
     (data / "key").write_bytes(bytes(32))
