@@ -22,6 +22,7 @@ TESTS = (
     "integration/messages/test_dms.py",
     "integration/messages/test_messages.py",
     "integration/messages/files/test_attachments.py",
+    "integration/gateway/test_overload.py",
     "integration/oauth/test_*.py",
     "integration/users/test_users.py",
     "integration/users/auth/test_*.py",

@@ -24,10 +24,10 @@ _NEXT_PERIOD_CURSOR, _DEADLINE_CURSOR = f"{PERIOD_CURSOR}-next", f"{PERIOD_CURSO
 
 async def update_expiry_alerts(runtime: Runtime) -> None:
     """Raise or clear each alert."""
-    await _check_clock(runtime)
+    await _update_clock_alert(runtime)
     await review_server_rule(runtime)
-    await _check_rules(runtime)
-    await _check_undo_period(runtime)
+    await _update_retention_alert(runtime)
+    await _update_undo_period_alert(runtime)
 
 
 @operation(name="wake_expiry_alerts")
@@ -41,10 +41,10 @@ async def confirm_clock(scope: OperatorScope) -> None:
     """Accept the system time, so that everything that has expired by then is deleted."""
     await log_operator_action(scope, "confirm_clock")
     await scope.runtime.expiry_clock.confirm()
-    await _check_clock(scope.runtime)
+    await _update_clock_alert(scope.runtime)
 
 
-async def _check_clock(runtime: Runtime) -> None:
+async def _update_clock_alert(runtime: Runtime) -> None:
     skew_ms = runtime.expiry_clock.skew_ms()
     if abs(skew_ms) <= MAX_SKEW_MS:
         await clear_alert(runtime, "expiry-clock")
@@ -59,7 +59,7 @@ async def _check_clock(runtime: Runtime) -> None:
     await raise_alert(runtime, "expiry-clock", text, remedy)
 
 
-async def _check_rules(runtime: Runtime) -> None:
+async def _update_retention_alert(runtime: Runtime) -> None:
     """Cover the server's rule, restored rules and imports. Guilds get their own warning."""
     rules = await runtime.metadata.led_retention_rules(None)
     waiting = [rule for rule in rules if rule.is_waiting and not (rule.guild_id and rule.author_id)]
@@ -98,7 +98,7 @@ async def _check_rules(runtime: Runtime) -> None:
     runtime.messages.retention_alert_causes = causes
 
 
-async def _check_undo_period(runtime: Runtime) -> None:
+async def _update_undo_period_alert(runtime: Runtime) -> None:
     """Let a shorter `moderation.keep_deleted_hours` wait for a day, however it was set."""
     metadata, clock, keep_s = (
         runtime.metadata,

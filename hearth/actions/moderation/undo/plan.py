@@ -114,7 +114,7 @@ async def _revert_action(step: UndoStep) -> None:
     for effect in action.effects:
         await _revert_effect(step, effect)
     if counts := step.draft.message_counts.get(action.id):
-        _check_messages(step, counts)
+        _report_messages(step, counts)
 
 
 def _affects_icon(effect: Effect) -> bool:
@@ -147,7 +147,7 @@ async def _revert_effect(step: UndoStep, effect: Effect) -> None:
             revert_members.revert_ban(step, effect)
 
 
-def _check_messages(step: UndoStep, counts: Mapping[int, int]) -> None:
+def _report_messages(step: UndoStep, counts: Mapping[int, int]) -> None:
     """Report an action's retained messages. Restoring needs the same permission as deleting."""
     action = step.action
     if action.action_type == AuditAction.MEMBER_BAN_ADD:
