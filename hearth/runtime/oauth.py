@@ -49,8 +49,9 @@ async def authenticate_bearer(runtime: Runtime, access_token: str) -> Principal 
 async def require_grantor(runtime: Runtime, bot_id: int, access_token: str, scope: str) -> int:
     """Return the user who gave a bot's application this token with `scope`, or reject."""
     caller = await authenticate_bearer(runtime, access_token)
-    if caller is None or caller.bearer is None:
+    if caller is None:
         raise ApiError(INVALID_OAUTH2_TOKEN)
+    assert caller.bearer is not None
     application = await runtime.applications.find(caller.bearer.application_id)
     if application is None or application.bot_id != bot_id:
         raise ApiError(INVALID_OAUTH2_TOKEN)

@@ -374,6 +374,12 @@ class GuildScope(Scope):
         ):
             raise ApiError(MFA_NEEDED)
 
+    def require_human(self) -> Member:
+        """Return the calling member. Raise 20001 for a bot, the operator and the server."""
+        if self.caller.kind != "user":
+            raise ApiError(USERS_ONLY)
+        return self.get_member(self.caller.user_id)
+
     def get_role(self, role_id: int, error: ErrorSpec) -> Role:
         """Return a role of this guild, or raise `error`."""
         role = self.snapshot.roles.get(role_id)

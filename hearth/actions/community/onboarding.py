@@ -26,7 +26,7 @@ from hearth.core.community.onboarding import (
     PromptForm,
     onboarding_object,
 )
-from hearth.core.errors import ONBOARDING_EMPTY, USERS_ONLY, ApiError, invalid_form
+from hearth.core.errors import ONBOARDING_EMPTY, ApiError, invalid_form
 from hearth.core.guilds.audit_log import AuditAction
 from hearth.core.guilds.events import GuildMemberUpdate
 from hearth.core.guilds.members import COMPLETED_ONBOARDING, STARTED_ONBOARDING, Member
@@ -92,7 +92,7 @@ async def put_guilds_onboarding(scope: GuildScope, body: OnboardingPut) -> Onboa
 @operation("GET", "/guilds/{guild_id}/onboarding-responses", extension=True)
 async def get_onboarding_responses(scope: GuildScope) -> AnswersObject:
     """Return the answers that the caller chose."""
-    member = _require_human_member(scope)
+    member = scope.require_human()
     chosen = await _load_chosen_options(scope, member)
     options = _available_options(await load_welcome_settings(scope))
     return AnswersObject(
@@ -109,7 +109,7 @@ async def get_onboarding_responses(scope: GuildScope) -> AnswersObject:
 )
 async def put_onboarding_responses(scope: GuildScope, body: AnswersPut) -> AnswersObject:
     """Save the caller's onboarding answers, and add or remove the matching roles."""
-    member, welcome = _require_human_member(scope), await load_welcome_settings(scope)
+    member, welcome = scope.require_human(), await load_welcome_settings(scope)
     chosen = tuple(dict.fromkeys(body.onboarding_responses))
     if problems := list(_answer_problems(welcome, chosen)):
         raise invalid_form(*problems)
@@ -132,12 +132,6 @@ async def put_onboarding_responses(scope: GuildScope, body: AnswersPut) -> Answe
         events=[GuildMemberUpdate(item) for item in changed],
     )
     return AnswersObject(onboarding_responses=[str(item) for item in chosen])
-
-
-def _require_human_member(scope: GuildScope) -> Member:
-    if scope.member is None or scope.caller.kind != "user":
-        raise ApiError(USERS_ONLY)
-    return scope.member
 
 
 async def _load_chosen_options(scope: GuildScope, member: Member) -> tuple[int, ...]:

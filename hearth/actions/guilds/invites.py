@@ -324,28 +324,29 @@ async def validate_registration_invite(runtime: Runtime, code: str, *, needed: b
 async def find_invite(runtime: Runtime, code: str) -> tuple[Invite, Snapshot, VanityUrl | None]:
     """Return a valid invite with its guild. A vanity URL is returned as an invite too."""
     invite = await runtime.metadata.invite(code)
-    vanity = None if invite else await runtime.metadata.vanity_url(code.lower())
-    resolved = invite or vanity
+    resolved = invite or await runtime.metadata.vanity_url(code.lower())
     if resolved is None:
         raise ApiError(UNKNOWN_INVITE)
     inviters = [invite.inviter_id] if invite and invite.inviter_id else []
     snapshot = (await runtime.load_aggregate(resolved.guild_id, members=inviters)).snapshot
-    if snapshot is not None and vanity is not None:
+    if snapshot is None:
+        raise ApiError(UNKNOWN_INVITE)
+    if isinstance(resolved, VanityUrl):
         landing = Invite(
-            code=vanity.code,
-            guild_id=vanity.guild_id,
+            code=resolved.code,
+            guild_id=resolved.guild_id,
             channel_id=first_open_channel(snapshot),
             inviter_id=None,
             created_at_ms=0,
         )
-        return landing, snapshot, vanity
-    if snapshot is None or invite is None or invite.is_expired(runtime.wall_ms()):
-        raise ApiError(UNKNOWN_INVITE)
-    if invite.channel_id not in snapshot.channels or await is_invite_paused(
-        runtime, snapshot, invite
+        return landing, snapshot, resolved
+    if (
+        resolved.is_expired(runtime.wall_ms())
+        or resolved.channel_id not in snapshot.channels
+        or await is_invite_paused(runtime, snapshot, resolved)
     ):
         raise ApiError(UNKNOWN_INVITE)
-    return invite, snapshot, None
+    return resolved, snapshot, None
 
 
 def first_open_channel(snapshot: Snapshot) -> int:

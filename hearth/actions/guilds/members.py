@@ -138,9 +138,7 @@ def _validate_timeout(scope: GuildScope, member: Member, body: MemberPatch) -> i
     if until_ms is not None and until_ms > scope.runtime.wall_ms() + MAX_TIMEOUT_MS:
         raise invalid_form(TIMEOUT_TOO_LONG)
     permissions = resolve_permissions(scope.snapshot, member, None, scope.runtime.wall_ms())
-    if until_ms is not None and (
-        permissions & P.ADMINISTRATOR or member.user_id == scope.guild.owner_id
-    ):
+    if until_ms is not None and permissions & P.ADMINISTRATOR:  # The owner has it too.
         raise ApiError(CANNOT_TIME_OUT)
     _require_higher_rank(scope, member)
     return until_ms

@@ -305,9 +305,7 @@ async def apply_report_decision(
 
 def _require_human_moderator(scope: GuildScope) -> Member:
     """Return the calling member. Bots are rejected: reports reveal reporters and bypass intents."""
-    if scope.caller.kind != "user" or scope.member is None:
-        raise ApiError(USERS_ONLY)
-    return scope.member
+    return scope.require_human()
 
 
 async def _list_visible(scope: GuildScope, me: Member, query: QueueQuery) -> list[Report]:

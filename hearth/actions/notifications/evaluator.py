@@ -68,9 +68,8 @@ class NotificationEvaluator:
         if channel_id not in aggregate.snapshot.channels:
             return can_read_channel(aggregate.snapshot, user_id, channel_id)
         visibility = aggregate.visibility
-        return visibility is not None and bool(
-            self.readable_channels(aggregate, user_id) & visibility.bit(channel_id)
-        )
+        assert visibility is not None
+        return bool(self.readable_channels(aggregate, user_id) & visibility.bit(channel_id))
 
     async def build_post(self, snapshot: Snapshot, message: Message) -> NotifiablePost | None:
         """Convert a message to a `NotifiablePost`, or return None if its channel is gone."""

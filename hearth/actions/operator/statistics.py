@@ -308,7 +308,7 @@ async def show_guild(scope: OperatorScope, body: GuildSelector) -> GuildDetails:
     runtime = scope.runtime
     row = await _get_guild_row(runtime, body.guild)
     snapshot = (await runtime.load_aggregate(row.id, members=())).snapshot
-    if snapshot is None or snapshot.guild is None:
+    if snapshot is None:
         raise ApiError(UNKNOWN_GUILD)
     await runtime.load_users([row.owner_id])
     channels = sorted(
@@ -319,7 +319,7 @@ async def show_guild(scope: OperatorScope, body: GuildSelector) -> GuildDetails:
         **{name: getattr(summary, name) for name in GuildSummary.__struct_fields__},
         owner=runtime.user(row.owner_id).username,
         roles=len(snapshot.roles),
-        features=list(snapshot.guild.features),
+        features=list(snapshot.required_guild.features),
         channel_list=[
             ChannelSummary(str(channel.id), channel.name, channel.type) for channel in channels
         ],

@@ -9,7 +9,6 @@ from hearth.actions.guilds.members import find_members_by_prefix
 from hearth.core.errors import ApiError
 from hearth.core.messages.models import MessageObject, MessagesQuery
 from hearth.core.operations import OPERATIONS, operation
-from hearth.core.permissions import P
 from hearth.core.rate_limits import Rate
 from hearth.core.serialization import Snowflake
 from hearth.core.users.gateway import GatewayBotObject, GatewayObject, SessionStartLimit
@@ -204,8 +203,7 @@ async def request_channel_info(scope: GuildScope, body: RequestChannelInfo) -> C
 def _channel_info(scope: GuildScope, fields: set[str]) -> ChannelInfo:
     infos: list[ChannelInfoObject] = []
     for voice_channel in scope.snapshot.voice_channels.values():
-        channel = scope.snapshot.channels.get(voice_channel.channel_id)
-        if channel is None or not scope.permissions_in(channel) & P.VIEW_CHANNEL:
+        if not scope.can_view(voice_channel.channel_id):
             continue
         rendered = ChannelInfoObject(id=str(voice_channel.channel_id))
         if "status" in fields and voice_channel.status is not None:

@@ -124,9 +124,10 @@ async def send_soundboard_sound(scope: ChannelScope, body: SoundSend) -> None:
     """Play a sound in the voice channel that you are in."""
     if scope.channel.type != ChannelType.GUILD_VOICE:
         raise ApiError(WRONG_CHANNEL_TYPE)
-    state, member = scope.snapshot.voice_states.get(scope.caller.user_id), scope.member
-    if state is None or member is None or state.channel_id != scope.channel.id:
+    state = scope.snapshot.voice_states.get(scope.caller.user_id)
+    if state is None or state.channel_id != scope.channel.id:
         raise ApiError(EFFECT_OUTSIDE_VOICE)
+    member = scope.get_member(state.user_id)
     if member.mute or member.deaf or state.self_deaf or state.suppress:
         raise ApiError(EFFECT_WHILE_SILENCED)
     sound = DEFAULT_SOUNDS.get(body.sound_id) or scope.snapshot.sounds.get(body.sound_id)

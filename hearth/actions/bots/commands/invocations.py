@@ -103,12 +103,8 @@ def _check_access(
         if channel.type != ChannelType.DM or not is_available_in_dms(command):
             raise ApiError(UNKNOWN_APPLICATION_COMMAND)
         return
-    base_channel = snapshot.channels.get(channel.parent_id or 0) if channel.is_thread else channel
-    if not (
-        scope.member
-        and base_channel
-        and can_use_command(command, scope.member, base_channel, scope.permissions, stored)
-    ):
+    base_channel = snapshot.channels[channel.parent_id or 0] if channel.is_thread else channel
+    if not can_use_command(command, scope.require_human(), base_channel, scope.permissions, stored):
         raise ApiError(MISSING_PERMISSIONS)
 
 

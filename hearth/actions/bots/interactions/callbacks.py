@@ -45,7 +45,6 @@ from hearth.core.messages.models import MessageFlag, MessageObject
 from hearth.core.operations import operation
 from hearth.core.permissions import P
 from hearth.core.serialization import encode
-from hearth.core.unsupported_params import reject_unsupported_params
 from hearth.core.users.models import user_json
 from hearth.core.webhooks.models import WebhookEdit, WebhookExecute
 from hearth.runtime.state.interactions import PendingInteraction
@@ -143,7 +142,6 @@ async def _apply_callback(
     updating = replace(interaction, message_id=interaction.info.source_id)
     match body:
         case MessageCallback():
-            reject_unsupported_params("execute_webhook", body.data)
             message = await compose_response(scope, body.data or WebhookExecute())
             result = await send_response(scope, interaction, message)
             return replace(interaction, message_id=int(result.id)), result

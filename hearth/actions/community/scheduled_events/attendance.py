@@ -25,7 +25,6 @@ from hearth.core.community.scheduled_events.recurrence import is_occurrence, ite
 from hearth.core.errors import (
     EVENT_FINISHED,
     UNKNOWN_SCHEDULED_EVENT,
-    USERS_ONLY,
     ApiError,
     invalid_form,
 )
@@ -167,8 +166,7 @@ async def answer_scheduled_event_occurrence(
 
 
 async def _require_open_event(scope: GuildScope) -> ScheduledEvent:
-    if scope.member is None or scope.caller.kind != "user":
-        raise ApiError(USERS_ONLY)
+    scope.require_human()
     event = await load_event(scope)
     if not event.is_open:
         raise ApiError(EVENT_FINISHED)

@@ -111,7 +111,6 @@ async def restore_permissions(
     scope: GuildScope, author: ImportedAuthor, claim: AuthorClaim
 ) -> AuthorActionResult:
     """Grant what the calling administrator is allowed to grant, and list what was skipped."""
-    scope.require(P.MANAGE_ROLES)
     member, result = scope.get_member(claim.user_id), AuthorActionResult()
     access = await scope.runtime.metadata.list_former_access(author.id)
     roles: list[Role] = []

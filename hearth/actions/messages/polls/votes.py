@@ -20,7 +20,6 @@ from hearth.core.errors import (
     NOT_A_POLL,
     NOT_THE_AUTHOR,
     POLL_EXPIRED,
-    USERS_ONLY,
     ApiError,
     invalid_form,
 )
@@ -75,8 +74,7 @@ def _require_poll(scope: ChannelScope, message_id: int) -> tuple[Message, Poll]:
 )
 async def create_poll_vote(scope: MessageScope, message_id: int, body: PollVoteForm) -> None:
     """Replace your votes in a poll. An empty list removes them. Bots cannot vote."""
-    if scope.caller.kind != "user" or scope.member is None:
-        raise ApiError(USERS_ONLY)
+    scope.require_human()
     scope.require_unarchived()
     require_unlocked(scope)
     # Serialize each user's votes, or concurrent requests could bypass single choice.

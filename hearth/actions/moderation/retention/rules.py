@@ -6,7 +6,7 @@ from msgspec.structs import replace
 
 from hearth.actions.moderation.retention.pending import count_pending, find_wait_ms
 from hearth.actions.moderation.retention.scan import count_expired
-from hearth.core.errors import USERS_ONLY, WRONG_CHANNEL_TYPE, ApiError, missing_permissions
+from hearth.core.errors import USERS_ONLY, WRONG_CHANNEL_TYPE, ApiError
 from hearth.core.guilds.channels import ChannelType
 from hearth.core.guilds.events import ChannelUpdate, GuildUpdate
 from hearth.core.moderation.retention.forms import (
@@ -149,8 +149,6 @@ async def _load_editable_rule(scope: GuildScope) -> RetentionRule:
         raise ApiError(USERS_ONLY)
     if not isinstance(scope, ChannelScope):
         return await load_rule(scope.runtime, scope.guild.id)
-    if not scope.permissions_in(None) & P.ADMINISTRATOR:  # An overwrite isn't enough.
-        raise missing_permissions(P.ADMINISTRATOR)
     if scope.channel.is_thread or scope.channel.type == ChannelType.GUILD_CATEGORY:
         raise ApiError(WRONG_CHANNEL_TYPE)
     return await load_rule(scope.runtime, scope.guild.id, scope.channel.id)
