@@ -56,6 +56,9 @@ SYSTEM_ONLY = (
 )  # fmt: skip
 """Operations whose scope admits members, but that only jobs may call."""
 
+NODE = {"id": "a", "name": "a", "address": ["localhost", 1], "region": "a"}
+TIMEOUT = {"communication_disabled_until": "2100-01-01T00:00:00Z"}
+
 
 async def test_each_scope_admits_only_its_callers(scene: Scene) -> None:
     runtime, user_id, bot_id = scene.runtime, await scene.id("user"), await scene.id("bot")
@@ -129,6 +132,13 @@ async def test_nobody_has_permissions_outside_a_guild(scene: Scene) -> None:
         set_account("user", operator=False),
     ),
     rejects("INVALID_GUILD", Request("leave_guild", by="operator")),
+    rejects("USERS_ONLY", Request("create_poll_vote", by="operator", message_id="{poll}")),
+    rejects("UNAUTHORIZED", Request("hear_voice_node", NODE, by="system")),
+    rejects(
+        "CANNOT_TIME_OUT",
+        Request("update_guild_member", TIMEOUT, by="operator", user_id="{owner}"),
+        configure("guilds.members:MAX_TIMEOUT_MS", 1 << 60),
+    ),
     rejects("UNKNOWN_MEMBER", Request("update_my_nick", by="operator")),
     rejects(
         "UNAUTHORIZED",

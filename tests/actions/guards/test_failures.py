@@ -30,7 +30,9 @@ from hearth.core.messages.previews.ports import FetchError
 from hearth.core.operations import OPERATIONS, OPERATOR
 from hearth.core.ports.errors import DatabaseUnavailableError, StorageFullError
 from hearth.runtime.dispatch import dispatch_to_all
+from hearth.runtime.follow_ups import seal_body, unseal_body
 from hearth.runtime.moderation.retention import postpone_expiry
+from hearth.runtime.partitions import NotLeaderError
 from hearth.runtime.rollback import best_effort
 from tests.support.actions.app import ANN
 from tests.support.actions.guards import (
@@ -53,6 +55,7 @@ from tests.support.sweeps.requests import Request
 
 FAULT, OUTAGE = ApiError(errors.INTERNAL), ApiError(errors.SHUTTING_DOWN)
 FAIL_LOG = fail("append", FAULT)
+DELAYED_READ = {"channel_id": "{channel}", "message_id": "{message}", "read_at": 1}
 ROW: Any = SimpleNamespace(id=1, crosspost=SimpleNamespace(channel_id=1))
 
 
@@ -106,6 +109,16 @@ EXTRA_KINDS = {"webhook_code": webhook_code}
         fail("commit", FAULT),
     ),
     rejects("INTERNAL", Request("create_application", {"name": "Made"}), fail("save", FAULT)),
+    rejects(
+        "INTERNAL",
+        Request("invite_resolve", query={"with_accepted": True}),
+        fail("guilds.invites:find_invite", FAULT),
+    ),
+    rejects(
+        "RATE_LIMITED",
+        Request("ack_bulk", {"read_states": [DELAYED_READ]}),
+        fail("users.read_marks:dispatch", OUTAGE),
+    ),
     rejects("INTERNAL", Request("check_claim_link"), fail("metadata.one_time_link", FAULT)),
     rejects("INTERNAL", Request("check_reset_link"), fail("metadata.one_time_link", FAULT)),
     rejects("INTERNAL", Request("check_storage"), fail("blobs.verify_all", FAULT)),
@@ -171,6 +184,21 @@ def test_only_the_expected_class_of_errors_is_suppressed() -> None:
         raise FAULT
     with pytest.raises(ApiError), best_effort("audit entry"):
         raise ApiError(errors.MISSING_ACCESS)
+
+
+async def test_a_step_that_another_key_sealed_is_rejected(scene: Scene) -> None:
+    request = AttachmentRequest(id=1)
+    body = seal_body(scene.runtime, request)
+    assert unseal_body(scene.runtime, body, AttachmentRequest) == request
+    await scene.run(configure("settings.key", b"k" * 32))
+    with pytest.raises(ApiError):
+        unseal_body(scene.runtime, body, AttachmentRequest)
+
+
+async def test_a_purge_waits_for_the_leader_of_a_deleted_channel(scene: Scene) -> None:
+    await scene.run(configure("operator.purge:dispatch_to_all", AsyncMock(return_value=[False])))
+    with pytest.raises(NotLeaderError):
+        await purge._request_deletion(scene.runtime, 1, ROW)
 
 
 async def test_a_database_outage_is_not_mistaken_for_a_missing_row(scene: Scene) -> None:

@@ -137,6 +137,16 @@ async def test_a_file_url_must_name_the_files_channel(scene: Scene) -> None:
     assert "hm=" not in json.dumps(await scene.send(refresh("channel")))
 
 
+@pytest.mark.parametrize("enabled", [True, False])
+async def test_a_local_link_gets_no_preview_where_previews_are_off(
+    scene: Scene, enabled: bool
+) -> None:
+    url = (await scene.get("attachment"))["url"]
+    await follow(scene.app)
+    await scene.run(edit("channels", "channel", link_previews=enabled))
+    assert bool((await scene.call("create_message", {"content": url}))["embeds"]) == enabled
+
+
 async def test_administrators_do_not_see_that_they_are_flagged(scene: Scene) -> None:
     await scene.run(
         Request("act_on_guild_members", {"action": "flag", "user_ids": ["{user}"]}, by="owner"),

@@ -11,6 +11,7 @@ from msgspec.structs import replace
 from hearth.actions.imports import throttle
 from hearth.actions.imports.authors import AuthorImporter
 from hearth.actions.imports.converter import ImportConverter
+from hearth.actions.imports.guild_importer import GuildImporter
 from hearth.actions.imports.job import ImportJob, can_own_guild, closing_source
 from hearth.actions.imports.remote_source import RemoteSource
 from hearth.actions.imports.sync import run_import
@@ -23,6 +24,7 @@ from hearth.core.imports.ports import FileUnavailableError, ImportSourceError, S
 from hearth.core.messages.files.attachments import MediaLimits
 from hearth.core.ports.errors import StorageFullError
 from hearth.core.users.auth.models import DELETED, SUSPENDED
+from hearth.runtime.partitions import NotLeaderError
 from tests.support.actions.fake_source import OLD, FakeSource
 from tests.support.actions.guards import (
     UNKNOWN,
@@ -39,6 +41,7 @@ from tests.support.actions.guards import (
 )
 from tests.support.actions.import_runs import ImportEnv, move
 from tests.support.actions.imported_guild import ImportedGuild, form_error_code
+from tests.support.harness import wait_until
 from tests.support.sweeps.requests import Request
 
 __all__ = ["move"]
@@ -73,6 +76,12 @@ async def bot_author(scene: Scene) -> int:
     )
     await imported.write(ForeignUser(id=7 << 40, username="robot", bot=True))
     return 7 << 40
+
+
+async def forget_foreign_id(scene: Scene) -> None:
+    ids = await scene.id("guild"), [await scene.id("author")]
+    (author,) = await scene.runtime.metadata.get_authors(*ids)
+    await scene.runtime.write([replace(author, foreign_id=None)])
 
 
 async def delete_after_authors(scene: Scene) -> None:
@@ -110,6 +119,12 @@ EXTRA_KINDS = {"discord": discord, "bot_author": bot_author}
         "discord",
         FROM_SLACK,
         configure("settings.discord_login", ("1", "secret")),
+    ),
+    rejects(
+        "PROOF_NOT_OFFERED",
+        Request("claim_imported_author", {"step": "send_code", "author_id": "{author}"}),
+        set_bot(),
+        forget_foreign_id,
     ),
     rejects("AUTHOR_NOT_FOUND", Request("claim_imported_author", {"author_id": "{bot_author}"})),
     *(
@@ -184,6 +199,42 @@ async def test_a_step_must_fit_the_import(scene: Scene, move: ImportEnv) -> None
     pause = Request("apply_import_step", run | {"step": "pause"}, by="system", guild_id=str(OLD))
     for request in (Request("preview_import_undo", run), pause):
         await rejects("IMPORT_STEP_IMPOSSIBLE", request).check(scene)
+
+
+@pytest.mark.parametrize(
+    ("again", "reason"), [(True, "community_deleted"), (False, "owner_deleted")]
+)
+async def test_only_a_first_import_with_an_owner_creates_its_guild(
+    scene: Scene, move: ImportEnv, again: bool, reason: str
+) -> None:
+    await move.check()
+    run = await scene.runtime.metadata.get_import_run(int(move.id))
+    run = replace(run, checked=replace(run.checked, again=again), owner_id=None)
+    with pytest.raises(ImportSourceError) as caught:
+        await GuildImporter.open(ImportJob(scene.runtime, run), move.old)
+    assert caught.value.reason == reason
+
+
+async def test_a_check_notices_that_the_earlier_import_is_gone(
+    scene: Scene, move: ImportEnv
+) -> None:
+    await move.whole()
+    await scene.run(before("imports.preflight:_existing_name", DELETE_IMPORTED))
+    assert (await move.check())["problem"]["reason"] == "community_deleted"
+
+
+async def test_only_the_guilds_leader_steers_its_import(scene: Scene, move: ImportEnv) -> None:
+    run = {"id": (await move.check())["id"], "step": "pause"}
+    async with scene.runtime.imports.task_lock:
+        call = asyncio.create_task(
+            scene.call("apply_import_step", run, by="system", guild_id=str(OLD))
+        )
+        await wait_until(lambda: scene.runtime.imports.task_lock._waiters)
+        await scene.run(configure("leads", lambda _: False))
+    with pytest.raises(NotLeaderError):
+        await call
+    scene.patch.undo()
+    scene.runtime.partitions.rejected_writes -= 1
 
 
 async def test_a_running_import_keeps_checking_the_disk(scene: Scene) -> None:

@@ -1,13 +1,17 @@
 """An operation checks again after it has waited, because access can end at any `await`."""
 
 from typing import Any
-from unittest.mock import AsyncMock
+from unittest.mock import AsyncMock, Mock
 
+import pytest
 from msgspec.structs import replace
 
+from hearth.actions.messages.previews.unfurl import LinkUnfurler
 from hearth.core import errors
+from hearth.core.messages.models import Message
 from hearth.core.permissions import P
 from hearth.core.ports.errors import ConflictError
+from hearth.runtime.partitions import NotLeaderError
 from tests.support.actions.console import ConsoleClient
 from tests.support.actions.guards import (
     CLICK_BUTTON,
@@ -23,6 +27,7 @@ from tests.support.actions.guards import (
     change_roles,
     configure,
     deny,
+    edit,
     fail,
     rejects,
     set_account,
@@ -34,7 +39,7 @@ from tests.support.sweeps.recipes import (
     OF_BOT,
 )
 from tests.support.sweeps.requests import Request
-from tests.support.sweeps.samples import RUN
+from tests.support.sweeps.samples import RUN, UPLOAD
 
 NO_HISTORY = deny(P.READ_MESSAGE_HISTORY)
 RUN_COMMAND = Request("create_interaction", INTERACTION | {"type": 2, "data": RUN})
@@ -140,6 +145,17 @@ async def test_access_that_ends_during_a_call_is_noticed(scene: Scene, case: Cas
         "UNKNOWN_INVITE", Request("accept_invite", by="stranger"), before(LOAD, reuse_invite_code)
     ),
     rejects("UNKNOWN_INVITE", Request("invite_revoke"), before(LOAD, Request("invite_revoke"))),
+    rejects("UNKNOWN_INVITE", Request("invite_revoke"), before(LOAD, reuse_invite_code)),
+    rejects(
+        "UNKNOWN_VOICE_STATE",
+        Request("get_voice_state", user_id="{talker}"),
+        edit("voice_states", "talker", channel_id=int(UNKNOWN)),
+    ),
+    rejects(
+        "ATTACHMENT_NOT_FOUND",
+        Request("create_message", UPLOAD),
+        before("messages.files.attachments:store_files", Request("create_message", UPLOAD)),
+    ),
     rejects(
         "UNKNOWN_INVITE", Request("get_invite_target_users"), before(LOAD, Request("invite_revoke"))
     ),
@@ -182,6 +198,26 @@ async def test_access_that_ends_during_a_call_is_noticed(scene: Scene, case: Cas
 )
 async def test_an_object_that_disappears_during_a_call_is_unknown(scene: Scene, case: Case) -> None:
     await case.check(scene)
+
+
+@pytest.mark.parametrize("change", ["deleted channel", "new leader"])
+async def test_a_late_preview_is_not_attached(scene: Scene, change: str) -> None:
+    message = Message(
+        id=await scene.id("message"),
+        channel_id=await scene.id("channel"),
+        author_id=await scene.id("user"),
+        type=0,
+        content="",
+    )
+    update = LinkUnfurler(scene.runtime, None)._update_message
+    if change == "new leader":
+        await scene.run(configure("require_led", Mock(side_effect=NotLeaderError(1))))
+        with pytest.raises(NotLeaderError):
+            await update(message, [], {})
+    else:
+        await scene.run(before("load_aggregate", DELETE_CHANNEL))
+        with pytest.raises(errors.ApiError, match="Unknown Channel"):
+            await update(message, [], {})
 
 
 async def test_a_console_call_notices_a_removed_operator(scene: Scene) -> None:
