@@ -22,7 +22,12 @@ from hearth.net.gateway import protocol, ready, ready_user, request_log, trace
 from hearth.net.gateway.audience import in_shard
 from hearth.net.gateway.commands import handle_command, read_body
 from hearth.net.gateway.hub import Hub
-from hearth.net.gateway.login_queue import LoginQueue
+from hearth.net.gateway.login_queue import (
+    MAX_SPREAD_MS,
+    SPREAD_MS_PER_SESSION,
+    LoginQueue,
+    rank_login,
+)
 from hearth.net.gateway.protocol import (
     DECODE_ERROR,
     HEARTBEAT_ACK,
@@ -118,6 +123,11 @@ class Gateway:
     def delivery_steps(self) -> float:
         """Return how many event loop iterations the pending deliveries need."""
         return len(self.hub.pump.dirty) / SESSIONS_PER_STEP
+
+    def spread_ms(self) -> int:
+        """Return the time over which pages should spread their reconnects if all are cut off."""
+        crowd = max(len(self.sessions), len(self.connections))
+        return min(int(crowd * SPREAD_MS_PER_SESSION), MAX_SPREAD_MS)
 
     def delay_presence(self, session: Session, command: GatewayCommand) -> bool:
         """Under overload, postpone a command that changes a presence. Return whether it was."""
@@ -255,8 +265,9 @@ class Gateway:
 
     def request_reconnect(self) -> None:
         """Ask every client to reconnect."""
+        spread_ms = self.spread_ms()
         for connection in list(self.connections):
-            connection.request_reconnect()
+            connection.request_reconnect(spread_ms)
 
     def stop_accepting(self) -> None:
         """Ask all current and future clients to reconnect."""
@@ -290,6 +301,7 @@ class GatewayConnection(WebSocketConnection):
         "session",
         "url",
         "v9",
+        "wants_spread",
     )
 
     NAME = "gateway"
@@ -313,6 +325,7 @@ class GatewayConnection(WebSocketConnection):
         self.url = url
         self.is_relayed = RELAY_PARAMETER in query
         self.v9 = query.get("v") == "9"
+        self.wants_spread = query.get("spread") == "1"
         now = gateway.runtime.clock.now()
         self.protocol = GatewayProtocol(now, rate_limit=gateway.max_messages)
         self.session: Session | None = None
@@ -320,7 +333,8 @@ class GatewayConnection(WebSocketConnection):
         self._unsent_bytes = 0
         transport.set_write_buffer_limits(high=HIGH_WATER_BYTES)
         gateway.connections[self] = None
-        hello = b'{"heartbeat_interval":%d}' % int(protocol.HEARTBEAT_INTERVAL_S * 1000)
+        spread = b',"spread_ms":%d' % gateway.spread_ms() if self.wants_spread else b""
+        hello = b'{"heartbeat_interval":%d%b}' % (protocol.HEARTBEAT_INTERVAL_S * 1000, spread)
         trace.log_sent(HELLO, hello, None)
         transport.write(response + encode_control(HELLO, hello, self.coding, first=True))
         if query.get("v", "10") not in ("9", "10"):
@@ -391,10 +405,15 @@ class GatewayConnection(WebSocketConnection):
             )
         self.close(code)
 
-    def request_reconnect(self) -> None:
-        """Ask the client to reconnect. Its session can be resumed."""
-        self.send_control(RECONNECT, b"null")
+    def request_reconnect(self, spread_ms: int | None = None) -> None:
+        """Ask the client to reconnect, within `spread_ms` if a crowd does. It can then resume."""
+        self.send_control(RECONNECT, self._encode_spread(spread_ms))
         self.close(UNKNOWN_ERROR)
+
+    def _encode_spread(self, spread_ms: int | None) -> bytes:
+        if spread_ms is None or not self.wants_spread:
+            return b"null"
+        return b'{"spread_ms":%d}' % spread_ms
 
     def abort(self) -> None:
         """Abort the connection without a close frame."""
@@ -447,7 +466,7 @@ class GatewayConnection(WebSocketConnection):
         if isinstance(output, Heartbeat):
             session, seq = self.session, output.seq
             if session is None or seq is None or session.acknowledge(seq):
-                self.send_control(HEARTBEAT_ACK, b"null")
+                self.send_control(HEARTBEAT_ACK, self._encode_spread(self.gateway.spread_ms()))
                 if session is not None and session.unsent:
                     self.gateway.hub.pump.mark_dirty(session)
             else:
@@ -487,22 +506,28 @@ class GatewayConnection(WebSocketConnection):
         return is_valid
 
     async def _log_in(self, request: Identify) -> None:
-        tokens = self.gateway.runtime.tokens
-        await self.gateway.login_queue.wait_for_batch()
+        tokens, queue = self.gateway.runtime.tokens, self.gateway.login_queue
+        await queue.wait_for_batch()
         # No leader checks this token, and a cluster's worker may be on a replaced Valkey primary.
         is_fresh = self.gateway.hub.follow_user is not None
         caller = await tokens.authenticate(request.token, is_fresh=is_fresh)
         if caller is not None:
-            async with self.gateway.login_queue.slot(caller.user_id):
+            rank = self._rank(request, caller)
+            if queue.is_full:
+                self.read_ahead()  # Answer heartbeats, and notice if the client leaves.
+            async with queue.slot(caller.user_id, rank):
                 # The token may have been revoked during the wait.
                 if not tokens.is_cached(caller):
                     caller = await tokens.authenticate(request.token)
                 if caller is not None and not self.transport.is_closing():
-                    await self._identify(request, caller)
+                    await self._identify(request, caller, rank)
         if caller is None:
             self._reject(request.token, protocol.AUTHENTICATION_FAILED)
 
-    async def _identify(self, request: Identify, caller: Principal) -> None:
+    def _rank(self, request: Identify | Resume, caller: Principal) -> float:
+        return rank_login(None if caller.kind == "bot" else request.priority, self._enqueued_at)
+
+    async def _identify(self, request: Identify, caller: Principal, rank: float) -> None:
         gateway, hub = self.gateway, self.gateway.hub
         runtime = hub.runtime
         if gateway.closing:
@@ -579,6 +604,7 @@ class GatewayConnection(WebSocketConnection):
                         runtime, caller.user_id, aggregates, login_data
                     )
                 )
+                await gateway.login_queue.wait_for_turn(rank)
                 # If a revocation was lost with its leader, the cleared cache is the only sign.
                 tokens = runtime.tokens
                 if not tokens.is_cached(caller) and not await tokens.authenticate(request.token):
@@ -648,6 +674,8 @@ class GatewayConnection(WebSocketConnection):
     async def _resume(self, request: Resume) -> None:
         gateway, hub = self.gateway, self.gateway.hub
         caller = await gateway.runtime.tokens.authenticate(request.token)
+        if caller is not None:
+            await gateway.login_queue.wait_for_turn(self._rank(request, caller))
         if self.transport.is_closing():
             return
         if caller is None:

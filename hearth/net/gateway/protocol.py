@@ -99,6 +99,8 @@ class Identify(Struct, frozen=True):
     presence: PresencePut | None = None
     intents: int | None = None
     capabilities: int = 0
+    priority: str = ""
+    """Hearth's own field, which orders a crowd's logins: "call", "visible" or "hidden"."""
 
 
 class Resume(Struct, frozen=True):
@@ -110,6 +112,8 @@ class Resume(Struct, frozen=True):
     token: str
     session_id: str | None
     seq: int | None
+    priority: Any = ""
+    """As in IDENTIFY. Invalid values are ignored."""
 
 
 class Heartbeat(Struct, frozen=True):
@@ -175,6 +179,7 @@ class _IdentifyFields(Struct, frozen=True):
     large_threshold: Annotated[int, Meta(ge=0, le=MAX_STORED_INT)] = 50
     capabilities: int = 0
     presence: Any = None
+    priority: str = ""
 
 
 _identify = msgspec.json.Decoder(_IdentifyFields)
@@ -200,6 +205,7 @@ def parse_identify(d: bytes) -> Identify:
         parse_presence(decoded.presence),
         decoded.intents,
         decoded.capabilities,
+        decoded.priority,
     )
 
 

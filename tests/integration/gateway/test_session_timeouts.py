@@ -2,6 +2,7 @@
 
 import asyncio
 import logging
+from collections import Counter
 from contextlib import AsyncExitStack
 from typing import Any
 
@@ -12,7 +13,14 @@ from hearth.core.permissions import P
 from hearth.net.gateway import connection as connection_module
 from hearth.net.gateway import session as session_module
 from hearth.net.gateway.connection import OFFLINE_DELAY_S
-from hearth.net.gateway.login_queue import BATCH_SIZE, BATCH_THRESHOLD, LoginQueue
+from hearth.net.gateway.login_queue import (
+    BATCH_SIZE,
+    BATCH_THRESHOLD,
+    HIDDEN_DELAY_S,
+    TURNS_PER_STEP,
+    LoginQueue,
+    rank_login,
+)
 from hearth.net.gateway.pump import SESSIONS_PER_STEP
 from hearth.net.gateway.session import RESUME_TIMEOUT_S, STALL_TIMEOUT_S, LazyPayload
 from hearth.net.gateway.websocket.codec import Payload
@@ -431,7 +439,7 @@ async def test_log_ins_of_a_crowd_begin_together(
     async with AsyncExitStack() as others, asyncio.timeout(WAIT_TIMEOUT_S):
         for user_id in range(BATCH_THRESHOLD):
             await logins.wait_for_batch()  # So few do not wait.
-            await others.enter_async_context(logins.slot(user_id))
+            await others.enter_async_context(logins.slot(user_id, 0))
         waiting = [asyncio.create_task(logins.wait_for_batch()) for _ in range(count - 1)]
         for _ in range(10):
             await asyncio.sleep(0)
@@ -440,6 +448,85 @@ async def test_log_ins_of_a_crowd_begin_together(
         await asyncio.gather(*waiting)
         await wait_until(lambda: ann.connection.session)
     await gateway_env.settle()
+
+
+@pytest.mark.parametrize(
+    ("priorities", "order"),
+    [
+        (("hidden", "visible", "call"), [2, 1, 0]),
+        (("hidden", ["nonsense"], "visible"), [1, 2, 0]),
+    ],
+)
+async def test_calls_and_visible_pages_log_in_first(
+    gateway_env: GatewayEnv, priorities: tuple[object, ...], order: list[int]
+) -> None:
+    gateway = gateway_env.gateway
+    queue = gateway.login_queue = LoginQueue(1, slot_timeout_s=3600)
+    users = [ANN, BOB, CAT]
+    clients = [MemoryClient(gateway) for _ in users]
+    async with queue.slot(0, 0):
+        for client, user_id, priority in zip(clients, users, priorities, strict=True):
+            client.say((2, {"token": f"token{user_id}", "priority": priority}))
+            await wait_until(lambda user_id=user_id: user_id in queue._users)
+        assert clients[0].pipe.reading, "its heartbeats would go unanswered"
+    await wait_until(lambda: all(client.connection.session for client in clients))
+    assert [session.user_id for session in gateway.sessions.values()] == [users[i] for i in order]
+    await gateway_env.settle()
+
+
+def test_a_hidden_page_is_not_overtaken_forever() -> None:
+    assert rank_login("hidden", 0) < rank_login("call", HIDDEN_DELAY_S + 0.1)
+
+
+async def test_a_crowd_takes_turns_with_other_work() -> None:
+    queue, steps, turns = LoginQueue(), [0], dict[int, int]()
+
+    async def take_turn(rank: int) -> None:
+        await queue.wait_for_turn(rank)
+        turns[rank] = steps[0]
+
+    crowd = asyncio.gather(*map(take_turn, reversed(range(5 * TURNS_PER_STEP))))
+    while not crowd.done():
+        await asyncio.sleep(0)
+        steps[0] += 1
+    assert max(Counter(turns.values()).values()) == TURNS_PER_STEP
+    # The first ones had no reason to wait.
+    assert [*turns][TURNS_PER_STEP:] == [*range(4 * TURNS_PER_STEP)]
+
+
+async def test_a_canceled_log_in_returns_its_slot() -> None:
+    queue = LoginQueue(1, slot_timeout_s=3600)
+
+    async def log_in(user_id: int) -> None:
+        async with queue.slot(user_id, user_id):
+            pass
+
+    async with queue.slot(0, 0):
+        waiting, woken, last = [asyncio.create_task(log_in(user_id)) for user_id in (1, 2, 3)]
+        await asyncio.sleep(0)
+        waiting.cancel()
+    woken.cancel()
+    await asyncio.wait_for(last, WAIT_TIMEOUT_S)
+    assert not queue.is_full
+
+
+async def test_only_clients_that_ask_learn_how_to_spread(gateway_env: GatewayEnv) -> None:
+    gateway = gateway_env.gateway
+    others = [MemoryClient(gateway) for _ in range(9)]
+    page = MemoryClient(gateway, {"spread": "1"})
+    others += [MemoryClient(gateway) for _ in range(10)]
+    for client in (page, others[0]):
+        client.say((1, None))
+    gateway.request_reconnect()
+    for client in (page, others[0]):
+        client.take()
+    hello = {"heartbeat_interval": 41250}
+    assert [item["d"] for item in others[0].others] == [hello, None, None]
+    assert [item["d"] for item in page.others] == [
+        hello | {"spread_ms": 8},
+        {"spread_ms": 16},
+        {"spread_ms": 16},
+    ]
 
 
 # Answers and events

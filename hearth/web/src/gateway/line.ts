@@ -9,6 +9,8 @@ export type Due = "connect" | "give up" | "beat";
 export class Line {
   /** Failed attempts since the last good connection. The owner sets this to 0 when a session is ready. */
   tries = 0;
+  /** The factor from one pause to the next. */
+  growth = 2;
   private readonly helloMs: number;
   private readonly longestWaitMs: number;
   private readonly random: () => number;
@@ -64,9 +66,9 @@ export class Line {
   }
 
   /** Schedule another attempt. Pauses grow and are random, so that clients don't return all at once. */
-  retry(now: number): void {
+  retry(now: number, extraMs = 0): void {
     this.end();
-    this.retryAt = now + Math.min(FIRST_WAIT_MS * 2 ** this.tries, this.longestWaitMs) * (0.7 + 0.3 * this.random());
+    this.retryAt = now + extraMs + Math.min(FIRST_WAIT_MS * this.growth ** this.tries, this.longestWaitMs) * (0.7 + 0.3 * this.random());
     this.tries += 1;
   }
 

@@ -8,7 +8,7 @@ function started(): Machine {
   const machine = new Machine("ws://x/gateway", { token: "t" }, () => 0.5);
   expect(machine.start(0)).toEqual([
     { do: "state", state: "connecting" },
-    { do: "connect", url: "ws://x/gateway?v=10&encoding=json&compress=deflate-dictionary" },
+    { do: "connect", url: "ws://x/gateway?v=10&encoding=json&compress=deflate-dictionary&spread=1" },
   ]);
   machine.opened(10);
   return machine;
@@ -16,7 +16,7 @@ function started(): Machine {
 
 function connected(): Machine {
   const machine = started();
-  expect(machine.receive(hello, 20)).toEqual([{ do: "send", op: 2, d: { token: "t" } }]);
+  expect(machine.receive(hello, 20)).toEqual([{ do: "send", op: 2, d: { token: "t", priority: "visible" } }]);
   expect(machine.receive(ready, 30)).toEqual([
     { do: "dispatch", name: "READY", d: ready.d },
     { do: "state", state: "ready" },
@@ -24,7 +24,7 @@ function connected(): Machine {
   return machine;
 }
 
-const resume: Output = { do: "send", op: 6, d: { token: "t", session_id: "abc", seq: 7 } };
+const resume: Output = { do: "send", op: 6, d: { token: "t", session_id: "abc", seq: 7, priority: "visible" } };
 
 test("a cut connection is resumed from the last event", () => {
   const machine = connected();
@@ -38,34 +38,68 @@ test("a cut connection is resumed from the last event", () => {
   expect(machine.receive({ op: 0, s: 8, t: "RESUMED", d: {} }, at)).toContainEqual({ do: "state", state: "ready" });
 });
 
-test("in voice, a lost session is replaced at once, but a refused log-in still waits", () => {
+test("a lost session is replaced at once, but a refused log-in waits", () => {
   const machine = connected();
-  machine.urgent = true;
-  machine.receive({ op: 9, d: false }, 1000);
-  expect(machine.tick(1000)).toEqual([{ do: "send", op: 2, d: { token: "t" } }]);
-  machine.receive({ op: 9, d: false }, 1010);
-  expect(machine.tick(1010)).toEqual([]);
+  machine.urgent = machine.isHidden = true;
+  expect(machine.receive({ op: 9, d: false }, 1000)).toEqual([{ do: "send", op: 2, d: { token: "t", priority: "call" } }]);
+  expect(machine.receive({ op: 9, d: false }, 2000)).toEqual([]);
+  expect(machine.wakeAt()).toBe(2900);
+  expect(machine.tick(2900)).toMatchObject([{ do: "send", op: 2 }]);
 });
 
-test("a session that is gone is identified anew after a while", () => {
+const FIRST_PAUSE_MS = 212.5;
+
+test.each([
+  // After RECONNECT with a spread, after one without, and after a crash.
+  [{ urgent: true, isHidden: true }, [0, 0, 0]],
+  [{ isHidden: false }, [800, 0, 0]],
+  [{ isHidden: true }, [4800, 0, 6000]],
+])("a page with %o returns after %o ms more", (page, extras) => {
+  const ends = [{ op: 7, d: { spread_ms: 8000 } }, { op: 7, d: null }, null];
+  const pauses = ends.map((end) => {
+    const machine = Object.assign(connected(), page);
+    machine.receive({ op: 11, d: { spread_ms: 4000 } }, 0);
+    if (end) machine.receive(end, 0);
+    // The close frame follows RECONNECT.
+    machine.closed(1006, 0);
+    return Math.round((machine.wakeAt() as number) - FIRST_PAUSE_MS);
+  });
+  expect(pauses).toEqual(extras);
+});
+
+test("only a server that has run for a while lowers the spread", () => {
   const machine = connected();
-  machine.closed(1006, 100);
-  machine.tick(machine.wakeAt() as number);
-  machine.receive(hello, 1000);
-  expect(machine.receive({ op: 9, d: false }, 1000)).toEqual([]);
-  const at = machine.wakeAt() as number;
-  expect(at).toBeGreaterThan(1000);
-  expect(at).toBeLessThanOrEqual(1400);
-  expect(machine.tick(at)).toEqual([{ do: "send", op: 2, d: { token: "t" } }]);
-  machine.receive({ op: 9, d: false }, 2000);
-  expect(machine.wakeAt()).toBeGreaterThanOrEqual(2300);
+  const after = (op: number, spread_ms?: number) => (machine.receive({ op, d: { ...hello.d, spread_ms } }, 0), machine.spreadMs);
+  expect([after(10, 500), after(10, 1), after(11), after(0, 9), after(11, 20)]).toEqual([500, 500, 500, 500, 20]);
+});
+
+test("a page that becomes visible leaves the end of the queue, once", () => {
+  const machine = started();
+  machine.isHidden = true;
+  expect(machine.receive(hello, 20)).toMatchObject([{ d: { priority: "hidden" } }]);
+  expect(machine.start(30)).toEqual([]);
+  machine.isHidden = false;
+  expect(machine.start(40)).toMatchObject([{ do: "connect" }]);
+  machine.opened(50);
+  expect(machine.receive(hello, 50)).toMatchObject([{ d: { priority: "visible" } }]);
+  expect(machine.start(60)).toEqual([]);
+});
+
+test("a page waits in the queue for as long as its heartbeats are answered", () => {
+  const machine = started();
+  machine.receive(hello, 20);
+  for (let i = 0; i < 5; i += 1) {
+    const at = machine.wakeAt() as number;
+    expect(machine.tick(at)).toEqual([{ do: "send", op: 1, d: null }]);
+    machine.receive({ op: 11, d: null }, at);
+  }
 });
 
 test("after 4009 it does not resume, after 4004 it does nothing more", () => {
   const machine = connected();
   machine.closed(4009, 100);
   machine.tick(machine.wakeAt() as number);
-  expect(machine.receive(hello, 1000)).toEqual([{ do: "send", op: 2, d: { token: "t" } }]);
+  expect(machine.receive(hello, 1000)).toEqual([{ do: "send", op: 2, d: { token: "t", priority: "visible" } }]);
   expect(machine.closed(4004, 1000)).toContainEqual({ do: "void", reason: "You were logged out. Log in again." });
   expect(machine.wakeAt()).toBeNull();
   expect(machine.start(2000)).toEqual([]);

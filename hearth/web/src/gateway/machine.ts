@@ -27,9 +27,9 @@ const UNKNOWN_OPCODE = 4001;
 const LONGEST_WAIT_MS = 15_000;
 /** Longest pause before IDENTIFY is repeated. */
 const REFUSED_MS = 1_500;
-/** Longest pause before a lost session is replaced. After a crash, all clients return within this time. */
-const LOST_MS = 400;
 const HELLO_MS = 15_000;
+/** When a page returns, in multiples of the server's spread: after RECONNECT, and after a loss without notice. */
+const RETURN = { call: [0, 0, 0, 0], visible: [0, 0.2, 0, 0], hidden: [0.2, 1, 0.5, 2.5] } as const;
 /** Close codes after which another attempt would fail too. */
 const FINAL = new Map([
   [4004, gateway.loggedOut],
@@ -42,8 +42,13 @@ const SESSION_GONE = new Set([4007, 4009, 4003]);
 /** The connection of one person. It always goes to the server of the page. Times are monotonic milliseconds; `random` gives 0 ≤ x < 1. */
 export class Machine {
   state: State = "waiting";
-  /** Whether the person is in voice. A lost session is then replaced without a pause, because sound may depend on it. */
+  /** Whether the person is in voice. */
   urgent = false;
+  isHidden = false;
+  /** The time that the server needs to take all of its clients back (docs/develop/design/overload.md). */
+  spreadMs = 0;
+  /** Whether the server has queued this socket as that of a hidden page. */
+  private isQueuedLast = false;
   /** Whether this session has met a node of an earlier version. */
   hasOldServer = false;
   readonly url: string;
@@ -59,11 +64,13 @@ export class Machine {
     this.identify = identify;
     this.random = random;
     this.line = new Line(HELLO_MS, LONGEST_WAIT_MS, random);
+    // Browsers delay a socket after each failure, Firefox by this factor, so more attempts would gain nothing.
+    this.line.growth = 1.5;
   }
 
   /** Connect now, without the rest of the pause. */
   start(now: number): Output[] {
-    if (this.state === "over" || this.line.up) return [];
+    if (this.state === "over" || (this.line.up && (this.isHidden || !this.isQueuedLast))) return [];
     return this.connect(now);
   }
 
@@ -77,6 +84,9 @@ export class Machine {
   receive(payload: Payload, now: number): Output[] {
     const { op, d } = payload;
     if (typeof payload.s === "number") this.seq = payload.s;
+    const spreadMs = op === OP.DISPATCH ? undefined : (d as { spread_ms?: number } | null)?.spread_ms;
+    // A server that has just started doesn't know yet how many will come.
+    this.spreadMs = Math.max(spreadMs ?? this.spreadMs, op === OP.HELLO ? this.spreadMs : 0);
     switch (op) {
       case OP.HELLO:
         this.line.hello((d as { heartbeat_interval: number }).heartbeat_interval, now);
@@ -89,11 +99,15 @@ export class Machine {
       case OP.HEARTBEAT:
         return [this.beat()];
       case OP.RECONNECT:
-        return this.giveUp(now);
-      case OP.INVALID:
-        this.identifyAt = this.urgent && this.session && d !== true ? now : now + (this.session ? LOST_MS : REFUSED_MS) * (0.2 + 0.8 * this.random());
+        return this.giveUp(now, spreadMs ?? 0);
+      case OP.INVALID: {
+        const isLost = this.session && d !== true;
         if (d !== true) this.forget();
+        // The server's queue orders the logins, and a hidden page's timer would be late.
+        if (isLost) return this.introduce();
+        this.identifyAt = now + REFUSED_MS * (0.2 + 0.8 * this.random());
         return [];
+      }
       case OP.DISPATCH:
         return this.dispatch(payload.t ?? "", d);
       default:
@@ -101,8 +115,8 @@ export class Machine {
     }
   }
 
-  /** Handle a closed or failed socket. Repeated calls change nothing. */
-  closed(code: number, now: number): Output[] {
+  /** Handle a closed or failed socket. Repeated calls change nothing. `announcedMs` is the spread of a RECONNECT. */
+  closed(code: number, now: number, announcedMs?: number): Output[] {
     if (this.state === "over" || this.line.waits) return [];
     this.identifyAt = null;
     const reason = FINAL.get(code);
@@ -113,7 +127,8 @@ export class Machine {
     }
     if (code === UNKNOWN_OPCODE) this.hasOldServer = true;
     if (SESSION_GONE.has(code)) this.forget();
-    this.line.retry(now);
+    const [from, to] = RETURN[this.priority()].slice(announcedMs === undefined ? 2 : 0) as [number, number];
+    this.line.retry(now, (announcedMs ?? this.spreadMs) * (from + (to - from) * this.random()));
     return this.turn("waiting");
   }
 
@@ -146,16 +161,25 @@ export class Machine {
 
   /** Replace the socket. The session is resumed on the new one. */
   connect(now: number): Output[] {
+    this.line.end();
     this.line.connecting(now);
+    this.identifyAt = null;
+    this.isQueuedLast = false;
     return [...this.turn("connecting"), { do: "connect", url: this.url + GATEWAY_FORM }];
   }
 
+  private priority(): keyof typeof RETURN {
+    return this.urgent ? "call" : this.isHidden ? "hidden" : "visible";
+  }
+
   private introduce(): Output[] {
+    const priority = this.priority();
+    this.isQueuedLast = priority === "hidden";
     if (this.session) {
       const { token } = this.identify;
-      return [{ do: "send", op: OP.RESUME, d: { token, session_id: this.session, seq: this.seq } }];
+      return [{ do: "send", op: OP.RESUME, d: { token, session_id: this.session, seq: this.seq, priority } }];
     }
-    return [{ do: "send", op: OP.IDENTIFY, d: this.identify }];
+    return [{ do: "send", op: OP.IDENTIFY, d: { ...this.identify, priority } }];
   }
 
   private dispatch(name: string, d: unknown): Output[] {
@@ -167,6 +191,7 @@ export class Machine {
     out.push({ do: "dispatch", name, d });
     if (name === "READY" || name === "RESUMED") {
       this.line.tries = 0;
+      this.isQueuedLast = false;
       out.push(...this.turn("ready"));
     }
     return out;
@@ -176,8 +201,8 @@ export class Machine {
     return { do: "send", op: OP.HEARTBEAT, d: this.seq };
   }
 
-  private giveUp(now: number): Output[] {
-    return [{ do: "close", code: 4000 }, ...this.closed(4000, now)];
+  private giveUp(now: number, announcedMs?: number): Output[] {
+    return [{ do: "close", code: 4000 }, ...this.closed(4000, now, announcedMs)];
   }
 
   private turn(state: State): Output[] {

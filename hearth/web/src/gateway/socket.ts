@@ -47,9 +47,10 @@ export class Connection {
     this.driver.run(this.machine.stop());
   }
 
-  /** Connect now if the page is visible, without the rest of a pause. */
-  readonly hurry = (): void => {
-    if (document.visibilityState === "visible") this.driver.run(this.machine.start(performance.now()));
+  /** Connect now if the page is visible. A hidden page cuts a pause short only when its network is back. */
+  readonly hurry = (event?: Event): void => {
+    this.machine.isHidden = document.visibilityState !== "visible";
+    if (!this.machine.isHidden || (event?.type === "online" && this.machine.wakeAt() !== null)) this.driver.run(this.machine.start(performance.now()));
   };
 
   private obtain(output: Exclude<Output, Wire>): void {

@@ -33,11 +33,11 @@ export const PAGE = 50;
 export const gatewayUrl = (): string => `${location.origin.replace(/^http/, "ws")}/gateway`;
 
 /** The version of the gateway and the form of its frames, behind its address. */
-export let GATEWAY_FORM = "?v=10&encoding=json&compress=deflate-dictionary";
+export let GATEWAY_FORM = "?v=10&encoding=json&compress=deflate-dictionary&spread=1";
 
 /** Make this page's later connections uncompressed. */
 export function disableCompression(): void {
-  GATEWAY_FORM = "?v=10&encoding=json";
+  GATEWAY_FORM = "?v=10&encoding=json&spread=1";
 }
 
 /** Return the content of IDENTIFY. */
