@@ -20,7 +20,7 @@ from hearth.commands.file_ownership import preserve_ownership
 from hearth.commands.setup_page import serve_with_setup, should_offer_setup
 from hearth.config import Config
 from hearth.config.file_permissions import find_permission_problems
-from hearth.util import logs
+from hearth.util import kept_sockets, logs
 from hearth.util.memory import gc_paused, import_lean_aiohttp
 
 logger = logging.getLogger(__name__)
@@ -78,7 +78,8 @@ def _serve_with_recovery(config: Config, options: _Options) -> None:
     # During a rolling restart or its dry run, the old processes still have the stores open.
     is_cold_start = not (is_successor() or is_dry_run())
     if is_cold_start:
-        wait_for_orphans(config)
+        if not kept_sockets.unclaimed():  # A restart leaves no orphans.
+            wait_for_orphans(config)
         if resume_recovery(config):  # A rollback has replaced the executable.
             request_restart()
             return

@@ -9,6 +9,7 @@ import click
 from hearth.commands.config import report_errors
 from hearth.config import Config
 from hearth.server.workers.supervisor import LEADER_SLOT, Supervisor, Worker
+from hearth.util import kept_sockets
 
 _READY, _CLAIM = "ready ", "claim "
 
@@ -34,6 +35,7 @@ def serve_with_workers(
     from hearth.net.rest.static import preload_assets
     from hearth.server.run import run, serve
     from hearth.server.upgrades.dry_run import check_start
+    from hearth.server.upgrades.restart import TAKES_SOCKETS
     from hearth.server.workers.reexec import TopologyChangedError, is_dry_run, read_handover
     from hearth.server.workers.worker import serve_worker
     from hearth.store.metadata.backends import import_postgres
@@ -46,6 +48,7 @@ def serve_with_workers(
         ) from None
     if is_dry_run():
         check_start(config, is_cold_start=handoff is None)
+        click.echo(TAKES_SOCKETS)
         return 0
 
     preload_assets()
@@ -87,7 +90,9 @@ def serve_with_workers(
             if line.startswith(_READY):
                 ready(line.removeprefix(_READY))
 
-    return Supervisor(config.http.listen, count, work, handoff, is_node=is_node).run(on_status)
+    supervisor = Supervisor(config.http.listen, count, work, handoff, is_node=is_node)
+    kept_sockets.close_unclaimed()  # Every child would hold them.
+    return supervisor.run(on_status)
 
 
 async def _serve_in_cluster(

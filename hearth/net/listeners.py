@@ -8,6 +8,7 @@ import socket
 import stat
 import sys
 from collections.abc import Iterable, Sequence
+from functools import partial
 from pathlib import Path
 from ssl import SSLContext
 from typing import Any
@@ -16,10 +17,14 @@ from hearth.net.proxies import normalize_ip, rate_limit_key
 from hearth.net.rest.http_server import HttpServer, is_media
 from hearth.net.tls.certificate import ServerCertificate
 from hearth.net.tls.transport import accept_tls
+from hearth.util import kept_sockets
+from hearth.util.kept_sockets import Endpoint
 
 logger = logging.getLogger(__name__)
 
-BACKLOG = 4096
+BACKLOG = 65_535
+"""Holds everybody who reconnects during a restart. Linux lowers it to `net.core.somaxconn`."""
+
 INHERITED = "inherited"
 _ACCEPTS_PER_STEP = 64
 """Limits accepts per event loop iteration, so that open connections are not starved."""
@@ -46,7 +51,10 @@ def inherited_sockets() -> list[socket.socket]:
     if os.environ.get("LISTEN_PID") != str(os.getpid()):
         return []
     count = int(os.environ.get("LISTEN_FDS", "0"))
-    return [socket.socket(fileno=number) for number in range(3, 3 + count)]
+    inherited = [socket.socket(fileno=number) for number in range(3, 3 + count)]
+    for sock in inherited:
+        sock.set_inheritable(False)
+    return inherited
 
 
 def bind_sockets(
@@ -66,7 +74,9 @@ def bind_sockets(
             if address == INHERITED:
                 opened += inherited
             elif address.startswith("unix:"):
-                opened.append(_bind_unix(Path(address.removeprefix("unix:"))))
+                path = Path(address.removeprefix("unix:"))
+                endpoint = Endpoint(socket.SOCK_STREAM, str(path))
+                opened.append(kept_sockets.bind(endpoint, partial(_bind_unix, path)))
             else:
                 opened += _bind_tcp(address, share=share)
         except OSError as error:
@@ -114,6 +124,21 @@ def _bind(family: int, name: Any, *, share: bool = False) -> socket.socket:
     return new_socket
 
 
+def _bind_first(family: int, name: Any, *, share: bool) -> socket.socket:
+    """Return the server's first socket for an address, which a restart may have kept."""
+
+    def create() -> socket.socket:
+        if share:
+            # Another server could share its port too, and get half of the connections.
+            _bind(family, name).close()
+        return _bind(family, name, share=share)
+
+    sock = kept_sockets.bind(Endpoint(socket.SOCK_STREAM, *name[:2]), create)
+    if share:
+        sock.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEPORT, 1)
+    return sock
+
+
 def _bind_tcp(address: str, *, share: bool) -> list[socket.socket]:
     """Return a socket for each IP address of a host that this machine has."""
     host, _, port = address.rpartition(":")
@@ -125,10 +150,7 @@ def _bind_tcp(address: str, *, share: bool) -> list[socket.socket]:
     )
     for family, _, _, _, name in dict.fromkeys(address_infos):
         try:
-            if share:
-                # Another server could share its port too, and get half of the connections.
-                _bind(family, name).close()
-            new_socket = _bind(family, name, share=share)
+            new_socket = _bind_first(family, name, share=share)
         except OSError as error:
             if error.errno not in (errno.EADDRNOTAVAIL, errno.EAFNOSUPPORT):
                 for sock in opened:
@@ -249,7 +271,7 @@ class Listener:
 
     def close(self) -> None:
         """Accept no more connections. Open ones stay, except for unfinished handshakes."""
-        if self._owns_socket and self._is_unix:
+        if self._owns_socket and self._is_unix and not kept_sockets.is_keeping():
             Path(os.fsdecode(self._name)).unlink(missing_ok=True)
         if self._server is not None:
             self._server.close()

@@ -49,6 +49,7 @@ from hearth.server.voice import get_media_sockets, start_voice
 from hearth.server.workers.media_handover import MEDIA_SOCKET, accept_streams
 from hearth.server.workers.supervisor import LEADER_SLOT, Worker
 from hearth.store.sql.migrate import load_migrations
+from hearth.util import kept_sockets
 from hearth.util.hosts import split_host_port
 from hearth.util.loop import run_loop
 from hearth.util.metrics import Metrics
@@ -161,6 +162,7 @@ class _Server:
             self._leader.start_serving()
         if self._setup is not None:
             await self._setup.open(self._app, self._https, self._listeners, self._stop.reopen)
+        kept_sockets.close_unclaimed()
         await self._https.wait_for_certificate(self._stop)
 
     async def announce(
@@ -243,7 +245,8 @@ class _Server:
         if config.network.port_mapping:
             # Another program may have the redirect port, and must not be exposed.
             redirects = map(split_host_port, config.tls.redirect)
-            tcp += [address for address in redirects if check_port(*address) is None]
+            ours = {endpoint.port for endpoint in kept_sockets.unclaimed()}
+            tcp += [each for each in redirects if each[1] in ours or check_port(*each) is None]
         udp = get_media_sockets(config, [item.address for item in listeners if item.address])
         await stack.enter_async_context(
             monitor_network(config, tcp, udp, lambda: stop.is_set() and stop.is_worker_only)

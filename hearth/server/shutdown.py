@@ -9,6 +9,7 @@ from hearth.net.rest.app import HttpApp
 from hearth.net.rest.http_server import HttpServer
 from hearth.server.upgrades import restart
 from hearth.server.workers.supervisor import LEADER_SLOT, Worker
+from hearth.util import kept_sockets
 
 SIGTERM_GRACE_S = 2.0
 """How long a worker waits after SIGTERM to learn whether the whole server is stopping.
@@ -31,6 +32,9 @@ LATE_IDLE_TIMEOUT_S = 3.0
 FIRST_REQUEST_TIMEOUT_S = 0.5
 """Time for new connections to send their first request when the server stops."""
 
+QUICK_REQUEST_S = 0.5
+"""A restart goes on serving until no request takes longer than this."""
+
 
 class StopSignal(asyncio.Event):
     """Set when this process must stop.
@@ -44,6 +48,8 @@ class StopSignal(asyncio.Event):
         super().__init__()
         self.server_stopping = asyncio.Event()
         """Set when the whole server stops."""
+        self.repeated = asyncio.Event()
+        """Set when a second signal cancels a restart."""
         self.should_reopen = False
         """Whether this process opens the server again after it has stopped."""
         self.is_replaced = worker_only
@@ -73,6 +79,8 @@ class StopSignal(asyncio.Event):
 
     def _stop(self) -> None:
         restart.cancel()
+        if self.is_set():
+            self.repeated.set()
         if self._slot is None:  # The supervisor limits the time of its children.
             restart.start_stop_timer()
         self.should_reopen = False
@@ -103,7 +111,9 @@ async def drain_requests(
     """
     rest.draining = True
     rest.gateway.flush_presences()
-    if not stop.is_replaced:
+    if kept_sockets.is_keeping():
+        await _outlast_slow_requests(http, stop)
+    elif not stop.is_replaced:
         # Nobody else accepts connections on these sockets, so they stay open for now.
         await http.drain(IDLE_TIMEOUT_S, WORKER_DRAIN_TIMEOUT_S, stop.server_stopping)
     for listener in listeners:
@@ -118,6 +128,16 @@ async def drain_requests(
     rest.closing = True
     http.pre_shutdown()
     await http.shutdown(DRAIN_TIMEOUT_S / 4)
+
+
+async def _outlast_slow_requests(http: HttpServer, stop: StopSignal) -> None:
+    """Serve everybody while uploads finish, so that the pause neither waits for nor cuts them."""
+    now = asyncio.get_running_loop().time
+    deadline = now() + DRAIN_TIMEOUT_S
+    while (started_at := now()) < deadline:
+        await http.drain(QUICK_REQUEST_S, deadline - started_at, stop.repeated)
+        if now() - started_at < QUICK_REQUEST_S:
+            return
 
 
 async def _wait_for_first_requests(http: HttpServer, listeners: Sequence[Listener]) -> None:

@@ -24,6 +24,7 @@ from hearth.server.jobs import run_periodically
 from hearth.server.metrics import register_voice_metrics
 from hearth.server.network.bot_address import select_bot_address
 from hearth.sfu.transport.udp import bind_udp
+from hearth.util import kept_sockets
 from hearth.util.addresses import LOOPBACK, local_ipv4
 from hearth.util.metrics import Metrics
 from hearth.util.network_status import NETWORK_STATUS_FILE
@@ -118,7 +119,8 @@ def create_voice_gateway(
             return bind_udp(address[0], 0)
 
     snapshots = (aggregate.snapshot for aggregate in gateway.runtime.aggregates.values())
-    if not node and any(snapshot and snapshot.voice_states for snapshot in snapshots):
+    was_bound = any(endpoint.kind == socket.SOCK_DGRAM for endpoint in kept_sockets.unclaimed())
+    if not node and (was_bound or any(each and each.voice_states for each in snapshots)):
         # Bots keep playing through a restart. If their last packet hits a closed port, the ICMP
         # error fails their next send, which is IP discovery, and discord.py never recovers.
         with suppress(OSError, OverflowError):  # `open_media` tries again, and reports it.

@@ -1,8 +1,8 @@
 """Restarts the server in place, with the installed version and the current configuration.
 
 `hearth upgrade` sends `RESTART_SIGNAL` to the process behind the admin socket; from the console,
-that process signals itself. The PID and inherited sockets survive the exec, so systemd notices
-nothing.
+that process signals itself. The PID and the sockets survive the exec, so systemd notices nothing,
+and new connections wait.
 """
 
 import asyncio
@@ -14,7 +14,8 @@ import threading
 from collections.abc import Callable, Generator
 from contextlib import contextmanager
 
-from hearth.server.workers.reexec import dry_run_error, own_command
+from hearth.server.workers.reexec import dry_run, own_command
+from hearth.util import kept_sockets
 
 logger = logging.getLogger(__name__)
 
@@ -22,6 +23,9 @@ RESTART_SIGNAL = signal.SIGUSR2
 
 RECOVERY_SIGNAL = signal.SIGUSR1
 """Stops all workers, runs `apply_recovery`, and restarts."""
+
+TAKES_SOCKETS = "takes-sockets"
+"""A line that a dry run prints. Versions that don't would find their own ports in use."""
 
 _LISTEN_FDS_START = 3
 """The descriptor of the first inherited socket; see sd_listen_fds(3)."""
@@ -56,17 +60,20 @@ def install_handlers(stopping: asyncio.Event, stop: Callable[[], None], *, is_wo
             os.kill(supervisor_pid, signal.SIGHUP)
         else:
             # The dry run also unpacks the new executable while this one still serves.
-            preflight = loop.run_in_executor(None, dry_run_error, os.environ, stopping.is_set)
+            preflight = loop.run_in_executor(None, dry_run, os.environ, stopping.is_set)
             preflight.add_done_callback(on_preflight_done)
 
-    def on_preflight_done(preflight: "asyncio.Future[str | None]") -> None:
+    def on_preflight_done(preflight: "asyncio.Future[tuple[str, str | None]]") -> None:
         if stopping.is_set():
             return
-        if (error := preflight.result()) is not None:
+        output, error = preflight.result()
+        if error is not None:
             logger.error("server not restarted reason=%s", error)
             return
         stop()
         _restart_requested.set()
+        if TAKES_SOCKETS in output.splitlines():
+            kept_sockets.keep()
 
     def recover() -> None:
         if is_worker:
@@ -109,6 +116,7 @@ def cancel() -> None:
     """Cancel a requested restart."""
     _restart_requested.clear()
     _recovery_requested.clear()
+    kept_sockets.release()
 
 
 def cancel_on_stop_signal() -> None:
@@ -126,6 +134,7 @@ def cancel_on_stop_signal() -> None:
 def exec_on_restart() -> Generator[None]:
     """Re-execute this process after the block if a restart was requested, even after an error."""
     _ignore_signals()
+    kept_sockets.receive()
     is_passed = os.environ.get("LISTEN_PID") == str(os.getpid())
     count = int(os.environ.get("LISTEN_FDS", "0")) if is_passed else 0
     _spare_sockets[:] = [os.dup(_LISTEN_FDS_START + i) for i in range(count)]
@@ -135,8 +144,11 @@ def exec_on_restart() -> Generator[None]:
         if not _restart_requested.is_set():
             raise
         logger.exception("stop failed")
+    finally:
+        kept_sockets.close_unclaimed()
     _ignore_signals()
     _exec_if_requested()
+    kept_sockets.release()
 
 
 def start_stop_timer() -> None:
@@ -172,4 +184,4 @@ def _exec_if_requested() -> None:
         logger.info("restarting program=%s", command[0])
         for i, spare in enumerate(_spare_sockets):
             os.dup2(spare, _LISTEN_FDS_START + i)
-        os.execv(command[0], command)  # noqa: S606
+        os.execve(command[0], command, os.environ | kept_sockets.pass_on())  # noqa: S606

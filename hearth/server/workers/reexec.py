@@ -151,5 +151,12 @@ def dry_run_error(
     environment: Mapping[str, str], must_stop: Callable[[], bool], program: Path | None = None
 ) -> str | None:
     """Return why `program` or the installed one cannot start, or None if it can."""
+    return dry_run(environment, must_stop, program)[1]
+
+
+def dry_run(
+    environment: Mapping[str, str], must_stop: Callable[[], bool], program: Path | None = None
+) -> tuple[str, str | None]:
+    """Return the output of a dry run, and why it failed or else None."""
     environment = {**environment, DRY_RUN_ENV: "1"}
-    return child_process.run(own_command(program), environment, DRY_RUN_TIMEOUT_S, must_stop)[1]
+    return child_process.run(own_command(program), environment, DRY_RUN_TIMEOUT_S, must_stop)

@@ -6,7 +6,11 @@ import logging
 import socket
 import time
 from collections.abc import Callable
+from functools import partial
 from typing import Any
+
+from hearth.util import kept_sockets
+from hearth.util.kept_sockets import Endpoint
 
 logger = logging.getLogger(__name__)
 
@@ -35,6 +39,12 @@ def is_tcp(address: SocketAddress | None) -> bool:
 
 def bind_udp(host: str, port: int) -> socket.socket:
     """Return a bound UDP socket for media. Port 0 chooses a free one. Raises OSError."""
+    sock = kept_sockets.bind(Endpoint(socket.SOCK_DGRAM, host, port), partial(_bind, host, port))
+    sock.setblocking(False)
+    return sock
+
+
+def _bind(host: str, port: int) -> socket.socket:
     (info, *_) = socket.getaddrinfo(host, port, type=socket.SOCK_DGRAM, flags=socket.AI_PASSIVE)
     sock = socket.socket(info[0], socket.SOCK_DGRAM)
     try:
@@ -43,7 +53,6 @@ def bind_udp(host: str, port: int) -> socket.socket:
         for option in (socket.SO_RCVBUF, socket.SO_SNDBUF):
             with contextlib.suppress(OSError):
                 sock.setsockopt(socket.SOL_SOCKET, option, _BUFFER_BYTES)
-        sock.setblocking(False)
         sock.bind(info[4])
     except OSError:
         sock.close()

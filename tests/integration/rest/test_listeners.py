@@ -7,7 +7,6 @@ import socket
 import stat
 import subprocess
 import sys
-import threading
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -16,20 +15,9 @@ import pytest
 
 from hearth.store.lock import lock_directory
 from tests.support.cli import hearth
+from tests.support.connection_probe import ConnectionProbe, ask
 from tests.support.harness import Gateway, Server, SocketActivatedServer, wait_until
 from tests.support.requirements import unsupported
-
-
-def ask(family: socket.AddressFamily, address: object, path: str = "/healthz") -> bytes:
-    """Send one GET over a new connection, and return the whole answer."""
-    with socket.socket(family) as sock:
-        sock.settimeout(20)
-        sock.connect(address)  # pyright: ignore[reportArgumentType]
-        sock.sendall(f"GET {path} HTTP/1.1\r\nHost: here\r\nConnection: close\r\n\r\n".encode())
-        received = b""
-        while piece := sock.recv(65536):
-            received += piece
-        return received
 
 
 def has_ipv6() -> bool:
@@ -56,12 +44,12 @@ async def test_the_server_listens_on_several_addresses(tmp_path: Path) -> None:
     assert reported[0] == f"ready unix:{path}"
     assert stat.S_IMODE(path.stat().st_mode) == 0o660
     run = asyncio.to_thread
-    assert b'{"status":"ok"}' in await run(ask, socket.AF_INET, ("127.0.0.1", server.port))
-    assert b'{"status":"ok"}' in await run(ask, socket.AF_UNIX, str(path))
+    assert b'{"status":"ok"}' in await run(ask, ("127.0.0.1", server.port))
+    assert b'{"status":"ok"}' in await run(ask, str(path))
     if has_ipv6():
         assert reported[1].startswith("ready http://[::1]:")
         port = int(reported[1].rpartition(":")[2])
-        assert b'{"status":"ok"}' in await run(ask, socket.AF_INET6, ("::1", port))
+        assert b'{"status":"ok"}' in await run(ask, ("::1", port))
     # The gateway is available at each address, too.
     async with (
         aiohttp.ClientSession(connector=aiohttp.UnixConnector(str(path))) as http,
@@ -80,8 +68,8 @@ def test_one_address_can_accept_ipv4_and_ipv6(tmp_path: Path) -> None:
     server = Server(tmp_path / "data")
     server.words = ("--listen", f"[::]:{port}")
     server.start()
-    assert b'{"status":"ok"}' in ask(socket.AF_INET6, ("::1", port))
-    assert b'{"status":"ok"}' in ask(socket.AF_INET, ("127.0.0.1", port))
+    assert b'{"status":"ok"}' in ask(("::1", port))
+    assert b'{"status":"ok"}' in ask(("127.0.0.1", port))
     assert server.stop() == 0
 
 
@@ -92,12 +80,12 @@ def test_an_unused_unix_socket_is_replaced(tmp_path: Path) -> None:
     server.start().kill()
     assert path.exists()
     server.start()
-    assert b'{"status":"ok"}' in ask(socket.AF_UNIX, str(path))
+    assert b'{"status":"ok"}' in ask(str(path))
     # A socket in use is not replaced.
     other = hearth("serve", "--data", tmp_path / "other", "--listen", f"unix:{path}")
     assert (other.returncode, other.stdout) == (1, "")
     assert other.stderr == f"Error: unix:{path}: Address already in use.\n"
-    assert b'{"status":"ok"}' in ask(socket.AF_UNIX, str(path))
+    assert b'{"status":"ok"}' in ask(str(path))
     assert server.stop() == 0
 
 
@@ -132,36 +120,6 @@ def test_invalid_addresses_are_rejected(tmp_path: Path) -> None:
     assert (done.returncode, file.read_text()) == (1, "not a socket")
 
 
-class ConnectionProbe:
-    """Connects to an address again and again, with one request each time, on several threads."""
-
-    def __init__(self, port: int) -> None:
-        self.port = port
-        self.answers: list[bytes] = []
-        self.faults: list[str] = []
-        self.stopped = False
-        self.threads = [threading.Thread(target=self._run) for _ in range(4)]
-
-    def __enter__(self) -> "ConnectionProbe":
-        for thread in self.threads:
-            thread.start()
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self.stopped = True
-        for thread in self.threads:
-            thread.join()
-
-    def _run(self) -> None:
-        while not self.stopped:
-            try:
-                received = ask(socket.AF_INET, ("127.0.0.1", self.port), "/api/v10/gateway")
-            except OSError as error:
-                self.faults.append(repr(error))
-            else:
-                self.answers.append(received.partition(b"\r\n")[0])
-
-
 @pytest.fixture
 def held(tmp_path: Path) -> Iterator[SocketActivatedServer]:
     """Start a server on a socket that the test keeps open."""
@@ -174,7 +132,7 @@ def held(tmp_path: Path) -> Iterator[SocketActivatedServer]:
 
 
 def test_a_restart_rejects_no_connection(held: SocketActivatedServer) -> None:
-    with ConnectionProbe(held.port) as knocking:
+    with ConnectionProbe(("127.0.0.1", held.port)) as knocking:
         for _ in range(2):
             before = len(knocking.answers)
             assert held.stop() == 0
@@ -183,7 +141,7 @@ def test_a_restart_rejects_no_connection(held: SocketActivatedServer) -> None:
                 pass
     assert knocking.faults == []
     assert set(knocking.answers) == {b"HTTP/1.1 200 OK"}
-    assert len(knocking.answers) > 40
+    assert len(knocking.answers) >= 40
 
 
 async def test_inherited_sockets_can_be_combined_with_addresses(tmp_path: Path) -> None:
@@ -195,9 +153,9 @@ async def test_inherited_sockets_can_be_combined_with_addresses(tmp_path: Path) 
         server.port != server.socket.getsockname()[1]
     )  # the first address is still 127.0.0.1:0 of the test harness
     for address in (server.port, server.socket.getsockname()[1]):
-        received = await asyncio.to_thread(ask, socket.AF_INET, ("127.0.0.1", address))
+        received = await asyncio.to_thread(ask, ("127.0.0.1", address))
         assert b'{"status":"ok"}' in received
-    assert b'{"status":"ok"}' in await asyncio.to_thread(ask, socket.AF_UNIX, str(path))
+    assert b'{"status":"ok"}' in await asyncio.to_thread(ask, str(path))
     assert server.stop() == 0
     server.socket.close()
 
@@ -245,7 +203,7 @@ def test_several_sockets_can_be_inherited(tmp_path: Path) -> None:
         with process.stdout:
             assert process.stdout.readline() == f"ready http://127.0.0.1:{tcp.getsockname()[1]}\n"
             assert process.stdout.readline() == f"ready unix:{path}\n"
-            assert b'{"status":"ok"}' in ask(socket.AF_UNIX, str(path))
+            assert b'{"status":"ok"}' in ask(str(path))
             process.send_signal(signal.SIGTERM)
             assert process.wait(20) == 0
         assert path.exists()

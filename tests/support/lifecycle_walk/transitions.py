@@ -8,6 +8,7 @@ from collections.abc import Awaitable, Callable
 from random import Random
 from typing import NamedTuple
 
+from tests.support.connection_probe import ConnectionProbe
 from tests.support.harness import Server, wait_until
 from tests.support.integration.maintenance import wait_for_state
 from tests.support.integration.workers import leader_pid, workers
@@ -54,8 +55,11 @@ async def stop(server: Server, random: Random) -> None:
 async def restart(server: Server, random: Random) -> None:
     done = "workers replaced" if has_workers(server) else "ready listeners="
     before = _count(server, done)
-    _signal(server, signal.SIGUSR2)
-    await wait_until(lambda: _count(server, done) > before)
+    with ConnectionProbe((server.host, server.port)) as probe:
+        _signal(server, signal.SIGUSR2)
+        await wait_until(lambda: _count(server, done) > before)
+    assert probe.faults == [], "a restart refused or dropped connections"
+    assert set(probe.answers) == {b"HTTP/1.1 200 OK"}
 
 
 async def stop_during_restart(server: Server, random: Random) -> None:
