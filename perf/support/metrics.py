@@ -34,6 +34,9 @@ HEADLINES = {
 
 _WSS = "4 users posting to 1,000 sessions, with TLS and WebSockets"
 _OVERLOAD = "twice the capacity for 40 seconds, 500 online"
+_ARRIVAL = "10,000 people come online"
+_RESTART = "a clean restart with 10,000 online"
+_CRASH = "kill -9 with 10,000 online"
 _YEAR = "1 million messages, 10,000 files"
 _COSTS = "CPU of leaders / workers / Cassandra / PostgreSQL / Valkey"
 _TUNNEL = "HTTPS only, {}: Chromium / Firefox"
@@ -49,6 +52,21 @@ METRICS = {
     "evening.delivery": MetricLabel(EVENING, "the same load", "delivery p99", "ms"),
     "evening.scale": MetricLabel(
         EVENING, "10,000 online in ten times the communities", "CPU per person / 1,000 online", "×"
+    ),
+    "restart.login": MetricLabel(EVENING, _ARRIVAL, "server CPU per page load", "ms"),
+    "restart.posts": MetricLabel(EVENING, _RESTART, "longest time without a post", "s"),
+    "restart.faults": MetricLabel(
+        EVENING, _RESTART, "refused connections, and lost or doubled events", "errors"
+    ),
+    "restart.back": MetricLabel(EVENING, _RESTART, "time until everybody is back", "s"),
+    "restart.silence": MetricLabel(EVENING, _RESTART, "longest silence in a call of ten", "s"),
+    "restart.presence": MetricLabel(EVENING, _RESTART, "presence events per person", "events"),
+    "restart.cpu": MetricLabel(EVENING, _RESTART, "server CPU per person", "ms"),
+    "crash.visible": MetricLabel(EVENING, _CRASH, "time until visible pages are back", "s"),
+    "crash.back": MetricLabel(EVENING, _CRASH, "time until everybody is back", "s"),
+    "crash.cpu": MetricLabel(EVENING, _CRASH, "server CPU per person", "ms"),
+    "restart.scale": MetricLabel(
+        EVENING, "the worst of those three phases", "CPU per person / 1,000 online", "×"
     ),
     "year.small.memory": MetricLabel(
         EVENING,

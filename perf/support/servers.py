@@ -36,12 +36,16 @@ def _environment() -> dict[str, str]:
 def hearth(data: Path, **more: str) -> Server:
     """Start Hearth with all features, raised rate limits and no saved sessions."""
     (data / "sessions").unlink(missing_ok=True)
-    port = free_port()
+    return hearth_at(free_port(), data, more)
+
+
+def hearth_at(port: int, data: Path, settings: dict[str, str]) -> Server:
+    """Start Hearth on its data as it is, for example after a crash."""
     command = [str(Path(sys.executable).parent / "hearth"), "serve"]
     command += ["--data", str(data), "--listen", f"127.0.0.1:{port}"]
     BUILD.mkdir(exist_ok=True)
     with (BUILD / "hearth.log").open("ab") as log:
-        return Server("hearth", command, port, stderr=log, env=_environment() | more)
+        return Server("hearth", command, port, stderr=log, env=_environment() | settings)
 
 
 def _create_certificate() -> Path:

@@ -12,6 +12,7 @@ from collections.abc import AsyncGenerator, Awaitable, Callable, Mapping, Sequen
 from contextlib import asynccontextmanager
 from dataclasses import dataclass, field
 from functools import partial
+from ipaddress import IPv4Address
 from itertools import cycle
 
 from perf.support.evening.dataset import Community, Population, random_text
@@ -37,6 +38,7 @@ RETURN_SHARE = 0.5
 """The share of switches that go back to the previous channel."""
 
 CONCURRENT_LOGINS = 24
+FIRST_ADDRESS = IPv4Address("127.1.0.1")
 
 
 @dataclass(eq=False)
@@ -51,7 +53,7 @@ class Person:
 
 
 class Crowd:
-    """People who are online. Use `connect` to create one."""
+    """The people of a population. Use `connect` or `assemble` to create one."""
 
     def __init__(self, people: list[Person], tasks: asyncio.TaskGroup, recorder: Recorder) -> None:
         self.people, self.recorder, self._tasks = people, recorder, tasks
@@ -61,27 +63,54 @@ class Crowd:
         self._audiences = defaultdict[str, set[Page]](set)
         self._rng = random.Random(1)
         self._pending = 0
+        for person in people:
+            for _ in range(2):
+                person.previous, person.channel = person.channel, self._pick_channel(person)
 
     @property
     def received_bytes(self) -> int:
         return sum(person.page.link.received_bytes for person in self.people)
 
-    async def log_in(self) -> None:
-        """Open all pages. Watchers visit two channels."""
+    @property
+    def is_acting(self) -> bool:
+        return self._pending > 0
+
+    async def open_hidden_pages(self, concurrency: int) -> int:
+        """Connect the people who don't watch, and return their number."""
+        await self._run_each(self._idlers, concurrency, lambda p: p.page.load_idle(p.channel))
+        return len(self._idlers)
+
+    async def open_visible_pages(self, concurrency: int, *, browse: bool = False) -> int:
+        """Load the watchers' pages, and return their number. `browse` visits two channels."""
+
+        async def load(person: Person) -> None:
+            page = person.page
+            if browse:
+                await page.load(person.previous)
+            await self._navigate(
+                page, partial(page.switch if browse else page.load, person.channel)
+            )
+            page.trim_connections()
+
+        await self._run_each(self._watchers, concurrency, load)
+        return len(self._watchers)
+
+    def expect_all_messages(self) -> None:
+        """Check the deliveries in small communities at every member. Nobody may navigate later."""
         for person in self.people:
-            for _ in range(2):
-                person.previous, person.channel = person.channel, self._pick_channel(person)
-        idlers, watchers = iter(self._idlers), iter(self._watchers)
+            for channel in person.page.unfiltered_channels:
+                self._audiences[channel].add(person.page)
+
+    async def _run_each(
+        self, people: list[Person], concurrency: int, action: Callable[[Person], Awaitable[None]]
+    ) -> None:
+        waiting = iter(people)
 
         async def work() -> None:
-            for person in idlers:
-                await person.page.load_idle(person.channel)
-            for person in watchers:
-                await person.page.load(person.previous)
-                await self._navigate(person.page, partial(person.page.switch, person.channel))
-                person.page.trim_connections()
+            for person in waiting:
+                await action(person)
 
-        await asyncio.gather(*(self._tasks.create_task(work()) for _ in range(CONCURRENT_LOGINS)))
+        await asyncio.gather(*(self._tasks.create_task(work()) for _ in range(concurrency)))
 
     def plan(self, seconds: float) -> dict[str, int]:
         """Return how often each action happens in so long."""
@@ -172,6 +201,7 @@ class Crowd:
             watcher.expected[nonce] = sent_at
         await page.post(text, nonce)
         self.recorder.acks_s.append(time.time() - sent_at)
+        self.recorder.acked_at.append(time.monotonic())
 
 
 @asynccontextmanager
@@ -179,6 +209,18 @@ async def connect(
     population: Population, ports: Sequence[int], context: ssl.SSLContext | None
 ) -> AsyncGenerator[Crowd]:
     """Bring a population online, spread over the nodes at `ports`."""
+    async with assemble(population, ports, context) as crowd:
+        await crowd.open_hidden_pages(CONCURRENT_LOGINS)
+        await crowd.open_visible_pages(CONCURRENT_LOGINS, browse=True)
+        yield crowd
+        await crowd.settle()
+
+
+@asynccontextmanager
+async def assemble(
+    population: Population, ports: Sequence[int], context: ssl.SSLContext | None
+) -> AsyncGenerator[Crowd]:
+    """Return a crowd whose pages aren't open yet. Each person has their own IP address."""
     _, max_files = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (max_files, max_files))
     communities = defaultdict[int, list[Community]](list)
@@ -192,12 +234,10 @@ async def connect(
             try:
                 for (user_id, token), port in zip(population.tokens.items(), cycle(ports)):
                     is_phone = rng.random() < PHONE_SHARE
-                    page = Page(Link(port, context), token, is_phone, tasks, recorder)
+                    link = Link(port, context, str(FIRST_ADDRESS + len(people)))
+                    page = Page(link, token, is_phone, tasks, recorder)
                     people.append(Person(page, communities[user_id]))
-                crowd = Crowd(people, tasks, recorder)
-                await crowd.log_in()
-                yield crowd
-                await crowd.settle()
+                yield Crowd(people, tasks, recorder)
             finally:
                 for person in people:
                     person.page.close()

@@ -19,10 +19,7 @@ def issue_certificate(directory: Path) -> tuple[dict[str, str], ssl.SSLContext]:
         path.write_bytes(pem)
         path.chmod(0o600)
     settings = {"HEARTH_TLS_CERTIFICATE": str(certificate), "HEARTH_TLS_KEY": str(key)}
-    context = ssl.create_default_context(cafile=ca)
-    # Browsers offer X25519, which Python 3.11 can't select. A system's default may cost far more.
-    context.set_ecdh_curve("prime256v1")
-    return settings, context
+    return settings, ssl.create_default_context(cafile=ca)
 
 
 def start(data: Path) -> tuple[Server, ssl.SSLContext]:

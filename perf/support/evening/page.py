@@ -8,41 +8,55 @@ import random
 import re
 import sys
 import time
-import zlib
 from collections import Counter, defaultdict
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import dataclass, field
-from functools import cache
 from typing import Any
 from urllib.parse import quote
 
 import msgspec
 from msgspec import Raw, Struct
-from websockets.frames import Opcode
 
+from perf.support.evening.gateway import Gateway
+from perf.support.evening.line import Timers
 from perf.support.evening.wire import FETCH_HEADERS, Connection, Link
 from perf.support.harness import BenchmarkError
 from perf.support.seed import API
 
-GATEWAY = "/gateway?v=10&encoding=json&compress=deflate-dictionary"
-
 TIMEOUT_S = 60
-MARK_DELAY_S, MIN_MARK_INTERVAL_S, QUIET_CHANNEL_S = 3, 1.5, 60
+MARK_DELAY_S, MIN_MARK_INTERVAL_S, QUIET_CHANNEL_S, MARK_TIMEOUT_S = 3, 1.5, 60, 4
 HIDDEN_DELAY_S = 30
-RECONNECT_DELAY_S = 0.25
 MAX_OFFLINE_CHANNELS = 10
 MAX_CONNECTIONS = 6
 MAX_IDLE_S = 140
 """The server is about to close an older connection. A browser would retry its request."""
 
+REQUEST_TIMEOUT_S, MAX_RATE_LIMIT_WAITS = 20, 5
+POST_RETRY_S, LOAD_RETRY_S = (0.3, 4), (2, 300)
+"""The first and the longest pause between attempts."""
+
+COMMAND_SPREAD_S = 2
+COMMAND_INDEX = "/guilds/{}/application-command-index?locale=en-US"
+OWN_PATHS = [
+    f"/users/@me/{name}" for name in ("notification-preferences", "cases", "scheduled-messages")
+]
+"""What a page requests after each READY."""
+RESTART_PATHS = ["/", "/users/@me/server-config"]
+"""What it requests when another process has resumed its session."""
+
+MAX_BUSY_PAGES = 500
+"""Visible pages that send their requests after an outage at once, and as many hidden ones.
+
+The others wait for their turn, so that neither process needs more than 20,000 open files.
+"""
+
 _MEMBER_ID = re.compile(r'"user":\{"id":"(\d+)"')
+_ID_OR_EMOJI = re.compile(r"\d{15,}|(%..)+")
 
 
-class _Payload(Struct):
-    op: int
-    d: Raw = Raw(b"null")
-    s: int | None = None
-    t: str | None = None
+class UnavailableError(BenchmarkError):
+    """A request failed in a way that the client expects to pass."""
 
 
 class _Entity(Struct, gc=False):
@@ -76,7 +90,6 @@ class _ReadStates(Struct):
 
 
 class _Ready(Struct):
-    session_id: str
     user: _Entity
     guilds: list[Guild]
     read_state: _ReadStates
@@ -88,10 +101,27 @@ class Recorder:
 
     delays_s: list[float] = field(default_factory=list[float])
     acks_s: list[float] = field(default_factory=list[float])
+    acked_at: list[float] = field(default_factory=list[float])
+    """The monotonic times at which posts were acknowledged."""
     counts: Counter[str] = field(default_factory=Counter[str])
     sizes: Counter[str] = field(default_factory=Counter[str])
     held_marks: list[tuple[float, Callable[[], None]]] | None = None
     """If set, read marks wait here with their times, so that they can be measured alone."""
+    expects_outage: bool = False
+    """If set, pages retry as the client does. Otherwise a lost connection fails the run."""
+    faults: Counter[str] = field(default_factory=Counter[str])
+    """What the pages have put up with during outages."""
+    planned_loads: dict[Callable[[], None], None] = field(default_factory=lambda: {})
+    """The requests that pages will send because of an outage. A call starts them early."""
+    running_loads: int = 0
+    turns: dict[bool, asyncio.Semaphore] = field(
+        default_factory=lambda: {key: asyncio.Semaphore(MAX_BUSY_PAGES) for key in (True, False)}
+    )
+
+    def fault(self, kind: str, detail: object = "") -> None:
+        if not self.expects_outage:
+            raise BenchmarkError(f"{kind} {detail}")
+        self.faults[kind] += 1
 
     def count(self, kind: str, size: int) -> None:
         self.counts[kind] += 1
@@ -111,15 +141,6 @@ async def wait_for(condition: Callable[[], object], what: str) -> None:
         await asyncio.sleep(0.02)
 
 
-async def _raise(error: Exception) -> None:
-    raise error
-
-
-@cache
-def _inflate_dictionary(frame: bytes) -> bytes:
-    return zlib.decompressobj(-15).decompress(frame)
-
-
 class Page:
     """One person's open page. Any failure ends the task group."""
 
@@ -127,25 +148,31 @@ class Page:
         self, link: Link, token: str, is_phone: bool, tasks: asyncio.TaskGroup, recorder: Recorder
     ) -> None:
         self.link, self.token, self.is_phone = link, token, is_phone
-        self.is_watching = self.is_ready = False
+        self.is_watching = self.is_in_call = False
+        self.ready_at = 0.0
+        """The monotonic time of the latest READY or RESUMED."""
+        self.on_event: Callable[[str, Raw], None] | None = None
         self.user_id = self.channel = ""
         self.expected: dict[str, float] = {}
         """The send times of the messages that have yet to arrive, by nonce."""
         self.marks: dict[str, int] = {}
         """The read marks that the server has to store."""
-        self._tasks, self._recorder = tasks, recorder
-        self._gateway: Connection | None = None
+        self.tasks, self.recorder = tasks, recorder
         self._pool: list[Connection] = []
         self._slots = asyncio.Semaphore(MAX_CONNECTIONS)
         self._request_count = 0
-        self._timers: dict[Callable[[], None], asyncio.TimerHandle] = {}
+        self._timers = Timers(tasks)
+        self._wake = asyncio.Event()
+        self._nonces = set[str]()
         self._etags: dict[str, str] = {}
         self._visited: list[str] = []
         self._reset()
 
     def _reset(self) -> None:
         """Forget everything that doesn't survive a reload."""
-        self._session_id, self._sequence, self._read_version = "", 0, 0
+        self._gateway = Gateway(self)
+        self._is_loaded = False
+        self._read_version = 0
         self._has_sent_presence = False
         self._guilds: dict[str, Guild] = {}
         """By channel ID."""
@@ -156,31 +183,42 @@ class Page:
         self._members = defaultdict[str, set[str]](set)
         self._unsent_marks: dict[str, dict[str, object]] = {}
         self._marked_at: dict[str, float] = {}
+        self._unconfirmed_marks: dict[str, dict[str, object]] = {}
         self._marks_sent_at = 0.0
-        self._mark_nonce = self._confirmed_mark_nonce = 0
+        self._mark_nonce = 0
         self._focus: dict[str, Any] = {}
         self._focus_nonce = self._confirmed_focus_nonce = 0
+        self._listed_guild: str | None = None
         self._viewed: str | None = None
         self._left_at: dict[str, float] = {}
         self._stale = set[str]()
+
+    @property
+    def is_ready(self) -> bool:
+        return self._gateway.is_ready
 
     @property
     def guild(self) -> Guild:
         return self._guilds[self.channel]
 
     @property
+    def unfiltered_channels(self) -> list[str]:
+        """The channels whose messages all arrive, even while the page is hidden."""
+        return [channel for channel, guild in self._guilds.items() if not guild.large]
+
+    @property
     def is_settled(self) -> bool:
         """Whether nothing is waiting to be sent or answered."""
-        has_marks = self._unsent_marks or self._mark_nonce != self._confirmed_mark_nonce
+        has_marks = self._unsent_marks or self._unconfirmed_marks
         return not self._request_count and not has_marks
 
     # What a person does
 
     async def load(self, channel: str) -> None:
         """Open or reload the page."""
-        if self._gateway:
+        if self.is_ready:
             await wait_for(lambda: self.is_settled, "responses")
-            self._gateway.send_frame((1001).to_bytes(2), Opcode.CLOSE)
+            self._gateway.hang_up(1001)
         self.close()
         self._reset()
         self.channel, self.is_watching = channel, True
@@ -188,12 +226,11 @@ class Page:
         _, body = await asyncio.gather(self._connect(), early_page)
         self._cache_page(channel, body)
         self._update_subscriptions()
-        paths = "notification-preferences", "cases", "scheduled-messages"
         await asyncio.gather(
             self._fetch_messages(channel),
             self._fetch_details(),
             self.request("GET", "/"),
-            *(self.request("GET", f"/users/@me/{path}") for path in paths),
+            *(self.request("GET", path) for path in OWN_PATHS),
         )
         self._mark_read()
         for offline_copy in self._visited[1:]:
@@ -218,7 +255,7 @@ class Page:
 
     async def post(self, content: str, nonce: str) -> None:
         body = {"content": content, "nonce": nonce, "enforce_nonce": True, "archive_consent": False}
-        await self.request("POST", f"/channels/{self.channel}/messages", body)
+        await self._persist(POST_RETRY_S, "POST", f"/channels/{self.channel}/messages", body)
 
     async def react(self, emoji: str) -> None:
         message = f"/channels/{self.channel}/messages/{self._newest[self.channel]}"
@@ -229,7 +266,7 @@ class Page:
         self.is_watching = False
         self._send_presence()
         self._flush_marks()
-        self._set_timer(self._update_subscriptions, HIDDEN_DELAY_S)
+        self._timers.set(self._update_subscriptions, HIDDEN_DELAY_S)
 
     async def come_back(self) -> None:
         self.is_watching = True
@@ -240,22 +277,20 @@ class Page:
     async def reconnect(self) -> None:
         """Lose all connections, and resume the session."""
         await wait_for(lambda: self.is_settled, "responses")
-        self._disconnect()
-        await asyncio.sleep(RECONNECT_DELAY_S)
-        await self._connect()
-        self._update_subscriptions()
-        if self._has_sent_presence:
-            self._send_presence()
+        self.trim_connections(0)
+        self._gateway.hang_up()
+        self._gateway.retry()
+        await wait_for(lambda: self.is_ready, "a session")
 
-    def trim_connections(self) -> None:
+    def trim_connections(self, count: int = 1) -> None:
         """Skip the minutes until the extra connections of a page load time out."""
-        while len(self._pool) > 1:
+        while len(self._pool) > count:
             self._pool.pop(0).close()
 
     def close(self) -> None:
-        self._disconnect()
-        while self._timers:
-            self._timers.popitem()[1].cancel()
+        self.trim_connections(0)
+        self._gateway.hang_up()
+        self._timers.cancel_all()
 
     # HTTP
 
@@ -270,32 +305,100 @@ class Page:
             headers |= {"Content-Length": str(len(body)), "Origin": self.link.origin}
         if path in self._etags:
             headers["If-None-Match"] = self._etags[path]
+        target = path if path == "/" else API + path
         self._request_count += 1
-        async with self._slots, asyncio.timeout(TIMEOUT_S):
-            while self._pool and time.time() - self._pool[0].arrived_at > MAX_IDLE_S:
-                self._pool.pop(0).close()
-            self._pool = [connection for connection in self._pool if connection.is_open]
-            is_reused = bool(self._pool)
-            connection = self._pool.pop() if is_reused else await Connection.open(self.link)
-            target = path if path == "/" else API + path
-            try:
-                status, fields, body = await connection.request(method, target, headers, body)
-            except ConnectionError:
-                if not is_reused:
-                    raise
-                # Browsers retry when the keep-alive timeout crosses their request.
-                connection.close()
-                connection = await Connection.open(self.link)
-                status, fields, body = await connection.request(method, target, headers, body)
-            self._pool.append(connection)
-        self._request_count -= 1
+        try:
+            for waits in range(MAX_RATE_LIMIT_WAITS + 1):
+                status, fields, reply = await self._exchange(method, target, headers, body)
+                if status < 500 and self.is_watching:
+                    self._gateway.hurry()
+                if status != 429:
+                    break
+                self.recorder.fault("status 429", path)
+                if waits < MAX_RATE_LIMIT_WAITS:
+                    await asyncio.sleep(msgspec.json.decode(reply)["retry_after"])
+            else:
+                raise UnavailableError(path)
+        finally:
+            self._request_count -= 1
+        if status >= 500:
+            self.recorder.fault(f"status {status}", path)
+            raise UnavailableError(path)
         if status >= 400:
-            raise BenchmarkError(f"{method} {path}: {status} {body!r}")
+            raise BenchmarkError(f"{method} {path}: {status} {reply!r}")
         if "etag" in fields:
             self._etags[path] = fields["etag"]
-        route = re.sub(r"\d{15,}|(%..)+", "*", path)
-        self._recorder.count(f"{method} {route}", int(fields.get("content-length", 0)))
-        return body
+        route = _ID_OR_EMOJI.sub("*", path)
+        self.recorder.count(f"{method} {route}", int(fields.get("content-length", 0)))
+        return reply
+
+    async def _exchange(
+        self, method: str, target: str, headers: dict[str, str], body: bytes
+    ) -> tuple[int, dict[str, str], bytes]:
+        timeout_s = REQUEST_TIMEOUT_S if self.recorder.expects_outage else TIMEOUT_S
+        try:
+            async with asyncio.timeout(timeout_s), self._slots:
+                while self._pool and time.time() - self._pool[0].arrived_at > MAX_IDLE_S:
+                    self._pool.pop(0).close()
+                self._pool = [connection for connection in self._pool if connection.is_open]
+                is_reused = bool(self._pool)
+                connection = self._pool.pop() if is_reused else Connection(self.link)
+                try:
+                    response = await connection.request(method, target, headers, body)
+                except ConnectionError:
+                    if not is_reused:
+                        raise
+                    # Browsers retry when the keep-alive timeout crosses their request.
+                    connection = Connection(self.link)
+                    response = await connection.request(method, target, headers, body)
+        except (ConnectionError, TimeoutError) as error:
+            self.recorder.fault(f"request: {type(error).__name__}", target)
+            raise UnavailableError(target) from None
+        if response[1].get("connection") == "close":
+            connection.close()
+        else:
+            self._pool.append(connection)
+        return response
+
+    async def _persist(
+        self, pauses_s: tuple[float, float], method: str, path: str, json: object = None
+    ) -> bytes:
+        """Repeat a request until it succeeds. A pause ends when the gateway is back."""
+        pause_s, longest_s = pauses_s
+        while True:
+            with suppress(UnavailableError):
+                return await self.request(method, path, json)
+            with suppress(TimeoutError):
+                async with asyncio.timeout(pause_s):
+                    await self._wake.wait()
+            pause_s = min(2 * pause_s, longest_s)
+
+    def _load_later(self, paths: list[str], delay_s: float = 0) -> None:
+        """Plan requests that follow an outage."""
+
+        async def get(path: str) -> None:
+            if path in RESTART_PATHS:
+                with suppress(UnavailableError):
+                    await self.request("GET", path)
+            elif match := re.match(r"/channels/(\d+)/messages", path):
+                self._cache_page(match[1], await self._persist(LOAD_RETRY_S, "GET", path))
+            else:
+                await self._persist(LOAD_RETRY_S, "GET", path)
+
+        async def run() -> None:
+            async with self.recorder.turns[self.is_watching]:
+                await asyncio.gather(*map(get, paths))
+                self.trim_connections(int(self.is_watching))
+            self.recorder.running_loads -= 1
+
+        def start() -> None:
+            self._timers.cancel(start)
+            del self.recorder.planned_loads[start]
+            self.recorder.running_loads += 1
+            self.tasks.create_task(run())
+
+        self.recorder.planned_loads[start] = None
+        self._timers.set(start, delay_s)
 
     async def _show_channel(self) -> None:
         await wait_for(lambda: self._confirmed_focus_nonce == self._focus_nonce, "the focus")
@@ -328,7 +431,7 @@ class Page:
         await self.request("GET", f"/channels/{self.channel}/retention")
         if (guild_id := self.guild.id) not in self._command_indexes:
             self._command_indexes.add(guild_id)
-            await self.request("GET", f"/guilds/{guild_id}/application-command-index?locale=en-US")
+            await self.request("GET", COMMAND_INDEX.format(guild_id))
 
     # Read marks
 
@@ -341,17 +444,17 @@ class Page:
                 self.marks[channel] = newest
                 self._send_mark(is_mention)
 
-            if self._recorder.held_marks is None:
+            if self.recorder.held_marks is None:
                 send()
             else:
-                self._recorder.held_marks.append((time.monotonic(), send))
+                self.recorder.held_marks.append((time.monotonic(), send))
 
     def _send_mark(self, is_mention: bool) -> None:
         channel, now = self.channel, time.time()
         if is_mention or now - self._marked_at.get(channel, 0) > QUIET_CHANNEL_S:
-            self._set_timer(self._flush_marks, self._marks_sent_at + MIN_MARK_INTERVAL_S - now)
+            self._timers.set(self._flush_marks, self._marks_sent_at + MIN_MARK_INTERVAL_S - now)
         elif not self._unsent_marks:
-            self._set_timer(self._flush_marks, MARK_DELAY_S)
+            self._timers.set(self._flush_marks, MARK_DELAY_S)
         self._marked_at[channel] = now
         self._unsent_marks[channel] = {
             "channel_id": channel,
@@ -362,19 +465,26 @@ class Page:
     def _flush_marks(self) -> None:
         if not self._unsent_marks:
             return
-        body = {"read_states": [*self._unsent_marks.values()]}
-        self._unsent_marks, self._marks_sent_at = {}, time.time()
+        marks, self._unsent_marks, self._marks_sent_at = self._unsent_marks, {}, time.time()
+        self._unconfirmed_marks |= marks
         if self.is_ready and self.is_watching:
             self._mark_nonce += 1
-            self.send(100, {"nonce": self._mark_nonce, **body})
+            self.send(100, {"nonce": self._mark_nonce, "read_states": [*marks.values()]})
+            self._timers.set(self._post_marks, MARK_TIMEOUT_S)
         else:
-            self._tasks.create_task(self.request("POST", "/read-states/ack-bulk", body))
+            self._post_marks()
+
+    def _post_marks(self) -> None:
+        if self._unconfirmed_marks:
+            body, self._unconfirmed_marks = {"read_states": [*self._unconfirmed_marks.values()]}, {}
+            pauses_s = MARK_DELAY_S, MARK_DELAY_S
+            self.tasks.create_task(self._persist(pauses_s, "POST", "/read-states/ack-bulk", body))
 
     # Gateway
 
     def send(self, op: int, data: object) -> None:
-        if self._gateway and (self.is_ready or op in (2, 6)):
-            self._gateway.send_frame(msgspec.json.encode({"op": op, "d": data}))
+        if self.is_ready:
+            self._gateway.send(op, data)
 
     def _send_presence(self) -> None:
         self._has_sent_presence = True
@@ -414,97 +524,66 @@ class Page:
         channels = {self.channel: [[0, 99]]}
         self.send(14, {"guild_id": self.guild.id, **options, "channels": channels})
 
-    def _set_timer(self, callback: Callable[[], None], delay_s: float) -> None:
-        if timer := self._timers.get(callback):
-            timer.cancel()
-        self._timers[callback] = asyncio.get_running_loop().call_later(delay_s, callback)
-
     async def _connect(self) -> None:
-        self._dictionary = b""
-        self._listed_guild: str | None = None
-        async with asyncio.timeout(TIMEOUT_S):
-            self._gateway = await Connection.open(self.link)
-            await self._gateway.upgrade(GATEWAY, self._on_frame)
+        self._gateway.dial()
         await wait_for(lambda: self.is_ready, "a session")
+        self._is_loaded = True
 
-    def _disconnect(self) -> None:
-        self.is_ready = False
-        for connection in filter(None, (self._gateway, *self._pool)):
-            connection.close()
-
-    def _heartbeat(self) -> None:
-        self.send(1, self._sequence)
-        self._set_timer(self._heartbeat, self._heartbeat_s)
-
-    def _on_frame(self, opcode: int, frame: bytes) -> None:
-        try:
-            if opcode == Opcode.CLOSE:
-                raise BenchmarkError(f"the gateway closed with {int.from_bytes(frame[:2])}")
-            if text := self._inflate(frame) if opcode == Opcode.BINARY else frame:
-                payload = msgspec.json.decode(text, type=_Payload)
-                self._recorder.count(payload.t or f"op {payload.op}", len(frame))
-                self._handle(payload)
-        except Exception as error:  # noqa: BLE001  The event loop would only log it.
-            self._tasks.create_task(_raise(error))
-
-    def _inflate(self, frame: bytes) -> bytes | None:
-        if not self._dictionary:
-            self._dictionary = _inflate_dictionary(frame)
-            self._recorder.count("dictionary", len(frame))
-            return None
-        rest = zlib.decompressobj(-15, self._dictionary).decompress(frame[10:])
-        return b'{"s":' + frame[:10] + rest
-
-    def _handle(self, payload: _Payload) -> None:
-        if payload.s is not None:
-            if payload.s != self._sequence + 1:
-                raise BenchmarkError(f"event {payload.s} followed event {self._sequence}")
-            self._sequence = payload.s
-        match payload.t or payload.op:
+    def dispatch(self, name: str, data: Raw) -> None:
+        """Handle an event of the gateway."""
+        match name:
             case "MESSAGE_CREATE":
-                self._on_message(msgspec.json.decode(payload.d, type=Message))
+                self._on_message(msgspec.json.decode(data, type=Message))
             case "READY":
-                self._on_ready(msgspec.json.decode(payload.d, type=_Ready))
+                self._on_ready(msgspec.json.decode(data, type=_Ready))
             case "RESUMED":
-                self.is_ready = True
+                self._on_back()
+                if "now" not in msgspec.json.decode(data):
+                    self._load_later(RESTART_PATHS)
             case "GUILD_MEMBERS_CHUNK" | "GUILD_MEMBER_LIST_UPDATE":
-                guild_id = msgspec.json.decode(payload.d, type=dict[str, Raw])["guild_id"]
-                user_ids = {*map(sys.intern, _MEMBER_ID.findall(str(payload.d, "utf-8")))}
+                guild_id = msgspec.json.decode(data, type=dict[str, Raw])["guild_id"]
+                user_ids = {*map(sys.intern, _MEMBER_ID.findall(str(data, "utf-8")))}
                 self._members[msgspec.json.decode(guild_id)] |= user_ids
             case "CHANNEL_HEADS_UPDATE":
-                for channel, message_id in msgspec.json.decode(payload.d).items():
+                for channel, message_id in msgspec.json.decode(data).items():
                     self._note_head(channel, int(message_id or 0))
             case "FOCUS_UPDATE":
-                self._on_focus(msgspec.json.decode(payload.d))
-            case 7 | 9:
-                raise BenchmarkError("the server ended a session")
-            case 10:
-                self._on_hello(msgspec.json.decode(payload.d))
-            case 100:
-                self._confirmed_mark_nonce = msgspec.json.decode(payload.d)
+                self._on_focus(msgspec.json.decode(data))
+            case "READ_MARKS_STORED" if msgspec.json.decode(data) == self._mark_nonce:
+                self._unconfirmed_marks = {}
             case _:
                 pass
-
-    def _on_hello(self, hello: dict[str, Any]) -> None:
-        self._heartbeat_s = hello["heartbeat_interval"] / 1000
-        self._set_timer(self._heartbeat, self._heartbeat_s * random.random())
-        if self._session_id:
-            self.send(
-                6, {"token": self.token, "session_id": self._session_id, "seq": self._sequence}
-            )
-        else:
-            properties = {"os": "Linux x86_64", "browser": "hearth", "device": ""}
-            options = {"capabilities": 0, "compress": False}
-            self.send(2, {"token": self.token, "properties": properties, **options})
+        if self.on_event:
+            self.on_event(name, data)
 
     def _on_ready(self, ready: _Ready) -> None:
-        self.is_ready, self.user_id, self._session_id = True, ready.user.id, ready.session_id
-        self._read_version = ready.read_state.version
+        self.user_id, self._read_version = ready.user.id, ready.read_state.version
         self._read = {row.id: int(row.last_message_id or 0) for row in ready.read_state.entries}
         for guild in ready.guilds:
             for channel in guild.channels:
                 self._guilds[channel.id] = guild
                 self._newest[channel.id] = int(channel.last_message_id or 0)
+        self.ready_at = time.monotonic()
+        if not self._is_loaded:
+            return
+        self._focus, self._cached, self._command_indexes = {}, {self.channel}, {self.guild.id}
+        self._members.clear()
+        self._on_back()
+        history = f"/channels/{self.channel}/messages?limit=50"
+        self._load_later([history, "/", *OWN_PATHS])
+        delay_s = random.uniform(0, COMMAND_SPREAD_S)
+        self._load_later([COMMAND_INDEX.format(self.guild.id)], delay_s)
+
+    def _on_back(self) -> None:
+        """Repeat what the client sends on each new connection."""
+        self.ready_at, self._listed_guild = time.monotonic(), None
+        if self._confirmed_focus_nonce != self._focus_nonce:
+            self._focus = {}
+        self._update_subscriptions()
+        if self._has_sent_presence:
+            self._send_presence()
+        self._wake.set()
+        self._wake.clear()
 
     def _on_focus(self, update: dict[str, Any]) -> None:
         self._confirmed_focus_nonce = update["nonce"]
@@ -520,8 +599,12 @@ class Page:
     def _on_message(self, message: Message) -> None:
         if self._guilds[message.channel_id].large:
             self._note_head(message.channel_id, int(message.id))
-        if (sent_at := self.expected.pop(message.nonce, None)) and self._gateway:
-            self._recorder.delays_s.append(self._gateway.arrived_at - sent_at)
+        if message.nonce in self._nonces:
+            self.recorder.fault("doubled event", message.id)
+        elif message.nonce:
+            self._nonces.add(message.nonce)
+        if sent_at := self.expected.pop(message.nonce, None):
+            self.recorder.delays_s.append(self._gateway.arrived_at - sent_at)
         self._newest[message.channel_id] = int(message.id)
         if message.author.id == self.user_id:
             self._read[message.channel_id] = int(message.id)

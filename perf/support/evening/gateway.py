@@ -1,0 +1,155 @@
+"""A page's session on the main gateway, by the rules of the web client's gateway/machine.ts."""
+
+from __future__ import annotations
+
+import random
+import zlib
+from functools import cache, lru_cache
+from typing import TYPE_CHECKING
+
+import msgspec
+from msgspec import Raw, Struct
+from websockets.frames import Opcode
+
+from perf.support.evening.line import GIVEN_UP, Line
+from perf.support.harness import BenchmarkError
+
+if TYPE_CHECKING:
+    from perf.support.evening.page import Page
+
+FINAL_CODES, SESSION_GONE_CODES = {4004, 4012, 4015}, {4003, 4007, 4009}
+REFUSED_S, LOST_S = 1.5, 0.4
+HIDDEN_TIMER_S = 1
+"""Browsers run the timers of a hidden page only this often, unless it is in a call."""
+
+SEQUENCE_BYTES = 10
+MAX_SHARED_BYTES = 400
+
+
+class _Payload(Struct, gc=False):
+    op: int
+    d: Raw = Raw(b"null")
+    s: int | None = None
+    t: str | None = None
+
+
+class _Session(Struct):
+    session_id: str
+
+
+_decode = msgspec.json.Decoder(_Payload).decode
+
+
+@cache
+def _inflate_dictionary(frame: bytes) -> bytes:
+    return zlib.decompressobj(-15).decompress(frame)
+
+
+def _inflate(dictionary: bytes, data: bytes) -> _Payload:
+    return _decode(b'{"s":null' + zlib.decompressobj(-15, dictionary).decompress(data))
+
+
+_inflate_shared = lru_cache(4096)(_inflate)
+"""Most small events go to many pages."""
+
+
+class Gateway(Line):
+    """Keeps a page's session, and checks its sequence numbers."""
+
+    TARGET = "/gateway?v=10&encoding=json&compress=deflate-dictionary"
+    HELLO_TIMEOUT_S = LONGEST_PAUSE_S = 15
+
+    def __init__(self, page: Page) -> None:
+        super().__init__(page.link, page.tasks)
+        self._page, self._recorder = page, page.recorder
+        self._session_id, self._sequence, self._dictionary = "", 0, b""
+
+    @property
+    def _timer_delay_s(self) -> float:
+        is_throttled = not (self._page.is_watching or self._page.is_in_call)
+        return random.uniform(0, HIDDEN_TIMER_S) if is_throttled else 0
+
+    def _on_closed(self, code: int) -> None:
+        if code in FINAL_CODES:
+            raise BenchmarkError(f"the gateway closed with {code}")
+        self._recorder.fault(f"closed with {code}")
+        if code in SESSION_GONE_CODES:
+            self._forget()
+        self.retry(self._timer_delay_s)
+
+    def _send_heartbeat(self) -> None:
+        self.send(1, self._sequence)
+
+    def _on_message(self, opcode: int, frame: bytes) -> None:
+        if opcode == Opcode.TEXT:
+            payload = _decode(frame)
+            sequence = payload.s
+        elif self._dictionary:
+            inflate = _inflate_shared if len(frame) < MAX_SHARED_BYTES else _inflate
+            payload = inflate(self._dictionary, frame[SEQUENCE_BYTES:])
+            sequence = msgspec.json.decode(frame[:SEQUENCE_BYTES])
+        else:
+            self._dictionary = _inflate_dictionary(frame)
+            self._recorder.count("dictionary", len(frame))
+            return
+        self._recorder.count(payload.t or f"op {payload.op}", len(frame))
+        if sequence is not None:
+            if sequence != self._sequence + 1:
+                kind = "lost event" if sequence > self._sequence else "doubled event"
+                self._recorder.fault(kind, f"{sequence} after {self._sequence}")
+            self._sequence = sequence
+        if payload.t:
+            self._on_event(payload.t, payload.d)
+        else:
+            self._on_command(payload.op, payload.d)
+
+    def _on_event(self, name: str, data: Raw) -> None:
+        if name == "READY":
+            self._session_id = msgspec.json.decode(data, type=_Session).session_id
+        if name in ("READY", "RESUMED"):
+            self.is_ready, self._tries = True, 0
+        self._page.dispatch(name, data)
+
+    def _on_command(self, op: int, data: Raw) -> None:
+        match op:
+            case 1:
+                self._send_heartbeat()
+            case 7:
+                self.hang_up(GIVEN_UP)
+                self._recorder.fault("told to reconnect")
+                self.retry(self._timer_delay_s)
+            case 9:
+                self._on_invalid_session(msgspec.json.decode(data))
+            case 10:
+                self._dictionary = b""
+                self._start_heartbeats(msgspec.json.decode(data)["heartbeat_interval"])
+                self._introduce()
+            case 11:
+                self._awaits_ack = False
+            case 100:
+                self._page.dispatch("READ_MARKS_STORED", data)
+            case _:
+                pass
+
+    def _on_invalid_session(self, is_resumable: bool) -> None:
+        pause_s = (LOST_S if self._session_id else REFUSED_S) * random.uniform(0.2, 1)
+        if self._page.is_in_call and self._session_id and not is_resumable:
+            pause_s = 0
+        if self._session_id and not is_resumable:
+            self._forget()
+        else:
+            self._recorder.fault("refused login")
+        self._timers.set(self._introduce, pause_s + self._timer_delay_s)
+
+    def _forget(self) -> None:
+        self._recorder.fault("lost session")
+        self._session_id, self._sequence = "", 0
+
+    def _introduce(self) -> None:
+        token = self._page.token
+        if self._session_id:
+            self.send(6, {"token": token, "session_id": self._session_id, "seq": self._sequence})
+        else:
+            properties = {"os": "Linux x86_64", "browser": "hearth", "device": ""}
+            options = {"capabilities": 0, "compress": False}
+            self.send(2, {"token": token, "properties": properties, **options})
