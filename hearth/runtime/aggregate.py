@@ -1,6 +1,6 @@
 """Aggregates: the mutable state of one guild, DM or user."""
 
-from collections.abc import Sequence
+from collections.abc import Hashable, Sequence
 from typing import Any, Protocol
 
 from msgspec import Raw, Struct
@@ -72,6 +72,17 @@ class RenderedGuild(Struct, gc=False):
     """Whether nothing but presences has changed since the last comparison."""
 
 
+class GuildPart(Struct, gc=False):
+    """Some fields of a guild payload, compressed, with the objects they were rendered from."""
+
+    sources: object
+    hash: str
+    segment: bytes | None
+    """None as long as every client has had the fields in its own cache."""
+    is_fresh: bool = True
+    """Whether nothing but presences has changed since the last comparison."""
+
+
 class Aggregate:
     """The mutable state of one guild, DM or user.
 
@@ -83,6 +94,7 @@ class Aggregate:
         "_automod",
         "_call_state",
         "_member_cache",
+        "_part_cache",
         "_render_cache",
         "_runtime",
         "_tickets",
@@ -107,6 +119,7 @@ class Aggregate:
         """A guild's recent joins. Leader only."""
         self._member_cache: MemberCache | None = None
         self._render_cache: dict[tuple[int, ...], RenderedGuild] | None = None
+        self._part_cache: dict[Hashable, GuildPart] | None = None
         self._call_state: CallState | None = None
         self._automod: AutomodState | None = None
         self._tickets: dict[int, VoiceTicket] | None = None
@@ -140,6 +153,13 @@ class Aggregate:
         return self._render_cache
 
     @property
+    def part_cache(self) -> dict[Hashable, GuildPart]:
+        """Compressed parts, created lazily and kept until `prune`."""
+        if self._part_cache is None:
+            self._part_cache = {}
+        return self._part_cache
+
+    @property
     def member_cache(self) -> MemberCache:
         """A guild's rendered members, created lazily."""
         if self._member_cache is None:
@@ -147,10 +167,13 @@ class Aggregate:
         return self._member_cache
 
     def mark_cache_stale(self) -> None:
-        """Make `render_cache` revalidate its entries, which a commit may have outdated."""
+        """Make the caches revalidate their entries, which a commit may have outdated."""
         if self._render_cache is not None:
             for entry in self._render_cache.values():
                 entry.is_fresh = False
+        if self._part_cache is not None:
+            for part in self._part_cache.values():
+                part.is_fresh = False
 
     def release_if_idle(self) -> None:
         """Free `call_state` after the last call, unless a rate limit is active."""
@@ -159,7 +182,7 @@ class Aggregate:
 
     def prune(self, now: float) -> bool:
         """Free unused state; return whether no call or rate limit is active."""
-        self._render_cache = None
+        self._render_cache = self._part_cache = None
         if self._member_cache is not None:
             self._member_cache.prune()
         if self._call_state is not None and self._call_state.prune(now):

@@ -101,6 +101,8 @@ class Identify(Struct, frozen=True):
     capabilities: int = 0
     priority: str = ""
     """Hearth's own field, which orders a crowd's logins: "call", "visible" or "hidden"."""
+    cached_parts: frozenset[str] | None = None
+    """The hashes of the guild parts that the client has. None if it doesn't cache them."""
 
 
 class Resume(Struct, frozen=True):
@@ -180,6 +182,7 @@ class _IdentifyFields(Struct, frozen=True):
     capabilities: int = 0
     presence: Any = None
     priority: str = ""
+    cached_parts: frozenset[str] | None = None
 
 
 _identify = msgspec.json.Decoder(_IdentifyFields)
@@ -206,6 +209,7 @@ def parse_identify(d: bytes) -> Identify:
         decoded.intents,
         decoded.capabilities,
         decoded.priority,
+        decoded.cached_parts,
     )
 
 

@@ -1,11 +1,11 @@
 """Builds per-session events: READY, GUILD_CREATE, GUILD_MEMBERS_CHUNK and RATE_LIMITED."""
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from functools import partial
 from typing import Any
 
 import msgspec
-from msgspec import Struct
+from msgspec import Raw, Struct
 
 from hearth.actions.users.auth.sessions import session_id_hash
 from hearth.actions.users.gateway import MemberRequestResult, RequestGuildMembers, sanitize_nonce
@@ -14,20 +14,23 @@ from hearth.core.bots.models import PRIVILEGED_INTENT_FLAGS
 from hearth.core.errors import ApiError
 from hearth.core.events.base import Intent
 from hearth.core.guilds.members import member_object
+from hearth.core.guilds.models import Snapshot
 from hearth.core.messages.dms.models import DmChannelObject
 from hearth.core.serialization import timestamp
 from hearth.core.users.models import Application, PrivateUserObject
 from hearth.core.users.presence import Presence, SharedPresence, presence_object
 from hearth.core.voice.models import voice_state_object
+from hearth.net.compression.deflate import GAP
 from hearth.net.gateway import ready_user
 from hearth.net.gateway.member_lists.tracker import LARGE_GUILD_THRESHOLD
 from hearth.net.gateway.protocol import Identify
 from hearth.net.gateway.ready_guild import Roster, shared_guild_fields
+from hearth.net.gateway.ready_parts import PartLoader, SplicedPayload, join_parts
 from hearth.net.gateway.ready_user import ReadyUserData
 from hearth.net.gateway.session import LazyPayload, Session
 from hearth.net.gateway.threads import initial_threads
-from hearth.net.gateway.websocket.codec import Payload
-from hearth.runtime.aggregate import Aggregate
+from hearth.net.gateway.websocket.codec import Payload, pack_spliced
+from hearth.runtime.aggregate import Aggregate, GuildPart
 from hearth.runtime.runtime import Runtime
 
 GUILDS = int(Intent.GUILDS)
@@ -74,13 +77,11 @@ def build_ready(
     """
     supplemental: dict[str, Any] = {}
 
-    def build() -> Payload:
+    def render(guilds: list[dict[str, Any]]) -> dict[str, Any]:
         d: dict[str, Any] = {
             "v": 10,
             "user": own,
-            "guilds": [{"id": str(aggregate.id), "unavailable": True} for aggregate in aggregates]
-            if application
-            else [guild_object_for(session, each, rosters.get(each.id)) for each in aggregates],
+            "guilds": guilds,
             "session_id": session.id,
             "resume_gateway_url": url,
             "private_channels": dms,
@@ -103,8 +104,32 @@ def build_ready(
                 d, runtime, session, aggregates, user_data, dms, identify.capabilities
             )
             supplemental.update(extra or {})
-        return Payload.from_json("READY", _encode(d))
+        return d
 
+    def build() -> Payload:
+        if application is None:
+            guilds = [guild_object_for(session, each, rosters.get(each.id)) for each in aggregates]
+        else:
+            guilds = [*map(_unavailable_guild, aggregates)]
+        return Payload.from_json("READY", _encode(render(guilds)))
+
+    def pack() -> tuple[bytes, bytes]:
+        loader = PartLoader(runtime.users.loaded, identify.cached_parts or frozenset())
+        split = [_split_guild(session, each, rosters.get(each.id), loader) for each in aggregates]
+        d = render([guild for guild, _ in split])
+        if identify.cached_parts is not None:
+            d["guild_parts"], segments = Raw(GAP), [loader.index([parts for _, parts in split])]
+        else:
+            segments = [join_parts(parts) for _, parts in split if parts]
+            for guild in (guild for guild, parts in split if parts):
+                guild["id"] = Raw(_encode(guild["id"]) + b"," + GAP)  # The parts' fields follow.
+        return pack_spliced("READY", _encode(d), segments)
+
+    if (
+        application is None
+        and not identify.capabilities & ready_user.Capability.DEDUPE_USER_OBJECTS
+    ):
+        return [SplicedPayload(build, pack)]
     prioritized = identify.capabilities & ready_user.PRIORITIZED == ready_user.PRIORITIZED
     if application is None and prioritized:
         return [LazyPayload(build), ready_user.supplemental(supplemental)]
@@ -137,10 +162,10 @@ def guild_object_for(
     snapshot = aggregate.snapshot
     cohort = session.cohort(aggregate.id)
     if snapshot is None or aggregate.visibility is None or cohort is None:
-        return {"id": str(aggregate.id), "unavailable": True}
+        return _unavailable_guild(aggregate)
     own = snapshot.members[session.user_id]
     bot = not session.is_user
-    large = snapshot.member_count > max(50, min(session.large_threshold, 250))
+    large = _is_large(session, snapshot)
     with_presences = bool(session.intents & PRESENCES)
     if not bot:
         all_members = is_small(snapshot.member_count)
@@ -168,15 +193,7 @@ def guild_object_for(
             and state.user_id not in included
             and cohort.visible & aggregate.visibility.bit(state.channel_id)
         ]
-    presences: list[Any] = []
-    if with_presences:
-        presences = [
-            presence_object(user_id, presence, aggregate.id)
-            for user_id, presence in snapshot.presences.items()
-            if not (bot and user_id == session.user_id)
-        ]
     visible = aggregate.visibility.ids(cohort.visible)
-    visible_ids = set(visible)
     if bot or not all_members:
         rendered = [member_object(member, aggregate.user(member.user_id)) for member in members]
     elif snapshot.is_partial and roster is not None:
@@ -185,19 +202,61 @@ def guild_object_for(
         # Each login repeats a small guild's members. Caching those of large ones would cost memory.
         rendered = [*map(aggregate.member_cache.json, members)]
     is_shared = not snapshot.is_partial or len(cohort.sessions) > 1
-    return shared_guild_fields(aggregate, visible, cache=is_shared) | dict[str, Any](
-        joined_at=timestamp(own.joined_at_ms),
-        large=large,
-        member_count=snapshot.member_count,
-        voice_states=[
+    shared = shared_guild_fields(aggregate, visible, cache=is_shared)
+    personal = _session_fields(session, aggregate, visible, with_presences=with_presences)
+    return shared | personal | {"members": rendered}
+
+
+def _split_guild(
+    session: Session, aggregate: Aggregate, roster: Roster | None, loader: PartLoader
+) -> tuple[dict[str, Any], list[GuildPart]]:
+    """Return a user's `guild_object_for` as the session's own fields, and the shared parts."""
+    snapshot, cohort = aggregate.snapshot, session.cohort(aggregate.id)
+    if snapshot is None or aggregate.visibility is None or cohort is None:
+        return _unavailable_guild(aggregate), []
+    visible, small = aggregate.visibility.ids(cohort.visible), is_small(snapshot.member_count)
+    guild = _session_fields(session, aggregate, visible, with_presences=small)
+    parts = [loader.guild(aggregate, snapshot), loader.channels(aggregate, snapshot, visible)]
+    if small:
+        parts.append(loader.members(aggregate, snapshot, roster))
+    else:
+        own = snapshot.members[session.user_id]
+        guild["members"] = [member_object(own, aggregate.user(own.user_id))]
+    return guild, parts
+
+
+def _session_fields(
+    session: Session, aggregate: Aggregate, visible: Sequence[int], *, with_presences: bool
+) -> dict[str, Any]:
+    """Return the fields of a guild that differ between sessions, or change with each login."""
+    snapshot = aggregate.snapshot
+    assert snapshot is not None
+    visible_ids = set(visible if snapshot.voice_states else ())
+    return {
+        "id": str(aggregate.id),
+        "joined_at": timestamp(snapshot.members[session.user_id].joined_at_ms),
+        "large": _is_large(session, snapshot),
+        "member_count": snapshot.member_count,
+        "voice_states": [
             voice_state_object(state, snapshot.members.get(state.user_id))
             for state in snapshot.voice_states.values()
             if state.channel_id in visible_ids and session.intents & VOICE_STATES
         ],
-        members=rendered,
-        presences=presences,
-        threads=initial_threads(session, aggregate),
-    )
+        "presences": [
+            presence_object(user_id, presence, aggregate.id)
+            for user_id, presence in (snapshot.presences.items() if with_presences else ())
+            if session.is_user or user_id != session.user_id
+        ],
+        "threads": initial_threads(session, aggregate),
+    }
+
+
+def _unavailable_guild(aggregate: Aggregate) -> dict[str, Any]:
+    return {"id": str(aggregate.id), "unavailable": True}
+
+
+def _is_large(session: Session, snapshot: Snapshot) -> bool:
+    return snapshot.member_count > max(50, min(session.large_threshold, 250))
 
 
 def is_small(member_count: int) -> bool:

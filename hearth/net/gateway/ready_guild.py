@@ -13,7 +13,7 @@ from msgspec import Raw
 from hearth.core.community.scheduled_events.objects import scheduled_event_object
 from hearth.core.guilds.channels import channel_object
 from hearth.core.guilds.members import MemberObject
-from hearth.core.guilds.models import guild_object
+from hearth.core.guilds.models import Snapshot, guild_object
 from hearth.core.voice.models import stage_object
 from hearth.core.voice.soundboard import sound_object
 from hearth.runtime.aggregate import Aggregate, RenderedGuild
@@ -37,45 +37,45 @@ class Roster:
         """Return the current members."""
         return [*filter(None, (self.fetched | self.changes).values())]
 
+    def sorted(self) -> list[Raw | MemberObject]:
+        """Return the current members by ascending user ID."""
+        members = self.fetched | self.changes
+        return [*filter(None, map(members.get, sorted(members)))]
 
-def shared_guild_fields(
-    aggregate: Aggregate, visible: Sequence[int], *, cache: bool
-) -> dict[str, Any]:
-    """Return the fields of a guild, its channels and stages. Never change the result."""
-    snapshot = aggregate.snapshot
-    assert snapshot is not None
-    key = tuple(visible)
-    cached = aggregate.render_cache.get(key)
-    if cached is not None and cached.is_fresh:
-        return cached.parts
-    newest = [(aggregate.last_id(id), aggregate.last_pin_ms(id)) for id in visible]
-    # A commit replaces these tables if it changes them.
-    sources = (
-        snapshot.guild,
-        snapshot.roles,
-        snapshot.emojis,
-        snapshot.stickers,
-        snapshot.sounds,
-        snapshot.channels,
-        snapshot.stages,
-        snapshot.scheduled_events,
-    )
-    if (
-        cached is not None
-        and cached.newest == newest
-        and all(old is new for old, new in zip(cached.sources, sources, strict=True))
-    ):
-        cached.is_fresh = True
-        return cached.parts
-    channels = [
-        (snapshot.channels[id], last_id, last_pin_ms)
-        for id, (last_id, last_pin_ms) in zip(visible, newest, strict=True)
-    ]
+
+Heads = list[tuple[int | None, int | None]]
+"""The newest message and the time of the newest pin, by channel."""
+
+
+def channel_heads(aggregate: Aggregate, visible: Sequence[int]) -> Heads:
+    """Return the heads of these channels."""
+    return [(aggregate.last_id(id), aggregate.last_pin_ms(id)) for id in visible]
+
+
+def guild_sources(snapshot: Snapshot) -> tuple[object, ...]:
+    """Return the tables that `guild_fields` reads. A commit replaces those that it changes."""
+    return snapshot.guild, snapshot.roles, snapshot.emojis, snapshot.stickers, snapshot.sounds
+
+
+def guild_fields(snapshot: Snapshot) -> dict[str, Any]:
+    """Return the fields that are the same for all members."""
+    sounds = [sound_object(sound) for sound in snapshot.sounds.values()]
+    return {**msgspec.to_builtins(guild_object(snapshot)), "soundboard_sounds": sounds}
+
+
+def channel_sources(snapshot: Snapshot) -> tuple[object, ...]:
+    """Return the tables that `channel_fields` reads."""
+    return snapshot.channels, snapshot.stages, snapshot.scheduled_events
+
+
+def channel_fields(snapshot: Snapshot, visible: Sequence[int], heads: Heads) -> dict[str, Any]:
+    """Return the fields that depend on the visible channels."""
     visible_ids = set(visible)
-    parts: dict[str, Any] = {
-        **msgspec.to_builtins(guild_object(snapshot)),
-        "channels": [channel_object(*channel, in_event=True) for channel in channels],
-        "soundboard_sounds": [sound_object(sound) for sound in snapshot.sounds.values()],
+    return {
+        "channels": [
+            channel_object(snapshot.channels[id], *head, in_event=True)
+            for id, head in zip(visible, heads, strict=True)
+        ],
         "guild_scheduled_events": [
             scheduled_event_object(event)
             for event in snapshot.scheduled_events.values()
@@ -87,6 +87,28 @@ def shared_guild_fields(
             if stage.channel_id in visible_ids
         ],
     }
+
+
+def shared_guild_fields(
+    aggregate: Aggregate, visible: Sequence[int], *, cache: bool
+) -> dict[str, Any]:
+    """Return the fields of a guild, its channels and stages. Never change the result."""
+    snapshot = aggregate.snapshot
+    assert snapshot is not None
+    key = tuple(visible)
+    cached = aggregate.render_cache.get(key)
+    if cached is not None and cached.is_fresh:
+        return cached.parts
+    newest = channel_heads(aggregate, visible)
+    sources = guild_sources(snapshot) + channel_sources(snapshot)
+    if (
+        cached is not None
+        and cached.newest == newest
+        and all(old is new for old, new in zip(cached.sources, sources, strict=True))
+    ):
+        cached.is_fresh = True
+        return cached.parts
+    parts = guild_fields(snapshot) | channel_fields(snapshot, visible, newest)
     if not cache:
         return parts
     for name, value in parts.items():

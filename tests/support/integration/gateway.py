@@ -23,6 +23,7 @@ from hearth.core.serialization import decode
 from hearth.core.users.models import Application, Token, User
 from hearth.net.gateway.connection import Gateway, GatewayConnection
 from hearth.net.gateway.session import Session
+from hearth.net.gateway.websocket.codec import PACKED
 from hearth.runtime.bus import MemoryBus
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.runtime import Runtime
@@ -32,6 +33,7 @@ from hearth.store.metadata import SqlMetadataStore
 from hearth.util.tasks import BackgroundTasks
 from tests.support.actions.app import FakeClock, RemotePlacement, SerializingBus
 from tests.support.cluster.presence import SharedPresenceTable
+from tests.support.gateway_frames import FrameDecoder
 from tests.support.memory_log import MemoryLog
 from tests.support.memory_metadata import memory_store
 from tests.support.memory_stores import MemoryBlobStore
@@ -114,6 +116,7 @@ class MemoryClient:
         self.told: list[tuple[int, str, Any]] = []
         self.others: list[dict[str, Any]] = []
         self.code: int | None = None
+        self._decoder = FrameDecoder()
         self.gateway = gateway
         self.connection = GatewayConnection(gateway, self.pipe, query or {}, "ws://here/gateway")
         self.pipe.protocol = self.connection
@@ -144,8 +147,8 @@ class MemoryClient:
             start = body + length
             if opcode == 0x8:
                 self.code = int.from_bytes(data[body : body + 2])
-            elif opcode == 0x1:
-                payload = msgspec.json.decode(data[body:start])
+            elif text := self._decode(opcode, bytes(data[body:start])):
+                payload = msgspec.json.decode(text)
                 if payload["op"] == 0:
                     self.told.append((payload["s"], payload["t"], payload["d"]))
                     news.append((payload["t"], payload["d"]))
@@ -153,6 +156,11 @@ class MemoryClient:
                     self.others.append(payload)
         data.clear()
         return news
+
+    def _decode(self, opcode: int, frame: bytes) -> bytes | str | None:
+        if opcode == 0x2 and self.connection.coding is PACKED:
+            return self._decoder.decode(frame)
+        return frame if opcode == 0x1 else None
 
     def names(self) -> list[str]:
         """Return the names of the events since the last call."""

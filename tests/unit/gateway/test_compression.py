@@ -2,6 +2,7 @@
 
 import gzip
 import re
+import zlib
 
 import pytest
 from hypothesis import given
@@ -11,7 +12,7 @@ from msgspec.json import encode
 from hearth.actions.all import MODULES
 from hearth.core.events.all import EVENTS
 from hearth.core.operations import OPERATIONS
-from hearth.net.compression.deflate import gzip_json
+from hearth.net.compression.deflate import GAP, deflate_segment, gzip_json, splice_json
 from hearth.net.compression.dictionary import DICTIONARY
 from hearth.net.compression.policy import COMPRESSED_EVENTS, COMPRESSED_OPERATIONS, MAX_SECRETS
 from hearth.net.gateway.websocket.codec import (
@@ -79,6 +80,20 @@ def test_no_text_exposes_a_secret_or_breaks_a_response(place, text):
     right, wrong = (document(place, secret, text + GUESS) for secret in (GUESS, OTHER))
     assert len(gzip_json(right)) == len(gzip_json(wrong))
     assert gzip.decompress(gzip_json(right)) == right
+
+
+@given(st.lists(st.sampled_from(PLACES), min_size=2, max_size=7), TEXT, st.sampled_from([0, 501]))
+def test_no_splice_exposes_a_secret_or_breaks_the_text(places, text, links):
+    def splice(secret):
+        """Every second document is a segment."""
+        pieces = [document(place, secret, text + GUESS) for place in places]
+        pieces[0] += b',"/a-link-"' * links
+        own = b",".join(GAP if number % 2 else piece for number, piece in enumerate(pieces))
+        stream = splice_json(own, [*map(deflate_segment, pieces[1::2])], DICTIONARY)
+        assert zlib.decompressobj(-15, DICTIONARY).decompress(stream) == b",".join(pieces)
+        return stream
+
+    assert splice(GUESS) == splice(OTHER).replace(OTHER.encode(), GUESS.encode())
 
 
 @pytest.mark.parametrize(

@@ -26,7 +26,7 @@ from typing import Final, Protocol, TypeAlias
 
 from msgspec import Struct
 
-from hearth.net.compression.deflate import deflate_blocks, deflate_json, stored_header
+from hearth.net.compression.deflate import deflate_blocks, deflate_json, splice_json, stored_header
 from hearth.net.compression.dictionary import DICTIONARY
 from hearth.net.compression.policy import COMPRESSED_EVENTS, Spans, find_secrets
 from hearth.net.compression.zstd import ZstdStream
@@ -146,6 +146,13 @@ class Payload(Struct, gc=False, eq=False):
             else:
                 self.packed = self.plain
         return self.packed
+
+
+def pack_spliced(t: str, d: bytes, segments: Sequence[bytes]) -> tuple[bytes, bytes]:
+    """Return head and tail for `deflate-dictionary`. `d` has a gap for each of `segments`."""
+    assert t in COMPRESSED_EVENTS
+    tail = splice_json(Payload.from_json(t, d).tail, segments, DICTIONARY)
+    return frame_header(BINARY, _S_BYTES + len(tail)), tail
 
 
 class Encodable(Protocol):

@@ -1,0 +1,148 @@
+"""Splits the guilds of READY into parts that are compressed once, and that clients can cache.
+
+A part is some fields of a guild. Its hash depends only on their JSON, so it holds in every process
+and after a restart. See docs/develop/design/compression.md.
+"""
+
+import hashlib
+from base64 import urlsafe_b64encode
+from collections.abc import Callable, Hashable, Mapping, Sequence, Set
+from functools import partial
+from typing import Any
+
+import msgspec
+
+from hearth.core.guilds.members import member_object
+from hearth.core.guilds.models import Snapshot
+from hearth.core.users.models import User
+from hearth.net.compression.deflate import deflate_segment, stored_segment
+from hearth.net.gateway.ready_guild import (
+    Roster,
+    channel_fields,
+    channel_heads,
+    channel_sources,
+    guild_fields,
+    guild_sources,
+)
+from hearth.net.gateway.session import LazyPayload
+from hearth.net.gateway.websocket.codec import Payload
+from hearth.runtime.aggregate import Aggregate, GuildPart
+
+MAX_CACHED_PARTS = 32
+"""Maximum cached parts per guild. Each set of visible channels takes one."""
+
+HASH_BYTES = 16
+
+_COMMA = stored_segment(b",")
+_encode = msgspec.json.Encoder().encode
+
+
+class SplicedPayload(LazyPayload):
+    """An event with a cheaper way to its `deflate-dictionary` frame than compressing its text."""
+
+    __slots__ = ("_pack", "_packed")
+
+    def __init__(
+        self, build: Callable[[], Payload], pack: Callable[[], tuple[bytes, bytes]]
+    ) -> None:
+        super().__init__(build)
+        self._pack = pack
+        self._packed: tuple[bytes, bytes] | None = None
+
+    def pack(self) -> tuple[bytes, bytes]:
+        """Return head and tail for `deflate-dictionary`."""
+        if self._packed is None:
+            self._packed = self._pack()
+        return self._packed
+
+
+class PartLoader:
+    """Returns parts for one client. Those that it has `cached` may lack their segment."""
+
+    def __init__(self, users: Mapping[int, User], cached: Set[str]) -> None:
+        self._users, self._cached = users, cached
+
+    def guild(self, aggregate: Aggregate, snapshot: Snapshot) -> GuildPart:
+        """Return the part with the settings, roles, emojis, stickers and sounds."""
+
+        def render() -> dict[str, Any]:
+            fields = guild_fields(snapshot)
+            del fields["id"]
+            return fields
+
+        return self._load(aggregate, "guild", guild_sources(snapshot), render)
+
+    def channels(self, aggregate: Aggregate, snapshot: Snapshot, visible: list[int]) -> GuildPart:
+        """Return the part with the visible channels, and their stages and scheduled events."""
+        part = aggregate.part_cache.get(key := tuple(visible))
+        if part is not None and part.is_fresh and self._suffices(part):
+            return part
+        heads = channel_heads(aggregate, visible)
+        render = partial(channel_fields, snapshot, visible, heads)
+        return self._load(aggregate, key, (channel_sources(snapshot), heads), render)
+
+    def members(self, aggregate: Aggregate, snapshot: Snapshot, roster: Roster | None) -> GuildPart:
+        """Return the part with all members. Sorting them makes its hash the same everywhere."""
+        if snapshot.is_partial and roster is not None:
+            # A roster doesn't outlive its logins, so only the hash can tell what has changed.
+            return self._load(aggregate, "members", object(), lambda: {"members": roster.sorted()})
+        members = snapshot.members
+
+        def render() -> dict[str, Any]:
+            rendered = [member_object(members[id], aggregate.user(id)) for id in sorted(members)]
+            return {"members": rendered}
+
+        # Members change in place, and users without a commit of the guild.
+        sources = [*members.values(), *map(self._users.get, members)]
+        return self._load(aggregate, "members", sources, render)
+
+    def index(self, guilds: Sequence[Sequence[GuildPart]]) -> bytes:
+        """Return the segment for `guild_parts`. Hashes stay out of the compressor, like secrets."""
+        pieces: list[bytes] = []
+        text = "["
+        for number, parts in enumerate(guilds):
+            text += ",{" if number else "{"
+            for position, part in enumerate(parts):
+                text += f',"{part.hash}":' if position else f'"{part.hash}":'
+                if part.hash in self._cached:
+                    text += "null"
+                else:
+                    pieces += stored_segment(text.encode() + b"{"), _segment(part)
+                    text = "}"
+            text += "}"
+        return b"".join((*pieces, stored_segment(text.encode() + b"]")))
+
+    def _suffices(self, part: GuildPart) -> bool:
+        return part.segment is not None or part.hash in self._cached
+
+    def _load(
+        self,
+        aggregate: Aggregate,
+        key: Hashable,
+        sources: object,
+        render: Callable[[], dict[str, Any]],
+    ) -> GuildPart:
+        cache = aggregate.part_cache
+        old = cache.get(key)
+        if old is not None and old.sources == sources and self._suffices(old):
+            old.sources, old.is_fresh = sources, True  # Identical objects compare faster.
+            return old
+        text = _encode(render())[1:-1]
+        digest = urlsafe_b64encode(hashlib.sha256(text).digest()[:HASH_BYTES]).decode().rstrip("=")
+        part = GuildPart(sources, digest, old.segment if old and old.hash == digest else None)
+        if not self._suffices(part):
+            part.segment = deflate_segment(text)
+        if old is None and len(cache) >= MAX_CACHED_PARTS:
+            cache.clear()
+        cache[key] = part
+        return part
+
+
+def join_parts(parts: Sequence[GuildPart]) -> bytes:
+    """Return one segment with the fields of all these parts."""
+    return _COMMA.join(map(_segment, parts))
+
+
+def _segment(part: GuildPart) -> bytes:
+    assert part.segment is not None
+    return part.segment
