@@ -25,7 +25,7 @@ class Caller(Line):
     """A page's voice gateway and media. Where the client would give up, it joins again."""
 
     TARGET = "/voice?v=8"
-    HELLO_TIMEOUT_S, LONGEST_PAUSE_S = 8, 5
+    HELLO_TIMEOUT_S, PAUSE_GROWTH, LONGEST_PAUSE_S = 8, 2, 5
 
     def __init__(self, page: Page, guild_id: int, channel_id: int) -> None:
         super().__init__(page.link, page.tasks)

@@ -18,7 +18,11 @@ if TYPE_CHECKING:
     from perf.support.evening.page import Page
 
 FINAL_CODES, SESSION_GONE_CODES = {4004, 4012, 4015}, {4003, 4007, 4009}
-REFUSED_S, LOST_S = 1.5, 0.4
+REFUSED_S = 1.5
+ANNOUNCED_RETURN = {"call": (0, 0), "visible": (0, 0.2), "hidden": (0.2, 1)}
+SUDDEN_RETURN = {"call": (0, 0), "visible": (0, 0), "hidden": (0.5, 2.5)}
+"""When a page returns after RECONNECT and after any other loss, in multiples of the spread."""
+
 HIDDEN_TIMER_S = 1
 """Browsers run the timers of a hidden page only this often, unless it is in a call."""
 
@@ -56,18 +60,29 @@ _inflate_shared = lru_cache(4096)(_inflate)
 class Gateway(Line):
     """Keeps a page's session, and checks its sequence numbers."""
 
-    TARGET = "/gateway?v=10&encoding=json&compress=deflate-dictionary"
-    HELLO_TIMEOUT_S = LONGEST_PAUSE_S = 15
+    TARGET = "/gateway?v=10&encoding=json&compress=deflate-dictionary&spread=1"
+    HELLO_TIMEOUT_S, PAUSE_GROWTH, LONGEST_PAUSE_S = 15, 1.5, 15
 
     def __init__(self, page: Page) -> None:
         super().__init__(page.link, page.tasks)
         self._page, self._recorder = page, page.recorder
         self._session_id, self._sequence, self._dictionary = "", 0, b""
+        self._spread_s = 0.0
+
+    @property
+    def crowd_s(self) -> float:
+        """How long a crowd may delay this page's return."""
+        return self._spread_s * (1 if self._page.is_watching else 3)
+
+    @property
+    def _priority(self) -> str:
+        if self._page.is_in_call:
+            return "call"
+        return "visible" if self._page.is_watching else "hidden"
 
     @property
     def _timer_delay_s(self) -> float:
-        is_throttled = not (self._page.is_watching or self._page.is_in_call)
-        return random.uniform(0, HIDDEN_TIMER_S) if is_throttled else 0
+        return random.uniform(0, HIDDEN_TIMER_S) if self._priority == "hidden" else 0
 
     def _on_closed(self, code: int) -> None:
         if code in FINAL_CODES:
@@ -75,7 +90,8 @@ class Gateway(Line):
         self._recorder.fault(f"closed with {code}")
         if code in SESSION_GONE_CODES:
             self._forget()
-        self.retry(self._timer_delay_s)
+        factor = random.uniform(*SUDDEN_RETURN[self._priority])
+        self.retry(factor * self._spread_s + self._timer_delay_s)
 
     def _send_heartbeat(self) -> None:
         self.send(1, self._sequence)
@@ -111,18 +127,23 @@ class Gateway(Line):
         self._page.dispatch(name, data)
 
     def _on_command(self, op: int, data: Raw) -> None:
+        fields: dict[str, int] = (op in (7, 10, 11) and msgspec.json.decode(data)) or {}
+        spread_s = fields.get("spread_ms", 0) / 1000
+        if "spread_ms" in fields:
+            self._spread_s = max(spread_s, self._spread_s if op == 10 else 0)
         match op:
             case 1:
                 self._send_heartbeat()
             case 7:
                 self.hang_up(GIVEN_UP)
                 self._recorder.fault("told to reconnect")
-                self.retry(self._timer_delay_s)
+                factor = random.uniform(*ANNOUNCED_RETURN[self._priority])
+                self.retry(factor * spread_s + self._timer_delay_s)
             case 9:
                 self._on_invalid_session(msgspec.json.decode(data))
             case 10:
                 self._dictionary = b""
-                self._start_heartbeats(msgspec.json.decode(data)["heartbeat_interval"])
+                self._start_heartbeats(fields["heartbeat_interval"])
                 self._introduce()
             case 11:
                 self._awaits_ack = False
@@ -132,24 +153,25 @@ class Gateway(Line):
                 pass
 
     def _on_invalid_session(self, is_resumable: bool) -> None:
-        pause_s = (LOST_S if self._session_id else REFUSED_S) * random.uniform(0.2, 1)
-        if self._page.is_in_call and self._session_id and not is_resumable:
-            pause_s = 0
         if self._session_id and not is_resumable:
             self._forget()
+            self._introduce()
         else:
             self._recorder.fault("refused login")
-        self._timers.set(self._introduce, pause_s + self._timer_delay_s)
+            pause_s = REFUSED_S * random.uniform(0.2, 1)
+            self._timers.set(self._introduce, pause_s + self._timer_delay_s)
 
     def _forget(self) -> None:
         self._recorder.fault("lost session")
         self._session_id, self._sequence = "", 0
 
     def _introduce(self) -> None:
-        token = self._page.token
+        common = {"token": self._page.token}
+        if self.lost_at or not self._page.is_watching:  # The page's first script sends none.
+            common["priority"] = self._priority
         if self._session_id:
-            self.send(6, {"token": token, "session_id": self._session_id, "seq": self._sequence})
+            self.send(6, {**common, "session_id": self._session_id, "seq": self._sequence})
         else:
             properties = {"os": "Linux x86_64", "browser": "hearth", "device": ""}
-            options = {"capabilities": 0, "compress": False}
-            self.send(2, {"token": token, "properties": properties, **options})
+            options = {"capabilities": 0, "compress": False, "cached_parts": [*self._page.parts]}
+            self.send(2, {**common, "properties": properties, **options})

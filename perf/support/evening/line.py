@@ -5,6 +5,7 @@ The rules are those of the web client's gateway/line.ts.
 
 import asyncio
 import random
+import time
 from abc import ABC, abstractmethod
 from collections.abc import Callable
 
@@ -13,7 +14,7 @@ from websockets.frames import Opcode
 
 from perf.support.evening.wire import Connection, Link
 
-FIRST_PAUSE_S, PAUSE_GROWTH = 0.25, 2
+FIRST_PAUSE_S = 0.25
 NO_CLOSE_FRAME, GIVEN_UP = 1006, 4000
 
 
@@ -57,10 +58,11 @@ class Line(ABC):
 
     TARGET: str
     HELLO_TIMEOUT_S: float
+    PAUSE_GROWTH: float
     LONGEST_PAUSE_S: float
 
     def __init__(self, link: Link, tasks: asyncio.TaskGroup) -> None:
-        self.is_ready = False
+        self.is_ready, self.lost_at = False, 0.0
         self._link, self._tasks, self._timers = link, tasks, Timers(tasks)
         self._socket: Connection | None = None
         self._is_upgraded = self._awaits_ack = False
@@ -86,7 +88,7 @@ class Line(ABC):
             self.dial()
 
     def retry(self, extra_s: float = 0) -> None:
-        pause_s = min(FIRST_PAUSE_S * PAUSE_GROWTH**self._tries, self.LONGEST_PAUSE_S)
+        pause_s = min(FIRST_PAUSE_S * self.PAUSE_GROWTH**self._tries, self.LONGEST_PAUSE_S)
         self._tries += 1
         self._timers.set(self.dial, pause_s * random.uniform(0.7, 1) + extra_s)
 
@@ -100,6 +102,8 @@ class Line(ABC):
             if code and self._is_upgraded:
                 self._socket.send_frame(code.to_bytes(2), Opcode.CLOSE)
             self._socket.close()
+        if self.is_ready:
+            self.lost_at = time.monotonic()
         self._socket, self.is_ready, self._is_upgraded = None, False, False
         self._timers.cancel_all()
 

@@ -9,9 +9,10 @@ import re
 import sys
 import time
 from collections import Counter, defaultdict
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from dataclasses import dataclass, field
+from functools import partial
 from typing import Any
 from urllib.parse import quote
 
@@ -33,17 +34,15 @@ MAX_IDLE_S = 140
 """The server is about to close an older connection. A browser would retry its request."""
 
 REQUEST_TIMEOUT_S, MAX_RATE_LIMIT_WAITS = 20, 5
+NOTICE_S, GRACE_S = 0.5, 5
 POST_RETRY_S, LOAD_RETRY_S = (0.3, 4), (2, 300)
 """The first and the longest pause between attempts."""
 
-COMMAND_SPREAD_S = 2
-COMMAND_INDEX = "/guilds/{}/application-command-index?locale=en-US"
+MAX_REFRESHED_PAGES, PAGE_SIZE = 4, 50
 OWN_PATHS = [
     f"/users/@me/{name}" for name in ("notification-preferences", "cases", "scheduled-messages")
 ]
 """What a page requests after each READY."""
-RESTART_PATHS = ["/", "/users/@me/server-config"]
-"""What it requests when another process has resumed its session."""
 
 MAX_BUSY_PAGES = 500
 """Visible pages that send their requests after an outage at once, and as many hidden ones.
@@ -52,7 +51,7 @@ The others wait for their turn, so that neither process needs more than 20,000 o
 """
 
 _MEMBER_ID = re.compile(r'"user":\{"id":"(\d+)"')
-_ID_OR_EMOJI = re.compile(r"\d{15,}|(%..)+")
+_ID_OR_EMOJI = re.compile(r"(?<=version=).*|\d{15,}|(%..)+")
 
 
 class UnavailableError(BenchmarkError):
@@ -65,10 +64,12 @@ class _Entity(Struct, gc=False):
 
 
 class Guild(Struct):
-    id: str
-    member_count: int
-    default_message_notifications: int
-    channels: list[_Entity]
+    """A guild of READY, or one of the parts that complete it."""
+
+    id: str = ""
+    member_count: int = 0
+    default_message_notifications: int = 0
+    channels: list[_Entity] = []
 
     @property
     def large(self) -> bool:
@@ -93,6 +94,7 @@ class _Ready(Struct):
     user: _Entity
     guilds: list[Guild]
     read_state: _ReadStates
+    guild_parts: list[dict[str, Raw]] = []
 
 
 @dataclass
@@ -114,6 +116,7 @@ class Recorder:
     planned_loads: dict[Callable[[], None], None] = field(default_factory=lambda: {})
     """The requests that pages will send because of an outage. A call starts them early."""
     running_loads: int = 0
+    client_etag: str = ""
     turns: dict[bool, asyncio.Semaphore] = field(
         default_factory=lambda: {key: asyncio.Semaphore(MAX_BUSY_PAGES) for key in (True, False)}
     )
@@ -163,6 +166,8 @@ class Page:
         self._request_count = 0
         self._timers = Timers(tasks)
         self._wake = asyncio.Event()
+        self.parts: dict[str, Guild] = {}
+        """The parts of the latest READY, by hash."""
         self._nonces = set[str]()
         self._etags: dict[str, str] = {}
         self._visited: list[str] = []
@@ -179,7 +184,9 @@ class Page:
         self._newest: dict[str, int] = {}
         self._read: dict[str, int] = {}
         self._cached = set[str]()
-        self._command_indexes = set[str]()
+        self._command_versions: dict[str, str] = {}
+        self._opened_at = 0
+        """The open channel's newest message when the page began to show it."""
         self._members = defaultdict[str, set[str]](set)
         self._unsent_marks: dict[str, dict[str, object]] = {}
         self._marked_at: dict[str, float] = {}
@@ -222,25 +229,25 @@ class Page:
         self.close()
         self._reset()
         self.channel, self.is_watching = channel, True
-        early_page = self.request("GET", f"/channels/{channel}/messages?limit=50")
+        early_page = self._get(f"/channels/{channel}/messages?limit=50")
         _, body = await asyncio.gather(self._connect(), early_page)
         self._cache_page(channel, body)
         self._update_subscriptions()
         await asyncio.gather(
             self._fetch_messages(channel),
             self._fetch_details(),
-            self.request("GET", "/"),
-            *(self.request("GET", path) for path in OWN_PATHS),
+            self._get("/"),
+            *map(self._get, OWN_PATHS),
         )
         self._mark_read()
-        for offline_copy in self._visited[1:]:
-            await self._fetch_messages(offline_copy)
+        await self._refresh_offline_copies()
 
     async def load_idle(self, channel: str) -> None:
         """Take a shortcut to the state of a page that was hidden long ago."""
         self.channel = channel
         await self._connect()
         self._cached.add(channel)
+        self._opened_at = self._newest[channel]
         self._update_subscriptions()
         self._send_presence()
 
@@ -328,6 +335,8 @@ class Page:
             raise BenchmarkError(f"{method} {path}: {status} {reply!r}")
         if "etag" in fields:
             self._etags[path] = fields["etag"]
+            if path == "/":
+                self.recorder.client_etag = fields["etag"]
         route = _ID_OR_EMOJI.sub("*", path)
         self.recorder.count(f"{method} {route}", int(fields.get("content-length", 0)))
         return reply
@@ -366,28 +375,37 @@ class Page:
         """Repeat a request until it succeeds. A pause ends when the gateway is back."""
         pause_s, longest_s = pauses_s
         while True:
+            ready_at = self.ready_at
             with suppress(UnavailableError):
                 return await self.request(method, path, json)
-            with suppress(TimeoutError):
-                async with asyncio.timeout(pause_s):
-                    await self._wake.wait()
-            pause_s = min(2 * pause_s, longest_s)
+            await self._wait_out_interruption()
+            if self.ready_at == ready_at:
+                await self._pause(pause_s)
+                pause_s = min(2 * pause_s, longest_s)
 
-    def _load_later(self, paths: list[str], delay_s: float = 0) -> None:
+    async def _wait_out_interruption(self) -> None:
+        """Wait until the gateway is back, if the request failed because of a short outage."""
+        if self.is_ready:
+            await asyncio.sleep(NOTICE_S)
+        if not self.is_ready:
+            gateway = self._gateway
+            await self._pause(gateway.lost_at + GRACE_S + gateway.crowd_s - time.monotonic())
+
+    async def _pause(self, seconds: float) -> None:
+        with suppress(TimeoutError):
+            async with asyncio.timeout(seconds):
+                await self._wake.wait()
+
+    def _load_after_crowd(self, *loads: Callable[[], Awaitable[object]]) -> None:
+        factor = random.uniform(1, 3 if self.is_watching else 10)
+        self._load_later(factor * self._gateway.crowd_s, *loads)
+
+    def _load_later(self, delay_s: float, *loads: Callable[[], Awaitable[object]]) -> None:
         """Plan requests that follow an outage."""
-
-        async def get(path: str) -> None:
-            if path in RESTART_PATHS:
-                with suppress(UnavailableError):
-                    await self.request("GET", path)
-            elif match := re.match(r"/channels/(\d+)/messages", path):
-                self._cache_page(match[1], await self._persist(LOAD_RETRY_S, "GET", path))
-            else:
-                await self._persist(LOAD_RETRY_S, "GET", path)
 
         async def run() -> None:
             async with self.recorder.turns[self.is_watching]:
-                await asyncio.gather(*map(get, paths))
+                await asyncio.gather(*(load() for load in loads))
                 self.trim_connections(int(self.is_watching))
             self.recorder.running_loads -= 1
 
@@ -399,6 +417,29 @@ class Page:
 
         self.recorder.planned_loads[start] = None
         self._timers.set(start, delay_s)
+
+    async def _get(self, path: str) -> bytes:
+        return await self._persist(LOAD_RETRY_S, "GET", path)
+
+    async def _get_once(self, path: str) -> None:
+        if path == "/" and self.recorder.client_etag:  # `load_idle` has skipped this request.
+            self._etags.setdefault(path, self.recorder.client_etag)
+        with suppress(UnavailableError):
+            await self.request("GET", path)
+
+    async def _refresh_history(self) -> None:
+        """Load all that the open channel shows again."""
+        query, old_count = "", 0
+        for _ in range(MAX_REFRESHED_PAGES):
+            page = await self._fetch_messages(self.channel, query)
+            old_count += sum(int(message.id) <= self._opened_at for message in page)
+            if len(page) < PAGE_SIZE or old_count >= PAGE_SIZE:
+                return
+            query = f"&before={page[-1].id}"
+
+    async def _refresh_offline_copies(self) -> None:
+        for channel in self._visited[1:]:
+            await self._fetch_messages(channel)
 
     async def _show_channel(self) -> None:
         await wait_for(lambda: self._confirmed_focus_nonce == self._focus_nonce, "the focus")
@@ -415,7 +456,7 @@ class Page:
         self._mark_read()
 
     async def _fetch_messages(self, channel: str, query: str = "") -> list[Message]:
-        body = await self.request("GET", f"/channels/{channel}/messages?limit=50{query}")
+        body = await self._get(f"/channels/{channel}/messages?limit=50{query}")
         return self._cache_page(channel, body)
 
     def _cache_page(self, channel: str, body: bytes) -> list[Message]:
@@ -428,10 +469,17 @@ class Page:
 
     async def _fetch_details(self) -> None:
         self._visited = [*dict.fromkeys([self.channel, *self._visited])][:MAX_OFFLINE_CHANNELS]
-        await self.request("GET", f"/channels/{self.channel}/retention")
-        if (guild_id := self.guild.id) not in self._command_indexes:
-            self._command_indexes.add(guild_id)
-            await self.request("GET", COMMAND_INDEX.format(guild_id))
+        self._opened_at = self._newest[self.channel]
+        await self._get(f"/channels/{self.channel}/retention")
+        if self.guild.id not in self._command_versions:
+            await self._fetch_commands()
+
+    async def _fetch_commands(self) -> None:
+        guild_id, query = self.guild.id, "locale=en-US"
+        if version := self._command_versions.get(guild_id):
+            query += f"&version={version}"
+        body = await self._get(f"/guilds/{guild_id}/application-command-index?{query}")
+        self._command_versions[guild_id] = msgspec.json.decode(body)["version"]
 
     # Read marks
 
@@ -539,7 +587,8 @@ class Page:
             case "RESUMED":
                 self._on_back()
                 if "now" not in msgspec.json.decode(data):
-                    self._load_later(RESTART_PATHS)
+                    paths = "/", "/users/@me/server-config"
+                    self._load_after_crowd(*(partial(self._get_once, path) for path in paths))
             case "GUILD_MEMBERS_CHUNK" | "GUILD_MEMBER_LIST_UPDATE":
                 guild_id = msgspec.json.decode(data, type=dict[str, Raw])["guild_id"]
                 user_ids = {*map(sys.intern, _MEMBER_ID.findall(str(data, "utf-8")))}
@@ -559,6 +608,12 @@ class Page:
     def _on_ready(self, ready: _Ready) -> None:
         self.user_id, self._read_version = ready.user.id, ready.read_state.version
         self._read = {row.id: int(row.last_message_id or 0) for row in ready.read_state.entries}
+        known, self.parts = self.parts, {}
+        for guild, parts in zip(ready.guilds, ready.guild_parts, strict=False):
+            for key, text in parts.items():
+                part = self.parts[key] = known.get(key) or msgspec.json.decode(text, type=Guild)
+                guild.channels = guild.channels or part.channels
+                guild.default_message_notifications |= part.default_message_notifications
         for guild in ready.guilds:
             for channel in guild.channels:
                 self._guilds[channel.id] = guild
@@ -566,13 +621,17 @@ class Page:
         self.ready_at = time.monotonic()
         if not self._is_loaded:
             return
-        self._focus, self._cached, self._command_indexes = {}, {self.channel}, {self.guild.id}
+        self._focus, self._cached = {}, {self.channel}
         self._members.clear()
         self._on_back()
-        history = f"/channels/{self.channel}/messages?limit=50"
-        self._load_later([history, "/", *OWN_PATHS])
-        delay_s = random.uniform(0, COMMAND_SPREAD_S)
-        self._load_later([COMMAND_INDEX.format(self.guild.id)], delay_s)
+        histories = self._refresh_history, self._refresh_offline_copies
+        others = [partial(self._get, path) for path in OWN_PATHS]
+        others += partial(self._get_once, "/"), partial(self._fetch_commands)
+        if self.is_watching:
+            self._load_later(0, *histories)
+            self._load_after_crowd(*others)
+        else:
+            self._load_after_crowd(*histories, *others)
 
     def _on_back(self) -> None:
         """Repeat what the client sends on each new connection."""

@@ -3,6 +3,7 @@
 import asyncio
 import json
 import re
+import time
 from collections import Counter
 from contextlib import suppress
 from urllib.parse import unquote
@@ -41,6 +42,8 @@ CONTROLS = """
 
 def normalize(text):
     def mask(fields):
+        if "cached_parts" in fields:  # Two people aren't in the same small communities.
+            fields["cached_parts"] = len(fields["cached_parts"])
         return {name: "*" if name in VOLATILE_FIELDS else value for name, value in fields.items()}
 
     return json.dumps(json.loads(text or "null", object_hook=mask), sort_keys=True)
@@ -50,11 +53,14 @@ class Transcript(Counter):
     """Counts a client's requests and commands."""
 
     def request(self, method, target, headers, body):
-        # A slow server makes the client repeat its read marks with `ack-bulk`.
-        if re.match(r"/$|/api/|/gateway", target) and not target.endswith("/ack-bulk"):
+        # Read marks that the server is slow to confirm cause more requests.
+        is_repair = target.endswith(("/ack-bulk", "/unread-state"))
+        if re.match(r"/$|/api/|/gateway", target) and not is_repair:
             own = sorted(name.lower() for name in headers if re.match("(?i)x-|auth", name))
             target = re.sub(r"(?<=messages/)\d+|(?<==)\d{15,}", "*", unquote(target))
-            self[f"{method} {target} {own} {normalize(body)}"] += 1
+            key = f"{method} {target} {own} {normalize(body)}"
+            # The number of attempts to connect depends on how long the server is away.
+            self[key] = 1 if target.startswith("/gateway") else self[key] + 1
 
     def command(self, text):
         op = json.loads(text)["op"]
@@ -136,10 +142,17 @@ async def compare(browser, server, population, monkeypatch):
         button = page.locator("[data-timeline] article").last.locator("[aria-pressed=false]").last
         await button.dispatch_event("click")  # Hovering would also load who has reacted.
 
+    async def outage(end):
+        recorder.expects_outage, start = True, time.monotonic()
+        await asyncio.to_thread(end)
+        await asyncio.to_thread(server.start)
+        await wait_for(lambda: generator.ready_at > start, "a session")
+        await wait_for(lambda: not recorder.planned_loads, "requests")
+
     await receive(third)
     async with asyncio.TaskGroup() as tasks:
-        link = Link(server.port, None)
-        generator = Page(link, tokens[1], False, tasks, Recorder())
+        link, recorder = Link(server.port, None), Recorder()
+        generator = Page(link, tokens[1], False, tasks, recorder)
         try:
             url = f"{server.url}/channels/{large.id}/{first}"
             await step("load", page.goto(url), generator.load(first))
@@ -158,6 +171,9 @@ async def compare(browser, server, population, monkeypatch):
             await user.say("Hi")
             await wait_for(lambda: second in generator.marks and generator.is_settled, "a mark")
             await step("post", generator.type(), generator.post("Hi", "1"))
+            await step("restart", outage(server.stop))
+            await step("idle again", page.evaluate("setHidden(true)"), generator.go_idle())
+            await step("crash", outage(server.kill))
         finally:
             generator.close()
     assert real.total() > 40
