@@ -135,8 +135,9 @@ class PinnedProcess:
     def line(self, seconds: float) -> str:
         """Return the next printed line. Raise BenchmarkError after the timeout."""
         assert self.child.stdout is not None
-        ready, _, _ = select.select([self.child.stdout], [], [], seconds)
-        text = self.child.stdout.readline() if ready else ""
+        poller = select.poll()  # `select` fails once this process has a thousand connections.
+        poller.register(self.child.stdout, select.POLLIN)
+        text = self.child.stdout.readline() if poller.poll(1000 * seconds) else ""
         if not text:
             code = self.child.poll()
             raise BenchmarkError(
