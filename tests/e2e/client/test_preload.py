@@ -1,13 +1,15 @@
 """The connection and the first messages are requested before the client's scripts have arrived."""
 
 import asyncio
+import json
 from collections.abc import Callable
 
 import pytest
 from playwright.async_api import Browser, Page, Route, WebSocket, expect
 
 from tests.support.e2e.browser import SENT_MESSAGES, WebUser
-from tests.support.harness import Client, Server
+from tests.support.gateway_frames import FrameDecoder
+from tests.support.harness import Client, Server, poll_until
 
 pytestmark = pytest.mark.usefixtures("chunk_downloads")
 
@@ -87,6 +89,37 @@ async def test_changes_before_the_connection_are_shown(
     await ann.patch(f"{path}/{written[0]}", {"content": "ONE"})
     free.set()
     await expect(reader.page.locator(SENT_MESSAGES)).to_have_text(["ONE", "two"])
+
+
+async def test_a_reload_gets_only_the_changed_parts_of_a_community(
+    server: Server, browser: Browser, clients: Callable[[str], Client]
+) -> None:
+    ann = clients("ann")
+    guild, channel = await channel_of(ann)
+    reader = await WebUser.open(browser, server, "ann")
+    page, sent = reader.page, list[list[bool]]()
+
+    def record(socket: WebSocket) -> None:
+        def on_frame(frame: str | bytes) -> None:
+            if (payload := json.loads(decoder.decode(frame) or "{}")).get("t") == "READY":
+                sent.append([*map(bool, payload["d"]["guild_parts"][0].values())])
+
+        decoder = FrameDecoder()
+        socket.on("framereceived", on_frame)
+
+    page.on("websocket", record)
+    damage = """const parts = JSON.parse(localStorage["hearth.guildParts"]);
+        for (const hash in parts) parts[hash] = parts[hash].slice(0, -1);
+        localStorage["hearth.guildParts"] = JSON.stringify(parts)"""
+    for name, script in (("renamed", "0"), ("again", damage)):
+        await poll_until(lambda: page.evaluate("'hearth.guildParts' in localStorage"))
+        await page.evaluate(script)
+        await page.goto("about:blank")
+        await ann.patch(f"/channels/{channel}", {"name": name})
+        await page.goto(f"{server.url}/channels/{guild}/{channel}")
+        await expect(page.locator(f"a[href$='/{channel}']").last).to_contain_text(name)
+    assert sent == [[False, True, False], [False, True, False], [True, True, True]]
+    assert reader.faults == []
 
 
 async def test_the_typeface_arrives_late_and_keeps_the_scroll_position(

@@ -2,7 +2,7 @@
 //
 // On a slow line, the connection and the first messages take as long as the scripts. All of them load at the
 // same time. The client works without this script, so a failure here needs no report.
-import { type Early, GATEWAY_FORM, gatewayUrl, introduction, PAGE } from "../core/api/early.ts";
+import { type Early, GATEWAY_FORM, gatewayUrl, introduction, PAGE, storedParts } from "../core/api/early.ts";
 
 /** After this time, the client asks again itself. */
 const TIMEOUT_MS = 10_000;
@@ -12,18 +12,19 @@ const kept = (name: string) => JSON.parse(localStorage.getItem(`hearth.${name}`)
 function start(token: string): Early {
   const socket = new WebSocket(gatewayUrl() + GATEWAY_FORM);
   const frames: (string | ArrayBuffer)[] = [];
+  const opened = { socket, frames, parts: storedParts() };
   socket.binaryType = "arraybuffer";
   socket.onmessage = ({ data }: MessageEvent<string | ArrayBuffer>) => {
-    if (frames.push(data) === 1) socket.send(JSON.stringify({ op: 2, d: introduction(token) }));
+    if (frames.push(data) === 1) socket.send(JSON.stringify({ op: 2, d: introduction(token, opened.parts) }));
   };
   const path: string = location.pathname === "/" ? kept("places")?.[""] : location.pathname;
   const [, channelId] = /^\/channels\/[^/]+\/(\d+)\/?$/.exec(path) ?? [];
-  if (!channelId) return { token, opened: { socket, frames } };
+  if (!channelId) return { token, opened };
   const options = { headers: { Authorization: token, "X-Hearth-Lean": "1" }, signal: AbortSignal.timeout(TIMEOUT_MS) };
   const reply = fetch(`/api/v10/channels/${channelId}/messages?limit=${PAGE}`, options)
     .then((answer) => (answer.ok ? answer.json() : null))
     .catch(() => null);
-  return { token, opened: { socket, frames }, page: { channelId, reply } };
+  return { token, opened, page: { channelId, reply } };
 }
 
 try {

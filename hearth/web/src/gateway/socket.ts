@@ -1,9 +1,11 @@
 // The connection to the main gateway.
-import { gatewayUrl, introduction, takeSocket } from "../core/api/early.ts";
+import { gatewayUrl, introduction, storedParts, takeSocket } from "../core/api/early.ts";
 import { Driver, type Wire } from "./driver.ts";
+import { mergeParts, type SplitReady, storeParts } from "./guildParts.ts";
 import { Machine, type Output, type Payload, READ_MARKS, type State } from "./machine.ts";
 
 const VOICE_STATE = 4;
+const RECONNECT = 7;
 
 export interface Listener {
   dispatch(name: string, d: unknown): void;
@@ -19,8 +21,23 @@ export class Connection {
   readonly driver: Driver<Payload, Output>;
 
   constructor(token: string, listener: Listener) {
-    this.machine = new Machine(gatewayUrl(), introduction(token), Math.random);
-    this.driver = new Driver<Payload, Output>(this.machine, (output) => this.obtain(output), takeSocket(token));
+    const early = takeSocket(token);
+    let parts = early?.parts ?? storedParts();
+    const identify = introduction(token, parts);
+    this.machine = new Machine(gatewayUrl(), identify, Math.random);
+    this.driver = new Driver<Payload, Output>(this.machine, (output) => this.obtain(output), early);
+    this.driver.onPayload = (payload) => {
+      if (payload.t !== "READY") return;
+      try {
+        parts = mergeParts(payload.d as SplitReady, parts);
+      } catch {
+        // The machine never learns of this session, so it identifies again, without the damaged cache.
+        parts = {};
+        payload.op = RECONNECT;
+      }
+      Object.assign(identify, introduction(token, parts));
+      setTimeout(storeParts, 0, token, parts);
+    };
     this.listener = listener;
     addEventListener("online", this.hurry);
     document.addEventListener("visibilitychange", this.hurry);

@@ -12,7 +12,12 @@ export interface Early {
 export interface Opened {
   socket: WebSocket;
   frames: (string | ArrayBuffer)[];
+  /** The parts that IDENTIFY has named. Another tab may have replaced the stored ones since. */
+  parts?: GuildParts;
 }
+
+/** Fields of communities as JSON, by the server's hash of them. */
+export type GuildParts = Record<string, string>;
 
 interface Page {
   channelId: string;
@@ -40,9 +45,23 @@ export function disableCompression(): void {
   GATEWAY_FORM = "?v=10&encoding=json&spread=1";
 }
 
+export const PARTS_KEY = "hearth.guildParts";
+/** So many hashes of this length fit into IDENTIFY. */
+const [MAX_HASHES, MAX_HASH_LENGTH] = [400, 32];
+
+/** Return the parts that an earlier page has stored. */
+export function storedParts(): GuildParts {
+  try {
+    return { ...JSON.parse(localStorage.getItem(PARTS_KEY)!) } as GuildParts;
+  } catch {
+    return {};
+  }
+}
+
 /** Return the content of IDENTIFY. */
-export function introduction(token: string): Record<string, unknown> {
-  return { token, properties: { os: navigator.platform, browser: "hearth", device: "" }, capabilities: 0, compress: false };
+export function introduction(token: string, parts: GuildParts): Record<string, unknown> {
+  const cached_parts = Object.keys(parts).filter((hash) => hash.length <= MAX_HASH_LENGTH).slice(0, MAX_HASHES);
+  return { token, properties: { os: navigator.platform, browser: "hearth", device: "" }, capabilities: 0, compress: false, cached_parts };
 }
 
 /** Return the connection that was opened early for this person, once. A closed one is useless. */

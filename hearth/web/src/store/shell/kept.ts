@@ -92,6 +92,7 @@ export const PICTURES = "hearth.pictures";
 export function forgetKnown(): void {
   dropCarried();
   keep("owner", null);
+  keep("guildParts", null);
   // Only pages with a secure connection have caches.
   void globalThis.caches?.delete(PICTURES);
   try {
