@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from tests.support.requirements import UNSUPPORTED
-from tests.support.retry_policy import logged_traceback, reason_not_to_retry
+from tests.support.retry_policy import has_captured_traceback, logged_traceback, reason_not_to_retry
 from tests.support.tiers import TIERS
 
 MAX_RETRIED_TESTS = 20
@@ -44,7 +44,8 @@ def pytest_runtest_makereport(
         logged = logged_traceback(item.config._tmp_path_factory.getbasetemp(), started_wall - 0.02)
         if logged:
             report.sections.append(("Traceback of a server", logged))
-        report.no_retry = reason_not_to_retry(item.nodeid, call.excinfo.value, logged)
+        has_traceback = bool(logged) or has_captured_traceback(report.caplog + report.capstderr)
+        report.no_retry = reason_not_to_retry(item.nodeid, call.excinfo.value, has_traceback)
     return _enforce_programs(item.config, report)
 
 

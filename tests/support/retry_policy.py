@@ -6,13 +6,17 @@ import traceback
 from collections.abc import Iterator
 from pathlib import Path
 
+from tests.support.paths import ROOT
+
 _TRACEBACK = "Traceback (most recent call last)"
+_CRASH = "Fatal Python error"
 MAX_TRACEBACK_CHARS = 6000
 
 _PROMISES = {
     "a leak": r"leak|/test_memory\.py",
     "a lost message": (
         r"lose[a-z_]*_no(thing|_)|(nothing|no_message)\w*_is_lost|\blost\b|\bdoubled\b"
+        r"|(messages|confirmed_[a-z]+|events_in_flight)_survive"
         r"|/text_traffic\.py|/lifecycle_walk/(walk|watcher)\.py"
     ),
 }
@@ -24,12 +28,17 @@ def logged_traceback(folder: Path, since_wall: float) -> str:
     for log in (*folder.glob("*/*.log"), *folder.glob("*/*/*.log")):
         with contextlib.suppress(OSError):  # A running server may be deleting its files.
             text = log.read_text(errors="replace") if log.stat().st_mtime >= since_wall else ""
-            if (start := text.rfind(_TRACEBACK)) >= 0:
+            if (start := max(text.rfind(_TRACEBACK), text.rfind(_CRASH))) >= 0:
                 return f"{log}:\n{text[start:][:MAX_TRACEBACK_CHARS]}"
     return ""
 
 
-def reason_not_to_retry(nodeid: str, failure: BaseException, server_traceback: str) -> str:
+def has_captured_traceback(output: str) -> bool:
+    """Return whether a server that runs inside the test's process has logged a traceback."""
+    return f'File "{ROOT / "hearth"}/' in output.partition(_TRACEBACK)[2]
+
+
+def reason_not_to_retry(nodeid: str, failure: BaseException, server_traceback: bool) -> str:
     """Return what a failure shows if that rules out a retry, or else an empty string."""
     for error in _chain(failure):
         message, frames = str(error), traceback.extract_tb(error.__traceback__)

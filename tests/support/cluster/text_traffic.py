@@ -3,7 +3,7 @@
 import asyncio
 import time
 from collections.abc import AsyncGenerator, Sequence
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass, field
 from itertools import count, cycle, pairwise
 from typing import Any
@@ -11,6 +11,8 @@ from typing import Any
 import aiohttp
 
 from tests.support.harness import Client, Server, wait_until
+
+DELIVERY_TIMEOUT_S = 60.0
 
 POST_INTERVAL_S = 0.1
 """Pause between two messages of a writer, and between two attempts of a client, in seconds."""
@@ -190,9 +192,7 @@ class Traffic:
             self._over = True
             await asyncio.wait(writing)
             self.posts.sort(key=lambda post: int(post.id))
-            await wait_until(
-                lambda: all(listener.has(self.posts[-1]) for listener in self.listeners)
-            )
+            await self._check_last_message()
             for reader in self._readers:
                 self._check_history(await reader.history(http))
             for task in listening:
@@ -246,6 +246,16 @@ class Traffic:
             counted = [item for item in kind if without is None or item in others]
             due = [(item.times, len(item.times) + 2) for item in counted]
             await wait_until(lambda due=due: all(len(times) >= least for times, least in due))
+
+    async def _check_last_message(self) -> None:
+        """Fail with an assertion instead of the test's timeout, which would allow a retry."""
+
+        def has_arrived() -> bool:
+            return all(listener.has(self.posts[-1]) for listener in self.listeners)
+
+        with suppress(TimeoutError):
+            await asyncio.wait_for(wait_until(has_arrived), DELIVERY_TIMEOUT_S)
+        assert has_arrived(), f"the last message is lost:\n{self}"
 
     def _check_history(self, history: list[tuple[str, str]]) -> None:
         due = [(post.id, post.content) for post in self.posts]

@@ -86,7 +86,8 @@ def test_a_test_that_passes_alone_is_flaky(tmp_path: Path) -> None:
 
 
 FAULTS = """
-import time
+import logging, time
+from hearth.core.ids import created_ms
 
 def test_log_check():
     assert not any("Traceback" in log for log in ["Traceback"])
@@ -95,7 +96,20 @@ def test_timeout_after_a_crash(tmp_path):
     (tmp_path / "data.log").write_text("Traceback (most recent call last):\\nKeyError: 5")
     raise TimeoutError
 
+def test_timeout_after_a_segfault(tmp_path):
+    (tmp_path / "data.log").write_text("Fatal Python error: Segmentation fault")
+    raise TimeoutError
+
 def test_later(): time.sleep(0.1)
+
+def test_timeout_after_a_logged_error():
+    try:
+        created_ms(None)
+    except TypeError:
+        logging.exception("job failed")
+    raise TimeoutError
+
+def test_confirmed_files_survive_a_crash(): assert False
 
 def test_a_kill_loses_nothing(): assert [1] == [1, 2]
 
@@ -119,6 +133,9 @@ def test_tracebacks_lost_messages_and_leaks_are_never_retried(tmp_path: Path) ->
     assert re.findall(r"not retried, because it shows (.*): .*::test_(.*)", output) == [
         ("a server's traceback", "log_check"),
         ("a server's traceback", "timeout_after_a_crash"),
+        ("a server's traceback", "timeout_after_a_segfault"),
+        ("a server's traceback", "timeout_after_a_logged_error"),
+        ("a lost message", "confirmed_files_survive_a_crash"),
         ("a lost message", "a_kill_loses_nothing"),
         ("a lost message", "delivery"),
         ("a lost message", "hidden_by_cleanup"),
