@@ -23,6 +23,17 @@ test("changed permissions are named, and the others are not", () => {
   ]);
 });
 
+test("voice settings have labels and units", () => {
+  const changes = [
+    { key: "bitrate", old_value: 64000, new_value: 96000 },
+    { key: "user_limit", old_value: 0, new_value: 5 },
+  ];
+  expect(linesOf(entry(11, { changes }), "9")).toEqual([
+    { what: "Bitrate", was: "64 kbps", is: "96 kbps" },
+    { what: "User limit", was: "unlimited", is: "5" },
+  ]);
+});
+
 test("single sign-on is named for its own changes", () => {
   const reasons = ["No single sign-on group grants this community.", "A single sign-on group grants this community again.", "Spam", undefined];
   expect(reasons.map((reason) => systemActorOf({ reason }))).toEqual(["Single sign-on", "Single sign-on", "The server operator", "The server operator"]);

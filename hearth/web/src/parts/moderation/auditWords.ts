@@ -5,6 +5,7 @@ import type { EmojiChoice } from "../../core/threads/threads.ts";
 import { clockTime, longDate } from "../../core/time/time.ts";
 import type { AuditChange, AuditEntry, Id } from "../../core/api/types.ts";
 import { audit as text } from "../../i18n/audit.ts";
+import { channelSettings } from "../../i18n/channelSettings.ts";
 import { forums } from "../../i18n/forums.ts";
 import { channelName, channels, signedName } from "../../store/guilds/channels.ts";
 import { guilds, nameIn, roles } from "../../store/guilds/guilds.ts";
@@ -273,8 +274,11 @@ function shown(key: string, given: unknown, guildId: Id): string | undefined {
   if (Array.isArray(given)) return given.map((one) => listed(key, one, guildId)).join(", ") || undefined;
   if (key === "color") return given === 0 ? text.noColour : `#${Number(given).toString(16).padStart(6, "0")}`;
   if (key.endsWith("rate_limit_per_user")) return given === 0 ? text.off : span(Number(given));
+  if (key === "afk_timeout") return span(Number(given));
+  if (key === "bitrate") return channelSettings.kbps({ count: Math.round(Number(given) / 1000) });
+  if (key === "video_quality_mode") return given === 2 ? channelSettings.videoFull : channelSettings.videoAuto;
   if (key === "max_age") return given === 0 ? text.never : span(Number(given));
-  if (key === "max_uses") return given === 0 ? text.unlimited : String(given);
+  if (key === "max_uses" || key === "user_limit") return given === 0 ? text.unlimited : String(given);
   if (key === "volume") return `${Math.round(Number(given) * 100)}%`;
   if (key === "emoji_id") return `:${guilds[guildId]?.emojis.find((one) => one.id === given)?.name ?? "?"}:`;
   if (key === "owner_id" || key === "user_id") return nameIn(guildId, String(given));
@@ -282,7 +286,7 @@ function shown(key: string, given: unknown, guildId: Id): string | undefined {
     const channel = channels[String(given)];
     return channel ? channelName(channel) : text.deletedChannel;
   }
-  if (key.endsWith("_hash")) return text.picture;
+  if (key.endsWith("_hash") || key === "icon") return text.picture;
   if (key === "recurrence_rule") return text.repeats;
   if (key === "status" && typeof given === "number") return text.eventStatus[given as 1];
   if (key.endsWith("_until") || key.startsWith("scheduled_")) {
