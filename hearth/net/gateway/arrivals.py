@@ -2,21 +2,22 @@
 
 An arriving session loads its replicas, joins the hub, gets its earlier events in front of the live
 ones, and is activated. Only the source of those events differs: a file, a barrier or the broker.
+After a restart, a session is activated first, and enters its guilds later: see `restoration.py`.
 """
 
 import logging
+from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from contextlib import ExitStack
+from itertools import count
 from typing import Self
 
-from msgspec import Struct
+from msgspec.structs import replace
 
 from hearth.core.events.base import USER_INTENTS
-from hearth.core.users.presence import PresencePut
-from hearth.core.users.subscriptions import Focus
 from hearth.net.gateway.connection import Gateway
-from hearth.net.gateway.member_lists.tracker import SubscriptionState
 from hearth.net.gateway.session import ONLINE, QueuedPayload, Session
+from hearth.net.gateway.session_record import SavedSession
 from hearth.net.gateway.websocket.codec import Payload
 from hearth.runtime.aggregate import Aggregate
 
@@ -27,27 +28,6 @@ class GapError(Exception):
     """Some of a session's events cannot be recovered. The message is the reason for the log."""
 
 
-class SavedSession(Struct, array_like=True):
-    """One session: its own values, and the indices of its events."""
-
-    id: str
-    user_id: int
-    token: bytes
-    intents: int
-    bot: bool
-    shard: tuple[int, int] | None
-    client: str
-    base: int
-    sent: int
-    events: list[int]
-    guilds: list[int]
-    large_threshold: int = 50
-    presence: PresencePut | None = None
-    present: bool = False
-    follows: dict[int, SubscriptionState] = {}
-    focus: Focus | None = None
-
-
 def dump_sessions(
     gateway: Gateway, sessions: Iterable[Session]
 ) -> tuple[list[tuple[str, bytes]], list[SavedSession]]:
@@ -55,23 +35,34 @@ def dump_sessions(
 
     A session with an event that cannot be encoded is left out.
     """
-    table: dict[Payload, int] = {}
-
-    def index_of(event: QueuedPayload) -> int:
-        return table.setdefault(event if isinstance(event, Payload) else event.payload, len(table))
-
-    saved: list[SavedSession] = []
-    for session in sessions:
+    table = defaultdict[QueuedPayload, int](count().__next__)
+    index_of, marks = table.__getitem__, gateway.hub.focus.heads.pending
+    saved = [
+        dump_session(gateway, session, [*map(index_of, session.events)], marks.get(session, {}))
+        for session in sessions
+    ]
+    rows: list[tuple[str, bytes]] = []
+    failed: set[int] = set()
+    for event in table:
         try:
-            saved.append(dump_session(gateway, session, [*map(index_of, session.events)]))
+            payload = event if isinstance(event, Payload) else event.payload
+            rows.append((payload.t, payload.d))
         except Exception:
-            logger.exception("session failed session=%s", session.id)
-    return [(payload.t, payload.d) for payload in table], saved
+            logger.exception("event failed")
+            failed.add(len(rows))
+            rows.append(("", b"null"))
+    return rows, [each for each in saved if failed.isdisjoint(each.events)] if failed else saved
 
 
-def dump_session(gateway: Gateway, session: Session, indexes: Sequence[int] = ()) -> SavedSession:
+def dump_session(
+    gateway: Gateway,
+    session: Session,
+    indexes: list[int] | None = None,
+    marks: dict[int, int] | None = None,
+) -> SavedSession:
     """Serialize a session, given its events' indexes in a table of payloads."""
-    return SavedSession(
+    hub = gateway.hub
+    saved = SavedSession(
         session.id,
         session.user_id,
         session.token,
@@ -81,14 +72,19 @@ def dump_session(gateway: Gateway, session: Session, indexes: Sequence[int] = ()
         session.client,
         session.base,
         session.sent,
-        [*indexes],
+        indexes or [],
         session.guilds,
         session.large_threshold,
         session.presence,
         session.present,
-        gateway.hub.subscriptions.for_session(session),
-        gateway.hub.focus.sessions.get(session),
+        hub.subscriptions.for_session(session),
+        hub.focus.sessions.get(session),
+        marks,
+        hub.detached.get(session, False),
     )
+    if hub.restoration is not None:
+        hub.restoration.complete_dump(session, saved)
+    return saved
 
 
 def load_session(saved: SavedSession) -> Session:
@@ -118,9 +114,9 @@ class Arrival:
         self.guilds: list[Aggregate] = []
         self._entered_ids: list[int] = []
         self._is_active = False
-        self._stack = ExitStack()
 
     def __enter__(self) -> Self:
+        self._stack = ExitStack()
         self._pending = self._stack.enter_context(self._hub.pending_sessions.watch(self.session))
         return self
 
@@ -158,10 +154,10 @@ class Arrival:
     def activate(self, call_ids: Iterable[int]) -> None:
         """Let the session resume, with its subscriptions and its calls in these aggregates."""
         hub, session, self._is_active = self._hub, self.session, True
-        hub.await_resume(session, hub.runtime.clock.now())
+        hub.await_resume(session, hub.runtime.clock.now(), has_dropped=self.saved.has_dropped)
         hub.voice.adopt(session, call_ids)
         hub.subscriptions.restore(session, self.saved.follows)
-        hub.focus.restore(session, self.saved.focus)
+        hub.focus.restore(session, self.saved.focus, self.saved.marks)
 
     def complete(
         self, final: SavedSession, payloads: Sequence[Payload], call_ids: Iterable[int] = ()
@@ -176,3 +172,40 @@ class Arrival:
         session.presence, session.present = final.presence or session.presence, final.present
         self.saved = final
         self.activate(call_ids)
+
+    # In a leader that has not committed anything since the session was saved
+
+    def activate_early(self, payloads: Sequence[Payload]) -> None:
+        """Activate the session without its guilds. It must `enter` each before its first commit."""
+        saved, session = self.saved, self.session
+        session.events += map(payloads.__getitem__, saved.events)
+        session.present = saved.present
+        self._hub.register(session)
+        self.activate(())
+        if saved.present:
+            self._hub.presences.restore(session, saved.guilds)
+
+    def enter(self, aggregate: Aggregate) -> None:
+        """Enter a guild, with the saved subscription and focus. Raises `GapError`."""
+        hub, saved, session = self._hub, self.saved, self.session
+        snapshot = aggregate.snapshot
+        if not self._is_in_hub or snapshot is None or not snapshot.can_access(session.user_id):
+            raise GapError("its user has left a guild")
+        hub.join_guild(session, aggregate)
+        if subscription := saved.follows.get(aggregate.id):
+            hub.subscriptions.restore(session, {aggregate.id: subscription})
+        if saved.focus and (wanted := saved.focus.guilds.get(aggregate.id)):
+            hub.focus.enter(session, aggregate.id, wanted, saved.marks)
+
+    def copy_guilds(self, guild_ids: Sequence[int], dump: SavedSession) -> None:
+        """Add what was saved about some guilds to a newer dump of the session."""
+        saved = self.saved
+        dump.guilds = sorted([*dump.guilds, *guild_ids])
+        dump.follows = {i: saved.follows[i] for i in guild_ids if i in saved.follows} | dump.follows
+        if saved.focus and dump.focus:
+            wanted = {i: saved.focus.guilds[i] for i in guild_ids if i in saved.focus.guilds}
+            dump.focus = replace(dump.focus, guilds=wanted | dump.focus.guilds)
+        if saved.marks is None or dump.marks is None:
+            dump.marks = None
+        else:
+            dump.marks = {c: i for c, i in saved.marks.items() if i in guild_ids} | dump.marks

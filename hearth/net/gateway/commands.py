@@ -113,9 +113,7 @@ async def handle_command(
         await _dispatch(hub, session, operation, caller, params, body)
         return True
     if isinstance(body, SubscribeGuilds) and body.focus:
-        await hub.catch_up(filter(body.focus.needs_messages, session.guilds))
-        if hub.sessions.get(session.id) is session:
-            hub.focus.update(session, body.focus)
+        await hub.set_focus(session, body.focus)
     guild_ids = requested_guild_ids(body)
     if isinstance(body, UpdateVoiceState):
         params["endpoint"] = endpoint

@@ -70,6 +70,9 @@ HIGH_WATER_BYTES = 16 * 1024
 OFFLINE_DELAY_S = 15.0
 """How long after a disconnect the user is shown as offline."""
 
+MOVED_OFFLINE_DELAY_S = 75.0
+"""The same if the server asked for the reconnect. Browsers wake some hidden pages once a minute."""
+
 SWEEP_SLICE_S = 0.005
 """A sweep's time budget per event loop iteration."""
 
@@ -204,11 +207,12 @@ class Gateway:
         if ended:
             self.drop(session)
             return
+        if self.closing or not self.is_accepting:
+            self.hub.await_resume(session, self.runtime.clock.now())
+            return
         self.announce(session)  # Leaders notify a disconnected user on other devices.
-        excess = self.hub.detach(session, self.runtime.clock.now())
-        if not self.closing:
-            for other in excess:
-                self.drop(other)
+        for other in self.hub.detach(session, self.runtime.clock.now()):
+            self.drop(other)
 
     # User queries
 
@@ -234,10 +238,12 @@ class Gateway:
     def sweep(self) -> None:
         """Check a sixteenth of the connections and detached sessions. Call this every second."""
         now = self.runtime.clock.now()
+        # After a proxy's reload, hidden pages wait for up to two and a half spreads.
+        delay_s = OFFLINE_DELAY_S + 2.5 * self.spread_ms() / 1000
         for session in list(self.hub.detached):
-            if now - session.detached_at > RESUME_TIMEOUT_S:
+            if (away_s := now - session.detached_at) > RESUME_TIMEOUT_S:
                 self.drop(session)
-            elif session.present and now - session.detached_at > OFFLINE_DELAY_S:
+            elif session.present and away_s > delay_s and not self._is_expected(session, away_s):
                 self.hub.voice.leave(session)
                 self.announce(session, gone=True)
                 session.present = False
@@ -248,6 +254,15 @@ class Gateway:
         batch = self._sweep_queue[-self._sweep_size :]
         del self._sweep_queue[-self._sweep_size :]
         self._check(batch)
+
+    def _is_expected(self, session: Session, away_s: float) -> bool:
+        """Return whether a moved session may still resume, as its client hasn't logged in anew."""
+        if self.hub.detached[session] or away_s > MOVED_OFFLINE_DELAY_S:
+            return False
+        return not session.is_restored or not any(
+            not other.is_restored and (other.token, other.shard) == (session.token, session.shard)
+            for other in self.hub.by_user[session.user_id]
+        )
 
     def _check(self, batch: "list[GatewayConnection | Session]") -> None:
         """Check a batch, spreading it over several event loop iterations if necessary."""
@@ -667,9 +682,9 @@ class GatewayConnection(WebSocketConnection):
         session.coding = self.coding
         session.write = None if self._paused else trace.wrap_writer(session, self.transport.write)
         gateway.by_session[session.id] = self
-        gateway.hub.detached.pop(session, None)
+        is_shown = gateway.hub.detached.pop(session, None) is False and session.present
         session.present = True
-        return gateway.announce(session)
+        return gateway.hub.presences.attach(session, is_shown=is_shown)
 
     async def _resume(self, request: Resume) -> None:
         gateway, hub = self.gateway, self.gateway.hub

@@ -39,6 +39,7 @@ from hearth.core.ports.errors import StorageFullError
 from hearth.core.threads.events import ThreadEvent
 from hearth.core.users.events import AuthSessionChange, EventsLost
 from hearth.core.users.models import Token
+from hearth.core.users.subscriptions import Focus
 from hearth.core.visibility import VisibilityIndex, sort_gained, sort_lost
 from hearth.core.voice.events import VoiceServerUpdate, VoiceStateUpdate
 from hearth.net.gateway import ready, scheduled_events
@@ -53,6 +54,7 @@ from hearth.net.gateway.presence.sessions import PresenceHandler
 from hearth.net.gateway.pump import WritePump
 from hearth.net.gateway.ready_guild import Roster
 from hearth.net.gateway.session import Session
+from hearth.net.gateway.session_record import RemainingRecords
 from hearth.net.gateway.threads import diff_private_thread_access
 from hearth.net.gateway.voice import VoiceSessionTracker, voice_state_events
 from hearth.runtime.aggregate import Aggregate
@@ -107,6 +109,8 @@ class Hub:
         )
         self.unverified = self.dms.unverified
         self.presences = PresenceHandler(self)
+        self.restoration: RemainingRecords | None = None
+        """Set after a restart, until all sessions have entered their guilds."""
         self.members: MemberSource | None = None
         """Set in a cluster."""
         self.feed: GuildFeed | None = None
@@ -156,9 +160,7 @@ class Hub:
         Guilds whose replica was dropped since `load_guilds`, and those `joined` in the meantime,
         arrive later as GUILD_CREATE.
         """
-        self.sessions[session.id] = session
-        self.by_user[session.user_id] = (*self.by_user.get(session.user_id, ()), session)
-        self.dms.retain(session.user_id)
+        self.register(session)
         entered: list[Aggregate] = []
         deferred = dict.fromkeys(joined)
         for aggregate in aggregates:
@@ -166,13 +168,20 @@ class Hub:
             if is_dropped or _lacks_members(aggregate.snapshot, session):
                 deferred[aggregate.id] = None
             elif aggregate.snapshot is not None and aggregate.snapshot.can_access(session.user_id):
-                self._join_guild(session, aggregate)
+                self.join_guild(session, aggregate)
                 entered.append(aggregate)
         for guild_id in deferred:
             self.add_to_guild_later(session, guild_id)
         return entered
 
-    def _join_guild(self, session: Session, aggregate: Aggregate) -> None:
+    def register(self, session: Session) -> None:
+        """Start delivering the events of a session's user and DMs."""
+        self.sessions[session.id] = session
+        self.by_user[session.user_id] = (*self.by_user.get(session.user_id, ()), session)
+        self.dms.retain(session.user_id)
+
+    def join_guild(self, session: Session, aggregate: Aggregate) -> None:
+        """Start delivering the events of a guild that the session's user can access."""
         assert aggregate.snapshot is not None
         assert aggregate.visibility is not None
         guild = self.guilds.get(aggregate.id)
@@ -240,10 +249,23 @@ class Hub:
         siblings.sort(key=lambda other: other.detached_at)
         return siblings[:-MAX_DETACHED]
 
-    def await_resume(self, session: Session, now: float) -> None:
-        """Hold a restored or transferred session, which is exempt from `MAX_DETACHED`."""
-        session.detached_at = now
-        self.detached[session] = False
+    def await_resume(self, session: Session, now: float, *, has_dropped: bool = False) -> None:
+        """Hold a session that the server moves. It is exempt from `MAX_DETACHED`."""
+        session.write, session.detached_at = None, now
+        self.detached[session] = has_dropped
+
+    def guild_ids(self, session: Session) -> list[int]:
+        """Return a session's guilds, including those that are still being restored."""
+        missing = self.restoration.missing_guilds(session) if self.restoration else ()
+        return [*(cohort.guild_id for cohort in session.cohorts), *missing]
+
+    async def set_focus(self, session: Session, focus: Focus) -> None:
+        """Replace a session's focus, once its guilds are ready for it."""
+        if self.restoration is not None:
+            await self.restoration.prepare_focus(session, focus)
+        await self.catch_up(filter(focus.needs_messages, session.guilds))
+        if self.sessions.get(session.id) is session:
+            self.focus.update(session, focus)
 
     def event_count(self) -> int:
         """Return the total number of events queued since startup, for metrics."""
@@ -517,7 +539,7 @@ class Hub:
             or session.cohort(guild_id) is not None
         ):
             return
-        self._join_guild(session, aggregate)
+        self.join_guild(session, aggregate)
         if session.intents & ready.GUILDS:
             roster = rosters.get(guild_id)
             self.send(session, ready.build_guild_create(session, aggregate, roster, joined=True))

@@ -11,7 +11,7 @@ instead: see `net/cluster/sessions`.
 import asyncio
 import logging
 import os
-from collections.abc import Awaitable, Callable, Iterable
+from collections.abc import Awaitable, Callable, Iterable, Sequence
 from contextlib import suppress
 from pathlib import Path
 
@@ -25,9 +25,11 @@ from hearth.core.operations import OPERATIONS, SYSTEM
 from hearth.core.ports.cache import CacheEntry, SharedCache
 from hearth.core.ports.errors import StorageUnavailableError
 from hearth.core.voice.models import SavedVoiceStates
-from hearth.net.gateway.arrivals import Arrival, GapError, SavedSession, dump_sessions
+from hearth.net.gateway.arrivals import dump_sessions
 from hearth.net.gateway.connection import Gateway
+from hearth.net.gateway.restoration import Restoration
 from hearth.net.gateway.session import RESUME_TIMEOUT_S
+from hearth.net.gateway.session_record import SavedSession
 from hearth.net.gateway.websocket.codec import Payload
 from hearth.runtime.dispatch import dispatch
 
@@ -40,7 +42,7 @@ FIND_TIMEOUT_S = 2.0
 """Timeout for that lookup, which blocks the whole server."""
 
 JOIN_TIMEOUT_S = 2.0
-"""How long saving waits for the guilds that users have just joined."""
+"""How long saving waits for the guilds and contacts whose events are outstanding."""
 
 
 class SessionFile(Struct, array_like=True):
@@ -51,6 +53,8 @@ class SessionFile(Struct, array_like=True):
     payloads: list[tuple[str, bytes]]
     sessions: list[SavedSession]
     voice: list[SavedVoiceStates] = []
+    idle_s: dict[int, float] = {}
+    """How long ago users last did something. Those at their desk get no push notifications."""
 
 
 FORMAT = 1
@@ -79,7 +83,9 @@ def _decrypt(key: bytes, json: bytes) -> bytes:
 async def save(gateway: Gateway, path: Path, cache: SharedCache | None = None) -> None:
     """Write all sessions to the shared cache or to `path`. If writing fails, there is no file."""
     with suppress(TimeoutError):
-        await asyncio.wait_for(gateway.runtime.tasks.wait("welcome"), JOIN_TIMEOUT_S)
+        async with asyncio.timeout(JOIN_TIMEOUT_S):
+            await gateway.runtime.tasks.wait("welcome")
+            await gateway.hub.presences.contacts.load_restored()
     for session in [*gateway.hub.joining]:
         gateway.release(session)  # It would resume without its new guild.
     if _write(path, await pack(gateway, collect_voice_states(gateway.runtime), cache)):
@@ -91,7 +97,10 @@ async def pack(gateway: Gateway, voice: list[SavedVoiceStates], cache: SharedCac
     rows, sessions = dump_sessions(gateway, gateway.sessions.values())
     key = gateway.runtime.settings.key
     payloads = [(t, _encrypt(key, d) if t == EVENT_WITH_TOKEN else d) for t, d in rows]
-    data = SessionFile(FORMAT, gateway.runtime.clock.wall(), payloads, sessions, voice)
+    clock, active_at = gateway.runtime.clock, gateway.runtime.activity.active_at
+    now = clock.now()
+    idle_s = {user_id: now - at for user_id, at in active_at.items()}
+    data = SessionFile(FORMAT, clock.wall(), payloads, sessions, voice, idle_s)
     content = msgspec.msgpack.encode(data)
     if cache is not None:
         name = CACHE_POINTER_PREFIX + os.urandom(16)
@@ -161,13 +170,14 @@ async def unpack(
 
     Users stay in voice if their session is restored, or if `find` says that it goes on elsewhere.
     """
-    voice: dict[int, SavedVoiceStates] = {}
-    for packed in parts:
-        if (data := await _decode_file(gateway, packed, cache)) is not None:
-            await _restore_sessions(gateway, data)
-            logger.info("restored sessions=%d", len(gateway.sessions))
-            # Each worker has saved the voice states of its aggregates, and the leader those of all.
-            voice = {saved_voice.home_id: saved_voice for saved_voice in data.voice} | voice
+    files = [data for packed in parts if (data := await _decode_file(gateway, packed, cache))]
+    if not files:
+        return
+    await _restore_sessions(gateway, files)
+    # Each worker has saved the voice states of its aggregates, and the leader those of all.
+    voice = {each.home_id: each for data in reversed(files) for each in data.voice}
+    with suppress(ApiError):
+        await gateway.runtime.load_aggregates(voice)
     states = [state for saved_voice in voice.values() for state in saved_voice.states]
     live = await _find_live_sessions(gateway, {state.session for state in states}, find)
     for saved_voice in voice.values():
@@ -194,26 +204,23 @@ async def _decode_file(
     return data if data.format == FORMAT and 0 <= age < RESUME_TIMEOUT_S else None
 
 
-async def _restore_sessions(gateway: Gateway, data: SessionFile) -> None:
+async def _restore_sessions(gateway: Gateway, files: Sequence[SessionFile]) -> None:
     runtime = gateway.runtime
-    payloads = [
-        Payload.from_json(t, _decrypt(runtime.settings.key, d) if t == EVENT_WITH_TOKEN else d)
+    await runtime.load_users(s.user_id for data in files for s in data.sessions if s.bot)
+    origin_at = runtime.clock.now() - runtime.clock.wall()
+    for data in files:
+        saved_at = origin_at + data.wall
+        runtime.activity.active_at |= {i: saved_at - idle_s for i, idle_s in data.idle_s.items()}
+    key = runtime.settings.key
+    Restoration(gateway).start((data.sessions, _load_payloads(key, data)) for data in files)
+    logger.info("restored sessions=%d", len(gateway.sessions))
+
+
+def _load_payloads(key: bytes, data: SessionFile) -> list[Payload]:
+    return [
+        Payload.from_json(t, _decrypt(key, d) if t == EVENT_WITH_TOKEN else d)
         for t, d in data.payloads
     ]
-    runtime.presence.prefetch([saved.user_id for saved in data.sessions])
-    for saved in data.sessions:
-        try:
-            with Arrival(gateway, saved) as arrival:
-                await arrival.load()
-                arrival.join()
-                arrival.complete(saved, payloads)
-                if saved.present:
-                    # Its user is shown as offline if the client does not resume.
-                    gateway.announce(arrival.session, quiet=True)
-        except (GapError, ApiError) as error:
-            logger.info("session not restored session=%s reason=%s", saved.id, error)
-        except Exception:
-            logger.exception("session failed session=%s", saved.id)
 
 
 async def _find_live_sessions(

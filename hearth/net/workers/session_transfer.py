@@ -16,10 +16,11 @@ import msgspec
 from msgspec import Struct
 
 from hearth.core.errors import SHUTTING_DOWN, ApiError
-from hearth.net.gateway.arrivals import Arrival, GapError, SavedSession, dump_session, dump_sessions
+from hearth.net.gateway.arrivals import Arrival, GapError, dump_session, dump_sessions
 from hearth.net.gateway.connection import Gateway
 from hearth.net.gateway.session import Session
 from hearth.net.gateway.session_mover import SessionMover
+from hearth.net.gateway.session_record import SavedSession
 from hearth.net.gateway.websocket.codec import Payload
 
 logger = logging.getLogger(__name__)

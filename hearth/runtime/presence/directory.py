@@ -199,6 +199,20 @@ class PresenceDirectory:
             self._withdraw_from_others(row, guild_ids)
         self._write(user_id, tuple(records.values()), guild_ids or (), quiet=session.quiet)
 
+    def restore(self, session: SessionPresence, guild_ids: Collection[int]) -> None:
+        """Like `report` for a person's quiet session, but faster. Track loaded guilds afterward."""
+        user_id, put = session.user_id, session.put
+        if user_id in self.table.users:
+            self.report(session, guild_ids)
+            return
+        put, now_ms = None if put == DEFAULT_PUT else put, self._runtime.wall_ms()
+        record = PresenceRecord(session.session_id, now_ms, intern(session.client), put)
+        row = Row(user_id, self.origin, (user_id, *guild_ids), 0, (record,), quiet=True)
+        self.table.add_user(row)
+        self._runtime.activity.visitors.add(user_id)
+        if self.uplink is not None:
+            self.uplink.send(row)
+
     def set_member(self, user_id: int, guild_id: int, *, is_member: bool) -> None:
         """Show a local user to a guild that they have joined, or stop when they have left."""
         if (row := self.table.row(user_id, self.origin)) is None:

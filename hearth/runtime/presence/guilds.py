@@ -39,8 +39,10 @@ class GuildPresences:
         if snapshot is None or snapshot.guild is None:
             return
         if self.views is None:
-            for user_id in self._table.users.keys() & snapshot.members.keys():
-                self.refresh(user_id, [aggregate.id], quiet=True)
+            users, members, topics = self._table.users, snapshot.members, [aggregate.id]
+            for user_id in users.keys() & members.keys():
+                if presence := appearances(users[user_id], topics)[0]:
+                    snapshot.presences[members[user_id].user_id] = presence
         elif self.has_presences(snapshot):
             self.views.reload(view_topic(aggregate.id))
         else:

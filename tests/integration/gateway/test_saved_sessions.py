@@ -11,7 +11,7 @@ import pytest
 from hearth.core.guilds.members import Member
 from hearth.core.users.presence import PresencePut
 from hearth.net.gateway import saved_sessions
-from hearth.net.gateway.connection import OFFLINE_DELAY_S
+from hearth.net.gateway.connection import MOVED_OFFLINE_DELAY_S
 from hearth.net.gateway.hub import MAX_DETACHED
 from hearth.net.gateway.saved_sessions import SessionFile
 from hearth.net.gateway.session import MAX_BYTES, RESUME_TIMEOUT_S, LazyPayload
@@ -65,7 +65,7 @@ async def test_sessions_resume_after_a_restart_and_others_go_offline(tmp_path: P
     bob_again = await anew.resume(tokens[1], sessions[1].id, bob.seq)
     assert bob_again.heard() == ["MESSAGE_CREATE", "RESUMED"]
     assert received_statuses(ann_again, BOB) == []
-    advance_time(anew, OFFLINE_DELAY_S + 1)
+    advance_time(anew, MOVED_OFFLINE_DELAY_S + 1, ann_again, bob_again)
     await anew.settle()
     assert received_statuses(ann_again, CAT) == ["offline"]
     assert presence_of(anew, BOB) == "dnd"
@@ -102,6 +102,7 @@ async def test_leaving_a_guild_during_the_restart_ends_a_session(tmp_path: Path)
     anew = GatewayEnv(gateway_env.directory, 1)
     anew.clock.seconds = gateway_env.clock.seconds + 5
     await saved_sessions.restore(anew.gateway, [path])
+    await anew.settle()
     assert [session.user_id for session in anew.gateway.sessions.values()] == [ANN]
     await anew.close()
 
@@ -192,6 +193,8 @@ async def test_a_focus_and_its_pending_marks_survive_a_restart(tmp_path: Path) -
     await gateway_env.guild(GUILD_ID, ANN, [BOB])
     bob = await gateway_env.connect(token)
     bob.say((37, {"subscriptions": {}, "focus": {"nonce": 7, "guilds": {GUILD_ID: {}}}}))
+    await gateway_env.settle()
+    await gateway_env.call("create_message", ANN, {"content": "x"}, channel_id=TEXT)
     await gateway_env.settle()
     bob.take()
     session_id = bob.session.id

@@ -13,7 +13,8 @@ from tests.support.cli import hearth
 from tests.support.cluster.nodes import cluster, coordinator, retry_at_leader, wait_balanced
 from tests.support.cluster.outages import kill, start_all
 from tests.support.earlier_versions import FILES, TEXTS, history
-from tests.support.harness import Server
+from tests.support.harness import Gateway, Server
+from tests.support.integration.guilds import GuildEnv
 from tests.support.paths import ROOT
 from tests.support.services import cassandra
 from tests.support.services.s3 import S3Server
@@ -41,6 +42,34 @@ async def test_a_backup_is_restored(tmp_path: Path, previous: tuple[str, ...]) -
     assert await history(new.start(), lived) == [*TEXTS, *FILES]
     assert new.admin_call("check_storage")["faults"] == []
     assert new.stop() == 0
+
+
+@pytest.mark.parametrize("workers", ["1", "2"])
+async def test_an_upgrade_keeps_sessions_and_loses_no_event(tmp_path: Path, workers: str) -> None:
+    server = Server(tmp_path / "data", HEARTH_SERVER_WORKERS=workers)
+    server.prefix = earlier_versions.check_out("8b3fc319", tmp_path / "old")
+    env = GuildEnv(server.start())
+    try:
+        sessions = [(user, await user.connect()) for user in (env.ann, env.bob)]
+        focus = {"nonce": 7, "guilds": {env.guild: {}}, "keywords": ["meanwhile"]}
+        await sessions[0][1].send(37, {"subscriptions": {}, "focus": focus})
+        await sessions[0][1].event("FOCUS_UPDATE")
+        assert await asyncio.to_thread(server.stop) == 0
+        server.prefix = ()
+        await asyncio.to_thread(server.start)
+        await env.say(env.ann, "meanwhile")
+        for (user, before), nonce in zip(sessions, (7, None), strict=True):
+            await before.closed()
+            await before.close()
+            after = user.gateway = await Gateway.open(server)
+            resume = {"token": user.token, "session_id": before.session_id, "seq": before.seq}
+            await after.send(6, resume)
+            assert (await after.event("RESUMED")).get("focus") == nonce
+            assert (await after.event("MESSAGE_CREATE"))["content"] == "meanwhile"
+            assert [each[0] for each in after.dispatches] == [*range(before.seq + 1, after.seq + 1)]
+    finally:
+        await asyncio.gather(*(client.close() for client in env.clients))
+        server.kill()
 
 
 @pytest.mark.parametrize("order", ["leader last", "leader first"])

@@ -407,8 +407,10 @@ def received_statuses(client: MemoryClient, user_id: int) -> list[str]:
     ]
 
 
-def advance_time(gateway_env: GatewayEnv, seconds: float = 16.0) -> None:
-    """Let time pass, and run the gateway's cleanup each second."""
+def advance_time(gateway_env: GatewayEnv, seconds: float = 16.0, *beating: MemoryClient) -> None:
+    """Let time pass, and run the gateway's cleanup each second. Some clients send heartbeats."""
     for _ in range(int(seconds)):
+        for client in beating:
+            client.say((1, None))
         gateway_env.clock.seconds += 1.0
         gateway_env.gateway.sweep()

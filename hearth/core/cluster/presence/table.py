@@ -50,6 +50,13 @@ class PresenceTable:
             if (topics := [i for i in row.topics if i == topic or partition_topic(i) == topic])
         ]
 
+    def add_user(self, row: Row) -> None:
+        """Add the row of a user who has none. Its topics must be a tuple without duplicates."""
+        if self.is_indexed or len(row.topics) > MAX_SCANNED_TOPICS:
+            self.apply(row)
+        else:
+            self.users[row.user_id] = (row,)
+
     def apply(self, change: Row | Withdrawal) -> None:
         """Add a row to topics, or remove it. An outdated row adds only its topics."""
         user_id, before = change.user_id, self.rows(change.user_id)

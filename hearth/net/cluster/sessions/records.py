@@ -17,9 +17,10 @@ from hearth.core.commits import SNAPSHOT_TABLES, Commit, Entity, decode_commit, 
 from hearth.core.ports.broker import Position, Topic
 from hearth.core.voice.models import Call, StageInstance, VoiceChannel, VoiceState
 from hearth.net.cluster.bus.records import aggregate_topic, user_topic
-from hearth.net.gateway.arrivals import SavedSession, dump_session
+from hearth.net.gateway.arrivals import dump_session
 from hearth.net.gateway.connection import Gateway
 from hearth.net.gateway.session import QueuedPayload, Session
+from hearth.net.gateway.session_record import SavedSession
 from hearth.net.gateway.websocket.codec import Payload
 
 VOICE_TYPES = VoiceState, VoiceChannel, StageInstance, Call

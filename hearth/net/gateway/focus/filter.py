@@ -106,12 +106,34 @@ class FocusFilter:
         data = msgspec.json.encode({"nonce": focus.nonce, "quiet_ms": quiet_ms})
         self._send(session, Payload.from_json("FOCUS_UPDATE", data))
 
-    def restore(self, session: Session, focus: Focus | None) -> None:
-        """Restore a focus after a restart or transfer, which has lost the pending marks."""
-        if focus is not None:
-            self._replace(session, focus)
-            for guild_id in focus.guilds:
-                self._add_all_heads(session, guild_id)
+    def restore(
+        self, session: Session, focus: Focus | None, marks: Mapping[int, int] | None
+    ) -> None:
+        """Restore a focus after a restart or transfer, in the guilds that the session is in."""
+        if focus is None:
+            return
+        self.sessions[session] = msgspec.structs.replace(focus, guilds={})
+        if focus.hidden:
+            self.hidden.add(session)
+        if focus.keywords:
+            self._keywords.replace(session, focus.keywords)
+        for cohort in session.cohorts:
+            if wanted := focus.guilds.get(cohort.guild_id):
+                self.enter(session, cohort.guild_id, wanted, marks)
+
+    def enter(
+        self, session: Session, guild_id: int, wanted: GuildFocus, marks: Mapping[int, int] | None
+    ) -> None:
+        """Add a guild to a restored focus, with the unsent `marks`, or all if they are unknown."""
+        focus = self.sessions[session]
+        focus.guilds[guild_id] = wanted
+        self._replace_guild(session, guild_id, None, wanted)
+        if not focus.needs_messages(guild_id):
+            self.guilds[guild_id].background.add(session)
+        if marks is None:
+            self._add_all_heads(session, guild_id)
+        elif channel_ids := [channel_id for channel_id, i in marks.items() if i == guild_id]:
+            self.heads.add(session, guild_id, channel_ids, urgent=bool(wanted.channels))
 
     def forget(self, session: Session) -> None:
         """Remove a session that has ended."""

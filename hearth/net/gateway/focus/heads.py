@@ -78,7 +78,7 @@ class HeadBatcher:
         self._hidden = hidden
         self._runtime = runtime
         self._send = send
-        self._pending: dict[Session, dict[int, int]] = {}
+        self.pending: dict[Session, dict[int, int]] = {}
         """Each session's channels, with their guilds."""
         self._sent_at: dict[Session, float] = {}
         self._timers = SessionTimers(self.flush)
@@ -86,7 +86,7 @@ class HeadBatcher:
     def add(
         self, session: Session, guild_id: int, channel_ids: Iterable[int], *, urgent: bool = False
     ) -> None:
-        pending = self._pending.setdefault(session, {})
+        pending = self.pending.setdefault(session, {})
         for channel_id in channel_ids:
             pending[channel_id] = guild_id
         if urgent or session not in self._timers:
@@ -100,7 +100,7 @@ class HeadBatcher:
         """Send a session's pending marks now."""
         self._timers.cancel(session)
         heads: dict[int, str | None] = {}
-        for channel_id, guild_id in self._pending.pop(session, {}).items():
+        for channel_id, guild_id in self.pending.pop(session, {}).items():
             aggregate = self._runtime.aggregates.get(guild_id)
             if aggregate is not None and can_read(session, aggregate, channel_id):
                 last_id = aggregate.last_id(channel_id)
@@ -112,5 +112,5 @@ class HeadBatcher:
 
     def forget(self, session: Session) -> None:
         self._timers.cancel(session)
-        self._pending.pop(session, None)
+        self.pending.pop(session, None)
         self._sent_at.pop(session, None)

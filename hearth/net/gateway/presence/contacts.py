@@ -1,7 +1,7 @@
 """Shows local users the presences of their contacts: friends, and partners in open DMs."""
 
 import asyncio
-from collections.abc import Collection
+from collections.abc import Collection, Container
 from itertools import islice, permutations
 
 from hearth.core.commits import Commit
@@ -38,6 +38,12 @@ class ContactPresences:
         self._viewers: dict[int, set[int]] = {}
         """The local users who see each contact. Suspended ones are missing."""
         self._stale: set[int] = set()
+        self._restored: set[int] = set()
+        """Users with a session from before a restart, whose contacts aren't loaded yet."""
+        self._changed: Container[int] = ()
+        """The users whose presence has changed since that restart."""
+        self._befriended: set[int] = set()
+        """The new friends of restored users."""
         self._reloading: asyncio.Task[None] | None = None
         self._runtime.receivers.append(self._on_commit)
         self._runtime.cache_hooks.append(self._suspend_all)
@@ -45,10 +51,13 @@ class ContactPresences:
 
     def watch(self, user_id: int, contact_ids: Collection[int]) -> dict[int, SharedPresence | None]:
         """Set a user's contacts, and return their presences. Known sessions get the differences."""
-        before = self._shown.get(user_id)
+        before, is_restored = self._shown.get(user_id), user_id in self._restored
         self.forget(user_id)
         self._directory.prefetch(contact_ids)
         shown = {i: self._directory.get(i) for i in contact_ids}
+        if is_restored:
+            missed = [i for i in shown if i in self._changed or i in self._befriended]
+            before = shown | dict.fromkeys(missed, _OUTDATED)
         self._shown[user_id] = shown or _NO_CONTACTS
         for contact_id, presence in shown.items():
             self._viewers.setdefault(contact_id, set()).add(user_id)
@@ -61,6 +70,19 @@ class ContactPresences:
         if user_id not in self._shown:
             self._reload_later(user_id)
 
+    def restore(self, changed: Container[int]) -> None:
+        """Put off loading all users' contacts. Those that have `changed` by then are sent."""
+        users = self._hub.by_user.items()
+        self._restored = {i for i, sessions in users if sessions[0].is_user} - self._shown.keys()
+        self._changed = changed
+
+    async def load_restored(self) -> None:
+        """Load the contacts that `restore` has put off."""
+        for user_id in self._restored:
+            self._reload_later(user_id)
+        await self.current(0)
+        self._changed, self._befriended = (), set()
+
     async def current(self, user_id: int) -> dict[int, SharedPresence | None]:
         """Return the presences of a user's contacts, once no contact is in doubt."""
         while self._reloading is not None and not self._reloading.done():
@@ -69,6 +91,7 @@ class ContactPresences:
 
     def forget(self, user_id: int) -> None:
         """Stop watching for a user."""
+        self._restored.discard(user_id)
         for contact_id in self._shown.pop(user_id, ()):
             self._suspend(user_id, contact_id)
 
@@ -105,6 +128,8 @@ class ContactPresences:
                 friend_id = int(event.relationship.id)
                 if friend_id in (shown := self._shown.get(event.user_id, _NO_CONTACTS)):
                     shown[friend_id] = shown[friend_id] and _OUTDATED
+                elif event.user_id in self._restored:
+                    self._befriended.add(friend_id)
         for rows, is_saved in ((commit.save, True), (commit.delete, False)):
             for row in rows:
                 if isinstance(row, Relationship):

@@ -23,3 +23,7 @@ class SessionHub(Protocol):
     subscriptions: SubscriptionManager
     router: EventRouter
     pump: WritePump
+
+    def guild_ids(self, session: Session) -> list[int]:
+        """Return a session's guilds."""
+        ...

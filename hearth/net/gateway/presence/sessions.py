@@ -60,21 +60,41 @@ class PresenceHandler:
             empty = (g.id for g in guilds if g.snapshot and g.snapshot.summary is not None)
             await self._directory.guilds.wait(empty)
 
-    def announce(
-        self, session: Session, *, gone: bool = False, quiet: bool = False
-    ) -> asyncio.Future[None]:
+    def attach(self, session: Session, *, is_shown: bool) -> asyncio.Future[None]:
+        """Publish that a session has a connection. `is_shown` if it has counted as connected."""
+        if is_shown and self._directory.uplink is None:  # No other process can have claimed it.
+            return self._later(lambda: None)
+        return self.announce(session)
+
+    def announce(self, session: Session, *, gone: bool = False) -> asyncio.Future[None]:
         """Publish a session's presence, or that it is `gone`. Never cancel the result."""
         last_seen_ms = 0
         if gone and session in self._hub.detached:  # It has not ended, but has lost its client.
             silent_s = self._runtime.clock.now() - session.detached_at + HEARTBEAT_TIMEOUT_S
             last_seen_ms = self._runtime.wall_ms() - int(silent_s * 1000)
-        step = self._later(partial(self._report, session, last_seen_ms, gone=gone, quiet=quiet))
+        step = self._later(partial(self._report, session, last_seen_ms, gone=gone))
         if gone:
             self._ending[session.user_id] = session
-        elif session.shard is not None and session.shard[1] > 1 and not session.is_user:
-            showing = self._show_in_all_shards(session.user_id, quiet=quiet)
-            self._runtime.tasks.start(showing, name="presences")
+        else:
+            self._show_in_all_shards(session, quiet=False)
         return step
+
+    def restore(self, session: Session, guild_ids: Collection[int]) -> None:
+        """Show a session as it was before a restart, without events."""
+        presence = SessionPresence(
+            session.user_id, session.id, session.client, session.presence, quiet=True
+        )
+        if self._hub.detached[session] or not session.is_user:
+            self._directory.report(presence, guild_ids, connected=not self._hub.detached[session])
+        else:
+            self._directory.restore(presence, guild_ids)
+        self._show_in_all_shards(session, quiet=True)
+
+    def repeat(self, aggregate: Aggregate, user_id: int) -> None:
+        """Send a guild's sessions a member's current presence."""
+        presence = aggregate.snapshot and aggregate.snapshot.presences.get(user_id)
+        event = PresenceUpdate(user_id, presence.for_user(user_id) if presence else None)
+        self._send_to_guild(aggregate, event, quiet=False)
 
     def update(self, session: Session, caller: Principal, put: PresencePut) -> None:
         """Handle opcode 3. Raises `ApiError` above the rate limit."""
@@ -105,27 +125,30 @@ class PresenceHandler:
             running = CatchUp(self._hub, self.contacts, uplink, session, since_wall).run()
             self._runtime.tasks.start(running, name="presence-catch-up")
 
-    async def _show_in_all_shards(self, bot_id: int, *, quiet: bool) -> None:
+    def _show_in_all_shards(self, session: Session, *, quiet: bool) -> None:
         """A bot has one presence in all its guilds, whichever processes have its shards."""
-        with suppress(DatabaseUnavailableError):
-            guild_ids = await self._runtime.metadata.user_guild_ids(bot_id)
-            self._directory.add_guilds(bot_id, guild_ids, quiet=quiet)
+
+        async def show() -> None:
+            with suppress(DatabaseUnavailableError):
+                guild_ids = await self._runtime.metadata.user_guild_ids(session.user_id)
+                self._directory.add_guilds(session.user_id, guild_ids, quiet=quiet)
+
+        if session.shard is not None and session.shard[1] > 1 and not session.is_user:
+            self._runtime.tasks.start(show(), name="presences")
 
     def _later(self, step: Callable[[], None]) -> asyncio.Future[None]:
         return self._queue.add(step, _run_steps)
 
-    def _report(
-        self, session: Session, last_seen_ms: int = 0, *, gone: bool = False, quiet: bool = False
-    ) -> None:
+    def _report(self, session: Session, last_seen_ms: int = 0, *, gone: bool = False) -> None:
         user_id, put = session.user_id, None if gone else session.presence
         sessions = self._hub.by_user.get(user_id, ())
-        guild_ids = [cohort.guild_id for each in sessions for cohort in each.cohorts]
+        guild_ids = [guild_id for each in sessions for guild_id in self._hub.guild_ids(each)]
         if is_last := gone and self._ending.get(user_id) is session:
             del self._ending[user_id]
         self._directory.report(
-            SessionPresence(user_id, session.id, session.client, put, quiet),
+            SessionPresence(user_id, session.id, session.client, put),
             guild_ids if sessions else None,
-            connected=session not in self._hub.detached,
+            connected=not self._hub.detached.get(session),  # A moved session is about to resume.
             last_seen_ms=last_seen_ms,
         )
         if is_last:  # The report changes nothing if the session had timed out before.
@@ -148,7 +171,7 @@ class PresenceHandler:
     ) -> None:
         # A user's only session knows its own presence.
         has_others = after and max(len(before), len(after)) > 1 and user_id in self._hub.by_user
-        if has_others and [*map(_last_change, before)] != [*map(_last_change, after)]:
+        if has_others and not quiet and [*map(_last_change, before)] != [*map(_last_change, after)]:
             sessions = [session_object(record.presence) for record in after]
             self._hub.router.send_to_user(SessionsReplace(user_id, sessions), None)
         if user_id not in self._ending:
