@@ -7,17 +7,43 @@ data that a released version has stored, so they are never overwritten.
 
 import asyncio
 import sqlite3
+import sys
 import tempfile
 from contextlib import closing
 from pathlib import Path
 
 import msgspec
+from msgspec.structs import fields
 
 from hearth.core.wire_names import get_wire_name
 from hearth.store.metadata import SqlMetadataStore
+from hearth.store.metadata.schema import TABLES
 from hearth.store.sql.migrate import load_migrations
 from tests.contract.samples.entities import ENTITIES, stored_entities
+from tests.support.memory_metadata import new_database
 from tests.support.paths import GOLDEN_SCHEMAS
+
+
+def missing_steps() -> list[str]:
+    """Return what to do for each stored field that lacks a column or a sample value."""
+    steps: list[str] = []
+    with closing(sqlite3.connect(":memory:")) as database:
+        database.deserialize(new_database())
+        for table in TABLES:
+            columns = {row[1] for row in database.execute(f"PRAGMA table_info({table.name})")}
+            samples = [entity for entity in ENTITIES if type(entity) is table.struct]
+            for field in fields(table.struct):
+                if field.name not in columns:
+                    steps.append(
+                        f"Add the column {table.name}.{field.name} in the next numbered file in"
+                        " hearth/store/migrations/."
+                    )
+                if all(getattr(sample, field.name) == field.default for sample in samples):
+                    steps.append(
+                        f"Give a sample of {table.struct.__name__} in tests/contract/samples/"
+                        f" a `{field.name}` other than the default."
+                    )
+    return steps
 
 
 async def write_missing_dump(directory: Path) -> None:
@@ -40,4 +66,6 @@ async def write_missing_dump(directory: Path) -> None:
 
 
 if __name__ == "__main__":
+    if todo := missing_steps():
+        sys.exit("\n".join(todo))
     asyncio.run(write_missing_dump(GOLDEN_SCHEMAS))

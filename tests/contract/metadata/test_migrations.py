@@ -75,6 +75,7 @@ async def test_a_dump_is_written_once(tmp_path: Path) -> None:
 def golden(request: pytest.FixtureRequest, tmp_path: Path) -> tuple[Path, list[Any]]:
     """Create a database from a dump, and return it with its expected records."""
     dump = GOLDEN_SCHEMAS / f"{request.param}.sql"
+    assert dump.exists(), "Run `make tables` after each new migration."
     old = sqlite3.connect(tmp_path / "old.db")
     old.execute("PRAGMA synchronous = OFF")
     old.executescript(dump.read_text("utf-8"))

@@ -5,8 +5,8 @@ from pathlib import Path
 
 import msgspec
 import pytest
-from msgspec import NODEFAULT, Struct
-from msgspec.structs import fields, replace
+from msgspec import Struct
+from msgspec.structs import replace
 
 from hearth.core.guilds.channels import Channel, Overwrite
 from hearth.core.guilds.members import Member
@@ -24,6 +24,7 @@ from hearth.store.metadata import SqlMetadataStore
 from hearth.store.metadata.schema import TABLES
 from hearth.store.sql.database import SqlConnection
 from hearth.store.sql.sqlite import SqliteConnection
+from tests.contract.dumps import missing_steps
 from tests.contract.samples import entities
 from tests.contract.samples.authors import CHANGED_AUTHORS, objection
 from tests.contract.samples.entities import (
@@ -53,13 +54,8 @@ from tests.support.services.postgres import open_store, server
 # Records
 
 
-def test_the_test_data_sets_every_field() -> None:
-    for table in TABLES:
-        entities = [entity for entity in ENTITIES if type(entity) is table.struct]
-        for field in fields(table.struct):
-            if field.default is not NODEFAULT:
-                values = [getattr(entity, field.name) for entity in entities]
-                assert any(value != field.default for value in values), (table.name, field.name)
+def test_every_field_has_a_column_and_a_sample() -> None:
+    assert missing_steps() == []
 
 
 async def test_every_record_type_can_be_saved_and_read(populated: SqlMetadataStore) -> None:
