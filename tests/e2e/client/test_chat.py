@@ -57,9 +57,34 @@ async def test_no_message_is_lost_if_the_server_crashes(server: Server, browser:
     assert ann.faults == bob.faults == late.faults == []
 
 
-async def test_sessions_resume_after_a_normal_restart(server: Server, browser: Browser) -> None:
-    """Sessions resume after a restart, with the missed messages and none of them twice."""
-    ann, bob = await ann_and_bob(browser, server)
+LONG_GRACE = """{
+  const start = setTimeout;
+  window.setTimeout = (run, ms, ...rest) => start(run, rest[0] === "down" ? 120_000 : ms, ...rest);
+}"""
+"""Makes every restart count as short, however slow the machine is."""
+
+RECORD_TROUBLE = """() => {
+  const trouble = /reach the server|[Oo]ffline since|onnecting|Try again|Couldn't/g;
+  window.trouble = [];
+  new MutationObserver(() => window.trouble.push(...(document.body.innerText.match(trouble) ?? [])))
+    .observe(document.body, { subtree: true, childList: true, characterData: true });
+}"""
+
+
+async def test_nobody_notices_a_short_restart_or_crash(
+    server: Server, browser: Browser, clients: Callable[[str], Client]
+) -> None:
+    """The page shows no error, keeps its state, and then sends what was done meanwhile, once."""
+    bob = clients("bob")
+    guild = (await bob.get("/users/@me/guilds")).body[0]["id"]
+    general = (await bob.get(f"/guilds/{guild}")).body["system_channel_id"]
+    history, long = f"/channels/{general}/messages", "Which cone?" + "\nIt matters." * 60
+    question = (await bob.post(history, {"content": long})).body["id"]
+    await bob.put(f"{history}/{question}/reactions/🔥/@me")
+    ann = await WebUser.open(
+        browser, server, "ann", LONG_GRACE, path=f"/channels/{guild}/{general}"
+    )
+    page, composer = ann.page, ann.page.locator("[data-composer]")
     frames: list[str] = []
 
     def record(socket) -> None:
@@ -67,24 +92,49 @@ async def test_sessions_resume_after_a_normal_restart(server: Server, browser: B
         decoder = FrameDecoder()
         socket.on("framereceived", lambda data: frames.append(decoder.decode(data) or ""))
 
-    bob.page.on("websocket", record)
-    await ann.say("before")
-    await bob.expect_messages(["before"])
+    page.on("websocket", record)
+    await ann.say("befroe")
+    await ann.expect_messages([long, "befroe"])
+    await page.evaluate(RECORD_TROUBLE)
+
     assert await asyncio.to_thread(server.stop) == 0
-    await expect(ann.page.get_by_text("Can't reach the server")).to_be_visible()
+    await ann.disconnected()
+    for _ in range(3):
+        await page.get_by_role("button", name="🔥, ").click()
     await ann.say("meanwhile")
+    await page.get_by_role("article").filter(has_text="befroe").press("e")
+    await page.get_by_label("Edit message").fill("before")
+    await page.get_by_label("Edit message").press("Enter")
     await asyncio.to_thread(server.start)
-    for reader in (ann, bob):
-        await reader.connected()
-    await bob.say("after")
-    for reader in (ann, bob):
-        await expect(reader.page.locator("article")).to_have_count(3, timeout=TIMEOUT_MS)
-    shown = await ann.shown()
-    assert sorted(shown) == ["after", "before", "meanwhile"]
-    await bob.expect_messages(shown)
+    await ann.expect_messages([long, "before", "meanwhile"])
+
+    async def has_two_reactions() -> bool:
+        return (await bob.get(f"{history}/{question}")).body["reactions"][0]["count"] == 2
+
+    await poll_until(has_two_reactions)
+    await ann.connected()
     assert any('"RESUMED"' in frame for frame in frames)
     assert not any('"READY"' in frame for frame in frames)
-    assert ann.faults == bob.faults == []
+
+    await composer.fill("half a thought")
+    await page.locator("[data-timeline]").dispatch_event("wheel")
+    await page.locator("[data-timeline]").evaluate("log => log.scrollTop -= 500")
+    await expect(page.get_by_role("button", name="Jump to present")).to_be_visible()
+    place = await page.get_by_role("article").first.bounding_box()
+    await page.get_by_role("button", name="Create channel").first.click()
+    name = page.get_by_role("dialog").get_by_role("textbox").first
+    await name.fill("kiln")
+    await asyncio.to_thread(server.kill)
+    await ann.disconnected()
+    await asyncio.to_thread(server.start)
+    await bob.post(history, {"content": "after"})
+    await ann.expect_messages([long, "before", "meanwhile", "after"])
+    await expect(name).to_be_focused()
+    await expect(name).to_have_value("kiln")
+    await expect(composer).to_have_value("half a thought")
+    assert await page.locator("article").first.bounding_box() == place
+    assert await page.evaluate("trouble") == []
+    assert [fault for fault in ann.faults if "503" not in fault] == []
 
 
 async def test_closing_the_window_keeps_drafts_and_unsent_messages(
@@ -98,7 +148,7 @@ async def test_closing_the_window_keeps_drafts_and_unsent_messages(
     await ann.connected()
     await ann.go("Den")
     await asyncio.to_thread(server.kill)
-    await expect(ann.page.get_by_text("Can't reach the server")).to_be_visible()
+    await ann.disconnected()
     await ann.say("written while nobody listened")
     await ann.page.locator("[data-composer]").fill("half a thou")
     await ann.page.close()

@@ -139,7 +139,7 @@ async def test_a_new_server_becomes_a_community_with_a_bot(
     # After a kill and a restart, nothing is lost or doubled.
     back = asyncio.create_task(bot.wait_for("ready", timeout=45))
     await asyncio.to_thread(server.kill)
-    await expect(owner.page.get_by_text("Can't reach the server")).to_be_visible()
+    await owner.disconnected()
     await owner.say("are you there?")
     await asyncio.to_thread(server.start)
     for reader in (owner, guest):

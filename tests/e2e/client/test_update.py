@@ -134,8 +134,10 @@ async def test_an_update_keeps_everything_typed(
     await asyncio.to_thread(server.stop)
     server.prefix = ()
     await page.evaluate(HIDE)
+    await page.add_init_script(f"({HIDE})()")  # The next client starts hidden, and must connect.
     await asyncio.to_thread(server.start)
     await _is_new(page, False)
+    await reader.connected()
     await everything()
     await poll_until(lambda: page.evaluate(IS_BACK, place))
     await page.get_by_label("Edit message").press("Enter")

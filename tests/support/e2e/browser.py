@@ -171,6 +171,12 @@ class WebUser:
         line = self.page.locator("[data-connection]")
         await expect(line).to_have_attribute("data-connection", "ready", timeout=2 * TIMEOUT_MS)
 
+    async def disconnected(self) -> None:
+        """Wait until the page has lost its connection, which it shows only seconds later."""
+        await expect(
+            self.page.locator("[data-connection]:not([data-connection=ready])")
+        ).to_have_count(1)
+
     async def go(self, guild: str) -> None:
         """Open a guild from the sidebar."""
         rail = self.page.get_by_role("navigation", name="Communities")

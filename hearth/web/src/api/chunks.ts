@@ -3,6 +3,7 @@
 // Browsers may cache a failed import until the page reloads, including that of a dependency. They never cache a failed
 // `fetch`, so a chunk and its dependencies are fetched first, and then imported from the HTTP cache.
 import { Refusal } from "../core/api/refusal.ts";
+import { sendRepeatable } from "./interruption.ts";
 
 const TIMEOUT_MS = 30_000;
 /** The build starts a chunk with the names of all chunks that it needs. */
@@ -30,7 +31,7 @@ function cached<T>(load: (name: string) => Promise<T>): (name: string) => Promis
 const download = cached(async (name) => {
   let status = 0;
   try {
-    const response = await fetch(`/assets/${name}`, { signal: AbortSignal.timeout(TIMEOUT_MS) });
+    const response = await sendRepeatable(() => fetch(`/assets/${name}`, { signal: AbortSignal.timeout(TIMEOUT_MS) }));
     const code = await response.text();
     // A captive portal responds with a page of its own.
     const isScript = response.headers.get("Content-Type")?.includes("javascript");

@@ -7,6 +7,7 @@ import { sampleClock } from "../core/time/serverClock.ts";
 import { chosenLanguage } from "../i18n/index.ts";
 import { media } from "../i18n/media.ts";
 import { refusals } from "../i18n/refusals.ts";
+import { sendChange, sendRepeatable } from "./interruption.ts";
 
 const BASE = "/api/v10";
 const TIMEOUT_MS = 20_000;
@@ -52,6 +53,8 @@ export interface Options {
   timeoutMs?: number;
   /** Whether the request outlives the page. */
   keepalive?: boolean;
+  /** Whether the caller keeps the order itself, and a second attempt has no second effect. */
+  isRepeatable?: boolean;
   /** Called when the server asks to wait for so many seconds, with its reason. */
   limited?: (seconds: number, why: Refusal) => void;
 }
@@ -84,10 +87,18 @@ export async function request<T = unknown>(method: string, path: string, options
     let reply: Response;
     let data: unknown = null;
     try {
-      const timeout = AbortSignal.timeout(options.timeoutMs ?? TIMEOUT_MS);
-      const signal = options.signal ? AbortSignal.any([options.signal, timeout]) : timeout;
-      const sentAt = performance.now();
-      reply = await fetch(url, { method, headers, body, signal, keepalive: options.keepalive ?? keepalive });
+      let [sentAt, attempts] = [0, 0];
+      const send = () => {
+        const timeout = AbortSignal.timeout(options.timeoutMs ?? TIMEOUT_MS);
+        const signal = options.signal ? AbortSignal.any([options.signal, timeout]) : timeout;
+        sentAt = performance.now();
+        attempts += 1;
+        return fetch(url, { method, headers, body, signal, keepalive: options.keepalive ?? keepalive });
+      };
+      // A page that is closing can't wait.
+      reply = await (options.keepalive ? send() : method === "GET" || options.isRepeatable ? sendRepeatable(send) : sendChange(send, method !== "POST"));
+      // Only the response to the first attempt was lost.
+      if (attempts > 1 && method === "DELETE" && reply.status === 404) return null as T;
       // The header drops up to a second. An error page may come from a proxy with another clock.
       if (reply.ok) sampleClock(Date.parse(reply.headers.get("date") ?? ""), performance.now() - sentAt + 1000);
       // A proxy refuses with a page of its own. Retrying as after a lost connection would not help.

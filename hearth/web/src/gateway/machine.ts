@@ -168,6 +168,11 @@ export class Machine {
     return [...this.turn("connecting"), { do: "connect", url: this.url + GATEWAY_FORM }];
   }
 
+  /** Return how long a crowd may delay this page's return. */
+  crowdMs(): number {
+    return this.spreadMs * (this.isHidden ? 3 : 1);
+  }
+
   private priority(): keyof typeof RETURN {
     return this.urgent ? "call" : this.isHidden ? "hidden" : "visible";
   }

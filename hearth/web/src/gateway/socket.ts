@@ -67,8 +67,22 @@ export class Connection {
   /** Connect now if the page is visible. A hidden page cuts a pause short only when its network is back. */
   readonly hurry = (event?: Event): void => {
     this.machine.isHidden = document.visibilityState !== "visible";
-    if (!this.machine.isHidden || (event?.type === "online" && this.machine.wakeAt() !== null)) this.driver.run(this.machine.start(performance.now()));
+    if (!this.machine.isHidden || (event?.type === "online" && this.machine.wakeAt() !== null)) this.connect();
   };
+
+  /** Connect now, even if the page is hidden. */
+  connect(): void {
+    this.driver.run(this.machine.start(performance.now()));
+  }
+
+  /** Wait until a restarted server has time for requests that aren't urgent, or until the page is shown or hidden. */
+  afterCrowd(): Promise<unknown> {
+    return new Promise((done) => {
+      // Hidden pages go on to load an upgraded client, which costs the server several logins.
+      setTimeout(done, this.machine.crowdMs() * (1 + (this.machine.isHidden ? 9 : 2) * Math.random()));
+      document.addEventListener("visibilitychange", done, { once: true });
+    });
+  }
 
   private obtain(output: Exclude<Output, Wire>): void {
     switch (output.do) {

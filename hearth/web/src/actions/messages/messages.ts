@@ -12,10 +12,10 @@ import { messages, moment, place, reactAtOnce, type Stretch, stretches } from ".
 import { lastRead, names, noteRead, reads } from "../../store/notifications/reads.ts";
 import { recordReaction } from "../../store/messages/reactions/frequent.ts";
 import { cancelMark, queueMark } from "../notifications/readMarks.ts";
-import { token } from "../../store/users/session.ts";
+import { session, token } from "../../store/users/session.ts";
 import { learn } from "../../store/users/users.ts";
 import { nameAllEmoji } from "./emojiNames.ts";
-import { command } from "../users/session.ts";
+import { afterCrowd, command, connection } from "../users/session.ts";
 import type { AttachmentRequest } from "../../core/api/schema.ts";
 import { whenIdle } from "../../core/time/idle.ts";
 
@@ -74,6 +74,7 @@ export async function open(channelId: Id): Promise<void> {
 
 function refresh(channelId: Id): Promise<void> {
   return once(`open ${channelId}`, async () => {
+    if (connection?.machine.isHidden) await afterCrowd();
     if (await placeEarly(channelId)) await whenIdle();
     const stretch = stretches[channelId];
     if (stretch && !stretch.stale) return;
@@ -219,7 +220,8 @@ export async function react(message: Message, emoji: Emoji, on: boolean): Promis
 
 /** Show other people that the person is typing. */
 export async function type(channelId: Id): Promise<void> {
-  await quietly(request("POST", `/channels/${channelId}/typing`));
+  // It would be outdated after the wait.
+  if (!session.isInterrupted) await quietly(request("POST", `/channels/${channelId}/typing`));
 }
 
 /** Mark a channel as read up to a message, by default its newest. */

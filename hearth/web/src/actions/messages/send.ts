@@ -146,6 +146,7 @@ async function pump(channelId: Id): Promise<void> {
         const message = await request<Message>("POST", `/channels/${channelId}/messages`, {
           body: form({ ...next, content }),
           signal: abort.signal,
+          isRepeatable: true,
           limited: (seconds, why) => waits(next.nonce, why.code === SLOW_MODE ? "slow" : "limit", serverNow() + seconds * 1000),
         });
         apply("MESSAGE_CREATE", { ...message, nonce: next.nonce });

@@ -1,6 +1,7 @@
 // Logging in and out, the gateway connection in between, and the own account.
 import { batch } from "solid-js";
 import { request, useToken, whenAnswered } from "../../api/client.ts";
+import { type Link, setLink } from "../../api/interruption.ts";
 import { Refusal } from "../../core/api/refusal.ts";
 import { resyncClock, sampleClock } from "../../core/time/serverClock.ts";
 import { Connection } from "../../gateway/socket.ts";
@@ -8,6 +9,7 @@ import type { AuthSession, OwnUser } from "../../core/api/types.ts";
 import { gateway } from "../../i18n/gateway.ts";
 import { ALERT_DEVICE, wanted } from "../../store/notifications/alertPrefs.ts";
 import { apply } from "../../store/index.ts";
+import { carried } from "../../store/shell/carried.ts";
 import { forget, keep, read } from "../../store/shell/kept.ts";
 import * as outbox from "../../store/messages/outbox.ts";
 import { DEVICE } from "../../store/shell/prefs.ts";
@@ -46,14 +48,37 @@ function recall(): void {
   if (store.session.phase === "coming") import("../shell/offline.ts").then((offline) => offline.recall()).catch(() => {});
 }
 
+/** How long an interruption stays unseen, on top of the wait that a large server asks for. */
+const GRACE_MS = 5000;
+let graceTimer: ReturnType<typeof setTimeout> | undefined;
+
+function linkIs(link: Link): void {
+  clearTimeout(graceTimer);
+  if (link === "interrupted") graceTimer = setTimeout(linkIs, GRACE_MS + (connection?.machine.crowdMs() ?? 0), "down");
+  setLink(link);
+  store.setInterrupted(link === "interrupted");
+}
+
+let crowd: Promise<unknown> = Promise.resolve();
+
+/** Wait with a request that nobody is waiting for. After a restart, it would need a new connection to a busy server. */
+export const afterCrowd = (): Promise<unknown> => crowd;
+
+/** Whether this page replaces one that was connected. It may be hidden, and must still notify. */
+const wasConnected = carried("connected", () => true);
+
 function start(token: string): void {
   connection?.stop();
   useToken(token, lost);
   store.began(token);
   setTimeout(recall, SILENT_MS);
   startRecounts();
+  let isFirst = true;
   connection = new Connection(token, {
     dispatch(name, d) {
+      const mayHaveRestarted = name === "READY" ? !isFirst : name === "RESUMED" && !(d as { now?: number }).now;
+      if (mayHaveRestarted && connection) crowd = connection.afterCrowd();
+      isFirst &&= name !== "READY";
       if (name === "READY" || name === "RESUMED") resyncClock();
       // The version is the server's time. Mutes and statuses need it before the first response arrives.
       if (name === "READY") sampleClock((d as { read_state?: { version: number } }).read_state?.version ?? NaN, MAX_READY_AGE_MS);
@@ -66,14 +91,19 @@ function start(token: string): void {
       });
       if (name === "READY" || name === "RESUMED") flush();
       // Sessions survive a restart, which may have changed the config file.
-      if (name === "RESUMED" && !store.session.isSameProcess) request("GET", "/users/@me/server-config").then((config) => apply("SERVER_CONFIG_UPDATE", config), () => {});
+      if (name === "RESUMED" && !store.session.isSameProcess) afterCrowd().then(() => request("GET", "/users/@me/server-config")).then((config) => apply("SERVER_CONFIG_UPDATE", config), () => {});
     },
     state(state) {
-      store.connectionIs(state);
+      batch(() => {
+        if (state === "ready" || state === "over") linkIs(state === "ready" ? "up" : "down");
+        else if (store.session.connection === "ready") linkIs(navigator.onLine ? "interrupted" : "down");
+        store.connectionIs(state);
+      });
       if (state === "waiting") recall();
     },
     void: end,
   });
+  if (wasConnected) connection.connect();
   resetMarks(connection);
 }
 

@@ -7,7 +7,7 @@ import { serverNow } from "../../core/time/serverClock.ts";
 import { shell } from "../../i18n/shell.ts";
 import { channels, worldOf } from "../../store/guilds/channels.ts";
 import { colourIn, guilds, members, nameIn, rolesOf } from "../../store/guilds/guilds.ts";
-import { type Item, listKey, lists } from "../../store/guilds/lists.ts";
+import { type Item, type List, listKey, lists } from "../../store/guilds/lists.ts";
 import { isDormant, LARGE_GUILD_MEMBERS } from "../../store/messages/focus.ts";
 import { session } from "../../store/users/session.ts";
 import { statusOf } from "../../store/users/users.ts";
@@ -59,7 +59,10 @@ export default function MemberList(props: { channel: Channel }): JSX.Element {
   const [height, setHeight] = createSignal(800);
   let scroller!: HTMLElement;
 
-  const told = () => lists[listKey(guildId(), props.channel.member_list_id ?? "everyone")];
+  const key = () => listKey(guildId(), props.channel.member_list_id ?? "everyone");
+  // A new session starts without lists. The old one stays until the next arrives, which keeps the scroll position.
+  const newest = createMemo<[string, List | undefined]>((was) => [key(), lists[key()] ?? (was?.[0] === key() ? was[1] : undefined)]);
+  const told = () => newest()[1];
   // Each person keeps one item, and with it the elements of their row, when others come or go.
   const kept = new Map<Id, Item>();
   const same = (item: Item | undefined) => {

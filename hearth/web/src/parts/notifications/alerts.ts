@@ -1,6 +1,7 @@
 // Notifications, sounds and badges of an open page. Loaded after the first page is on screen.
 import { createEffect, createMemo, createRoot, createSignal, on, onCleanup } from "solid-js";
 import { hearPreferences, loadPreferences, renew } from "../../actions/notifications/push.ts";
+import { afterCrowd } from "../../actions/users/session.ts";
 import { startFocus } from "../../actions/messages/focus.ts";
 import { worker } from "../../actions/shell/worker.ts";
 import { playAlert } from "../../actions/voice/sounds.ts";
@@ -167,7 +168,7 @@ function read(d: { channel_id: Id; message_id: Id }): void {
 
 /** Close notifications of channels that were read while this page had no connection. */
 function catchUp(): void {
-  void loadPreferences();
+  void afterCrowd().then(loadPreferences);
   for (const [id, { last }] of shown) {
     const channel = channels[id];
     if (!channel || compare(last, lastRead(channel)) <= 0) seen(id);

@@ -4,7 +4,7 @@ import { serverNow } from "../../core/time/serverClock.ts";
 import { sinceWhen } from "../../core/time/time.ts";
 import { shell } from "../../i18n/shell.ts";
 import { outbox } from "../../store/messages/outbox.ts";
-import { session } from "../../store/users/session.ts";
+import { seemsConnected, session } from "../../store/users/session.ts";
 import { today } from "../../store/time/clock.ts";
 import styles from "./Connection.module.css";
 
@@ -16,7 +16,7 @@ const text = shell.connection;
 /** Whether the interruption is shown. Each channel has a banner of its own, and all change at the same time. */
 const late = createRoot(() => {
   const [late, setLate] = createSignal(false);
-  const there = createMemo(() => session.connection === "ready");
+  const there = createMemo(seemsConnected);
   createEffect(() => {
     if (there()) return setLate(false);
     const timer = setTimeout(() => setLate(true), GRACE_MS);
@@ -30,7 +30,7 @@ export function Connection(): JSX.Element {
   const waiting = () => outbox.filter((one) => !one.failed).length;
   return (
     <div class={styles.line} role="status" data-connection={session.connection}>
-      <Show when={late()} fallback={<span class="unseen">{session.connection === "ready" ? text.connected : text.reconnecting}</span>}>
+      <Show when={late()} fallback={<span class="unseen">{seemsConnected() ? text.connected : text.reconnecting}</span>}>
         <p class={styles.banner}>
           <i aria-hidden="true" />
           {navigator.onLine ? text.silent : ""} {text.offline({ time: since() })} {waiting() ? text.waiting({ count: waiting() }) : ""}

@@ -2,6 +2,7 @@
 import { createEffect, createRoot, createSignal, untrack } from "solid-js";
 import { whenIdle } from "../../core/time/idle.ts";
 import { newerClient } from "../../actions/shell/update.ts";
+import { afterCrowd } from "../../actions/users/session.ts";
 import { gateway } from "../../i18n/gateway.ts";
 import { carried, carryOver } from "../../store/shell/carried.ts";
 import { isIdle } from "../../store/users/idle.ts";
@@ -84,7 +85,7 @@ export function watchUpdates(): void {
     createEffect(() => {
       if (session.connection !== "ready" || (hasLooked && session.isSameProcess)) return;
       hasLooked = false;
-      whenIdle().then(() => look()).catch(() => {});
+      afterCrowd().then(() => whenIdle()).then(() => look()).catch(() => {});
     });
     createEffect(() => {
       if (!newer() || newer() === tried || !(hidden() || isIdle()) || !path().startsWith("/channels")) return;

@@ -5,7 +5,7 @@ import { setDeafened, setMuted } from "../../actions/voice/voice.ts";
 import { people } from "../../i18n/people.ts";
 import { profile } from "../../i18n/profile.ts";
 import { shell } from "../../i18n/shell.ts";
-import { me, myId, session } from "../../store/users/session.ts";
+import { me, myId, seemsConnected, session } from "../../store/users/session.ts";
 import { settings } from "../../store/users/settings.ts";
 import { userName } from "../../store/users/users.ts";
 import { isMuted } from "../../store/voice/voice.ts";
@@ -51,10 +51,10 @@ export function SelfBar(): JSX.Element {
         aria-expanded={menu() !== null}
         onClick={(event) => setMenu(below(event.currentTarget))}
       >
-        <Face id={myId()} size={32} status={session.connection === "ready"} />
+        <Face id={myId()} size={32} status={seemsConnected()} />
         <span class={styles.names}>
           <span class={`cut ${styles.name}`}>{userName(me())}</span>
-          <Show when={session.connection === "ready"} fallback={<span class="cut soft">{session.connection === "connecting" ? text.connecting : text.offline}</span>}>
+          <Show when={seemsConnected()} fallback={<span class="cut soft">{session.connection === "connecting" ? text.connecting : text.offline}</span>}>
             <CustomStatus id={myId()} otherwise={text[now()]} />
           </Show>
         </span>

@@ -10,6 +10,8 @@ interface Session {
   /** `out`: nobody is logged in. `coming`: waiting for the first READY. `in`: all stores are filled. */
   phase: "out" | "coming" | "in";
   connection: State;
+  /** Whether the connection was lost so recently that the page doesn't show it yet. */
+  isInterrupted: boolean;
   /** Time of the last contact with the server if there is no connection, in milliseconds since 1970. */
   lostAt: number | null;
   /** Why the person was logged out, if they did not do it themselves. */
@@ -24,6 +26,7 @@ interface Session {
 const [session, setSession] = createStore<Session>({
   phase: "out",
   connection: "waiting",
+  isInterrupted: false,
   lostAt: null,
   reason: "",
   me: null,
@@ -59,6 +62,13 @@ export function ended(reason: string): void {
   setToken(null);
   forgetKnown();
   setSession({ phase: "out", reason, me: null, sessionId: null, connection: "waiting", lostAt: null });
+}
+
+/** Return whether to show the page as connected. */
+export const seemsConnected = (): boolean => session.connection === "ready" || session.isInterrupted;
+
+export function setInterrupted(isInterrupted: boolean): void {
+  setSession({ isInterrupted });
 }
 
 export function connectionIs(state: State): void {

@@ -1,6 +1,7 @@
 // The commands of bots at the composer of a channel: the picker, the fields of the chosen command, and the "Apps" menu.
 import { createEffect, createMemo, createSignal, type JSX, on, onCleanup, Show } from "solid-js";
 import { loadCommands } from "../../../actions/bots/commands.ts";
+import { afterCrowd } from "../../../actions/users/session.ts";
 import { CommandType, type Entry, isNamedIn, labelOf, OptionType, restAfter, search } from "../../../core/bots/commands.ts";
 import { acceptsFile } from "../../../core/bots/fileTypes.ts";
 import { fieldsIn } from "../../../core/bots/commandValues.ts";
@@ -58,8 +59,10 @@ export default function Commands(props: Props): JSX.Element {
   createEffect(() => {
     const at = place();
     if (!at || session.connection !== "ready" || isCurrent(at)) return;
-    const timer = setTimeout(load, known() && !wanted() && !draft() ? Math.random() * SPREAD_MS : 0);
-    onCleanup(() => clearTimeout(timer));
+    const canWait = known() && !wanted() && !draft();
+    let isDue = true;
+    const timer = setTimeout(() => (canWait ? void afterCrowd().then(() => isDue && load()) : load()), canWait ? Math.random() * SPREAD_MS : 0);
+    onCleanup(() => ((isDue = false), clearTimeout(timer)));
   });
 
   const [dismissed, setDismissed] = createSignal(false);

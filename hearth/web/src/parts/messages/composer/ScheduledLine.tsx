@@ -2,6 +2,7 @@
 import { createEffect, createMemo, createSignal, type JSX, on, Show, Suspense } from "solid-js";
 import { lazy } from "../../../ui/loading/lazy.ts";
 import { loadScheduled } from "../../../actions/messages/scheduled.ts";
+import { afterCrowd } from "../../../actions/users/session.ts";
 import type { Id } from "../../../core/api/types.ts";
 import { scheduled as text } from "../../../i18n/scheduled.ts";
 import { reasonOf, scheduled } from "../../../store/messages/scheduled.ts";
@@ -14,7 +15,7 @@ const Scheduled = lazy(() => import("../scheduled/Scheduled.tsx"));
 
 export default function ScheduledLine(props: { channelId: Id }): JSX.Element {
   const [open, setOpen] = createSignal(false);
-  whenWanted(() => scheduled.list === null, loadScheduled);
+  whenWanted(() => scheduled.list === null, () => afterCrowd().then(loadScheduled));
   const failures = createMemo(() => scheduled.list?.filter((one) => one.error));
   // Every channel shows failures, because a deleted channel can't.
   const failed = () => failures()?.length ?? 0;

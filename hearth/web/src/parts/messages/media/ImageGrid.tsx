@@ -8,6 +8,7 @@ import type { Size } from "../../../core/messages/media/preview.ts";
 import type { Attachment } from "../../../core/api/types.ts";
 import { files as text } from "../../../i18n/files.ts";
 import { media } from "../../../i18n/media.ts";
+import { session } from "../../../store/users/session.ts";
 import { blurred } from "../../../ui/blurred.ts";
 import styles from "./Attachments.module.css";
 import { GifFrame } from "../gifs/GifFrame.tsx";
@@ -91,8 +92,10 @@ function Tile(props: { file: ImageFile; src: string; hideDownload: boolean; onOp
 function RetryButton(props: { onRetry: () => void }): JSX.Element {
   onReconnect(() => props.onRetry());
   return (
-    <button type="button" class={styles.hidden} onClick={() => props.onRetry()}>
-      {media.retryImage}
-    </button>
+    <Show when={!session.isInterrupted}>
+      <button type="button" class={styles.hidden} onClick={() => props.onRetry()}>
+        {media.retryImage}
+      </button>
+    </Show>
   );
 }

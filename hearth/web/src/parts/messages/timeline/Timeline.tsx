@@ -14,7 +14,7 @@ import { stretches, view } from "../../../store/messages/messages.ts";
 import { outgoingIn } from "../../../store/messages/outbox.ts";
 import { place } from "../../../store/shell/place.ts";
 import { hasNews, isBeingRead, isKeptUnread, isNewIn, lastRead, readAgain, readingIs } from "../../../store/notifications/reads.ts";
-import { session } from "../../../store/users/session.ts";
+import { seemsConnected, session } from "../../../store/users/session.ts";
 import { Button } from "../../../ui/Button.tsx";
 import { Icon } from "../../../ui/Icon.tsx";
 import { oneStopEach } from "../../../ui/inside.ts";
@@ -84,7 +84,7 @@ export function Timeline(props: { channel: Channel; name: string }): JSX.Element
   const endsEarly = () => compare(stretch()?.ids.at(-1) ?? id, channels[id]?.last_message_id ?? "0") < 0;
   const isAfterGap = createSelector(() => {
     const gap = stretch()?.gapAfter;
-    return gap && (!isOnline() || failure()) && stretch()?.ids.find((key) => compare(key, gap) > 0);
+    return gap && (!seemsConnected() || failure()) && stretch()?.ids.find((key) => compare(key, gap) > 0);
   });
   /** The end of the cached messages, while it is in view and the rest has yet to load. */
   const [cachedEnd, setCachedEnd] = createSignal<string>();
@@ -432,6 +432,9 @@ export function Timeline(props: { channel: Channel; name: string }): JSX.Element
           <Show when={stretch() && !stretch()?.atStart}>
             <Waiting rows={4} />
           </Show>
+          <Show when={!stretch() && readable() && !trouble()}>
+            <Waiting rows={8} />
+          </Show>
           <div
             ref={feed}
             role={shown().length ? "feed" : undefined}
@@ -440,14 +443,11 @@ export function Timeline(props: { channel: Channel; name: string }): JSX.Element
           >
             {visible()}
           </div>
-          <Show when={!isOnline() && stretch() && !stretch()?.gapAfter && endsEarly()}>
+          <Show when={!seemsConnected() && stretch() && !stretch()?.gapAfter && endsEarly()}>
             <p class={styles.note}>{texts.timeline.newerMissing}</p>
           </Show>
           <Show when={interacting()}>
             <Invocations channelId={id} atEnd={stuck()} onRun={() => void present()} />
-          </Show>
-          <Show when={!stretch() && readable() && !trouble()}>
-            <Waiting rows={8} />
           </Show>
         </div>
       </div>
@@ -456,7 +456,7 @@ export function Timeline(props: { channel: Channel; name: string }): JSX.Element
           {trouble()} <Button onClick={() => (load(), fill())}>{common.tryAgain}</Button>
         </p>
       </Show>
-      <Show when={!stuck() && !cachedEnd() && shown().length > 0}>
+      <Show when={!stuck() && !cachedEnd() && stretch() && shown().length > 0}>
         <button type="button" class={styles.present} onClick={() => void present()}>
           <Icon name="down" size={18} />
           <Show when={!stretch()?.atEnd}>

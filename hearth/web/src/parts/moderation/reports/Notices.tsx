@@ -2,6 +2,7 @@
 import { createMemo, createSignal, type JSX, Show } from "solid-js";
 import { createBackgroundResource } from "../../../ui/loading/resource.ts";
 import { listQueue, myCases, PAGE, type Queues } from "../../../actions/moderation/cases.ts";
+import { afterCrowd } from "../../../actions/users/session.ts";
 import { isNews } from "../../../core/moderation/cases.ts";
 import type { Permission } from "../../../core/guilds/permissions.ts";
 import type { Id } from "../../../core/api/types.ts";
@@ -37,6 +38,7 @@ function watched<T>(name: string, version: () => string, load: () => Promise<T>)
   const due = createMemo(() => (version() !== known()[key()]?.version && version()) || false);
   createBackgroundResource(due, async (now) => {
     const at = key();
+    await afterCrowd();
     // A notice is not worth an error.
     const value = await load().catch((error) => (isTransient(error) ? Promise.reject(error) : undefined));
     if (now === version()) setKnown({ ...known(), [at]: { version: now, value } });
