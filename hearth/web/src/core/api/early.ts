@@ -46,7 +46,7 @@ export function disableCompression(): void {
 }
 
 export const PARTS_KEY = "hearth.guildParts";
-/** So many hashes of this length fit into IDENTIFY. */
+/** These limits keep IDENTIFY below its maximum size. */
 const [MAX_HASHES, MAX_HASH_LENGTH] = [400, 32];
 
 /** Return the parts that an earlier page has stored. */
