@@ -93,14 +93,24 @@ _FIRST_MS, _LAST_MS = -62_135_596_800_000, 253_402_300_799_999
 """The years 1 to 9999. An offset from UTC can lead to times that `timestamp` cannot write."""
 
 
-@lru_cache(16384)
-def _format_second(seconds: int) -> str:
-    return (_EPOCH + timedelta(seconds=seconds)).isoformat()[:19]
+_MINUTES = [f"T{minute // 60:02}:{minute % 60:02}:" for minute in range(24 * 60)]
+_SECONDS = [f"{second:02}." for second in range(60)]
+_FRACTIONS = [f"{ms:03}000+00:00" for ms in range(1000)]
+"""Tables are faster than formatting, and unlike a cache also for the join times of members."""
+
+
+@lru_cache(4096)
+def _format_day(days: int) -> str:
+    return (_EPOCH + timedelta(days=days)).isoformat()[:10]
 
 
 def timestamp(wall_ms: int) -> str:
     """Return epoch milliseconds as ISO 8601 with microseconds in UTC, as libraries parse it."""
-    return f"{_format_second(wall_ms // 1000)}.{wall_ms % 1000:03}000+00:00"
+    days, ms = divmod(wall_ms, 86_400_000)
+    return (
+        f"{_format_day(days)}{_MINUTES[ms // 60_000]}"
+        f"{_SECONDS[ms // 1000 % 60]}{_FRACTIONS[ms % 1000]}"
+    )
 
 
 def parse_timestamp(text: str) -> int | None:

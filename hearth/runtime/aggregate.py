@@ -79,6 +79,8 @@ class GuildPart(Struct, gc=False):
     hash: str
     segment: bytes | None
     """None as long as every client has had the fields in its own cache."""
+    users_version: int | None = None
+    """For members: the user cache's version at the last comparison, if it had all of them."""
     is_fresh: bool = True
     """Whether nothing but presences has changed since the last comparison."""
 

@@ -190,13 +190,14 @@ async def build_read_states(
     read = {state.channel_id: state.last_message_id for state in user_state.read_states}
     await catch_up(runtime)
     counts = await count_mentions(runtime, user_id, user_state, aggregates, dm_ids)
-    pins = {ack.channel_id: ack.at_ms for ack in user_state.pin_acks}
+    pins = {ack.channel_id: timestamp(ack.at_ms) for ack in user_state.pin_acks}
+    never = timestamp(0)
     return [
         ReadStateObject(
             id=str(channel_id),
             last_message_id=str(read.get(channel_id, 0)),
             mention_count=counts.get(channel_id, 0),
-            last_pin_timestamp=timestamp(pins.get(channel_id, 0)),
+            last_pin_timestamp=pins.get(channel_id, never),
         )
         for channel_id in sorted(read.keys() | counts.keys() | pins.keys())
     ]

@@ -114,7 +114,7 @@ def build_ready(
         return Payload.from_json("READY", _encode(render(guilds)))
 
     def pack() -> tuple[bytes, bytes]:
-        loader = PartLoader(runtime.users.loaded, identify.cached_parts or frozenset())
+        loader = PartLoader(runtime.users, identify.cached_parts or frozenset())
         split = [_split_guild(session, each, rosters.get(each.id), loader) for each in aggregates]
         d = render([guild for guild, _ in split])
         if identify.cached_parts is not None:

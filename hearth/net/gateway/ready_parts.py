@@ -6,7 +6,7 @@ and after a restart. See docs/develop/design/compression.md.
 
 import hashlib
 from base64 import urlsafe_b64encode
-from collections.abc import Callable, Hashable, Mapping, Sequence, Set
+from collections.abc import Callable, Hashable, Sequence, Set
 from functools import partial
 from typing import Any
 
@@ -14,7 +14,6 @@ import msgspec
 
 from hearth.core.guilds.members import member_object
 from hearth.core.guilds.models import Snapshot
-from hearth.core.users.models import User
 from hearth.net.compression.deflate import deflate_segment, stored_segment
 from hearth.net.gateway.ready_guild import (
     Roster,
@@ -27,6 +26,7 @@ from hearth.net.gateway.ready_guild import (
 from hearth.net.gateway.session import LazyPayload
 from hearth.net.gateway.websocket.codec import Payload
 from hearth.runtime.aggregate import Aggregate, GuildPart
+from hearth.runtime.caches.users import UserCache
 
 MAX_CACHED_PARTS = 32
 """Maximum cached parts per guild. Each set of visible channels takes one."""
@@ -59,7 +59,7 @@ class SplicedPayload(LazyPayload):
 class PartLoader:
     """Returns parts for one client. Those that it has `cached` may lack their segment."""
 
-    def __init__(self, users: Mapping[int, User], cached: Set[str]) -> None:
+    def __init__(self, users: UserCache, cached: Set[str]) -> None:
         self._users, self._cached = users, cached
 
     def guild(self, aggregate: Aggregate, snapshot: Snapshot) -> GuildPart:
@@ -86,15 +86,22 @@ class PartLoader:
         if snapshot.is_partial and roster is not None:
             # A roster doesn't outlive its logins, so only the hash can tell what has changed.
             return self._load(aggregate, "members", object(), lambda: {"members": roster.sorted()})
-        members = snapshot.members
+        members, part = snapshot.members, aggregate.part_cache.get("members")
+        is_fresh = part and part.is_fresh and part.users_version == self._users.version
+        if part and is_fresh and not snapshot.is_partial and self._suffices(part):
+            return part
 
         def render() -> dict[str, Any]:
             rendered = [member_object(members[id], aggregate.user(id)) for id in sorted(members)]
             return {"members": rendered}
 
         # Members change in place, and users without a commit of the guild.
-        sources = [*members.values(), *map(self._users.get, members)]
-        return self._load(aggregate, "members", sources, render)
+        users = [*map(self._users.loaded.get, members)]
+        part = self._load(aggregate, "members", ([*members.values()], users), render)
+        # Loading a missing user or member takes no commit, and doesn't change the version.
+        is_complete = all(users) and not snapshot.is_partial
+        part.users_version = self._users.version if is_complete else None
+        return part
 
     def index(self, guilds: Sequence[Sequence[GuildPart]]) -> bytes:
         """Return the segment for `guild_parts`. Hashes stay out of the compressor, like secrets."""

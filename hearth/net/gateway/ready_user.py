@@ -179,10 +179,12 @@ def _visible_read_states(
         if aggregate.visibility is not None and cohort is not None:
             visible_ids.update(map(str, aggregate.visibility.ids(cohort.readable)))
     states = [state for state in user_data.read_states if state.id in visible_ids]
+    if len(states) == len(user_data.read_states):
+        return states
     others = {
         int(state.id): state for state in user_data.read_states if state.id not in visible_ids
     }
-    for snapshot in (aggregate.snapshot for aggregate in aggregates if others):
+    for snapshot in (aggregate.snapshot for aggregate in aggregates):
         member = None if snapshot is None else snapshot.members.get(session.user_id)
         if snapshot is None or member is None:
             continue
