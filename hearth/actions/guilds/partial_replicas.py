@@ -14,6 +14,20 @@ class MemberFetch(Struct):
     user_ids: list[int]
 
 
+class RosterFetch(Struct):
+    """The forms of a roster that a worker can read. Older leaders ignore this."""
+
+    packed: bool = False
+
+
+class PackedRoster(Struct, array_like=True):
+    """A small guild's members as a part of READY, where they are sorted by user ID."""
+
+    user_ids: list[int]
+    hash: str
+    segment: bytes
+
+
 @operation(name="fetch_members")
 async def fetch_members(scope: GuildScope, body: MemberFetch) -> MemberRows:
     """Return those of some users who are members."""
@@ -27,8 +41,13 @@ async def fetch_member_ids(scope: GuildScope) -> list[int]:
 
 
 @operation(name="fetch_roster")
-async def fetch_roster(scope: GuildScope) -> dict[int, Raw]:
-    """Return the JSON of a small guild's members, by user ID."""
+async def fetch_roster(scope: GuildScope, query: RosterFetch) -> dict[int, Raw] | PackedRoster:
+    """Return the JSON of a small guild's members, compressed or by user ID."""
+    # Older workers send no query.
+    if query and query.packed and (pack := scope.runtime.huge_guilds.pack_members):
+        part = pack(scope.aggregate)
+        assert part.segment is not None
+        return PackedRoster([*scope.snapshot.members], part.hash, part.segment)
     render = scope.aggregate.member_cache.json
     return {user_id: render(member) for user_id, member in scope.snapshot.members.items()}
 

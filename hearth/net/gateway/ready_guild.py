@@ -4,12 +4,14 @@ If thousands of members log in together, these parts are encoded once.
 """
 
 import asyncio
+import zlib
 from collections.abc import Sequence
 from typing import Any
 
 import msgspec
 from msgspec import Raw
 
+from hearth.actions.guilds.partial_replicas import PackedRoster
 from hearth.core.community.scheduled_events.objects import scheduled_event_object
 from hearth.core.guilds.channels import channel_object
 from hearth.core.guilds.members import MemberObject
@@ -29,18 +31,27 @@ class Roster:
 
     def __init__(self) -> None:
         self.fetching = asyncio.Lock()
-        self.fetched: dict[int, Raw] = {}
+        self.fetched: dict[int, Raw] | PackedRoster = {}
         self.changes: dict[int, MemberObject | None] = {}
         """The result of the commits since before the fetch. None is a member who has left."""
 
     def members(self) -> list[Raw | MemberObject]:
         """Return the current members."""
-        return [*filter(None, (self.fetched | self.changes).values())]
+        return [*filter(None, self._by_user().values())]
 
     def sorted(self) -> list[Raw | MemberObject]:
         """Return the current members by ascending user ID."""
-        members = self.fetched | self.changes
+        members = self._by_user()
         return [*filter(None, map(members.get, sorted(members)))]
+
+    def _by_user(self) -> dict[int, Raw | MemberObject | None]:
+        fetched = self.fetched
+        if isinstance(fetched, dict):
+            return {**fetched, **self.changes}
+        text = zlib.decompressobj(-zlib.MAX_WBITS).decompress(fetched.segment)
+        members = msgspec.json.decode(b"{%b}" % text, type=dict[str, list[Raw]])["members"]
+        by_user = dict(zip(sorted(fetched.user_ids), members, strict=True))
+        return {user_id: by_user[user_id] for user_id in fetched.user_ids} | self.changes
 
 
 Heads = list[tuple[int | None, int | None]]

@@ -3,7 +3,7 @@
 from collections.abc import Awaitable, Callable
 
 from hearth.core.users.subscriptions import MemberListEvent, MemberListPoll
-from hearth.runtime.aggregate import Aggregate
+from hearth.runtime.aggregate import Aggregate, GuildPart
 
 MemberListPoller = Callable[[Aggregate, MemberListPoll], Awaitable[list[MemberListEvent] | None]]
 
@@ -18,3 +18,5 @@ class HugeGuildServices:
         """By guild, a user to include in a new replica, which saves a round trip."""
         self.poll_member_lists: MemberListPoller | None = None
         """Set in a leader."""
+        self.pack_members: Callable[[Aggregate], GuildPart] | None = None
+        """In a leader, returns the compressed members of a small guild."""

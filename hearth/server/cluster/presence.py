@@ -8,6 +8,7 @@ from hearth.net.cluster.huge_guilds.commits import CommitAnnotator
 from hearth.net.cluster.huge_guilds.list_client import MemberListClient
 from hearth.net.cluster.huge_guilds.list_server import MemberListServer
 from hearth.net.cluster.huge_guilds.replicas import PartialReplicas
+from hearth.net.cluster.huge_guilds.rosters import serve_rosters
 from hearth.net.cluster.leader_discovery import Discovery
 from hearth.net.gateway.connection import Gateway
 from hearth.runtime.presence.uplink import PresenceUplink
@@ -39,6 +40,7 @@ def start_worker_presence(
 def configure_leader(runtime: Runtime, uplink: PresenceUplink) -> Callable[[], None]:
     """Create a leader's services, and return their periodic sweep."""
     CommitAnnotator(runtime)
+    serve_rosters(runtime)
     return MemberListServer(runtime, uplink).sweep
 
 

@@ -21,7 +21,7 @@ from hearth.core.permissions import P
 from hearth.core.users.presence import PresencePut, SessionPresence
 from hearth.core.voice.events import VoiceStateUpdate
 from hearth.core.voice.models import VoiceState
-from hearth.net.cluster.huge_guilds import replicas
+from hearth.net.cluster.huge_guilds import replicas, rosters
 from hearth.net.gateway import audience, ready
 from hearth.net.gateway.connection import Gateway
 from hearth.net.gateway.member_lists import subscriptions, tracker
@@ -284,6 +284,33 @@ async def test_events_leave_no_member_or_account_behind(twins: Twins) -> None:
     assert not twins.partial.hub.members._rosters.is_in_use(twins.partial.runtime.aggregates[GUILD])
 
 
+def identify_page(gateway: Gateway, **fields: Any) -> MemoryClient:
+    """Start a login with the web client's compression."""
+    client = MemoryClient(gateway, {"compress": "deflate-dictionary"})
+    client.say((2, {"token": f"token{LOCAL[1]}", **fields}))
+    return client
+
+
+@in_a_small_guild
+@pytest.mark.parametrize("older", ["", "leader", "worker"])
+async def test_a_roster_is_the_same_part_of_ready_as_in_a_full_replica(
+    twins: Twins, older: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    if older == "leader":
+        twins.env.runtime.huge_guilds.pack_members = None
+    elif older == "worker":
+        monkeypatch.setattr(rosters, "RosterFetch", lambda packed: None)
+    for nick in ("First", "Second"):
+        await twins.call("update_guild_member", OWNER, {"nick": nick}, user_id=REMOTE[2])
+        await twins.settle()
+        pages = [identify_page(each, cached_parts=[]) for each in (twins.partial, twins.full)]
+        await twins.settle()
+        got, expected = (page.take()[0][1]["guild_parts"] for page in pages)
+        assert got == expected
+        assert nick in str(got)
+    assert ("members" in twins.partial.runtime.aggregates[GUILD].part_cache) == bool(older)
+
+
 @in_a_small_guild
 async def test_ready_has_the_changes_that_overtake_its_roster(twins: Twins) -> None:
     invite = await twins.call("create_channel_invite", OWNER, channel_id=TEXT)
@@ -292,6 +319,7 @@ async def test_ready_has_the_changes_that_overtake_its_roster(twins: Twins) -> N
     twins.link.requests.clear()
     twins.link.responding.clear()
     client = await twins.workers.connect(twins.partial, LOCAL[1], settle=False)
+    page = identify_page(twins.partial)
     await wait_until(lambda: "fetch_roster" in twins.link.requests)
     await twins.call("accept_invite", REMOTE[0], code=invite.code)
     await twins.call("ban_user_from_guild", OWNER, user_id=REMOTE[1])
@@ -301,8 +329,8 @@ async def test_ready_has_the_changes_that_overtake_its_roster(twins: Twins) -> N
     await twins.sweep()
     twins.link.responding.set()
     twin = await twins.workers.connect(twins.full, LOCAL[1])
-    got, expected = (each.take()[0][1]["guilds"][0]["members"] for each in (client, twin))
-    assert normalize(got, "members") == normalize(expected, "members")
+    got, *others = (each.take()[0][1]["guilds"][0]["members"] for each in (client, page, twin))
+    assert [normalize(each, "members") for each in others] == [normalize(got, "members")] * 2
     assert len(got) == len(USERS)
 
 

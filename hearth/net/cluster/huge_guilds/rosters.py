@@ -1,9 +1,10 @@
-"""In a worker: fetches the rosters of small guilds, and keeps each current while it is in use."""
+"""Brings the rosters of small guilds to a worker, and keeps each current while it is in use."""
 
 import asyncio
 from collections.abc import Iterable
 from weakref import WeakValueDictionary
 
+from hearth.actions.guilds.partial_replicas import RosterFetch
 from hearth.core.commits import Commit
 from hearth.core.errors import UNKNOWN_GUILD, ApiError
 from hearth.core.guilds.members import Member, member_object
@@ -12,9 +13,21 @@ from hearth.core.users.models import User
 from hearth.core.visibility import VisibilityIndex
 from hearth.net.gateway import ready
 from hearth.net.gateway.ready_guild import Roster
-from hearth.runtime.aggregate import Aggregate
+from hearth.net.gateway.ready_parts import PartLoader
+from hearth.runtime.aggregate import Aggregate, GuildPart
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.runtime import Runtime
+
+
+def serve_rosters(runtime: Runtime) -> None:
+    """Make a leader compress each roster once for all workers."""
+    loader = PartLoader(runtime.users, frozenset())
+
+    def pack(aggregate: Aggregate) -> GuildPart:
+        assert aggregate.snapshot is not None
+        return loader.members(aggregate, aggregate.snapshot, None)
+
+    runtime.huge_guilds.pack_members = pack
 
 
 class Rosters:
@@ -46,7 +59,9 @@ class Rosters:
             if roster.fetched:
                 return
             try:
-                roster.fetched = (await dispatch(self._runtime, operation, SYSTEM, params)).value
+                query = RosterFetch(packed=True)
+                result = await dispatch(self._runtime, operation, SYSTEM, params, None, query)
+                roster.fetched = result.value
             except ApiError as exc:
                 if exc.error is not UNKNOWN_GUILD:
                     raise
