@@ -143,7 +143,6 @@ class Run:
         for name in outages:
             await self._measure_outage(name, call, callers)
         talking.cancel()
-        await wait_for(lambda: all(page.is_settled for page in self._pages), "read marks")
 
     async def _measure_outage(self, name: str, call: Call, callers: list[Page]) -> None:
         pages, recorder = self._pages, self._crowd.recorder
