@@ -43,13 +43,13 @@ MAX_STARVED_SHARE = 0.1
 
 @dataclass
 class Phase:
-    """What one phase has cost. Times count from its start."""
+    """The figures of one phase. Times count from its start."""
 
     people: int = 0
     seconds: float = 0
     gross_cpu_ms: float = 0
     rest_cpu_ms: float = 0
-    """What the posts and the call would have cost in that time anyway."""
+    """The posts and the call would have cost this much without an outage."""
     generator_share: float = 0
     starved_s: float = 0
     """The time in which the generator's core was full while the server's wasn't."""

@@ -1,4 +1,4 @@
-"""What a page's two gateways share: heartbeats, and reconnects with growing pauses.
+"""The common part of a page's two gateways: heartbeats, and reconnects with growing pauses.
 
 The rules are those of the web client's gateway/line.ts.
 """
@@ -93,7 +93,7 @@ class Line(ABC):
         self._timers.set(self.dial, pause_s * random.uniform(0.7, 1) + extra_s)
 
     def send(self, op: int, data: object) -> None:
-        if self._socket:
+        if self._socket and self._is_upgraded:
             self._socket.send_frame(msgspec.json.encode({"op": op, "d": data}))
 
     def hang_up(self, code: int | None = None) -> None:

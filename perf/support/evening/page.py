@@ -42,7 +42,7 @@ MAX_REFRESHED_PAGES, PAGE_SIZE = 4, 50
 OWN_PATHS = [
     f"/users/@me/{name}" for name in ("notification-preferences", "cases", "scheduled-messages")
 ]
-"""What a page requests after each READY."""
+"""A page requests these after each READY."""
 
 MAX_BUSY_PAGES = 500
 """Visible pages that send their requests after an outage at once, and as many hidden ones.
@@ -112,7 +112,7 @@ class Recorder:
     expects_outage: bool = False
     """If set, pages retry as the client does. Otherwise a lost connection fails the run."""
     faults: Counter[str] = field(default_factory=Counter[str])
-    """What the pages have put up with during outages."""
+    """The failures that pages have met during outages."""
     planned_loads: dict[Callable[[], None], None] = field(default_factory=lambda: {})
     """The requests that pages will send because of an outage. A call starts them early."""
     running_loads: int = 0
@@ -625,8 +625,8 @@ class Page:
         self._members.clear()
         self._on_back()
         histories = self._refresh_history, self._refresh_offline_copies
-        others = [partial(self._get, path) for path in OWN_PATHS]
-        others += partial(self._get_once, "/"), partial(self._fetch_commands)
+        own = (partial(self._get, path) for path in OWN_PATHS)
+        others = *own, partial(self._get_once, "/"), self._fetch_commands
         if self.is_watching:
             self._load_later(0, *histories)
             self._load_after_crowd(*others)

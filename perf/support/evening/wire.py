@@ -152,10 +152,10 @@ class Connection:
         status, _, _ = await self.request("GET", target, headers)
         if status != 101:
             raise ConnectionError(f"the gateway responded with {status}")
-        self._on_frame = on_frame
-        self._parse_frames()
         if not self.is_open:
             raise ConnectionError("the connection has closed")
+        self._on_frame = on_frame
+        self._parse_frames()
 
     def send_frame(self, data: bytes, opcode: Opcode = Opcode.TEXT) -> None:
         self._write(Frame(opcode, data).serialize(mask=True))
@@ -226,10 +226,7 @@ class Connection:
             self._link.refusals += isinstance(error, ConnectionRefusedError)
             data, stamps = b"", ()
         if not data:
-            on_frame = self._on_frame
-            self.close()
-            if on_frame:
-                on_frame(Opcode.CLOSE, b"")
+            self._lose()
             return
         for _, _, stamp in stamps:
             seconds, nanoseconds = TIMESPEC.unpack(stamp)
@@ -237,11 +234,20 @@ class Connection:
         self._link.received_bytes += len(data)
         if self._tls:
             self._tls.bio_write(data)
-            self._decrypt(self._tls)
+            try:
+                self._decrypt(self._tls)
+            except SSL.Error:
+                self._lose()
         else:
             self._buffer += data
         self._changed.set()
         self._parse_frames()
+
+    def _lose(self) -> None:
+        on_frame = self._on_frame
+        self.close()
+        if on_frame:
+            on_frame(Opcode.CLOSE, b"")
 
     def _shake_hands(self, tls: SSL.Connection) -> None:
         with suppress(SSL.WantReadError):
