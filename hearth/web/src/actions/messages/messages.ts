@@ -74,7 +74,7 @@ export async function open(channelId: Id): Promise<void> {
 
 function refresh(channelId: Id): Promise<void> {
   return once(`open ${channelId}`, async () => {
-    if (connection?.machine.isHidden) await afterCrowd();
+    if (connection?.machine.isHidden) await afterCrowd(() => {});
     if (await placeEarly(channelId)) await whenIdle();
     const stretch = stretches[channelId];
     if (stretch && !stretch.stale) return;

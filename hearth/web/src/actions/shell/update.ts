@@ -1,12 +1,12 @@
 // Compares the client of this page with the server's.
-import { serverPage } from "../../api/page.ts";
 import { renewWorker } from "./worker.ts";
+
+export { serverPage } from "../../api/page.ts";
 
 const ASSETS = 'script[src^="/assets/"], link[rel=stylesheet][href^="/assets/"]';
 
-/** Return a name for the server's client, or null if this page runs the same client. */
-export async function newerClient(): Promise<string | null> {
-  const page = await serverPage();
+/** Return a name for the client in the server's `page`, or null if this page runs the same client. */
+export async function newerClient(page: string): Promise<string | null> {
   const first = /\/assets\/[^"]+\.js/.exec(page)?.[0];
   const mine = [...document.querySelectorAll(ASSETS)].map((one) => one.getAttribute("src") ?? one.getAttribute("href") ?? "");
   // A page may use only the bucket that its policy names.

@@ -61,8 +61,12 @@ function linkIs(link: Link): void {
 
 let crowd: Promise<unknown> = Promise.resolve();
 
-/** Wait with a request that nobody is waiting for. After a restart, it would need a new connection to a busy server. */
-export const afterCrowd = (): Promise<unknown> => crowd;
+/** Send a request that nobody is waiting for: after a restart's crowd, and one at a time, so that all share one connection. */
+export function afterCrowd<T>(send: () => T | Promise<T>): Promise<T> {
+  const sent = crowd.then(send);
+  crowd = sent.catch(() => {});
+  return sent;
+}
 
 /** Whether this page replaces one that was connected. It may be hidden, and must still notify. */
 const wasConnected = carried("connected", () => true);
@@ -91,7 +95,7 @@ function start(token: string): void {
       });
       if (name === "READY" || name === "RESUMED") flush();
       // Sessions survive a restart, which may have changed the config file.
-      if (name === "RESUMED" && !store.session.isSameProcess) afterCrowd().then(() => request("GET", "/users/@me/server-config")).then((config) => apply("SERVER_CONFIG_UPDATE", config), () => {});
+      if (name === "RESUMED" && !store.session.isSameProcess) afterCrowd(() => request("GET", "/users/@me/server-config")).then((config) => apply("SERVER_CONFIG_UPDATE", config), () => {});
     },
     state(state) {
       batch(() => {

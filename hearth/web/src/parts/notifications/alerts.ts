@@ -168,7 +168,7 @@ function read(d: { channel_id: Id; message_id: Id }): void {
 
 /** Close notifications of channels that were read while this page had no connection. */
 function catchUp(): void {
-  void afterCrowd().then(loadPreferences);
+  void afterCrowd(loadPreferences);
   for (const [id, { last }] of shown) {
     const channel = channels[id];
     if (!channel || compare(last, lastRead(channel)) <= 0) seen(id);

@@ -1,7 +1,7 @@
 // Replaces this page by the server's newer client, in a quiet moment or when the person asks for it.
 import { createEffect, createRoot, createSignal, untrack } from "solid-js";
 import { whenIdle } from "../../core/time/idle.ts";
-import { newerClient } from "../../actions/shell/update.ts";
+import { newerClient, serverPage } from "../../actions/shell/update.ts";
 import { afterCrowd } from "../../actions/users/session.ts";
 import { gateway } from "../../i18n/gateway.ts";
 import { carried, carryOver } from "../../store/shell/carried.ts";
@@ -59,8 +59,8 @@ export function reload(): void {
 
 let hasLooked = false;
 
-async function look(): Promise<void> {
-  setNewer(await newerClient());
+async function look(page: string): Promise<void> {
+  setNewer(await newerClient(page));
   hasLooked = true;
 }
 
@@ -75,7 +75,7 @@ export function watchUpdates(): void {
   let typing = false;
   for (const kind of ["click", "input"]) addEventListener(kind, () => (typing = kind === "input"), true);
   addEventListener("hearth:missing-chunk", () => {
-    void look().then(() => {
+    void serverPage().then(look).then(() => {
       if (!newer()) return;
       const writes = typing && (document.activeElement as HTMLInputElement | null)?.value;
       if (newer() === tried || writes || busy() || !renew()) say(gateway.old, true);
@@ -85,7 +85,7 @@ export function watchUpdates(): void {
     createEffect(() => {
       if (session.connection !== "ready" || (hasLooked && session.isSameProcess)) return;
       hasLooked = false;
-      afterCrowd().then(() => whenIdle()).then(() => look()).catch(() => {});
+      whenIdle().then(() => afterCrowd(serverPage)).then(look).catch(() => {});
     });
     createEffect(() => {
       if (!newer() || newer() === tried || !(hidden() || isIdle()) || !path().startsWith("/channels")) return;

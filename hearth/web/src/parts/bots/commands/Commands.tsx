@@ -54,14 +54,14 @@ export default function Commands(props: Props): JSX.Element {
   const [failed, setFailed] = createSignal(false);
   const load = () => {
     const at = place();
-    if (at) void loadCommands(at).then(() => setFailed(false), () => setFailed(true));
+    return at ? loadCommands(at).then(() => setFailed(false), () => setFailed(true)) : undefined;
   };
   createEffect(() => {
     const at = place();
     if (!at || session.connection !== "ready" || isCurrent(at)) return;
     const canWait = known() && !wanted() && !draft();
     let isDue = true;
-    const timer = setTimeout(() => (canWait ? void afterCrowd().then(() => isDue && load()) : load()), canWait ? Math.random() * SPREAD_MS : 0);
+    const timer = setTimeout(() => (canWait ? void afterCrowd(() => (isDue ? load() : undefined)) : load()), canWait ? Math.random() * SPREAD_MS : 0);
     onCleanup(() => ((isDue = false), clearTimeout(timer)));
   });
 

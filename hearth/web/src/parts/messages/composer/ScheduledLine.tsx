@@ -15,7 +15,7 @@ const Scheduled = lazy(() => import("../scheduled/Scheduled.tsx"));
 
 export default function ScheduledLine(props: { channelId: Id }): JSX.Element {
   const [open, setOpen] = createSignal(false);
-  whenWanted(() => scheduled.list === null, () => afterCrowd().then(loadScheduled));
+  whenWanted(() => scheduled.list === null, () => afterCrowd(loadScheduled));
   const failures = createMemo(() => scheduled.list?.filter((one) => one.error));
   // Every channel shows failures, because a deleted channel can't.
   const failed = () => failures()?.length ?? 0;

@@ -38,9 +38,8 @@ function watched<T>(name: string, version: () => string, load: () => Promise<T>)
   const due = createMemo(() => (version() !== known()[key()]?.version && version()) || false);
   createBackgroundResource(due, async (now) => {
     const at = key();
-    await afterCrowd();
     // A notice is not worth an error.
-    const value = await load().catch((error) => (isTransient(error) ? Promise.reject(error) : undefined));
+    const value = await afterCrowd(load).catch((error) => (isTransient(error) ? Promise.reject(error) : undefined));
     if (now === version()) setKnown({ ...known(), [at]: { version: now, value } });
   });
   return () => (version() ? (known()[key()]?.value as T | undefined) : undefined);
