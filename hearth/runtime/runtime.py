@@ -379,7 +379,9 @@ class Runtime:
             epoch = epochs.get(partition)
             self._buffered[aggregate_id] = []
             if leader is None:
-                snapshot = await self.metadata.load_snapshot(aggregate_id)
+                # In a cluster, a cached user may be evicted during the read.
+                is_cached = None if self.has_peers else self.users.loaded.__contains__
+                snapshot = await self.metadata.load_snapshot(aggregate_id, is_cached)
                 if snapshot is not None and partition in epochs:
                     channel_ids = [*snapshot.channels, *snapshot.threads]
                     await self.log.open_aggregate(aggregate_id, channel_ids)

@@ -1,7 +1,7 @@
 """The metadata store, composed of each subject's queries."""
 
 import asyncio
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from contextlib import AbstractAsyncContextManager
 from pathlib import Path
 
@@ -66,10 +66,19 @@ from hearth.store.sql.database import Database, SqlConnection, SqlEngine, SqlSna
 from hearth.store.sql.migrate import load_migrations, migrate
 from hearth.store.sql.sqlite import SqliteEngine, compact_sqlite
 
+_SnapshotKey = tuple[int, Callable[[int], bool] | None]
 
-def _load_snapshots(connection: SqlConnection, keys: list[int]) -> dict[int, Snapshot]:
-    snapshots = guilds.load_guild_snapshots(connection, keys)
-    return snapshots | dms.load_dm_snapshots(connection, {*keys} - snapshots.keys())
+
+def _load_snapshots(
+    connection: SqlConnection, keys: list[_SnapshotKey]
+) -> dict[_SnapshotKey, Snapshot]:
+    found: dict[_SnapshotKey, Snapshot] = {}
+    for is_cached in {key[1] for key in keys}:
+        ids = [key[0] for key in keys if key[1] == is_cached]
+        snapshots = guilds.load_guild_snapshots(connection, ids, is_cached)
+        snapshots |= dms.load_dm_snapshots(connection, {*ids} - snapshots.keys())
+        found |= {(id, is_cached): snapshot for id, snapshot in snapshots.items()}
+    return found
 
 
 class SqlMetadataStore(
@@ -207,9 +216,15 @@ class SqlMetadataStore(
 
         return await self._database.write(step)
 
-    async def load_snapshot(self, aggregate_id: int) -> Snapshot | None:
-        """Return a whole guild, or a DM with its recipients and their users."""
-        return await self._database.read_batched(_load_snapshots, aggregate_id, consistent=True)
+    async def load_snapshot(
+        self, aggregate_id: int, is_cached: Callable[[int], bool] | None = None
+    ) -> Snapshot | None:
+        """Return a whole guild, or a DM with its recipients and their users.
+
+        A guild lacks the users for which `is_cached`, which runs in a thread, returns True.
+        """
+        key = aggregate_id, is_cached
+        return await self._database.read_batched(_load_snapshots, key, consistent=True)
 
     async def check(self) -> list[str]:
         """Check the integrity of all data, and describe each problem."""

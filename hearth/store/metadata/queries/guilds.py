@@ -1,6 +1,7 @@
 """Guilds in SQL."""
 
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Callable, Collection, Iterable, Sequence
+from itertools import chain, filterfalse
 from typing import TypeVar
 
 from msgspec import Struct
@@ -18,7 +19,7 @@ from hearth.store.metadata.base import BaseQueries
 from hearth.store.metadata.queries.automod import AUTOMOD_RULES
 from hearth.store.metadata.queries.channels import CHANNELS, IS_DELETED, mark_purges_sql
 from hearth.store.metadata.queries.emojis import EMOJIS
-from hearth.store.metadata.queries.members import MEMBERS, load_guild_members
+from hearth.store.metadata.queries.members import MEMBERS, load_guild_members, load_member_users
 from hearth.store.metadata.queries.oauth import INTEGRATIONS
 from hearth.store.metadata.queries.roles import ROLES
 from hearth.store.metadata.queries.scheduled_events import SCHEDULED_EVENTS
@@ -52,8 +53,10 @@ _GUILD_COLUMNS = {
 """Tables whose IDs appear in URLs or as aggregate IDs, with the SQL for a row's guild."""
 
 
-def load_guild_snapshots(connection: SqlConnection, ids: list[int]) -> dict[int, Snapshot]:
-    """Return whole guilds by ID, each table in order of its IDs."""
+def load_guild_snapshots(
+    connection: SqlConnection, ids: list[int], is_cached: Callable[[int], bool] | None = None
+) -> dict[int, Snapshot]:
+    """Return whole guilds by ID, each table in order of its IDs, but no cached users."""
     guilds = GUILDS.group_by(connection, "id", ids)
 
     def parts(table: Table[Part], condition: str = "") -> dict[int, dict[int, Part]]:
@@ -65,9 +68,13 @@ def load_guild_snapshots(connection: SqlConnection, ids: list[int]) -> dict[int,
     emojis, stickers, sounds = parts(EMOJIS), parts(STICKERS), parts(SOUNDS)
     events = parts(SCHEDULED_EVENTS, f"AND status <= {int(ACTIVE)}")
     integrations = INTEGRATIONS.group_by(connection, "guild_id", guilds, "ORDER BY bot_id")
+    members = {key: load_guild_members(connection, key) for key in guilds}
+    user_ids = chain.from_iterable(members.values())
+    users = load_member_users(
+        connection, filterfalse(is_cached, user_ids) if is_cached else user_ids
+    )
     snapshots: dict[int, Snapshot] = {}
     for key, (guild,) in guilds.items():
-        members, users = load_guild_members(connection, key)
         rows = all_channels[key].values()
         channels = {row.id: row for row in rows if not row.is_thread}
         active = [row for row in rows if row.is_thread and row.parent_id in channels]
@@ -76,8 +83,8 @@ def load_guild_snapshots(connection: SqlConnection, ids: list[int]) -> dict[int,
             channels=channels,
             threads={thread.channel.id: thread for thread in assemble_threads(connection, active)},
             roles=roles[key],
-            members=members,
-            users=users,
+            members=members[key],
+            users={i: users[i] for i in filter(users.__contains__, members[key])},
             presences={},
             integrations={thread.bot_id: thread for thread in integrations[key]},
             emojis=emojis[key],

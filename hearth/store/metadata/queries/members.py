@@ -1,5 +1,6 @@
 """Members in SQL."""
 
+from collections.abc import Iterable
 from typing import Any
 
 from hearth.core.cluster.partitions import PartitionFilter
@@ -9,26 +10,23 @@ from hearth.store.metadata.base import BaseQueries, in_partitions
 from hearth.store.metadata.queries.users import USERS
 from hearth.store.metadata.tables import Table
 from hearth.store.sql.database import SqlConnection
+from hearth.util.batches import batches
 
 MEMBERS = Table(Member, "members", ["guild_id", "user_id"])
 
 _PAGE_SIZE = 2_000
 """Rows decoded at a time. They take about a millisecond, in which the event loop cannot run."""
 
-_COLUMNS = [f"m.{column}" for column in MEMBERS.columns] + [f"u.{name}" for name in USERS.columns]
 _GUILD_ID, _USER_ID = map(MEMBERS.columns.index, ("guild_id", "user_id"))
 _ID = USERS.columns.index("id")
 
 
-def load_guild_members(
-    connection: SqlConnection, guild_id: int
-) -> tuple[dict[int, Member], dict[int, User]]:
-    """Return a guild's members and their users, by user ID.
+def load_guild_members(connection: SqlConnection, guild_id: int) -> dict[int, Member]:
+    """Return a guild's members by user ID.
 
     Equal IDs and equal sets of roles share one object, which saves a third of the memory.
     """
     members: dict[int, Member] = {}
-    users: dict[int, User] = {}
     ids: dict[int, int] = {}
     sets: dict[str, tuple[int, ...]] = {}
 
@@ -39,26 +37,32 @@ def load_guild_members(
         return role_ids
 
     decode_member = MEMBERS.reader(roles=intern_roles)
-    width = len(MEMBERS.columns)
     after = -1
     while rows := _read_page(connection, guild_id, after):
         for row in rows:
             after = row[_USER_ID]
             row[_GUILD_ID] = guild_id
-            row[width + _ID] = after
-            members[after] = decode_member(row[:width])
-            users[after] = USERS.from_row(row[width:])
+            members[after] = decode_member(row)
         if len(rows) < _PAGE_SIZE:
             break
-    return members, users
+    return members
+
+
+def load_member_users(connection: SqlConnection, user_ids: Iterable[int]) -> dict[int, User]:
+    """Return users by ID. They share the given objects as their IDs."""
+    ids = {user_id: user_id for user_id in user_ids}
+    users: dict[int, User] = {}
+    for page in batches(sorted(ids), _PAGE_SIZE):
+        condition, parameter = connection.in_condition("id", page)
+        for row in connection.bulk(USERS.columns, f"FROM users WHERE {condition}", (parameter,)):
+            user_id = row[_ID] = ids[row[_ID]]
+            users[user_id] = USERS.from_row(row)
+    return users
 
 
 def _read_page(connection: SqlConnection, guild_id: int, after: int) -> list[list[Any]]:
-    source = (
-        "FROM members m JOIN users u ON u.id = m.user_id"
-        " WHERE m.guild_id = ? AND m.user_id > ? ORDER BY m.user_id LIMIT ?"
-    )
-    return connection.bulk(_COLUMNS, source, (guild_id, after, _PAGE_SIZE))
+    source = "FROM members WHERE guild_id = ? AND user_id > ? ORDER BY user_id LIMIT ?"
+    return connection.bulk(MEMBERS.columns, source, (guild_id, after, _PAGE_SIZE))
 
 
 class MemberQueries(BaseQueries):
