@@ -193,7 +193,9 @@ class Arrival:
             raise GapError("its user has left a guild")
         hub.join_guild(session, aggregate)
         if subscription := saved.follows.get(aggregate.id):
-            hub.subscriptions.restore(session, {aggregate.id: subscription})
+            hub.subscriptions.restore(
+                session, {aggregate.id: subscription}, is_current=saved.marks is not None
+            )
         if saved.focus and (wanted := saved.focus.guilds.get(aggregate.id)):
             hub.focus.enter(session, aggregate.id, wanted, saved.marks)
 

@@ -31,6 +31,10 @@ SESSIONS_PER_STEP = 250
 
 USERS_PER_STEP = 500
 
+MAX_PAUSE_S = 0.5
+
+CROWD_RESUMES_PER_S = 100
+
 RETRY_DELAY_S = 1.0
 
 
@@ -101,7 +105,7 @@ class Restoration:
                     step.append(guild_id)
                     room -= len(waiting[guild_id])
             await self._load(step)
-            await asyncio.sleep(min(loop.time() - began_at, RETRY_DELAY_S))  # Clients come first.
+            await self._pause(min(loop.time() - began_at, MAX_PAUSE_S))
         for user_ids in batches([*self._hub.by_user], USERS_PER_STEP):
             with suppress(ApiError, DatabaseUnavailableError):
                 await runtime.load_users(user_ids)
@@ -109,6 +113,16 @@ class Restoration:
         runtime.presence.listeners.remove(self._on_presence)
         self._hub.restoration = None
         logger.info("restored guilds=%d", len(self._hub.guilds))
+
+    async def _pause(self, duration_s: float) -> None:
+        """Leave the process to its clients, and keep doing so while a crowd resumes."""
+        detached = self._hub.detached
+        while True:
+            count = len(detached)
+            await asyncio.sleep(duration_s)
+            if count - len(detached) <= max(1, CROWD_RESUMES_PER_S * duration_s):
+                return
+            duration_s = MAX_PAUSE_S
 
     async def _load(self, guild_ids: Iterable[int]) -> None:
         await asyncio.gather(*map(self._load_guild, guild_ids))

@@ -86,6 +86,7 @@ async def save(gateway: Gateway, path: Path, cache: SharedCache | None = None) -
         async with asyncio.timeout(JOIN_TIMEOUT_S):
             await gateway.runtime.tasks.wait("welcome")
             await gateway.hub.presences.contacts.load_restored()
+    gateway.hub.subscriptions.flush_presences()
     for session in [*gateway.hub.joining]:
         gateway.release(session)  # It would resume without its new guild.
     if _write(path, await pack(gateway, collect_voice_states(gateway.runtime), cache)):

@@ -676,6 +676,10 @@ async def test_a_dm_can_be_loaded_alone(populated: SqlMetadataStore) -> None:
     assert guild is not None
     assert guild.guild == entities.guild
     assert 1008 not in guild.channels
+    cached_id, *others = guild.users
+    lean = await populated.load_snapshot(GUILD, lambda user_id: user_id == cached_id)
+    assert lean is not None
+    assert (lean.members, [*lean.users]) == (guild.members, others)
     assert await populated.load_snapshot(CHANNEL) is None
     assert await populated.load_snapshot(5) is None
 

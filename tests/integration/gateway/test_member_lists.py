@@ -11,6 +11,7 @@ from hearth.core.guilds.roles import Role
 from hearth.core.permissions import P
 from hearth.core.users.models import User
 from hearth.net.gateway import saved_sessions
+from hearth.net.gateway.member_lists import subscriptions
 from hearth.net.gateway.member_lists.subscriptions import FLUSH_INTERVAL_S, MAX_RANGES
 from tests.support.harness import wait_until
 from tests.support.integration.gateway import (
@@ -352,6 +353,47 @@ async def test_presence_and_typing_in_a_large_guild() -> None:
     await cat.ask(members=[], typing=False)
     assert list(gateway_env.gateway.hub.subscriptions.for_session(cat.client.session)) == []
     await gateway_env.close()
+
+
+async def test_a_restart_repeats_no_presence_and_loses_none(tmp_path: Path) -> None:
+    gateway_env = await large_guild()
+    ann, _ = [await gateway_env.connect(f"token{user_id}") for user_id in (ANN, CAT)]
+    bob = await Watcher.connect(gateway_env, BOB)
+    await bob.ask(members=[str(ANN), str(CAT)])
+    await bob.next("PRESENCE_UPDATE")
+    ann.say((3, {"status": "dnd"}))
+    await gateway_env.settle()
+    session_id, seq = bob.client.session.id, bob.client.seq
+    await gateway_env.gateway.close()
+    await saved_sessions.save(gateway_env.gateway, tmp_path / "sessions")
+    await gateway_env.stop()
+    anew = GatewayEnv(gateway_env.directory, 1)
+    await saved_sessions.restore(anew.gateway, [tmp_path / "sessions"])
+    again = await anew.resume(f"token{BOB}", session_id, seq)
+    await asyncio.sleep(FLUSH_INTERVAL_S)
+    presences = [(d["user"]["id"], d["status"]) for t, d in again.take() if t == "PRESENCE_UPDATE"]
+    assert presences == [(str(ANN), "dnd")]
+    await anew.close()
+
+
+async def test_presences_wait_in_a_crowd_but_other_changes_do_not(
+    gateway_env: GatewayEnv, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(subscriptions, "GUILDS_PER_INTERVAL", 0.001)
+    monkeypatch.setattr(subscriptions, "MAX_PRESENCE_INTERVAL_S", 1000)
+    await gateway_env.guild(5000, ANN, [BOB])
+    bob = await Watcher.connect(gateway_env, BOB)
+    await bob.ask(channels=FIRST)
+    await bob.next()
+    await bob.ask(5000, channels={"5001": [[0, 99]]})
+    await bob.next()
+    await gateway_env.connect(f"token{ANN}")
+    assert (await bob.next())["guild_id"] == str(GUILD_ID)
+    await gateway_env.call("create_message", ANN, {"content": "x"}, channel_id=5001)
+    await asyncio.sleep(FLUSH_INTERVAL_S)
+    assert UPDATE not in bob.names()
+    await gateway_env.call("update_my_nick", ANN, {"nick": "Annika"}, guild_id=5000)
+    assert (await bob.next())["online_count"] == 2
 
 
 async def test_lists_work_if_another_process_owns_the_guild() -> None:

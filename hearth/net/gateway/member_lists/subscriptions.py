@@ -25,6 +25,10 @@ logger = logging.getLogger(__name__)
 FLUSH_INTERVAL_S = 0.25
 """Minimum interval between a guild's updates."""
 
+GUILDS_PER_INTERVAL = 10
+MAX_PRESENCE_INTERVAL_S = 5.0
+"""If presences change in more guilds at once, as when a crowd logs in, each waits longer."""
+
 COUNTS_DELAY_S = 5.0
 """Delay for a list update that changes no row, if the session has a focus."""
 
@@ -40,7 +44,7 @@ _encode = msgspec.json.Encoder().encode
 class GuildSubscriptions:
     """One guild's tracker and flush timer."""
 
-    __slots__ = ("counts", "flushed_at", "last_sync", "steps", "timer", "tracker")
+    __slots__ = ("counts", "due_at", "flushed_at", "last_sync", "steps", "timer", "tracker")
 
     def __init__(self, guild_id: int) -> None:
         self.tracker = MemberListTracker(guild_id)
@@ -48,7 +52,7 @@ class GuildSubscriptions:
         """The delayed updates, by list."""
         self.last_sync: Payload | None = None
         """The next session often gets the same rows, which then needn't be compressed again."""
-        self.flushed_at = 0.0
+        self.flushed_at = self.due_at = 0.0
         self.timer: asyncio.TimerHandle | None = None
         self.steps: Iterator[None] | None = None
         """The sorting steps that remain before the next flush."""
@@ -75,6 +79,8 @@ class SubscriptionManager:
         self.guilds: dict[int, GuildSubscriptions] = {}
         self._by_session: dict[Session, dict[int, None]] = {}
         """Each session's subscribed guilds, most recent last."""
+        self._scheduled: set[int] = set()
+        """The guilds whose flush timer runs."""
         self.delegate: Callable[[int, Iterable[Session]], None] = lambda guild_id, resend: None
         """Called instead of flushing a partial replica, whose lists come from its leader."""
 
@@ -91,10 +97,23 @@ class SubscriptionManager:
         self._replace(session, guild_id, old.updated(request), resend=resend)
         self._enforce_limits(session)
 
-    def restore(self, session: Session, subscriptions: Mapping[int, SubscriptionState]) -> None:
-        """Restore a session's subscriptions after a restart or transfer."""
+    def restore(
+        self,
+        session: Session,
+        subscriptions: Mapping[int, SubscriptionState],
+        *,
+        is_current: bool = False,
+    ) -> None:
+        """Restore a session's subscriptions. Unless it `is_current`, it gets their presences."""
         for guild_id, subscription in subscriptions.items():
-            self._replace(session, guild_id, subscription)
+            self._replace(session, guild_id, subscription, is_current=is_current)
+
+    def flush_presences(self) -> None:
+        """Queue the pending presences now, because the sessions are about to be saved."""
+        for guild_id, guild in [*self.guilds.items()]:
+            while guild.timer is not None and guild.tracker.has_presence_changes:
+                guild.timer.cancel()
+                self._flush(guild_id)
 
     def for_session(self, session: Session) -> dict[int, SubscriptionState]:
         """Return a session's subscriptions by guild."""
@@ -126,7 +145,9 @@ class SubscriptionManager:
         """Record that a member's presence has changed."""
         if guild := self.guilds.get(guild_id):
             guild.tracker.apply_presence(user_id, quiet=quiet)
-            self._schedule_flush(guild_id)
+            if guild.timer is None:
+                interval_s = FLUSH_INTERVAL_S * max(1, len(self._scheduled) / GUILDS_PER_INTERVAL)
+                self._schedule_flush(guild_id, min(interval_s, MAX_PRESENCE_INTERVAL_S))
 
     def apply_commit(self, commit: Commit) -> None:
         """Record a commit.
@@ -136,7 +157,7 @@ class SubscriptionManager:
         if not self.guilds:
             return
         guild = self.guilds.get(commit.aggregate_id)
-        if guild is not None:
+        if guild is not None and (commit.save or commit.delete or commit.members is not None):
             guild.tracker.apply_commit(commit, self._users)
             if commit.members is not None and commit.members.summary is None:
                 guild.tracker.invalidate_access()  # The replica is no longer partial.
@@ -160,6 +181,7 @@ class SubscriptionManager:
         subscription: SubscriptionState,
         *,
         resend: bool = False,
+        is_current: bool = False,
     ) -> None:
         """Replace a session's subscription to a guild."""
         if subscription and session.cohort(guild_id) is None:
@@ -176,7 +198,7 @@ class SubscriptionManager:
             if not subscription:
                 return
             guild = self.guilds[guild_id] = GuildSubscriptions(guild_id)
-        guild.tracker.subscribe(session, subscription, resend=resend)
+        guild.tracker.subscribe(session, subscription, resend=resend, is_current=is_current)
         if guild.tracker.subscriptions:
             self._schedule_flush(guild_id)
         else:
@@ -195,17 +217,21 @@ class SubscriptionManager:
             if limited != subscription:
                 self._replace(session, guild_id, limited)
 
-    def _schedule_flush(self, guild_id: int) -> None:
-        """Schedule a flush if the guild has pending changes."""
+    def _schedule_flush(self, guild_id: int, interval_s: float | None = None) -> None:
+        """Schedule a flush if the guild has pending changes, unless one is due earlier."""
         guild = self.guilds[guild_id]
-        if guild.timer is None and guild.tracker.has_changes:
-            loop = asyncio.get_running_loop()
-            delay = max(0.0, guild.flushed_at + FLUSH_INTERVAL_S - loop.time())
-            guild.timer = loop.call_later(delay, self._flush, guild_id)
+        due_at = guild.flushed_at + (interval_s or FLUSH_INTERVAL_S)
+        if guild.tracker.has_changes and (guild.timer is None or due_at < guild.due_at):
+            if guild.timer is not None:
+                guild.timer.cancel()
+            loop, guild.due_at = asyncio.get_running_loop(), due_at
+            guild.timer = loop.call_later(max(0.0, due_at - loop.time()), self._flush, guild_id)
+            self._scheduled.add(guild_id)
 
     def _flush(self, guild_id: int) -> None:
         guild = self.guilds[guild_id]
         guild.timer, loop = None, asyncio.get_running_loop()
+        self._scheduled.discard(guild_id)
         aggregate = self._runtime.aggregates.get(guild_id)
         if aggregate is None or aggregate.snapshot is None or aggregate.visibility is None:
             guild.steps = None
@@ -257,5 +283,6 @@ class SubscriptionManager:
 
     def _drop(self, guild_id: int) -> None:
         guild = self.guilds.pop(guild_id)
+        self._scheduled.discard(guild_id)
         if guild.timer is not None:
             guild.timer.cancel()

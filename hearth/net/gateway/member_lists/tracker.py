@@ -151,10 +151,23 @@ class MemberListTracker:
             self._access_changed or self._dirty or self._presence_changes or self._new_members
         )
 
+    @property
+    def has_presence_changes(self) -> bool:
+        """Whether `flush` may send presences."""
+        return bool(self._presence_changes or self._new_members)
+
     def subscribe(
-        self, subscriber: ListSubscriber, subscription: SubscriptionState, *, resend: bool = False
+        self,
+        subscriber: ListSubscriber,
+        subscription: SubscriptionState,
+        *,
+        resend: bool = False,
+        is_current: bool = False,
     ) -> None:
-        """Replace a session's subscription. `resend` sends its lists again."""
+        """Replace a session's subscription.
+
+        `resend` sends its lists again. If it `is_current`, it has its members' presences already.
+        """
         old = self.subscriptions.get(subscriber, SubscriptionState())
         self._unindex(subscriber, old)
         if not subscription:
@@ -165,7 +178,7 @@ class MemberListTracker:
             self.members.setdefault(user_id, {})[subscriber] = None
         if subscription.typing:
             self.typing[subscriber] = None
-        if subscription.members - old.members:
+        if subscription.members - old.members and not is_current:
             self._new_members.append((subscriber, subscription.members - old.members))
         if resend and subscription.channels:
             self._resend[subscriber] = None
