@@ -13,7 +13,7 @@ from contextlib import suppress
 
 from hearth.core.cluster.presence.records import PresenceRecord, appearance
 from hearth.core.errors import ApiError
-from hearth.core.ports.errors import DatabaseUnavailableError
+from hearth.core.ports.errors import DatabaseUnavailableError, MessagesUnavailableError
 from hearth.core.users.subscriptions import Focus
 from hearth.net.gateway.arrivals import Arrival, GapError
 from hearth.net.gateway.connection import Gateway
@@ -107,7 +107,7 @@ class Restoration:
             await self._load(step)
             await self._pause(min(loop.time() - began_at, MAX_PAUSE_S))
         for user_ids in batches([*self._hub.by_user], USERS_PER_STEP):
-            with suppress(ApiError, DatabaseUnavailableError):
+            with suppress(ApiError):
                 await runtime.load_users(user_ids)
         runtime.load_hooks.remove(self._on_loaded)
         runtime.presence.listeners.remove(self._on_presence)
@@ -132,7 +132,7 @@ class Restoration:
         while guild_id in self._waiting:
             try:
                 await self._runtime.load_aggregate(guild_id)
-            except DatabaseUnavailableError:
+            except (DatabaseUnavailableError, MessagesUnavailableError):
                 await asyncio.sleep(RETRY_DELAY_S)
                 continue
             except Exception:
@@ -147,6 +147,9 @@ class Restoration:
                 arrival.enter(aggregate)
             except GapError as error:
                 self._end(arrival.session, error)
+            except Exception:  # The others would stay outside the guild unnoticed.
+                logger.exception("session failed session=%s", arrival.session.id)
+                self._end(arrival.session, "it has failed")
         if arrivals and aggregate.snapshot is not None:
             for user_id in aggregate.snapshot.members.keys() & self._changed:
                 self._hub.presences.repeat(aggregate, user_id)
