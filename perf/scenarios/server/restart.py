@@ -6,6 +6,7 @@ For other sizes, or to profile the server, run `python -m perf.scenarios.server.
 import argparse
 import asyncio
 import os
+import random
 import signal
 import tempfile
 import time
@@ -33,6 +34,7 @@ CALLERS = 10
 CONCURRENT_PAGES = 64
 """Pages that log in at once, or that send requests ahead of their time."""
 
+SAMPLED_PAGES = 1000
 REST_S, TAIL_S, DELIVERY_S = 4, 2, 5
 TIMEOUT_S = 400
 POLL_S = 0.25
@@ -50,6 +52,8 @@ class Phase:
     gross_cpu_ms: float = 0
     rest_cpu_ms: float = 0
     """The posts and the call would have cost this much without an outage."""
+    skipped_cpu_ms: float = 0
+    """The estimated cost of the requests that `Run._skip_ahead` has left out."""
     generator_share: float = 0
     starved_s: float = 0
     """The time in which the generator's core was full while the server's wasn't."""
@@ -65,7 +69,7 @@ class Phase:
     @property
     def cpu_ms(self) -> float:
         """The server's CPU time per person."""
-        return (self.gross_cpu_ms - self.rest_cpu_ms) / self.people
+        return (self.gross_cpu_ms - self.rest_cpu_ms + self.skipped_cpu_ms) / self.people
 
     @property
     def presence_events(self) -> float:
@@ -74,7 +78,7 @@ class Phase:
     def report(self, name: str) -> None:
         progress(
             f"  {name}: SERVER CPU {self.cpu_ms:.2f} ms per person "
-            f"({self.gross_cpu_ms / self.people:.2f} gross), {self.memory_mb:.0f} MB; "
+            f"({self.rest_cpu_ms / self.people:.2f} at rest subtracted), {self.memory_mb:.0f} MB; "
             f"{self.seconds:.1f} s, generator at {self.generator_share:.0%} of a core"
         )
         if self.back_s:
@@ -166,11 +170,7 @@ class Run:
             acks = [start, *recorder.acked_at, time.monotonic()]
             phase.post_gap_s = max(later - earlier for earlier, later in pairwise(acks))
             phase.silence_s = call.longest_silence_s
-            # Skip the minutes over which pages spread their remaining requests.
-            while recorder.planned_loads or recorder.running_loads:
-                while recorder.planned_loads and recorder.running_loads < CONCURRENT_PAGES:
-                    next(iter(recorder.planned_loads))()
-                await asyncio.sleep(0.01)
+            await self._skip_ahead(phase)
         lost = await self._count_lost_messages()
         if name == "restart":  # A new session reads what it has missed from the history.
             recorder.faults["lost event"] += lost
@@ -183,6 +183,23 @@ class Run:
         phase.counts, phase.faults = recorder.counts.copy(), recorder.faults.copy()
         phase.faults["refused connection"] = sum(page.link.refusals for page in pages)
         phase.report(name)
+
+    async def _skip_ahead(self, phase: Phase) -> None:
+        """Send a sample of the requests that pages spread over minutes, and estimate the others."""
+        recorder = self._crowd.recorder
+        planned, recorder.planned_loads = recorder.planned_loads, {}
+        for load, timers in planned.items():
+            timers.cancel(load)
+        await self._wait(time.monotonic(), lambda: not recorder.running_loads)
+        sample = random.sample([*planned], min(len(planned), SAMPLED_PAGES))
+        skipped_per_sampled = len(planned) / len(sample) - 1 if sample else 0
+        start, cpu_ms = time.monotonic(), self._cpu_ms()
+        while sample or recorder.running_loads:
+            while sample and recorder.running_loads < CONCURRENT_PAGES:
+                sample.pop()()
+            await asyncio.sleep(0.01)
+        rest_ms = self._rest_ms_per_s * (time.monotonic() - start)
+        phase.skipped_cpu_ms = (self._cpu_ms() - cpu_ms - rest_ms) * skipped_per_sampled
 
     async def _wait(self, start: float, condition: Callable[[], bool]) -> None:
         while not condition():

@@ -27,7 +27,7 @@ HIDDEN_TIMER_S = 1
 """Browsers run the timers of a hidden page only this often, unless it is in a call."""
 
 SEQUENCE_BYTES = 10
-MAX_SHARED_BYTES = 400
+MAX_SHARED_BYTES = 800
 
 
 class _Payload(Struct, gc=False):
@@ -53,7 +53,7 @@ def _inflate(dictionary: bytes, data: bytes) -> _Payload:
     return _decode(b'{"s":null' + zlib.decompressobj(-15, dictionary).decompress(data))
 
 
-_inflate_shared = lru_cache(4096)(_inflate)
+_inflate_shared = lru_cache(1 << 17)(_inflate)
 """Most small events go to many pages."""
 
 
@@ -166,9 +166,7 @@ class Gateway(Line):
         self._session_id, self._sequence = "", 0
 
     def _introduce(self) -> None:
-        common = {"token": self._page.token}
-        if self.lost_at or not self._page.is_watching:  # The page's first script sends none.
-            common["priority"] = self._priority
+        common = {"token": self._page.token, "priority": self._priority}
         if self._session_id:
             self.send(6, {**common, "session_id": self._session_id, "seq": self._sequence})
         else:

@@ -113,8 +113,8 @@ class Recorder:
     """If set, pages retry as the client does. Otherwise a lost connection fails the run."""
     faults: Counter[str] = field(default_factory=Counter[str])
     """The failures that pages have met during outages."""
-    planned_loads: dict[Callable[[], None], None] = field(default_factory=lambda: {})
-    """The requests that pages will send because of an outage. A call starts them early."""
+    planned_loads: dict[Callable[[], None], Timers] = field(default_factory=lambda: {})
+    """The requests that pages will send because of an outage, with the timers that start them."""
     running_loads: int = 0
     client_etag: str = ""
     turns: dict[bool, asyncio.Semaphore] = field(
@@ -410,12 +410,11 @@ class Page:
             self.recorder.running_loads -= 1
 
         def start() -> None:
-            self._timers.cancel(start)
-            del self.recorder.planned_loads[start]
+            self.recorder.planned_loads.pop(start, None)
             self.recorder.running_loads += 1
             self.tasks.create_task(run())
 
-        self.recorder.planned_loads[start] = None
+        self.recorder.planned_loads[start] = self._timers
         self._timers.set(start, delay_s)
 
     async def _get(self, path: str) -> bytes:

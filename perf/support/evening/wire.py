@@ -19,7 +19,7 @@ from functools import cache
 from typing import Self
 
 from cryptography.hazmat.primitives.asymmetric import ec
-from OpenSSL import SSL, crypto
+from OpenSSL import SSL
 from websockets.frames import Frame, Opcode
 
 SO_TIMESTAMPNS, IP_BIND_ADDRESS_NO_PORT = 35, 24
@@ -65,15 +65,11 @@ class Link:
 
 
 @cache
-def _tls_context(trusted: ssl.SSLContext) -> SSL.Context:
+def _tls_context() -> SSL.Context:
+    """Return a context that checks no certificate. That would only cost the generator time."""
     context = SSL.Context(SSL.TLS_CLIENT_METHOD)
     # Browsers offer X25519, which pyOpenSSL can't select. The default may cost the server far more.
     context.set_tmp_ecdh(ec.SECP256R1())
-    context.set_verify(SSL.VERIFY_PEER)
-    store = context.get_cert_store()
-    assert store
-    for certificate in trusted.get_ca_certs(binary_form=True):
-        store.add_cert(crypto.load_certificate(crypto.FILETYPE_ASN1, certificate))
     return context
 
 
@@ -105,7 +101,7 @@ class Connection:
         self._socket.setsockopt(socket.SOL_SOCKET, SO_TIMESTAMPNS, 1)
         self._loop.add_reader(self._socket.fileno(), self._read)
         if link.context:
-            self._tls = SSL.Connection(_tls_context(link.context), None)
+            self._tls = SSL.Connection(_tls_context(), None)
             self._tls.set_connect_state()
             if link.session:
                 self._tls.set_session(link.session)

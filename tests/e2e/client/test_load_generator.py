@@ -44,6 +44,7 @@ def normalize(text):
     def mask(fields):
         if "cached_parts" in fields:  # Two people aren't in the same small communities.
             fields["cached_parts"] = len(fields["cached_parts"])
+            fields.setdefault("priority", "visible")  # The page's first script leaves it out.
         return {name: "*" if name in VOLATILE_FIELDS else value for name, value in fields.items()}
 
     return json.dumps(json.loads(text or "null", object_hook=mask), sort_keys=True)
