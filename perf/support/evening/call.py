@@ -55,6 +55,12 @@ class Caller(Line):
             self.page.send(4, self._place | flags)
             self._ask_timers.set(self._on_no_answer, ASK_TIMEOUT_S)
 
+    def _await_token(self) -> None:
+        if self.page.is_ready:
+            self._ask()
+        else:
+            self._ask_timers.set(self._await_token, CAUSE_S)
+
     def _on_no_answer(self) -> None:
         if self.page.is_ready:
             self.page.recorder.fault("dropped call")
@@ -77,7 +83,7 @@ class Caller(Line):
         self.page.recorder.fault(f"voice closed with {code}")
         if code in DISMISSED_CODES:
             self.close()
-            self._ask_timers.set(self._ask, CAUSE_S)
+            self._ask_timers.set(self._await_token, CAUSE_S)
         elif code in RENEW_CODES or (self._has_identified and not self._ssrc):
             self._ask()
         elif self._tries >= MAX_TRIES:

@@ -39,6 +39,7 @@ POST_RETRY_S, LOAD_RETRY_S = (0.3, 4), (2, 300)
 """The first and the longest pause between attempts."""
 
 MAX_REFRESHED_PAGES, PAGE_SIZE = 4, 50
+CONFIG_PATH = "/users/@me/server-config"
 OWN_PATHS = [
     f"/users/@me/{name}" for name in ("notification-preferences", "cases", "scheduled-messages")
 ]
@@ -236,8 +237,7 @@ class Page:
         await asyncio.gather(
             self._fetch_messages(channel),
             self._fetch_details(),
-            self._get("/"),
-            *map(self._get, OWN_PATHS),
+            self._get_in_turn(["/", *OWN_PATHS]),
         )
         self._mark_read()
         await self._refresh_offline_copies()
@@ -420,11 +420,17 @@ class Page:
     async def _get(self, path: str) -> bytes:
         return await self._persist(LOAD_RETRY_S, "GET", path)
 
-    async def _get_once(self, path: str) -> None:
-        if path == "/" and self.recorder.client_etag:  # `load_idle` has skipped this request.
-            self._etags.setdefault(path, self.recorder.client_etag)
-        with suppress(UnavailableError):
-            await self.request("GET", path)
+    async def _get_in_turn(self, paths: list[str]) -> None:
+        """Send requests that nobody waits for, one at a time so that they share a connection."""
+        for path in paths:
+            await self._get(path)
+
+    async def _catch_up(self, is_new_session: bool) -> None:
+        if self.recorder.client_etag:  # `load_idle` has skipped the request that brings it.
+            self._etags.setdefault("/", self.recorder.client_etag)
+        await self._get_in_turn(["/", *(OWN_PATHS if is_new_session else [CONFIG_PATH])])
+        if is_new_session:
+            await self._fetch_commands()
 
     async def _refresh_history(self) -> None:
         """Load all that the open channel shows again."""
@@ -586,8 +592,7 @@ class Page:
             case "RESUMED":
                 self._on_back()
                 if "now" not in msgspec.json.decode(data):
-                    paths = "/", "/users/@me/server-config"
-                    self._load_after_crowd(*(partial(self._get_once, path) for path in paths))
+                    self._load_after_crowd(partial(self._catch_up, is_new_session=False))
             case "GUILD_MEMBERS_CHUNK" | "GUILD_MEMBER_LIST_UPDATE":
                 guild_id = msgspec.json.decode(data, type=dict[str, Raw])["guild_id"]
                 user_ids = {*map(sys.intern, _MEMBER_ID.findall(str(data, "utf-8")))}
@@ -624,13 +629,12 @@ class Page:
         self._members.clear()
         self._on_back()
         histories = self._refresh_history, self._refresh_offline_copies
-        own = (partial(self._get, path) for path in OWN_PATHS)
-        others = *own, partial(self._get_once, "/"), self._fetch_commands
+        others = partial(self._catch_up, is_new_session=True)
         if self.is_watching:
             self._load_later(0, *histories)
-            self._load_after_crowd(*others)
+            self._load_after_crowd(others)
         else:
-            self._load_after_crowd(*histories, *others)
+            self._load_after_crowd(*histories, others)
 
     def _on_back(self) -> None:
         """Repeat what the client sends on each new connection."""
