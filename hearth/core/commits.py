@@ -123,6 +123,8 @@ class AggregateLoaded(Struct, frozen=True, gc=False, array_like=True):
     n: int
     fingerprint: bytes
     counts: list[ThreadCount]
+    partial_fingerprint: bytes = b""
+    """For partial replicas, if the leader serves them."""
 
 
 Entity = (

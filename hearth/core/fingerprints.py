@@ -49,6 +49,11 @@ def fingerprint(snapshot: Snapshot) -> bytes:
     return sha256(_encode(stored_parts(snapshot))).digest()[:16]
 
 
+def full_fingerprint(snapshot: Snapshot) -> bytes:
+    """Return the fingerprint of a snapshot with all members, whether or not it has a summary."""
+    return fingerprint(msgspec.structs.replace(snapshot, summary=None))
+
+
 @cache
 def fingerprint_format() -> bytes:
     """Return a value that two versions share only if their fingerprints can be compared."""

@@ -203,9 +203,11 @@ class _Server:
     async def _open_rpc(self, worker: Worker) -> "Leader":
         """Open the endpoint to which workers connect."""
         from hearth.net.workers.leader import Leader  # A single process never loads these.
+        from hearth.server.workers import partial_replicas
         from hearth.server.workers.presence import start_presence
 
-        start_presence(self._runtime, self._data_dir)
+        uplink = start_presence(self._runtime, self._data_dir)
+        await partial_replicas.start_if_needed(self._runtime, uplink)
         leader = Leader(
             self._runtime,
             self._gateway,

@@ -130,7 +130,7 @@ class Snapshot(Struct, kw_only=True):
     """A lazily built index of active thread IDs by member."""
     n: int = 0
     summary: MemberSummary | None = None
-    """Set in a cluster, if the guild's replicas can be partial."""
+    """Set if the guild's replicas can be partial."""
     is_partial: bool = False
     """Whether this replica has only some `members`, and no `presences`. See `partial.py`."""
     counts: tuple[int, int] | None = None

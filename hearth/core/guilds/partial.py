@@ -1,4 +1,4 @@
-"""Partial replicas: in a cluster, a worker holds only some members of a guild."""
+"""Partial replicas: on a large server, a worker holds only some members of a guild."""
 
 from collections.abc import Collection, Generator, Iterable, Iterator, Mapping, Sequence, Set
 from contextlib import contextmanager

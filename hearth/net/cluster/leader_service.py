@@ -12,12 +12,12 @@ import msgspec
 from hearth.actions.messages.consumers.journal import throttle_since
 from hearth.core.cluster.partitions import partition_of
 from hearth.core.errors import UNAUTHORIZED, ApiError
-from hearth.core.guilds.partial import replica_snapshot
 from hearth.core.operations import OPERATIONS, Principal
 from hearth.core.ports.errors import StorageFullError
 from hearth.net.cluster.bus.publisher import bus_unavailable
 from hearth.net.cluster.bus.records import BROADCAST, aggregate_topic
 from hearth.net.cluster.bus.subscriber import MAX_STALENESS_S
+from hearth.net.cluster.huge_guilds.commits import seed_snapshot
 from hearth.net.cluster.leader_network import LeaderNetwork
 from hearth.net.cluster.protocol import (
     ProcessIdentity,
@@ -286,9 +286,7 @@ class LeaderService(RpcService):
             await throttle_since(started_at)
 
     def _seed(self, aggregate: Aggregate, user_id: int) -> ReplicaSeed:
-        bus, snapshot = self._network.bus, aggregate.snapshot
-        if snapshot is not None and snapshot.summary is not None:
-            snapshot = replica_snapshot(snapshot, {user_id, *aggregate.member_cache.bots(snapshot)})
+        bus, snapshot = self._network.bus, seed_snapshot(aggregate, user_id)
         return ReplicaSeed(
             rpc.encode_snapshot(snapshot, bus.qualify(aggregate.id, aggregate.version)),
             bus.next_sequence(aggregate.id),

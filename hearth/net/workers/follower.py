@@ -2,7 +2,7 @@
 
 import asyncio
 import logging
-from collections.abc import Awaitable, Callable, Collection, Iterable, Sequence
+from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
@@ -113,6 +113,8 @@ class LeaderClient:
         """Called before sending HELLO."""
         self.info = LeaderInfo("", has_voice=False, complete=False)
         """The latest leader's startup info."""
+        self.loading_for: Mapping[int, int] | None = None
+        """Set if replicas may be partial: by guild, a user whom a new replica should include."""
         self.transfers: SessionTransfers | None = None
         self._resync: Callable[[], Awaitable[None]] | None = None
 
@@ -338,7 +340,22 @@ class LeaderClient:
     async def snapshot(
         self, aggregate_id: int, members: Collection[int] | None = None
     ) -> Snapshot | None:
-        """Return the leader's snapshot of an aggregate, and follow the aggregate."""
+        """Return the snapshot with which a replica begins, and follow the aggregate."""
+        if self.loading_for is not None and self.info.serves_partial:
+            user_id, info = self.loading_for.get(aggregate_id, 0), self.info
+            request = aggregate_id.to_bytes(8) + user_id.to_bytes(8)
+            try:
+                response = await self._request(FrameKind.SNAPSHOT, request)
+            except ApiError:
+                if self.info is info:  # Another leader may not have understood the request.
+                    raise
+            else:
+                if self.info.serves_partial:
+                    return rpc.decode_snapshot(response)
+        return await self.full_snapshot(aggregate_id)
+
+    async def full_snapshot(self, aggregate_id: int) -> Snapshot | None:
+        """Like `snapshot`, but with all members and no summary."""
         return rpc.decode_snapshot(
             await self._request(FrameKind.SNAPSHOT, aggregate_id.to_bytes(8))
         )

@@ -7,15 +7,16 @@ from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
-from weakref import WeakSet
+from weakref import WeakKeyDictionary, WeakSet
 
 import msgspec
 from msgspec import Struct
+from msgspec.structs import replace
 
 from hearth.actions.messages.consumers.journal import throttle_since
 from hearth.core.commits import AggregateLoaded, Commit, encode_commit
 from hearth.core.errors import ApiError
-from hearth.core.fingerprints import fingerprint, fingerprint_format
+from hearth.core.fingerprints import fingerprint, fingerprint_format, full_fingerprint
 from hearth.core.guilds.channels import Channel
 from hearth.core.guilds.models import Snapshot
 from hearth.core.messages.log import LogEntry, MessageLog
@@ -29,6 +30,7 @@ from hearth.net.cluster.channel_heads import (
     channel_head,
     channel_ids_of,
 )
+from hearth.net.cluster.huge_guilds.commits import seed_snapshot
 from hearth.net.gateway.connection import OFFLINE_DELAY_S, Gateway
 from hearth.net.rest.app import VoiceProtocolFactory
 from hearth.net.voice.protocol import VoiceClientInfo
@@ -108,6 +110,8 @@ class LeaderInfo(Struct, array_like=True):
     """The journal row after which the worker gets every batch."""
     rows: dict[int, int] | None = None
     """Replaces `row` if each partition has a journal. Empty journals are omitted."""
+    serves_partial: bool = False
+    """Whether the leader serves partial replicas. A user ID in `SNAPSHOT` then asks for one."""
 
 
 class LoggedBatch(Struct, array_like=True):
@@ -143,6 +147,7 @@ class LeaderBus(MemoryBus):
         self._partitioned_log: MessageLog | None = None
         self._logged: list[bytes] | None = None
         self._batch: LoggedBatch | None = None
+        self._unsent: list[Commit] = []
 
     def start_at(self, log: MessageLog) -> None:
         """Treat everything in the log as published."""
@@ -162,14 +167,23 @@ class LeaderBus(MemoryBus):
 
     def publish(self, commit: Commit) -> None:
         """Deliver `commit` to all subscribers."""
-        if self.connections:
-            if commit.save and self._partitioned_log is not None:
-                # A restored channel or an archived thread already has messages.
-                saved = (entity.id for entity in commit.save if isinstance(entity, Channel))
-                self.send_heads(self.connections, saved)
-            # Send first, because a subscriber may publish another commit synchronously.
-            self._send(commit, 0.0)
-        super().publish(commit)
+        is_nested = bool(self._unsent)
+        self._unsent.append(commit)
+        try:
+            # Receivers may complete this commit, or publish further ones, which must follow it.
+            super().publish(commit)
+        finally:
+            if not is_nested:
+                unsent, self._unsent = self._unsent, []
+                for each in unsent if self.connections else ():
+                    self._send_commit(each)
+
+    def _send_commit(self, commit: Commit) -> None:
+        if commit.save and self._partitioned_log is not None:
+            # A restored channel or an archived thread already has messages.
+            saved = (entity.id for entity in commit.save if isinstance(entity, Channel))
+            self.send_heads(self.connections, saved)
+        self._send(commit, 0.0)
 
     async def confirm_sent(self, user_ids: Sequence[int]) -> tuple[()]:
         """Wait until all commits are in the kernel, which delivers them even after a crash."""
@@ -195,7 +209,8 @@ class LeaderBus(MemoryBus):
         snapshot = aggregate.snapshot
         if snapshot is not None and self.connections:
             counts = [thread.count for thread in snapshot.threads.values()]
-            loaded = AggregateLoaded(aggregate.id, aggregate.version, fingerprint(snapshot), counts)
+            full, brief = full_fingerprint(snapshot), snapshot.summary and fingerprint(snapshot)
+            loaded = AggregateLoaded(aggregate.id, aggregate.version, full, counts, brief or b"")
             self._send(Commit(0, 0, 0, [loaded]), LINGER_S)
 
     def begin_batch(
@@ -270,7 +285,7 @@ class Leader(RpcService):
         """Set when the whole server stops."""
         self._drained: set[RpcConnection] = set()
         """Workers that have drained their requests for shutdown."""
-        self._leaving: WeakSet[RpcConnection] = WeakSet()
+        self._leaving = WeakKeyDictionary[RpcConnection, None]()
         """Workers that are handing off their sessions."""
         self._pending_transfers: set[tuple[RpcConnection, int]] = set()
         """In-flight requests that are waiting on a third worker."""
@@ -435,8 +450,9 @@ class Leader(RpcService):
     ) -> None:
         await self._serving.wait()
         origin, has_voice = self._runtime.settings.origin, self._gateway.has_voice
+        form, is_partial = fingerprint_format(), bool(self._runtime.huge_guilds.poll_member_lists)
         info = LeaderInfo(
-            origin, has_voice, complete, self._migrations, fingerprint_format(), row, rows
+            origin, has_voice, complete, self._migrations, form, row, rows, is_partial
         )
         connection.send(FrameKind.ANSWER, _encode(info), number)
 
@@ -499,12 +515,16 @@ class Leader(RpcService):
                 self._runtime, data, partial(self._before_call, connection)
             )
         if kind is FrameKind.SNAPSHOT:
-            aggregate_id = int.from_bytes(data)
+            aggregate_id, user = int.from_bytes(data[:8]), data[8:]
             aggregate = await self._runtime.load_aggregate(aggregate_id)
             if aggregate.snapshot is not None and connection in self._connections:
                 self._follow(connection, aggregate_id, aggregate.snapshot)
+            if user:
+                snapshot = seed_snapshot(aggregate, int.from_bytes(user))
+            else:
+                snapshot = aggregate.snapshot and replace(aggregate.snapshot, summary=None)
             # No await follows, so every later commit reaches the worker after this response.
-            return rpc.encode_snapshot(aggregate.snapshot, aggregate.version)
+            return rpc.encode_snapshot(snapshot, aggregate.version)
         if kind is FrameKind.FOLLOW:
             await self._refollow(connection, _decode(data, type=RefollowRequest))
             return b""
@@ -520,28 +540,26 @@ class Leader(RpcService):
         if kind is FrameKind.LAST:
             return await self._handle_shutdown(connection)
         if kind is FrameKind.INHERIT:
-            self._leaving.add(connection)
-            return await self._hand_over(data)
+            self._leaving[connection] = None
+            return await self._hand_over(connection, data)
         if kind is FrameKind.REPORT:
             return (await self.collect_metrics()).encode()
         return await self._handle_storage_request(kind, data)
 
-    async def _hand_over(self, sessions: bytes) -> bytes:
+    async def _hand_over(self, source: RpcConnection, sessions: bytes) -> bytes:
         """Ask an available worker to adopt these sessions, because theirs is exiting."""
-        for successor in self._successors():
+        for successor in self._successors(source):
             with suppress(PeerClosedError, RemoteError, TimeoutError):
                 async with asyncio.timeout(TRANSFER_TIMEOUT_S):
                     return await successor.request(FrameKind.INHERIT, sessions)
         await self._transfers.adopt(sessions)
         return b""
 
-    def _successors(self) -> list[RpcConnection]:
-        # The newest worker is the exiting one's replacement, if there is one.
-        return [
-            connection
-            for connection in reversed(self._connections)
-            if connection not in self._leaving
-        ]
+    def _successors(self, source: RpcConnection) -> list[RpcConnection]:
+        # The newest workers replace the exiting ones, and each should take the sessions of one.
+        staying = [each for each in reversed(self._connections) if each not in self._leaving]
+        turn = [each for each in self._leaving if each.is_open or each is source].index(source)
+        return staying[turn:] + staying[:turn]
 
     def _before_call(
         self, connection: RpcConnection, request: rpc.RpcRequest, body: Struct | None

@@ -6,8 +6,9 @@ from collections.abc import Sequence
 from functools import partial
 
 from hearth.core.commits import Commit
-from hearth.core.fingerprints import fingerprint
+from hearth.core.fingerprints import fingerprint, full_fingerprint
 from hearth.core.guilds.members import Member
+from hearth.core.guilds.partial import summarize
 from hearth.core.messages.dms.models import Recipient
 from hearth.core.threads.models import ThreadCount
 from hearth.net.cluster.bus.records import Replayed
@@ -83,11 +84,15 @@ class ReplicaSync:
 
     async def _compare(self, aggregate: Aggregate) -> _LoadedState | None:
         """Verify a replica against a leader of another version, by way of its snapshot."""
-        remote = await self._leader.snapshot(aggregate.id)
-        if remote is None or aggregate.snapshot is None:
+        remote, own = await self._leader.full_snapshot(aggregate.id), aggregate.snapshot
+        if remote is None or own is None:
             return None
         held = [c for c in self._leader.buffered_commits(aggregate.id) if 0 < c.version <= remote.n]
-        if not matches_snapshot(aggregate.snapshot, held, remote):
+        if own.is_partial and not self._leader.info.serves_partial:
+            return None
+        if own.summary is not None or any(c.members and (c.save or c.delete) for c in held):
+            remote.summary = summarize(remote.members.values())
+        if not matches_snapshot(own, held, remote):
             return None
         return held[0].version - 1 if held else remote.n, [t.count for t in remote.threads.values()]
 
@@ -97,6 +102,8 @@ class ReplicaSync:
             return
         if match is not None:
             aggregate.version, counts = match
+            if aggregate.snapshot is not None and not self._leader.info.serves_partial:
+                aggregate.snapshot.summary = None  # It must stay full.
             adopt_leader(runtime, aggregate, counts)
             if all(replay_missed(runtime, aggregate, record) for record in missed):
                 return
@@ -116,7 +123,11 @@ class ReplicaSync:
         # A newer replica was loaded while this commit was held back.
         if aggregate is None or aggregate.snapshot is None or aggregate.version > loaded.n:
             return
-        if fingerprint(aggregate.snapshot) == loaded.fingerprint:
+        if aggregate.snapshot.is_partial:
+            is_same = fingerprint(aggregate.snapshot) == loaded.partial_fingerprint
+        else:
+            is_same = full_fingerprint(aggregate.snapshot) == loaded.fingerprint
+        if is_same:
             self._keep_or_drop(aggregate, (loaded.n, loaded.counts))
         else:
             logger.info("replica out of sync aggregate=%d", aggregate.id)

@@ -34,6 +34,12 @@ BATCH_SIZE = 200
 HANDOVER_TIMEOUT_S = 20.0
 """An exiting worker abandons its remaining sessions after this long without progress."""
 
+MIN_WINDOW, MAX_WINDOW = 4, 500
+"""How many of an exiting worker's clients reconnect at once. A new leader is slow at first."""
+
+PROMPT_RESUME_S, RESUME_POLL_S = 5.0, 0.1
+"""A session that is fetched within this time widens the window, and any other narrows it."""
+
 
 class TransferBarrier(Struct, array_like=True):
     """The point in the commit stream at which sessions move to the worker `to`."""
@@ -147,6 +153,28 @@ class SessionTransfers(SessionMover):
         if session is None:
             return False
         return session.user_id in hub.unverified.users or bool(hub.dms.unconfirmed(session.user_id))
+
+    async def let_clients_move(self) -> None:
+        """Ask a crowd to reconnect, as fast as other workers fetch its sessions.
+
+        A client can land on any worker, so a session that is handed over first moves twice.
+        """
+        gateway, now = self._gateway, self._runtime.clock.now
+        remaining = [*gateway.by_session] if len(gateway.by_session) > BATCH_SIZE else []
+        deadlines: dict[str, float] = {}
+        window, moved_at = MIN_WINDOW, now()
+        while (remaining or deadlines) and now() < moved_at + HANDOVER_TIMEOUT_S:
+            while remaining and len(deadlines) < window:
+                if connection := gateway.by_session.get(session_id := remaining.pop()):
+                    connection.request_reconnect()
+                    deadlines[session_id] = now() + PROMPT_RESUME_S
+            await asyncio.sleep(RESUME_POLL_S)
+            waiting = {i: at for i, at in deadlines.items() if i in gateway.sessions}
+            if moved := len(deadlines) - len(waiting):
+                moved_at = now()
+            deadlines = {i: at for i, at in waiting.items() if at > now()}
+            late = len(waiting) - len(deadlines)
+            window = min(max(window + moved - 2 * late, MIN_WINDOW), MAX_WINDOW)
 
     async def hand_over_all(self, hand_over: Callable[[bytes], Awaitable[None]]) -> None:
         """Hand off all sessions before this worker exits.

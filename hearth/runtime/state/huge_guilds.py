@@ -1,4 +1,4 @@
-"""The entry points of a cluster's services for huge guilds (`net/cluster/huge_guilds`)."""
+"""The entry points of the services for partial replicas (`net/cluster/huge_guilds`)."""
 
 from collections.abc import Awaitable, Callable
 
@@ -9,7 +9,7 @@ MemberListPoller = Callable[[Aggregate, MemberListPoll], Awaitable[list[MemberLi
 
 
 class HugeGuildServices:
-    """These are unused outside a cluster."""
+    """These are unused while all replicas are full."""
 
     def __init__(self) -> None:
         self.load_member: Callable[[int, int], Awaitable[Aggregate]] | None = None

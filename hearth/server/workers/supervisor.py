@@ -11,7 +11,7 @@ supervisor blocks its signals and handles them one at a time:
 - SIGCHLD restarts the children that have exited.
 - SIGALRM, from a timer, kills the workers that hang.
 - SIGHUP and `restart.RESTART_SIGNAL` re-execute the supervisor (see `reexec`), which then replaces
-  the children one by one.
+  the children.
 - `restart.RECOVERY_SIGNAL` stops all children for a restore or a rollback.
 """
 
@@ -25,6 +25,7 @@ import time
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from itertools import count
+from math import inf
 from ssl import SSLContext
 from typing import NoReturn
 
@@ -55,6 +56,9 @@ MAX_FAILURES = 5
 
 HANDOVER_TIMEOUT_S = 240.0
 """How long a retiring worker may take before it is killed. Moving sessions can take minutes."""
+
+SLOW_START_S = 10.0
+"""A replacement that takes longer may need the database connections of the replaced workers."""
 
 POLL_INTERVAL_S = 0.2
 """How often to check for stop signals and a dead leader while a worker starts."""
@@ -159,6 +163,8 @@ class Supervisor:
         self._tls_context = create_context()
         self._crashes = create_shared_int()
         self._failures = 0
+        self._replaced: list[int] = []
+        """The workers whose replacements are ready, during a rolling restart."""
 
     def run(self, on_ready: Callable[[Sequence[str]], None]) -> int:
         """Run until SIGTERM or SIGINT, and return the exit code.
@@ -229,7 +235,16 @@ class Supervisor:
         self._children[pid] = WorkerProcess(slot, number, time.monotonic())
         if slot == LEADER_SLOT and not self._is_node:
             logger.info("owner starts pid=%d", pid)  # Documented: scripts look for this line.
-        output = _read_pipe(read_fd, lambda: self._should_keep_waiting(slot))
+        slow_at = time.monotonic() + SLOW_START_S
+
+        def should_continue() -> bool:
+            nonlocal slow_at
+            if time.monotonic() > slow_at:
+                slow_at = inf
+                self._ask_to_retire(self._replaced)
+            return self._should_keep_waiting(slot)
+
+        output = _read_pipe(read_fd, should_continue)
         lines = output.decode().splitlines()
         return lines[:-1] if lines and lines[-1] == _READY else None
 
@@ -299,7 +314,10 @@ class Supervisor:
         reexec.exec_successor(handover, _is_stop_pending)
 
     def _rolling_restart(self) -> None:
-        """Replace the previous supervisor's children, starting with the leader."""
+        """Replace the previous supervisor's children, starting with the leader.
+
+        One machine's workers retire together, so that no client moves to a worker that is next.
+        """
         old_children = dict(self._children)
         for slot in range(len(self._slot_sockets)):
             if _is_stop_pending():
@@ -312,7 +330,12 @@ class Supervisor:
                 self._start(slot)
             elif self._start(slot) is not None:
                 # The replacement starts first, so that it can take over the sessions.
-                self._retire(old_pids)
+                self._replaced += old_pids
+                if self._is_node:
+                    self._retire(old_pids)
+        if not _is_stop_pending():
+            self._retire(self._replaced)
+        self._replaced = []
         remaining = len(old_children.keys() & self._children.keys())
         if not remaining:
             logger.info("workers replaced count=%d", len(self._worker_sockets))
@@ -321,14 +344,18 @@ class Supervisor:
 
     def _retire(self, pids: Sequence[int]) -> None:
         """Ask children to hand over their sessions, and wait for them to exit."""
+        self._ask_to_retire(pids)
+        deadline = time.monotonic() + HANDOVER_TIMEOUT_S * len(pids)
         for pid in pids:
             if pid in self._children:
-                os.kill(pid, signal.SIGHUP)
-                self._wait_for_exit(pid)
+                self._wait_for_exit(pid, deadline)
 
-    def _wait_for_exit(self, pid: int) -> None:
+    def _ask_to_retire(self, pids: Sequence[int]) -> None:
+        for pid in self._children.keys() & pids:
+            os.kill(pid, signal.SIGHUP)
+
+    def _wait_for_exit(self, pid: int, deadline: float) -> None:
         child = self._children[pid]
-        deadline = time.monotonic() + HANDOVER_TIMEOUT_S
         while not os.waitpid(pid, os.WNOHANG)[0]:
             if not self._should_keep_waiting(child.slot):
                 return

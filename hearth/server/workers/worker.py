@@ -47,6 +47,7 @@ from hearth.server.storage.cache import save_sessions
 from hearth.server.storage.files import open_worker_files
 from hearth.server.storage.retry import connect_with_retry
 from hearth.server.workers.media_handover import MEDIA_SOCKET, media_handover
+from hearth.server.workers.partial_replicas import configure_worker, start_sweep
 from hearth.server.workers.presence import start_presence
 from hearth.server.workers.supervisor import Worker
 from hearth.store.files.disk import DiskBlobStore
@@ -110,6 +111,8 @@ async def serve_worker(config: Config, worker: Worker) -> None:
         is_full_shutdown = not stop.is_worker_only and await leader.wait_for_shutdown()
         if not is_full_shutdown:
             with optional_step("hand-over-sessions"):
+                if stop.is_replaced:
+                    await transfers.let_clients_move()
                 await transfers.hand_over_all(leader.hand_over)
         await run_optional(gateway.close)
         if is_full_shutdown:
@@ -164,7 +167,7 @@ def _follow_leader(config: Config, services: WorkerServices, leader: LeaderClien
     gateway, runtime = services.gateway, services.gateway.runtime
     BotCallRecovery(gateway, leader.find_session)
     leader.metrics, leader.revoke = services.metrics.render, runtime.tokens.apply_commit
-    start_presence(runtime, config.server.data)
+    uplink = start_presence(runtime, config.server.data)
     replicas = ReplicaSync(runtime, gateway, leader)
     replicas.caches.reload_hooks.append(get_live_settings(runtime).catch_up)
 
@@ -183,6 +186,9 @@ def _follow_leader(config: Config, services: WorkerServices, leader: LeaderClien
             replicas = runtime.aggregates.values()
             runtime.log.prune(each.snapshot for each in replicas if each.snapshot is not None)
 
+    if leader.info.serves_partial:
+        start_sweep(runtime, configure_worker(gateway, uplink))
+        leader.loading_for = runtime.huge_guilds.loading_for
     _apply_leader_info(leader, runtime, gateway, services.rest, config)
     leader.follow(on_failover)
     start_sweeps(runtime, gateway, services.http, evict_idle)

@@ -9,7 +9,7 @@ from hearth.core.cluster.presence.router import PresenceRouter
 from hearth.net.gateway.connection import Gateway
 from hearth.runtime.presence.uplink import PresenceUplink
 from hearth.runtime.runtime import Runtime
-from hearth.server.cluster.presence import configure_leader, configure_worker
+from hearth.server.workers.partial_replicas import configure_leader, configure_worker
 
 UPTIME_S = 1000.0
 

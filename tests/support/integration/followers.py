@@ -52,7 +52,9 @@ class Follower:
         line.gate = asyncio.Event()
         self.runtime = group.make_runtime(group.log, line.bus, line, line.tasks)
         self.gateway = Gateway(self.runtime, scale=1000.0)
-        group.presence.connect(self.runtime)
+        group.presence.add(self.runtime, self.gateway, is_partial=group.serves_partial)
+        if group.serves_partial:
+            line.loading_for = self.runtime.huge_guilds.loading_for
         group.stack.callback(group.presence.disconnect, self.runtime)
         line.revoke = self.runtime.tokens.apply_commit
         line.transfers = SessionTransfers(self.gateway, number, line)
@@ -106,6 +108,8 @@ class InProcessMachine:
         self.gateway_env, self.folder, self.stack = gateway_env, folder, stack
         self.path = folder / "owner.sock"
         self.epoch = 0
+        self.serves_partial = False
+        """Whether the next leader, and the next worker, use partial replicas."""
         self.presence = SharedPresenceTable()
         self.open_log()
         stack.push_async_callback(lambda: self.log.close())
@@ -144,7 +148,7 @@ class InProcessMachine:
         )
         for close in (tasks.close, owner.close):
             self._owning.push_async_callback(close)
-        self.presence.connect(runtime)
+        (self.presence.add if self.serves_partial else self.presence.connect)(runtime)
         self._owning.callback(self.presence.disconnect, runtime)
         await owner.open(0)
         owner._may_have_committed = False  # Tests reconnect the workers before they commit.

@@ -1,1 +1,1 @@
-"""Huge guilds in a cluster: workers hold partial replicas, and leaders supply the rest."""
+"""Huge guilds: workers hold partial replicas, and leaders supply the rest."""

@@ -15,6 +15,7 @@ from hearth.core.guilds.partial import (
     has_partial_replicas,
     member_rows,
     members_required_by,
+    replica_snapshot,
     summarize,
 )
 from hearth.core.threads.events import ThreadEvent
@@ -63,6 +64,14 @@ def annotate_replay(runtime: Runtime, aggregate: Aggregate, frame: bytes | None)
     mentioned = _UserRecorder(runtime, snapshot).render(commit.events)
     commit.members = CommitMembers(snapshot.summary, MemberRows(), member_rows(snapshot, mentioned))
     return encode_commit(commit)
+
+
+def seed_snapshot(aggregate: Aggregate, user_id: int) -> Snapshot | None:
+    """Return the snapshot with which a replica begins, for the first user who needs it."""
+    snapshot = aggregate.snapshot
+    if snapshot is None or snapshot.summary is None:
+        return snapshot
+    return replica_snapshot(snapshot, {user_id, *aggregate.member_cache.bots(snapshot)})
 
 
 def _add_summary(aggregate: Aggregate) -> None:

@@ -68,6 +68,11 @@ def _read_page(connection: SqlConnection, guild_id: int, after: int) -> list[lis
 class MemberQueries(BaseQueries):
     """Queries for memberships."""
 
+    async def has_more_memberships(self, limit: int) -> bool:
+        """Return whether all guilds together have more than `limit` members."""
+        sql = "SELECT 1 FROM members LIMIT 1 OFFSET ?"
+        return await self._database.read(lambda c: c.one(sql, (limit,)) is not None)
+
     async def temporary_members(self, partitions: PartitionFilter = None) -> list[Member]:
         """Return the temporary members without a role, of every guild.
 

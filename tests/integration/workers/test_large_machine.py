@@ -1,0 +1,131 @@
+"""On one machine, workers can hold partial replicas, and a crowd moves between them once."""
+
+import asyncio
+from collections.abc import AsyncIterator
+from pathlib import Path
+
+import pytest
+
+from hearth.core.guilds import partial
+from hearth.net.workers import session_transfer
+from hearth.net.workers.follower import LeaderClient
+from hearth.server.workers import partial_replicas
+from tests.support.harness import wait_until
+from tests.support.integration.followers import (
+    INVALID_SESSION,
+    Follower,
+    InProcessMachine,
+    in_process_machine,
+    next_event,
+)
+from tests.support.integration.gateway import ANN, BOB, GUILD_ID, GatewayEnv
+
+
+@pytest.fixture
+async def group(
+    gateway_env: GatewayEnv, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> AsyncIterator[InProcessMachine]:
+    monkeypatch.setattr(partial, "MAX_REPLICATED_MEMBERS", 1)
+    async with in_process_machine(gateway_env, tmp_path) as created:
+        yield created
+
+
+async def lead(group: InProcessMachine, *, serves_partial: bool) -> None:
+    group.serves_partial = serves_partial
+    await group.replace_leader()
+
+
+def held(worker: Follower) -> set[int]:
+    snapshot = worker.runtime.aggregates[GUILD_ID].snapshot
+    assert snapshot is not None
+    return {*snapshot.members}
+
+
+@pytest.mark.parametrize("room", [-1, 0])
+async def test_only_a_machine_with_many_members_has_partial_replicas(
+    group: InProcessMachine, monkeypatch: pytest.MonkeyPatch, room: int
+) -> None:
+    runtime = group.runtime
+    count = len(await runtime.metadata.memberships(range(10_000), private=False))
+    monkeypatch.setattr(partial_replicas, "MAX_REPLICATED_MEMBERSHIPS", count + room)
+    await partial_replicas.start_if_needed(runtime, runtime.presence.uplink)
+    assert (await group.follower()).line.info.serves_partial == (room < 0)
+
+
+async def test_a_worker_shows_members_that_it_does_not_hold(group: InProcessMachine) -> None:
+    await lead(group, serves_partial=True)
+    worker = await group.follower()
+    bob = await worker.connect(BOB)
+    await group.say("one")
+    message = await next_event(bob, "MESSAGE_CREATE")
+    assert message["author"]["username"] == group.runtime.user(ANN).username
+    assert message["member"]["joined_at"]
+    assert held(worker) & {ANN, BOB} == {BOB}
+
+
+@pytest.mark.parametrize("has_fingerprints", [True, False])
+@pytest.mark.parametrize(
+    ("before", "after", "is_kick_lost", "survives"),
+    [
+        (True, True, False, True),
+        (False, True, False, True),
+        (True, False, False, False),
+        (True, True, True, False),
+        (False, True, True, False),
+    ],
+)
+async def test_a_replica_outlives_its_leader_if_the_next_one_can_keep_it_current(
+    group: InProcessMachine,
+    monkeypatch: pytest.MonkeyPatch,
+    before: bool,
+    after: bool,
+    is_kick_lost: bool,
+    survives: bool,
+    has_fingerprints: bool,
+) -> None:
+    monkeypatch.setattr(LeaderClient, "has_fingerprints", has_fingerprints)
+    await lead(group, serves_partial=before)
+    worker = await group.follower()
+    ann = await worker.connect(ANN)
+    await worker.cut()
+    if is_kick_lost:
+        await group.gateway_env.call("delete_guild_member", ANN, guild_id=GUILD_ID, user_id=BOB)
+    await lead(group, serves_partial=after)
+    await worker.confirmed()
+    await group.say("one")
+    await worker.reconnect()
+    assert ("MESSAGE_CREATE" in ann.names()) == survives
+    assert (INVALID_SESSION not in ann.ops()) == survives
+
+
+async def test_a_crowd_is_asked_to_move_no_faster_than_it_is_fetched(
+    group: InProcessMachine, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(session_transfer, "BATCH_SIZE", 1)
+    monkeypatch.setattr(session_transfer, "MIN_WINDOW", 1)
+    old, new = await group.follower(1), await group.follower(2)
+    for user_id in ANN, BOB:
+        await old.connect(user_id)
+    moving = asyncio.create_task(old.line.transfers.let_clients_move())
+    for connected in 1, 0:
+        await wait_until(lambda: old.gateway.hub.detached)
+        assert len(old.gateway.by_session) == connected
+        (session,) = old.gateway.hub.detached
+        await new.line.transfers.fetch(session.id, session.token)
+    await moving
+    assert (len(old.gateway.sessions), len(new.gateway.sessions)) == (0, 2)
+
+
+async def test_clients_that_do_not_return_hold_up_no_worker(
+    group: InProcessMachine, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(session_transfer, "BATCH_SIZE", 1)
+    monkeypatch.setattr(session_transfer, "MIN_WINDOW", 1)
+    old = await group.follower()
+    for user_id in ANN, BOB:
+        await old.connect(user_id)
+    moving = asyncio.create_task(old.line.transfers.let_clients_move())
+    await wait_until(lambda: old.gateway.hub.detached)
+    group.gateway_env.clock.seconds += session_transfer.HANDOVER_TIMEOUT_S
+    await moving
+    assert (len(old.gateway.sessions), len(old.gateway.by_session)) == (2, 1)
