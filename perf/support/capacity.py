@@ -11,6 +11,7 @@ from typing import Any
 
 from hearth.core.ports.broker import RETENTION_S
 from hearth.net.cluster.bus.digests.writer import INTERVAL_S
+from hearth.net.gateway.login_queue import MAX_SPREAD_MS, SPREAD_MS_PER_SESSION
 from perf.support.evening.crowd import MENTION_SHARE, RATES, WATCHING_SHARE
 from perf.support.evening.dataset import MIN_MENTIONS_ONLY_MEMBERS, TIERS
 from perf.support.evening.page import MARK_DELAY_S
@@ -23,9 +24,19 @@ CASSANDRA_REPLICAS = 3
 LOGIN_RATE = RATES["resume"] + RATES["reload"]
 """Every reconnect is assumed to reach a worker that has none of the person's communities."""
 
-PRESENCE_RATE = 2 * (RATES["idle"] + LOGIN_RATE)
+QUIET_MESSAGES_PER_DAY = 10_000_000
+EVENING_MESSAGES_PER_DAY = RATES["post"] * ONLINE * 86_400
+
+RECONNECTS = "resume", "reload"
+"""These happen however little people chat. All other actions are in proportion to messages."""
+
+MAX_HIDDEN_PAUSE = 2.5
+"""After a crash, a hidden page waits for up to this multiple of its server's `spread_ms`."""
 
 INPUTS = (
+    "evening.causes",
+    "outage.kill",
+    "scaleout.login",
     "scaleout.crowd",
     "scaleout.crowd.memory",
     "scaleout.evening.cpu",
@@ -57,14 +68,20 @@ def workers_reached(sessions: float, workers: int) -> float:
     return workers * (1 - (1 - 1 / workers) ** sessions)
 
 
-def traffic(workers: int) -> Traffic:
+def action_rates(activity: float) -> dict[str, float]:
+    """Return one person's actions per second. An `activity` of 1 is that of `evening`."""
+    return {kind: rate * (1 if kind in RECONNECTS else activity) for kind, rate in RATES.items()}
+
+
+def traffic(workers: int, activity: float = 1) -> Traffic:
     """Spread the evening's communities over some workers."""
-    total = Traffic(read_marks=RATES["post"] + RATES["switch"])
+    rates = action_rates(activity)
+    total = Traffic(read_marks=rates["post"] + rates["switch"])
     for tier in TIERS:
         share = sqrt(tier.online) / sum(sqrt(each.online) for each in TIERS)
         posts, events = (
-            share * RATES["post"],
-            share * sum(RATES[k] for k in ("type", "post", "react")),
+            share * rates["post"],
+            share * sum(rates[k] for k in ("type", "post", "react")),
         )
         following = live = workers_reached(tier.online, workers)
         if tier.members >= MIN_MENTIONS_ONLY_MEMBERS:
@@ -73,7 +90,7 @@ def traffic(workers: int) -> Traffic:
             digests = events / (1 + events * tier.online * INTERVAL_S) + mentions
             total.digests += digests * (following - live)
             # A viewer or a login makes its worker resume the topic, and later pause it.
-            total.catch_ups += mentions + 2 * (share * RATES["switch"] + LOGIN_RATE)
+            total.catch_ups += mentions + 2 * (share * rates["switch"] + LOGIN_RATE)
         total.events += events * live
         ranks = range(1, tier.channels + 1)
         for popularity in (1 / rank / sum(1 / other for other in ranks) for rank in ranks):
@@ -85,12 +102,16 @@ def traffic(workers: int) -> Traffic:
 
 
 class Estimate:
-    """The busy cores and the gigabytes for `ONLINE` people."""
+    """The busy cores and the gigabytes for `ONLINE` people, at a share of the evening's chat."""
 
-    def __init__(self, results: Results) -> None:
+    def __init__(self, results: Results, activity: float = 1) -> None:
         self._costs = costs = {key: _numbers(results[key]["result"]) for key in INPUTS}
-        measured = [ms * ONLINE / 1e6 for ms in costs["scaleout.crowd"]]
+        self._activity, self._rates = activity, action_rates(activity)
+        share = activity + (1 - activity) * _reconnect_share(results["evening.causes"]["result"])
+        measured = [share * ms * ONLINE / 1e6 for ms in costs["scaleout.crowd"]]
         self.leader_cores, self._request_cores, cassandra, self.postgresql_cores, valkey = measured
+        heartbeats_ms = results["scaleout.crowd"]["detail"]["idle"][1]
+        self._request_cores += (1 - share) * heartbeats_ms * ONLINE / 1e6
         self.leaders, self.workers = ceil(self.leader_cores / UTILIZATION), 1
         # More workers mean more fan-out, which needs more workers.
         while (needed := ceil(sum(self.worker_cores().values()) / UTILIZATION)) > self.workers:
@@ -113,27 +134,36 @@ class Estimate:
         self.valkey_cores = valkey + self._fanout(
             results["scaleout.fanout.cost"]["detail"]["valkey_us"]
         )
-        self.marks_per_s = traffic(self.workers).read_marks * ONLINE
+        self.marks_per_s = traffic(self.workers, self._activity).read_marks * ONLINE
         self.mark_cores, self.mark_mb_per_s = (
             self.marks_per_s * cost / 1e6 for cost in costs["scaleout.mark"]
         )
         # Count each event and read mark as a message. Streams are trimmed after two periods.
-        entries_per_s = sum(RATES.values()) * ONLINE + self.marks_per_s
+        entries_per_s = sum(self._rates.values()) * ONLINE + self.marks_per_s
         stream_kb = entries_per_s * 2 * RETENTION_S * costs["valkey.message"][0]
         self.valkey_gb = (ONLINE * costs["valkey.session"][0] + stream_kb) / 1e6
+
+        self.people_per_server = ONLINE / self.servers
+        login_ms = costs["scaleout.evening.cpu"][0] + costs["scaleout.login"][0]
+        self.return_cpu_s = self.people_per_server * login_ms / 1000
+        spare = (self.servers - 1) * SERVER_CORES - self.cores * UTILIZATION
+        spread_s = min(SPREAD_MS_PER_SESSION * ONLINE / self.workers, MAX_SPREAD_MS) / 1000
+        self.visible_return_s = costs["outage.kill"][0] + self.return_cpu_s / max(spare, 1)
+        self.hidden_return_s = self.visible_return_s + MAX_HIDDEN_PAUSE * spread_s
 
     def worker_cores(self) -> dict[str, float]:
         """Return the workers' load by cause."""
         costs, logins_per_s = self._costs, LOGIN_RATE * ONLINE
+        presence_rate = 2 * (self._rates["idle"] + LOGIN_RATE)
         return {
             "requests, delivery and TLS": self._request_cores,
             "loading unshared communities": logins_per_s * costs["scaleout.evening.cpu"][0] / 1000,
             "fan-out": self._fanout(costs["scaleout.fanout.cost"]),
-            "presence": PRESENCE_RATE * costs["scaleout.change"][0] * ONLINE / 1e6,
+            "presence": presence_rate * costs["scaleout.change"][0] * ONLINE / 1e6,
         }
 
     def _fanout(self, costs_us: list[float]) -> float:
-        load, (event_us, digest_us, catch_up_us) = traffic(self.workers), costs_us
+        load, (event_us, digest_us, catch_up_us) = traffic(self.workers, self._activity), costs_us
         us = load.events * event_us + load.digests * digest_us + load.catch_ups * catch_up_us
         return us * ONLINE / 1e6
 
@@ -142,31 +172,61 @@ def render(results: Results) -> str:
     """Return the example as Markdown."""
     if missing := [key for key in INPUTS if key not in results]:
         return f"Not computed, because these figures aren't measured: {', '.join(missing)}."
-    e, n = Estimate(results), _rounded
-    causes = e.worker_cores()
-    rows = "\n".join(f"| … for {cause} | {n(cores)} | |" for cause, cores in causes.items())
+    ratio, n = EVENING_MESSAGES_PER_DAY / QUIET_MESSAGES_PER_DAY, _rounded
+    quiet, busy = Estimate(results, 1 / ratio), Estimate(results)
+    rows = (
+        f"| {name} | {value} | {_column(busy)[name]} |" for name, value in _column(quiet).items()
+    )
+    table = "\n".join(rows)
     return f"""\
-Ten million people online need **about {n(e.servers)} servers** with {SERVER_CORES} cores and \
-{SERVER_GB} GB at {UTILIZATION:.0%} load, plus the engines.
-To meet the goal of {GOAL_SERVERS} servers, each would need {n(e.cores / GOAL_SERVERS)} cores and \
-{n(e.gb / GOAL_SERVERS)} GB.
+Ten million people online need **about {n(quiet.servers)} servers** if they send \
+{n(QUIET_MESSAGES_PER_DAY / 1e6)} million messages a day, and **about {n(busy.servers)}** on a \
+busy evening, at {n(ratio)} times that rate.
+Each server has {SERVER_CORES} cores and {SERVER_GB} GB, and runs at {UTILIZATION:.0%} load. The \
+engines come on top. The goal is {GOAL_SERVERS} servers.
 
-| Part | Busy cores | Memory in GB |
+| | {n(QUIET_MESSAGES_PER_DAY / 1e6)} million messages a day | A busy evening |
 | --- | --- | --- |
-| {n(e.leaders)} leaders, one per node | {n(e.leader_cores)} | {n(e.leader_gb)} |
-| {n(e.workers)} workers | {n(sum(causes.values()))} | {n(e.worker_gb)} |
-{rows}
-| Cassandra, with {CASSANDRA_REPLICAS} replicas | {n(e.cassandra_cores)} | |
-| Valkey | {n(e.valkey_cores)} | {n(e.valkey_gb)} |
-| PostgreSQL | {n(e.postgresql_cores)} | |
-| … for {n(e.marks_per_s)} read marks/s, with {n(e.mark_mb_per_s)} MB/s of WAL \
-| {n(e.mark_cores)} | |"""
+{table}"""
+
+
+def _column(e: Estimate) -> dict[str, str]:
+    n, causes = _rounded, e.worker_cores()
+    return {
+        "**Servers**": f"**{n(e.servers)}**",
+        "… if only cores counted": n(e.cores / SERVER_CORES),
+        "… if only memory counted": n(e.gb / SERVER_GB),
+        f"Size of each of {GOAL_SERVERS} servers": (
+            f"{n(e.cores / GOAL_SERVERS)} cores, {n(e.gb / GOAL_SERVERS)} GB"
+        ),
+        "Leaders": f"{n(e.leaders)}: {n(e.leader_cores)} cores, {n(e.leader_gb)} GB",
+        "Workers": f"{n(e.workers)}: {n(sum(causes.values()))} cores, {n(e.worker_gb)} GB",
+        **{f"… for {cause}": f"{n(cores)} cores" for cause, cores in causes.items()},
+        f"Cassandra, with {CASSANDRA_REPLICAS} replicas": f"{n(e.cassandra_cores)} cores",
+        "Valkey": f"{n(e.valkey_cores)} cores, {n(e.valkey_gb)} GB",
+        "PostgreSQL": f"{n(e.postgresql_cores)} cores",
+        "… for read marks": (
+            f"{n(e.marks_per_s)} marks/s: {n(e.mark_cores)} cores, {n(e.mark_mb_per_s)} MB/s of WAL"
+        ),
+        "**A failed server's people**": n(e.people_per_server),
+        "… CPU time to log them in again": f"{n(e.return_cpu_s)} s",
+        "… until visible pages are back": f"{n(e.visible_return_s)} s",
+        "… until hidden pages are back": f"{n(e.hidden_return_s)} s",
+        "… if one new server must take them all": f"{n(e.return_cpu_s / SERVER_CORES)} s",
+    }
+
+
+def _reconnect_share(causes: str) -> float:
+    """Return the share of all actions' CPU time that reconnects take."""
+    costs = {name: float(ms) for name, ms in re.findall(r"([a-z][a-z ]*) (\d+)", causes)}
+    costs.pop("background", None)
+    return sum(costs[kind] for kind in RECONNECTS) / sum(costs.values())
 
 
 def _numbers(result: str) -> list[float]:
-    return [float(part) for part in re.sub(r" \(.*?\)|;.*", "", result).split(" / ")]
+    return [*map(float, re.findall(r"[\d.]+", re.sub(r" \(.*?\)|;.*", "", result)))]
 
 
 def _rounded(value: float) -> str:
     """Return two significant digits, since the inputs have no more."""
-    return f"{float(f'{value:.2g}'):,.0f}"
+    return f"{float(f'{value:.2g}'):,.0f}" if value >= 1 else f"{value:.1g}"

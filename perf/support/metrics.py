@@ -141,11 +141,19 @@ METRICS = {
         }.items()
     },
     "scroll.task": MetricLabel(CLIENT, "fast scroll through 12,000 messages", "longest task", "ms"),
-    "crowd": MetricLabel(WORKERS, "100,000 users log in at once", "until all are connected", "s"),
-    "crowd.memory": MetricLabel(WORKERS, "100,000 sessions on six workers", "memory", "MB"),
-    "crowd.message": MetricLabel(
-        WORKERS, "100,000 sessions on six workers", "delivering one message to all", "s"
-    ),
+    **{
+        f"crowd.{key}": MetricLabel(WORKERS, f"100,000 people on six workers, {phase}", *label)
+        for key, phase, *label in (
+            ("login", "logging in", "until all are connected", "s"),
+            ("login.cpu", "logging in", "CPU per person", "ms"),
+            ("rest", "at rest", "CPU", "% of a core"),
+            ("delivery", "1% chatting", "delivery p99", "ms"),
+            ("memory", "1% chatting", "PSS of all processes", "GB"),
+            ("reload", "rolling reload", "until all have moved", "s"),
+            ("reload.cpu", "rolling reload", "CPU per person", "ms"),
+            ("reload.lost", "rolling reload", "lost sessions / sequence gaps", ""),
+        )
+    },
     "worker.memory": MetricLabel(WORKERS, "idle server", "memory per additional worker", "MB"),
     "worker.bus.light": MetricLabel(WORKERS, "cluster bus, light load", "CPU / own socket", "×"),
     "worker.bus.full": MetricLabel(WORKERS, "cluster bus, full load", "CPU / own socket", "×"),

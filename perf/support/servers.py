@@ -63,16 +63,13 @@ def hearth_with_tls(data: Path) -> Server:
     return server
 
 
-def hearth_with_workers(
-    data: Path, hosts: list[str], workers: int, module: str = "hearth"
-) -> Server:
-    """Start Hearth with several workers on several addresses and all cores."""
+def hearth_with_workers(data: Path, workers: int, module: str = "hearth", **more: str) -> Server:
+    """Start Hearth with several workers on all cores."""
     for saved in data.glob("sessions*"):  # Each worker of an earlier round has left one.
         saved.unlink()
     port = free_port()
-    listen = [word for host in hosts for word in ("--listen", f"{host}:{port}")]
-    command = module_command(module, "serve", "--data", data, *listen)
-    environment = _environment() | {"HEARTH_SERVER_WORKERS": str(workers)}
+    command = module_command(module, "serve", "--data", data, "--listen", f"127.0.0.1:{port}")
+    environment = _environment() | {"HEARTH_SERVER_WORKERS": str(workers)} | more
     with (BUILD / "hearth.log").open("ab") as log:
         return Server("hearth", command, port, stderr=log, env=environment, cores=CORES)
 

@@ -4,8 +4,8 @@ import time
 from contextlib import ExitStack
 
 from perf.scenarios.cluster.scaleout import GrowingCluster
-from perf.scenarios.gateway.connections import pss_bytes
 from perf.support import servers
+from perf.support.memory_sampler import pss_by_process
 from perf.support.population import Population, create_cluster
 from perf.support.registry import Result, Scale, scenario, seed_guild
 from tests.support.cluster.nodes import shared_valkey
@@ -14,9 +14,9 @@ SETTLE_S = 3
 
 
 def _idle_mb(workers: int) -> float:
-    with servers.hearth_with_workers(seed_guild(1).data, ["127.0.0.1"], workers) as server:
+    with servers.hearth_with_workers(seed_guild(1).data, workers) as server:
         time.sleep(SETTLE_S)
-        return pss_bytes(server.pid) / 1e6
+        return pss_by_process(server.pid).total() / 1e6
 
 
 def _valkey_kb() -> float:

@@ -27,7 +27,7 @@ def worker_bus(scale: Scale) -> list[Result]:
         for name, module in PROGRAMS.items():
             data = harness.BUILD / name / "data"
             seeded = seed.create_guild(data, CHANNELS * LISTENERS, CHANNELS, private=True)
-            start = partial(servers.hearth_with_workers, data, ["127.0.0.1"], WORKERS, module)
+            start = partial(servers.hearth_with_workers, data, WORKERS, module)
             server, load = stack.enter_context(server_with_load(start))
             load.open(CHANNELS * LISTENERS, seeded.tokens)
             leaders[name] = harness.descendants(server.pid)[1]

@@ -1,106 +1,235 @@
-"""Measures how many connected users one machine supports with several workers."""
+"""Measures 100,000 people on one server with several workers.
 
-from __future__ import annotations
+For another size: `python -m perf.scenarios.gateway.connections PEOPLE`.
+"""
 
-import http.client
-import json
+import asyncio
+import math
+import os
+import random
+import signal
+import ssl
+import sys
 import time
-from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack
+from collections import Counter, defaultdict
+from collections.abc import Callable
 from pathlib import Path
 
+import aiohttp
+
 from perf.support import harness, seed, servers
-from perf.support.harness import CORES, BenchmarkError, LoadGenerator, Server, progress
+from perf.support.evening.crowd import PHONE_SHARE, RATES, WATCHING_SHARE
+from perf.support.evening.dataset import (
+    MIN_MENTIONS_ONLY_MEMBERS,
+    TIERS,
+    Community,
+    Population,
+    random_text,
+)
+from perf.support.evening.deployment import issue_certificate
+from perf.support.evening.page import p99_ms
+from perf.support.full_server import dataset
+from perf.support.full_server.pages import Tally, Visitor, open_pages
+from perf.support.harness import BenchmarkError, Server, progress
+from perf.support.memory_sampler import pss_by_process
 from perf.support.registry import Result, Scale, scenario
 
-USERS = 100_000
+PEOPLE, PEOPLE_PER_WATCHER = 100_000, 100
 WORKERS = 6
-"""Workers and load generators. Each process may open 20,000 files on many machines."""
+"""Workers, and processes for hidden pages. Each may open 20,000 files on many machines."""
 
-CONCURRENT_LOGINS = 512
-"""Logins that each load generator has in progress."""
+TIMEOUT_S = 1800
+"""For the logins, and for the reload."""
 
-KEYS = ("crowd", "crowd.memory", "crowd.message")
+KEYS = (
+    *("crowd.login", "crowd.login.cpu", "crowd.rest", "crowd.delivery", "crowd.memory"),
+    *("crowd.reload", "crowd.reload.cpu", "crowd.reload.lost"),
+)
 
-
-class _ServerAlias(Server):
-    """The same server at another address, because an address has only 28,000 client ports."""
-
-    def __init__(self, server: Server, host: str) -> None:
-        self.name, self.pid, self.port, self.host = server.name, server.pid, server.port, host
+_MEMBERS = {tier.online: tier.members for tier in TIERS}
 
 
-def pss_bytes(pid: int) -> int:
-    """Return the memory of a process and its children. Shared pages count once."""
-    total = 0
-    for item in harness.descendants(pid):
-        for line in Path(f"/proc/{item}/smaps_rollup").read_text().splitlines():
-            if line.startswith("Pss:"):
-                total += int(line.split()[1]) * 1024
-    return total
+def _visitor(token: str, communities: list[Community], rng: random.Random | None) -> Visitor:
+    """Return a hidden page, or with `rng` one that watches a channel as in `evening`."""
+    large = [each for each in communities if _MEMBERS[len(each.online)] > 250]
+    home, channel = None, 0
+    if rng:
+        (home,) = rng.choices(communities, [math.sqrt(len(each.online)) for each in communities])
+        (channel,) = rng.choices(home.channels, [1 / (1 + i) for i in range(len(home.channels))])
+    guilds: dict[str, object] = {
+        str(each.id): {
+            "channels": [str(channel)] if each is home else [],
+            "notify": _MEMBERS[len(each.online)] < MIN_MENTIONS_ONLY_MEMBERS,
+            "exceptions": (),
+        }
+        for each in large
+    }
+    options = {"keywords": (), "notify_interval_s": 30, "hidden": not rng}
+    focus = {"nonce": 1, "guilds": guilds, **options}
+    commands: list[tuple[int, object]] = [(37, {"subscriptions": {}, "focus": focus})]
+    if not rng:
+        commands.append((3, {"status": "online", "since": 0, "activities": (), "afk": True}))
+    elif home and home in large and rng.random() > PHONE_SHARE:
+        wanted = {"typing": True, "activities": True, "channels": {str(channel): [[0, 99]]}}
+        commands.append((14, {"guild_id": str(home.id), **wanted}))
+    return Visitor(token, commands, channel)
+
+
+def _groups(population: Population) -> list[list[Visitor]]:
+    """Return the watchers, and then groups of hidden pages. All arrive in random order."""
+    communities, rng = defaultdict[int, list[Community]](list), random.Random(1)
+    for community in population.communities:
+        for user_id in community.online:
+            communities[user_id].append(community)
+    people = rng.sample([*population.tokens.items()], len(population.tokens))
+    count = len(people) // PEOPLE_PER_WATCHER
+    pages = [
+        _visitor(token, communities[user_id], rng if number < count else None)
+        for number, (user_id, token) in enumerate(people)
+    ]
+    return [pages[:count], *(pages[count + start :: WORKERS] for start in range(WORKERS))]
+
+
+class _Run:
+    """The phases of one run. Each prints its figures at once, because a later one may fail."""
+
+    def __init__(
+        self, server: Server, tallies: list[Tally], watchers: list[Visitor], people: int
+    ) -> None:
+        self.results: list[Result] = []
+        self._server, self._tallies, self._people = server, tallies, people
+        self._watchers, self._audiences = watchers, Counter(each.channel for each in watchers)
+        self._expected = 0
+
+    async def measure(self, context: ssl.SSLContext, seconds: float) -> None:
+        started_at, cpu_ns = time.monotonic(), self._server.cpu_ns()
+        await self._wait(lambda: self._total("connected") == self._people, "the logins")
+        self._report("crowd.login", time.monotonic() - started_at)
+        self._report("crowd.login.cpu", (self._server.cpu_ns() - cpu_ns) / 1e6 / self._people, 1)
+        await asyncio.sleep(seconds / 4)
+        cpu_ns = self._server.cpu_ns()
+        await asyncio.sleep(seconds / 2)
+        self._report("crowd.rest", (self._server.cpu_ns() - cpu_ns) / 1e7 / (seconds / 2))
+
+        url, connector = f"https://127.0.0.1:{self._server.port}", aiohttp.TCPConnector(ssl=context)
+        async with aiohttp.ClientSession(url, connector=connector) as client:
+            ends_at = time.monotonic() + seconds
+            await self._chat(client, lambda: time.monotonic() > ends_at)
+            self._report("crowd.delivery", p99_ms(self._delays_s()), goal=250)
+            self._report("crowd.memory", pss_by_process(self._server.pid).total() / 1e9, 1, goal=8)
+            reloading = asyncio.create_task(self._reload())
+            await self._chat(client, reloading.done)
+            await reloading
+        lost = self._total("lost_sessions"), self._total("gaps")
+        self.results.append(
+            Result("crowd.reload.lost", " / ".join(map(str, lost)), "0 / 0", not any(lost))
+        )
+
+    async def _reload(self) -> None:
+        server, started_at = self._server, time.monotonic()
+        old, cpu_s = {*harness.descendants(server.pid)} - {server.pid}, self._server_cpu_s()
+        server.child.send_signal(signal.SIGHUP)
+        await self._wait(lambda: old.isdisjoint(harness.descendants(server.pid)), "the reload")
+        await self._wait(lambda: self._total("connected") == self._people, "the resumes")
+        self._report("crowd.reload", time.monotonic() - started_at)
+        self._report("crowd.reload.cpu", (self._server_cpu_s() - cpu_s) * 1000 / self._people, 1)
+        self._print_status()
+
+    def _server_cpu_s(self) -> float:
+        """Return the CPU time of the server, including the processes that have exited."""
+        fields = Path(f"/proc/{self._server.pid}/stat").read_text().rpartition(")")[2].split()
+        return self._server.cpu_ns() / 1e9 + sum(map(int, fields[13:15])) / os.sysconf("SC_CLK_TCK")
+
+    async def _chat(self, client: aiohttp.ClientSession, is_over: Callable[[], bool]) -> None:
+        """Type and post at the rate of `evening`. Fail if a watcher misses a message."""
+        rng, rate = random.Random(2), RATES["post"] / WATCHING_SHARE * len(self._watchers)
+        async with asyncio.TaskGroup() as tasks:
+            while not is_over():
+                tasks.create_task(self._post(client, rng.choice(self._watchers), random_text(rng)))
+                await asyncio.sleep(rng.expovariate(max(rate, 1)))
+        if not self._total("lost_sessions"):
+            await self._wait(lambda: self._total("deliveries") >= self._expected, "a delivery", 30)
+        if self._total("deliveries") > self._expected:
+            raise BenchmarkError("a message was delivered twice")
+
+    async def _post(self, client: aiohttp.ClientSession, author: Visitor, text: str) -> None:
+        path, headers = f"{seed.API}/channels/{author.channel}", {"Authorization": author.token}
+        await self._request(client, f"{path}/typing", headers, None)
+        body = {"content": text, "nonce": str(time.monotonic_ns()), "enforce_nonce": True}
+        await self._request(client, f"{path}/messages", headers, body)
+        self._expected += self._audiences[author.channel]
+
+    async def _request(
+        self, client: aiohttp.ClientSession, path: str, headers: dict[str, str], body: object
+    ) -> None:
+        """Send a request, and repeat it while the server is unavailable, as the web client does."""
+        for _ in range(TIMEOUT_S):
+            try:
+                async with client.post(path, headers=headers, json=body) as response:
+                    answer = await response.read()
+                if response.ok or (body is None and response.status == 503):
+                    return
+                if response.status != 503:
+                    raise BenchmarkError(f"POST {path}: {response.status} {answer!r}")
+            except aiohttp.ClientConnectionError:
+                pass
+            await asyncio.sleep(1)
+        raise BenchmarkError(f"POST {path}: no response")
+
+    async def _wait(
+        self, condition: Callable[[], bool], what: str, timeout_s: float = TIMEOUT_S
+    ) -> None:
+        started_at = printed_at = time.monotonic()
+        while not condition():
+            if time.monotonic() > started_at + timeout_s or self._server.child.poll() is not None:
+                raise BenchmarkError(f"gave up waiting for {what}")
+            if time.monotonic() > printed_at + 30:
+                printed_at = time.monotonic()
+                self._print_status()
+            await asyncio.sleep(0.2)
+
+    def _print_status(self) -> None:
+        names = "connected", "resumes", "lost_sessions", "gaps", "deliveries"
+        counts = ", ".join(f"{name} {self._total(name)}" for name in names)
+        progress(f"    {counts}, {pss_by_process(self._server.pid).total() / 1e9:.2f} GB")
+
+    def _total(self, name: str) -> int:
+        return sum(getattr(tally, name) for tally in self._tallies)
+
+    def _delays_s(self) -> list[float]:
+        return self._tallies[0].delays_s[: self._tallies[0].deliveries]
+
+    def _report(self, key: str, value: float, digits: int = 0, goal: int | None = None) -> None:
+        text, met = f"{value:.{digits}f}", value < goal if goal else None
+        progress(f"  {key}: {text}")
+        self.results.append(Result(key, text, f"< {goal}" if goal else "", met))
+
+
+def measure(people: int, seconds: float) -> list[Result]:
+    """Return the figures of all phases that have succeeded. The chat lasts for `seconds`."""
+    data = harness.BUILD / "full-server" / "data"
+    groups = _groups(dataset.copy_cached(data, people))
+    settings, context = issue_certificate(data.parent)
+    context.check_hostname, context.verify_mode = False, ssl.CERT_NONE  # It saves the pages CPU.
+    # Browsers offer X25519, which Python 3.11 can't select. A system's default may cost far more.
+    context.set_ecdh_curve("prime256v1")
+    with servers.hearth_with_workers(data, WORKERS, **settings) as server:
+        with open_pages(groups, server.port, context) as tallies:
+            run = _Run(server, tallies, groups[0], people)
+            try:
+                asyncio.run(run.measure(context, seconds))
+            except* Exception as errors:  # noqa: BLE001  Earlier phases keep their figures.
+                progress(f"  failed: {errors.exceptions[0]!r}")
+            except* KeyboardInterrupt:
+                progress("  interrupted")
+        server.kill()  # Saving all sessions would take a while. The workers exit with it.
+    return run.results
 
 
 @scenario(*KEYS, rounds=1)
 def connections_100k(scale: Scale) -> list[Result]:
-    users = scale.of(USERS, 600)
-    created = seed.create_guild(harness.BUILD / "guild" / "crowd", users)
-    rounds = [_round(created, users) for _ in range(scale.rounds)]
-    took_s, login_ms, memory_mb, message_s = map(list, zip(*rounds, strict=True))
-    median, spread = harness.median, harness.format_spread
-    return [
-        Result("crowd", spread(took_s, 0), "≤ 60", median(took_s) <= 60, {"login_ms": login_ms}),
-        Result("crowd.memory", spread(memory_mb, 0), "< 1000", median(memory_mb) < 1000),
-        Result("crowd.message", spread(message_s, 1), "≤ 2", median(message_s) <= 2),
-    ]
+    return measure(scale.of(PEOPLE, 2 * dataset.GROUP), scale.of(40, 4))
 
 
-def _round(made: seed.SeededGuild, people: int) -> tuple[float, float, float, float]:
-    """Let everyone log in at a new server, then send messages to all of them.
-
-    Return the seconds until all are in, the CPU milliseconds of a login, the megabytes of memory,
-    and the seconds of a message.
-    """
-    hosts = [f"127.0.0.{number}" for number in range(1, WORKERS + 1)]
-    share = people // WORKERS
-    with ExitStack() as stack:
-        server = stack.enter_context(servers.hearth_with_workers(made.data, hosts, WORKERS))
-        idle = pss_bytes(server.pid)
-        loads = [
-            stack.enter_context(LoadGenerator(_ServerAlias(server, host), *CORES)) for host in hosts
-        ]
-        with ThreadPoolExecutor(WORKERS) as threads:
-
-            def arrive(number: int) -> None:
-                loads[number].open(
-                    share, made.tokens, 600, offset=number * share, window=CONCURRENT_LOGINS, calm=1
-                )
-
-            began, cpu = time.monotonic(), server.cpu_ns()
-            list(threads.map(arrive, range(WORKERS)))
-            took_s = time.monotonic() - began
-            login_ms = (server.cpu_ns() - cpu) / 1e6 / (share * WORKERS)
-            progress(
-                f"  {share * WORKERS} sessions in {took_s:.1f} s, {login_ms:.2f} ms of CPU each"
-            )
-            memory = pss_bytes(server.pid)
-            progress(f"  memory {memory / 1e6:.0f} MB, without sessions {idle / 1e6:.0f} MB")
-            times = [_measure_broadcast(loads, made, share) for _ in range(3)]
-    return took_s, login_ms, memory / 1e6, harness.median(times)
-
-
-def _measure_broadcast(loads: list[LoadGenerator], made: seed.SeededGuild, share: int) -> float:
-    """Send one message, and return the seconds until everyone has it."""
-    server = loads[0].server
-    chat = http.client.HTTPConnection(server.host, server.port)
-    headers = {"Authorization": made.owner_token, "Content-Type": "application/json"}
-    path = f"{seed.API}/channels/{made.channels[0]}/messages"
-    with ThreadPoolExecutor(len(loads)) as threads:
-        heard = [threads.submit(load.ask, "hear", count=share) for load in loads]
-        time.sleep(0.2)  # Every load generator listens.
-        began = time.monotonic_ns()
-        chat.request("POST", path, json.dumps({"content": "~0000000000~ to all"}), headers)
-        response = chat.getresponse()
-        response.read()
-        if response.status != 200:
-            raise BenchmarkError(f"message refused with {response.status}")
-        return (max(event.result()["at"] for event in heard) - began) / 1e9
+if __name__ == "__main__":
+    measure(int(sys.argv[1]), 20)

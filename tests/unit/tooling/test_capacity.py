@@ -1,11 +1,14 @@
 """The manual's ten-million example follows from the recorded costs."""
 
+import re
+
 import pytest
 
 from perf.support import capacity, report
 from perf.support.metrics import METRICS
 
 COSTS = {
+    "evening.causes": "post 6, background 9, reload 3, read marks 2, resume 1",
     "scaleout.crowd": "6 / 12 / 1 / 2 / 3",
     "scaleout.crowd.memory": "10 / 100",
     "scaleout.fanout.cost": "0 / 0 / 0",
@@ -16,7 +19,8 @@ COSTS = {
 
 def results(**changed):
     costs = dict.fromkeys(capacity.INPUTS, "0 (0 to 1); note") | COSTS | changed
-    return {k: {"result": v, "detail": {"valkey_us": [0, 0, 0]}} for k, v in costs.items()}
+    detail = {"valkey_us": [0, 0, 0], "idle": [0, 3]}
+    return {k: {"result": v, "detail": detail} for k, v in costs.items()}
 
 
 def test_the_scarcer_of_cores_and_memory_sets_the_number_of_servers():
@@ -26,11 +30,25 @@ def test_the_scarcer_of_cores_and_memory_sets_the_number_of_servers():
     assert capacity.Estimate(results(**{"scaleout.crowd.memory": "0 / 0"})).servers == 25
 
 
+def test_reconnects_heartbeats_and_memory_remain_if_nobody_chats():
+    silent = capacity.Estimate(results(), activity=0)
+    assert silent.leader_cores == pytest.approx(60 / 3)
+    assert sum(silent.worker_cores().values()) == pytest.approx(30 + 90 / 3)
+    assert (silent.marks_per_s, silent.servers) == (0, 58)
+
+
+def test_a_failed_servers_people_return_on_the_spare_cores_of_the_others():
+    estimate = capacity.Estimate(results(**{"scaleout.login": "2.9", "outage.kill": "4"}))
+    assert estimate.return_cpu_s == pytest.approx(500)
+    assert estimate.visible_return_s == pytest.approx(4 + 500 / (57 * 12 - 180))
+    assert estimate.hidden_return_s == pytest.approx(estimate.visible_return_s + 2.5 * 15)
+
+
 def test_every_input_is_a_figure_that_changes_the_page():
     marker = "<!-- figure capacity --><!-- /figure -->"
     for key in capacity.INPUTS:
         assert key in METRICS
-        higher = results(**{key: " / ".join("500" for _ in COSTS.get(key, "").split("/"))})
+        higher = results(**{key: re.sub(r"\d+", "500", COSTS.get(key, "0"))})
         assert report.fill_figures(marker, higher) != report.fill_figures(marker, results()), key
         del higher[key]
         assert f"aren't measured: {key}." in capacity.render(higher)
