@@ -25,7 +25,7 @@ OUTAGES = [None, "resume", None, "identify", None]
 
 SEEMS_LARGE = """{
   const parse = JSON.parse;
-  const grow = (_, v) => v?.member_count && v.roles ? { ...v, member_count: 999 } : v;
+  const grow = (_, v) => v?.member_count && v.voice_states ? { ...v, member_count: 999 } : v;
   JSON.parse = (text, reviver = grow) => parse(text, reviver);
 }"""
 """Makes the page set a focus. A guild that is really large also withholds nicknames and roles."""
