@@ -171,7 +171,7 @@ class ReplayHub(Hub):
         if snapshot.guild is None or session.cohort(aggregate.id) is not None:
             return
         if snapshot.can_access(session.user_id):
-            self._join_guild(session, aggregate)
+            self.join_guild(session, aggregate)
             if is_new and session.intents & ready.GUILDS:
                 session.push(ready.build_guild_create(session, aggregate, joined=True).payload)
         elif not is_new:
