@@ -145,6 +145,12 @@ async def wait_for(condition: Callable[[], object], what: str) -> None:
         await asyncio.sleep(0.02)
 
 
+async def _run_in_turn(*loads: Callable[[], Awaitable[object]]) -> None:
+    for load in loads:
+        with suppress(UnavailableError):
+            await load()
+
+
 class Page:
     """One person's open page. Any failure ends the task group."""
 
@@ -405,7 +411,7 @@ class Page:
 
         async def run() -> None:
             async with self.recorder.turns[self.is_watching]:
-                await asyncio.gather(*(load() for load in loads))
+                await asyncio.gather(*map(_run_in_turn, loads))
                 self.trim_connections(int(self.is_watching))
             self.recorder.running_loads -= 1
 
@@ -418,12 +424,14 @@ class Page:
         self._timers.set(start, delay_s)
 
     async def _get(self, path: str) -> bytes:
+        """After an outage, the client repeats only one kind of load. A first load must succeed."""
+        if self._gateway.lost_at and not path.endswith("/scheduled-messages"):
+            return await self.request("GET", path)
         return await self._persist(LOAD_RETRY_S, "GET", path)
 
     async def _get_in_turn(self, paths: list[str]) -> None:
         """Send requests that nobody waits for, one at a time so that they share a connection."""
-        for path in paths:
-            await self._get(path)
+        await _run_in_turn(*(partial(self._get, path) for path in paths))
 
     async def _catch_up(self, is_new_session: bool) -> None:
         if self.recorder.client_etag:  # `load_idle` has skipped the request that brings it.
