@@ -40,6 +40,9 @@ MIN_WINDOW, MAX_WINDOW = 4, 500
 PROMPT_RESUME_S, RESUME_POLL_S = 5.0, 0.1
 """A session that is fetched within this time widens the window, and any other narrows it."""
 
+STALL_TIMEOUT_S = 60.0
+"""If no session is fetched for this long, the rest are handed over."""
+
 
 class TransferBarrier(Struct, array_like=True):
     """The point in the commit stream at which sessions move to the worker `to`."""
@@ -162,16 +165,15 @@ class SessionTransfers(SessionMover):
         gateway, now = self._gateway, self._runtime.clock.now
         remaining = [*gateway.by_session] if len(gateway.by_session) > BATCH_SIZE else []
         deadlines: dict[str, float] = {}
-        window, moved_at = MIN_WINDOW, now()
-        while (remaining or deadlines) and now() < moved_at + HANDOVER_TIMEOUT_S:
+        window, self._released_at = MIN_WINDOW, now()
+        while (remaining or deadlines) and now() < self._released_at + STALL_TIMEOUT_S:
             while remaining and len(deadlines) < window:
                 if connection := gateway.by_session.get(session_id := remaining.pop()):
                     connection.request_reconnect()
                     deadlines[session_id] = now() + PROMPT_RESUME_S
             await asyncio.sleep(RESUME_POLL_S)
             waiting = {i: at for i, at in deadlines.items() if i in gateway.sessions}
-            if moved := len(deadlines) - len(waiting):
-                moved_at = now()
+            moved = len(deadlines) - len(waiting)
             deadlines = {i: at for i, at in waiting.items() if at > now()}
             late = len(waiting) - len(deadlines)
             window = min(max(window + moved - 2 * late, MIN_WINDOW), MAX_WINDOW)

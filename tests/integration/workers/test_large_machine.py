@@ -18,7 +18,7 @@ from tests.support.integration.followers import (
     in_process_machine,
     next_event,
 )
-from tests.support.integration.gateway import ANN, BOB, GUILD_ID, GatewayEnv
+from tests.support.integration.gateway import ANN, BOB, GUILD_ID, GatewayEnv, MemoryClient
 
 
 @pytest.fixture
@@ -126,6 +126,27 @@ async def test_clients_that_do_not_return_hold_up_no_worker(
         await old.connect(user_id)
     moving = asyncio.create_task(old.line.transfers.let_clients_move())
     await wait_until(lambda: old.gateway.hub.detached)
-    group.gateway_env.clock.seconds += session_transfer.HANDOVER_TIMEOUT_S
+    group.gateway_env.clock.seconds += session_transfer.STALL_TIMEOUT_S
     await moving
     assert (len(old.gateway.sessions), len(old.gateway.by_session)) == (2, 1)
+
+
+async def test_a_late_resume_counts_as_progress(
+    group: InProcessMachine, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(session_transfer, "BATCH_SIZE", 1)
+    monkeypatch.setattr(session_transfer, "MIN_WINDOW", 1)
+    old, new = await group.follower(1), await group.follower(2)
+    for user_id in ANN, BOB:
+        await old.connect(user_id)
+    MemoryClient(old.gateway).say((2, {"token": f"token{ANN}", "properties": {}}))
+    await wait_until(lambda: len(old.gateway.by_session) == 3)
+    moving = asyncio.create_task(old.line.transfers.let_clients_move())
+    await wait_until(lambda: old.gateway.hub.detached)
+    (late,) = old.gateway.hub.detached
+    group.gateway_env.clock.seconds += session_transfer.STALL_TIMEOUT_S - 1
+    await wait_until(lambda: len(old.gateway.by_session) == 1)
+    await new.line.transfers.fetch(late.id, late.token)
+    group.gateway_env.clock.seconds += session_transfer.STALL_TIMEOUT_S - 1
+    await wait_until(lambda: not old.gateway.by_session)
+    moving.cancel()
