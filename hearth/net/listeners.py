@@ -26,14 +26,17 @@ BACKLOG = 65_535
 """Holds everybody who reconnects during a restart. Linux lowers it to `net.core.somaxconn`."""
 
 INHERITED = "inherited"
-_ACCEPTS_PER_STEP = 64
-"""Limits accepts per event loop iteration, so that open connections are not starved."""
+_ACCEPTS_PER_STEP = 32
+"""Limits handshakes per event loop iteration, so that open connections are not starved."""
 
 _MAX_HELLO_BYTES = 5 + (1 << 14)
 """Maximum size of the first record of a TLS handshake."""
 
 _HELLO_POLL_INTERVAL_S = 0.05
 """Polling interval while waiting for the rest of that record."""
+
+_STALLED_HANDSHAKE_S = 3.0
+"""A stop doesn't wait for an older handshake, such as a port scanner's."""
 
 _RESOURCE_ERRNOS = (errno.EMFILE, errno.ENFILE, errno.ENOBUFS, errno.ENOMEM)
 
@@ -232,7 +235,8 @@ class Listener:
         self._url = socket_url(sock, tls=tls is not None)
         self._server: asyncio.Server | None = None
         self._loop = asyncio.get_running_loop()
-        self._handshakes: set[asyncio.Task[object]] = set()
+        self._handshakes: dict[asyncio.Task[object], float] = {}
+        """The unfinished TLS handshakes, and when each began."""
         self._by_address: dict[str, int] = {}
         """Number of unfinished TLS handshakes, by `rate_limit_key`."""
         self._retry_timer: asyncio.TimerHandle | None = None
@@ -283,8 +287,9 @@ class Listener:
 
     async def finish_handshakes(self, seconds: float) -> None:
         """Wait for unfinished handshakes, then cancel the rest."""
-        if self._handshakes:
-            await asyncio.wait(self._handshakes, timeout=seconds)
+        since = self._loop.time() - _STALLED_HANDSHAKE_S
+        if recent := [task for task, began_at in self._handshakes.items() if began_at > since]:
+            await asyncio.wait(recent, timeout=seconds)
         for task in self._handshakes:
             task.cancel()
 
@@ -311,8 +316,8 @@ class Listener:
             sock.setblocking(False)
             self._by_address[key] = waiting + 1
             task = self._loop.create_task(self._handshake(sock, key))
-            self._handshakes.add(task)
-            task.add_done_callback(self._handshakes.discard)
+            self._handshakes[task] = self._loop.time()
+            task.add_done_callback(self._handshakes.pop)
 
     def _resume_accepting(self) -> None:
         self._retry_timer = None

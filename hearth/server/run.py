@@ -185,7 +185,9 @@ class _Server:
         """Stop accepting work, finish what is in flight, and save the gateway sessions."""
         with optional_step("drain"):
             await self._drain_requests()
-        services = self._admin_server, self._voice, self._gateway
+        # A restart has sent its close frames, and doesn't wait for the replies.
+        gateway = None if kept_sockets.is_keeping() and self._gateway.closing else self._gateway
+        services = self._admin_server, self._voice, gateway
         await run_optional(*(service.close for service in services if service is not None))
         await self._services.stop_maintenance()
         is_complete = await self._services.stop_writing()

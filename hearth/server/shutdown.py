@@ -4,6 +4,7 @@ import asyncio
 import signal
 from collections.abc import Sequence
 
+from hearth.net.gateway.connection import Gateway
 from hearth.net.listeners import Listener
 from hearth.net.rest.app import HttpApp
 from hearth.net.rest.http_server import HttpServer
@@ -34,6 +35,9 @@ FIRST_REQUEST_TIMEOUT_S = 0.5
 
 QUICK_REQUEST_S = 0.5
 """A restart goes on serving until no request takes longer than this."""
+
+DISMISSALS_PER_STEP = 64
+"""Pages that a restart disconnects in one event loop iteration."""
 
 
 class StopSignal(asyncio.Event):
@@ -111,13 +115,16 @@ async def drain_requests(
     """
     rest.draining = True
     rest.gateway.flush_presences()
-    if kept_sockets.is_keeping():
+    if is_restart := kept_sockets.is_keeping():
         await _outlast_slow_requests(http, stop)
+        await _dismiss_pages(rest.gateway)
     elif not stop.is_replaced:
         # Nobody else accepts connections on these sockets, so they stay open for now.
         await http.drain(IDLE_TIMEOUT_S, WORKER_DRAIN_TIMEOUT_S, stop.server_stopping)
     for listener in listeners:
         listener.close()
+    if is_restart:
+        rest.gateway.request_reconnect()
     await _wait_for_first_requests(http, listeners)
     if stop.is_replaced:
         await http.drain(IDLE_TIMEOUT_S, WORKER_DRAIN_TIMEOUT_S, stop.server_stopping)
@@ -140,6 +147,26 @@ async def _outlast_slow_requests(http: HttpServer, stop: StopSignal) -> None:
             return
 
 
+async def _dismiss_pages(gateway: Gateway) -> None:
+    """Disconnect the pages that wait before they reconnect, while requests are still served.
+
+    Hidden pages wait longest, and so go first. Bots and callers would be back at once.
+    """
+    gateway.closing = True
+    hub, spread_ms = gateway.hub, gateway.spread_ms()
+    callers = set(hub.voice.session_ids())
+    pages = [
+        connection
+        for session_id, connection in gateway.by_session.items()
+        if connection.wants_spread and session_id not in callers
+    ]
+    pages.sort(key=lambda page: page.session not in hub.focus.hidden)
+    for count, page in enumerate(pages, 1):
+        page.request_reconnect(spread_ms)
+        if count % DISMISSALS_PER_STEP == 0:
+            await asyncio.sleep(0)
+
+
 async def _wait_for_first_requests(http: HttpServer, listeners: Sequence[Listener]) -> None:
     """Let new connections send their request.
 
@@ -149,8 +176,8 @@ async def _wait_for_first_requests(http: HttpServer, listeners: Sequence[Listene
         await listener.finish_handshakes(FIRST_REQUEST_TIMEOUT_S)
     # The last connection and its request each take one more loop iteration to show up.
     quiet_polls = 0
-    for _ in range(int(FIRST_REQUEST_TIMEOUT_S / 0.02)):
-        await asyncio.sleep(0.02)
+    for _ in range(int(FIRST_REQUEST_TIMEOUT_S / 0.005)):
+        await asyncio.sleep(0.005)
         quiet_polls = 0 if http.has_new_connections else quiet_polls + 1
         if quiet_polls == 2:
             break

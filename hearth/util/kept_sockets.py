@@ -20,7 +20,7 @@ _ENV = "_HEARTH_SOCKETS"
 
 
 class Endpoint(NamedTuple):
-    """What a socket was bound for. Port 0 stays 0, and a Unix socket's `host` is its path."""
+    """The requested address. Port 0 stays 0, and a Unix socket's `host` is its path."""
 
     kind: int
     host: str

@@ -142,6 +142,7 @@ from hearth.store.transfer.state import TransferPlan
 from hearth.store.upgrades.cluster import SnapshotHolder
 from hearth.store.upgrades.executable import PreviousVersion
 from hearth.store.upgrades.rollback import RollbackPlan
+from hearth.util.kept_sockets import Endpoint
 from hearth.util.network_status import NetworkStatus
 
 FORMATS: dict[str, object] = {
@@ -305,6 +306,7 @@ FORMATS: dict[str, object] = {
     "stored_shared_preferences": _ClientSettings,
     "network_status": NetworkStatus,
     "supervisor_state": SupervisorHandover,
+    "kept_socket": Endpoint,
     "ticket_gif_proxy": ProxyTarget,
     "ticket_sso_identity": SsoSignupTicket,
     "ticket_sso_state": SsoFlowTicket,

@@ -1,7 +1,8 @@
 """The HTTP server: protocol detection, per-IP connection limits and slow client timeouts.
 
 Like net/gateway/websocket/handshake.py, it uses aiohttp internals: `transport`, `_current_request`,
-`_request_count`, `_paused`, `_messages`, `_waiter` and `_next_keepalive_close_time`.
+`_request_count`, `_request_in_progress`, `_paused`, `_messages`, `_waiter` and
+`_next_keepalive_close_time`.
 tests/integration/rest/test_slow_clients.py and tests/sfu/test_tcp.py check that they still work.
 """
 
@@ -21,7 +22,7 @@ from hearth.util.shared_counters import SharedCounter
 
 logger = logging.getLogger(__name__)
 
-DRAIN_POLL_INTERVAL_S = 0.05
+DRAIN_POLL_INTERVAL_S = 0.02
 """Polling interval for idle connections during shutdown."""
 
 KEEPALIVE_TIMEOUT_S = 150.0
@@ -129,7 +130,7 @@ class HttpServer(web.Server):
     @property
     def has_new_connections(self) -> bool:
         """Whether a connection has sent no request so far."""
-        return bool(self.new_connections) or any(
+        return any(not connection.is_finished for connection in self.new_connections) or any(
             not handler._request_count  # pyright: ignore[reportPrivateUsage]
             for handler in self._connections
         )
@@ -144,7 +145,7 @@ class HttpServer(web.Server):
     async def drain(
         self, idle_s: float, timeout_s: float, interrupt: asyncio.Event | None = None
     ) -> None:
-        """Wait for the existing connections to close, or until `interrupt` is set.
+        """Wait for the existing connections to finish, or until `interrupt` is set.
 
         Responses must carry "Connection: close". Connections idle for `idle_s` are closed here.
         """
@@ -152,7 +153,9 @@ class HttpServer(web.Server):
         started_at = now()
         while now() < started_at + timeout_s and (interrupt is None or not interrupt.is_set()):
             remaining = [
-                connection for connection in self.clients() if connection.accepted_at <= started_at
+                connection
+                for connection in self.clients()
+                if connection.accepted_at <= started_at and not connection.is_finished
             ]
             if not remaining:
                 break
@@ -232,6 +235,11 @@ class _ProtocolSniffer(asyncio.Protocol):
             self._key = None
             del self._server.new_connections[self]
 
+    @property
+    def is_finished(self) -> bool:
+        """Whether the connection only waits for its client to close as well."""
+        return _is_finished(self._transport)
+
     def close_if_idle(self, since: float) -> None:
         """Close the connection if it has been idle since `since` and has no unread data."""
         transport = self._transport
@@ -251,6 +259,11 @@ def _peer_address(transport: asyncio.BaseTransport) -> str:
     """Return the peer's IP address, or "" for a Unix socket."""
     peer: Any = transport.get_extra_info("peername")
     return normalize_ip(peer[0]) if isinstance(peer, tuple) and peer else ""  # pyright: ignore[reportUnknownArgumentType]
+
+
+def _is_finished(transport: asyncio.Transport | None) -> bool:
+    """Return whether a transport has sent all it will. TLS stays open for a client that is gone."""
+    return transport is None or (transport.is_closing() and not transport.get_write_buffer_size())
 
 
 def _is_readable(transport: asyncio.BaseTransport) -> bool:
@@ -279,6 +292,7 @@ class _AiohttpConnection(RequestHandler):
         "_received_at",
         "_request_seen_at",
         "_stalled_at",
+        "_stream",
         "_unsent_bytes",
         "accepted_at",
         "key",
@@ -295,6 +309,17 @@ class _AiohttpConnection(RequestHandler):
         self._request_seen_at = 0.0
         self._unsent_bytes = 0
         self._stalled_at = 0.0
+        self._stream: asyncio.Transport | None = None
+        """The transport, which aiohttp forgets before it has closed."""
+
+    def connection_made(self, transport: asyncio.BaseTransport) -> None:
+        super().connection_made(transport)
+        self._stream = self.transport
+
+    @property
+    def is_finished(self) -> bool:
+        """Whether the connection only waits for its client to close as well."""
+        return _is_finished(self._stream) and not self._request_in_progress
 
     def data_received(self, data: bytes) -> None:
         self._received_at = self._loop.time()
@@ -315,7 +340,7 @@ class _AiohttpConnection(RequestHandler):
         if self._current_request is not None and self._current_request.content.is_eof():
             self._current_request = None  # aiohttp would discard the body, although it's complete.
         super().connection_lost(exc)
-        self._last_request = None
+        self._last_request = self._stream = None
 
     def abort(self) -> None:
         transport = self.transport

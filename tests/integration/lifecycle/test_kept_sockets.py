@@ -17,9 +17,14 @@ from hearth.net.rest.trust_page import CA_FILE
 from hearth.sfu.transport.udp import bind_udp
 from hearth.util import kept_sockets
 from tests.support.connection_probe import ConnectionProbe, ask
-from tests.support.harness import Server, reserve_port, wait_until
+from tests.support.harness import Gateway, Server, reserve_port, wait_until
 
 HOST, OK = "127.0.0.1", b"HTTP/1.1 200 OK"
+
+NO_TIMEOUTS = """
+import hearth.net.tls.transport as transport, hearth.server.shutdown as shutdown
+transport.CLOSE_TIMEOUT_S = shutdown.DRAIN_TIMEOUT_S = 600
+"""
 
 
 class Restartable(Server):
@@ -74,6 +79,7 @@ async def test_two_restarts_refuse_no_connection_on_any_listener(server: Restart
     path, plain = server.data.with_name("hearth.sock"), reserve_port()
     more = f'[tls]\nnames = ["{HOST}"]\nredirect = ["{HOST}:{plain}"]\n[voice]\nprocesses = 1'
     server.configure(f"{HOST}:0", f"unix:{path}", more=more)
+    server.install(NO_TIMEOUTS)
     trust = ssl.create_default_context(cafile=server.start().data / CA_FILE)
     headers = {"Authorization": server.create_user("ann").token}
 
@@ -88,6 +94,10 @@ async def test_two_restarts_refuse_no_connection_on_any_listener(server: Restart
     with ExitStack() as stack:
         addresses = ((HOST, server.port), trust), (str(path), None), ((HOST, plain), None)
         probes = [stack.enter_context(ConnectionProbe(*address)) for address in addresses]
+        # This client never answers the end of its connection, like a phone that has left.
+        gone = socket.create_connection((HOST, server.port))
+        gone = stack.enter_context(trust.wrap_socket(gone, server_hostname=HOST))
+        gone.sendall(b"GET /healthz HTTP/1.1\r\nHost: here\r\n\r\n")
         for _ in range(2):
             await server.restart()
     assert [probe.faults for probe in probes] == [[], [], []]
@@ -146,6 +156,24 @@ async def test_a_failed_start_frees_the_addresses(server: Restartable) -> None:
     assert server.process.wait(30) == 3
     assert not path.exists()
     socket.create_server((HOST, server.port)).close()
+
+
+async def test_a_page_resumes_without_a_gap(server: Restartable) -> None:
+    server.configure(f"{HOST}:{reserve_port()}")
+    ann = server.start().create_user("ann")
+    _, channel = server.guild("House", "ann")
+    old = await Gateway.open(server, "?v=10&encoding=json&spread=1")
+    await old.send(2, {"token": ann.token, "properties": {}})
+    session_id = (await old.event("READY"))["session_id"]
+    restarting = asyncio.create_task(server.restart())
+    assert "spread_ms" in (await old.other(7))["d"]
+    assert (await ann.post(f"/channels/{channel}/messages", {"content": "between"})).status == 200
+    await restarting
+    new = await Gateway.open(server)
+    await new.send(6, {"token": ann.token, "session_id": session_id, "seq": old.seq})
+    assert (await new.event("MESSAGE_CREATE"))["content"] == "between"
+    for each in (old, new, ann):
+        await each.close()
 
 
 async def test_a_slow_request_ends_while_others_are_still_served(server: Restartable) -> None:
