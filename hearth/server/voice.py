@@ -9,6 +9,7 @@ from functools import partial
 from importlib import import_module
 
 from hearth.config import Config
+from hearth.core.voice.models import VoiceState
 from hearth.core.voice.placement import TICK_INTERVAL_S
 from hearth.core.voice.ports import MediaBackend, MediaListener, MediaSettings
 from hearth.net.gateway.connection import Gateway
@@ -33,6 +34,9 @@ logger = logging.getLogger(__name__)
 
 SocketAddress = tuple[str, int]
 """A host and a port."""
+
+WAITING_REQUESTS_S = 0.1
+"""Time for the requests that have waited for a restart, before WebRTC's libraries load."""
 
 
 def start_voice(
@@ -66,7 +70,25 @@ def start_voice(
     runtime.voice.health = voice.health
     runtime.tasks.start(run_periodically(1.0, voice.sweep), name="voice")
     register_voice_metrics(metrics, voice)
+    if any(not runtime.user(state.user_id).bot for state in _restored_states(runtime)):
+        runtime.tasks.start(_prepare_for_browsers(config, voice), name="voice")
     return voice
+
+
+def _restored_states(runtime: Runtime) -> list[VoiceState]:
+    """Return the voice states of those who were in a call before this process started."""
+    snapshots = (aggregate.snapshot for aggregate in runtime.aggregates.values())
+    return [state for snapshot in snapshots if snapshot for state in snapshot.voice_states.values()]
+
+
+async def _prepare_for_browsers(config: Config, voice: VoiceGateway) -> None:
+    """Start the media server while the callers are still reconnecting."""
+    if not config.voice.processes:
+        await asyncio.sleep(WAITING_REQUESTS_S)
+        # A thread would compete for the GIL with everybody's return, and take many times as long.
+        import_module("hearth.sfu.transport.webrtc")
+    with suppress(OSError):  # The first caller tries again, and that reports it.
+        await voice.probe_routes()
 
 
 def start_voice_placement(config: Config, runtime: Runtime, name: str) -> None:
@@ -118,9 +140,8 @@ def create_voice_gateway(
             logger.warning("UDP port unavailable port=%d reason=%s", port, error)
             return bind_udp(address[0], 0)
 
-    snapshots = (aggregate.snapshot for aggregate in gateway.runtime.aggregates.values())
     was_bound = any(endpoint.kind == socket.SOCK_DGRAM for endpoint in kept_sockets.unclaimed())
-    if not node and (was_bound or any(each and each.voice_states for each in snapshots)):
+    if not node and (was_bound or _restored_states(gateway.runtime)):
         # Bots keep playing through a restart. If their last packet hits a closed port, the ICMP
         # error fails their next send, which is IP discovery, and discord.py never recovers.
         with suppress(OSError, OverflowError):  # `open_media` tries again, and reports it.

@@ -1,5 +1,7 @@
 """Calls without a reachable media port, which fall back to a WebSocket."""
 
+import signal
+
 from playwright.async_api import Browser, expect
 
 from tests.support.e2e.calls import (
@@ -14,7 +16,7 @@ from tests.support.e2e.calls import (
     hears_level,
     shared_code,
 )
-from tests.support.harness import Server
+from tests.support.harness import Server, wait_until
 
 SWALLOW_MEDIA = """sockets.forEach((socket) => {
   const send = socket.send.bind(socket);
@@ -58,6 +60,41 @@ HOLD_PROBES = """() => {
   };
 }"""
 """Delays the first probe until `unblock()`, so that the test needn't wait out a backoff."""
+
+RECORD_PROTOCOLS = """() => {
+  const { send } = WebSocket.prototype;
+  window.protocols = [];
+  WebSocket.prototype.send = function (data) {
+    const protocol = typeof data === 'string' && JSON.parse(data).d?.protocol;
+    if (protocol) protocols.push(protocol);
+    send.call(this, data);
+  };
+}"""
+"""Records the transports that the page asks for from now on."""
+
+
+async def test_an_encrypted_call_outlasts_a_restart_on_both_transports(
+    server: Server, browser: Browser
+) -> None:
+    ann = await Speaker.come(browser, server, "ann", 440, NO_MEDIA_PORT)
+    bob = await Speaker.come(browser, server, "bob", 880)
+    for speaker in (ann, bob):
+        await speaker.join("General")
+    await ann.hears(880)
+    await bob.hears(440)
+    code = await shared_code(ann, bob)
+    for speaker in (ann, bob):
+        await speaker.page.evaluate(RECORD_PROTOCOLS)
+    assert server.process is not None
+    server.process.send_signal(signal.SIGUSR2)
+    await wait_until(lambda: server.log.read_text().count("ready listeners=") == 2)
+    for speaker, protocol, tone in ((ann, "websocket", 880), (bob, "webrtc", 440)):
+        await speaker.until("protocols.length")
+        await speaker.is_in()
+        await speaker.hears(tone)
+        assert await speaker.page.evaluate("protocols[0]") == protocol
+    assert await shared_code(ann, bob) != code
+    assert ann.faults == bob.faults == []
 
 
 async def test_a_call_falls_back_to_a_websocket_and_returns_to_webrtc(

@@ -11,7 +11,7 @@ import type { Treatment } from "./devices.ts";
 import { marksOf } from "./direct.ts";
 import { DIRECT, Hearing } from "./hearing.ts";
 import { NO_ANSWER, NO_ROUTE } from "./failures.ts";
-import { Fallback } from "./fallback.ts";
+import { Fallback, type FallbackReason } from "./fallback.ts";
 import { supportsFallback } from "./features.ts";
 import { ENCRYPTION_REQUIRED, type Failure, type Identity, Machine, type Output, type Payload, type Stream } from "./machine.ts";
 import { Pairing } from "./pairing.ts";
@@ -100,6 +100,9 @@ const PRELOAD_MS = 300;
 /** A negotiation that fails again within this time would fail on every new connection. */
 const MIN_REBUILD_INTERVAL_MS = 30_000;
 let rebuiltAt = -Infinity;
+/** A call that the server has interrupted returns on the WebSocket if it was there this recently. Waiting for WebRTC again would add silence. */
+const KEEP_FALLBACK_MS = 30_000;
+let lastFallback: { reason: FallbackReason; at: number } | null = null;
 
 const loadSocketTransport = () => import("./websocket/transport.ts");
 
@@ -304,6 +307,23 @@ export class Talk {
   /** Try the microphone again, for example after it was allowed. */
   retryMicrophone(): void {
     this.speaking.retry();
+  }
+
+  private async chooseTransport(): Promise<void> {
+    const last = lastFallback;
+    lastFallback = null;
+    if (last && performance.now() - last.at < KEEP_FALLBACK_MS) {
+      this.fallback.reason = last.reason;
+      if (await this.useWebSocket()) return;
+    }
+    this.useWebRtc();
+  }
+
+  /** End because the server has dropped this connection. */
+  private dropped(): void {
+    this.spare?.check("room gone", this.roundTripMs ?? 0);
+    if (this.socket) lastFallback = { reason: this.fallback.reason, at: performance.now() };
+    this.end();
   }
 
   private useWebRtc(): void {
@@ -575,7 +595,7 @@ export class Talk {
         this.iceServers = output.ready.ice_servers ?? [];
         if (!this.iceServers.length) this.fallback.setRoundTrip(this.machine.handshakeMs);
         this.counting = setInterval(() => void this.count(), COUNT_MS);
-        return this.useWebRtc();
+        return void this.chooseTransport();
       case "selected":
         if (!this.socket) return;
         this.retiredPeer?.close();
@@ -612,12 +632,10 @@ export class Talk {
         this.pairing.left(output.userId);
         return this.listener.left(output.userId);
       case "renew":
-        this.spare?.check("room gone", this.roundTripMs ?? 0);
-        this.end();
+        this.dropped();
         return this.listener.renew();
       case "dismissed":
-        this.spare?.check("room gone", this.roundTripMs ?? 0);
-        this.end();
+        this.dropped();
         return this.listener.dismissed();
       case "failed":
         this.end();
