@@ -120,6 +120,9 @@ METRICS = {
     "room30.janus": MetricLabel(VOICE, "30 users talking", "CPU per packet / Janus", "×"),
     "room30.us": MetricLabel(VOICE, "30 users talking", "CPU per packet", "µs"),
     "viewers50.janus": MetricLabel(VOICE, "one video to 50 viewers", "CPU per packet / Janus", "×"),
+    "restart.browser": MetricLabel(
+        VOICE, "clean restart, 10,000 online: WebRTC / WebSocket", "silence in Chromium", "s"
+    ),
     "tunnel.join": MetricLabel(VOICE, _TUNNEL.format("first join"), "click to first sound", "s"),
     "tunnel.delay": MetricLabel(
         VOICE, _TUNNEL.format("40 ms round trip"), "mouth-to-ear delay", "ms"

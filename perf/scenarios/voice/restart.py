@@ -1,0 +1,146 @@
+"""Measures the silence that a clean restart leaves in a call between two Chromium pages.
+
+For another crowd, run `python -m perf.scenarios.voice.restart ONLINE`. 0 leaves it out.
+"""
+
+import asyncio
+import os
+import signal
+import ssl
+import sys
+import tempfile
+import time
+from collections.abc import Sequence
+from contextlib import AsyncExitStack
+from pathlib import Path
+
+from playwright.async_api import Browser, async_playwright
+
+from perf.support.evening import dataset, deployment
+from perf.support.evening.crowd import assemble
+from perf.support.evening.page import Page, wait_for
+from perf.support.harness import BUILD, BenchmarkError, progress
+from perf.support.registry import Result, Scale, scenario
+from tests.support.e2e.browser import CHROMIUM, CHROMIUM_ARGS
+from tests.support.e2e.calls import NO_MEDIA_PORT, Speaker, shared_code
+from tests.support.harness import Server
+
+GOAL_S = 3
+SETTLE_S = 4
+CONCURRENT_PAGES = 64
+
+TRANSPORTS = {"WebRTC": "allowFallback", "WebSocket": NO_MEDIA_PORT}
+"""The script that prepares a page for each transport."""
+
+LISTEN_JS = """() => {
+  const context = new AudioContext();
+  const analysers = new Map();
+  const samples = new Float32Array(512);
+  const isAudible = ({ srcObject, muted, volume }) => {
+    if (!srcObject || muted || !volume) return false;
+    if (!analysers.has(srcObject)) {
+      const source = context.createMediaStreamSource(srcObject);
+      analysers.set(srcObject, source.connect(new AnalyserNode(context, { fftSize: 512 })));
+    }
+    analysers.get(srcObject).getFloatTimeDomainData(samples);
+    return Math.max(...samples) > 0.05;
+  };
+  let heardAt = Date.now();
+  window.silences = [];
+  setInterval(() => {
+    if (!players.some(isAudible)) return;
+    if (Date.now() - heardAt > 200) silences.push([heardAt / 1000, Date.now() / 1000]);
+    heardAt = Date.now();
+  }, 20);
+}"""
+"""Records the start and end of each silence at the page's players, as Unix times."""
+
+USES_WEBRTC_JS = "connections.some((peer) => peer.connectionState === 'connected')"
+
+
+async def _measure_call(
+    browser: Browser, server: Server, transport: str, crowd: Sequence[Page]
+) -> float:
+    """Return the seconds of silence for the listener who has most. The call is encrypted."""
+    script, tones = TRANSPORTS[transport], {"ann": 440, "bob": 880}
+    speakers = [
+        await Speaker.come(browser, server, name, hertz, script, ignore_https_errors=True)
+        for name, hertz in tones.items()
+    ]
+
+    async def hear_each_other() -> None:
+        for speaker, hertz in zip(speakers, reversed(tones.values()), strict=True):
+            await speaker.hears(hertz)
+            if await speaker.page.evaluate(USES_WEBRTC_JS) != (transport == "WebRTC"):
+                raise BenchmarkError(f"the call doesn't use {transport}: is the CPU busy?")
+        await shared_code(*speakers)
+
+    for speaker in speakers:
+        await speaker.join("General")
+    await hear_each_other()
+    await asyncio.sleep(SETTLE_S)
+    for speaker in speakers:
+        await speaker.page.evaluate(LISTEN_JS)
+    assert server.process is not None
+    starts, signaled_at = server.log.read_text().count("ready listeners="), time.monotonic()
+    os.kill(server.process.pid, signal.SIGUSR2)
+    await wait_for(lambda: server.log.read_text().count("ready listeners=") > starts, "a restart")
+    await wait_for(lambda: all(page.ready_at > signaled_at for page in crowd), "the crowd")
+    await asyncio.sleep(SETTLE_S)
+    await hear_each_other()
+    totals: list[float] = []
+    for speaker in speakers:
+        silences: list[list[float]] = await speaker.page.evaluate("silences")
+        progress(f"  {transport}: silences of {[round(b - a, 2) for a, b in silences]} s")
+        totals.append(sum(end - start for start, end in silences))
+        await speaker.leave()
+        await speaker.page.context.close()
+    return max(totals)
+
+
+async def _join_crowd(
+    stack: AsyncExitStack, population: dataset.Population, port: int, context: ssl.SSLContext
+) -> list[Page]:
+    crowd = await stack.enter_async_context(assemble(population, [port], context))
+    crowd.recorder.expects_outage = True
+    await crowd.open_hidden_pages(CONCURRENT_PAGES)
+    await crowd.open_visible_pages(CONCURRENT_PAGES)
+    return [person.page for person in crowd.people]
+
+
+async def _measure_calls(
+    directory: Path, population: dataset.Population | None
+) -> dict[str, float]:
+    settings, context = deployment.issue_certificate(directory)
+    server = Server(directory / "data")
+    server.env |= settings
+    server.prefix = ("env", "-u", "PYTHONDONTWRITEBYTECODE")
+    async with AsyncExitStack() as stack:
+        stack.callback(server.start().kill)
+        for name in ("ann", "bob"):
+            server.create_user(name)
+        server.join(server.guild("Den", "ann")[0], "bob")
+        crowd = await _join_crowd(stack, population, server.port, context) if population else []
+        playwright = await stack.enter_async_context(async_playwright())
+        launch = playwright.chromium.launch(executable_path=CHROMIUM, args=CHROMIUM_ARGS)
+        browser = await stack.enter_async_context(await launch)
+        return {name: await _measure_call(browser, server, name, crowd) for name in TRANSPORTS}
+
+
+def measure(online: int) -> dict[str, float]:
+    """Return the seconds of silence by transport, while so many other people reconnect."""
+    BUILD.mkdir(exist_ok=True)
+    with tempfile.TemporaryDirectory(dir=BUILD) as folder:
+        population = dataset.copy_cached(Path(folder, "data"), online) if online else None
+        return asyncio.run(_measure_calls(Path(folder), population))
+
+
+@scenario("restart.browser", rounds=1)
+def call_restart(scale: Scale) -> list[Result]:
+    silences = measure(scale.of(10_000, 100))
+    text = " / ".join(f"{seconds:.1f}" for seconds in silences.values())
+    return [Result("restart.browser", text, f"≤ {GOAL_S}", max(silences.values()) <= GOAL_S)]
+
+
+if __name__ == "__main__":
+    progress(f"  {measure(int(sys.argv[1]))}")
