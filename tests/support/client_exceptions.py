@@ -182,3 +182,25 @@ FIELDS_LEFT_OUT = {
     "Mod view shows a member's history.": {"list_guild_audit_log_entries": "target_id"},
 }
 """A field stands for its nested fields too."""
+
+ITEM_REMOVERS = {
+    "parts/bots/commands/CommandLimits.tsx": """
+        set_guild_application_command_permissions:permissions""",
+    "parts/guilds/channels/Overwrites.tsx": "update_channel:permission_overwrites",
+    "parts/guilds/RailMenu.tsx": "update_user_settings:guild_folders",
+    "parts/messages/editor/EditedFiles.tsx": "update_message:attachments",
+    "parts/notifications/Quiet.tsx": "update_notification_preferences:quiet_hours",
+    "parts/threads/forum/ThreadSettings.tsx": "update_channel:available_tags",
+    "views/community/welcome/Greeting.tsx": """
+        update_guild_welcome_screen:welcome_channels put_guild_new_member_welcome:new_member_actions
+        put_guild_new_member_welcome:resource_channels""",
+    "views/community/welcome/Onboarding.tsx": "put_guilds_onboarding:prompts",
+    "views/community/welcome/Rules.tsx": "update_member_verification:form_fields",
+    "views/moderation/AutomodEditor.tsx": "update_auto_moderation_rule:actions",
+}
+"""Lists that an update replaces, by the file whose control removes one of their items."""
+
+ITEMS_KEPT = {
+    "A join request answers every question.": "submit_join_request:form_fields",
+}
+"""Lists from which the client removes nothing, by reason."""

@@ -89,6 +89,13 @@ WRITTEN_NAME = re.compile(r'[{,]\s*(\w+)(?=\s*[:,}])|\.(\w+) =[^=]|"(\w+)"|[?&](
 COMPUTED_BODY = re.compile(r"\.\.\.|\]:|\bbody\b(?!: \{)")
 """A spread, a computed key, or a body that is not an object literal."""
 PAGINATION = {"limit", "before", "after"}
+LEFT_OUT = {
+    f"{name}:{path}"
+    for table in exceptions.FIELDS_LEFT_OUT.values()
+    for operations, paths in table.items()
+    for name in operations.split()
+    for path in paths.split()
+}
 
 
 @pytest.fixture(scope="module")
@@ -283,13 +290,7 @@ def test_the_client_offers_every_field(usage, offered):
         names = PAGINATION.union(*(offered[other] | ineffective_fields(other) for other in related))
         for kind in filter(None, (OPERATIONS[name].body, OPERATIONS[name].query)):
             missing |= {f"{name}:{path}" for path in missing_fields(type_info(kind), names)}
-    listed = {
-        f"{name}:{path}"
-        for table in exceptions.FIELDS_LEFT_OUT.values()
-        for operations, paths in table.items()
-        for name in operations.split()
-        for path in paths.split()
-    }
+    listed = LEFT_OUT
     missing = {
         next((parent for parent in listed if path.startswith(f"{parent}.")), path)
         for path in missing
@@ -299,3 +300,24 @@ def test_the_client_offers_every_field(usage, offered):
         f"{sorted(missing - listed)}; "
         f"remove these exceptions: {sorted(listed - missing)}"
     )
+
+
+def is_object_list(kind):
+    if item := getattr(kind, "item_type", None):
+        return any(hasattr(one, "fields") for one in getattr(item, "types", [item]))
+    wrapped = [getattr(kind, "type", None), *getattr(kind, "types", ())]
+    return any(map(is_object_list, filter(None, wrapped)))
+
+
+def test_the_client_removes_items_from_every_list(offered):
+    """An update removes an item by leaving it out, which no comparison of field names can see."""
+    lists = {
+        f"{name}:{field.encode_name}"
+        for name, names in offered.items()
+        if OPERATIONS[name].method in ("PATCH", "PUT") and OPERATIONS[name].body
+        for field in getattr(type_info(OPERATIONS[name].body), "fields", ())
+        if field.encode_name in names and is_object_list(field.type)
+    }
+    listed = " ".join([*exceptions.ITEM_REMOVERS.values(), *exceptions.ITEMS_KEPT.values()])
+    assert lists - LEFT_OUT == set(listed.split()), "name the control in ITEM_REMOVERS"
+    assert [file for file in exceptions.ITEM_REMOVERS if not (SOURCES / file).exists()] == []
