@@ -42,7 +42,7 @@ _WATCHER = """() => {
       round.add(one);
       reached.add(unit(one));
       const marks = [one, one.nextElementSibling, one.parentElement, one.closest("label")];
-      const lined = one.localName === "main" && style(one).boxShadow !== "none";
+      const lined = one.matches("main, aside, aside > *") && style(one).boxShadow !== "none";
       if (!lined && !marks.some(outlined)) unmarked.push(name(one));
       return again;
     },

@@ -1,12 +1,11 @@
-// Whether the element with the focus was reached by keyboard, by touch or by mouse.
+// Whether the element with the focus was reached by keyboard.
 
-/** The last input of the person: "key", or the type of a pointer. */
-let last = "";
-let by = "";
+let isLastInputKey = false;
+let byKey = false;
 
-addEventListener("keydown", () => void (last = "key"), true);
-addEventListener("pointerdown", (event) => void (last = event.pointerType), true);
-addEventListener("focusin", () => void (by = last), true);
+addEventListener("keydown", () => void (isLastInputKey = true), true);
+addEventListener("pointerdown", () => void (isLastInputKey = false), true);
+addEventListener("focusin", () => void (byKey = isLastInputKey), true);
 
 /**
  * Return whether a key moved the focus to where it is.
@@ -15,10 +14,5 @@ addEventListener("focusin", () => void (by = last), true);
  * element by keyboard.
  */
 export function reachedByKey(): boolean {
-  return by === "key";
-}
-
-/** Return whether a finger moved the focus to where it is. Some devices have a mouse and a touchscreen. */
-export function reachedByTouch(): boolean {
-  return by === "touch";
+  return byKey;
 }

@@ -13,10 +13,9 @@ import { standsOut } from "../../store/notifications/reads.ts";
 import { today } from "../../store/time/clock.ts";
 import { Icon } from "../../ui/Icon.tsx";
 import { moveInside } from "../../ui/inside.ts";
-import { touch } from "../../ui/media.ts";
 import { atPointer, below, Menu, type Spot } from "../../ui/Menu.tsx";
 import { longPress } from "../../ui/press.ts";
-import { reachedByKey, reachedByTouch } from "../../ui/reached.ts";
+import { reachedByKey } from "../../ui/reached.ts";
 import { Used } from "../bots/AnswerHosts.tsx";
 import { openDialog } from "../shell/dialogs.ts";
 import { AuthorFace } from "../users/Face.tsx";
@@ -143,11 +142,11 @@ function Shown(all: { place: Place; id: string; message: Accessor<MessageObject>
       aria-labelledby={`w${id} b${id}`}
       onFocusIn={() => {
         props.onFocus();
-        // The mouse shows the toolbar by itself, and only while it is here.
-        if (reachedByKey() || reachedByTouch() || touch()) reach("focus", setOver);
+        // The mouse shows the toolbar by itself, and only while it is here. A finger has the long press instead.
+        if (reachedByKey()) reach("focus", setOver);
       }}
       onFocusOut={(event) => !article.contains(event.relatedTarget as Node | null) && leave("focus", setOver)}
-      onPointerEnter={() => reach("pointer", setOver)}
+      onPointerEnter={(event) => touched(event) || reach("pointer", setOver)}
       onPointerLeave={() => leave("pointer", setOver)}
       onKeyDown={keys}
       onPointerDown={(event) => {
@@ -188,7 +187,7 @@ function Shown(all: { place: Place; id: string; message: Accessor<MessageObject>
         {silentMark}
       </div>
       <MessageBody id={id} message={message()} channel={props.channel} name={name()} />
-      {(over() || menu()) && editing(message().channel_id) !== id ? (
+      {over() && editing(message().channel_id) !== id ? (
         <MessageTools message={message()} channel={props.channel} onMore={(button) => open(below(button, true))} open={menu() !== null} />
       ) : null}
       {menu() ? (
