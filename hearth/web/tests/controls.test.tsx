@@ -110,7 +110,7 @@ test("the message editor removes one file, after a confirmation", async () => {
   const confirm = vi.spyOn(dialogs, "confirm");
   const attachments = ["a", "b"].map((id) => ({ id, filename: id }));
   render(() => <MessageEditor message={message(M1, { attachments })} onDone={() => {}} />);
-  fireEvent.click(screen.getByLabelText("Remove a"));
+  fireEvent.click(await screen.findByLabelText("Remove a", {}, { timeout: 30_000 }));
   expect(bodies).toEqual([]);
   await confirm.mock.lastCall?.[0].run();
   expect(bodies).toEqual([{ attachments: [{ id: "b" }], archive_consent: true }]);

@@ -160,6 +160,7 @@ async def test_a_member_uses_commands(
         await composer.fill("/nota cone 10")
         await expect(page.get_by_label("text required")).to_have_value("cone 10")
         await page.keyboard.press("Escape")
+        await page.get_by_role("dialog").get_by_role("button", name="Discard").click()
         await expect(composer).to_be_focused()
         await expect(composer).to_have_value("")
 
@@ -167,6 +168,7 @@ async def test_a_member_uses_commands(
         await expect(page.get_by_label("heat required")).to_have_value("900")
         await expect(page.get_by_role("combobox", name="speed")).to_have_value("Slow")
         await press(page, "Escape", "Escape")
+        await page.get_by_role("dialog").get_by_role("button", name="Discard").click()
 
         await composer.fill("/purge all:yes")
         await page.keyboard.press("Enter")

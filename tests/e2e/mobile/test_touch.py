@@ -5,7 +5,7 @@ from collections.abc import Callable
 import aiohttp
 from playwright.async_api import Browser, expect
 
-from tests.support.e2e.browser import WebUser
+from tests.support.e2e.browser import WebUser, wait_for_history
 from tests.support.e2e.phone import Finger
 from tests.support.harness import Client, Server
 from tests.support.samples.images import still
@@ -42,6 +42,7 @@ async def test_a_long_press_opens_the_menu(
     await finger.tap(line)
     await page.evaluate(longer)
     await expect(menu).to_have_count(0)
+    await expect(page.get_by_role("group", name="Message actions")).to_have_count(0)
     # A long press opens the menu before the finger is lifted. Lifting it clicks nothing.
     await finger.down(line)
     await expect(menu.get_by_role("menuitem", name="Edit")).to_be_visible()
@@ -71,6 +72,15 @@ async def test_a_long_press_opens_the_menu(
     await page.touchscreen.tap(box["x"] + 10, box["y"] - 14)
     await expect(page.get_by_role("dialog", name="ann's profile")).to_be_visible()
     await page.keyboard.press("Escape")
+    # Back asks before it discards typed text, each time.
+    await page.get_by_role("button", name="Upload or create").tap()
+    await page.get_by_role("menuitem", name="Create poll").tap()
+    await page.get_by_role("textbox", name="Question").fill("Where do we eat?")
+    for answer in ("Keep editing", "Discard"):
+        await wait_for_history(page)
+        await page.go_back()
+        await page.get_by_role("button", name=answer).tap()
+    await expect(page.get_by_role("dialog")).to_have_count(0)
     # Wide images fit the screen.
     form = aiohttp.FormData()
     wide = still(width=900, height=400)

@@ -107,6 +107,7 @@ export const messages = texts("messages", {
     toLatest: "Jump to present",
     gap: "Some messages below may be missing until you reconnect.",
     newerMissing: "Newer messages will load when you reconnect.",
+    offline: "Earlier messages will load when you reconnect.",
     noHistory: "You don't have permission to view this channel's message history. New messages will appear here.",
     gone: "This message was deleted.",
     said: "{name}, {time}: {text}",

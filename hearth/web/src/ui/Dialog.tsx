@@ -1,14 +1,55 @@
 // A dialog over the page. The browser keeps the focus inside, and returns it afterwards.
-import { createUniqueId, type JSX, onCleanup, onMount, Show } from "solid-js";
+import { createSignal, createUniqueId, type JSX, onCleanup, onMount, Show } from "solid-js";
+import { render } from "solid-js/web";
 import { common } from "../i18n/common.ts";
+import { unsaved } from "../i18n/unsaved.ts";
 import { backCloses } from "./back.ts";
 import { Button, IconButton } from "./Button.tsx";
 import styles from "./Dialog.module.css";
+import { holdPage, trackTyping } from "./unsaved/typing.ts";
 
 /** The second press of a double click on the button that opened the dialog comes within this time. */
 const DOUBLE_MS = 500;
 
-/** A dialog is open as long as it is rendered. `onClose` must remove it. */
+/** Removes the open question about typed text. */
+const [question, setQuestion] = createSignal<() => void>();
+
+/** Ask before typed text is lost. Escape and Enter both keep it, so no repeated key can answer "Discard". */
+export function askToDiscard(discard: () => void): () => void {
+  question()?.();
+  const host = document.body.appendChild(document.createElement("div"));
+  const close = () => {
+    if (!host.isConnected) return;
+    dispose();
+    host.remove();
+    setQuestion();
+  };
+  const accept = () => {
+    close();
+    discard();
+  };
+  host.addEventListener("keydown", (event) => {
+    event.stopPropagation();
+    if (event.key !== "Escape") return;
+    event.preventDefault();
+    if (!event.repeat) close();
+  });
+  const actions = () => (
+    <>
+      <Button autofocus onClick={close}>
+        {unsaved.keep}
+      </Button>
+      <Button kind="bad" onClick={accept}>
+        {unsaved.discard}
+      </Button>
+    </>
+  );
+  const dispose = render(() => <Dialog title={unsaved.title} intro={unsaved.text} actions={actions()} onClose={close} children={null} />, host);
+  setQuestion(() => close);
+  return close;
+}
+
+/** A dialog is open as long as it is rendered. `onClose` must remove it. Escape and Back ask before they lose typed text. */
 export function Dialog(props: {
   title: string;
   intro?: JSX.Element;
@@ -19,16 +60,32 @@ export function Dialog(props: {
   wide?: boolean;
   /** Show a Cancel button before the actions. */
   cancel?: boolean;
+  /** The fields are restored when the dialog opens again, so closing it loses nothing. */
+  keepsDraft?: boolean;
 }): JSX.Element {
   const id = createUniqueId();
   let dialog!: HTMLDialogElement;
+  let hasText = () => false;
   onMount(() => {
+    if (!props.keepsDraft) hasText = trackTyping(dialog);
     dialog.showModal();
     const first = dialog.querySelector<HTMLElement>("[autofocus]") ?? dialog.querySelector<HTMLElement>(":is(input, textarea, select):not([tabindex=\"-1\"])");
     first?.focus();
   });
-  onCleanup(() => dialog.close());
-  backCloses(() => true, () => props.onClose());
+  const [ownQuestion, setOwnQuestion] = createSignal<() => void>();
+  const dismiss = () => {
+    if (!hasText()) return props.onClose();
+    const close = askToDiscard(() => props.onClose());
+    setOwnQuestion(() => close);
+  };
+  onCleanup(() => {
+    hasText = () => false;
+    ownQuestion()?.();
+    dialog.close();
+  });
+  // Back has used up the dialog's history entry, so it needs a new one after the question.
+  backCloses(() => !question() || question() !== ownQuestion(), dismiss);
+  holdPage(() => hasText(), dismiss);
   const opened = performance.now();
   let typed = false;
   /** Close by a click beside the dialog, unless that would lose typed text. */
@@ -46,7 +103,19 @@ export function Dialog(props: {
         // A canceled file chooser sends this event too.
         if (event.target !== dialog) return;
         event.preventDefault();
-        props.onClose();
+        if (event.cancelable || !hasText()) dismiss();
+      }}
+      onKeyDown={(event) => {
+        // Browsers let a page refuse only the first of two `cancel` events in a row.
+        if (event.key !== "Escape" || event.defaultPrevented || event.target.closest("dialog") !== dialog || !hasText()) return;
+        event.preventDefault();
+        dismiss();
+      }}
+      onClose={() => {
+        // Android's Back gesture sends no key, so the second one does close the dialog.
+        if (!dialog.isConnected || !hasText()) return;
+        dialog.showModal();
+        dismiss();
       }}
       onInput={(event) => {
         typed ||= (event.target as Element).matches("textarea, input:not([type=search], [type=radio], [role=combobox])");

@@ -39,6 +39,11 @@ function change(step: () => void): void {
   else step();
 }
 
+/** Each guard returns true to keep the page when the user goes back or forward. */
+export const historyGuards = new Set<() => boolean>();
+
+export const goBack = (): void => change(() => history.back());
+
 addEventListener("popstate", () => {
   if (leaving) {
     leaves(false);
@@ -49,6 +54,8 @@ addEventListener("popstate", () => {
   if (top) {
     top.entry = false;
     top.close();
+  } else if (location.pathname !== path() && [...historyGuards].some((keeps) => keeps())) {
+    history.pushState(null, "", path() + (hash() && `#${hash()}`));
   } else read();
 });
 addEventListener("hashchange", () => read());

@@ -12,6 +12,7 @@ import { attempt, say } from "../../ui/toast.tsx";
 import { span } from "../shell/durations.ts";
 import { createResource } from "../../ui/loading/resource.ts";
 import styles from "./notifications.module.css";
+import { protectText } from "../../ui/unsaved/forms.ts";
 
 const text = notifications.what;
 const DELAYS_S = [30, 60, 300, 900, 1800, 3600];
@@ -21,6 +22,7 @@ export function What(): JSX.Element {
   const [mailed, setMailed] = createSignal(false);
   createResource(() => registration().then((found) => setMailed(found.mail)));
   const saved = () => joinList(preferences.keywords, ", ");
+  protectText(() => keywords() !== null && keywords() !== saved());
   const entries = () => splitList(keywords() ?? saved());
   const change = (next: Parameters<typeof changePreferences>[0]) => attempt(() => changePreferences(next));
   const save = async (event: Event) => {

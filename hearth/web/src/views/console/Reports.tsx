@@ -18,6 +18,7 @@ import { askToDelete } from "./community/Messages.tsx";
 import { Buttons, createList, Empty, FormDialog, Link, Loaded, More, Page, steadily } from "./pieces.tsx";
 import styles from "./shared.module.css";
 import { Name, type Named } from "./shared.tsx";
+import { protectText } from "../../ui/unsaved/forms.ts";
 
 const text = consoleCommunities.reports;
 
@@ -169,6 +170,7 @@ function Appealed(props: { one: Placed<Appeal>; onChange: () => void }): JSX.Ele
 function Decision(props: { one: Case & { moderator: User | null }; kind: "report" | "appeal"; label: string; again?: boolean; choices: [Case["state"], string][]; onChange: () => void }): JSX.Element {
   const { one, kind } = props;
   const [answer, setAnswer] = createSignal("");
+  protectText(() => Boolean(answer().trim()) && answer().trim() !== one.answer && (one.state === "open" || Boolean(props.again)));
   const choose = (state: Case["state"]) => attempt(() => consoleCall(`decide_${kind}_as_operator`, { [kind]: one.id, state, answer: answer() }).then(() => say(cases.queue.told))).then((done) => done && props.onChange());
   return (
     <div class={own.decision}>

@@ -11,6 +11,7 @@ import { Buttons, Part } from "../console/pieces.tsx";
 import styles from "./Imports.module.css";
 import type { Steer } from "./One.tsx";
 import { Amounts, Failure, Losses, Note } from "./pieces.tsx";
+import { protectForm } from "../../ui/unsaved/forms.ts";
 
 const text = imports.check;
 
@@ -52,7 +53,7 @@ export function Checked(props: { check: Check; live: boolean; steer: Steer; onDi
         </Show>
       </Part>
       <Part title={text.options}>
-        <form class={styles.form} onSubmit={(event) => (event.preventDefault(), void send())}>
+        <form ref={protectForm} class={styles.form} onSubmit={(event) => (event.preventDefault(), void send())}>
           <Show when={!props.check.again}>
             <TextField label={text.owner} hint={text.ownerHint} autocomplete="off" maxlength="100" value={owner()} onInput={(event) => setOwner(event.currentTarget.value)} />
           </Show>

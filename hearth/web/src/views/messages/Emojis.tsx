@@ -22,6 +22,7 @@ import { EmojiRoles } from "./EmojiRoles.tsx";
 import styles from "../settings/Settings.module.css";
 import own from "./Emojis.module.css";
 import { serverConfig } from "../../store/shell/serverConfig.ts";
+import { cancelOnEscape, protectForm } from "../../ui/unsaved/forms.ts";
 
 const text = community.emoji;
 
@@ -124,6 +125,7 @@ export function EmojiEditor(props: {
         </div>
         <Show when={fresh.length}>
           <form
+            ref={protectForm}
             class={styles.part}
             onSubmit={(event) => {
               event.preventDefault();
@@ -179,7 +181,7 @@ export function EmojiEditor(props: {
                 </>
               }
             >
-              <form class={own.rename} onSubmit={rename} onKeyDown={(event) => event.key === "Escape" && (event.stopPropagation(), setRenamed(null))}>
+              <form class={own.rename} onSubmit={rename} ref={cancelOnEscape(() => setRenamed(null))}>
                 <input
                   ref={(field) => queueMicrotask(() => field.select())}
                   class={own.field}

@@ -19,6 +19,7 @@ import { attempt, say } from "../../ui/toast.tsx";
 import styles from "../settings/Settings.module.css";
 import own from "./Stickers.module.css";
 import { serverConfig } from "../../store/shell/serverConfig.ts";
+import { cancelOnEscape } from "../../ui/unsaved/forms.ts";
 
 const text = community.stickers;
 
@@ -144,7 +145,7 @@ function Fields(props: { form: StickerForm; save: string; busy?: boolean; onSave
         event.preventDefault();
         props.onSave(form());
       }}
-      onKeyDown={(event) => event.key === "Escape" && (event.stopPropagation(), props.onCancel())}
+      ref={cancelOnEscape(() => props.onCancel())}
     >
       <TextField label={text.name} required minlength="2" maxlength="30" ref={(name: HTMLInputElement) => queueMicrotask(() => name.select())} value={form().name} onInput={set("name")} />
       <TextField label={text.description} maxlength="100" hint={text.descriptionHint} value={form().description} onInput={set("description")} />

@@ -22,6 +22,7 @@ import { USER_PAGES, userPageView } from "./userPages.ts";
 import { ViewerHost } from "../../parts/messages/media/ViewerHost.tsx";
 import { Placeholder } from "../../parts/shell/LoadStatus.tsx";
 import { serverName } from "../../store/shell/identity.ts";
+import { leaveForms } from "../../ui/unsaved/forms.ts";
 
 const Applications = lazy(() => import("../bots/applications/Applications.tsx"));
 const GuildSettings = lazy(() => import("../guilds/GuildSettings.tsx"));
@@ -53,7 +54,10 @@ export default function Settings(): JSX.Element {
   const title = () => (guildId() ? (guilds[guildId() as string]?.name ?? text.title) : (application()?.name ?? text.title));
   const close = () => navigate(guildId() ? `/channels/${guildId()}` : (places()[""] ?? "/channels/@me"));
   const keys = (event: KeyboardEvent) => {
-    if (event.key === "Escape" && !document.querySelector(OPEN)) close();
+    if (event.key !== "Escape" || document.querySelector(OPEN)) return;
+    // The same key would close the question.
+    event.preventDefault();
+    leaveForms(close);
   };
   addEventListener("keydown", keys);
   onCleanup(() => removeEventListener("keydown", keys));

@@ -16,6 +16,7 @@ import { List, LIST_ID, navigation } from "./List.tsx";
 import { exactly, namesPeople, type Offer, offersFor, suggestions } from "./offers.ts";
 import { OptionField } from "./OptionField.tsx";
 import { runDraft } from "./run.ts";
+import { askToDiscard } from "../../../ui/Dialog.tsx";
 
 /** Pause after a key before the server is asked for more members of a large community. */
 const FIND_MS = 200;
@@ -85,6 +86,7 @@ export function CommandForm(props: { channel: Channel; entry: Entry; usable: Ent
     void runDraft(id, draft(), collected);
     onClose();
   };
+  const hasText = () => entry.options.some((option) => !isClosed(option) && textOf(option).trim());
   const cancel = () => {
     setCommandDraft(id, undefined);
     onClose();
@@ -157,7 +159,7 @@ export function CommandForm(props: { channel: Channel; entry: Entry; usable: Ent
     const inField = (event.target as Element).matches("input");
     const offered = list.current();
     if (event.key === "Tab") return void (offered && !event.shiftKey && (query() || moved) && take(offered));
-    if (event.key === "Escape") open() ? setOpen(undefined) : cancel();
+    if (event.key === "Escape") open() ? setOpen(undefined) : hasText() ? askToDiscard(cancel) : cancel();
     else if (list.move(event)) moved = true;
     else if (event.key !== "Enter" || !inField || event.shiftKey) return;
     else if (offered) takeAndGoOn(offered);

@@ -98,6 +98,7 @@ function Form(props: { modal: Modal<ModalPart> }): JSX.Element {
         </span>
       }
       cancel
+      keepsDraft
       onClose={closeModal}
       onSubmit={submit}
       actions={

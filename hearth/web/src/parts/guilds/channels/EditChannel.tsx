@@ -117,6 +117,7 @@ export default function EditChannel(props: { channelId: Id; onClose: () => void 
       {(one) => (
         <Dialog
           wide
+          keepsDraft
           title={`${category() || isVoice(one()) ? "" : "#"}${channelName(one())}`}
           onClose={props.onClose}
           onSubmit={() => canSave() && save()}

@@ -18,6 +18,7 @@ import { Contents } from "./Contents.tsx";
 import { LegalLinks } from "../../../parts/shell/LegalLinks.tsx";
 import { Brand } from "../../users/auth/Brand.tsx";
 import { serverName } from "../../../store/shell/identity.ts";
+import { protectForm } from "../../../ui/unsaved/forms.ts";
 
 const text = outside.template;
 
@@ -34,6 +35,7 @@ export default function UseTemplate(): JSX.Element {
   return (
     <main class={styles.page}>
       <form
+        ref={protectForm}
         class={`${styles.card} ${styles.wide}`}
         aria-busy={found.loading}
         onSubmit={(event) => {

@@ -11,6 +11,7 @@ import { ask, Buttons, type Call, createLoad, Part } from "../pieces.tsx";
 import { isNumber, type Name, type Setting, type Settings, textOf, type Value, valueOf } from "./fields.ts";
 import styles from "./server.module.css";
 import { IconField } from "./IconField.tsx";
+import { protectText } from "../../../ui/unsaved/forms.ts";
 
 type Values = Partial<Record<Name, Value>>;
 
@@ -52,6 +53,7 @@ export function SettingsForm(props: {
   const of = (name: Name) => (props.settings.value() as Settings)[name];
   const typed = (name: Name) => draft()[name] ?? textOf(name, of(name));
   const changed = () => props.names.filter((name) => typed(name) !== textOf(name, of(name)));
+  protectText(() => changed().length > 0);
   const stored = (names: Name[]): Values => Object.fromEntries(names.filter((name) => of(name).stored).map((name) => [name, null]));
   const discard = () => (setDraft({}), setFaults({}));
   const refuse = (found: Record<string, string>) => {
@@ -59,7 +61,7 @@ export function SettingsForm(props: {
     form?.querySelector<HTMLElement>('[aria-invalid="true"]')?.focus();
   };
   const save = async (isConfirmed = false): Promise<void> => {
-    const names = changed();
+    const [all, names] = [props.names, changed()];
     const values = Object.fromEntries(names.map((name) => [name, valueOf(name, of(name), typed(name))]));
     const wrong = names.filter((name) => values[name] === undefined);
     if (wrong.length) return refuse(Object.fromEntries(wrong.map((name) => [name, /^\s*-\d/.test(typed(name)) ? text.negative : text.notNumber])));
@@ -73,7 +75,7 @@ export function SettingsForm(props: {
       say(names.some((name) => of(name).at_start) ? text.savedForStart : text.saved);
     } catch (failure) {
       const fields = failure instanceof Refusal ? failure.fields : {};
-      const here = props.names.flatMap((name) => (fields[`values.${name}`] ? [[name, fields[`values.${name}`]]] : []));
+      const here = all.flatMap((name) => (fields[`values.${name}`] ? [[name, fields[`values.${name}`]]] : []));
       refuse(here.length ? Object.fromEntries(here) : { form: reasonOf(failure) });
     } finally {
       isSending = false;

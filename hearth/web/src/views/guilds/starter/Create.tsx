@@ -23,6 +23,7 @@ import { Cards, Page } from "../../console/setup/SetupParts.tsx";
 import { Preview } from "./Preview.tsx";
 import { SET_NAMES, type SetName, starterOf } from "./sets.ts";
 import styles from "./Starter.module.css";
+import { protectText } from "../../../ui/unsaved/forms.ts";
 
 /** Maximum number of channels, and of roles, on this page. */
 const MOST_ROWS = 20;
@@ -39,6 +40,7 @@ export function Create(props: { settingUp: boolean; onCreated: (guildId: Id) => 
   const { busy, error, send } = sending(async () => {
     props.onCreated(await createCommunity({ name: name().trim(), icon: icon(), preferred_locale: commandLocale([locale ?? "en-US"]), ...starterForm(starter(), text.categories) }));
   });
+  protectText(() => Boolean(name().trim()) && !busy());
   const moving = () => <a href="/console/imports" onClick={follow}>{text.movingLink}</a>;
   return (
     <Page step={props.settingUp ? 2 : undefined} class={styles.card} title={text.title} intro={text.intro} onSubmit={() => void send()}>

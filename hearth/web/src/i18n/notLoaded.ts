@@ -1,0 +1,7 @@
+// Texts in place of something that isn't loading.
+import { texts } from "./index.ts";
+
+export const notLoaded = texts("notLoaded", {
+  offline: "Loads when you reconnect",
+  community: "This community doesn't exist, or you aren't a member.",
+});
