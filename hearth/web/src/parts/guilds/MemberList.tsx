@@ -16,6 +16,7 @@ import { Face } from "../users/Face.tsx";
 import styles from "./MemberList.module.css";
 import { UserBadges } from "../users/UserBadges.tsx";
 import { showProfile } from "../users/profile.ts";
+import { offlineNote } from "../shell/offlineNote.ts";
 
 const text = shell.members;
 
@@ -156,7 +157,7 @@ export function MemberRow(props: { item: Item | undefined; guildId?: Id; ownerId
         )}
       </Show>
       <Show when={!item()}>
-        <span class={styles.bone} aria-hidden="true" />
+        {offlineNote() ? <span class={`${styles.missing} cut soft small`}>{offlineNote()}</span> : <span class={styles.bone} aria-hidden="true" />}
       </Show>
     </div>
   );

@@ -23,6 +23,7 @@ import { MessagePreview } from "./markup/Markdown.tsx";
 import { plainText } from "./markup/plainText.ts";
 import { isAgeGated } from "../../store/moderation/ageGate.ts";
 import { createBackgroundResource } from "../../ui/loading/resource.ts";
+import { offlineNote } from "../shell/offlineNote.ts";
 
 export default function Cards(props: { links: (LinkedInvite | LinkedPlace)[] }): JSX.Element {
   return (
@@ -57,15 +58,16 @@ function once<T>(key: string, ask: () => Promise<T>): Promise<T> {
 }
 
 function Card(props: { face: JSX.Element; title: JSX.Element; text?: JSX.Element; action?: JSX.Element; busy?: boolean }): JSX.Element {
+  const note = () => props.busy && offlineNote();
   return (
-    <div class={styles.card} role="group" aria-busy={props.busy}>
+    <div class={styles.card} role="group" aria-busy={props.busy && !note()}>
       {props.face}
       <div class={styles.words}>
         <p class={`${styles.title} cut`} dir="auto">
           {props.title}
         </p>
         <p class={styles.text} dir="auto">
-          {props.text}
+          {note() || props.text}
         </p>
       </div>
       {props.action}

@@ -19,6 +19,7 @@ import { createResource } from "../../ui/loading/resource.ts";
 import { loaded } from "../../ui/loaded.ts";
 import { LoadError } from "../../ui/loading/LoadError.tsx";
 import styles from "./threads.module.css";
+import { offlineNote } from "../shell/offlineNote.ts";
 
 export default function Members(props: { thread: Channel }): JSX.Element {
   const guildId = () => props.thread.guild_id as Id;
@@ -44,6 +45,7 @@ export default function Members(props: { thread: Channel }): JSX.Element {
         </h2>
       </div>
       <LoadError of={found} />
+      {!ids().length && offlineNote() && <p class={`${list.missing} soft small`}>{offlineNote()}</p>}
       <Gradual class={styles.people} each={ids()}>
         {(id) => (
           <>

@@ -1,6 +1,6 @@
 // The way to a new community: one page creates it, and the next one invites people.
 // "/welcome" is a step of the server's setup, "/welcome#new" is for everybody, and "/welcome#ID" shows the invite.
-import { type JSX, Show } from "solid-js";
+import { createSignal, type JSX, onCleanup, Show } from "solid-js";
 import { createBackgroundResource } from "../../ui/loading/resource.ts";
 import { firstInvite } from "../../actions/guilds/firstSteps.ts";
 import { voicePorts } from "../../actions/console/setup.ts";
@@ -20,6 +20,8 @@ import { hash, navigate } from "../../ui/router.ts";
 import styles from "../console/setup/Setup.module.css";
 import { Page } from "../console/setup/SetupParts.tsx";
 import { Create } from "./starter/Create.tsx";
+import { notLoaded } from "../../i18n/notLoaded.ts";
+import { offlineNote } from "../../parts/shell/offlineNote.ts";
 
 export default function Welcome(): JSX.Element {
   const settingUp = !/^(new|\d+)$/.test(hash());
@@ -40,10 +42,16 @@ function Restricted(): JSX.Element {
   );
 }
 
+/** A new community's event follows the response that created it within this time. */
+const ARRIVAL_MS = 5000;
+
 /** Shown until the community has arrived, and for an address that names none of the person's communities. */
 function Missing(): JSX.Element {
+  const [late, setLate] = createSignal(false);
+  const timer = setTimeout(() => setLate(true), ARRIVAL_MS);
+  onCleanup(() => clearTimeout(timer));
   return (
-    <Page title={text.invite} intro={common.loading}>
+    <Page title={text.invite} intro={offlineNote() ?? (late() ? notLoaded.community : common.loading)}>
       <Button onClick={() => navigate("/", { replace: true })}>{text.skip}</Button>
     </Page>
   );

@@ -16,6 +16,7 @@ import { UserButton } from "../../users/UserButton.tsx";
 import { createLoadReporter, isTransient } from "../../../ui/loading/failures.ts";
 import { reasonOf } from "../../../core/api/refusal.ts";
 import styles from "../reactions/Reactors.module.css";
+import { offlineNote } from "../../shell/offlineNote.ts";
 
 /** Minimum time between two requests while votes arrive. */
 const RELOAD_MS = 2000;
@@ -46,7 +47,7 @@ export default function Voters(props: { message: Message; onClose: () => void })
     <Dialog title={text.voters.title} intro={<EmojiText text={props.message.poll?.question.text} />} onClose={props.onClose}>
       <SelectField label={text.voters.answer} options={options()} value={String(chosen())} onChange={(event) => (setPeople(), setChosen(Number(event.currentTarget.value)))} />
       <ul class={styles.people} aria-busy={!people()} tabindex="0" aria-label={text.voters.title}>
-        <For each={people()} fallback={<li class="soft">{people() ? text.voters.none : "…"}</li>}>
+        <For each={people()} fallback={<li class="soft">{people() ? text.voters.none : (offlineNote() ?? "…")}</li>}>
           {(user) => (
             <li>
               <UserButton id={user.id} guildId={guildId()}>

@@ -21,6 +21,7 @@ import { EmojiImage } from "./Reactions.tsx";
 import { createLoadReporter, isTransient } from "../../../ui/loading/failures.ts";
 import { reasonOf } from "../../../core/api/refusal.ts";
 import styles from "./Reactors.module.css";
+import { offlineNote } from "../../shell/offlineNote.ts";
 
 const PAGE = 100;
 const keyOf = (emoji: Emoji) => emoji.id ?? emoji.name;
@@ -82,7 +83,7 @@ export default function Reactors(props: { message: Message; emoji?: Emoji; onClo
         </For>
       </div>
       <ul ref={keepFocus} class={styles.people} aria-busy={!loaded()} tabindex="0" aria-label={words.title}>
-        <For each={people()} fallback={<li class="soft">{loaded() ? words.none : words.loading}</li>}>
+        <For each={people()} fallback={<li class="soft">{loaded() ? words.none : (offlineNote() ?? words.loading)}</li>}>
           {(user) => (
             <li>
               <UserButton id={user.id} guildId={guildId()}>

@@ -2,6 +2,7 @@
 import { createComponent, insert, render } from "solid-js/web";
 import { beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import {
+  GROUP,
   GUILD,
   loadHistory,
   logIn,
@@ -35,8 +36,8 @@ vi.mock("./Row.tsx", () => ({
 }));
 
 /** Show the channel, and return the function that leaves it. Without a layout, every row is in view. */
-async function open(): Promise<() => void> {
-  const leave = render(() => createComponent(Timeline, { channel: storedChannel(TEXT), name: "" }), document.body);
+async function open(id: string = TEXT): Promise<() => void> {
+  const leave = render(() => createComponent(Timeline, { channel: storedChannel(id), name: "" }), document.body);
   onTestFinished(leave);
   await vi.advanceTimersByTimeAsync(100);
   return leave;
@@ -93,4 +94,14 @@ test("leaving before the messages have loaded saves no position", async () => {
   const leave = await open();
   leave();
   expect([spotIn(TEXT), reads[TEXT]?.last]).toEqual([undefined, M2]);
+});
+
+test("offline, a channel without a copy says so until it loads", async () => {
+  connectionIs("waiting");
+  await open(GROUP);
+  const state = () => [document.querySelector("[data-idle]") !== null, document.body.textContent.includes("when you reconnect")];
+  expect(state()).toEqual([true, true]);
+  vi.stubGlobal("fetch", () => new Promise(() => {}));
+  connectionIs("ready");
+  expect(state()).toEqual([false, false]);
 });

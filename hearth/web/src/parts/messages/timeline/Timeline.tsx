@@ -430,10 +430,10 @@ export function Timeline(props: { channel: Channel; name: string }): JSX.Element
             <Beginning channel={props.channel} name={props.name} />
           </Show>
           <Show when={stretch() && !stretch()?.atStart}>
-            <Waiting rows={4} />
+            <Waiting rows={4} offline={!seemsConnected()} failed={Boolean(failure())} />
           </Show>
           <Show when={!stretch() && readable() && !trouble()}>
-            <Waiting rows={8} />
+            <Waiting rows={8} offline={!seemsConnected()} />
           </Show>
           <div
             ref={feed}

@@ -5,7 +5,6 @@ import { loadSaved, unsave } from "../../../actions/messages/saved.ts";
 import { stamp } from "../../../core/time/time.ts";
 import { later } from "../../../i18n/later.ts";
 import { type SavedMessage, saved } from "../../../store/messages/saved.ts";
-import { session } from "../../../store/users/session.ts";
 import { isFuture, today } from "../../../store/time/clock.ts";
 import { Button, IconButton } from "../../../ui/Button.tsx";
 import { attempt } from "../../../ui/toast.tsx";
@@ -22,7 +21,7 @@ const text = later.inbox;
 
 export default function Saved(): JSX.Element {
   const [load] = createResource(
-    () => session.connection === "ready" && saved.list === null,
+    () => saved.list === null,
     async () => {
       await loadSaved();
       return true;
