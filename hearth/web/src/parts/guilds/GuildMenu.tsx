@@ -18,7 +18,10 @@ import { readGuilds } from "../notifications/reading.ts";
 
 export default function GuildMenu(props: { guild: Guild; at: Spot; onClose: () => void }): JSX.Element {
   const id = () => props.guild.id;
-  const leave = () => void attempt(async () => (await import("../shell/questions.ts")).askToLeaveGuild(props.guild));
+  const leave = () => {
+    const { guild } = props;
+    void attempt(async () => (await import("../shell/questions.ts")).askToLeaveGuild(guild));
+  };
   const items = (): MenuItem[] => {
     const list = inviteItems(id());
     list.push(...readGuilds([id()]), muteItem(props.at, id()));

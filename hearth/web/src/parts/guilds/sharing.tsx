@@ -17,10 +17,12 @@ export function InviteCode(props: { code?: string }): JSX.Element {
 
 /** A button that hands the link to another app. Browsers that cannot share have no button. */
 export function ShareInvite(props: { community: string; link: string }): JSX.Element {
-  const share = () =>
-    navigator.share({ title: props.community, text: text.message({ community: props.community }), url: props.link }).catch((error: Error) => {
-      if (error.name !== "AbortError") void copy(props.link);
+  const share = () => {
+    const { link } = props;
+    return navigator.share({ title: props.community, text: text.message({ community: props.community }), url: link }).catch((error: Error) => {
+      if (error.name !== "AbortError") void copy(link);
     });
+  };
   return (
     <Show when={"share" in navigator}>
       <Button icon="share" disabled={!props.link} onClick={() => void share()}>

@@ -1,5 +1,5 @@
 // Controls that save a community setting immediately. They show the saved value again if the server refuses.
-import { createSignal, type JSX } from "solid-js";
+import { createMemo, createSignal, type JSX } from "solid-js";
 import type { Id } from "../../core/api/types.ts";
 import { community } from "../../i18n/community.ts";
 import { placeName } from "../../parts/moderation/members/dryRun.tsx";
@@ -18,9 +18,10 @@ interface Props<T> {
 }
 
 export function SettingSelect(props: Props<string> & { options: Options }): JSX.Element {
+  const saved = createMemo(() => props.value);
   async function save(select: HTMLSelectElement): Promise<void> {
     if (await attempt(() => props.onSave(select.value))) say(community.saved);
-    else select.value = props.value;
+    else select.value = saved();
   }
   return (
     <SelectField

@@ -38,12 +38,13 @@ export default function Authors(props: { guildId: Id }): JSX.Element {
   /** Load the list from its start, with at least `count` authors if there are so many. */
   const load = async (count: number) => {
     const mine = ++round;
+    const { guildId } = props;
     const wish = { query: query().trim(), claimed: filter() ? filter() === "claimed" : undefined, limit: Math.min(count, 4 * PAGE), with_counts: true };
     try {
-      const head = await listAuthors(props.guildId, wish);
+      const head = await listAuthors(guildId, wish);
       let [found, last] = [head.authors, head];
       while (last.authors.length === wish.limit && found.length < count && mine === round) {
-        last = await listAuthors(props.guildId, { ...wish, after: found.at(-1)?.id });
+        last = await listAuthors(guildId, { ...wish, after: found.at(-1)?.id });
         found = [...found, ...last.authors];
       }
       if (mine !== round) return;

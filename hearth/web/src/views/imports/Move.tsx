@@ -86,10 +86,11 @@ function Arriving(props: { code: string; link: string }): JSX.Element {
     tries();
     setGreeting();
     setTrouble("");
-    greet(props.code, { link: props.link }).then(setGreeting, (failure) => {
+    const { link } = props;
+    greet(props.code, { link }).then(setGreeting, (failure) => {
       // Only the server's answer tells that a personal link has expired. Without a greeting, the page is an ordinary invite.
       const answered = failure instanceof Refusal && !failure.passing && failure.status !== 429;
-      if (props.link && !answered) setTrouble(reasonOf(failure));
+      if (link && !answered) setTrouble(reasonOf(failure));
       else setGreeting({ service: "", bot: false, author: null });
     });
   });

@@ -148,9 +148,9 @@ function Next(props: { guildId: string; closed: string[] }): JSX.Element {
 function Undo(props: Props): JSX.Element {
   const words = text.undo;
   const { busy, error, send } = sending(async () => {
+    const name = nameOf(props.one);
     const { members, messages, exact } = await previewUndo(props.one.id);
     const lost = [members > 0 && words.members({ count: members }), messages > 0 && (exact ? words.messages : words.moreMessages)({ count: messages })].filter(Boolean);
-    const name = nameOf(props.one);
     ask({
       title: words.question({ name }),
       text: words.warning,

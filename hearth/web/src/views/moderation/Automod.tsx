@@ -47,11 +47,12 @@ export default function Automod(props: { guildId: Id }): JSX.Element {
     queueMicrotask(() => title?.focus());
   };
   const turn = async (rule: Rule, enabled: boolean) => {
-    const done = await attempt(() => saveRule(props.guildId, rule.id, { enabled }));
+    const { guildId } = props;
+    const done = await attempt(() => saveRule(guildId, rule.id, { enabled }));
     if (done) return;
     // The browser has moved the switch already.
     if (document.activeElement instanceof HTMLInputElement) document.activeElement.checked = rule.enabled;
-    noteChange("rules", props.guildId);
+    noteChange("rules", guildId);
   };
   const remove = (rule: Rule) => confirm({ title: text.remove.title({ name: rule.name }), text: text.remove.text, action: text.remove.action, run: () => deleteRule(props.guildId, rule.id) });
   const list = () => (

@@ -132,8 +132,9 @@ function Actions(props: { guildId: Id; roster: Roster; selected: Id[]; onClear: 
   const [deed, setDeed] = createSignal<Deed | null>(null);
   const [menu, setMenu] = createSignal<Spot | null>(null);
   const send = async (ids: Id[], action: MembersAction) => {
-    const done = reported(props.guildId, await actOn(props.guildId, ids, action));
-    if (action.action === "flag" || action.action === "unflag") props.roster.mark(done, "flagged", action.action === "flag");
+    const { guildId, roster } = props;
+    const done = reported(guildId, await actOn(guildId, ids, action));
+    if (action.action === "flag" || action.action === "unflag") roster.mark(done, "flagged", action.action === "flag");
     if (done.length) say(text.changed({ count: done.length }));
   };
   const roleItems = (action: "give_role" | "take_role"): MenuItem[] =>

@@ -29,12 +29,13 @@ export function Prune(props: { guildId: Id; onClose: () => void; onDone: () => v
   const { state } = roster;
   const roles = () => rolesOf(props.guildId).filter((role) => role.id !== props.guildId && !role.managed && isBelowMe(props.guildId, role));
   const remove = async () => {
+    const { guildId } = props;
     // More people become inactive while the dialog is open.
-    if ((await listPrunable(props.guildId, { ...query(), limit: 1 })).total > state.total) {
+    if ((await listPrunable(guildId, { ...query(), limit: 1 })).total > state.total) {
       roster.reload();
       return say(text.grown, true);
     }
-    say(text.done({ count: await prune(props.guildId, days(), included(), reason()) }));
+    say(text.done({ count: await prune(guildId, days(), included(), reason()) }));
     props.onClose();
   };
   const run = async () => {

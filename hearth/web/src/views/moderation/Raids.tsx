@@ -82,10 +82,11 @@ function Queue(props: { guildId: Id; waiting: number; act: Act }): JSX.Element {
   const ticked = () => ticks().filter((id) => list.some((one) => one.id === id));
   const run = (action: Decision) =>
     props.act(async () => {
-      const done = await decide(props.guildId, action, ticked().length ? ticked() : undefined);
+      const { guildId } = props;
+      const done = await decide(guildId, action, ticked().length ? ticked() : undefined);
       const count = done.length;
       if (action === "admit") say(text.admitted({ count }));
-      else offerUndo(props.guildId, action, done, action === "ban" ? text.banned({ count }) : text.removed({ count }));
+      else offerUndo(guildId, action, done, action === "ban" ? text.banned({ count }) : text.removed({ count }));
     });
   const words = (all: string, some: (values: { count: number }) => string) => (ticked().length ? some({ count: ticked().length }) : all);
   return (

@@ -138,14 +138,15 @@ export default function Commands(props: Props): JSX.Element {
       return option !== undefined;
     },
     async open(commandId, name) {
+      const { writable } = props;
       if (place()) await loadCommands(place() as Id).catch(() => {});
-      const all = props.writable ? slash().filter((one) => one.command.id === commandId) : [];
+      const all = writable ? slash().filter((one) => one.command.id === commandId) : [];
       const entry = all.find((one) => one.name === name) ?? (all.length === 1 ? all[0] : undefined);
       if (entry) return begin(entry);
       if (!all.length) return say(failed() ? words.notLoaded : words.gone, true);
       // The mention names a command whose subcommand is still to be chosen.
       setCommandDraft(id, undefined);
-      if (!props.text) props.write(`/${name} `);
+      if (!props.area()?.value) props.write(`/${name} `);
       props.area()?.focus();
     },
     menu(type, targetId, onRun) {

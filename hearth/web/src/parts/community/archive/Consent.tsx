@@ -21,9 +21,11 @@ export function createConsents(): () => ArchiveConsentObject[] {
 }
 
 export function ConsentField(props: { label: string; consent: ArchiveConsentObject }): JSX.Element {
+  // Unlike a prop, a memo can still be read after the field is gone.
+  const saved = createMemo(() => props.consent.choice);
   const save = async (select: HTMLSelectElement) => {
     // A failed opt-out must not look saved.
-    if (!(await attempt(() => setConsent(props.consent.guild_id, select.value)))) select.value = props.consent.choice;
+    if (!(await attempt(() => setConsent(props.consent.guild_id, select.value)))) select.value = saved();
   };
   return (
     <SelectField

@@ -45,12 +45,13 @@ async function guide(guildId: Id, close: () => void): Promise<View | null> {
 export default function Arrival(props: { guildId: Id; step: Step; first?: boolean; onClose: () => void }): JSX.Element {
   const [view, setView] = createSignal<View | null>(null);
   onMount(async () => {
+    const { first = false } = props;
     const done = await attempt(async () => {
-      const found = await { rules, roles, guide }[props.step](props.guildId, props.onClose, props.first ?? false);
+      const found = await { rules, roles, guide }[props.step](props.guildId, props.onClose, first);
       setView(() => found);
     });
     if (view()) return;
-    if (done && !props.first) say(text.nothing);
+    if (done && !first) say(text.nothing);
     props.onClose();
   });
   return <>{view()?.()}</>;

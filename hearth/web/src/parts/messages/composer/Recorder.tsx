@@ -54,12 +54,13 @@ export default function Recorder(props: { channelId: Id; onSend: (file: SentFile
     if (old) URL.revokeObjectURL(old.url);
   });
   const send = async () => {
+    const { channelId } = props;
     setBusy(true);
     try {
       await stop();
       const ready = taken();
       if (!ready) return;
-      const file = await sendRecorded(props.channelId, ready.recorded);
+      const file = await sendRecorded(channelId, ready.recorded);
       if (closed) return;
       props.onSend(file, consent());
       props.onClose();

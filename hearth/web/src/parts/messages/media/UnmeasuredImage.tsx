@@ -15,14 +15,15 @@ import { onReconnect } from "./onReconnect.ts";
 export function UnmeasuredImage(props: { file: Attachment; hideDownload: boolean }): JSX.Element {
   const [note, setNote] = createSignal<string>();
   const [measured, { refetch }] = createBackgroundResource(async () => {
-    const url = previewUrl(props.file, MAX_SIZE, { pixelRatio: 2 });
+    const { file } = props;
+    const url = previewUrl(file, MAX_SIZE, { pixelRatio: 2 });
     const status = await fileStatus(url);
     setNote(status === "ok" ? undefined : media[status]);
     if (status !== "ok") return undefined;
     const image = Object.assign(new Image(), { src: url });
     await image.decode();
     // A spoiler is already revealed here.
-    return { ...props.file, filename: fileName(props.file), flags: 0, width: image.width, height: image.height };
+    return { ...file, filename: fileName(file), flags: 0, width: image.width, height: image.height };
   });
   onReconnect(() => note() === media.loadFailed && refetch());
   return (

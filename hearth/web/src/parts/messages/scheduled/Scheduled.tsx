@@ -138,10 +138,11 @@ function Edit(props: { one: ScheduledMessage; onDone: () => void }): JSX.Element
   const consent = watchNotice(props.one.channel_id);
   let editor!: EditorModel;
   const save = async () => {
+    const { one } = props;
     const atMs = new Date(time()).getTime();
     if (!(atMs > serverNow())) return setWrong(later.remind.past);
     if (!editor.textarea().reportValidity() || !(await attempt(editor.loadMembers))) return;
-    if (await attempt(() => reschedule(props.one, { content: scheduledContent(content(), emoticons()), atMs, consent: consent() }))) props.onDone();
+    if (await attempt(() => reschedule(one, { content: scheduledContent(content(), emoticons()), atMs, consent: consent() }))) props.onDone();
   };
   return (
     <div class={styles.edit}>

@@ -88,8 +88,9 @@ export function SavedForm(props: {
     setErrors({});
     setBusy(true);
     try {
+      const { drafts } = props;
       await props.save();
-      for (const draft of props.drafts) draft.clear();
+      for (const draft of drafts) draft.clear();
       say(settings.saved);
     } catch (error) {
       if (error instanceof Refusal && Object.keys(error.fields).length) setErrors(error.fields);

@@ -103,7 +103,8 @@ function Enter(props: { guild: Listed; channelId?: Id }): JSX.Element {
   const [busy, setBusy] = createSignal(false);
   const { id, name } = props.guild;
   const enter = async () => {
-    if (guilds[id] || (await joinListed(id))) navigate(`/channels/${id}${props.channelId ? `/${props.channelId}` : ""}`);
+    const path = `/channels/${id}${props.channelId ? `/${props.channelId}` : ""}`;
+    if (guilds[id] || (await joinListed(id))) navigate(path);
     else openDialog({ kind: "requests", guildId: id });
   };
   const click = async () => {

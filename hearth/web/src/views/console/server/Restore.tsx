@@ -197,10 +197,11 @@ function KeyDialog(props: { server: Server; choosing: Choosing; onStarted: () =>
   const [running, setRunning] = createSignal(false);
   let closed = false;
   const start = async () => {
+    const { server } = props;
     setRunning(true);
     try {
       await run(step, { backup: backup(), key: key(), place }, KEY_MS, () => closed);
-      await props.server.reload();
+      await server.reload();
       props.onStarted();
     } catch (error) {
       field.focus();

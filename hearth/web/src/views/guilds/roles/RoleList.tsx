@@ -50,9 +50,10 @@ export function RoleList(props: Props): JSX.Element {
     if (event.key !== "ArrowUp" && event.key !== "ArrowDown") return;
     event.preventDefault();
     activeHandle = event.currentTarget;
-    await stepRole(props.guildId, role.id, event.key === "ArrowUp" ? -1 : 1);
+    const { guildId } = props;
+    await stepRole(guildId, role.id, event.key === "ArrowUp" ? -1 : 1);
     activeHandle.scrollIntoView({ block: "nearest" });
-    setAnnouncement(text.moved({ name: role.name, position: rolesOf(props.guildId).indexOf(role) + 1 }));
+    setAnnouncement(text.moved({ name: role.name, position: rolesOf(guildId).indexOf(role) + 1 }));
   }
 
   return (

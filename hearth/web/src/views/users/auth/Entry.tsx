@@ -143,8 +143,9 @@ export default function Entry(props: { kind: Kind; code: string }): JSX.Element 
     const [name, now] = [username().trim(), step()];
     if (now === "second") return logInWithCode((ticket() as Ticket).ticket, code());
     if (now === "reset") {
-      const next = await resetPassword(props.code, name, password(), code());
-      if (setGuarded(next?.ticket === props.code)) return;
+      const link = props.code;
+      const next = await resetPassword(link, name, password(), code());
+      if (setGuarded(next?.ticket === link)) return;
       setCode("");
       return setTicket(next);
     }
@@ -163,10 +164,11 @@ export default function Entry(props: { kind: Kind; code: string }): JSX.Element 
     setError("");
     setErrors({});
     setBusy(true);
+    const { kind } = props;
     try {
       await work();
       // The owner of a new server has no community yet.
-      if (session.phase !== "out" && props.kind === "claim" && path() === "/") navigate("/welcome#new", { replace: true });
+      if (session.phase !== "out" && kind === "claim" && path() === "/") navigate("/welcome#new", { replace: true });
       else if (session.phase !== "out" && !guarded()) await arrive(inviteCode());
       if (session.phase !== "out" && restored) navigate("/console/backups", { replace: true });
     } catch (failure) {

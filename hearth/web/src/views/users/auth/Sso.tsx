@@ -62,14 +62,14 @@ export default function Sso(props: { provider: string }): JSX.Element {
   const mayCreate = () => (newcomer() && visit?.claim) || newcomer()?.mode === "open" || (newcomer()?.mode === "invite" && !!visit?.invite);
   let isUnconfirmed = false;
   const { busy, error, send } = sending(async () => {
-    const [ticket, person] = [second(), newcomer()];
+    const [ticket, person, provider] = [second(), newcomer(), props.provider];
     if (ticket) await logInWithCode(ticket.ticket, typed());
     else if (person && visit) {
       try {
         await registerNewcomer(person, setTyped(suggestUsername(typed()) ?? typed().trim()), visit);
       } catch (refusal) {
         if (!(refusal instanceof Refusal)) throw refusal;
-        if (isUnconfirmed && refusal.fields.ticket) return logInAfterSignup(props.provider, visit);
+        if (isUnconfirmed && refusal.fields.ticket) return logInAfterSignup(provider, visit);
         isUnconfirmed ||= refusal.passing;
         throw refusal;
       }
