@@ -26,7 +26,7 @@ BACKLOG = 65_535
 """Holds everybody who reconnects during a restart. Linux lowers it to `net.core.somaxconn`."""
 
 INHERITED = "inherited"
-_ACCEPTS_PER_STEP = 32
+_ACCEPTS_PER_STEP = 16
 """Limits handshakes per event loop iteration, so that open connections are not starved."""
 
 _MAX_HELLO_BYTES = 5 + (1 << 14)
