@@ -179,7 +179,7 @@ class Run:
             key: max(p.ready_at for p in group) - start for key, group in groups.items()
         }
         phase.people, phase.deliveries = len(pages), len(recorder.delays_s)
-        phase.slowest_post_s = max(recorder.acks_s)
+        phase.slowest_post_s = max(recorder.acks_s, default=0)
         phase.counts, phase.faults = recorder.counts.copy(), recorder.faults.copy()
         phase.faults["refused connection"] = sum(page.link.refusals for page in pages)
         phase.report(name)

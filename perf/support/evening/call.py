@@ -16,7 +16,7 @@ from tests.support.sfu.peer import TestPeer
 SPEAKERS = 2
 FRAME_S, FRAME_BYTES = 0.02, 80
 ASK_TIMEOUT_S = ANSWER_TIMEOUT_S = 10
-CAUSE_S = 1
+CAUSE_S, ROUTE_TIMEOUT_S = 1, 12
 MAX_TRIES = 8
 RENEW_CODES, DISMISSED_CODES = {4003, 4004, 4006, 4009, 4011}, {4014, 4022}
 
@@ -60,6 +60,10 @@ class Caller(Line):
             self._ask()
         else:
             self._ask_timers.set(self._await_token, CAUSE_S)
+
+    def _check_route(self) -> None:
+        if self.peer and not self.peer.connected.is_set():
+            self._on_no_answer()
 
     def _on_no_answer(self) -> None:
         if self.page.is_ready:
@@ -115,6 +119,7 @@ class Caller(Line):
             case 4 if self.peer:
                 self._timers.cancel(self._give_up)
                 self.peer.answered(data["sdp"])
+                self._ask_timers.set(self._check_route, ROUTE_TIMEOUT_S)
                 self.send(5, {"speaking": 1, "delay": 0, "ssrc": self._ssrc})
             case 9:
                 self._timers.cancel(self._give_up)
