@@ -141,3 +141,12 @@ test("nothing stays after a logout, even in another tab", async () => {
   vi.advanceTimersByTime(1);
   expect(storage.has(PARTS_KEY)).toBe(false);
 });
+
+test("nothing stays of a community that the person has lost", async () => {
+  await openPage();
+  ready({ a: null });
+  say({ op: 0, t: "GUILD_DELETE", s: 2, d: { id: "1" } });
+  vi.advanceTimersByTime(1);
+  expect(storage.get(PARTS_KEY)).toBe("{}");
+  expect(loseSession()).toEqual([]);
+});

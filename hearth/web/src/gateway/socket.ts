@@ -27,7 +27,8 @@ export class Connection {
     this.machine = new Machine(gatewayUrl(), identify, Math.random);
     this.driver = new Driver<Payload, Output>(this.machine, (output) => this.obtain(output), early);
     this.driver.onPayload = (payload) => {
-      if (payload.t !== "READY") return;
+      // GUILD_DELETE has no parts, and so empties the cache: nothing of that community may stay on this device.
+      if (payload.t !== "READY" && payload.t !== "GUILD_DELETE") return;
       try {
         parts = mergeParts(payload.d as SplitReady, parts);
       } catch {
