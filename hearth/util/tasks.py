@@ -18,14 +18,14 @@ class BackgroundTasks:
 
     def __init__(self) -> None:
         self._running: set[asyncio.Task[Any]] = set()
-        self._closed = False
+        self.is_closed = False
 
     def __len__(self) -> int:
         return len(self._running)
 
     def start(self, coroutine: Coroutine[Any, Any, T], *, name: str) -> asyncio.Task[T]:
         """Run `coroutine` in the background. Raises RuntimeError after `close`."""
-        if self._closed:
+        if self.is_closed:
             coroutine.close()
             raise RuntimeError(f"task {name} started after close")
         task = asyncio.get_running_loop().create_task(coroutine, name=name)
@@ -40,7 +40,7 @@ class BackgroundTasks:
 
     async def close(self) -> None:
         """Cancel every task and wait until all have ended. Idempotent."""
-        self._closed = True
+        self.is_closed = True
         current = asyncio.current_task()
         while others := self._running - {current}:
             for task in others:

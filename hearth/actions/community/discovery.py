@@ -197,7 +197,7 @@ def _matches_terms(terms: list[str], text: str) -> bool:
 
 
 def _cached_snapshot(runtime: Runtime, guild_id: int) -> Snapshot | None:
-    """Return a guild without loading it. A guild with users online is always in memory."""
+    """Return a guild without loading it. One with users online is in memory, or about to be."""
     aggregate = runtime.aggregates.get(guild_id)
     return None if aggregate is None else aggregate.snapshot
 

@@ -54,11 +54,12 @@ class Restoration:
         hub, runtime, waiting = self._hub, self._runtime, self._waiting
         for sessions, payloads in parts:
             for saved in sessions:
+                arrival = Arrival(self._gateway, saved)
                 try:
-                    arrival = Arrival(self._gateway, saved)
                     arrival.activate_early(payloads)
                 except Exception:
                     logger.exception("session failed session=%s", saved.id)
+                    self._end(arrival.session, "it has failed")  # It would resume without guilds.
                     continue
                 self._arrivals[arrival.session] = arrival
                 for guild_id in saved.guilds:

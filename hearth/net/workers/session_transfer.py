@@ -72,7 +72,7 @@ class _TransferPayload(Struct, array_like=True):
     sessions: list[SavedSession]
     voice: list[list[int]]
     wall: float = 0.0
-    """When they left. Older workers send no time, and have missed all presences."""
+    """Since when they lack presences. Older workers send no time, which means all of them."""
 
 
 class _TransferSummary(Struct, array_like=True):
@@ -217,12 +217,13 @@ class SessionTransfers(SessionMover):
         if not leaving:
             return b""
         payloads, saved = dump_sessions(self._gateway, leaving)
+        wall = self._gateway.hub.presences.contacts.current_until(each.user_id for each in saved)
         kept = {each.id for each in saved}
         for session in leaving:
             if session.id not in kept:
                 self._gateway.invalidate(session)
         calls = [self._release(session) for session in leaving if session.id in kept]
-        return _encode(_TransferPayload(payloads, saved, calls, self._runtime.clock.wall()))
+        return _encode(_TransferPayload(payloads, saved, calls, wall))
 
     # Target worker
 

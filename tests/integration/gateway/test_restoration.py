@@ -4,14 +4,19 @@ from collections import defaultdict
 from collections.abc import Awaitable, Callable
 from pathlib import Path
 from typing import Any
+from unittest.mock import Mock
 
+import msgspec
 import pytest
 
 from hearth.core.guilds.members import Member
 from hearth.core.ports.errors import DatabaseUnavailableError
 from hearth.net.gateway import restoration, saved_sessions
 from hearth.net.gateway.connection import MOVED_OFFLINE_DELAY_S, OFFLINE_DELAY_S
+from hearth.net.gateway.member_lists.tracker import MemberListTracker, SubscriptionState
+from hearth.net.gateway.presence.sessions import PresenceHandler
 from hearth.net.gateway.restoration import Restoration
+from hearth.net.workers.session_transfer import SessionTransfers, TransferBarrier
 from tests.support.integration.gateway import (
     ALL_INTENTS,
     ANN,
@@ -253,3 +258,58 @@ async def test_an_outage_ends_no_session_and_a_damaged_guild_only_its_own(
     await crowd.finish()
     assert crowd.env.gateway.hub.by_user.keys() == remaining
     await crowd.env.close()
+
+
+async def test_a_half_restored_session_cannot_resume(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    crowd = await Crowd.build(tmp_path)
+    monkeypatch.setattr(PresenceHandler, "restore", Mock(side_effect=ValueError))
+    await crowd.restart(*crowd.clients)
+    assert crowd.env.gateway.sessions == {}
+    await crowd.env.close()
+
+
+@pytest.mark.parametrize(("has_contacts", "missed_s"), [(False, 10), (True, 0)])
+async def test_a_worker_catches_up_on_the_contacts_that_were_not_loaded(
+    tmp_path: Path, *, has_contacts: bool, missed_s: int
+) -> None:
+    crowd = await Crowd.build(tmp_path)
+    barrier = TransferBarrier([crowd.clients[DAN].session.id], to=1)
+    await crowd.restart(DAN)
+    env = crowd.env
+    env.clock.seconds += 10
+    if has_contacts:
+        await crowd.finish()
+    moved = SessionTransfers(env.gateway, 0, Mock()).apply_barrier(barrier)
+    _, _, _, since_wall = msgspec.msgpack.decode(moved)
+    assert env.clock.wall() - since_wall == pytest.approx(missed_s)
+    await env.close()
+
+
+async def test_a_failing_member_list_does_not_keep_sessions_from_being_saved(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    crowd = await Crowd.build(tmp_path)
+    hub = crowd.env.gateway.hub
+    for user_id in ANN, CAT:
+        wanted = {GUILD_ID: SubscriptionState(members=frozenset([BOB]))}
+        hub.subscriptions.restore(crowd.clients[user_id].session, wanted)
+    hub.subscriptions.apply_presence(GUILD_ID, BOB, quiet=False)
+    monkeypatch.setattr(MemberListTracker, "flush", Mock(side_effect=ValueError))
+    hub.subscriptions.flush_presences()
+    await crowd.restart()
+    assert crowd.env.gateway.hub.by_user.keys() == crowd.clients.keys()
+    await crowd.env.close()
+
+
+async def test_unread_marks_leave_a_closed_log_alone(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    crowd = await Crowd.build(tmp_path)
+    heads, session = crowd.env.gateway.hub.focus.heads, crowd.clients[CAT].session
+    heads.add(session, GUILD_ID, [TEXT])
+    await crowd.env.close()
+    monkeypatch.setattr(type(crowd.env.log), "last_id", read := Mock(return_value=None))
+    heads.flush(session)
+    read.assert_not_called()

@@ -99,6 +99,8 @@ class HeadBatcher:
     def flush(self, session: Session) -> None:
         """Send a session's pending marks now."""
         self._timers.cancel(session)
+        if self._runtime.tasks.is_closed:  # Timers outlive the message log.
+            return
         heads: dict[int, str | None] = {}
         for channel_id, guild_id in self.pending.pop(session, {}).items():
             aggregate = self._runtime.aggregates.get(guild_id)

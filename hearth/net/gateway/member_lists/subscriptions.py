@@ -111,7 +111,7 @@ class SubscriptionManager:
     def flush_presences(self) -> None:
         """Queue the pending presences now, because the sessions are about to be saved."""
         for guild_id, guild in [*self.guilds.items()]:
-            while guild.timer is not None and guild.tracker.has_presence_changes:
+            while guild_id in self.guilds and guild.timer and guild.tracker.has_presence_changes:
                 guild.timer.cancel()
                 self._flush(guild_id)
 

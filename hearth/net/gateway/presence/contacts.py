@@ -1,7 +1,7 @@
 """Shows local users the presences of their contacts: friends, and partners in open DMs."""
 
 import asyncio
-from collections.abc import Collection, Container
+from collections.abc import Collection, Container, Iterable
 from itertools import islice, permutations
 
 from hearth.core.commits import Commit
@@ -40,6 +40,7 @@ class ContactPresences:
         self._stale: set[int] = set()
         self._restored: set[int] = set()
         """Users with a session from before a restart, whose contacts aren't loaded yet."""
+        self._restored_at = 0.0
         self._changed: Container[int] = ()
         """The users whose presence has changed since that restart."""
         self._befriended: set[int] = set()
@@ -74,7 +75,12 @@ class ContactPresences:
         """Put off loading all users' contacts. Those that have `changed` by then are sent."""
         users = self._hub.by_user.items()
         self._restored = {i for i, sessions in users if sessions[0].is_user} - self._shown.keys()
-        self._changed = changed
+        self._changed, self._restored_at = changed, self._runtime.clock.wall()
+
+    def current_until(self, user_ids: Iterable[int]) -> float:
+        """Return the Unix time up to which all these users have got their contacts' presences."""
+        is_current = self._restored.isdisjoint(user_ids)
+        return self._runtime.clock.wall() if is_current else self._restored_at
 
     async def load_restored(self) -> None:
         """Load the contacts that `restore` has put off."""
