@@ -2,7 +2,6 @@
 // Who is offered the controls for friends, voice channels and attachments, and what they send.
 import { cleanup, fireEvent, render, screen } from "@solidjs/testing-library";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { queryOf, splitFilters } from "../src/core/messages/search.ts";
 import { InviteFriends } from "../src/parts/guilds/InviteFriends.tsx";
 import { MessageEditor } from "../src/parts/messages/editor/MessageEditor.tsx";
 import * as dialogs from "../src/parts/shell/dialogs.ts";
@@ -10,26 +9,11 @@ import { EventForm } from "../src/parts/community/events/EventForm.tsx";
 import { type Planned, Status, Where } from "../src/core/community/planned.ts";
 import EditAttachments from "../src/parts/messages/media/EditAttachments.tsx";
 import { doomed } from "../src/parts/messages/messageMenu.ts";
-import { filterFor } from "../src/parts/messages/search/choices.ts";
 import { memberSections } from "../src/parts/users/memberItems.tsx";
 import { canDragMember, memberDropAction, startMemberDrag } from "../src/parts/voice/memberDrag.ts";
 import { activeVoiceChannels } from "../src/store/voice/voice.ts";
 import { ActiveNow } from "../src/views/users/ActiveNow.tsx";
-import {
-  ann,
-  bob,
-  channel,
-  GUILD,
-  logIn,
-  M1,
-  message,
-  NEW,
-  receive,
-  ROLE,
-  storedChannel,
-  TEXT,
-  VOICE,
-} from "./support/session.ts";
+import { ann, bob, channel, GUILD, logIn, M1, message, NEW, receive, storedChannel, TEXT, VOICE } from "./support/session.ts";
 
 const becomeOwner = () => receive("GUILD_UPDATE", { id: GUILD, owner_id: ann.id });
 const setStatus = (status: string) => receive("PRESENCE_UPDATE", { user: bob, status, activities: [] });
@@ -143,17 +127,4 @@ test("only moderators let a member bypass verification", () => {
   becomeOwner();
   item()?.run?.(new MouseEvent("click"));
   expect(bodies).toEqual([{ flags: 4 }]);
-});
-
-test.each([
-  ["authorType:bot", { author_type: ["bot"] }],
-  ["replyto:me", { replied_to_user_id: [ann.id] }],
-  ["mentions:crew", { mentions_role_id: [ROLE] }],
-  ["mentions:@everyone", { mention_everyone: "true" }],
-  ["has:forward", { has: ["snapshot"] }],
-  ["site:https://example.org/a", { link_hostname: ["example.org"] }],
-  ["filename:a.pdf filetype:pdf", { attachment_filename: ["a.pdf"], attachment_extension: ["pdf"] }],
-])("a search for %s", (text, expected) => {
-  const filters = splitFilters(text).typed.flatMap(({ kind, value }) => filterFor(kind, value, storedChannel(TEXT)) ?? []);
-  expect(queryOf("", filters, "newest", 0)).toEqual({ ...queryOf("", [], "newest", 0), ...expected });
 });

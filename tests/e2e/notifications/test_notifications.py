@@ -1,6 +1,7 @@
 """Notifications of the web client while it is open, and its service worker."""
 
 import asyncio
+import re
 from collections.abc import Callable
 from typing import Any
 
@@ -211,7 +212,7 @@ async def test_a_user_chooses_what_notifies(server: Server, browser: Browser) ->
         browser, server, "ann", path="/settings/notifications", timezone_id="Asia/Tokyo"
     )
     await expect(other.page.get_by_label("Keywords")).to_have_value("kiln, wood fire")
-    await expect(other.page.get_by_label("From")).to_have_value("21:30")
+    await expect(other.page.get_by_label("From")).to_have_value(re.compile(r"9:30\sPM"))
     await other.page.get_by_role("button", name="Remove these quiet hours").click()
     await expect(page.get_by_label("From")).to_have_count(0)
     # A log-out leaves nothing behind.

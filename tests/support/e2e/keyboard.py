@@ -38,7 +38,7 @@ _WATCHER = """() => {
     note: () => {
       const one = document.activeElement;
       if (one === document.body) return false;
-      const again = round.has(one) && !one.matches("[type=time], [type^=date]");
+      const again = round.has(one);
       round.add(one);
       reached.add(unit(one));
       const marks = [one, one.nextElementSibling, one.parentElement, one.closest("label")];

@@ -70,8 +70,8 @@ const kept = chosenLanguage();
 /** The language of all texts. */
 export const language = choose([...(kept ? [kept] : []), ...navigator.languages], languages);
 
-/** The language of dates. It has the region that the browser names, such as "en-GB". */
-export const locale = kept || language !== "en" ? (navigator.languages.find((one) => sameLanguage(one, language)) ?? language) : undefined;
+/** The language with the region that the browser names for it, such as "en-GB". */
+export const locale = navigator.languages.find((one) => sameLanguage(one, language)) ?? language;
 
 if (typeof document !== "undefined") document.documentElement.lang = language;
 

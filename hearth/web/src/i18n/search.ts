@@ -29,6 +29,7 @@ export const search = texts("search", {
     in: "in a channel",
     has: "with a link, image or file",
     before: "before a date",
+    during: "on a day, or in a month or year",
     after: "after a date",
     pinned: "pinned or not",
     authortype: "by people, bots or webhooks",
@@ -51,4 +52,14 @@ export const search = texts("search", {
   pinned: { yes: "pinned messages only", no: "messages that aren't pinned" },
   days: { today: "today", yesterday: "yesterday", week: "a week ago", month: "a month ago", year: "a year ago" },
   notFound: "No match for {filter}. Choose one from the list.",
+  ambiguous: "{filter} has several matches. Choose one from the list.",
+  misspelled: "“{name}” isn't a filter. Did you mean “{filter}”?",
+  noFilter: "“{name}” isn't a filter.",
+  noValue: "“{filter}” needs a value.",
+  negated: "Filters can't exclude messages.",
+  quote: "To search for this text, put it in quotes.",
+  noDate: "Can't read the date in {filter}. Try a date such as {example}.",
+  noDays: "No day matches all of these dates. Change or remove one.",
+  /** The filters' names in the reader's language, which work beside the English ones. One word each. */
+  names: { from: "from", mentions: "mentions", in: "in", has: "has", before: "before", during: "during", after: "after", pinned: "pinned" },
 });

@@ -18,7 +18,7 @@ const otherChecklists = (guildId: Id) => settings.guild_checklists.filter((id) =
 
 /** Create a community with its channels and roles in one request, and start its checklist. Return its ID. */
 export async function createCommunity(form: { name: string; [field: string]: unknown }): Promise<Id> {
-  const { id } = await createGuildOnce(form.name, () => request("POST", "/guilds", { body: { preferred_locale: commandLocale([locale ?? "en"]), ...form } }));
+  const { id } = await createGuildOnce(form.name, () => request("POST", "/guilds", { body: { preferred_locale: commandLocale([locale]), ...form } }));
   // The community exists now. An error here would make the person create a second one.
   await Promise.all([arrival(id), changeSettings({ guild_checklists: [...otherChecklists(id), id] }).catch(() => {})]);
   return id;

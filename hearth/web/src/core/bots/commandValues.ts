@@ -1,5 +1,5 @@
 // Turns the fields of a command into the options that its bot gets.
-import { plainNumber } from "../text/words.ts";
+import { plainNumber } from "../text/numbers.ts";
 import { type Entry, labelOf, type Option, OptionType } from "./commands.ts";
 import { acceptedTypes, acceptsFile } from "./fileTypes.ts";
 import type { GivenOption } from "./interactions.ts";

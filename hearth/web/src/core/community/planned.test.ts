@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
-import { canStartOn, fieldTime, RHYTHMS, rhythmOf, ruleOf } from "./planned.ts";
+import { canStartOn, RHYTHMS, rhythmOf, ruleOf } from "./planned.ts";
+import { fieldTime } from "../time/fields.ts";
 
 const SUNDAY = new Date(2027, 2, 14, 0, 30);
 

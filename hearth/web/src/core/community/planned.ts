@@ -98,13 +98,6 @@ export function rhythmOf(rule: Rule | null): Rhythm {
   return "yearly";
 }
 
-/** Return a time as a field for date and time holds it: local, and without a zone. */
-export function fieldTime(time: string | number | null | undefined): string {
-  if (!time) return "";
-  const at = new Date(time);
-  return new Date(at.getTime() - at.getTimezoneOffset() * 60_000).toISOString().slice(0, 16);
-}
-
 export function coverUrl(event: Pick<Planned, "id" | "image">): string | undefined {
   return event.image ? `/cdn/guild-events/${event.id}/${event.image}.webp?size=1024` : undefined;
 }

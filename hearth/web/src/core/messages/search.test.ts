@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { begunFilter, dayIn, marker, queryOf, splitFilters, withFilter } from "./search.ts";
+import { marker, queryOf, withFilter } from "./search.ts";
 import { createdMs } from "../api/snowflake.ts";
 
 test("words and filters become a query", () => {
@@ -27,26 +27,6 @@ test("a day is as long as it is where the reader is", () => {
   const on = queryOf("", [{ kind: "before", value: "2026-11-27" }, { kind: "after", value: "2026-11-25" }], "newest", 0);
   expect(createdMs(on.max_id as string)).toBe(new Date(2026, 10, 27).getTime());
   expect(createdMs((BigInt(on.min_id as string) + 1n).toString())).toBe(new Date(2026, 10, 26).getTime());
-  expect(dayIn("2026-2-3")).toBe("2026-02-03");
-  expect([dayIn("2026-02-30"), dayIn("tomorrow"), dayIn("2026-13-01")]).toEqual([null, null, null]);
-});
-
-test("the end of a text may begin a filter", () => {
-  expect(begunFilter("kiln From:Bo")).toEqual({ kind: "from", typed: "bo", from: 5 });
-  expect(begunFilter("has:")).toEqual({ kind: "has", typed: "", from: 0 });
-  for (const text of ["from:bob ", "infrom:bob", "from", "at:noon"]) expect(begunFilter(text)).toBeNull();
-});
-
-test("filters are read wherever they stand", () => {
-  const read = (text: string) => {
-    const { words, typed } = splitFilters(text);
-    return [words, ...typed.map((one) => `${one.kind}=${one.value}`)];
-  };
-  expect(read("from:ann apples")).toEqual(["apples", "from=ann"]);
-  expect(read("ripe In:#fruit apples has:image ")).toEqual(["ripe apples ", "in=#fruit", "has=image"]);
-  expect(read('mentions:"Ann Lee" "from:bob said" x')).toEqual(['"from:bob said" x', "mentions=ann lee"]);
-  expect(read("before:2026-01-02 after:2025-01-02 pinned:yes")).toEqual(["", "before=2026-01-02", "after=2025-01-02", "pinned=yes"]);
-  for (const text of ["from: ann", "at:noon  tea", 'say "hi', "from:", ""]) expect(read(text)).toEqual([text]);
 });
 
 test("of some filters there is one", () => {

@@ -3,10 +3,13 @@ import { idAt } from "../api/snowflake.ts";
 import type { Id } from "../api/types.ts";
 import { fold, SIGNED_LETTER, stems, UNSPACED } from "../text/words.ts";
 
-export const KINDS = ["from", "mentions", "in", "has", "before", "after", "pinned", "authortype", "replyto", "site", "filename", "filetype"] as const;
+export const KINDS = ["from", "mentions", "in", "has", "before", "during", "after", "pinned", "authortype", "replyto", "site", "filename", "filetype"] as const;
 export type Kind = (typeof KINDS)[number];
 
-/** `value` is an ID, a word or a day such as "2026-11-27". For mentions, it can be "everyone", or "&" and a role's ID. */
+/**
+ * `value` is an ID, a word, a day such as "2026-11-27", or the first and last day with ".." between them.
+ * For mentions, it can be "everyone", or "&" and a role's ID.
+ */
 export interface Filter {
   kind: Kind;
   value: string;
@@ -19,59 +22,32 @@ export const PAGE = 25;
 export const MOST = 10_000;
 
 /** Kinds of which a search has at most one: a new filter replaces the old one. */
-const SINGLE = new Set<Kind>(["before", "after", "pinned"]);
+const SINGLE = new Set<Kind>(["before", "during", "after", "pinned"]);
 
-const BEGUN_FILTER = new RegExp(String.raw`(?:^|\s)(${KINDS.join("|")}):([^\s:]*)$`, "i");
-const FILTER = new RegExp(`^(${KINDS.join("|")}):"?([^"]+)"?$`, "i");
-const DAY = /^(\d{4})-(\d{1,2})-(\d{1,2})$/;
+/** The server's IDs end in 2084. */
+const MAX_TIME_MS = Date.UTC(2084, 0);
 
 /** Return the filters with one more. */
 export function withFilter(all: Filter[], one: Filter): Filter[] {
   return [...all.filter((each) => each.kind !== one.kind || !(SINGLE.has(one.kind) || each.value === one.value)), one];
 }
 
-/** Return the filter that a person is typing at the end of a text, such as "from:bo", and where it starts. */
-export function begunFilter(text: string): { kind: Kind; typed: string; from: number } | null {
-  const found = BEGUN_FILTER.exec(text);
-  if (!found) return null;
-  const [, kind, typed] = found as unknown as [string, string, string];
-  return { kind: kind.toLowerCase() as Kind, typed: typed.toLowerCase(), from: text.length - kind.length - typed.length - 1 };
-}
-
-/** Split a search into its words and the filters that stand anywhere in it, as in "from:ann apples". */
-export function splitFilters(text: string): { words: string; typed: { kind: Kind; value: string }[] } {
-  const typed: { kind: Kind; value: string }[] = [];
-  const words: string[] = [];
-  for (const [part] of text.matchAll(/\w+:"[^"]*"|"[^"]*"|[^\s"]+|"/g)) {
-    const found = FILTER.exec(part);
-    if (found) typed.push({ kind: (found[1] as string).toLowerCase() as Kind, value: (found[2] as string).toLowerCase() });
-    else words.push(part);
-  }
-  // A space at the end says that the last word is complete.
-  return { words: typed.length ? words.join(" ") + (/\s$/.test(text) && words.length ? " " : "") : text, typed };
-}
-
-/** Return a typed day as "2026-11-27", or null if there is no such day. */
-export function dayIn(text: string): string | null {
-  const found = DAY.exec(text);
-  if (!found) return null;
-  const [year, month, day] = found.slice(1).map(Number) as [number, number, number];
-  const date = new Date(year, month - 1, day);
-  if (date.getMonth() !== month - 1 || date.getDate() !== day) return null;
-  return dayAt(date.getTime());
-}
-
-/** Return the day of a time in the reader's time zone, such as "2026-11-27". */
-export function dayAt(ms: number): string {
-  const date = new Date(ms);
-  const two = (number: number) => String(number).padStart(2, "0");
-  return `${date.getFullYear()}-${two(date.getMonth() + 1)}-${two(date.getDate())}`;
-}
-
 /** Return when a day begins, or the day that is `later` days after it. */
 function begins(day: string, later = 0): number {
-  const [, year, month, date] = DAY.exec(day) as unknown as [string, string, string, string];
-  return new Date(Number(year), Number(month) - 1, Number(date) + later).getTime();
+  const [year, month, date] = day.split("-").map(Number) as [number, number, number];
+  return new Date(year, month - 1, date + later).getTime();
+}
+
+/** Return the first moment that the date filters allow, and the first that they no longer allow. */
+export function timeRange(filters: Filter[]): [startMs: number, endMs: number] {
+  let [start, end] = [-Infinity, Infinity];
+  for (const { kind, value } of filters) {
+    const [first = "", last = first] = value.split("..");
+    if (kind === "before") end = Math.min(end, begins(first));
+    if (kind === "after") start = Math.max(start, begins(last, 1));
+    if (kind === "during") [start, end] = [Math.max(start, begins(first)), Math.min(end, begins(last, 1))];
+  }
+  return [start, end];
 }
 
 /** Return whether there is anything to search for. */
@@ -93,14 +69,15 @@ export function queryOf(text: string, filters: Filter[], sort: Sort, page: numbe
     replied_to_user_id: values("replyto"),
     link_hostname: values("site").map((value) => value.replace(/^https?:\/\//, "").replace(/\/.*/, "")),
     attachment_filename: values("filename"),
-    attachment_extension: values("filetype"),
+    attachment_extension: values("filetype").map((value) => value.replace(/^\*?\./, "")),
   };
   for (const [name, list] of Object.entries(lists)) if (list.length) query[name] = list;
   if (values("mentions").includes("everyone")) query.mention_everyone = "true";
-  const [before, after, pinned] = [values("before")[0], values("after")[0], values("pinned")[0]];
-  if (before) query.max_id = idAt(begins(before));
-  // Results are newer than min_id, so they start with the first moment of the next day.
-  if (after) query.min_id = (BigInt(idAt(begins(after, 1))) - 1n).toString();
+  const [start, end] = timeRange(filters).map((ms) => BigInt(idAt(Math.min(ms, MAX_TIME_MS)))) as [bigint, bigint];
+  // Both limits are exclusive.
+  if (start > 0n) query.min_id = String(start - 1n);
+  if (end < BigInt(idAt(MAX_TIME_MS))) query.max_id = String(end || 1n);
+  const [pinned] = values("pinned");
   if (pinned) query.pinned = pinned === "yes" ? "true" : "false";
   if (text.trim()) query.content = text.trim();
   // Relevance needs words.

@@ -29,12 +29,6 @@ function asciiDigit(char: string): string {
   return run ? String((run - 1) % 10) : char;
 }
 
-/** Return a typed number with ASCII digits and signs, and without spaces between thousands. */
-export function plainNumber(text: string): string {
-  const ascii = text.replace(/[\p{Nd}\p{Cf}\uff0b-\uff0e]/gu, fold).replace("\u066b", ".").replace("\u2212", "-");
-  return ascii.trim().replace(/(?<=\d)[\s\u066c](?=\d{3}(?!\d))/g, "");
-}
-
 /** "C++" and "C#" are words of their own. */
 export const SIGNED_LETTER = String.raw`(?<![a-zA-Z0-9])[a-zA-Z](?:\+\+|#)(?![a-zA-Z])`;
 

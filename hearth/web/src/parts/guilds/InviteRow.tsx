@@ -3,7 +3,7 @@ import type { JSX } from "solid-js";
 import { revokeInvite } from "../../actions/guilds/guilds.ts";
 import type { Invite } from "../../core/api/types.ts";
 import { community as text } from "../../i18n/community.ts";
-import { locale } from "../../i18n/index.ts";
+import { formatter } from "../../core/time/time.ts";
 import { userName } from "../../store/users/users.ts";
 import { Button } from "../../ui/Button.tsx";
 import { copy } from "../../ui/clipboard.ts";
@@ -22,8 +22,7 @@ function describe(invite: Invite): string {
     : uses
       ? words.used({ count: uses })
       : words.unused;
-  const date =
-    invite.expires_at && new Date(invite.expires_at).toLocaleString(locale, { dateStyle: "medium", timeStyle: "short" });
+  const date = invite.expires_at && formatter({ dateStyle: "medium", timeStyle: "short" }).format(new Date(invite.expires_at));
   const special = [
     ...(invite.roles ?? []).map(({ name }) => words.gives({ name })),
     ...((invite.flags ?? 0) & TARGETED ? [words.targeted] : []),

@@ -3,7 +3,7 @@ import { For, Index, type JSX, Show } from "solid-js";
 import { changePreferences } from "../../actions/notifications/push.ts";
 import type { QuietHours } from "../../core/notifications/quiet.ts";
 import { RelationshipType } from "../../core/api/types.ts";
-import { locale } from "../../i18n/index.ts";
+import { formatter } from "../../core/time/time.ts";
 import { notifications } from "../../i18n/notifications.ts";
 import { preferences } from "../../store/notifications/alerts.ts";
 import { privateList } from "../../store/guilds/channels.ts";
@@ -12,6 +12,7 @@ import { relationships } from "../../store/users/relationships.ts";
 import { Button, IconButton } from "../../ui/Button.tsx";
 import { SelectField } from "../../ui/Field.tsx";
 import { attempt } from "../../ui/toast.tsx";
+import { DateField } from "../shell/DateField.tsx";
 import styles from "./notifications.module.css";
 
 const text = notifications.quiet;
@@ -19,7 +20,6 @@ const text = notifications.quiet;
 const NIGHT: QuietHours = { days: [0, 1, 2, 3, 4, 5, 6], start: "22:00", end: "07:00" };
 const MONDAY = Date.UTC(2024, 0, 1);
 const DAY_MS = 86_400_000;
-const weekday = new Intl.DateTimeFormat(locale, { weekday: "short", timeZone: "UTC" });
 
 const change = (next: Parameters<typeof changePreferences>[0]) => void attempt(() => changePreferences(next));
 
@@ -68,10 +68,9 @@ function Period(props: { hours: QuietHours; onChange: (next: Partial<QuietHours>
     else props.onRemove();
   };
   const clock = (label: string, name: "start" | "end") => (
-    <label class={styles.clock}>
-      {label}
-      <input type="time" required value={props.hours[name]} onChange={(event) => event.currentTarget.value && props.onChange({ [name]: event.currentTarget.value })} />
-    </label>
+    <div class={styles.clock}>
+      <DateField type="time" required label={label} value={props.hours[name]} onChange={(time) => props.onChange({ [name]: time })} />
+    </div>
   );
   return (
     <div class={styles.period}>
@@ -82,7 +81,7 @@ function Period(props: { hours: QuietHours; onChange: (next: Partial<QuietHours>
             {(day) => (
               <label>
                 <input type="checkbox" checked={props.hours.days.includes(day)} onChange={(event) => toggle(day, event.currentTarget.checked)} />
-                {weekday.format(MONDAY + day * DAY_MS)}
+                {formatter({ weekday: "short", timeZone: "UTC" }).format(MONDAY + day * DAY_MS)}
               </label>
             )}
           </For>

@@ -1,5 +1,6 @@
 // Display settings of this device.
 import { createEffect, createRoot, createSignal } from "solid-js";
+import { type Formats, followFormats } from "../../core/time/time.ts";
 import { remembered } from "./kept.ts";
 
 export type Theme = "system" | "dark" | "light" | "midnight" | "contrast";
@@ -9,6 +10,9 @@ export const [theme, setTheme] = remembered<Theme>("theme", "system");
 export const [density, setDensity] = remembered<Density>("density", "cosy");
 /** Text size in percent of the browser's default. */
 export const [scale, setScale] = remembered<number>("scale", 100);
+/** The clock and the date order. */
+export const [formats, setFormats] = remembered<Formats>("formats", {});
+followFormats(formats);
 /** Whether the member list is open on wide screens. */
 export const [membersOpen, setMembersOpen] = remembered<boolean>("members", true);
 /** The skin tone of emoji, from 1 to 5; 0 is yellow. */
@@ -39,7 +43,7 @@ export function noteVisit(channelId: string): void {
 export const [pastHints, setPastHints] = remembered<string[]>("hints", []);
 
 /** Settings of the device, which a log-out keeps. */
-export const DEVICE = ["language", "theme", "density", "scale", "gifAutoplay", "developerMode", "members", "keys", "hints"];
+export const DEVICE = ["language", "formats", "theme", "density", "scale", "gifAutoplay", "developerMode", "members", "keys", "hints"];
 
 /** Colours of the browser's own bars by theme. The page itself names those of the system's theme. */
 const BARS: Partial<Record<Theme, string>> = { dark: "#141210", light: "#e9e2d9", midnight: "#000000" };

@@ -2,10 +2,10 @@
 import { createSignal, createUniqueId, For, type JSX, Show } from "solid-js";
 import { consoleCall } from "../../actions/console/console.ts";
 import { avatarUrl } from "../../core/api/cdn.ts";
-import { full } from "../../core/time/time.ts";
+import { formatter, full } from "../../core/time/time.ts";
 import { ChannelType, type Id } from "../../core/api/types.ts";
 import { consoleCommunities } from "../../i18n/consoleCommunities.ts";
-import { locale } from "../../i18n/index.ts";
+import { language } from "../../i18n/index.ts";
 import { Avatar } from "../../ui/Avatar.tsx";
 import { SelectField, TextField } from "../../ui/Field.tsx";
 import { calm } from "../../ui/loaded.ts";
@@ -65,9 +65,7 @@ export function Who(props: { of: Named; nick?: string | null }): JSX.Element {
   );
 }
 
-const dates = new Intl.DateTimeFormat(locale, { dateStyle: "medium" });
-const times = new Intl.DateTimeFormat(locale, { dateStyle: "medium", timeStyle: "short" });
-const numbers = new Intl.NumberFormat(locale);
+const numbers = new Intl.NumberFormat(language);
 
 export const count = (number: number): string => numbers.format(number);
 
@@ -78,7 +76,7 @@ export function When(props: { at: string; clock?: boolean }): JSX.Element {
   const ms = () => Date.parse(isDay() ? `${props.at}T12:00` : props.at);
   return (
     <time datetime={props.at} title={isDay() ? undefined : full(ms())}>
-      {(props.clock ? times : dates).format(ms())}
+      {formatter({ dateStyle: "medium", timeStyle: props.clock ? "short" : undefined }).format(ms())}
     </time>
   );
 }

@@ -1,4 +1,4 @@
-// Settings of how the client looks on this device: language, theme and sizes.
+// Settings of how the client looks on this device: language, dates, theme and sizes.
 import type { JSX } from "solid-js";
 import { editor } from "../../i18n/editor.ts";
 import { gifs } from "../../i18n/gifs.ts";
@@ -8,6 +8,7 @@ import { InstallApp } from "../../parts/shell/hints/InstallApp.tsx";
 import { TrustedDomains } from "../../parts/messages/markup/TrustedDomains.tsx";
 import { density, developerMode, emoticons, scale, setDensity, setDeveloperMode, setEmoticons, setGifAutoplay, setScale, setTheme, theme } from "../../store/shell/prefs.ts";
 import { Choice, Switch } from "../../ui/Field.tsx";
+import { FormatPicker } from "./FormatPicker.tsx";
 import { LanguagePicker } from "./LanguagePicker.tsx";
 import styles from "./Settings.module.css";
 
@@ -19,6 +20,7 @@ export function Appearance(): JSX.Element {
       <h1>{text.tabs.appearance}</h1>
       <p class="soft">{words.intro}</p>
       <LanguagePicker />
+      <FormatPicker />
       <Choice
         label={words.theme}
         value={theme()}

@@ -1,5 +1,4 @@
 // Retention rules as the API has them, and how several of them combine.
-import { plainNumber } from "../../text/words.ts";
 import { createdMs } from "../../api/snowflake.ts";
 import type { Message } from "../../api/types.ts";
 
@@ -8,16 +7,6 @@ export type AgeField = "message_days" | "file_days" | "audit_log_days";
 export type Limits = Record<AgeField, number | null> & { keep_pins: boolean; include_dms: boolean; exempt?: boolean };
 export type Rule = Limits & { level: Level; starts_at: string | null };
 export type Preview = { messages: number; files: number; file_bytes: number; audit_log_entries: number; partial: boolean };
-
-export const MAX_DAYS = 36_500;
-export const MIN_DAYS: Record<AgeField, number> = { message_days: 1, file_days: 1, audit_log_days: 30 };
-
-/** Return the days in a field: null for forever, and undefined for anything but a plain number in range. */
-export function parseDays(field: AgeField, input: string): number | null | undefined {
-  const text = plainNumber(input);
-  if (!text) return null;
-  return /^\d+$/.test(text) && Number(text) >= MIN_DAYS[field] && Number(text) <= MAX_DAYS ? Number(text) : undefined;
-}
 
 /** Return the shortest ages. Files have one only if they go before their messages. */
 export function strictest(rules: Limits[]): { messages: number | null; files: number | null } {

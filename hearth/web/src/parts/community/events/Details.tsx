@@ -3,13 +3,14 @@ import { createSignal, For, Index, type JSX, onMount, Show } from "solid-js";
 import { createResource } from "../../../ui/loading/resource.ts";
 import { Portal } from "solid-js/web";
 import { attendDate, changeDate, listAttendees, listDates } from "../../../actions/community/planned.ts";
-import { fieldTime, type Occurrence, type Planned, Status } from "../../../core/community/planned.ts";
+import { type Occurrence, type Planned, Status } from "../../../core/community/planned.ts";
+import { fieldTime } from "../../../core/time/fields.ts";
 import { dialogs } from "../../../i18n/dialogs.ts";
 import { events } from "../../../i18n/events.ts";
 import { nameIn } from "../../../store/guilds/guilds.ts";
 import { Button, IconButton } from "../../../ui/Button.tsx";
 import { Dialog } from "../../../ui/Dialog.tsx";
-import { TextField } from "../../../ui/Field.tsx";
+import { DateField } from "../../shell/DateField.tsx";
 import { loaded } from "../../../ui/loaded.ts";
 import { below, Menu, type MenuItem, type Spot } from "../../../ui/Menu.tsx";
 import { sending } from "../../../ui/sending.ts";
@@ -133,8 +134,8 @@ function Move(props: { event: Planned; date: Occurrence; running: boolean; onClo
           </Button>
         }
       >
-        <TextField label={events.form.start} type="datetime-local" required disabled={props.running} value={start()} onInput={(input) => moveStart(input.currentTarget.value)} />
-        <TextField label={events.form.optionalEnd} type="datetime-local" value={end()} error={error()} onInput={(input) => setEnd(input.currentTarget.value)} />
+        <DateField label={events.form.start} required disabled={props.running} value={start()} onInput={moveStart} />
+        <DateField label={events.form.optionalEnd} value={end()} error={error()} onInput={setEnd} />
       </Dialog>
     </Portal>
   );

@@ -2,20 +2,22 @@
 import { createEffect, createSignal, type JSX, on, Show } from "solid-js";
 import { createStore } from "solid-js/store";
 import { changeEvent, createEvent } from "../../../actions/community/planned.ts";
-import { canStartOn, coverUrl, fieldTime, nthOf, type Planned, RHYTHMS, type Rhythm, rhythmOf, ruleOf, Status, Where } from "../../../core/community/planned.ts";
+import { canStartOn, coverUrl, nthOf, type Planned, RHYTHMS, type Rhythm, rhythmOf, ruleOf, Status, Where } from "../../../core/community/planned.ts";
+import { fieldTime } from "../../../core/time/fields.ts";
 import { Refusal, reasonOf } from "../../../core/api/refusal.ts";
 import { addFieldWords } from "../../../core/api/refusals.ts";
 import { ChannelType, type Id } from "../../../core/api/types.ts";
+import { formatter } from "../../../core/time/time.ts";
 import { serverNow } from "../../../core/time/serverClock.ts";
 import { dialogs } from "../../../i18n/dialogs.ts";
 import { events } from "../../../i18n/events.ts";
-import { locale } from "../../../i18n/index.ts";
 import { channelTree } from "../../../store/guilds/channels.ts";
 import { Button } from "../../../ui/Button.tsx";
 import { Dialog } from "../../../ui/Dialog.tsx";
 import { Choice, SelectField, TextField } from "../../../ui/Field.tsx";
 import { EditorField } from "../../messages/editor/EditorField.tsx";
 import { ImagePicker } from "../../messages/media/ImagePicker.tsx";
+import { DateField } from "../../shell/DateField.tsx";
 import pair from "../../shell/Pair.module.css";
 import styles from "./Events.module.css";
 import { mayHost } from "./words.ts";
@@ -58,8 +60,9 @@ export function EventForm(props: { guildId: Id; event?: Planned; onSaved: () => 
 
   /** Move the end along with the start, so that the event keeps its length. */
   const moveStart = (start: string) => {
+    if (!start) return;
     const length = Date.parse(form.end) - Date.parse(form.start);
-    set({ start, ...(length > 0 && start && { end: fieldTime(Date.parse(start) + length) }) });
+    set({ start, ...(length > 0 && { end: fieldTime(Date.parse(start) + length) }) });
   };
   /** Return the times that changed. A new start or rule would remove the changes of single dates. */
   const times = () => {
@@ -89,8 +92,7 @@ export function EventForm(props: { guildId: Id; event?: Planned; onSaved: () => 
   };
   const rhythmName = (rhythm: Rhythm) => {
     const start = new Date(form.start);
-    if (!form.start) return events.rhythms[rhythm];
-    const weekday = start.toLocaleDateString(locale, { weekday: "long" });
+    const weekday = formatter({ weekday: "long" }).format(start);
     if (rhythm === "monthlyWeekday") return text.nth[nthOf(start) as 1]({ weekday });
     if (rhythm === "monthlyLastWeekday") return text.monthlyLastWeekday({ weekday });
     if (rhythm === "monthlyDay") return text.monthlyDay({ day: start.getDate() });
@@ -124,11 +126,11 @@ export function EventForm(props: { guildId: Id; event?: Planned; onSaved: () => 
         </Show>
       </Show>
       <div class={`${pair.pair} ${styles.times}`}>
-        <TextField required label={text.start} type="datetime-local" disabled={running} value={form.start} error={fault("scheduled_start")} onChange={(input) => moveStart(input.currentTarget.value)} />
-        <TextField required={elsewhere()} label={elsewhere() ? text.end : text.optionalEnd} type="datetime-local" value={form.end} error={fault("scheduled_end")} onChange={(input) => set("end", input.currentTarget.value)} />
+        <DateField required label={text.start} disabled={running} value={form.start} error={fault("scheduled_start")} onInput={moveStart} />
+        <DateField required={elsewhere()} label={elsewhere() ? text.end : text.optionalEnd} value={form.end} error={fault("scheduled_end")} onInput={(end) => set("end", end)} />
         <SelectField label={text.repeat} value={form.rhythm} options={rhythms.filter((one) => one === form.rhythm || canStartOn(one, new Date(form.start))).map((one) => [one, rhythmName(one)])} error={fault("recurrence_rule")} onChange={(input) => set("rhythm", input.currentTarget.value as Rhythm)} />
         <Show when={form.rhythm !== "never" && form.rhythm !== "custom"}>
-          <TextField label={text.until} type="date" min={form.start.slice(0, 10)} value={form.until} onChange={(input) => set("until", input.currentTarget.value)} />
+          <DateField label={text.until} type="date" min={form.start.slice(0, 10)} value={form.until} onInput={(until) => set("until", until)} />
         </Show>
       </div>
       <Show when={event?.recurrence_rule}>

@@ -2,7 +2,7 @@
 import type { Permission } from "../../../core/guilds/permissions.ts";
 import { type Occurrence, type Planned, Where } from "../../../core/community/planned.ts";
 import type { Channel } from "../../../core/api/types.ts";
-import { locale } from "../../../i18n/index.ts";
+import { formatter } from "../../../core/time/time.ts";
 import { channels, may, mayIn } from "../../../store/guilds/channels.ts";
 import { myId } from "../../../store/users/session.ts";
 import { today } from "../../../store/time/clock.ts";
@@ -10,13 +10,11 @@ import type { IconName } from "../../../ui/Icon.tsx";
 import { whyHeld } from "../../moderation/held.ts";
 
 const SHOWN = { weekday: "short", day: "numeric", month: "short", hour: "numeric", minute: "2-digit" } as const;
-const soon = new Intl.DateTimeFormat(locale, SHOWN);
-const far = new Intl.DateTimeFormat(locale, { ...SHOWN, year: "numeric" });
 
 /** "Sat 2 Jan, 19:00–21:00" in the reader's time zone. Other years than this one are named. */
 export function whenOf(date: Planned | Occurrence): string {
   const start = new Date(date.scheduled_start_time);
-  const format = start.getFullYear() === new Date(today()).getFullYear() ? soon : far;
+  const format = formatter(start.getFullYear() === new Date(today()).getFullYear() ? SHOWN : { ...SHOWN, year: "numeric" });
   return date.scheduled_end_time ? format.formatRange(start, new Date(date.scheduled_end_time)) : format.format(start);
 }
 

@@ -2,11 +2,12 @@
 import { type JSX, Show } from "solid-js";
 import type { Channel } from "../../../core/api/types.ts";
 import { serverNow } from "../../../core/time/serverClock.ts";
+import { stampWithin } from "../../../core/time/time.ts";
 import { composer } from "../../../i18n/composer.ts";
-import { language } from "../../../i18n/index.ts";
 import { lost } from "../../../i18n/lost.ts";
 import { threadLinks } from "../../../i18n/threadLinks.ts";
 import { memberOf } from "../../../store/guilds/guilds.ts";
+import { today } from "../../../store/time/clock.ts";
 import { myId } from "../../../store/users/session.ts";
 import { isDeleted, users } from "../../../store/users/users.ts";
 import { unmet } from "../../../store/moderation/verification.ts";
@@ -24,8 +25,7 @@ export function Closed(props: { channel: Channel; label: string; text: string })
     const thread = props.channel.thread_metadata;
     if (thread?.locked) return threadLinks.locked;
     if (!until || Date.parse(until) <= serverNow()) return thread ? threadLinks.closed : composer.closed.channel({ channel: props.label });
-    const time = new Intl.DateTimeFormat(language, { dateStyle: "medium", timeStyle: "short" }).format(new Date(until));
-    return composer.closed.timedOut({ time });
+    return composer.closed.timedOut({ time: stampWithin(Date.parse(until), today()) });
   };
   return (
     <>

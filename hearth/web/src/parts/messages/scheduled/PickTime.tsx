@@ -7,7 +7,7 @@ import { dialogs } from "../../../i18n/dialogs.ts";
 import { later } from "../../../i18n/later.ts";
 import { Button } from "../../../ui/Button.tsx";
 import { Dialog } from "../../../ui/Dialog.tsx";
-import { TextField } from "../../../ui/Field.tsx";
+import { DateField } from "../../shell/DateField.tsx";
 import styles from "./PickTime.module.css";
 
 const text = later.remind;
@@ -65,13 +65,12 @@ export function PickTime(props: {
           )}
         </For>
       </ul>
-      <TextField
+      <DateField
         label={text.own}
-        type="datetime-local"
         value={own()}
         error={wrong()}
-        onInput={(event) => {
-          setOwn(event.currentTarget.value);
+        onInput={(time) => {
+          setOwn(time);
           setWrong("");
         }}
       />

@@ -6,6 +6,7 @@ import { previewUrl } from "../../../core/messages/media/preview.ts";
 import { bytes } from "../../../core/time/duration.ts";
 import { scheduledContent } from "../../../core/messages/editor/shorthand.ts";
 import { fileName } from "../../../core/messages/media/files.ts";
+import { fieldTime } from "../../../core/time/fields.ts";
 import { serverNow } from "../../../core/time/serverClock.ts";
 import { stamp } from "../../../core/time/time.ts";
 import { dialogs } from "../../../i18n/dialogs.ts";
@@ -20,9 +21,9 @@ import { reasonOf, type ScheduledMessage, scheduled } from "../../../store/messa
 import { today } from "../../../store/time/clock.ts";
 import { Button } from "../../../ui/Button.tsx";
 import { Dialog } from "../../../ui/Dialog.tsx";
-import { TextField } from "../../../ui/Field.tsx";
 import { Icon } from "../../../ui/Icon.tsx";
 import { attempt } from "../../../ui/toast.tsx";
+import { DateField } from "../../shell/DateField.tsx";
 import { confirm } from "../../shell/dialogs.ts";
 import { EditorField } from "../editor/EditorField.tsx";
 import type { EditorModel } from "../editor/model.ts";
@@ -34,11 +35,6 @@ import { createResource } from "../../../ui/loading/resource.ts";
 import { LoadError } from "../../../ui/loading/LoadError.tsx";
 import { PublicNotice } from "../../community/archive/PublicNotice.tsx";
 import { watchNotice } from "../../../store/community/notice.ts";
-
-/** Return a time as a field for date and time has it: local, without a zone. */
-function fieldTime(ms: number): string {
-  return new Date(ms - new Date(ms).getTimezoneOffset() * 60_000).toISOString().slice(0, 16);
-}
 
 export default function Scheduled(props: { onClose: () => void }): JSX.Element {
   const [editing, setEditing] = createSignal<string | null>(null);
@@ -156,13 +152,12 @@ function Edit(props: { one: ScheduledMessage; onDone: () => void }): JSX.Element
         value={content()}
         onChange={setContent}
       />
-      <TextField
+      <DateField
         label={later.remind.own}
-        type="datetime-local"
         value={time()}
         error={wrong()}
-        onInput={(event) => {
-          setTime(event.currentTarget.value);
+        onInput={(next) => {
+          setTime(next);
           setWrong("");
         }}
       />

@@ -2,7 +2,8 @@
 import { createMemo, createSignal, createUniqueId, For, type JSX, onMount, Show } from "solid-js";
 import { findMembers } from "../../../actions/guilds/members.ts";
 import { find } from "../../../actions/messages/search.ts";
-import { begunFilter, splitFilters, withFilter } from "../../../core/messages/search.ts";
+import { withFilter } from "../../../core/messages/search.ts";
+import { begunFilter } from "../../../core/messages/searchSyntax.ts";
 import type { Channel } from "../../../core/api/types.ts";
 import { search as words } from "../../../i18n/search.ts";
 import { searchLabel } from "../../../i18n/shell.ts";
@@ -12,7 +13,7 @@ import offered from "../../../ui/Choices.module.css";
 import { Icon } from "../../../ui/Icon.tsx";
 import { say } from "../../../ui/toast.tsx";
 import { Face } from "../../users/Face.tsx";
-import { type Choice, choicesFor, filterFor, USER_KINDS, wordsOf } from "./choices.ts";
+import { type Choice, choicesFor, readSearch, USER_KINDS, wordsOf } from "./choices.ts";
 import { takeEarly } from "./EarlySearch.tsx";
 import styles from "./Search.module.css";
 
@@ -45,24 +46,18 @@ export function SearchBox(props: { channel: Channel; onDown: () => void }): JSX.
     const of = guildId();
     if (begun && USER_KINDS.has(begun.kind) && of && guilds[of]?.large && begun.typed) findMembers(of, begun.typed);
   };
-  const run = (filters = search.filters) => {
-    const { words: left, typed } = splitFilters(text());
-    let all = filters;
-    for (const { kind, value } of typed) {
-      const filter = filterFor(kind, value, props.channel);
-      if (!filter) return say(words.notFound({ filter: `${kind}:${value}` }), true);
-      all = withFilter(all, filter);
-    }
+  const run = (filters = search.filters, typed = text()) => {
+    const read = readSearch(typed, filters, props.channel);
+    if ("question" in read) return say(read.question, true);
     setOpen(false);
-    setText(left);
-    void find({ text: left, filters: all });
+    setText(read.text);
+    void find(read);
   };
   const take = (choice: Choice) => {
     const { filter } = choice;
     input.focus();
     if (!filter) return write(text().replace(/\S*$/, `${choice.kind}:`));
-    setText(text().slice(0, begunFilter(text())?.from ?? text().length));
-    run(withFilter(search.filters, filter));
+    run(withFilter(search.filters, filter), text().slice(0, begunFilter(text())?.from));
   };
   const drop = (at: number) => {
     run(search.filters.filter((_, i) => i !== at));

@@ -1,10 +1,14 @@
 // Suggestions for search filters, and the filters that typed text means.
 import { bestMatches } from "../../../core/messages/editor/completion.ts";
-import { begunFilter, dayAt, dayIn, type Filter, type Kind, KINDS } from "../../../core/messages/search.ts";
+import { type Filter, type Kind, KINDS, timeRange, withFilter } from "../../../core/messages/search.ts";
+import { begunFilter, DATE_KINDS, splitFilters } from "../../../core/messages/searchSyntax.ts";
+import { fold } from "../../../core/text/words.ts";
 import { isForum } from "../../../core/threads/threads.ts";
 import { serverNow } from "../../../core/time/serverClock.ts";
-import { longDate } from "../../../core/time/time.ts";
-import { type Channel, type Id, isWebhook } from "../../../core/api/types.ts";
+import { fieldText, periodText } from "../../../core/time/fields.ts";
+import { parsePeriod } from "../../../core/time/parse.ts";
+import { relative } from "../../../core/time/time.ts";
+import { type Channel, ChannelType, type Id, isWebhook } from "../../../core/api/types.ts";
 import { search } from "../../../i18n/search.ts";
 import { channelName, channels, hasMessageAccess, isPrivate, isSuggestible, isVoice, isWritten, may } from "../../../store/guilds/channels.ts";
 import { members, nameIn, rolesOf } from "../../../store/guilds/guilds.ts";
@@ -23,17 +27,40 @@ export interface Choice {
 
 export const USER_KINDS = new Set<Kind>(["from", "mentions", "replyto"]);
 const HAS = Object.entries(search.has);
-const DAYS: [days: number, words: string][] = [
-  [0, search.days.today],
-  [1, search.days.yesterday],
-  [7, search.days.week],
-  [30, search.days.month],
-  [365, search.days.year],
+/** Suggested days, and the English phrase that means the same. */
+const DAYS: [phrase: string, words: string][] = [
+  ["today", search.days.today],
+  ["yesterday", search.days.yesterday],
+  ["a week ago", search.days.week],
+  ["a month ago", search.days.month],
+  ["a year ago", search.days.year],
 ];
+const PERIODS = ([[0, "day"], [-1, "day"], [0, "week"], [-1, "week"], [0, "month"], [-1, "month"], [0, "year"], [-1, "year"]] as const)
+  .map(([offset, unit]) => relative.format(offset, unit))
+  .map((words): [string, string] => [words, words]);
 
-const DAY_MS = 86_400_000;
+/** Other words for the values of `has:`, `authortype:` and `pinned:`. */
+const SYNONYMS: Record<string, RegExp> = {
+  image: /^(images|img|photos?|pictures?)$/,
+  file: /^(files|attachments?)$/,
+  link: /^(links|urls?)$/,
+  sound: /^(sounds|audio)$/,
+  forward: /^(forwards|forwarded|snapshot)$/,
+  user: /^(users|human)$/,
+  bot: /^(bots|apps?)$/,
+  yes: /^(true|1|ja|si|sim|oui|tak|да|はい)$/,
+  no: /^(false|0|nein|non|nao|nie|нет|いいえ)$/,
+};
 
-const midday = (day: string) => new Date(`${day}T12:00`).getTime();
+function meaning(typed: string): string {
+  const word = fold(typed);
+  return Object.keys(SYNONYMS).find((value) => SYNONYMS[value]?.test(word)) ?? word.replace(/(?<=...)s$/, "");
+}
+
+/** Return the days that a date filter's text means. The words of a suggestion count too. */
+function periodOf(typed: string): string | null {
+  return parsePeriod(DAYS.find(([, words]) => fold(words) === fold(typed))?.[0] ?? typed, serverNow(), "past");
+}
 
 /** Return the webhooks and imported authors that wrote the loaded messages of a guild. */
 function othersIn(guildId: Id): Set<Id> {
@@ -53,7 +80,7 @@ export function wordsOf(filter: Filter, guildId: Id | undefined): string {
   if (role) return `${kind}: @${role}`;
   if (USER_KINDS.has(kind)) return `${kind}: ${nameIn(guildId, value)}`;
   if (kind === "in") return `in: #${channels[value] ? channelName(channels[value]) : search.unknown}`;
-  if (kind === "before" || kind === "after") return `${kind}: ${longDate(midday(value))}`;
+  if (DATE_KINDS.has(kind)) return `${kind}: ${periodText(value)}`;
   return `${kind}: ${value}`;
 }
 
@@ -70,13 +97,42 @@ export function choicesFor(text: string, channel: Channel): Choice[] {
   }));
 }
 
-/** Return the filter that typed text means, as if it was chosen from the suggestions; null if nothing fits. */
-export function filterFor(kind: Kind, typed: string, channel: Channel): Filter | null {
-  const people = USER_KINDS.has(kind);
-  if (people && typed === "me") return { kind, value: myId() };
-  const list = values(kind, people ? typed.replace(/^@/, "") : typed, channel);
-  const exact = list.find((one) => [one.label, one.note].some((name) => name.toLowerCase() === typed));
-  return (exact ?? list[0])?.filter ?? null;
+/** Return the filter that typed text means; null if nothing fits, or if several things fit equally. */
+function filterFor(kind: Kind, typed: string, channel: Channel): Filter | null {
+  if (!typed) return null;
+  if (DATE_KINDS.has(kind)) {
+    const value = periodOf(typed);
+    return value ? { kind, value } : null;
+  }
+  const id = /^(?:<[@#]!?)?(&?\d{15,19})>?$/.exec(typed)?.[1];
+  if (id && (kind === "mentions" || (!id.startsWith("&") && (USER_KINDS.has(kind) || (kind === "in" && channel.guild_id))))) return { kind, value: id };
+  const bare = (name: string) => fold(name).replace(/^[@#]/, "");
+  if (USER_KINDS.has(kind) && bare(typed) === "me") return { kind, value: myId() };
+  const list = values(kind, typed, channel);
+  // A username is unique, so it comes before display names. A text channel comes before other channels of its name.
+  const byUsername = list.filter((one) => one.userId && bare(one.note) === bare(typed));
+  const byLabel = list.filter((one) => bare(one.label) === bare(typed));
+  const written = byLabel.filter((one) => kind === "in" && channels[one.filter?.value ?? ""]?.type === ChannelType.TEXT);
+  return [byUsername, byLabel, written, list].find((found) => found.length === 1)?.[0]?.filter ?? null;
+}
+
+/** Return the words and filters of a typed search, or a question about the first part that isn't clear. */
+export function readSearch(text: string, filters: Filter[], channel: Channel): { text: string; filters: Filter[] } | { question: string } {
+  const { words, typed, unclear } = splitFilters(text, (value) => periodOf(value) !== null);
+  const ask = (question: string) => ({ question: `${question} ${search.quote}` });
+  if (unclear?.negated) return ask(search.negated);
+  if (unclear) return ask(unclear.meant ? search.misspelled({ name: unclear.name, filter: `${unclear.meant}:` }) : search.noFilter({ name: unclear.name }));
+  let all = filters;
+  for (const { kind, value } of typed) {
+    const filter = filterFor(kind, value, channel);
+    const name = `${kind}:${value}`;
+    if (filter) all = withFilter(all, filter);
+    else if (!value) return ask(search.noValue({ filter: name }));
+    else if (DATE_KINDS.has(kind)) return { question: search.noDate({ filter: name, example: fieldText("date", serverNow()) }) };
+    else return { question: (values(kind, value, channel).length ? search.ambiguous : search.notFound)({ filter: name }) };
+  }
+  const [start, end] = timeRange(all);
+  return start < end ? { text: words, filters: all } : { question: search.noDays };
 }
 
 function values(kind: Kind, typed: string, channel: Channel): Choice[] {
@@ -84,7 +140,7 @@ function values(kind: Kind, typed: string, channel: Channel): Choice[] {
   const made = (value: string, label: string, note: string, userId?: Id): Choice => ({ kind, label, note, userId, filter: { kind, value } });
   switch (kind) {
     case "authortype":
-      return ["user", "bot", "webhook"].filter((value) => value.startsWith(typed)).map((value) => made(value, value, ""));
+      return ["user", "bot", "webhook"].filter((value) => value.startsWith(meaning(typed))).map((value) => made(value, value, ""));
     case "site":
     case "filename":
     case "filetype":
@@ -94,27 +150,30 @@ function values(kind: Kind, typed: string, channel: Channel): Choice[] {
     case "mentions": {
       const ids = guildId ? Object.keys(members[guildId] ?? {}) : [...(channel.recipient_ids ?? []), myId()];
       if (kind === "from" && guildId) ids.push(...othersIn(guildId));
-      const found = bestMatches([...new Set(ids)], typed, (id) => [nameIn(guildId, id), userName(users[id]), users[id]?.username ?? ""]);
+      const found = bestMatches([...new Set(ids)], typed.replace(/^@/, ""), (id) => [nameIn(guildId, id), userName(users[id]), users[id]?.username ?? ""]);
       const roles = kind === "mentions" && typed ? bestMatches([...roleNames(guildId)], typed.replace(/^@/, ""), ([, name]) => [name]) : [];
+      if (typed.replace(/^@/, "") === "me") found.splice(0, found.length, ...new Set([myId(), ...found]));
       return [...found.map((id) => made(id, nameIn(guildId, id), users[id]?.username ?? "", id)), ...roles.map(([value, name]) => made(value, `@${name}`, ""))];
     }
     case "in": {
+      if (!guildId) return [];
       const all = Object.values(channels).filter((one) => one.guild_id === guildId && (isWritten(one) || isForum(one)) && isSuggestible(one) && hasMessageAccess(one) && may(one, "READ_MESSAGE_HISTORY"));
       const parent = (one: Channel) => (one.parent_id && channels[one.parent_id] ? channelName(channels[one.parent_id] as Channel) : "");
       return bestMatches(all, typed.replace(/^#/, ""), (one) => [channelName(one)], (one) => -Number(isVoice(one))).map((one) => made(one.id, `#${channelName(one)}`, parent(one)));
     }
     case "has":
-      return HAS.filter(([value]) => value.startsWith(typed)).map(([value, note]) => made(value, value, note));
+      return HAS.filter(([value, note]) => value.startsWith(meaning(typed)) || fold(note).split(" ").at(-1) === fold(typed)).map(([value, note]) => made(value, value, note));
     case "pinned":
-      return (["yes", "no"] as const).filter((value) => value.startsWith(typed)).map((value) => made(value, value, search.pinned[value]));
+      return (["yes", "no"] as const).filter((value) => value.startsWith(meaning(typed))).map((value) => made(value, value, search.pinned[value]));
     case "before":
+    case "during":
     case "after": {
-      const day = dayIn(typed);
-      if (day) return [made(day, longDate(midday(day)), day)];
-      const now = serverNow();
-      return DAYS.map(([days, words]) => [dayAt(now - days * DAY_MS), words] as const)
-        .filter(([at, words]) => at.startsWith(typed) || words.startsWith(typed))
-        .map(([at, words]) => made(at, longDate(midday(at)), words));
+      const days = periodOf(typed);
+      if (days) return [made(days, periodText(days), typed)];
+      return (kind === "during" ? PERIODS : DAYS)
+        .filter(([, words]) => fold(words).startsWith(fold(typed)))
+        .map(([phrase, words]) => [periodOf(phrase) ?? "", words] as const)
+        .map(([value, words]) => made(value, periodText(value), words));
     }
   }
 }

@@ -1,7 +1,8 @@
 // Lists of names and days of activity in words.
 import type { Id } from "../../../core/api/types.ts";
+import { relative } from "../../../core/time/time.ts";
 import { desk } from "../../../i18n/desk.ts";
-import { language, locale } from "../../../i18n/index.ts";
+import { language } from "../../../i18n/index.ts";
 import { nameIn } from "../../../store/guilds/guilds.ts";
 import { now } from "../../../store/time/clock.ts";
 
@@ -10,7 +11,6 @@ const DAY_MS = 86_400_000;
 const MOST_NAMES = 20;
 
 const list = new Intl.ListFormat(language);
-const relative = new Intl.RelativeTimeFormat(locale, { numeric: "auto" });
 
 export const listed = (words: string[]): string => list.format(words);
 

@@ -1,6 +1,7 @@
 // Retention rules in words, and typed ages.
 import { expect, test } from "vitest";
-import { parseDays, type Rule } from "../../../core/moderation/retention/rules.ts";
+import { parseDays } from "../../../core/moderation/retention/days.ts";
+import type { Rule } from "../../../core/moderation/retention/rules.ts";
 import { describeRules } from "./describe.ts";
 
 const OFF: Rule = { level: "guild", message_days: null, file_days: null, audit_log_days: null, keep_pins: true, include_dms: false, starts_at: null };

@@ -2,13 +2,12 @@
 import { createSignal, For, type JSX, Match, Show, Switch as Cases } from "solid-js";
 import { consoleCall } from "../../../actions/console/console.ts";
 import { reasonOf, Refusal } from "../../../core/api/refusal.ts";
-import { splitTokens } from "../../../core/text/lists.ts";
 import { consoleSettings as text } from "../../../i18n/consoleSettings.ts";
 import { Button } from "../../../ui/Button.tsx";
 import { SelectField, Switch, TextField } from "../../../ui/Field.tsx";
 import { say } from "../../../ui/toast.tsx";
 import { ask, Buttons, type Call, createLoad, Part } from "../pieces.tsx";
-import { isNumber, type Name, type Setting, type Settings, textOf, type Value, valueOf } from "./fields.ts";
+import { entriesOf, isNumber, type Name, type Setting, type Settings, textOf, type Value, valueOf } from "./fields.ts";
 import styles from "./server.module.css";
 import { IconField } from "./IconField.tsx";
 import { protectText } from "../../../ui/unsaved/forms.ts";
@@ -137,7 +136,7 @@ function Field(props: { name: Name; setting: Setting; typed: string; hint?: stri
           placeholder={hasSecret() ? "••••••••" : undefined}
           disabled={props.setting.fixed}
           value={props.typed}
-          entries={Array.isArray(props.setting.default) && props.typed !== textOf(props.name, props.setting) ? splitTokens(props.typed) : undefined}
+          entries={Array.isArray(props.setting.default) && props.typed !== textOf(props.name, props.setting) ? entriesOf(props.name, props.typed) : undefined}
           onInput={(event) => props.onType(event.currentTarget.value)}
         />
       }

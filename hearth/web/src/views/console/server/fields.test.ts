@@ -13,6 +13,8 @@ test("sizes are typed in megabytes, and doubtful numbers are refused", () => {
 
 test("an empty list stays a list, and a secret keeps its spaces", () => {
   expect(valueOf("backups.at", setting(["03:00"]), " ")).toEqual([]);
+  expect(valueOf("backups.at", setting(["03:00"]), "3:00 AM, 3 pm, 16:00 17:00, 25:00")).toEqual(["03:00", "15:00", "16:00", "17:00", "25:00"]);
+  expect(textOf("backups.at", setting(["15:00"]))).toMatch(/^3:00\sPM$/);
   expect(valueOf("mail.password", setting(null, true), " a b ")).toBe(" a b ");
 });
 

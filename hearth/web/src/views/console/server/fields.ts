@@ -1,6 +1,8 @@
 // The settings of the server as fields of a form: the text that each value has, and the value that a text means.
 import { splitTokens } from "../../../core/text/lists.ts";
-import { plainNumber } from "../../../core/text/words.ts";
+import { plainNumber } from "../../../core/text/numbers.ts";
+import { fieldMs, fieldText } from "../../../core/time/fields.ts";
+import { parseField } from "../../../core/time/parse.ts";
 import type { consoleSettings } from "../../../i18n/consoleSettings.ts";
 
 export type Name = keyof typeof consoleSettings.fields;
@@ -29,14 +31,21 @@ export const isNumber = (name: Name, setting: Setting): boolean => typeof settin
 export function textOf(name: Name, { value, secret }: Setting): string {
   if (secret || value === null) return "";
   if (typeof value === "number") return String(Number((value / unitOf(name)).toPrecision(8)));
+  if (name === "backups.at" && Array.isArray(value)) return value.map((time) => fieldText("time", fieldMs("time", time))).join(", ");
   return Array.isArray(value) ? value.join(", ") : String(value);
+}
+
+/** Return the entries of a typed list. A time can contain a space, and the server rejects one that isn't readable. */
+export function entriesOf(name: Name, typed: string): string[] {
+  if (name !== "backups.at") return splitTokens(typed);
+  return typed.split(/[,;、，]/).flatMap((entry) => parseField("time", entry, 0) ?? splitTokens(entry));
 }
 
 /** Return the value for the server, or undefined if a number is none. An empty field means the default. */
 export function valueOf(name: Name, setting: Setting, typed: string): Value | undefined {
   if (setting.secret) return typed;
   if (typeof setting.default === "boolean") return typed === "true";
-  if (Array.isArray(setting.default)) return splitTokens(typed);
+  if (Array.isArray(setting.default)) return entriesOf(name, typed);
   if (!typed.trim()) return null;
   if (!isNumber(name, setting)) return typed.trim();
   const plain = plainNumber(typed);

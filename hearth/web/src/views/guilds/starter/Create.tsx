@@ -38,7 +38,7 @@ export function Create(props: { settingUp: boolean; onCreated: (guildId: Id) => 
   const starter = () => starters[set()]!;
   const enterable = () => entranceOf(channelsOf(starter())) !== undefined;
   const { busy, error, send } = sending(async () => {
-    props.onCreated(await createCommunity({ name: name().trim(), icon: icon(), preferred_locale: commandLocale([locale ?? "en-US"]), ...starterForm(starter(), text.categories) }));
+    props.onCreated(await createCommunity({ name: name().trim(), icon: icon(), preferred_locale: commandLocale([locale]), ...starterForm(starter(), text.categories) }));
   });
   protectText(() => Boolean(name().trim()) && !busy());
   const moving = () => <a href="/console/imports" onClick={follow}>{text.movingLink}</a>;
