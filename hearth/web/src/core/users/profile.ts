@@ -17,13 +17,6 @@ export interface UserProfile {
   mutual_friends?: User[];
 }
 
-/** Return the URL of a user's main banner, or of their banner in a guild. */
-export function bannerUrl(userId: Id, hash: string | null | undefined, guildId?: Id): string | undefined {
-  if (!hash) return undefined;
-  const folder = guildId ? `guilds/${guildId}/users/${userId}/banners` : `banners/${userId}`;
-  return `/cdn/${folder}/${hash}.${hash.startsWith("a_") ? "gif" : "webp"}?size=1024`;
-}
-
 export function hexColor(color: number | null | undefined): string | undefined {
   return color == null ? undefined : `#${color.toString(16).padStart(6, "0")}`;
 }

@@ -5,8 +5,7 @@ import { isPrivate, isReadOnly, may } from "../guilds/channels.ts";
 import { guilds } from "../guilds/guilds.ts";
 import { myId } from "../users/session.ts";
 import { users } from "../users/users.ts";
-import { allMyVoices, isStage, myChannel, myVoice, own, type Phase, unavailableGuilds } from "./voice.ts";
-import { mode } from "./voiceDevice.ts";
+import { allMyVoices, myChannel, myVoice, own, type Phase, unavailableGuilds } from "./voice.ts";
 import { audioBlocked, encryption, room, stalled } from "./voiceRoom.ts";
 
 type Status = Phase | "paused";
@@ -25,18 +24,6 @@ export const callStatus = (): Status => (expectedStatus() === "connected" && sta
 export function expectsAudio(): boolean {
   if (expectedStatus() !== "connected" || own.selfDeaf || myVoice()?.deaf) return false;
   return Object.entries(room.speaking).some(([id, isSpeaking]) => isSpeaking && id !== myId() && users[id] && !users[id].bot);
-}
-
-/** Return why the user can't hear or be heard although their own controls allow it, or "". */
-export function restriction(): string {
-  const [voice, channel] = [myVoice(), myChannel()];
-  if (!voice || !channel || isPrivate(channel) || own.phase === "failed") return "";
-  if (voice.deaf) return text.restricted.deafened;
-  if (voice.mute) return text.restricted.muted;
-  if (isStage(channel)) return "";
-  if (channel.id === guilds[own.guildId ?? ""]?.afk_channel_id) return text.restricted.afk;
-  if (voice.suppress) return text.restricted.speak;
-  return mode() === "activity" && !may(channel, "USE_VAD") ? text.restricted.pushToTalk : "";
 }
 
 /** Return why this tab must not reconnect, or null if it may. `sessionId` is its voice session, or "" while unknown. */

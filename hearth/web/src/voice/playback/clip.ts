@@ -1,5 +1,5 @@
 // Plays a short audio file at a chosen volume, with or without a gesture.
-import { setsVolume } from "../features.ts";
+import { setsVolume } from "./setsVolume.ts";
 import { overrideSilentSwitch } from "./callMode.ts";
 import { wakeEffects } from "./effects.ts";
 

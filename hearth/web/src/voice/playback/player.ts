@@ -1,5 +1,5 @@
 // Plays one remote audio source at 0 to 200% on the chosen output device.
-import { setsVolume } from "../features.ts";
+import { setsVolume } from "./setsVolume.ts";
 import { Mixer, type RoutableContext } from "./mixer.ts";
 import { Output } from "./output.ts";
 

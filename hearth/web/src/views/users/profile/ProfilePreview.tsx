@@ -1,7 +1,8 @@
 // Shows a profile with its unsaved changes, as others will see it.
 import { type JSX, Show } from "solid-js";
 import { avatarUrl } from "../../../core/api/cdn.ts";
-import { bannerUrl, hexColor } from "../../../core/users/profile.ts";
+import { bannerUrl } from "../../../core/users/banner.ts";
+import { hexColor } from "../../../core/users/profile.ts";
 import type { Id } from "../../../core/api/types.ts";
 import { userProfile } from "../../../i18n/userProfile.ts";
 import { Markdown } from "../../../parts/messages/markup/Markdown.tsx";
