@@ -1,6 +1,7 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { request } from "./client.ts";
 import { setLink } from "./interruption.ts";
+import { serverPage } from "./page.ts";
 
 /** The status of every response. With 0, the network fails. */
 let status: number;
@@ -66,6 +67,27 @@ test("a repeated deletion succeeds if the first one did", async () => {
   setLink("interrupted");
   await end("up", 404);
   expect([await repeated, await outcome("DELETE")]).toEqual(["ok", "failed"]);
+});
+
+test("a change that hung isn't repeated over a newer one", async () => {
+  const { promise, reject } = Promise.withResolvers<Response>();
+  vi.spyOn(globalThis, "fetch").mockReturnValueOnce(promise);
+  const older = outcome("PUT");
+  setLink("interrupted");
+  await end("up", 200);
+  const newer = outcome("DELETE");
+  await vi.advanceTimersByTimeAsync(100);
+  reject(new DOMException("", "TimeoutError"));
+  await vi.advanceTimersByTimeAsync(3000);
+  expect([await older, await newer, arrived]).toEqual(["failed", "ok", ["DELETE /a"]]);
+});
+
+test("the request for the server's page has a time limit, because background requests wait behind it", async () => {
+  const limit = new AbortController();
+  vi.spyOn(AbortSignal, "timeout").mockReturnValueOnce(limit.signal);
+  vi.stubGlobal("fetch", async (_: string, { signal }: RequestInit) => (signal?.throwIfAborted(), new Response("page")));
+  limit.abort(new Error("too late"));
+  await expect(serverPage()).rejects.toThrow("too late");
 });
 
 test("requests fail if the outage lasts, or if the gateway stays up", async () => {
