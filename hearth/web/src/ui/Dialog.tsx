@@ -1,5 +1,5 @@
 // A dialog over the page. The browser keeps the focus inside, and returns it afterwards.
-import { createSignal, createUniqueId, type JSX, onCleanup, onMount, Show } from "solid-js";
+import { createMemo, createSignal, createUniqueId, type JSX, onCleanup, onMount, Show } from "solid-js";
 import { render } from "solid-js/web";
 import { common } from "../i18n/common.ts";
 import { unsaved } from "../i18n/unsaved.ts";
@@ -83,8 +83,8 @@ export function Dialog(props: {
     ownQuestion()?.();
     dialog.close();
   });
-  // Back has used up the dialog's history entry, so it needs a new one after the question.
-  backCloses(() => !question() || question() !== ownQuestion(), dismiss);
+  // Back has used up the dialog's history entry, so it needs a new one after the question. Other dialogs keep theirs.
+  backCloses(createMemo(() => !question() || question() !== ownQuestion()), dismiss);
   holdPage(() => hasText(), dismiss);
   const opened = performance.now();
   let typed = false;
