@@ -28,6 +28,9 @@ logger = logging.getLogger(__name__)
 MAX_UINT64 = (1 << 64) - 1
 """The greatest number that a part of a key can have."""
 
+MAX_READERS = 2048
+"""LMDB's default of 126 is too few for a reload of 64 workers. A slot takes 64 bytes."""
+
 _FORMAT = b"1"
 
 _TABLE_NAMES = (
@@ -83,6 +86,7 @@ class LogTables:
                 str(path),
                 map_size=map_size_bytes,
                 max_dbs=16,
+                max_readers=MAX_READERS,
                 mode=0o600,
                 sync=sync,
                 metasync=sync,
