@@ -8,6 +8,7 @@ from math import inf
 
 from msgspec.structs import replace
 
+from hearth.core.cluster.partitions import PARTITIONS
 from hearth.core.cluster.presence import home
 from hearth.core.cluster.presence.records import (
     RelayNotice,
@@ -45,6 +46,9 @@ UNWATCH_INTERVAL_S = 30.0
 MAX_RESENT = 200
 """Rows and watches per report, so that a new home is filled in small steps."""
 
+MAX_AWAITED_PEOPLE = 1000
+"""One machine's leader loads all rows. A larger step would stall it until the relay drops it."""
+
 
 class PresenceUplink:
     """The protocol between a process and its relay, without the socket."""
@@ -65,6 +69,8 @@ class PresenceUplink:
         """Users to publish again in some partitions, and topics to watch again."""
         self._unanswered: dict[int, float] = {}
         """Topics whose content is outstanding, and until when to wait for it."""
+        self._awaited: set[int] = set()
+        """Unanswered watches from the backlog."""
         self._waiters: dict[int, asyncio.Future[None]] = {}
         self._rewatch_at: dict[int, float] = {}
         """Topics that may lack rows. The time is infinite once they are asked for again."""
@@ -179,9 +185,12 @@ class PresenceUplink:
         """Return what to send to the relay now."""
         requests, self._requests = self._requests, []
         for _ in range(min(MAX_RESENT, len(self._backlog))):
+            if self._awaits_enough():
+                return requests
             item = self._backlog.popleft()
             if isinstance(item, Watch):
                 if item.topic in self.watched:
+                    self._awaited.add(item.topic)
                     requests.append(item)
             elif (row := self._table.row(item[0], self._directory.origin)) and (
                 topics := [i for i in row.topics if topic_partition(i) in item[1]]
@@ -191,6 +200,12 @@ class PresenceUplink:
             self.on_requests()
         return requests
 
+    def _awaits_enough(self) -> bool:
+        if self._runtime.has_peers or not self._runtime.is_leader:
+            return False
+        people = max(self.people, len(self._table.users))
+        return len(self._awaited) * people > MAX_AWAITED_PEOPLE * PARTITIONS
+
     def disconnect(self) -> None:
         """Record that the relay is gone. Presences stay as they are until the next one answers."""
         self._is_connected, self._requests = False, []
@@ -198,6 +213,7 @@ class PresenceUplink:
 
     def _resend(self, partitions: Set[int]) -> None:
         now, origin = self._runtime.clock.now(), self._directory.origin
+        self._awaited.clear()
         self._backlog += ((i, partitions) for i in self._table.users if self._table.row(i, origin))
         for topic in self.watched:
             if topic_partition(topic) not in partitions:
@@ -228,6 +244,8 @@ class PresenceUplink:
                 self._load(item)
         if notice.resend:
             self._resend(notice.resend)
+        elif self._backlog:
+            self.on_requests()
 
     def _load(self, content: TopicContent) -> None:
         topic, clock = content.topic, self._runtime.clock
@@ -282,6 +300,7 @@ class PresenceUplink:
             self._directory.apply(user_id, changes)
 
     def _finish(self, topic: int) -> None:
+        self._awaited.discard(topic)
         self._unanswered.pop(topic, None)
         self._rewatch_at.pop(topic, None)
         self._doubted_at.pop(topic, None)
