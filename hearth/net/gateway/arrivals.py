@@ -33,13 +33,16 @@ def dump_sessions(
 ) -> tuple[list[tuple[str, bytes]], list[SavedSession]]:
     """Return a table of distinct payloads as (name, JSON), and the sessions that refer to it.
 
-    A session with an event that cannot be encoded is left out.
+    A session is left out if one of its events cannot be encoded, or if it waits for member chunks,
+    which no other process would send.
     """
     table = defaultdict[QueuedPayload, int](count().__next__)
     index_of, marks = table.__getitem__, gateway.hub.focus.heads.pending
+    members = gateway.hub.members
     saved = [
         dump_session(gateway, session, [*map(index_of, session.events)], marks.get(session, {}))
         for session in sessions
+        if members is None or not members.owes_chunks(session)
     ]
     rows: list[tuple[str, bytes]] = []
     failed: set[int] = set()

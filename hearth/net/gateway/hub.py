@@ -112,7 +112,7 @@ class Hub:
         self.restoration: RemainingRecords | None = None
         """Set after a restart, until all sessions have entered their guilds."""
         self.members: MemberSource | None = None
-        """Set in a cluster."""
+        """Set if replicas can be partial."""
         self.feed: GuildFeed | None = None
         """Set in a cluster."""
         self.follow_user: Callable[[int], Awaitable[None]] | None = None
