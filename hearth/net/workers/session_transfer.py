@@ -157,7 +157,7 @@ class SessionTransfers(SessionMover):
             return False
         return session.user_id in hub.unverified.users or bool(hub.dms.unconfirmed(session.user_id))
 
-    async def let_clients_move(self) -> None:
+    async def let_clients_move(self, timeout_s: float, interrupt: asyncio.Event) -> None:
         """Ask a crowd to reconnect, as fast as other workers fetch its sessions.
 
         A client can land on any worker, so a session that is handed over first moves twice.
@@ -166,7 +166,10 @@ class SessionTransfers(SessionMover):
         remaining = [*gateway.by_session] if len(gateway.by_session) > BATCH_SIZE else []
         deadlines: dict[str, float] = {}
         window, self._released_at = MIN_WINDOW, now()
-        while (remaining or deadlines) and now() < self._released_at + STALL_TIMEOUT_S:
+        ends_at = now() + timeout_s
+        while remaining or deadlines:
+            if interrupt.is_set() or now() >= min(ends_at, self._released_at + STALL_TIMEOUT_S):
+                return
             while remaining and len(deadlines) < window:
                 if connection := gateway.by_session.get(session_id := remaining.pop()):
                     connection.request_reconnect()

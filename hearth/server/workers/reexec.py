@@ -1,7 +1,7 @@
 """Re-executes the supervisor as a new version of the program.
 
 The process survives, along with its workers and sockets. The new supervisor then replaces the
-workers one by one.
+workers.
 """
 
 import logging

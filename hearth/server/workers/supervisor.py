@@ -22,7 +22,7 @@ import select
 import signal
 import socket
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from itertools import count
 from math import inf
@@ -192,13 +192,12 @@ class Supervisor:
                 self._stop_all()
                 _request_recovery()
                 return 0
-            if received in _RELOAD_SIGNALS:
-                self._reexec()
-                continue
-            self._reap_children()
+            self._reap_children()  # A reload needs the numbers of workers that failed to start.
             if self._has_given_up():
                 self._stop_all()
                 return 1
+            if received in _RELOAD_SIGNALS:
+                self._reexec()
 
     # Startup
 
@@ -294,10 +293,7 @@ class Supervisor:
         A worker needs the leader for both, so this also restarts a leader that has died.
         """
         if slot != LEADER_SLOT:
-            for pid in self._pids_in(LEADER_SLOT):
-                exited, status = os.waitpid(pid, os.WNOHANG)
-                if exited:
-                    self._handle_exit(pid, status)
+            self._reap(self._pids_in(LEADER_SLOT))
         return not _is_stop_pending() and not self._has_given_up()
 
     # Rolling restarts
@@ -334,7 +330,7 @@ class Supervisor:
                 if self._is_node:
                     self._retire(old_pids)
         if not _is_stop_pending():
-            self._retire(self._replaced)
+            self._retire(self._replaced, HANDOVER_TIMEOUT_S * len(self._worker_sockets))
         self._replaced = []
         remaining = len(old_children.keys() & self._children.keys())
         if not remaining:
@@ -342,10 +338,10 @@ class Supervisor:
         elif not _is_stop_pending():
             logger.error("workers not replaced kept=%d reason=no successor started", remaining)
 
-    def _retire(self, pids: Sequence[int]) -> None:
+    def _retire(self, pids: Sequence[int], timeout_s: float = HANDOVER_TIMEOUT_S) -> None:
         """Ask children to hand over their sessions, and wait for them to exit."""
         self._ask_to_retire(pids)
-        deadline = time.monotonic() + HANDOVER_TIMEOUT_S * len(pids)
+        deadline = time.monotonic() + timeout_s
         for pid in pids:
             if pid in self._children:
                 self._wait_for_exit(pid, deadline)
@@ -357,6 +353,9 @@ class Supervisor:
     def _wait_for_exit(self, pid: int, deadline: float) -> None:
         child = self._children[pid]
         while not os.waitpid(pid, os.WNOHANG)[0]:
+            if self._replaced and not self._is_node:
+                # Nobody else would accept the connections of a replacement that has crashed.
+                self._reap(self._children.keys() - self._replaced)
             if not self._should_keep_waiting(child.slot):
                 return
             if time.monotonic() > deadline:
@@ -383,6 +382,11 @@ class Supervisor:
                 break
             self._handle_exit(pid, status)
 
+    def _reap(self, pids: Iterable[int]) -> None:
+        for pid in pids:
+            if pid in self._children and not self._has_given_up() and not _is_alive(pid):
+                self._handle_exit(*os.waitpid(pid, 0))
+
     def _handle_exit(self, pid: int, status: int) -> None:
         """Restart a child, unless its slot has a replacement or too many starts have failed."""
         child = self._children.pop(pid, None)
@@ -403,7 +407,7 @@ class Supervisor:
             return
         if self._failures:
             time.sleep(RESTART_DELAY_S)
-        if not self._pids_in(child.slot):
+        if all(pid in self._replaced for pid in self._pids_in(child.slot)):
             self._start(child.slot)
 
     def _stop_all(self) -> list[int]:

@@ -2,13 +2,19 @@
 
 import asyncio
 from collections.abc import AsyncIterator
+from contextlib import ExitStack
+from math import inf
 from pathlib import Path
 
 import pytest
 
+from hearth.core.cluster.partitions import PARTITIONS
+from hearth.core.cluster.presence.records import RelayNotice, TopicContent
 from hearth.core.guilds import partial
+from hearth.net.gateway import ready
 from hearth.net.workers import session_transfer
 from hearth.net.workers.follower import LeaderClient
+from hearth.runtime.presence.uplink import MAX_RESENT
 from hearth.server.workers import partial_replicas
 from tests.support.harness import wait_until
 from tests.support.integration.followers import (
@@ -106,7 +112,7 @@ async def test_a_crowd_is_asked_to_move_no_faster_than_it_is_fetched(
     old, new = await group.follower(1), await group.follower(2)
     for user_id in ANN, BOB:
         await old.connect(user_id)
-    moving = asyncio.create_task(old.line.transfers.let_clients_move())
+    moving = asyncio.create_task(old.line.transfers.let_clients_move(inf, asyncio.Event()))
     for connected in 1, 0:
         await wait_until(lambda: old.gateway.hub.detached)
         assert len(old.gateway.by_session) == connected
@@ -116,18 +122,22 @@ async def test_a_crowd_is_asked_to_move_no_faster_than_it_is_fetched(
     assert (len(old.gateway.sessions), len(new.gateway.sessions)) == (0, 2)
 
 
+@pytest.mark.parametrize("cause", ["stall", "timeout", "stop"])
 async def test_clients_that_do_not_return_hold_up_no_worker(
-    group: InProcessMachine, monkeypatch: pytest.MonkeyPatch
+    group: InProcessMachine, monkeypatch: pytest.MonkeyPatch, cause: str
 ) -> None:
     monkeypatch.setattr(session_transfer, "BATCH_SIZE", 1)
     monkeypatch.setattr(session_transfer, "MIN_WINDOW", 1)
     old = await group.follower()
     for user_id in ANN, BOB:
         await old.connect(user_id)
-    moving = asyncio.create_task(old.line.transfers.let_clients_move())
+    timeout_s, stop = 1 if cause == "timeout" else inf, asyncio.Event()
+    moving = asyncio.create_task(old.line.transfers.let_clients_move(timeout_s, stop))
     await wait_until(lambda: old.gateway.hub.detached)
-    group.gateway_env.clock.seconds += session_transfer.STALL_TIMEOUT_S
-    await moving
+    group.gateway_env.clock.seconds += session_transfer.STALL_TIMEOUT_S if cause == "stall" else 1
+    if cause == "stop":
+        stop.set()
+    await wait_until(moving.done)
     assert (len(old.gateway.sessions), len(old.gateway.by_session)) == (2, 1)
 
 
@@ -141,7 +151,7 @@ async def test_a_late_resume_counts_as_progress(
         await old.connect(user_id)
     MemoryClient(old.gateway).say((2, {"token": f"token{ANN}", "properties": {}}))
     await wait_until(lambda: len(old.gateway.by_session) == 3)
-    moving = asyncio.create_task(old.line.transfers.let_clients_move())
+    moving = asyncio.create_task(old.line.transfers.let_clients_move(inf, asyncio.Event()))
     await wait_until(lambda: old.gateway.hub.detached)
     (late,) = old.gateway.hub.detached
     group.gateway_env.clock.seconds += session_transfer.STALL_TIMEOUT_S - 1
@@ -150,3 +160,48 @@ async def test_a_late_resume_counts_as_progress(
     group.gateway_env.clock.seconds += session_transfer.STALL_TIMEOUT_S - 1
     await wait_until(lambda: not old.gateway.by_session)
     moving.cancel()
+
+
+@pytest.mark.parametrize(("people", "step"), [(1000, MAX_RESENT), (100_000, 11)])
+async def test_a_leader_loads_the_presences_of_a_crowd_in_steps(
+    group: InProcessMachine, people: int, step: int
+) -> None:
+    uplink, steps = group.runtime.presence.uplink, []
+    group.presence.disconnect(group.runtime)
+    uplink.receive(RelayNotice(resend={*range(PARTITIONS)}, people=people))
+    group.gateway_env.clock.seconds += 1
+    uplink.sweep()
+    while watches := uplink.take_requests():
+        steps.append(len(watches))
+        assert step == MAX_RESENT or not uplink.take_requests()
+        uplink.receive(RelayNotice([TopicContent(w.topic, 0, 0) for w in watches], people=people))
+    assert (max(steps), sum(steps), uplink.is_complete) == (step, PARTITIONS, True)
+
+
+async def test_a_session_that_waits_for_member_chunks_does_not_move(
+    group: InProcessMachine, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    await lead(group, serves_partial=True)
+    old, new = await group.follower(1), await group.follower(2)
+    bob, started = await old.connect(BOB), asyncio.Event()
+
+    async def never_fetch(*_: object) -> None:
+        started.set()
+        await asyncio.Future()
+
+    monkeypatch.setattr(ready, "chunk_count", lambda request: 2)
+    monkeypatch.setattr(old.gateway.hub.members, "_send_chunk", never_fetch)
+    bob.say((8, {"guild_id": str(GUILD_ID), "user_ids": [str(ANN)]}))
+    await wait_until(started.is_set)
+    (session,) = old.gateway.sessions.values()
+    await new.line.transfers.fetch(session.id, session.token)
+    assert not new.gateway.sessions
+    assert INVALID_SESSION in bob.ops()
+
+
+async def test_two_sets_of_64_workers_can_read_the_log(group: InProcessMachine) -> None:
+    env, threads = group.log._tables.env, 2
+    with ExitStack() as stack:
+        for _ in range(2 * 64 * threads):
+            stack.enter_context(env.begin())
+        assert env.info()["num_readers"] >= 2 * 64 * threads

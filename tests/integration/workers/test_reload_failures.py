@@ -1,0 +1,54 @@
+"""The supervisor finishes a reload although new workers fail."""
+
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+SERVER = """
+import asyncio, logging, os, pathlib, signal, sys, time
+from hearth.server.workers import reexec, supervisor
+
+if reexec.is_dry_run():
+    sys.exit()
+logging.basicConfig(level=logging.INFO, format="%(message)s")
+supervisor.RESTART_DELAY_S, supervisor.HANDOVER_TIMEOUT_S = 0.1, 15
+fault, restarted, addresses = sys.argv[1], pathlib.Path(sys.argv[2]), ["127.0.0.1:0"]
+reloads = int(os.environ.get("RELOADS", 0))
+os.environ["RELOADS"] = str(reloads + 1)
+
+async def serve(worker):
+    signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGHUP, signal.SIGTERM})
+    if fault == "start" and reloads == 1 and worker.slot:
+        os.kill(os.getppid(), signal.SIGHUP)  # The operator is already trying again.
+        return 1
+    worker.signal_ready()
+    if fault == "crash" and reloads == 1 and worker.slot == 1:
+        if not worker.crashes[0]:
+            return 1
+        restarted.touch()
+    signal.sigwait({signal.SIGHUP, signal.SIGTERM})
+    while fault == "crash" and worker.slot and not reloads and not restarted.exists():
+        time.sleep(0.02)  # Its clients wait in the backlog of the crashed worker.
+    return 0
+
+work, handover = lambda worker: asyncio.run(serve(worker)), reexec.read_handover(addresses, 3)
+supervisor.Supervisor(addresses, 3, work, handover).run(
+    lambda lines: os.kill(os.getpid(), signal.SIGHUP)
+)
+"""
+
+
+@pytest.mark.parametrize("fault", ["start", "crash"])
+def test_a_reload_ends_with_new_workers_in_all_slots(tmp_path: Path, fault: str) -> None:
+    command = sys.executable, "-c", SERVER, fault, tmp_path / "restarted"
+    log = ""
+    with subprocess.Popen(command, stderr=subprocess.PIPE, text=True) as server:
+        for line in server.stderr:
+            log += line
+            if line == "workers replaced count=3\n":
+                server.terminate()
+    assert server.returncode == 0, log
+    assert "worker exited" in log
+    assert "killed" not in log
