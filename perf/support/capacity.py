@@ -183,7 +183,7 @@ Ten million people online need **about {n(quiet.servers)} servers** if they send
 {n(QUIET_MESSAGES_PER_DAY / 1e6)} million messages a day, and **about {n(busy.servers)}** on a \
 busy evening, at {n(ratio)} times that rate.
 Each server has {SERVER_CORES} cores and {SERVER_GB} GB, and runs at {UTILIZATION:.0%} load. The \
-engines come on top. The goal is {GOAL_SERVERS} servers.
+goal is {GOAL_SERVERS} servers. Cassandra, Valkey and PostgreSQL need further ones.
 
 | | {n(QUIET_MESSAGES_PER_DAY / 1e6)} million messages a day | A busy evening |
 | --- | --- | --- |
@@ -196,11 +196,13 @@ def _column(e: Estimate) -> dict[str, str]:
         "**Servers**": f"**{n(e.servers)}**",
         "… if only cores counted": n(e.cores / SERVER_CORES),
         "… if only memory counted": n(e.gb / SERVER_GB),
-        f"Size of each of {GOAL_SERVERS} servers": (
+        "Server size that would meet the goal": (
             f"{n(e.cores / GOAL_SERVERS)} cores, {n(e.gb / GOAL_SERVERS)} GB"
         ),
-        "Leaders": f"{n(e.leaders)}: {n(e.leader_cores)} cores, {n(e.leader_gb)} GB",
-        "Workers": f"{n(e.workers)}: {n(sum(causes.values()))} cores, {n(e.worker_gb)} GB",
+        "Leaders": f"{n(e.leaders)} processes, {n(e.leader_cores)} cores, {n(e.leader_gb)} GB",
+        "Workers": (
+            f"{n(e.workers)} processes, {n(sum(causes.values()))} cores, {n(e.worker_gb)} GB"
+        ),
         **{f"… for {cause}": f"{n(cores)} cores" for cause, cores in causes.items()},
         f"Cassandra, with {CASSANDRA_REPLICAS} replicas": f"{n(e.cassandra_cores)} cores",
         "Valkey": f"{n(e.valkey_cores)} cores, {n(e.valkey_gb)} GB",
@@ -208,11 +210,11 @@ def _column(e: Estimate) -> dict[str, str]:
         "… for read marks": (
             f"{n(e.marks_per_s)} marks/s: {n(e.mark_cores)} cores, {n(e.mark_mb_per_s)} MB/s of WAL"
         ),
-        "**A failed server's people**": n(e.people_per_server),
+        "**People on a server that fails**": n(e.people_per_server),
         "… CPU time to log them in again": f"{n(e.return_cpu_s)} s",
-        "… until visible pages are back": f"{n(e.visible_return_s)} s",
-        "… until hidden pages are back": f"{n(e.hidden_return_s)} s",
-        "… if one new server must take them all": f"{n(e.return_cpu_s / SERVER_CORES)} s",
+        "… time until visible pages are back": f"{n(e.visible_return_s)} s",
+        "… time until hidden pages are back": f"{n(e.hidden_return_s)} s",
+        "… time if one new server must take them all": f"{n(e.return_cpu_s / SERVER_CORES)} s",
     }
 
 
