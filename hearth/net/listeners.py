@@ -4,10 +4,12 @@ import asyncio
 import errno
 import logging
 import os
+import select
 import socket
 import stat
 import sys
 from collections.abc import Iterable, Sequence
+from contextlib import suppress
 from functools import partial
 from pathlib import Path
 from ssl import SSLContext
@@ -16,6 +18,7 @@ from typing import Any
 from hearth.net.proxies import normalize_ip, rate_limit_key
 from hearth.net.rest.http_server import HttpServer, is_media
 from hearth.net.tls.certificate import ServerCertificate
+from hearth.net.tls.handshake_queue import MIN_TURNS_PER_STEP, HandshakeQueue
 from hearth.net.tls.transport import accept_tls
 from hearth.util import kept_sockets
 from hearth.util.kept_sockets import Endpoint
@@ -26,8 +29,11 @@ BACKLOG = 65_535
 """Holds everybody who reconnects during a restart. Linux lowers it to `net.core.somaxconn`."""
 
 INHERITED = "inherited"
-_ACCEPTS_PER_STEP = 16
-"""Limits handshakes per event loop iteration, so that open connections are not starved."""
+_ACCEPTS_PER_STEP = 128
+"""Accepting is cheap. The kernel's backlog can't be reordered, and drops connections when full."""
+
+MAX_HANDSHAKES = 16_384
+"""Beyond this many unfinished handshakes, connections are accepted only as fast as they start."""
 
 _MAX_HELLO_BYTES = 5 + (1 << 14)
 """Maximum size of the first record of a TLS handshake."""
@@ -237,6 +243,7 @@ class Listener:
         self._loop = asyncio.get_running_loop()
         self._handshakes: dict[asyncio.Task[object], float] = {}
         """The unfinished TLS handshakes, and when each began."""
+        self._queue = HandshakeQueue()
         self._by_address: dict[str, int] = {}
         """Number of unfinished TLS handshakes, by `rate_limit_key`."""
         self._retry_timer: asyncio.TimerHandle | None = None
@@ -294,7 +301,8 @@ class Listener:
             task.cancel()
 
     def _accept(self) -> None:
-        for _ in range(_ACCEPTS_PER_STEP):
+        is_full = len(self._handshakes) >= MAX_HANDSHAKES
+        for _ in range(MIN_TURNS_PER_STEP if is_full else _ACCEPTS_PER_STEP):
             try:
                 sock, peer = self._socket.accept()
             except (BlockingIOError, InterruptedError, ConnectionAbortedError):
@@ -324,7 +332,9 @@ class Listener:
         self._loop.add_reader(self._socket, self._accept)
 
     async def _peek(self, sock: socket.socket) -> bytes:
-        """Return a connection's first byte without removing it. Raises OSError if none comes."""
+        """Return a connection's first bytes without removing them. Raises OSError if none come."""
+        with suppress(BlockingIOError):
+            return sock.recv(_MAX_HELLO_BYTES, socket.MSG_PEEK)
         readable = asyncio.Event()
         self._loop.add_reader(sock, readable.set)
         try:
@@ -332,7 +342,21 @@ class Listener:
                 await readable.wait()
         finally:
             self._loop.remove_reader(sock)
-        return sock.recv(1, socket.MSG_PEEK)
+        return sock.recv(_MAX_HELLO_BYTES, socket.MSG_PEEK)
+
+    async def _wait_for_turn(self, sock: socket.socket, key: str) -> None:
+        """Wait until a handshake may start. Raises OSError if its client has given up by then."""
+        if self._queue.try_turn(key):
+            return
+        try:
+            await self._queue.wait_for_turn(key, await self._peek(sock))
+        except asyncio.CancelledError:
+            sock.close()
+            raise
+        poll = select.poll()
+        poll.register(sock, select.POLLRDHUP)
+        if poll.poll(0):
+            raise ConnectionAbortedError("The client has left.")
 
     async def _context_for(self, sock: socket.socket) -> SSLContext:
         """Return a connection's TLS context. ACME TLS-ALPN-01 challenges get their own."""
@@ -356,6 +380,7 @@ class Listener:
                 # Media has its own encryption.
                 await self._loop.connect_accepted_socket(self._http.accept, sock)
                 return
+            await self._wait_for_turn(sock, key)
             context = await self._context_for(sock)
             async with asyncio.timeout(self._http.head_timeout_s):
                 await accept_tls(sock, context, self._http.accept())

@@ -75,7 +75,7 @@ class Line(ABC):
     def dial(self) -> None:
         self._timers.cancel(self.dial)
         try:
-            self._socket = Connection(self._link)
+            self._socket = Connection(self._link, is_websocket=True)
         except ConnectionError:
             self._on_closed(NO_CLOSE_FRAME)
         else:

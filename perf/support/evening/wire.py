@@ -76,7 +76,7 @@ def _tls_context() -> SSL.Context:
 class Connection:
     """An HTTP/1.1 connection that can become a WebSocket. It never blocks the event loop."""
 
-    def __init__(self, link: Link) -> None:
+    def __init__(self, link: Link, *, is_websocket: bool = False) -> None:
         """Start to connect. Raise ConnectionRefusedError if nothing listens."""
         self.is_open = True
         self.arrived_at = 0.0
@@ -102,6 +102,7 @@ class Connection:
         self._loop.add_reader(self._socket.fileno(), self._read)
         if link.context:
             self._tls = SSL.Connection(_tls_context(), None)
+            self._tls.set_alpn_protos([b"http/1.1"] if is_websocket else [b"h2", b"http/1.1"])
             self._tls.set_connect_state()
             if link.session:
                 self._tls.set_session(link.session)

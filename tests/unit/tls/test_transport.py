@@ -16,6 +16,7 @@ import pytest
 from aiohttp import web
 from cryptography.hazmat.primitives.asymmetric import rsa
 
+from hearth.net import listeners
 from hearth.net.listeners import Listener
 from hearth.net.rest.http_server import ConnectionLimiter, HttpServer
 from hearth.net.tls import transport as tls_transport
@@ -353,3 +354,65 @@ async def test_keys_can_be_updated_during_a_download_but_not_endlessly_or_renego
     finally:
         client.stdin.close()
         await asyncio.wait_for(client.communicate(), 10)
+
+
+def dial_crowd(rig, count, protocols):
+    """Send ClientHellos while the event loop stands still."""
+    rig.http.limiter.limit = 999
+    rig.context.set_alpn_protocols(protocols)
+    clients = [rig.dial() for _ in range(count)]
+    for client in clients:
+        with suppress(ssl.SSLWantReadError):
+            client.tls.do_handshake()
+        client.sock.sendall(client.outgoing.read())
+    return clients
+
+
+def record_handshakes(rig):
+    """Return a list that collects the client ports of the handshakes that start."""
+    ports = []
+
+    async def accept(sock, *arguments):
+        ports.append(sock.getpeername()[1])
+        await tls_transport.accept_tls(sock, *arguments)
+
+    rig.monkeypatch.setattr(listeners, "accept_tls", accept)
+    return ports
+
+
+@with_rig
+async def test_a_request_passes_a_crowd_and_those_who_left_cost_no_handshake(rig):
+    ports = record_handshakes(rig)
+    crowd = dial_crowd(rig, 60, ["http/1.1"])
+    (poster,) = dial_crowd(rig, 1, ["h2", "http/1.1"])
+    for client in crowd[30:40]:
+        client.sock.close()
+    for client in [poster, *crowd[:30], *crowd[40:]]:
+        await client.call(client.tls.do_handshake)
+    assert len(ports) == 51
+    assert ports.index(poster.sock.getsockname()[1]) < 8
+    await rig.listener.finish_handshakes(0)
+
+
+@with_rig
+async def test_a_full_queue_leaves_connections_in_the_backlog(rig):
+    rig.monkeypatch.setattr(listeners, "MAX_HANDSHAKES", 0)
+    ports = record_handshakes(rig)
+    clients = dial_crowd(rig, 100, ["http/1.1"])
+    await asyncio.sleep(0)
+    await asyncio.sleep(0)
+    assert 0 < len(rig.listener._handshakes) < 20
+    await wait_until(lambda: len(ports) == len(clients))
+    await rig.listener.finish_handshakes(0)
+
+
+@with_rig
+async def test_a_stop_closes_queued_connections(rig):
+    ports = record_handshakes(rig)
+    *_, last = dial_crowd(rig, 100, ["http/1.1"])
+    while not ports:  # noqa: ASYNC110  The queue empties in a few iterations.
+        await asyncio.sleep(0)
+    await rig.listener.finish_handshakes(0)
+    with pytest.raises(ConnectionResetError):
+        await last.call(last.tls.do_handshake)
+    assert rig.listener._by_address == {}
