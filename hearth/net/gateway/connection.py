@@ -238,8 +238,8 @@ class Gateway:
     def sweep(self) -> None:
         """Check a sixteenth of the connections and detached sessions. Call this every second."""
         now = self.runtime.clock.now()
-        # After a proxy's reload, hidden pages wait for up to two and a half spreads.
-        delay_s = OFFLINE_DELAY_S + 2.5 * self.spread_ms() / 1000
+        # After a proxy's reload, hidden pages wait for up to three and a half spreads.
+        delay_s = OFFLINE_DELAY_S + 3.5 * self.spread_ms() / 1000
         for session in list(self.hub.detached):
             if (away_s := now - session.detached_at) > RESUME_TIMEOUT_S:
                 self.drop(session)
@@ -356,7 +356,9 @@ class GatewayConnection(WebSocketConnection):
             self.close(protocol.INVALID_VERSION)
         elif query.get("encoding", "json") != "json":
             self.close(DECODE_ERROR)
-        elif gateway.closing or not gateway.is_accepting:
+        elif gateway.closing:
+            self.request_reconnect(gateway.spread_ms())  # It would return ahead of the callers.
+        elif not gateway.is_accepting:
             self.request_reconnect()
 
     # Transport callbacks

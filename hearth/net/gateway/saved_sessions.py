@@ -187,6 +187,10 @@ async def unpack(
             params: dict[str, int | str] = {"home_id": saved_voice.home_id}
             request = RestoreVoiceRequest(saved_voice, staying)
             await dispatch(gateway.runtime, OPERATIONS["restore_voice"], SYSTEM, params, request)
+    # Otherwise, callers would wait for SQL behind the guilds that the first posts load.
+    callers = filter(None, map(gateway.sessions.get, live))
+    preloads = (gateway.runtime.tokens.preload(session.token) for session in callers)
+    await asyncio.gather(*preloads, return_exceptions=True)
 
 
 async def _decode_file(

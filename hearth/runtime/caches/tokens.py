@@ -74,6 +74,12 @@ class TokenCache:
             self.used.add(digest)
         return principal
 
+    async def preload(self, digest: bytes) -> None:
+        """Cache a user's token by its hash, so that its next use doesn't wait for SQL."""
+        principal = await self._reads.read(digest, partial(self._load, digest))
+        if principal is not None and principal.kind == "user":
+            self._principals[digest] = principal
+
     def _evict(self, digest: bytes) -> None:
         self._principals.pop(digest, None)
 

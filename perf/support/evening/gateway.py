@@ -19,8 +19,8 @@ if TYPE_CHECKING:
 
 FINAL_CODES, SESSION_GONE_CODES = {4004, 4012, 4015}, {4003, 4007, 4009}
 REFUSED_S = 1.5
-ANNOUNCED_RETURN = {"call": (0, 0), "visible": (0.2, 0.4), "hidden": (0.4, 1.2)}
-SUDDEN_RETURN = {"call": (0, 0), "visible": (0, 0), "hidden": (0.5, 2.5)}
+ANNOUNCED_RETURN = {"call": (0, 0), "visible": (0.2, 0.4), "hidden": (0.8, 1.8)}
+SUDDEN_RETURN = {"call": (0, 0), "visible": (0, 0), "hidden": (1.5, 3.5)}
 """When a page returns after RECONNECT and after any other loss, in multiples of the spread."""
 
 HIDDEN_TIMER_S = 1

@@ -527,6 +527,9 @@ async def test_only_clients_that_ask_learn_how_to_spread(gateway_env: GatewayEnv
         {"spread_ms": 16},
         {"spread_ms": 16},
     ]
+    gateway.closing = True
+    (late := MemoryClient(gateway, {"spread": "1"})).take()
+    assert [(item["op"], "spread_ms" in item["d"]) for item in late.others][1:] == [(7, True)]
 
 
 # Answers and events

@@ -234,6 +234,7 @@ async def test_voice_states_survive_a_normal_restart(guild_env: GatewayEnv, tmp_
     await restore(later.gateway, [tmp_path / "sessions"])
     states = later.runtime.aggregates[GUILD_ID].snapshot.voice_states  # type: ignore[union-attr]
     assert set(states) == {BOB}
+    assert later.runtime.tokens.user_ids() == {BOB}  # A caller's return needs no SQL.
     back = await later.resume(f"token{BOB}", session, seq)
     events = back.take()
     assert events[-1][0] == "RESUMED"

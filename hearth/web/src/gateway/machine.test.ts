@@ -53,7 +53,7 @@ test.each([
   // After RECONNECT with a spread, after one without, and after a crash.
   [{ urgent: true, isHidden: true }, [0, 0, 0]],
   [{ isHidden: false }, [2400, 0, 0]],
-  [{ isHidden: true }, [6400, 0, 6000]],
+  [{ isHidden: true }, [10400, 0, 10000]],
 ])("a page with %o returns after %o ms more", (page, extras) => {
   const ends = [{ op: 7, d: { spread_ms: 8000 } }, { op: 7, d: null }, null];
   const pauses = ends.map((end) => {

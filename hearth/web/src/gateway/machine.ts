@@ -29,7 +29,7 @@ const LONGEST_WAIT_MS = 15_000;
 const REFUSED_MS = 1_500;
 const HELLO_MS = 15_000;
 /** When a page returns, in multiples of the server's spread: after RECONNECT, and after a loss without notice. */
-const RETURN = { call: [0, 0, 0, 0], visible: [0.2, 0.4, 0, 0], hidden: [0.4, 1.2, 0.5, 2.5] } as const;
+const RETURN = { call: [0, 0, 0, 0], visible: [0.2, 0.4, 0, 0], hidden: [0.8, 1.8, 1.5, 3.5] } as const;
 /** Close codes after which another attempt would fail too. */
 const FINAL = new Map([
   [4004, gateway.loggedOut],
