@@ -1,6 +1,6 @@
 """Routes voice state events, and tracks which sessions have joined voice."""
 
-from collections.abc import Callable, Generator, Iterable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Generator, Iterable, Mapping, Sequence
 from contextlib import contextmanager, suppress
 
 import msgspec
@@ -39,6 +39,8 @@ class VoiceSessionTracker:
         """The aggregates where each session is in voice, by session ID."""
         self._leaving: list[tuple[str, int]] = []
         """Leave requests in flight, as (session ID, aggregate ID)."""
+        self.has_moved: Callable[[str], Awaitable[bool]] | None = None
+        """Set in a cluster, where a session can resume elsewhere before this process is told."""
 
     def apply_commit(self, commit: Commit) -> None:
         """Track the voice joins and leaves in a commit."""
@@ -69,15 +71,18 @@ class VoiceSessionTracker:
             aggregate = self._runtime.aggregates.get(aggregate_id)
             if calls and aggregate is not None and aggregate.snapshot and aggregate.snapshot.guild:
                 continue
-            self._runtime.tasks.start(self._leave(session, aggregate_id), name="leave-voice")
+            leaving = self._leave(session, aggregate_id, is_ending=not calls)
+            self._runtime.tasks.start(leaving, name="leave-voice")
 
-    async def _leave(self, session: Session, aggregate_id: int) -> None:
+    async def _leave(self, session: Session, aggregate_id: int, *, is_ending: bool = False) -> None:
         params: dict[str, int | str] = {"home_id": aggregate_id, "user_id": session.user_id}
         params["session"] = session.id
         with (
             self.leaving(session, aggregate_id),
             suppress(ApiError),
         ):  # The aggregate may have been deleted.
+            if is_ending and self.has_moved is not None and await self.has_moved(session.id):
+                return
             await dispatch(self._runtime, OPERATIONS["leave_voice"], SYSTEM, params)
 
     @contextmanager

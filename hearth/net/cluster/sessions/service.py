@@ -29,7 +29,7 @@ from hearth.net.cluster.sessions.restore import ReplayedArrival, SessionRestorer
 from hearth.net.gateway.arrivals import GapError
 from hearth.net.gateway.connection import Gateway
 from hearth.net.gateway.session import RESUME_TIMEOUT_S, Session
-from hearth.net.gateway.session_mover import FETCH_TIMEOUT_S, SessionMover
+from hearth.net.gateway.session_mover import FETCH_TIMEOUT_S, RETRY_DELAY_S, SessionMover
 from hearth.net.gateway.websocket.codec import Payload
 
 logger = logging.getLogger(__name__)
@@ -80,6 +80,7 @@ class ClusterSessions(SessionMover):
         self._parked_count = 0
         gateway.hub.make_session_id = self._locations.make_session_id
         gateway.hub.on_end = self._on_end
+        gateway.hub.voice.has_moved = self._has_moved
 
     async def start(self) -> None:
         """Start answering other workers."""
@@ -256,6 +257,19 @@ class ClusterSessions(SessionMover):
                 (e if isinstance(e, Payload) else e.payload for e in events), [slot]
             )
         return builder.encode()
+
+    async def _has_moved(self, session_id: str) -> bool:
+        """Return whether another worker has claimed a session, or may have.
+
+        In doubt, the leader ends the session's calls once its presence is gone.
+        """
+        deadline = self._runtime.clock.now() + FETCH_TIMEOUT_S
+        while self._runtime.clock.now() < deadline:
+            with suppress(StorageUnavailableError):
+                [location] = await self._locations.find([session_id])
+                return not self._locations.is_ours(session_id, location)
+            await asyncio.sleep(RETRY_DELAY_S)
+        return True
 
     def _on_end(self, session: Session) -> None:
         self._claims.pop(session.id, None)

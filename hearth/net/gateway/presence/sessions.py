@@ -145,10 +145,12 @@ class PresenceHandler:
         guild_ids = [guild_id for each in sessions for guild_id in self._hub.guild_ids(each)]
         if is_last := gone and self._ending.get(user_id) is session:
             del self._ending[user_id]
+        # A moved session is about to resume. One that has left the hub must make no new claim.
+        connected = session in sessions and not self._hub.detached.get(session)
         self._directory.report(
             SessionPresence(user_id, session.id, session.client, put),
             guild_ids if sessions else None,
-            connected=not self._hub.detached.get(session),  # A moved session is about to resume.
+            connected=connected,
             last_seen_ms=last_seen_ms,
         )
         if is_last:  # The report changes nothing if the session had timed out before.

@@ -14,6 +14,7 @@ from hearth.net.cluster.leader_discovery import ClusterView
 from hearth.net.cluster.sessions import journal, locations, mailbox, service
 from hearth.net.cluster.sessions.service import ClusterSessions
 from hearth.net.gateway import ready, session_mover
+from hearth.net.gateway.hub import MAX_DETACHED
 from tests.support.harness import wait_until
 from tests.support.integration.bus import ClusterWorker, InProcessCluster, with_and_without_valkey
 from tests.support.integration.digests import send_digest, set_focus
@@ -396,6 +397,32 @@ async def test_a_thawed_worker_does_not_serve_its_old_copy(old: Worker, new: Wor
     await asyncio.gather(old.catch_up(), new.catch_up())
     assert (await bob.resume(old, seq=-1), bob.texts()) == ("RESUMED", ["one", "two"])
     await wait_until(lambda: not new.gateway.sessions)
+
+
+@pytest.mark.parametrize("has_moved", [True, False], ids=["old copy", "only copy"])
+async def test_a_thawed_worker_ends_only_the_calls_of_its_own_sessions(
+    cluster: InProcessCluster, old: Worker, new: Worker, has_moved: bool
+) -> None:
+    bob, *others = [await User.at(old) for _ in range(MAX_DETACHED + 1)]
+    clients, leader = [user.client for user in (bob, *others)], cluster.leader
+    dm = id_of(await leader.call("create_dm", ANN, {"recipient_id": str(BOB)}))
+    at = {"channel_id": dm, "session_id": bob.session_id, "endpoint": "localhost"}
+    await leader.call("request_call_state", BOB, {"guild_id": None, "channel_id": str(dm)}, **at)
+    await old.catch_up()
+    old.broker.cut()
+    old.sessions._mailbox._on_message = lambda message: None
+    if has_moved:
+        assert await bob.resume(new) == "RESUMED"
+    cluster.env.clock.seconds += 1.0
+    for client in clients:
+        client.cut()
+    assert bob.session_id not in old.gateway.sessions
+    await old.runtime.tasks.wait("presences")
+    old.broker.is_cut = False
+    await old.runtime.tasks.wait("leave-voice")
+    call = cluster.leader_of(dm).runtime.aggregates[dm].snapshot
+    assert (BOB in call.voice_states) == has_moved
+    assert old.runtime.presence.has_session(BOB, bob.session_id) == has_moved
 
 
 @with_and_without_valkey
