@@ -25,7 +25,7 @@ from tests.support.cluster.outages import (
     start_all,
     three_nodes,
 )
-from tests.support.cluster.voice_traffic import wait_for_audio
+from tests.support.cluster.voice_traffic import Caller, wait_for_audio
 from tests.support.harness import Server
 from tests.support.integration.chaos import GAP_S, PAUSE_S, SEEDS
 from tests.support.requirements import unsupported
@@ -90,7 +90,7 @@ def crowd(tmp_path_factory: pytest.TempPathFactory, s3: S3Server) -> Iterator[Cl
 
 async def run(crowd: ClusterGuild, plan: Plan) -> Result:
     """Check all messages around a failure, and that a call goes on without the node."""
-    nodes, traffic = crowd.nodes, None
+    nodes, traffic, callers = crowd.nodes, None, list[Caller]()
     if plan.outage == "cut" and nodes[0].machine is None:
         unsupported("network namespaces")
     try:
@@ -110,7 +110,9 @@ async def run(crowd: ClusterGuild, plan: Plan) -> Result:
                         callers, *(item.host for item in nodes if item is not node)
                     )
     except TimeoutError as error:
-        raise AssertionError(f"no end of {plan!r}\n{traffic}") from error
+        waits = getattr(error.__context__, "__notes__", ())
+        lines = f"no end of {plan!r}", *waits, "all clients:", traffic, *callers
+        raise AssertionError("\n".join(map(str, lines))) from error
     direct, proxied = callers[: len(nodes) - 1], callers[len(nodes) - 1 :]
     pauses = traffic.pause_s(node), *traffic.proxied_pauses_s()
     gaps = [max(item.gap_s for item in some) for some in (direct, proxied)]

@@ -25,6 +25,7 @@ from hearth.core.cluster.partitions import PARTITIONS, partition_of
 from hearth.core.cluster.status import STATUS_SOCKET
 from tests.support import hang_injection
 from tests.support.cluster.namespaces import NamespaceBridge, NetworkNamespace
+from tests.support.cluster.waits import waiting_for
 from tests.support.harness import WAIT_TIMEOUT_S, Client, Server, is_running, reserve_port
 from tests.support.services import cassandra, postgres, valkey
 from tests.support.services.s3 import S3Server, settings
@@ -248,11 +249,13 @@ async def wait_balanced(nodes: Sequence[Node]) -> None:
     """Wait until these nodes lead all partitions, and none is about to move."""
     leaders = [node for node in nodes if "jobs" in node.env.get("HEARTH_CLUSTER_ROLES", "jobs")]
     spread = 1 if nodes[0].env.get("HEARTH_STORAGE_COUNTERS") else PARTITIONS
-    while True:
-        counts = [await node.metric("hearth_cluster_partitions") or 0 for node in leaders]
-        if sum(counts) == PARTITIONS and max(counts) - min(counts) <= spread:
-            return await wait_connected(nodes)
-        await asyncio.sleep(2 * POLL_INTERVAL_S)
+    counts: list[float] = []
+    with waiting_for("balanced, connected nodes", lambda: [f"partitions: {counts}"]):
+        while True:
+            counts = [await node.metric("hearth_cluster_partitions") or 0 for node in leaders]
+            if sum(counts) == PARTITIONS and max(counts) - min(counts) <= spread:
+                return await wait_connected(nodes)
+            await asyncio.sleep(2 * POLL_INTERVAL_S)
 
 
 async def guild_led_by(nodes: Sequence[Node], leader: Node, owner: str) -> tuple[int, int]:

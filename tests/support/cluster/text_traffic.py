@@ -10,6 +10,7 @@ from typing import Any
 
 import aiohttp
 
+from tests.support.cluster.waits import waiting_for
 from tests.support.harness import Client, Server, wait_until
 
 DELIVERY_TIMEOUT_S = 60.0
@@ -56,6 +57,13 @@ class FailoverClient:
         self.trouble = ""
         """The last failure."""
 
+    def __str__(self) -> str:
+        last = f", the last {time.monotonic() - self.times[-1]:.1f} s ago" if self.times else ""
+        return (
+            f"{type(self).__name__} at {self.node.data.name}: {len(self.times)} messages{last},"
+            f" last failure {self.trouble or 'none'}"
+        )
+
     async def move(self, trouble: object) -> None:
         """Go to the next node."""
         self.trouble, self.node = f"{self.node.data.name}: {trouble!r}", next(self._nodes)
@@ -100,6 +108,10 @@ class Listener(FailoverClient):
         self._is_browser = is_browser
         self.sessions: list[Session] = []
         self.session: Session | None = None
+
+    def __str__(self) -> str:
+        sessions = [session.id for session in self.sessions]
+        return f"{super().__str__()}, browser={self._is_browser} {sessions=}"
 
     async def run(self, http: aiohttp.ClientSession) -> None:
         """Listen until the task is cancelled."""
@@ -220,11 +232,7 @@ class Traffic:
         )
 
     def __str__(self) -> str:
-        return "\n".join(
-            f"{type(item).__name__} at {item.node.data.name}: {len(item.times)} messages,"
-            f" last failure {item.trouble}"
-            for item in (*self.writers, *self.listeners)
-        )
+        return "\n".join(map(str, (*self.writers, *self.listeners)))
 
     async def _write(self, writer: FailoverClient, http: aiohttp.ClientSession) -> None:
         """Repeat each message with its nonce until it is acknowledged, as clients do."""
@@ -243,9 +251,7 @@ class Traffic:
         """
         others = [item for item in self._staying if item.first is not without]
         for kind in (self.writers, self.listeners):
-            counted = [item for item in kind if without is None or item in others]
-            due = [(item.times, len(item.times) + 2) for item in counted]
-            await wait_until(lambda due=due: all(len(times) >= least for times, least in due))
+            await _wait_for_messages([item for item in kind if without is None or item in others])
 
     async def _check_last_message(self) -> None:
         """Fail with an assertion instead of the test's timeout, which would allow a retry."""
@@ -277,6 +283,16 @@ class Traffic:
         )
         due = [post.id for post in self.posts[next(starts, 0) :]][: len(received)]
         assert received == due, f"session {session.id}: {describe_difference(received, due)}"
+
+
+async def _wait_for_messages(clients: Sequence[FailoverClient]) -> None:
+    due = {client: len(client.times) + 2 for client in clients}
+
+    def missing() -> list[FailoverClient]:
+        return [client for client, least in due.items() if len(client.times) < least]
+
+    with waiting_for("two further messages", missing):
+        await wait_until(lambda: not missing())
 
 
 def _longest_s(clients: Sequence[FailoverClient]) -> float:

@@ -9,6 +9,7 @@ from typing import Any
 
 import aiohttp
 
+from tests.support.cluster.waits import waiting_for
 from tests.support.harness import Client, wait_until
 from tests.support.voice_bot import VoiceBot
 
@@ -34,6 +35,14 @@ class Caller:
         """The address that the last packet came from."""
         self.returns = 0
         """How often the client has logged in again."""
+
+    def __str__(self) -> str:
+        ago_s = time.monotonic() - self.heard_at
+        heard = f"last sound from {self.host} {ago_s:.1f} s ago" if self.host else "no sound"
+        return (
+            f"{type(self).__name__} at {self.client.server.data.name}: {heard},"
+            f" {self.returns} further logins, voice close code {self.bot.code}"
+        )
 
     async def run(self, channel: int) -> None:
         """Stay in a channel until this task is cancelled, or the gateway session ends."""
@@ -198,9 +207,12 @@ def _last_number(bot: VoiceBot) -> int:
 async def wait_for_audio(callers: Sequence[Caller], *hosts: str) -> None:
     """Wait until everyone gets new sound from one of these addresses."""
     began = time.monotonic() + 2 * PACKET_INTERVAL_S
-    await wait_until(
-        lambda: all(caller.heard_at > began and caller.host in hosts for caller in callers)
-    )
+
+    def missing() -> list[Caller]:
+        return [each for each in callers if each.heard_at <= began or each.host not in hosts]
+
+    with waiting_for(f"sound from {' or '.join(hosts)}", missing):
+        await wait_until(lambda: not missing())
 
 
 @asynccontextmanager
