@@ -53,6 +53,8 @@ class Restartable(Server):
         return [*map(int, Path(f"/proc/{self.pid}/task/{self.pid}/children").read_text().split())]
 
     async def restart(self, until: str = "ready listeners=") -> None:
+        # A server answers requests before it logs this line, which must not count as the next one.
+        await wait_until(lambda: "ready listeners=" in self.log.read_text())
         before = self.log.read_text().count(until)
         os.kill(self.pid, signal.SIGUSR2)
         await wait_until(lambda: self.log.read_text().count(until) > before)
