@@ -209,13 +209,19 @@ class ClusterSessions(SessionMover):
         parked = Location(self._worker, nonce, is_parked=True)
         record = self._describe(sessions, parked.value, 0)
         await self._broker.put(PARKED, [CacheEntry(parked.nonce, record, RESUME_TIMEOUT_S)])
-        found = await self._locations.find([session.id for session in sessions])
-        moves = [
-            self._locations.replace(session.id, location.value, parked.value)
-            for session, location in zip(sessions, found, strict=True)
-            if self._locations.is_ours(session.id, location)
-        ]
-        self._parked_count += sum(await asyncio.gather(*moves))
+        pending = [session.id for session in sessions]
+        for _ in range(2):  # An audit may write a lost location again after it was read here.
+            found = zip(pending, await self._locations.find(pending), strict=True)
+            moves = {
+                session_id: self._locations.replace(session_id, location.value, parked.value)
+                for session_id, location in found
+                if self._locations.is_ours(session_id, location)
+            }
+            results = zip(moves, await asyncio.gather(*moves.values()), strict=True)
+            pending = [session_id for session_id, is_moved in results if not is_moved]
+            self._parked_count += len(moves) - len(pending)
+            if not pending:
+                break
         for session in sessions:
             self._release(session)
 
