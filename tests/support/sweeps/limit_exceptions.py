@@ -10,7 +10,8 @@ UNTRIED = {
     r"|CHANGES|ENDED_RECORDS)": "It is the size of a cache.",
     r".* (_?MAX_CONCURRENT_\w+|M\w\w_(\w*BATCH\w*|BULK_SIZE|INLINE_\w+|SCANNED_ENTRIES"
     r"|EAGER_SAVE_USERS|OPEN_FILES|INDEX_BACKLOG|IN_FLIGHT|REQUESTS_PER_\w+|UNWRITTEN|RESENT"
-    r"|PENDING_\w+|OVERFLOW_IDS))|users.mentions \w+ MAX_PAGES": "It paces or batches work.",
+    r"|PENDING_\w+|OVERFLOW_IDS|AWAITED_PEOPLE))"
+    r"|users.mentions \w+ MAX_PAGES": "It paces or batches work.",
     r".* _?MAX_(ATTEMPTS|ERRORS|CONFLICTS|DRAIN_ROUNDS)": "It ends a retry loop.",
     r"users.auth.sso_removals .*": "No request reaches it. `test_sso_removals.py` does.",
     r"operator.sso_checks .*": "It paces a job, or shortens its alert.",
