@@ -9,8 +9,8 @@ import msgspec
 from msgspec import Raw
 
 from perf.support.calls import AUDIO_SLOTS
-from perf.support.evening.line import Line, Timers
 from perf.support.evening.page import Page
+from perf.support.evening.reconnecting import ReconnectingSocket, Timers
 from tests.support.sfu.peer import TestPeer
 
 SPEAKERS = 2
@@ -21,7 +21,7 @@ MAX_TRIES = 8
 RENEW_CODES, DISMISSED_CODES = {4003, 4004, 4006, 4009, 4011}, {4014, 4022}
 
 
-class Caller(Line):
+class Caller(ReconnectingSocket):
     """A page's voice gateway and media. Where the client would give up, it joins again."""
 
     TARGET = "/voice?v=8"

@@ -11,7 +11,7 @@ import msgspec
 from msgspec import Raw, Struct
 from websockets.frames import Opcode
 
-from perf.support.evening.line import GIVEN_UP, Line
+from perf.support.evening.reconnecting import GIVEN_UP, ReconnectingSocket
 from perf.support.harness import BenchmarkError
 
 if TYPE_CHECKING:
@@ -57,7 +57,7 @@ _inflate_shared = lru_cache(1 << 17)(_inflate)
 """Most small events go to many pages."""
 
 
-class Gateway(Line):
+class Gateway(ReconnectingSocket):
     """Keeps a page's session, and checks its sequence numbers."""
 
     TARGET = "/gateway?v=10&encoding=json&compress=deflate-dictionary&spread=1"

@@ -20,7 +20,7 @@ import msgspec
 from msgspec import Raw, Struct
 
 from perf.support.evening.gateway import Gateway
-from perf.support.evening.line import Timers
+from perf.support.evening.reconnecting import Timers
 from perf.support.evening.wire import FETCH_HEADERS, Connection, Link
 from perf.support.harness import BenchmarkError
 from perf.support.seed import API

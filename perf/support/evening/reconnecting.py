@@ -53,7 +53,7 @@ class Timers:
             self._tasks.create_task(_raise(error))
 
 
-class Line(ABC):
+class ReconnectingSocket(ABC):
     """A connection that outlasts its sockets."""
 
     TARGET: str
