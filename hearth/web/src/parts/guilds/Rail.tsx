@@ -8,7 +8,7 @@ import { shell } from "../../i18n/shell.ts";
 import { channels, channelTree, isVoice, isWritten, privateList } from "../../store/guilds/channels.ts";
 import { guilds } from "../../store/guilds/guilds.ts";
 import { mutedChannel } from "../../store/notifications/notify.ts";
-import { place, setPane } from "../../store/shell/place.ts";
+import { isOpenGuild, place, setPane } from "../../store/shell/place.ts";
 import { openFolders, places, setOpenFolders } from "../../store/shell/prefs.ts";
 import { guildBadge, mentionsIn } from "../../store/notifications/reads.ts";
 import { relationships } from "../../store/users/relationships.ts";
@@ -178,7 +178,7 @@ function Entry(props: { id: string; inside?: boolean; onMenu: OnMenu }): JSX.Ele
             class={styles.entry}
             draggable={false}
             href={guildPath(props.id)}
-            aria-current={place().guild === props.id ? "page" : undefined}
+            aria-current={isOpenGuild(props.id) ? "page" : undefined}
             data-unread={badge().unread || undefined}
             aria-label={named(guild().name, badge().unread, badge().mentions)}
             aria-description={hasVoice([props.id]) ? text.voice : undefined}

@@ -1,14 +1,27 @@
 // The channel on screen, and what is open around it.
-import { createSignal } from "solid-js";
+import { createRoot, createSelector, createSignal } from "solid-js";
+import { createStore } from "solid-js/store";
 import type { Place } from "../../core/guilds/channels/route.ts";
 import type { Id } from "../../core/api/types.ts";
 
-const [place, setPlace] = createSignal<Place>({ guild: null, channel: null, message: null });
-export { place, setPlace };
+const [current, setCurrent] = createStore<Place>({ guild: null, channel: null, message: null });
+
+/** Return the live place. Each field is tracked separately, so copy it to take a snapshot. */
+export const place = (): Readonly<Place> => current;
+
+export function setPlace(next: Place): void {
+  setCurrent({ thread: undefined, ...next });
+}
+
+const selectorOf = (field: keyof Place) => createRoot(() => createSelector(() => current[field]));
+// Lists use these, so that a switch updates only the two rows that change.
+export const isOpenGuild = selectorOf("guild");
+export const isOpenChannel = selectorOf("channel");
+const isOpenThread = selectorOf("thread");
 
 /** Return whether a channel is on screen, in full view or beside its parent. */
 export function isOnScreen(channelId: Id): boolean {
-  return place().channel === channelId || (place().thread === channelId && panel() === "none");
+  return isOpenChannel(channelId) || (isOpenThread(channelId) && panel() === "none");
 }
 
 const left = new Set<Id>();

@@ -8,8 +8,6 @@ import { isForum, isThread } from "../../core/threads/threads.ts";
 import { common } from "../../i18n/common.ts";
 import { navigation } from "../../i18n/navigation.ts";
 import { shell } from "../../i18n/shell.ts";
-import { trackActiveConversation } from "../../parts/messages/composer/active.ts";
-import { Composer } from "../../parts/messages/composer/Composer.tsx";
 import { ModalHost } from "../../parts/bots/ComponentsHost.tsx";
 import { ChannelTree } from "../../parts/guilds/channels/ChannelTree.tsx";
 import { openDialog, dialog, question } from "../../parts/shell/dialogs.ts";
@@ -21,31 +19,28 @@ import { PrivateList } from "../../parts/messages/dms/PrivateList.tsx";
 import { ProfileHost } from "../../parts/users/ProfileHost.tsx";
 import { guildPath, Rail } from "../../parts/guilds/Rail.tsx";
 import { tellOfRemovals } from "../../parts/guilds/removals.ts";
-import { AgeGate } from "../../parts/moderation/AgeGate.tsx";
 import { SelfBar } from "../../parts/users/SelfBar.tsx";
 import { setSwitching } from "../../parts/shell/keyboard/switcher.ts";
 import { EarlySearch } from "../../parts/messages/search/EarlySearch.tsx";
-import { Timeline } from "../../parts/messages/timeline/Timeline.tsx";
-import { RetentionNotice } from "../../parts/moderation/retention/RetentionNotice.tsx";
 import { showHints, Under } from "../../parts/shell/Under.tsx";
 import { ViewerHost } from "../../parts/messages/media/ViewerHost.tsx";
-import { channelName, channels, isPrivate, isVoice, isWritten, mayIn, signedName } from "../../store/guilds/channels.ts";
+import { channels, isPrivate, isWritten, mayIn, signedName } from "../../store/guilds/channels.ts";
 import { guilds } from "../../store/guilds/guilds.ts";
 import { chatting, draggedPane, pane, panel, place, setChatting, setPane, setPanel, setPlace } from "../../store/shell/place.ts";
-import { membersOpen, noteVisit, places, setPlaces } from "../../store/shell/prefs.ts";
+import { membersOpen, places, setPlaces } from "../../store/shell/prefs.ts";
 import { totalMentions } from "../../store/notifications/reads.ts";
 import { isAgeGated } from "../../store/moderation/ageGate.ts";
 import { search } from "../../store/messages/search.ts";
 import { session } from "../../store/users/session.ts";
 import { painted, whenSettled } from "../../store/shell/settled.ts";
-import { calls, own } from "../../store/voice/voice.ts";
+import { own } from "../../store/voice/voice.ts";
 import { backCloses } from "../../ui/back.ts";
 import { Button } from "../../ui/Button.tsx";
 import { keepFocus } from "../../ui/focus.ts";
 import { narrow, tight, touch } from "../../ui/media.ts";
 import { navigate, path } from "../../ui/router.ts";
-import { focusOnArrival, revealSelectedRows } from "../../parts/shell/keyboard/focus.ts";
 import { Placeholder } from "../../parts/shell/LoadStatus.tsx";
+import { Conversations } from "./Conversations.tsx";
 import styles from "./Shell.module.css";
 import { ServerIcon } from "../../parts/shell/ServerIcon.tsx";
 import { serverName } from "../../store/shell/identity.ts";
@@ -59,8 +54,6 @@ const Pins = lazy(() => import("../../parts/messages/Pins.tsx"));
 const loadSearch = () => import("../../parts/messages/search/Search.tsx");
 const Search = lazy(loadSearch);
 const Inbox = lazy(() => import("../../parts/notifications/inbox/Inbox.tsx"));
-const Forum = lazy(() => import("../../parts/threads/forum/Forum.tsx"));
-const ThreadBar = lazy(() => import("../../parts/threads/ThreadBar.tsx"));
 const ThreadPanel = lazy(() => import("../../parts/threads/ThreadPanel.tsx"));
 const ThreadList = lazy(() => import("../../parts/threads/ThreadList.tsx"));
 const GroupMembers = lazy(() => import("../../parts/messages/dms/GroupMembers.tsx"));
@@ -68,8 +61,6 @@ const ThreadMembers = lazy(() => import("../../parts/threads/Members.tsx"));
 const loadMembers = () => import("../../parts/guilds/MemberList.tsx");
 const MemberList = lazy(loadMembers);
 const [membersLoaded, setMembersLoaded] = createSignal(false);
-const Room = lazy(() => import("../../parts/voice/room/Room.tsx"));
-const VoiceChannel = lazy(() => import("../../parts/voice/VoiceChannel.tsx"));
 const FloatingVideo = lazy(() => import("../../parts/voice/FloatingVideo.tsx"));
 const VoicePanel = lazy(() => import("../../parts/voice/VoicePanel.tsx"));
 const Discover = lazy(() => import("../community/discovery/Discover.tsx"));
@@ -80,12 +71,12 @@ if (/^\/channels\/@me\/?$/.test(path())) loadFriends().catch(() => {});
 
 export default function Shell(): JSX.Element {
   createEffect(() => setPlace(parsePlace(path(), () => !tight())));
-  const guildId = () => (place().guild === "@me" ? null : place().guild);
+  const guildId = createMemo(() => (place().guild === "@me" ? null : place().guild));
   const guild = () => (guildId() ? guilds[guildId() as string] : undefined);
-  const channel = () => {
+  const channel = createMemo(() => {
     const found = place().channel ? channels[place().channel as string] : undefined;
     return found && (isWritten(found) || isForum(found)) && (found.guild_id ?? "@me") === place().guild ? found : undefined;
-  };
+  });
   /** The place that the search covers: the community, or the private conversation. */
   const searchScope = () => channel()?.guild_id ?? channel()?.id ?? null;
   /** The thread beside the channel. It gives way to other panels, and waits for its channel's age gate. */
@@ -139,12 +130,6 @@ export default function Shell(): JSX.Element {
   const showMembers = () => loadMembers().then(() => setMembersLoaded(true));
   createEffect(() => painted() && showMembers().catch(() => {}));
   whenSettled(showMembers);
-  const openId = createMemo(() => channel()?.id);
-  const gated = createMemo(() => isAgeGated(openId() ?? ""));
-  createEffect(on(openId, (id) => id && noteVisit(id)));
-  createEffect(on([openId, gated, chatting], ([id]) => id && queueMicrotask(focusOnArrival)));
-  createEffect(on([openId, pane], () => (!narrow() || pane() === "nav") && revealSelectedRows()));
-  trackActiveConversation();
   tellOfRemovals();
 
   backCloses(() => pane() !== "none", () => setPane("none"));
@@ -217,43 +202,9 @@ export default function Shell(): JSX.Element {
         </div>
       </div>
       <main class={styles.main}>
+        <Conversations channel={channel()} />
         <Switch fallback={<Nowhere guildId={guildId()} />}>
-          <Match when={channel()?.id} keyed>
-            {(id) => {
-              const one = () => channels[id] ?? (channel() as NonNullable<ReturnType<typeof channel>>);
-              return (
-                <>
-                  <Header title={channelName(one())} channel={one()} />
-                  <Under>
-                    {isThread(one()) && <ThreadBar thread={one()} />}
-                    <RetentionNotice channelId={id} />
-                  </Under>
-                  <AgeGate channel={one()}>
-                    <Show
-                      when={isWritten(one()) && !isVoice(one())}
-                      fallback={
-                        <div class={styles.room} data-fills data-region={isForum(one()) || undefined}>
-                          <Suspense fallback={<Placeholder />}>{isForum(one()) ? <Forum forum={one()} /> : <VoiceChannel channel={one()} />}</Suspense>
-                        </div>
-                      }
-                    >
-                      <div class={styles.timeline} data-region>
-                        <Show when={isPrivate(one()) && (calls[id] || own.channelId === id)}>
-                          <Suspense>
-                            <Room channel={one()} strip />
-                          </Suspense>
-                        </Show>
-                        <Timeline channel={one()} name={channelName(one())} />
-                      </div>
-                      <div data-region>
-                        <Composer channel={one()} name={channelName(one())} />
-                      </div>
-                    </Show>
-                  </AgeGate>
-                </>
-              );
-            }}
-          </Match>
+          <Match when={channel()}>{null}</Match>
           <Match when={isSought()}>
             <Header icon="home" title={guild()?.name ?? serverName()} />
             <Under />

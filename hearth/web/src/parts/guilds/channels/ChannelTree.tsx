@@ -10,7 +10,7 @@ import { threadLinks } from "../../../i18n/threadLinks.ts";
 import { type Branch, channelName, channels, channelTree, isRestricted, isVoice, isWritten, may, mayIn, publicChannel } from "../../../store/guilds/channels.ts";
 import { guilds } from "../../../store/guilds/guilds.ts";
 import { isHiddenByMute, mutedChannel } from "../../../store/notifications/notify.ts";
-import { isOnScreen, place, setPane } from "../../../store/shell/place.ts";
+import { isOnScreen, isOpenChannel, setPane } from "../../../store/shell/place.ts";
 import { plannedIn } from "../../../store/community/planned.ts";
 import { folded, setFolded } from "../../../store/shell/prefs.ts";
 import { isUnread, mentionsIn } from "../../../store/notifications/reads.ts";
@@ -136,7 +136,7 @@ function Entry(props: { channel: Channel }): JSX.Element {
   const open = (x: number, y: number) => setMenu(atPointer(x, y));
   const unread = () => isUnread(props.channel);
   const count = () => mentionsIn(props.channel);
-  const here = () => place().channel === props.channel.id;
+  const here = () => isOpenChannel(props.channel.id);
   const name = () => channelName(props.channel);
   const voice = () => isVoice(props.channel);
   const enterable = () => may(props.channel, "CONNECT") && (!isFull(props.channel) || may(props.channel, "MOVE_MEMBERS"));

@@ -6,7 +6,7 @@ import { type Channel, ChannelType } from "../../../core/api/types.ts";
 import { shell } from "../../../i18n/shell.ts";
 import { channelName, privateList } from "../../../store/guilds/channels.ts";
 import { mutedChannel } from "../../../store/notifications/notify.ts";
-import { place, setPane } from "../../../store/shell/place.ts";
+import { isOpenChannel, place, setPane } from "../../../store/shell/place.ts";
 import { isUnread, mentionsIn } from "../../../store/notifications/reads.ts";
 import { relationships } from "../../../store/users/relationships.ts";
 import { Badge } from "../../../ui/Badge.tsx";
@@ -69,7 +69,7 @@ function Entry(props: { channel: Channel }): JSX.Element {
       <a
         class={styles.entry}
         href={`/channels/@me/${props.channel.id}`}
-        aria-current={place().channel === props.channel.id ? "page" : undefined}
+        aria-current={isOpenChannel(props.channel.id) ? "page" : undefined}
         data-unread={isUnread(props.channel) || undefined}
         data-muted={mutedChannel(props.channel) || undefined}
         onClick={(event) => {
