@@ -10,9 +10,15 @@ Socket.prototype.connect = function (this: Socket) {
 
 vi.useRealTimers();
 vi.unstubAllGlobals();
+const realFetch = globalThis.fetch;
 // The next file's DOM environment would save a stub as the original, and put it back when it ends.
 afterAll(() => {
+  vi.restoreAllMocks();
   vi.unstubAllGlobals();
+  // Restoring a spy on a stub puts that stub back. This blames the file at fault, and not whichever runs next.
+  const leaked = globalThis.fetch !== realFetch;
+  globalThis.fetch = realFetch;
+  if (leaked) throw new Error("This file leaves `fetch` replaced. Use vi.stubGlobal, and don't spy on a stub.");
 });
 vi.resetModules();
 if (typeof document !== "undefined") {

@@ -71,7 +71,7 @@ test("a repeated deletion succeeds if the first one did", async () => {
 
 test("a change that hung isn't repeated over a newer one", async () => {
   const { promise, reject } = Promise.withResolvers<Response>();
-  vi.spyOn(globalThis, "fetch").mockReturnValueOnce(promise);
+  vi.stubGlobal("fetch", vi.fn(fetch).mockReturnValueOnce(promise));
   const older = outcome("PUT");
   setLink("interrupted");
   await end("up", 200);
