@@ -4,31 +4,76 @@ import type { Id } from "../../../core/api/types.ts";
 import { carried } from "../../../store/shell/carried.ts";
 import type { Anchor, Spot } from "./anchor.ts";
 
+/** Positions by channel. Null is the end of a channel. */
+export type Spots = Record<Id, Spot | null>;
+
+interface OpenTimeline {
+  /** Return where the reader is, or undefined while the channel loads. */
+  spot: () => Spot | null | undefined;
+  returnTo: (spot: Spot | null) => void;
+}
+
 /** Where the reader left each channel, unless at its end. */
 const left: Map<Id, Spot> = new Map(carried("spots", currentSpots));
-/** Each open timeline has a function here that notes where its reader is. */
-const recorders = new Set<() => void>();
+const open = new Map<Id, OpenTimeline>();
+/** The positions of a history entry that no timeline has restored yet. */
+let returning: Spots = {};
+
+function record(channelId: Id, spot: Spot | null | undefined): void {
+  if (spot) left.set(channelId, spot);
+  else if (spot === null) left.delete(channelId);
+}
 
 function currentSpots(): [Id, Spot][] {
-  for (const record of recorders) record();
+  for (const [id, timeline] of open) record(id, timeline.spot());
   return [...left];
 }
 
 /** Return where the reader left a channel, or undefined if that was its end. */
 export const spotIn = (channelId: Id): Spot | undefined => left.get(channelId);
 
-/** Remember where the reader is when the channel closes. Call this once in its timeline. */
-export function rememberSpot(channelId: Id, anchor: Anchor, isOpening: () => boolean): void {
-  const note = () => {
-    const spot = anchor.place();
+/** Return the positions of the timelines on screen, for a history entry. This costs no layout. */
+export function visibleSpots(): Spots {
+  const spots: Spots = {};
+  for (const [id, timeline] of open) {
+    const spot = timeline.spot();
+    if (spot !== undefined) spots[id] = spot;
+  }
+  return spots;
+}
+
+/** Restore a history entry's positions, which override a message link. Call this just before the path changes. */
+export function returnToSpots(spots: Spots): void {
+  returning = { ...spots };
+  // The timelines that the new path opens have taken their positions by then.
+  queueMicrotask(() => {
+    for (const [id, timeline] of open) {
+      const spot = takeReturn(id);
+      if (spot !== undefined && JSON.stringify(spot) !== JSON.stringify(timeline.spot())) timeline.returnTo(spot);
+    }
+  });
+}
+
+export const isReturning = (channelId: Id): boolean => channelId in returning;
+
+/** Return the position that `returnToSpots` has for a channel, once. */
+export function takeReturn(channelId: Id): Spot | null | undefined {
+  const spot = returning[channelId];
+  delete returning[channelId];
+  return spot;
+}
+
+/** Remember where the reader is when the channel closes. Call this once in each visit. */
+export function rememberSpot(channelId: Id, anchor: Anchor, isOpening: () => boolean, returnTo: OpenTimeline["returnTo"]): void {
+  const spot = () => {
+    const now = anchor.place();
     // The position of a channel that is still loading is not one that the reader chose.
-    if (spot && isOpening()) return;
-    if (spot && !spot.key.startsWith("~")) left.set(channelId, spot);
-    else left.delete(channelId);
+    if (isOpening()) return undefined;
+    return now?.key.startsWith("~") ? null : now;
   };
-  recorders.add(note);
+  open.set(channelId, { spot, returnTo });
   onCleanup(() => {
-    note();
-    recorders.delete(note);
+    record(channelId, spot());
+    open.delete(channelId);
   });
 }
