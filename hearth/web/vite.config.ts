@@ -8,6 +8,7 @@ import solid from "vite-plugin-solid";
 import { defineConfig } from "vitest/config";
 import { PHONE_QUERY } from "./src/ui/layout/breakpoints.ts";
 import { classNames, inlineClasses } from "./vite.classNames.ts";
+import { leanSolid, plainExports } from "./vite.shrink.ts";
 
 /** What the browser gets is compressed once, here. */
 function precompressed(): Plugin {
@@ -206,7 +207,7 @@ const phoneMedia = {
 export default defineConfig({
   json: { namedExports: false },
   css: { postcss: { plugins: [phoneMedia] } },
-  plugins: [solid({ babel: inlineClasses }), classNames(), early(), precompressed(), rnnoise(), serverMessages, chunkLoader(), worker()],
+  plugins: [solid({ babel: inlineClasses }), leanSolid, classNames(), early(), precompressed(), rnnoise(), serverMessages, plainExports, chunkLoader(), worker()],
   worker: {
     format: "es",
     // Only the highlighter's worker has chunks. The prefix keeps them out of the precache.

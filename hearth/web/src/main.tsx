@@ -22,9 +22,7 @@ import "./ui/install.ts";
 import { whenStyled } from "./ui/loading/stylesheet.ts";
 import { hash, navigate, path } from "./ui/router.ts";
 import { guardImeKeys } from "./ui/text/ime.ts";
-import { showTips } from "./ui/tips.ts";
 import { say, Toasts } from "./ui/toast.tsx";
-import { addTypeface } from "./ui/typeface.ts";
 import { unlockEffectsOnGesture } from "./actions/voice/autoplay.ts";
 import "./ui/tokens.css";
 import "./ui/base.css";
@@ -156,11 +154,12 @@ function Splash(): JSX.Element {
 const safe = withoutSecret(path());
 if (safe) navigate(safe, { replace: true });
 applyPrefs();
+const loadTypefaceAndTips = () => Promise.all([import("./ui/typeface.ts"), import("./ui/tips.ts")]);
 createRoot((dispose) =>
   createEffect(() => {
     // The first channel gets the bandwidth, unless the service worker already has the font.
     if (!painted() && session.phase !== "out" && !navigator.serviceWorker?.controller) return;
-    addTypeface();
+    loadTypefaceAndTips().catch(() => createRoot(() => whenSettled(loadTypefaceAndTips)));
     dispose();
   }),
 );
@@ -172,7 +171,6 @@ if (language !== "en") createRoot(() => whenSettled(() => import("./actions/user
 if (navigator.serviceWorker) createRoot(() => whenSettled(() => import("./actions/shell/offline.ts").then((offline) => offline.prepare())));
 guardImeKeys();
 unlockEffectsOnGesture();
-showTips();
 resume();
 keepStatus();
 createRoot(rejoinAfterReload);

@@ -3,7 +3,7 @@
 import { cleanup, fireEvent, render, screen } from "@solidjs/testing-library";
 import { createRoot } from "solid-js";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { menuOf } from "../src/parts/messages/messageMenu.ts";
+import { menuOf } from "../src/parts/messages/ContextMenu.tsx";
 import { Picker } from "../src/parts/messages/pickers/Picker.tsx";
 import Reactors from "../src/parts/messages/reactions/Reactors.tsx";
 import { question } from "../src/parts/shell/dialogs.ts";

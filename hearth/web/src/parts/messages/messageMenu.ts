@@ -1,28 +1,20 @@
 // The actions of a person on a message, for its toolbar, its menu and its keys.
 import { createSignal } from "solid-js";
 import * as actions from "../../actions/messages/messages.ts";
-import { textOf } from "../../core/bots/components.ts";
 import { hasThreads, isArchived } from "../../core/threads/threads.ts";
-import { type Channel, ChannelType, type Emoji, type Id, isWebhook, type Message, MessageFlag } from "../../core/api/types.ts";
+import { type Channel, ChannelType, type Emoji, type Message, MessageFlag } from "../../core/api/types.ts";
 import { messages as words } from "../../i18n/messages.ts";
-import { threadLinks } from "../../i18n/threadLinks.ts";
 import { channels, isReadOnly, may } from "../../store/guilds/channels.ts";
 import { dismissMessage } from "../../store/messages/ephemeral.ts";
 import { setEditing, setReplyingTo } from "../../store/messages/targets.ts";
 import { myId } from "../../store/users/session.ts";
-import { copy } from "../../ui/clipboard.ts";
-import type { MenuItem } from "../../ui/Menu.tsx";
 import { attempt, say } from "../../ui/toast.tsx";
 import { setPinned } from "../moderation/retention/setPinned.ts";
-import { commandHooks } from "../bots/commands/hooks.ts";
 import { focusComposer } from "./composer/active.ts";
 import { openDialog } from "../shell/dialogs.ts";
 import { openPicker } from "./pickers/EmojiPickerHost.tsx";
-import { copyIdItem } from "../shell/copyId.ts";
-import { joinSections } from "../shell/sections.ts";
-import { imageItems } from "./media/imageItems.ts";
 import { messageKey } from "./messageKeys.ts";
-import { hasReacted, quickReactionItems } from "./reactions/quickReactions.tsx";
+import { hasReacted } from "./reactions/quickReactions.tsx";
 import { removeSoon } from "./undo.ts";
 
 /** The message whose deletion waits for a confirmation. */
@@ -41,17 +33,13 @@ export function isWrittenByPerson(message: Message): boolean {
   return WRITTEN.has(message.type);
 }
 
-const isEphemeral = (message: Message) => Boolean(message.flags & MessageFlag.EPHEMERAL);
-const hidesEmbeds = (message: Message) => Boolean(message.flags & MessageFlag.SUPPRESS_EMBEDS);
+export const isEphemeral = (message: Message) => Boolean(message.flags & MessageFlag.EPHEMERAL);
+export const hidesEmbeds = (message: Message) => Boolean(message.flags & MessageFlag.SUPPRESS_EMBEDS);
 
 export const isEditable = (message: Message): boolean => !(message.flags & MessageFlag.VOICE || message.poll || message.message_snapshots);
 
 function ask(question: "askToPublish" | "askToEndPoll", message: Message): void {
   void attempt(async () => (await import("./copies/questions.ts"))[question](message));
-}
-
-function linkTo(message: Message, guildId: Id | undefined): string {
-  return `${location.origin}/channels/${guildId ?? "@me"}/${message.channel_id}/${message.id}`;
 }
 
 /** The actions of a message; undefined if the person lacks the right. */
@@ -121,45 +109,6 @@ export function actionsOf(message: Message, of: Channel): MessageActions {
     if (open && written && message.content && (message.embeds.length || hidesEmbeds(message))) found.embeds = () => void attempt(() => actions.showEmbeds(message, hidesEmbeds(message)));
   }
   return found;
-}
-
-/** Return the menu of a message; a picker opens beside `row`. */
-export function menuOf(message: Message, of: Channel, row: Element, pressed?: Element): MenuItem[] {
-  const can = actionsOf(message, of);
-  const copying = imageItems(row, pressed);
-  if (textOf(message)) copying.push({ text: words.copyText, icon: "copy", run: () => void copy(textOf(message)) });
-  if (isEphemeral(message)) return joinSections(copying, [{ text: words.dismiss, icon: "close", run: () => dismissMessage(message) }]);
-  const canReport = isWrittenByPerson(message) && message.author.id !== myId();
-  const report = () => openDialog({ kind: "report", guildId: of.guild_id, userId: message.author.id, message });
-  return joinSections(
-    [
-      ...(can.quick ? quickReactionItems(message, of, can.quick, () => can.react?.(row)) : []),
-      can.reply && { text: words.reply, icon: "reply", run: can.reply },
-      can.edit && { text: words.edit, icon: "pencil", run: can.edit },
-      can.edit && message.attachments.length > 0 && { text: words.editAttachments, icon: "clip", fold: "phone", run: () => openDialog({ kind: "attachments", message }) },
-      can.forward && { text: words.forward, icon: "forward", run: can.forward },
-      can.thread && { text: threadLinks.start, icon: "thread", fold: "phone", run: can.thread },
-      can.publish && { text: words.publish, icon: "megaphone", run: can.publish },
-      can.endPoll && { text: words.endPoll, icon: "poll", run: can.endPoll },
-    ],
-    [...copying, { text: words.copyLink, icon: "link", fold: "phone", run: () => void copy(linkTo(message, of.guild_id)) }],
-    [
-      Boolean(message.reactions?.length) && { text: words.reactors, icon: "smile", run: () => openDialog({ kind: "reactors", message }) },
-      can.pin && { text: message.pinned ? words.unpin : words.pin, icon: "pin", fold: "phone", run: can.pin },
-      can.unread && { text: words.markUnread, icon: "eye", fold: "phone", run: can.unread },
-      can.later && { text: words.save, icon: "bookmark", fold: "always", run: can.later },
-      can.later && { text: words.remind, icon: "clock", fold: "always", run: () => openDialog({ kind: "remind", message }) },
-      can.embeds && { text: hidesEmbeds(message) ? words.showEmbeds : words.removeEmbeds, icon: hidesEmbeds(message) ? "eye" : "close", fold: "phone", run: can.embeds },
-      isWebhook(message.author) && { text: words.webhook, icon: "key", fold: "always", run: () => openDialog({ kind: "webhook", message }) },
-      ...(commandHooks()?.menu(3, message.id) ?? []),
-    ],
-    [
-      can.clearReactions && { text: words.clearReactions, icon: "close", bad: true, fold: "always", run: () => can.clearReactions?.() },
-      canReport && { text: words.report, icon: "warning", bad: true, fold: can.remove && "phone", run: report },
-      can.remove && { text: words.delete, icon: "trash", bad: true, run: can.remove },
-    ],
-    [copyIdItem("message", message.id)],
-  );
 }
 
 /** Run the command that a letter means on a message; return whether there is one. */

@@ -7,7 +7,7 @@ import { useShortcuts } from "../../parts/shell/keyboard/shortcuts.ts";
 import { setSwitching, switching } from "../../parts/shell/keyboard/switcher.ts";
 import { own, ringing } from "../../store/voice/voice.ts";
 import { KeyBuffer } from "../../ui/loading/KeyBuffer.ts";
-import { preloadMenus } from "../../ui/Menu.tsx";
+import { ContextMenu } from "../../parts/messages/Message.tsx";
 import { serverConfig } from "../../store/shell/serverConfig.ts";
 import { whenSettled } from "../../store/shell/settled.ts";
 import styles from "./GlobalLayer.module.css";
@@ -20,7 +20,7 @@ const VoiceStrip = lazy(() => import("../../parts/voice/VoiceStrip.tsx"));
 
 export function GlobalLayer(): JSX.Element {
   useShortcuts();
-  whenSettled(() => Promise.all([preloadMenus(), Switcher.preload()]));
+  whenSettled(() => Promise.all([ContextMenu.preload(), Switcher.preload()]));
   onCleanup(() => setSwitching(false));
   const hasCallBar = () => own.phase !== "none" && !inMainWindow();
   // With `:has()` on the root, every inserted element would restyle the whole page.

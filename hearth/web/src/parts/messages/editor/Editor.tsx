@@ -18,9 +18,12 @@ import { handleCopy, handlePaste } from "./clipboard.ts";
 import styles from "./Editor.module.css";
 import { Mirror } from "./Mirror.tsx";
 import { createModel, type EditorModel } from "./model.ts";
-import { Suggestions } from "./Suggestions.tsx";
+import { whenSettled } from "../../../store/shell/settled.ts";
+// Other lists override these styles, so they must precede the lazy ones.
+import "../../../ui/Choices.module.css";
 import { convertAtCaret, handleFormatKey, selectAdjacentToken } from "./typing.ts";
 
+const Suggestions = lazy(async () => ({ default: (await import("./Suggestions.tsx")).Suggestions }));
 const EmojiPicker = lazy(() => import("../pickers/EmojiPicker.tsx"));
 
 export interface EditorProps {
@@ -74,6 +77,7 @@ export function Editor(props: EditorProps): JSX.Element {
   });
   const autocomplete = createAutocomplete(model, () => props.allowSilent ?? false);
   const segments = createMemo(() => highlight(model.resolved()));
+  whenSettled(Suggestions.preload);
   const isSuggesting = () => autocomplete.candidates().length > 0;
   const activeOption = () => (autocomplete.selected() < 0 ? "" : `${autocomplete.listId}-${autocomplete.selected()}`);
   // Input methods underline in the text's own color. Phone keyboards compose every word, so they are exempt.
@@ -146,11 +150,9 @@ export function Editor(props: EditorProps): JSX.Element {
         onClick={pickEmoji}
       />
       <Show when={isSuggesting()}>
-        <Suggestions
-          state={autocomplete}
-          anchor={(props.frameless && root.parentElement) || root}
-          guildId={scope().guildId}
-        />
+        <Suspense>
+          <Suggestions state={autocomplete} anchor={(props.frameless && root.parentElement) || root} guildId={scope().guildId} />
+        </Suspense>
       </Show>
       <Show when={pickerAnchor()} keyed>
         {(at) => (

@@ -1,0 +1,105 @@
+// The menu of a message.
+import type { JSX } from "solid-js";
+import { textOf } from "../../core/bots/components.ts";
+import { type Channel, type Id, isWebhook, type Message } from "../../core/api/types.ts";
+import { messages as words } from "../../i18n/messages.ts";
+import { threadLinks } from "../../i18n/threadLinks.ts";
+import { dismissMessage } from "../../store/messages/ephemeral.ts";
+import { myId } from "../../store/users/session.ts";
+import { copy } from "../../ui/clipboard.ts";
+import { Menu, type MenuItem, type Spot } from "../../ui/Menu.tsx";
+import { commandHooks } from "../bots/commands/hooks.ts";
+import { openDialog } from "../shell/dialogs.ts";
+import { copyIdItem } from "../shell/copyId.ts";
+import { joinSections } from "../shell/sections.ts";
+import { imageItems } from "./media/imageItems.ts";
+import { quickReactionItems } from "./reactions/quickReactions.tsx";
+import { actionsOf, hidesEmbeds, isEphemeral, isWrittenByPerson } from "./messageMenu.ts";
+
+function linkTo(message: Message, guildId: Id | undefined): string {
+  return `${location.origin}/channels/${guildId ?? "@me"}/${message.channel_id}/${message.id}`;
+}
+
+/** Return the menu of a message; a picker opens beside `row`. */
+export function menuOf(message: Message, of: Channel, row: Element, pressed?: Element): MenuItem[] {
+  const can = actionsOf(message, of);
+  const copying = imageItems(row, pressed);
+  if (textOf(message)) copying.push({ text: words.copyText, icon: "copy", run: () => void copy(textOf(message)) });
+  if (isEphemeral(message))
+    return joinSections(copying, [{ text: words.dismiss, icon: "close", run: () => dismissMessage(message) }]);
+  const canReport = isWrittenByPerson(message) && message.author.id !== myId();
+  const report = () => openDialog({ kind: "report", guildId: of.guild_id, userId: message.author.id, message });
+  return joinSections(
+    [
+      ...(can.quick ? quickReactionItems(message, of, can.quick, () => can.react?.(row)) : []),
+      can.reply && { text: words.reply, icon: "reply", run: can.reply },
+      can.edit && { text: words.edit, icon: "pencil", run: can.edit },
+      can.edit &&
+        message.attachments.length > 0 && {
+          text: words.editAttachments,
+          icon: "clip",
+          fold: "phone",
+          run: () => openDialog({ kind: "attachments", message }),
+        },
+      can.forward && { text: words.forward, icon: "forward", run: can.forward },
+      can.thread && { text: threadLinks.start, icon: "thread", fold: "phone", run: can.thread },
+      can.publish && { text: words.publish, icon: "megaphone", run: can.publish },
+      can.endPoll && { text: words.endPoll, icon: "poll", run: can.endPoll },
+    ],
+    [...copying, { text: words.copyLink, icon: "link", fold: "phone", run: () => void copy(linkTo(message, of.guild_id)) }],
+    [
+      Boolean(message.reactions?.length) && {
+        text: words.reactors,
+        icon: "smile",
+        run: () => openDialog({ kind: "reactors", message }),
+      },
+      can.pin && { text: message.pinned ? words.unpin : words.pin, icon: "pin", fold: "phone", run: can.pin },
+      can.unread && { text: words.markUnread, icon: "eye", fold: "phone", run: can.unread },
+      can.later && { text: words.save, icon: "bookmark", fold: "always", run: can.later },
+      can.later && { text: words.remind, icon: "clock", fold: "always", run: () => openDialog({ kind: "remind", message }) },
+      can.embeds && {
+        text: hidesEmbeds(message) ? words.showEmbeds : words.removeEmbeds,
+        icon: hidesEmbeds(message) ? "eye" : "close",
+        fold: "phone",
+        run: can.embeds,
+      },
+      isWebhook(message.author) && {
+        text: words.webhook,
+        icon: "key",
+        fold: "always",
+        run: () => openDialog({ kind: "webhook", message }),
+      },
+      ...(commandHooks()?.menu(3, message.id) ?? []),
+    ],
+    [
+      can.clearReactions && {
+        text: words.clearReactions,
+        icon: "close",
+        bad: true,
+        fold: "always",
+        run: () => can.clearReactions?.(),
+      },
+      canReport && { text: words.report, icon: "warning", bad: true, fold: can.remove && "phone", run: report },
+      can.remove && { text: words.delete, icon: "trash", bad: true, run: can.remove },
+    ],
+    [copyIdItem("message", message.id)],
+  );
+}
+
+export default function ContextMenu(props: {
+  message: Message;
+  channel: Channel;
+  row: Element;
+  pressed?: Element;
+  at: Spot;
+  onClose: () => void;
+}): JSX.Element {
+  return (
+    <Menu
+      label={words.label}
+      at={props.at}
+      items={menuOf(props.message, props.channel, props.row, props.pressed)}
+      onClose={props.onClose}
+    />
+  );
+}
