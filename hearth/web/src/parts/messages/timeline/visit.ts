@@ -224,7 +224,7 @@ export function createVisit(opened: Channel, { list, setList, made, shown, first
     }
     await followed();
     if (hasEnded) return;
-    if (!anchor.hold(messageId)) return void say(texts.timeline.gone, true);
+    if (!anchor.hold(messageId)) return say(texts.timeline.gone, true);
     stickAtEnd();
     setMarked(messageId);
     setTimeout(() => setMarked((was) => (was === messageId ? null : was)), 2500);
