@@ -143,6 +143,12 @@ METRICS = {
             "switcher": "the quick switcher",
         }.items()
     },
+    "interactions.scale": MetricLabel(
+        CLIENT, "500 channels, compared with 5", "CPU time of a switch", "×"
+    ),
+    "interactions.heap": MetricLabel(
+        CLIENT, "500 channel switches, compared with 50", "JavaScript heap", "×"
+    ),
     "scroll.task": MetricLabel(CLIENT, "fast scroll through 12,000 messages", "longest task", "ms"),
     **{
         f"crowd.{key}": MetricLabel(WORKERS, f"100,000 people on six workers, {phase}", *label)

@@ -18,6 +18,7 @@ from typing import Any
 from playwright.async_api import Browser, Page, async_playwright
 
 from perf.scenarios.client.cold_load import CPU_SLOWDOWN, ThrottlingProxy, open_channel
+from perf.scenarios.client.switching import measure_switching
 from perf.support.harness import BenchmarkError, format_spread, free_port, median, progress
 from perf.support.registry import Result, Scale, scenario
 from tests.demo.content import MEMBER
@@ -25,9 +26,8 @@ from tests.support.e2e.browser import CHROMIUM, CHROMIUM_ARGS
 from tests.support.harness import PASSWORD
 from tests.support.paths import ROOT
 
-GOAL_MS = 200
 SAMPLES_PER_ROUND = 4
-KINDS = "keystroke", "switch", "picker", "menu", "switcher"
+GOALS_MS = {"keystroke": 200, "switch": 150, "picker": 150, "menu": 200, "switcher": 200}
 CHANNELS = "photos", "formatting", "alerts", "general"
 TEXT = "Who is **in** tonight? "
 
@@ -82,7 +82,7 @@ class DemoServer:
                 self.call(f"{newest}/ack", {})
 
 
-@scenario("interactions.cold", *(f"interactions.{kind}" for kind in KINDS))
+@scenario("interactions.cold", *(f"interactions.{kind}" for kind in (*GOALS_MS, "scale", "heap")))
 def interactions(scale: Scale) -> list[Result]:
     """Time everyday actions and cold loads."""
     with _demo() as server:
@@ -111,13 +111,14 @@ async def _measure(server: DemoServer, rounds: int) -> list[Result]:
         samples = await _interact(page, server, rounds * SAMPLES_PER_ROUND)
         await page.context.close()
         loads = await _cold_loads(browser, server, rounds)
+        results = await measure_switching(browser, rounds * SAMPLES_PER_ROUND)
         await browser.close()
-    results: list[Result] = []
     for kind, times in samples.items():
         p95 = sorted(times)[math.ceil(0.95 * len(times)) - 1]
         text = f"{p95:.0f}; median {median(times):.0f}"
         progress(f"  {kind}: {' '.join(f'{ms:.0f}' for ms in times)} ms")
-        results.append(Result(f"interactions.{kind}", text, f"≤ {GOAL_MS}", p95 <= GOAL_MS))
+        goal = GOALS_MS[kind]
+        results.append(Result(f"interactions.{kind}", text, f"≤ {goal}", p95 <= goal))
     return [*results, Result("interactions.cold", format_spread(loads, 0), "", None)]
 
 
