@@ -48,7 +48,9 @@ export function PickerPanel(props: Props): JSX.Element {
   onMount(() => {
     panel.showPopover();
     putBeside(panel, props.at, "above", true);
-    panel.focus({ preventScroll: true });
+    // Each change of the focus costs several style passes, so it goes straight to the search field.
+    const field = touch() ? null : panel.querySelector<HTMLElement>("input[type=search]");
+    (field ?? panel).focus({ preventScroll: true });
     const options = { capture: true, signal: listeners.signal };
     addEventListener("pointerdown", closeIfOutside, options);
     // After several emoji, typing continues in the field that received them.

@@ -6,6 +6,8 @@ import type { Group, Tile } from "./Picker.tsx";
 const HEADING_PX = 30;
 /** The grid's height in the largest picker. Measuring it would cost a layout before the first paint. */
 const VIEWPORT_PX = 360;
+/** The part that the first frame fills. Laying out and painting emoji is most of the cost of opening. */
+const FIRST_FRAME_PX = 160;
 const OVERSCAN_PX = 180;
 
 interface Row {
@@ -44,9 +46,12 @@ export function TileGrid(props: Props): JSX.Element {
   const [cursor, setCursor] = createSignal({ row: 0, column: 0 });
   createEffect(on(rows, () => setCursor({ row: 0, column: 0 }), { defer: true }));
 
+  const [height, setHeight] = createSignal(FIRST_FRAME_PX);
+  requestAnimationFrame(() => setTimeout(() => setHeight(VIEWPORT_PX)));
+
   const rendered = createMemo(() => {
     const from = scrollTop() - OVERSCAN_PX - props.rowPx;
-    const to = scrollTop() + VIEWPORT_PX + (scrollTop() ? OVERSCAN_PX : 0);
+    const to = scrollTop() + height() + (scrollTop() ? OVERSCAN_PX : 0);
     // The search field leads to the first row, and the focused row must outlast a scroll.
     return rows().filter(({ index, top }) => (top > from && top < to) || index === 0 || index === cursor().row);
   });
