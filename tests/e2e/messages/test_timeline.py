@@ -9,6 +9,14 @@ from tests.support.harness import Client, Server, poll_until
 
 MANY = 400
 
+REACHABLE_JS = """() => {
+  const message = document.querySelector("article");
+  message.focus({ preventScroll: true });
+  const hasFocus = message === document.activeElement;
+  return [hasFocus, message.checkVisibility(), window.find("and more", true, false, true)];
+}"""
+"""Returns whether messages can be focused, seen, and found by the browser's search."""
+
 
 async def _talk(server: Server) -> tuple[Client, str, list[str]]:
     """Fill a channel with many messages of different heights. The last one replies to the first."""
@@ -156,8 +164,11 @@ async def test_a_channel_opens_at_the_first_unread_message(
     await expect(page.locator(f'[data-key="{ids[101]}"]')).not_to_be_in_viewport()
     seen = (await _seen(page))[1]
     before = await _top(page, seen)
+    await page.evaluate("window.keepsHiddenViews = true")
     await page.get_by_role("link", name="other", exact=True).click()
     await expect(page.get_by_role("heading", name="Welcome to #other")).to_be_visible()
+    assert await page.evaluate(REACHABLE_JS) == [False] * 3
+    await expect(page.get_by_role("article")).to_have_count(0)
     await page.get_by_role("link", name="general").first.click()
     await expect(page.locator(f'[data-key="{seen}"]')).to_be_in_viewport()
 
@@ -178,5 +189,6 @@ async def test_a_channel_opens_at_the_first_unread_message(
     await expect(page.get_by_role("heading", name="Welcome to #other")).to_be_visible()
     await page.get_by_role("link", name="general").first.click()
     await expect(page.locator(f'[data-key="{latest}"]')).to_be_in_viewport()
+    assert await page.evaluate(REACHABLE_JS) == [True] * 3
     await bob.close()
     assert ann.faults == []

@@ -13,6 +13,7 @@ import pytest
 from playwright.async_api import Browser, BrowserContext
 
 from hearth.net.rest.static import DIST
+from tests.support.e2e import hidden_views
 
 
 @cache
@@ -29,7 +30,7 @@ def inlined_chunks() -> str:
 
 async def new_context(browser: Browser, **options: Any) -> BrowserContext:
     """Return a context with the chunks, unless a service worker is there to provide them."""
-    context = await Browser.new_context(browser, **options)
+    context = await hidden_views.new_context(browser, **options)
     if options.get("service_workers") == "block":
         await context.add_init_script(inlined_chunks())
     return context

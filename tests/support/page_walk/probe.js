@@ -1,4 +1,5 @@
 // Lets a test cut the gateway connection, navigate, and read what a page shows.
+window.keepsHiddenViews = true;
 window.walk = {
   /** While true, new sockets fail. */
   offline: false,

@@ -54,13 +54,13 @@ function computed(channel: Channel): Item[] {
 }
 
 export default function MemberList(props: { channel: Channel }): JSX.Element {
-  const guildId = () => props.channel.guild_id as Id;
+  const guildId = createMemo(() => props.channel.guild_id as Id);
   const large = () => (guilds[guildId()]?.member_count ?? 0) > Math.min(LARGE_GUILD_MEMBERS, Object.keys(members[guildId()] ?? {}).length);
   const [top, setTop] = createSignal(0);
   const [height, setHeight] = createSignal(800);
   let scroller!: HTMLElement;
 
-  const key = () => listKey(guildId(), props.channel.member_list_id ?? "everyone");
+  const key = createMemo(() => listKey(guildId(), props.channel.member_list_id ?? "everyone"));
   // A new session starts without lists. The old one stays until the next arrives, which keeps the scroll position.
   const newest = createMemo<[string, List | undefined]>((was) => [key(), lists[key()] ?? (was?.[0] === key() ? was[1] : undefined)]);
   const told = () => newest()[1];
@@ -71,9 +71,12 @@ export default function MemberList(props: { channel: Channel }): JSX.Element {
     if (!kept.has(item.member)) kept.set(item.member, item);
     return kept.get(item.member);
   };
+  // Most channels have the same members, so a switch between them computes nothing.
+  const accessOf = (channel: Channel) => JSON.stringify([channel.guild_id, channel.permission_overwrites]);
+  const sample = createMemo<Channel>((last) => (last && channels[last.id] === last && accessOf(last) === accessOf(props.channel) ? last : props.channel));
   const items = createMemo<(Item | undefined)[]>(() => {
     const list = large() ? told() : undefined;
-    if (!list) return computed(props.channel).map(same);
+    if (!list) return computed(sample()).map(same);
     const all = list.groups.reduce((sum, group) => sum + group.count + 1, 0);
     return Array.from({ length: all }, (_, i) => same(list.items[i]));
   });

@@ -28,7 +28,10 @@ const RailMenu = lazy(() => import("./RailMenu.tsx"));
 
 /** Return the address at which a community opens: its channel of the last visit, or its first channel. */
 export function guildPath(guildId: string): string {
-  const kept = places()[guildId];
+  return pathIn(guildId, places()[guildId]);
+}
+
+function pathIn(guildId: string, kept: string | undefined): string {
   if (kept && channels[kept]?.guild_id === guildId) return `/channels/${guildId}/${kept}`;
   const all = channelTree(guildId).flatMap((branch) => branch.channels);
   const first = all.find((one) => isWritten(one) && !isVoice(one)) ?? all[0];
@@ -169,7 +172,11 @@ function VoiceBadge(props: { guildIds: string[] }): JSX.Element {
 }
 
 function Entry(props: { id: string; inside?: boolean; onMenu: OnMenu }): JSX.Element {
-  const badge = () => guildBadge(props.id);
+  // These look at every channel, so a switch must not repeat them.
+  const badge = createMemo(() => guildBadge(props.id));
+  const inVoice = createMemo(() => hasVoice([props.id]));
+  const lastVisited = createMemo(() => places()[props.id]);
+  const href = createMemo(() => pathIn(props.id, lastVisited()));
   return (
     <Show when={guilds[props.id]}>
       {(guild) => (
@@ -177,11 +184,11 @@ function Entry(props: { id: string; inside?: boolean; onMenu: OnMenu }): JSX.Ele
           <a
             class={styles.entry}
             draggable={false}
-            href={guildPath(props.id)}
+            href={href()}
             aria-current={isOpenGuild(props.id) ? "page" : undefined}
             data-unread={badge().unread || undefined}
             aria-label={named(guild().name, badge().unread, badge().mentions)}
-            aria-description={hasVoice([props.id]) ? text.voice : undefined}
+            aria-description={inVoice() ? text.voice : undefined}
             data-tip={guild().name}
             data-tip-at="end"
             onClick={follow}

@@ -1,5 +1,5 @@
 // A message of the timeline: its author, its content, and the ways to act on it.
-import { type Accessor, createMemo, createSignal, type JSX, Suspense, untrack } from "solid-js";
+import { type Accessor, createMemo, createSignal, createUniqueId, type JSX, Suspense, untrack } from "solid-js";
 import { createdMs } from "../../core/api/snowflake.ts";
 import { clockTime, full, stamp } from "../../core/time/time.ts";
 import { type Channel, isWebhook, type Message as MessageObject, MessageFlag } from "../../core/api/types.ts";
@@ -80,6 +80,8 @@ function Shown(all: { place: Place; id: string; message: Accessor<MessageObject>
   const [over, setOver] = createSignal(false);
   const [menu, setMenu] = createSignal<Spot | null>(null);
   const at = createdMs(id);
+  // A hidden timeline may have the same message.
+  const labelId = createUniqueId();
   let article!: HTMLElement;
   let target: Element | undefined;
 
@@ -143,7 +145,7 @@ function Shown(all: { place: Place; id: string; message: Accessor<MessageObject>
       }}
       data-message-id={id}
       tabindex={props.reachable ? 0 : -1}
-      aria-labelledby={`w${id} b${id}`}
+      aria-labelledby={`w${labelId} b${labelId}`}
       onFocusIn={() => {
         props.onFocus();
         // The mouse shows the toolbar by itself, and only while it is here. A finger has the long press instead.
@@ -170,7 +172,7 @@ function Shown(all: { place: Place; id: string; message: Accessor<MessageObject>
       {sign}
       {besideShown(beside())}
       {/* Only the label of the message needs a name that is not seen. It is laid out while somebody is at the message. */}
-      <div class={styles.who} classList={{ unseen: !named() }} hidden={!named() && !over()} id={`w${id}`}>
+      <div class={styles.who} classList={{ unseen: !named() }} hidden={!named() && !over()} id={`w${labelId}`}>
         <button
           type="button"
           class={styles.name}
@@ -190,7 +192,7 @@ function Shown(all: { place: Place; id: string; message: Accessor<MessageObject>
         </time>
         {silentMark}
       </div>
-      <MessageBody id={id} message={message()} channel={props.channel} name={name()} />
+      <MessageBody id={id} elementId={`b${labelId}`} message={message()} channel={props.channel} name={name()} />
       {over() && editing(message().channel_id) !== id ? (
         <MessageTools message={message()} channel={props.channel} onMore={(button) => open(below(button, true))} open={menu() !== null} />
       ) : null}

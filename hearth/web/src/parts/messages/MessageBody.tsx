@@ -11,6 +11,7 @@ import { editing, setEditing } from "../../store/messages/targets.ts";
 import { isBlocked } from "../../store/users/relationships.ts";
 import { today } from "../../store/time/clock.ts";
 import { Button } from "../../ui/Button.tsx";
+import { useShown } from "../../ui/keepAlive.tsx";
 import { AutomodAlert, later, OnlyYou, Thinking } from "../bots/AnswerHosts.tsx";
 import { Attachments } from "./media/Attachments.tsx";
 import { ComponentsHost } from "../bots/ComponentsHost.tsx";
@@ -46,14 +47,15 @@ interface Place {
 /** The forms of a message. */
 type Form = "text" | "leaving" | "editor" | "blocked" | "thinking" | "alert" | "system";
 
-export function MessageBody(props: Place): JSX.Element {
+export function MessageBody(props: Place & { elementId?: string }): JSX.Element {
   const { id } = props;
   const channelId = untrack(() => props.channel.id);
   const [blockedShown, setBlockedShown] = createSignal(false);
+  const isShown = useShown();
   const written = untrack(() => isWrittenByPerson(props.message));
   const form = createMemo<Form>(() => {
     if (isLeaving(id)) return "leaving";
-    if (editing(channelId) === id) return "editor";
+    if (editing(channelId) === id && isShown()) return "editor";
     if (props.message.type === 24) return "alert";
     if (isBlocked(props.message.author.id) && !blockedShown()) return "blocked";
     if (props.message.flags & MessageFlag.LOADING) return "thinking";
@@ -105,7 +107,7 @@ export function MessageBody(props: Place): JSX.Element {
   const reacted = createMemo(() => form() !== "leaving" && Boolean(props.message.reactions?.length));
   const threaded = createMemo(() => Boolean(props.message.flags & MessageFlag.HAS_THREAD) || props.message.type === MessageType.THREAD_CREATED);
   return (
-    <div class={styles.body} id={`b${id}`}>
+    <div class={styles.body} id={props.elementId}>
       {shown(form())}
       {result && result()}
       {onlyYou}

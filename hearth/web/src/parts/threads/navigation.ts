@@ -24,6 +24,6 @@ export function closeThread(): void {
   const { guild, channel, thread } = place();
   navigate(`/channels/${guild}/${channel}`);
   // A forum has no composer, so the post's link gets the focus back.
-  document.querySelector<HTMLElement>(`main a[href$="/${thread}"]`)?.focus({ preventScroll: true });
+  document.querySelector<HTMLElement>(`main a[href$="/${thread}"]:not([data-hidden-view] *)`)?.focus({ preventScroll: true });
   if (!touch()) focusComposer();
 }

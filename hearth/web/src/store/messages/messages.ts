@@ -24,6 +24,8 @@ export interface Stretch {
 
 /** Maximum messages of a channel that is not on screen. */
 const UNSEEN = 100;
+/** Maximum channels that keep their messages after the user has left them. */
+const MAX_LEFT_CHANNELS = 40;
 
 const [messages, setMessages] = createStore<Record<Id, Message>>({});
 const [stretches, setStretches] = createStore<Record<Id, Stretch>>({});
@@ -34,6 +36,8 @@ const [changes, setChanges] = createSignal(0);
 export { changes };
 
 const viewed = new Set<Id>();
+/** The channels that were on screen, the most recent last. */
+const left = new Set<Id>();
 /** Messages that were deleted a short time ago. A page that was already on its way must not bring them back. */
 const gone = new Set<Id>();
 
@@ -52,8 +56,13 @@ export const moment = (): number => events;
 
 /** Note whether a channel is on screen. Its timeline then trims it; all others are trimmed here. */
 export function view(channelId: Id, visible = true): void {
-  if (visible) viewed.add(channelId);
-  else if (viewed.delete(channelId) && stretches[channelId]?.atEnd) trim(channelId, "old", UNSEEN);
+  left.delete(channelId);
+  if (visible) return void viewed.add(channelId);
+  if (viewed.delete(channelId) && stretches[channelId]?.atEnd) trim(channelId, "old", UNSEEN);
+  for (const id of [...left.add(channelId)].slice(0, -MAX_LEFT_CHANNELS)) {
+    left.delete(id);
+    drop(id);
+  }
 }
 
 const sorted = (ids: Iterable<Id>) => [...new Set(ids)].sort(compare);

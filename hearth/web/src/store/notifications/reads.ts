@@ -1,4 +1,5 @@
 // The messages that the person has read, and the badges that follow.
+import { createMemo, createRoot } from "solid-js";
 import { createStore, produce, reconcile } from "solid-js/store";
 import type { UnreadStateObject } from "../../core/api/schema.ts";
 import { compare, createdMs, idAt, newer } from "../../core/api/snowflake.ts";
@@ -81,11 +82,7 @@ export function guildBadge(guildId: Id): Badge {
 }
 
 /** Return the number of mentions in all channels. */
-export function totalMentions(): number {
-  let total = 0;
-  for (const channel of Object.values(channels)) total += mentionsIn(channel);
-  return total;
-}
+export const totalMentions = createRoot(() => createMemo(() => Object.keys(reads).reduce((total, id) => total + (channels[id] ? mentionsIn(channels[id]) : 0), 0)));
 
 /** Note that a channel is read up to a message. */
 export function noteRead(channelId: Id, messageId: Id, mentions = 0): void {

@@ -1,6 +1,6 @@
 // The conversation in the main window: its header, its messages and its composer.
 import { createEffect, createMemo, type JSX, on, Show, Suspense } from "solid-js";
-import type { Channel } from "../../core/api/types.ts";
+import type { Channel, Id } from "../../core/api/types.ts";
 import { isForum, isThread } from "../../core/threads/threads.ts";
 import { trackActiveConversation } from "../../parts/messages/composer/active.ts";
 import { Composer } from "../../parts/messages/composer/Composer.tsx";
@@ -11,11 +11,12 @@ import { focusOnArrival, revealSelectedRows } from "../../parts/shell/keyboard/f
 import { Header } from "../../parts/shell/Header.tsx";
 import { Placeholder } from "../../parts/shell/LoadStatus.tsx";
 import { Under } from "../../parts/shell/Under.tsx";
-import { channelName, channels, isPrivate, isVoice, isWritten } from "../../store/guilds/channels.ts";
+import { channelName, channels, hasMessageAccess, isPrivate, isVoice, isWritten, may } from "../../store/guilds/channels.ts";
 import { isAgeGated } from "../../store/moderation/ageGate.ts";
 import { chatting, pane } from "../../store/shell/place.ts";
 import { noteVisit } from "../../store/shell/prefs.ts";
 import { calls, own } from "../../store/voice/voice.ts";
+import { keepAlive } from "../../ui/keepAlive.tsx";
 import { lazy } from "../../ui/loading/lazy.ts";
 import { narrow } from "../../ui/media.ts";
 import styles from "./Conversations.module.css";
@@ -25,6 +26,11 @@ const ThreadBar = lazy(() => import("../../parts/threads/ThreadBar.tsx"));
 const Room = lazy(() => import("../../parts/voice/room/Room.tsx"));
 const VoiceChannel = lazy(() => import("../../parts/voice/VoiceChannel.tsx"));
 
+/** How many timelines stay mounted, including the shown one. */
+const MAX_TIMELINES = 5;
+
+const isChat = (channel: Channel) => isWritten(channel) && !isVoice(channel);
+
 export function Conversations(props: { channel: Channel | undefined }): JSX.Element {
   const openId = createMemo(() => props.channel?.id);
   const gated = createMemo(() => isAgeGated(openId() ?? ""));
@@ -32,48 +38,94 @@ export function Conversations(props: { channel: Channel | undefined }): JSX.Elem
   createEffect(on([openId, gated, chatting], ([id]) => id && queueMicrotask(focusOnArrival)));
   createEffect(on([openId, pane], () => (!narrow() || pane() === "nav") && revealSelectedRows()));
   trackActiveConversation();
+
+  // The parts below can still ask for the channel while they close.
+  const last = createMemo<Channel | undefined>((previous) => props.channel ?? previous);
+  const channel = () => last() as Channel;
+  const timelineId = createMemo(() => (props.channel && isChat(props.channel) && !gated() ? openId() : undefined));
+  const timelines = keepAlive({
+    shown: timelineId,
+    limit: MAX_TIMELINES,
+    canKeep: (id) => hasMessageAccess(channels[id]) && may(channels[id], "READ_MESSAGE_HISTORY") && !isAgeGated(id),
+    render: (id) => <Messages id={id} />,
+  });
+
   return (
-    <Show when={openId()} keyed>
-      {(id) => <Conversation channel={channels[id] as Channel} />}
+    <Show when={openId()}>
+      <div class={styles.conversation} data-conversation>
+        <Header title={channelName(channel())} channel={channel()} />
+        <Under>
+          <Show when={openId()} keyed>
+            {(id) => <Banners id={id} />}
+          </Show>
+        </Under>
+        <Show when={timelineId()}>
+          <div class={styles.timeline} data-region>
+            <Show when={timelineId()} keyed>
+              {(id) => <Call id={id} />}
+            </Show>
+            {timelines}
+          </div>
+        </Show>
+        <Show when={openId()} keyed>
+          {(id) => <Content id={id} />}
+        </Show>
+      </div>
     </Show>
   );
 }
 
-function Conversation(props: { channel: Channel }): JSX.Element {
-  const initial = props.channel;
-  const id = initial.id;
-  const one = () => channels[id] ?? initial;
+/** Follow a channel that exists now. The result outlasts its deletion. */
+function followChannel(id: Id): () => Channel {
+  const initial = channels[id] as Channel;
+  return () => channels[id] ?? initial;
+}
+
+function Banners(props: { id: Id }): JSX.Element {
+  const channel = followChannel(props.id);
   return (
-    <div class={styles.conversation} data-conversation>
-      <Header title={channelName(one())} channel={one()} />
-      <Under>
-        {isThread(one()) && <ThreadBar thread={one()} />}
-        <RetentionNotice channelId={id} />
-      </Under>
-      <AgeGate channel={one()}>
-        <Show
-          when={isWritten(one()) && !isVoice(one())}
-          fallback={
-            <div class={styles.room} data-fills data-region={isForum(one()) || undefined}>
-              <Suspense fallback={<Placeholder />}>
-                {isForum(one()) ? <Forum forum={one()} /> : <VoiceChannel channel={one()} />}
-              </Suspense>
-            </div>
-          }
-        >
-          <div class={styles.timeline} data-region>
-            <Show when={isPrivate(one()) && (calls[id] || own.channelId === id)}>
-              <Suspense>
-                <Room channel={one()} strip />
-              </Suspense>
-            </Show>
-            <Timeline channel={one()} name={channelName(one())} />
+    <>
+      {isThread(channel()) && <ThreadBar thread={channel()} />}
+      <RetentionNotice channelId={props.id} />
+    </>
+  );
+}
+
+function Call(props: { id: Id }): JSX.Element {
+  const channel = followChannel(props.id);
+  return (
+    <Show when={isPrivate(channel()) && (calls[props.id] || own.channelId === props.id)}>
+      <Suspense>
+        <Room channel={channel()} strip />
+      </Suspense>
+    </Show>
+  );
+}
+
+function Messages(props: { id: Id }): JSX.Element {
+  const channel = followChannel(props.id);
+  return <Timeline channel={channel()} name={channelName(channel())} />;
+}
+
+/** The composer below a timeline, or whatever a channel shows instead of both. */
+function Content(props: { id: Id }): JSX.Element {
+  const channel = followChannel(props.id);
+  return (
+    <AgeGate channel={channel()}>
+      <Show
+        when={isChat(channel())}
+        fallback={
+          <div class={styles.room} data-fills data-region={isForum(channel()) || undefined}>
+            <Suspense fallback={<Placeholder />}>
+              {isForum(channel()) ? <Forum forum={channel()} /> : <VoiceChannel channel={channel()} />}
+            </Suspense>
           </div>
-          <div data-region>
-            <Composer channel={one()} name={channelName(one())} />
-          </div>
-        </Show>
-      </AgeGate>
-    </div>
+        }
+      >
+        <div data-region>
+          <Composer channel={channel()} name={channelName(channel())} />
+        </div>
+      </Show>
+    </AgeGate>
   );
 }

@@ -1,9 +1,11 @@
 // A silent video that stands for a GIF. It loads and plays only once it is on screen.
 import { createEffect, createSignal, type JSX, onCleanup, onMount, splitProps } from "solid-js";
+import { useShown } from "../../../ui/keepAlive.tsx";
 
 export function LoopingVideo(props: JSX.VideoHTMLAttributes<HTMLVideoElement> & { paused: boolean }): JSX.Element {
   const [own, attributes] = splitProps(props, ["paused", "src"]);
   const [visible, setVisible] = createSignal(false);
+  const isShown = useShown();
   let video!: HTMLVideoElement;
 
   const observer = new IntersectionObserver((entries) => setVisible(entries.at(-1)?.isIntersecting ?? false));
@@ -12,7 +14,7 @@ export function LoopingVideo(props: JSX.VideoHTMLAttributes<HTMLVideoElement> & 
 
   createEffect(() => {
     video.muted = true;
-    if (own.paused || !visible() || !own.src) return video.pause();
+    if (own.paused || !visible() || !isShown() || !own.src) return video.pause();
     video.play().catch((error: DOMException) => {
       // Phones refuse autoplay in low power mode.
       video.controls = error.name === "NotAllowedError" && !video.closest("button");
