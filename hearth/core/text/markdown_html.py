@@ -7,6 +7,7 @@ from itertools import groupby
 from typing import NamedTuple
 
 from hearth.core.i18n.texts import Translations
+from hearth.core.text.highlighting import highlight
 from hearth.core.text.markdown import MarkdownToken, parse_styled
 from hearth.core.text.markup import Markup, fill, join, lines, tag
 from hearth.core.text.references import PageLink, Reference, parse_link
@@ -34,7 +35,7 @@ class Fragment(NamedTuple):
 class HtmlRenderer(NamedTuple):
     """Renders texts that may mention `names`, and refer to the pages in `links`.
 
-    Feeds drop spoilers, because they have no CSS.
+    Feeds drop spoilers and highlighting, because they have no CSS.
     """
 
     texts: Translations
@@ -103,7 +104,8 @@ class HtmlRenderer(NamedTuple):
                 parts.append(self._style(text, self._read(tokens)))
             elif kind == "language":
                 code = next(tokens).text.strip("\n")
-                block = tag("pre", tag("code", code), dir="ltr", data_language=text or None)
+                html = code if self.drops_spoilers else highlight(code, text)
+                block = tag("pre", tag("code", html), dir="ltr", data_language=text or None)
                 parts.append(Fragment(block, f"\n{code}\n"))
             elif kind not in ("break", "spoiler", "spoiler_end"):
                 parts.append(self._leaf(kind, text))

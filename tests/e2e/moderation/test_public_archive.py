@@ -1,5 +1,7 @@
 """Publishing a channel, and the notice and choices that writers get."""
 
+import re
+
 from playwright.async_api import expect
 
 from tests.support.e2e.accessibility import Inspector
@@ -26,7 +28,7 @@ async def test_writers_see_that_a_channel_is_public(server, browser, clients):
     await expect(notice).to_contain_text("Anyone can read")
     await inspector.look(page, "post")
 
-    body = {"name": "Why?", "message": {"content": "Tell me"}}
+    body = {"name": "Why?", "message": {"content": "Tell me\n```py\nimport this\n```"}}
     post = (await api.post(f"/channels/{forum}/threads", body)).body["id"]
     await page.goto(f"{server.url}/channels/{guild}/{post}")
     await notice.get_by_role("button", name="Change").click()
@@ -36,6 +38,7 @@ async def test_writers_see_that_a_channel_is_public(server, browser, clients):
     await inspector.look(page, "notice")
     await api.put(f"/users/@me/archive-consents/{guild}", {"choice": "all"})
     await expect(notice).to_contain_text("Anyone can read")
+    await _join_from_post(server, browser, inspector, forum, post)
     for enabled in (False, True):
         server.admin_call("change_server_settings", {"values": {"archive.enabled": enabled}})
         await expect(notice).to_have_count(int(enabled))
@@ -45,3 +48,22 @@ async def test_writers_see_that_a_channel_is_public(server, browser, clients):
     await expect(page.get_by_role("combobox", name="Den")).to_have_value("all")
     await inspector.look(page, "privacy")
     assert ann.faults == inspector.faults == []
+
+
+async def _join_from_post(server, browser, inspector, forum, post):
+    """Read a post in the client's look, sign up, and arrive in it. So does a member."""
+    page, url = await browser.new_page(), f"{server.url}/archive/{forum}/{post}"
+    await page.goto(url)
+    assert await page.evaluate("document.fonts.load('1em inter-bundled').then((all) => all.length)")
+    await expect(page.locator("code .keyword")).to_have_text("import")
+    await inspector.look(page, "archive")
+    await page.get_by_role("link", name="Join").click()
+    await page.get_by_role("textbox", name="Username").fill("reader")
+    await page.locator("input[type=password]").fill("a long way to the kiln")
+    await page.locator("button[type=submit]").click()
+    await expect(page.locator("[data-timeline]").get_by_text("Tell me")).to_be_visible()
+    await page.goto(url)
+    await page.get_by_role("link", name="Join").click()
+    await page.get_by_role("button", name="Open").click()
+    await expect(page).to_have_url(re.compile(f"/channels/.*/{post}$"))
+    await page.close()

@@ -104,14 +104,15 @@ async def test_a_user_without_a_password_comes_and_goes(
     bob = clients("bob")
     channel = (await bob.get(f"/guilds/{guild}")).body["system_channel_id"]
     invite = (await bob.post(f"/channels/{channel}/invites", {})).body["code"]
+    post = (await bob.post(f"/channels/{channel}/threads", {"name": "Hi", "type": 11})).body["id"]
     dan = WebUser(await (await browser.new_context(service_workers="block")).new_page())
     page = dan.page
-    await page.goto(f"{server.url}/invite/{invite}")
+    await page.goto(f"{server.url}/invite/{invite}?channel={post}")  # As from the public archive.
     await press(page, "Continue with Club")
     await log_in_at_the_club(page, "d-1")
     await page.get_by_label("Username").fill("dan")
     await press(page, "Create account and join")
-    await expect(page).to_have_url(re.compile(f"/channels/{guild}/"))
+    await expect(page).to_have_url(re.compile(f"/channels/{guild}/{post}"))
 
     await page.goto(f"{server.url}/settings/security")
     await press(page, "Set up")

@@ -12,9 +12,10 @@ from hearth.core.community.archive import views
 from hearth.core.messages.files.attachments import Attachment
 from hearth.core.operator.identity import ServerIdentity
 from hearth.core.text.references import PageLink
-from hearth.net.rest.archive import routes, throttle
+from hearth.net.rest.archive import routes, style, throttle
 from hearth.net.rest.archive.pages import PAGE_BUDGET_BYTES, Pages
 from tests.support.html_page import HtmlPage
+from tests.support.paths import ROOT
 from tests.support.sizes import size
 
 PIECES = [
@@ -22,6 +23,7 @@ PIECES = [
     "<script>", "&", "&lt;", "{name}", "\\", "\x00", "\x1b", "\uffff", "\u202e", "\u2028", "😀",
     " ", "\n", "**", "||", "`", "```", "> ", "- ", "[", "](https://a.test/", "](javascript:", ")",
     "https://a.test/", "<mailto:", ">", "<@1>", "<#1>", "<:e:1>", "</", ":1>", "../",
+    "```js\n",
 ]  # fmt: skip
 ORIGIN = "https://chat.test"
 
@@ -78,6 +80,27 @@ def parse_inert(html):
     return page
 
 
+@pytest.mark.parametrize(
+    ("changes", "target"),
+    [
+        ({}, "/invite/code?channel=3"),
+        ({"is_forum": False}, "/invite/code?channel=2&message=3"),
+        ({"invite_code": None}, "/channels/1/3"),
+    ],
+)
+async def test_the_header_has_the_icon_and_leads_to_the_post(limits, changes, target):
+    pages, (post, _) = Pages(ServerIdentity(name="Den"), ORIGIN, "en", limits), sample("a", "b")
+    post.channel = replace(post.channel, guild_icon="abc", **changes)
+    page = parse_inert(await pages.post(post, 0))
+    assert page.values("a[@class='join']") == [target]
+    assert page.values("header//img", "src") == ["/cdn/icons/1/abc.png?size=128"]
+
+
+def test_the_font_subsets_are_those_of_the_client():
+    source = (ROOT / "hearth/web/src/ui/typeface.ts").read_text()
+    assert re.findall(r'([\w-]+)"?: "(U\+.*)"', source) == [*style.FONT_SUBSETS.items()]
+
+
 async def test_a_later_page_links_to_the_one_before(limits):
     pages, (post, _) = Pages(ServerIdentity(name="Den"), ORIGIN, "en", limits), sample("a", "b")
     for cursor, links in ((0, []), (7, ["/archive/2/3?after=7#replies"])):
@@ -99,7 +122,7 @@ async def test_text_stays_text(limits):
         data = page.structured_data()
         assert data["headline"] == data["comment"][0]["author"]["name"] == name
         assert parse_inert(await pages.channel(posts, 0)).texts("section/h2") == [shown]
-        assert parse_inert(await pages.directory([post.channel])).texts("h2") == [shown]
+        assert parse_inert(await pages.directory([post.channel])).texts("h2/bdi") == [shown]
         feed = XML((await pages.feed(posts)).encode())
         assert feed.findtext("{*}entry/{*}title") == shown
         content = parse_inert(f"<div>{feed.findtext('{*}entry/{*}content')}</div>")

@@ -40,6 +40,8 @@ CLIENT_OUTLINE = """(text) => (function outline(nodes) {
 def outline(element):
     if element.tag == "br":
         return "\n"
+    if element.tag == "code":  # Highlighting isn't structure.
+        return f"{{code {''.join(element.itertext())}}}"
     inner = (element.text or "") + "".join(outline(each) + (each.tail or "") for each in element)
     return f"{{{element.tag} {'' if element.tag in ('bdi', 'time') else inner}}}"
 

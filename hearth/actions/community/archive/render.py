@@ -38,6 +38,7 @@ async def render_channel(
         is_forum=channel.type in FORUM_TYPES,
         guild_id=guild.id,
         guild_name=redact(guild.name),
+        guild_icon=guild.icon,
         locale=guild.preferred_locale,
         invite_code=code if can_join else None,
     )

@@ -35,6 +35,7 @@ class ArchiveChannel(Struct, kw_only=True):
     invite_code: str | None
     links: dict[str, PageLink] = {}
     """The public pages that the topic refers to, by `Reference.key`."""
+    guild_icon: str | None = None
 
 
 class ArchiveMessage(Struct, kw_only=True):

@@ -1,9 +1,7 @@
 """Assembles the archive's pages and feeds from data that is already safe to publish."""
 
 from collections.abc import Iterable, Iterator, Sequence
-from hashlib import sha256
 from itertools import groupby, takewhile
-from pathlib import Path
 from typing import Any, TypeVar
 
 from hearth.core.community.archive.views import (
@@ -21,11 +19,8 @@ from hearth.core.operator.identity import ServerIdentity
 from hearth.core.text.markdown_html import HtmlRenderer
 from hearth.core.text.markup import Markup, join, json_ld, tag
 from hearth.net.rest.archive.messages import MessageView, avatar, iso_time, render_parts
+from hearth.net.rest.archive.style import STYLE_PATH, STYLE_VERSION
 from hearth.net.rest.archive.throttle import Throttle
-
-STYLE = Path(__file__).with_name("style.css").read_bytes()
-STYLE_PATH = "/archive/style.css"
-STYLE_VERSION = sha256(STYLE).hexdigest()[:8]
 
 ATOM = "application/atom+xml"
 
@@ -71,7 +66,7 @@ class Pages:
 
         def section(group: list[ArchiveChannel]) -> Markup:
             links = (tag("a.file", tag("bdi", c.name), href=f"/archive/{c.id}") for c in group)
-            name = tag("h2", tag("bdi", group[0].guild_name))
+            name = tag("h2.site", _guild_icon(group[0]), tag("bdi", group[0].guild_name))
             return budget.spend(tag("section.post", name, tag("div.files", *links)))
 
         guilds = [[*group] for _, group in groupby(channels, lambda channel: channel.guild_id)]
@@ -169,7 +164,7 @@ class Pages:
             "comment": comments,
         }
         head = self._metadata(title, summary, path, "article", first.images)
-        return self._layout(title, join(head, json_ld(data)), main, channel)
+        return self._layout(title, join(head, json_ld(data)), main, channel, post)
 
     async def feed(self, page: ArchivePostList) -> str:
         """Return the Atom feed of the newest posts. Those beyond the budget get a summary."""
@@ -233,14 +228,21 @@ class Pages:
         )
 
     def _layout(
-        self, title: str, head: str, main: Markup, channel: ArchiveChannel | None = None
+        self,
+        title: str,
+        head: str,
+        main: Markup,
+        channel: ArchiveChannel | None = None,
+        post: ArchivePost | None = None,
     ) -> str:
         identity, strings = self._identity, self._strings
         site, home, button = identity.name, "/", None
+        icon = tag("img.icon", src=identity.icon_url(), alt="")
         links = [(strings.title, "/archive"), *identity.legal_links(self._texts)]
         if channel is not None:
             site, home, code = channel.guild_name, f"/archive/{channel.id}", channel.invite_code
-            target = f"/invite/{code}" if code else _client_path(channel)
+            target = _invite_path(channel, post) if code else _client_path(channel, post)
+            icon = _guild_icon(channel)
             label = strings.join if code else strings.open
             button = tag("a.join", label, href=target, rel="nofollow")
             links.insert(1, (strings.feed, feed := f"{home}/feed.xml"))
@@ -256,7 +258,7 @@ class Pages:
         )
         body = tag(
             "body",
-            tag("header", tag("a.site", avatar(site), tag("bdi", site), href=home), button),
+            tag("header", tag("a.site", icon, tag("bdi", site), href=home), button),
             tag("main", main),
             tag("footer", *(tag("a", label, href=url) for label, url in links)),
         )
@@ -265,6 +267,23 @@ class Pages:
 
 def _tags(post: ArchivePost) -> list[Markup]:
     return [tag("bdi.tag", name) for name in post.tags]
+
+
+def _guild_icon(channel: ArchiveChannel) -> Markup:
+    if channel.guild_icon is None:
+        return avatar(channel.guild_name)
+    url = f"/cdn/icons/{channel.guild_id}/{channel.guild_icon}.png?size=128"
+    return tag("img.icon", src=url, alt="", loading="lazy")
+
+
+def _invite_path(channel: ArchiveChannel, post: ArchivePost | None) -> str:
+    """Return the invite link. Its query tells the client what to open after the reader joins."""
+    path = f"/invite/{channel.invite_code}"
+    if post is None:
+        return path
+    if channel.is_forum:
+        return f"{path}?channel={post.id}"
+    return f"{path}?channel={channel.id}&message={post.id}"
 
 
 def _client_path(channel: ArchiveChannel, post: ArchivePost | None = None) -> str:

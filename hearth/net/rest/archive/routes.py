@@ -15,7 +15,8 @@ from hearth.core.ids import MAX_ID
 from hearth.core.operations import OPERATIONS, SYSTEM
 from hearth.core.rate_limits import Rate
 from hearth.core.text.markup import tag
-from hearth.net.rest.archive.pages import ATOM, STYLE, STYLE_PATH, STYLE_VERSION, Pages
+from hearth.net.rest.archive.pages import ATOM, Pages
+from hearth.net.rest.archive.style import STYLE, STYLE_PATH, STYLE_VERSION
 from hearth.net.rest.archive.throttle import Throttle
 from hearth.net.rest.cached_documents import CachedDocument
 from hearth.net.rest.files import CACHE_FOREVER, CACHE_REVALIDATE, FileRoutes
@@ -52,7 +53,8 @@ _XML = '<?xml version="1.0" encoding="utf-8"?>'
 _HEADERS = {
     "Cache-Control": CACHE_REVALIDATE,
     "Content-Security-Policy": "default-src 'none'; style-src 'self'; img-src 'self'; "
-    "media-src 'self'; form-action 'none'; base-uri 'none'; frame-ancestors 'none'",
+    "font-src 'self'; media-src 'self'; form-action 'none'; base-uri 'none'; "
+    "frame-ancestors 'none'",
     "Referrer-Policy": "no-referrer",
 }
 

@@ -56,14 +56,26 @@ export function lookUp(code: Accessor<string | null>): Accessor<LookedUp | undef
   return invite;
 }
 
-/** Open the client after a log-in: in the community of an invite, if there is one. */
-export async function arrive(invite?: string): Promise<void> {
+/** Return the path of the post that an invite link from the public archive names. */
+function linkedPost(invite: InviteObject, link = location.search): string | undefined {
+  const [channel, message] = [/[?&]channel=(\d{1,19})\b/.exec(link)?.[1], /[?&]message=(\d{1,19})\b/.exec(link)?.[1]];
+  return channel && `/channels/${invite.guild.id}/${channel}${message ? `/${message}` : ""}`;
+}
+
+function enterByLink(joined: InviteObject, link?: string): void {
+  const post = linkedPost(joined, link);
+  if (post && !joined.applying) navigate(post, { replace: true });
+  else enter(joined, { replace: true });
+}
+
+/** Open the client after a log-in: in the community of an invite, if there is one. `link` is where the log-in began. */
+export async function arrive(invite?: string, link = location.search): Promise<void> {
   if (invite) {
     try {
       const joined = await acceptInvite(invite);
       joined.channel ??= read<Record<string, InviteObject["channel"]>>(INVITED_TO, {})[joined.guild.id] ?? null;
       const moving = movingBy(invite);
-      if (!moving || joined.applying) return enter(joined, { replace: true });
+      if (!moving || joined.applying) return enterByLink(joined, link);
       // People from an imported community go on to claim their messages.
       setMoving(null);
       return navigate(`/move/${invite}${moving.link && `#as=${moving.link}`}`, { replace: true });
@@ -114,7 +126,7 @@ export default function Invite(props: { code: string }): JSX.Element {
     setError("");
     try {
       const joined = await acceptInvite(props.code);
-      enter(joined, { replace: true });
+      enterByLink(joined);
     } catch (failure) {
       setError(reasonOf(failure));
       setBanned(failure instanceof Refusal && failure.code === 40007);
@@ -164,7 +176,7 @@ export default function Invite(props: { code: string }): JSX.Element {
                   </Button>
                 }
               >
-                <Button kind="primary" onClick={() => navigate(`/channels/${one().guild.id}`, { replace: true })}>
+                <Button kind="primary" onClick={() => navigate(linkedPost(one()) ?? `/channels/${one().guild.id}`, { replace: true })}>
                   {text.open}
                 </Button>
               </Show>

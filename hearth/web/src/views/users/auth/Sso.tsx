@@ -52,7 +52,7 @@ export default function Sso(props: { provider: string }): JSX.Element {
     if (visit.purpose === "link") say(text.linked({ provider }));
     if (visit.claim && visit.afterSignup) return openSetup();
     if (visit.claim) say(text.claimUnused, true);
-    return visit.purpose === "login" ? arrive(visit.invite) : leave();
+    return visit.purpose === "login" ? arrive(visit.invite, visit.from) : leave();
   };
   finish().catch((error) => {
     setDenied(error instanceof Refusal && error.code === SSO_GROUP_REQUIRED);
@@ -76,7 +76,7 @@ export default function Sso(props: { provider: string }): JSX.Element {
     }
     if (person && visit?.claim) return openSetup();
     if (visit?.claim) say(text.claimUnused, true);
-    await arrive(visit?.invite);
+    await arrive(visit?.invite, visit?.from);
   });
   const words = (): { title: string; intro: string } => {
     if (denied()) return { title: text.denied, intro: text.deniedIntro({ provider }) };
