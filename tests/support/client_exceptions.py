@@ -63,7 +63,7 @@ EQUIVALENTS = {
 }
 """Operations that the client does use, each with the others that serve the same purpose."""
 
-_SEARCH = "guild_search channel_search"
+_SEARCH = "global_search guild_search channel_search"
 _AUTOMOD = "create_auto_moderation_rule update_auto_moderation_rule dry_run_auto_moderation_rule"
 _EVENTS = "create_guild_scheduled_event update_guild_scheduled_event"
 
@@ -177,6 +177,7 @@ FIELDS_LEFT_OUT = {
     "The replyto: and site: filters are broader, and need no ID or provider name.": {
         _SEARCH: "replied_to_message_id embed_provider",
     },
+    "The has: filter covers embeds.": {"global_search": "embed_type"},
     "Declining a call stops only your own ringing.": {"stop_ringing": "recipients"},
     "Message search filters by date.": {"thread_search": "min_id max_id"},
     "Mod view shows a member's history.": {"list_guild_audit_log_entries": "target_id"},

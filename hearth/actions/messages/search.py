@@ -49,15 +49,23 @@ MAX_INDEX_LAG_S = 10.0
 async def guild_search(scope: GuildScope, query: GuildSearchQuery) -> SearchResultsObject:
     """Search the channels and threads that the caller may read; 202 if the index is not ready."""
     index = await _require_index(scope)
+    ids = await searchable_channel_ids(scope, query.channel_id, include_nsfw=query.include_nsfw)
+    return await _search(scope, index, query, ids)
+
+
+async def searchable_channel_ids(
+    scope: GuildScope, only: Sequence[int] | None, *, include_nsfw: bool
+) -> list[int]:
+    """Return the channels and threads whose history the caller may read, or those in `only`."""
     channels = [
         channel
         for channel in scope.snapshot.channels.values()
-        if (query.include_nsfw or not channel.nsfw)
+        if (include_nsfw or not channel.nsfw)
         and scope.permissions_in(channel) & P.READ_MESSAGE_HISTORY
         and scope.has_message_access(channel)
     ]
     ids = [channel.id for channel in channels]
-    requested = None if query.channel_id is None else set(query.channel_id)
+    requested = None if only is None else set(only)
     if requested is None or not requested <= scope.snapshot.channels.keys():
         ids += await _visible_thread_ids(scope, channels)
     if requested is not None:
@@ -69,12 +77,14 @@ async def guild_search(scope: GuildScope, query: GuildSearchQuery) -> SearchResu
             if channel.id in requested and channel.type in FORUM_TYPES
         ]:
             ids += [i for i in await _visible_thread_ids(scope, forums) if i not in requested]
-    return await _search(scope, index, query, ids)
+    return ids
 
 
 async def _visible_thread_ids(scope: GuildScope, parents: list[Channel]) -> list[int]:
     """Return the active and archived threads of some channels that the caller can see."""
     snapshot, member = scope.snapshot, scope.member
+    if snapshot.guild is None:
+        return []
     parent_ids = {parent.id for parent in parents}
     active = [
         thread for thread in snapshot.threads.values() if thread.channel.parent_id in parent_ids
@@ -125,7 +135,7 @@ async def _search(
     scope: GuildScope, index: SearchIndex, query: ChannelSearchQuery, channels: Sequence[int]
 ) -> SearchResultsObject:
     runtime = scope.runtime
-    requested = build_criteria(query, scope.aggregate.id, channels)
+    requested = build_criteria(query, [scope.aggregate.id], channels)
     hits = SearchHits((), 0)
     if requested is not None:
         hits = await index.find(requested)
@@ -133,20 +143,26 @@ async def _search(
     ids = sorted({channel_id for channel_id, _ in hits.found})
     snapshot = await runtime.archived_threads.extend_snapshot(scope.snapshot, ids)
     threads = [thread for thread in map(snapshot.thread, ids) if thread is not None]
-    is_lagging = runtime.search.lag_s(runtime.clock.now()) > MAX_INDEX_LAG_S
     return SearchResultsObject(
         threads=[render_thread(scope.aggregate, thread) for thread in threads],
         members=own_memberships(threads, scope.caller.user_id),
-        messages=await _render_hits(scope, hits),
+        messages=await render_hits(scope, hits.found),
         total_results=hits.total,
-        doing_deep_historical_index=runtime.search.reindexing or is_lagging,
+        doing_deep_historical_index=is_index_behind(runtime),
     )
 
 
-async def _render_hits(scope: GuildScope, hits: SearchHits) -> list[tuple[FoundMessageObject]]:
+def is_index_behind(runtime: Runtime) -> bool:
+    """Return whether results may be incomplete, because the index lags or is being renewed."""
+    return runtime.search.reindexing or runtime.search.lag_s(runtime.clock.now()) > MAX_INDEX_LAG_S
+
+
+async def render_hits(
+    scope: GuildScope, keys: Sequence[tuple[int, int]]
+) -> list[tuple[FoundMessageObject]]:
     """Return a page's messages, without those that were deleted in the meantime."""
     runtime, caller_id = scope.runtime, scope.caller.user_id
-    messages = decode_messages(await runtime.log.fetch(hits.found))
+    messages = decode_messages(await runtime.log.fetch(keys))
     others = await fetch_referenced(runtime, messages)
     referenced = {message.id: other for message, other in zip(messages, others, strict=True)}
     marks_by_id: dict[int, MessageMarks] = {}

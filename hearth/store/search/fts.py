@@ -40,9 +40,9 @@ MAX_CHANNEL_TAGS = 8
 """Up to this many channels are searched by their own tags, more by the tag of their aggregate."""
 
 DOMINANT_SHARE = 0.5
-"""Searches omit the tag of an aggregate that holds at least this share of all messages.
+"""Searches omit the tags of aggregates that hold at least this share of all messages.
 
-Reading its long posting list would cost more than filtering out the other messages.
+Reading their long posting lists would cost more than filtering out the other messages.
 """
 
 NICENESS = 10
@@ -56,10 +56,10 @@ WITH hits AS MATERIALIZED (
     AND +channel_id IN (SELECT value FROM json_each(?))
   ORDER BY found.rowid {order}
   LIMIT ?
-)
-SELECT (SELECT count(*) FROM hits), (
-  SELECT json_group_array(json_array(channel_id, id))
-  FROM (SELECT * FROM hits ORDER BY {by} LIMIT ? OFFSET ?)
+), remaining AS NOT MATERIALIZED (SELECT * FROM hits WHERE (size, -id) > (?, -?))
+SELECT (SELECT count(*) FROM remaining), (
+  SELECT json_group_array(json_array(channel_id, id, size))
+  FROM (SELECT * FROM remaining ORDER BY {by} LIMIT ? OFFSET ?)
 )
 """
 """Without the unary plus, SQLite would look up each result once per channel."""
@@ -204,7 +204,7 @@ class FtsIndex:
         def read(connection: SqlConnection) -> SearchHits:
             is_dominant = (
                 len(query.channels) > MAX_CHANNEL_TAGS
-                and self._share(connection, query.home) >= DOMINANT_SHARE
+                and self._share(connection, query.homes) >= DOMINANT_SHARE
             )
             parameters = (
                 match_expression(query, by_aggregate=not is_dominant),
@@ -212,27 +212,32 @@ class FtsIndex:
                 query.below,
                 channels,
                 MAX_RESULTS,
+                *query.after,
                 query.limit,
                 query.offset,
             )
             row = connection.one(sql, parameters)
             assert row is not None
-            return SearchHits(tuple(_decode_hits(row[1])), row[0])
+            hits = _decode_hits(row[1])
+            sizes = {id: size for _, id, size in hits if size}
+            return SearchHits(tuple(hit[:2] for hit in hits), row[0], sizes)
 
         return await self._read(read, consistent=True)
 
-    def _share(self, connection: SqlConnection, aggregate_id: int) -> float:
-        """Return an aggregate's share of all documents, recounting after a 10% change."""
+    def _share(self, connection: SqlConnection, aggregate_ids: Iterable[int]) -> float:
+        """Return some aggregates' share of all documents, recounting after a 10% change."""
         row = connection.one("SELECT documents FROM state")
-        documents = 0 if row is None else row[0]
-        counted, share = self._shares.get(aggregate_id, (0, 0.0))
-        if abs(documents - counted) * 10 > counted:
-            row = connection.one(
-                "SELECT count(*) FROM found WHERE found MATCH ?", (f'tags : "g{aggregate_id}"',)
-            )
-            share = 0.0 if row is None else row[0] / max(documents, 1)
-            self._shares[aggregate_id] = documents, share
-        return share
+        documents, total = 0 if row is None else row[0], 0.0
+        for id in aggregate_ids:
+            counted, share = self._shares.get(id, (0, 0.0))
+            if abs(documents - counted) * 10 > counted:
+                row = connection.one(
+                    "SELECT count(*) FROM found WHERE found MATCH ?", (f'tags : "g{id}"',)
+                )
+                share = 0.0 if row is None else row[0] / max(documents, 1)
+                self._shares[id] = documents, share
+            total += share
+        return total
 
     async def count(self) -> int:
         row = await self._read(lambda c: c.one("SELECT documents FROM state"))
@@ -323,7 +328,7 @@ def match_expression(query: SearchCriteria, *, by_aggregate: bool = True) -> str
     if len(query.channels) <= MAX_CHANNEL_TAGS:
         scope_tags = [[f"c{channel}" for channel in query.channels]]
     elif by_aggregate or not (query.any_of or query.phrases):
-        scope_tags = [[f"g{query.home}"]]
+        scope_tags = [[f"g{home}" for home in query.homes]]
     else:
         scope_tags = []
     parts = [f"(tags : ({_any_tag(group)}))" for group in (*scope_tags, *query.any_of)]
@@ -342,4 +347,4 @@ def _quote_phrase(phrase: Phrase) -> str:
     return f'({quoted} OR "{id_word(text)}")' if text.isdecimal() else quoted
 
 
-_decode_hits = msgspec.json.Decoder(list[tuple[int, int]]).decode
+_decode_hits = msgspec.json.Decoder(list[tuple[int, int, int]]).decode

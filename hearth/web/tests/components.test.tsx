@@ -6,7 +6,6 @@ import ScheduledLine from "../src/parts/messages/composer/ScheduledLine.tsx";
 import AddGuild from "../src/parts/guilds/AddGuild.tsx";
 import { Embeds } from "../src/parts/messages/embeds/Embeds.tsx";
 import { Markdown } from "../src/parts/messages/markup/Markdown.tsx";
-import Search from "../src/parts/messages/search/Search.tsx";
 import { CommandForm } from "../src/parts/bots/commands/CommandForm.tsx";
 import type { Entry } from "../src/core/bots/commands.ts";
 import { setCommandDraft } from "../src/store/bots/commands.ts";
@@ -14,7 +13,7 @@ import Console from "../src/views/console/Console.tsx";
 import { connectionIs, session } from "../src/store/users/session.ts";
 import { statusOf } from "../src/store/users/users.ts";
 import * as toasts from "../src/ui/toast.tsx";
-import { GROUP, logIn, M1, message, receive, storedChannel, TEXT } from "./support/session.ts";
+import { logIn, M1, message, receive, storedChannel, TEXT } from "./support/session.ts";
 
 // Lazy imports are compiled on first use, which is slow on a busy machine.
 configure({ asyncUtilTimeout: 30_000 });
@@ -40,18 +39,6 @@ test("emoji names are displayed as emoji, except in code and inside words", asyn
   const { container } = render(() => [<Markdown text=":x: ping `:x:`" />, <Embeds list={[embed]} />]);
   await screen.findByText(/🔥/);
   for (const text of ["❌ ping :x:", "🔥 Down", "🔔 Host", "fe:ab:01"]) expect(container.textContent).toContain(text);
-});
-
-test("a search shows the progress of the index, and retries", async () => {
-  const results = Promise.withResolvers<Response>();
-  respond({ code: 110000, documents_indexed: 1234, retry_after: 0.05 }, 202).mockReturnValueOnce(results.promise);
-  render(() => <Search channel={storedChannel(GROUP)} />);
-  fireEvent.input(screen.getByRole("combobox"), { target: { value: "kiln" } });
-  fireEvent.keyDown(screen.getByRole("combobox"), { key: "Enter" });
-  await screen.findByText(/1,234 so far/);
-  results.resolve(new Response(JSON.stringify({ total_results: 1, messages: [[message(M1, { channel_id: GROUP, content: "my kiln" })]] })));
-  expect((await screen.findByRole("article")).textContent).toContain("my kiln");
-  expect(requestedPaths()).toEqual(Array(2).fill(`/api/v10/channels/${GROUP}/messages/search`));
 });
 
 test("only a new failure of a scheduled message shows a toast", async () => {

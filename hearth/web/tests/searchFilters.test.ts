@@ -15,7 +15,7 @@ beforeEach(() => {
 function outcome(text: string, channelId: string = TEXT): unknown {
   const read = readSearch(text, [], storedChannel(channelId));
   if ("question" in read) return read.question;
-  const { limit: _, offset: __, sort_order: ___, ...query } = queryOf(read.text, read.filters, "newest", 0);
+  const { limit: _, sort_order: __, ...query } = queryOf(read.text, read.filters, "newest");
   return query;
 }
 

@@ -89,6 +89,7 @@ EXTRA_KINDS = {
         ),
         deny(P.VIEW_CHANNEL, where="stage"),
     ),
+    hides("{voice_text}", Request("global_search", given="indexed"), NO_CONNECT),
     hides("{voice_text}", Request("guild_search", given="indexed"), NO_CONNECT),
     hides("hm=", refresh("voice"), NO_CONNECT),
     hides("hm=", refresh("voice"), Request("delete_channel", channel_id="{voice}")),

@@ -556,6 +556,10 @@ async def test_results_equal_a_scan_of_all_messages(solo_app: AppHarness) -> Non
             where = f"seed {SEED}, round {round_}, {query}"
             assert reply["total_results"] == len(expected), where
             assert ids == sorted(expected, reverse=True)[:25], where
+            as_text = {name: str(value) for name, value in query.items()}
+            everywhere = await solo_app.call("global_search", who, query=as_text)
+            for field in ("messages", "total_results"):
+                assert everywhere[field] == reply[field], where
     assert await check_stores(solo_app.leader) == []
 
 

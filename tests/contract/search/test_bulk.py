@@ -41,7 +41,7 @@ def said(words: str, *ids: int) -> list[SearchDocument]:
 
 async def found(index: FtsIndex, word: str, *, by_relevance: bool = False) -> list[int]:
     wanted = SearchCriteria(
-        home=1, channels=[1], phrases=[Phrase((word,))], by_relevance=by_relevance
+        homes=[1], channels=[1], phrases=[Phrase((word,))], by_relevance=by_relevance
     )
     return [id for _, id in (await index.find(wanted)).found]
 

@@ -36,7 +36,7 @@ def find() -> Iterator[Find]:
         runner.run(index.put([kept], [], IndexProgress(1, True)))
 
         def ask(query: ChannelSearchQuery) -> SearchHits | None:
-            requested = build_criteria(query, 1, [1])
+            requested = build_criteria(query, [1], [1])
             return None if requested is None else runner.run(index.find(requested))
 
         yield ask

@@ -47,7 +47,7 @@ def finds() -> Iterator[Callable[[str, str], bool]]:
 
         def ask(text: str, query: str) -> bool:
             runner.run(index.put([message(text)], [], IndexProgress(1, True)))
-            requested = build_criteria(ChannelSearchQuery(content=query), 1, [1])
+            requested = build_criteria(ChannelSearchQuery(content=query), [1], [1])
             return requested is not None and runner.run(index.find(requested)).total == 1
 
         yield ask
@@ -86,7 +86,7 @@ def test_search_works_while_an_upgrade_rebuilds_the_index(
         monkeypatch.undo()
         index = await FtsIndex.open(tmp_path / "search.db")
         assert await index.progress() == IndexProgress(5, renewing=True)
-        requested = build_criteria(ChannelSearchQuery(content="hello"), 1, [1])
+        requested = build_criteria(ChannelSearchQuery(content="hello"), [1], [1])
         assert requested is not None
         assert (await index.find(requested)).total == 1
         await index.put([], [], IndexProgress(6, built=True))

@@ -388,7 +388,7 @@ async def _search(eye: Inspector, page: Page) -> None:
     await page.get_by_role("button", name="Search messages").click()
     panel = page.get_by_role("complementary", name="Search")
     box = panel.get_by_role("combobox")
-    await expect(panel.get_by_role("option").first).to_be_visible()
+    await panel.get_by_role("button", name="More filters").click()
     await eye.look(page, "search")
     await box.fill("nothing-like-it from:bo")
     await expect(panel.get_by_role("option", name="bob")).to_be_visible()

@@ -146,6 +146,7 @@ async def test_each_search_filter_works(server: Server, browser: Browser, client
         "bob",
         path=f"/channels/{guild}/{general}",
         viewport={"width": 390, "height": 800},
+        has_touch=True,
     )
     page = reader.page
     await page.get_by_role("button", name="Search messages").click()
@@ -177,4 +178,16 @@ async def test_each_search_filter_works(server: Server, browser: Browser, client
     await page.get_by_role("button", name="Search messages").click()
     await expect(box).to_have_value("kilns")
     await expect(panel.locator("article")).to_have_count(1)
+    # Taps alone widen the search to DMs, add a filter, and open a thread by its title.
+    dm = (await ann.post("/users/@me/channels", {"recipient_id": me})).body["id"]
+    await ann.post(f"/channels/{dm}/messages", {"content": "two kilns"})
+    await ann.post(f"/channels/{general}/threads", {"name": "Old kilns", "type": 11})
+    await wait_indexed(ann, f"/channels/{dm}", 1)
+    await panel.get_by_role("radio", name="Everywhere").tap()
+    await expect(status).to_have_text("2 messages")
+    await panel.get_by_role("button", name="From", exact=True).tap()
+    await panel.get_by_role("option", name="ann").tap()
+    await expect(panel.get_by_role("heading", level=3)).to_have_text(["Threads and posts", "ann"])
+    await panel.get_by_role("button", name="Old kilns").tap()
+    await expect(page.get_by_role("heading", name="Old kilns").first).to_be_visible()
     assert reader.faults == []

@@ -72,10 +72,12 @@ async def test_special_characters_in_queries_cause_no_errors(guild_env: GuildEnv
     await say(guild_env, "hello")
     assert await contents(guild_env.bob, guild_env.guild, "content=hello", 1) == ["hello"]
     fields = ("content", "link_hostname", "embed_provider", "attachment_filename", "has", "min_id")
+    places = f"/guilds/{guild_env.guild}", f"/channels/{guild_env.channel}", "/users/@me"
+    await guild_env.ann.post(f"{places[1]}/threads", {"name": "héllo", "type": 11})
     for text in HOSTILE:
         for field in fields:
             query = urlencode({field: text})
-            for place in (f"/guilds/{guild_env.guild}", f"/channels/{guild_env.channel}"):
+            for place in places:
                 response = await guild_env.bob.get(f"{place}/messages/search?{query}")
                 assert response.status in (200, 400), (field, text, response.status, response.body)
                 if response.status == 400:

@@ -222,6 +222,7 @@ INTERNAL = {
     "time_out_caught",
     "set_session_presence",
     "set_session_presences",
+    "search_in_leader",
     "show_mentions",
     "show_presence",
     "show_saved",

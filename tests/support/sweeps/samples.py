@@ -143,6 +143,9 @@ add(
 )
 add("ack_bulk", {"read_states": [{"channel_id": "{channel}", "message_id": "{message}"}]})
 add("channel_search", channel_id="{indexed}")
+add("global_search", given="indexed")
+add("global_search", query={"channel_id": "{indexed}"})
+add("global_search", query={"guild_id": "{guild}", "nsfw_guild_id": "{guild}"}, given="indexed")
 add("guild_search", given="indexed")
 add("guild_search", query={"channel_id": "{indexed}"})
 

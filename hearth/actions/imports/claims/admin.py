@@ -99,7 +99,7 @@ async def _count_messages(scope: GuildScope, authors: Sequence[AuthorObject]) ->
             and runtime.clock.now() - started_at < COUNT_TIMEOUT_S
         ):
             query = ChannelSearchQuery(author_id=[int(author.id)], limit=1)
-            if requested := build_criteria(query, guild_id, channels):
+            if requested := build_criteria(query, [guild_id], channels):
                 author.message_count = (await search.find(requested)).total
 
 

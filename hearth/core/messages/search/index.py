@@ -12,11 +12,12 @@ from typing import Protocol
 
 import msgspec
 from msgspec import Struct
+from msgspec.structs import replace
 
 from hearth.core.ids import MAX_ID
 from hearth.core.messages.files.attachments import Attachment
 from hearth.core.messages.models import Message
-from hearth.core.messages.search.models import ChannelSearchQuery, SearchHits
+from hearth.core.messages.search.models import ChannelSearchQuery, SearchHits, SearchQuery
 from hearth.core.text.addresses import readable_url
 from hearth.core.text.markdown import URL_ENDS, parse, visible_text
 from hearth.core.text.message_parts import message_parts, visible_files
@@ -68,12 +69,12 @@ class SearchDocument(Struct, frozen=True, gc=False, array_like=True):
 
 
 class SearchCriteria(Struct, frozen=True, kw_only=True):
-    """A search in these channels of one aggregate, between the IDs `above` and `below`.
+    """A search in these channels of the aggregates `homes`, between the IDs `above` and `below`.
 
     A result has all `phrases`, one tag of each group in `any_of`, and none of `none_of`.
     """
 
-    home: int
+    homes: Sequence[int]
     channels: Sequence[int]
     any_of: Sequence[Sequence[str]] = ()
     none_of: Sequence[str] = ()
@@ -84,6 +85,20 @@ class SearchCriteria(Struct, frozen=True, kw_only=True):
     by_relevance: bool = False
     limit: int = 25
     offset: int = 0
+    after: tuple[int, int] = (-1, 0)
+    """By relevance, results rank after the message with this text size and ID."""
+
+    def without_authors(self, user_ids: Iterable[int]) -> "SearchCriteria":
+        """Return a search that skips these users' messages."""
+        return replace(self, none_of=[*self.none_of, *(f"a{id}" for id in user_ids)])
+
+    def resume_after(self, size: int, message_id: int) -> "SearchCriteria":
+        """Return the search for what ranks after a result, even if that was deleted since."""
+        if self.by_relevance:
+            return replace(self, after=(size, message_id))
+        if self.ascending:
+            return replace(self, above=max(self.above, message_id))
+        return replace(self, below=min(self.below, message_id))
 
 
 class IndexProgress(Struct, frozen=True):
@@ -317,7 +332,7 @@ def _hashed_tag(kind: str, text: str) -> str:
 
 
 def build_criteria(
-    query: ChannelSearchQuery, aggregate_id: int, channels: Sequence[int]
+    query: SearchQuery, aggregate_ids: Sequence[int], channels: Sequence[int]
 ) -> SearchCriteria | None:
     """Return the search for a query in these channels, or None if nothing can match."""
     any_of: list[list[str]] = []
@@ -354,17 +369,17 @@ def build_criteria(
     if not channels or (content.strip() and not phrases):
         return None
     return SearchCriteria(
-        home=aggregate_id,
+        homes=aggregate_ids,
         channels=channels,
         any_of=any_of,
         none_of=none_of,
         phrases=phrases,
         above=-1 if query.min_id is None else query.min_id,
         below=MAX_ID if query.max_id is None else query.max_id,
-        ascending=query.sort_order == "asc",
+        ascending=query.is_oldest_first,
         by_relevance=query.sort_by == "relevance",
         limit=query.limit,
-        offset=query.offset,
+        offset=query.offset if isinstance(query, ChannelSearchQuery) else 0,
     )
 
 

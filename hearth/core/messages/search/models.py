@@ -1,10 +1,13 @@
 """Message search models (Discord reference, "Search guild messages")."""
 
+import re
 from collections.abc import Iterable
 from typing import Annotated, Literal
 
 from msgspec import Meta, Struct
 
+from hearth.core.ids import MAX_ID
+from hearth.core.messages.dms.models import DmChannelObject
 from hearth.core.messages.models import MessageObject
 from hearth.core.serialization import Form, Snowflake
 from hearth.core.threads.models import ThreadMemberObject, ThreadObject
@@ -20,8 +23,12 @@ Has = Literal[
 ]  # fmt: skip
 EmbedType = Literal["image", "video", "gif", "sound", "article"]
 
+TITLES_PER_SEARCH = 25
 
-class ChannelSearchQuery(Form, kw_only=True):
+_CURSOR = re.compile("([0-9]{1,9})-([0-9]{1,19})")
+
+
+class SearchQuery(Form, kw_only=True):
     """Search parameters. A message must match every field, and one value in each list.
 
     `slop` is ignored. On Discord it limits the distance between words; here they can appear
@@ -51,12 +58,22 @@ class ChannelSearchQuery(Form, kw_only=True):
     sort_by: Literal["timestamp", "relevance"] = "timestamp"
     sort_order: Literal["asc", "desc"] = "desc"
     limit: Annotated[int, Meta(ge=1, le=25)] = 25
-    offset: Annotated[int, Meta(ge=0, le=9975)] = 0
+
+    @property
+    def is_oldest_first(self) -> bool:
+        """Whether IDs ascend. Relevance ignores `sort_order`."""
+        return self.sort_order == "asc" and self.sort_by == "timestamp"
 
     def problems(self) -> Iterable[FormProblem]:
         """Check that `min_id` is not above `max_id`."""
         if self.min_id is not None and self.max_id is not None and self.min_id > self.max_id:
             yield ("min_id",), "NUMBER_TYPE_MAX", "min_id must not be greater than max_id."
+
+
+class ChannelSearchQuery(SearchQuery, kw_only=True):
+    """Search parameters with Discord's paging."""
+
+    offset: Annotated[int, Meta(ge=0, le=9975)] = 0
 
 
 class GuildSearchQuery(ChannelSearchQuery, kw_only=True):
@@ -66,11 +83,38 @@ class GuildSearchQuery(ChannelSearchQuery, kw_only=True):
     include_nsfw: bool = False
 
 
+class GlobalSearchQuery(SearchQuery, kw_only=True):
+    """Search parameters for all guilds and DMs, or for one guild or some channels.
+
+    Age-restricted channels are searched only in the guilds in `nsfw_guild_id`. `cursor` is the
+    `next_cursor` of the previous page.
+    """
+
+    guild_id: Snowflake | None = None
+    channel_id: Annotated[list[Snowflake], Meta(max_length=500)] | None = None
+    nsfw_guild_id: Annotated[list[Snowflake], Meta(max_length=500)] | None = None
+    cursor: Annotated[str, Meta(max_length=32)] | None = None
+
+    @property
+    def position(self) -> tuple[int, int] | None:
+        """The text size and the ID of the previous page's last message."""
+        match = _CURSOR.fullmatch(self.cursor or "")
+        return None if match is None else (int(match[1]), min(int(match[2]), MAX_ID))
+
+    def problems(self) -> Iterable[FormProblem]:
+        """Also check the cursor."""
+        yield from super().problems()
+        if self.cursor and self.position is None:
+            yield ("cursor",), "STRING_TYPE_REGEX", "Use the next_cursor of the previous page."
+
+
 class SearchHits(Struct, frozen=True):
     """A page of results as (channel ID, message ID), and the number of all results."""
 
     found: tuple[tuple[int, int], ...]
     total: int
+    sizes: dict[int, int] = {}
+    """The text size by message ID, if the results are sorted by relevance."""
 
 
 class FoundMessageObject(MessageObject, gc=False, kw_only=True):
@@ -93,3 +137,24 @@ class SearchResultsObject(Struct, gc=False, kw_only=True):
     doing_deep_historical_index: bool = False
     threads: list[ThreadObject] = []
     members: list[ThreadMemberObject] = []
+
+
+class GlobalSearchObject(Struct, gc=False, kw_only=True):
+    """A page of results. `total_results` counts up to 10,000 messages, from this page on.
+
+    The first page has up to 25 `titles`: the threads and posts whose names match. `threads` and
+    `channels` are the threads and DMs of the messages. The results lack the guilds and DMs in
+    `unavailable_ids`, which didn't answer, and in `indexing_ids`, whose index isn't ready.
+    """
+
+    messages: list[tuple[FoundMessageObject]]
+    total_results: int
+    next_cursor: str | None
+    titles: list[ThreadObject]
+    has_more_titles: bool
+    threads: list[ThreadObject]
+    channels: list[DmChannelObject]
+    unavailable_ids: list[str]
+    indexing_ids: list[str]
+    documents_indexed: int
+    doing_deep_historical_index: bool

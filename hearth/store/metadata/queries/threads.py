@@ -1,10 +1,13 @@
 """Threads in SQL: rows of `channels`, with their members and counters."""
 
 from collections.abc import Iterable, Sequence
+from itertools import islice
 
 from hearth.core.cluster.partitions import PartitionFilter
 from hearth.core.guilds.channels import Channel
 from hearth.core.ids import EPOCH_MS
+from hearth.core.messages.search.index import MAX_PHRASES
+from hearth.core.messages.search.titles import TitleCriteria
 from hearth.core.text.words import PHRASE_BREAK, fold, search_terms, signed_words
 from hearth.core.threads.models import PINNED, Thread, ThreadCount, ThreadFilter, ThreadMember
 from hearth.store.metadata.base import BaseQueries, in_partitions
@@ -119,6 +122,25 @@ class ThreadQueries(BaseQueries):
             return assemble_threads(connection, rows)
 
         return await self._database.read(read, consistent=True)
+
+    async def find_titles(self, criteria: TitleCriteria, limit: int) -> list[int]:
+        """Return the IDs of the first threads whose names match a message search."""
+
+        def read(connection: SqlConnection) -> list[int]:
+            among, ids = connection.in_condition("id", criteria.thread_ids)
+            source = f"FROM channels WHERE {among}"
+            # SQL finds the names that contain the words anywhere, and Python decides.
+            words = search_terms(criteria.content)[:MAX_PHRASES]
+            contains, values = name_condition(
+                connection, words, "name_words", id="id",
+                source=source, parameters=[ids], key=_strip_separators,
+            )  # fmt: skip
+            columns = "id", "owner_id", "name"
+            rows = connection.bulk(columns, f"{source} AND {contains}", (ids, *values))
+            ordered = sorted(rows, key=lambda row: row[0], reverse=not criteria.messages.ascending)
+            return [*islice((row[0] for row in ordered if criteria.matches(*row)), limit)]
+
+        return await self._database.read(read)
 
     async def count_threads(self, criteria: ThreadFilter) -> int:
         """Count the matching threads."""

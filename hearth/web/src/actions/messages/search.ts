@@ -1,18 +1,27 @@
-// Search in the messages of a guild, or of one private channel.
+// Search in the messages and titles of a guild, of one private channel, or of all.
 import { request } from "../../api/client.ts";
-import { reasonOf } from "../../core/api/refusal.ts";
-import { asksAnything, queryOf } from "../../core/messages/search.ts";
-import type { Channel, Message } from "../../core/api/types.ts";
-import { noteThreads } from "../../store/guilds/channels.ts";
+import { reasonOf, Refusal } from "../../core/api/refusal.ts";
+import { asksAnything, PAGE, queryOf } from "../../core/messages/search.ts";
+import type { Channel, Id, Message, User } from "../../core/api/types.ts";
+import { channels, noteThreads } from "../../store/guilds/channels.ts";
 import { guilds } from "../../store/guilds/guilds.ts";
 import { isAgeConfirmed } from "../../store/moderation/ageConfirmation.ts";
 import { type Search, search, setSearch } from "../../store/messages/search.ts";
+import { isBlocked } from "../../store/users/relationships.ts";
 import { learn } from "../../store/users/users.ts";
 
 interface Found {
   messages: Message[][];
   total_results: number;
   threads?: Channel[];
+  next_cursor?: string | null;
+  titles?: Channel[];
+  has_more_titles?: boolean;
+  channels?: (Channel & { recipients: User[] })[];
+  unavailable_ids?: Id[];
+  indexing_ids?: Id[];
+  documents_indexed?: number;
+  doing_deep_historical_index?: boolean;
 }
 
 /** Reply of a server that has no index yet. */
@@ -24,28 +33,78 @@ interface NotYet {
 /** Number of the last search; results of earlier ones are ignored. */
 let last = 0;
 
+const INDEX_POLL_MS = 2000;
+
+/** Stands for the cursor of a page from `fetchByOffset`. */
+const BY_OFFSET = "offset";
+
+/** Fetch a page. During a rolling upgrade, a node may know only the routes for one guild or DM. */
+async function fetchPage(): Promise<Found> {
+  const { text, filters, sort, page } = search;
+  const scope = search.everywhere ? null : search.scope;
+  const [query, cursor] = [queryOf(text, filters, sort), search.cursors?.[page - 1]];
+  if (scope && cursor === BY_OFFSET) return fetchByOffset(scope, query, page);
+  const within = scope && (guilds[scope] ? { guild_id: scope } : { channel_id: [scope] });
+  const confirmed = (scope ? [scope] : Object.keys(guilds)).filter(isAgeConfirmed);
+  try {
+    const found = await request<Found>("GET", "/users/@me/messages/search", { query: { ...query, ...within, cursor, nsfw_guild_id: confirmed } });
+    if (!scope || !found.unavailable_ids?.length) return found;
+  } catch (error) {
+    if (!scope || !(error instanceof Refusal && [404, 503].includes(error.status))) throw error;
+  }
+  return fetchByOffset(scope, query, page);
+}
+
+async function fetchByOffset(scope: Id, query: ReturnType<typeof queryOf>, page: number): Promise<Found> {
+  const path = guilds[scope] ? `/guilds/${scope}/messages/search` : `/channels/${scope}/messages/search`;
+  const reply = await request<Found | NotYet>("GET", path, { query: { ...query, offset: page * PAGE, include_nsfw: isAgeConfirmed(scope) || undefined } });
+  if ("retry_after" in reply) return { ...reply, messages: [], total_results: 0, indexing_ids: [scope] };
+  const remaining = reply.total_results - page * PAGE;
+  const messages = reply.messages.filter(([one]) => one && (!isBlocked(one.author.id) || query.author_id));
+  // These routes find no titles, so the results count as incomplete.
+  return { ...reply, messages, total_results: remaining, next_cursor: remaining > PAGE ? BY_OFFSET : null, doing_deep_historical_index: true };
+}
+
+function showPage(reply: Found, page: number): void {
+  const { titles = [], threads = [], channels: dms = [] } = reply;
+  noteThreads([...threads, ...titles]);
+  const messages = reply.messages.flat().map((one) => ({ ...one, guild_id: channels[one.channel_id]?.guild_id }));
+  for (const user of [...messages.flatMap((one) => [one.author, ...one.mentions]), ...dms.flatMap((dm) => dm.recipients)]) learn(user);
+  // A cursor skips what an earlier page lacked, so gaps count until the search starts over.
+  const gaps = (before: Id[] = [], now: Id[] = []) => [...new Set([...(page ? before : []), ...now])];
+  setSearch({
+    phase: reply.indexing_ids?.length && !messages.length && !titles.length ? "indexing" : "there",
+    messages,
+    total: page * PAGE + reply.total_results,
+    cursors: [...(search.cursors ?? []).slice(0, page), ...(reply.next_cursor ? [reply.next_cursor] : [])],
+    titles: titles.map((thread) => thread.id),
+    hasMoreTitles: reply.has_more_titles,
+    titlesExpanded: false,
+    dms: dms.map(({ recipients, ...dm }) => ({ ...dm, recipient_ids: recipients.map((user) => user.id) })),
+    unavailable: gaps(search.unavailable, reply.unavailable_ids),
+    unindexed: gaps(search.unindexed, reply.indexing_ids),
+    indexed: reply.documents_indexed ?? 0,
+    isBehind: reply.doing_deep_historical_index,
+  });
+}
+
 /** Search for the current words and filters, changed by `change`. Without an index, it tries again by itself. */
-export async function find(change: Partial<Pick<Search, "text" | "filters" | "sort" | "page">> = {}): Promise<void> {
+export async function find(change: Partial<Pick<Search, "text" | "filters" | "sort" | "page">> = {}, { quiet = false } = {}): Promise<void> {
   last += 1;
   const run = last;
   setSearch({ page: 0, ...change });
-  const { scope, text, filters, sort, page } = search;
-  if (!scope || !asksAnything(text, filters)) return setSearch({ phase: "idle", messages: [], total: 0 });
-  setSearch({ phase: "looking" });
-  const path = guilds[scope] ? `/guilds/${scope}/messages/search` : `/channels/${scope}/messages/search`;
+  const { scope, everywhere, text, filters, page } = search;
+  if (!page) setSearch({ cursors: [] });
+  if (!(scope || everywhere) || !asksAnything(text, filters)) return setSearch({ phase: "idle", messages: [], titles: [], total: 0 });
+  if (!quiet) setSearch({ phase: "looking" });
+  // A change of the scope or the account resets the search, which is then idle.
+  const isCurrent = () => run === last && search.phase !== "idle";
   try {
-    const reply = await request<Found | NotYet>("GET", path, { query: { ...queryOf(text, filters, sort, page), include_nsfw: isAgeConfirmed(scope) || undefined } });
-    if (run !== last) return;
-    if ("retry_after" in reply) {
-      setSearch({ phase: "indexing", indexed: reply.documents_indexed ?? 0, messages: [], total: 0 });
-      setTimeout(() => run === last && search.phase === "indexing" && void find({ page }), reply.retry_after * 1000);
-      return;
-    }
-    noteThreads(reply.threads ?? []);
-    const messages = reply.messages.flat();
-    for (const message of messages) for (const user of [message.author, ...message.mentions]) learn(user);
-    setSearch({ phase: "there", messages, total: reply.total_results });
+    const reply = await fetchPage();
+    if (!isCurrent()) return;
+    showPage(reply, page);
+    if (search.phase === "indexing") setTimeout(() => isCurrent() && void find({ page }, { quiet: true }), INDEX_POLL_MS);
   } catch (error) {
-    if (run === last) setSearch({ phase: "failed", fault: reasonOf(error) });
+    if (isCurrent()) setSearch({ phase: "failed", fault: reasonOf(error) });
   }
 }

@@ -392,6 +392,8 @@ export type GivenSubcommand = { type: number; name: string; value?: string | num
 
 export type GivenValue = { type: number; name: string; value?: string | number | boolean | null; focused?: boolean };
 
+export type GlobalSearchObject = { messages: Array<Array<FoundMessageObject>>; total_results: number; next_cursor: string | null; titles: Array<ThreadObject>; has_more_titles: boolean; threads: Array<ThreadObject>; channels: Array<PrivateChannelObject>; unavailable_ids: Array<string>; indexing_ids: Array<string>; documents_indexed: number; doing_deep_historical_index: boolean };
+
 export type GreetingForm = { message: string };
 
 export type GreetingObject = { author_ids: Array<string>; message: string };

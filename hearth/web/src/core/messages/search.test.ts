@@ -9,7 +9,7 @@ test("words and filters become a query", () => {
     { kind: "has", value: "image" },
     { kind: "pinned", value: "yes" },
   ] as const;
-  expect(queryOf(" kiln ", [...filters], "relevance", 2)).toEqual({
+  expect(queryOf(" kiln ", [...filters], "relevance")).toEqual({
     content: "kiln",
     author_id: ["1", "2"],
     has: ["image"],
@@ -17,14 +17,13 @@ test("words and filters become a query", () => {
     sort_by: "relevance",
     sort_order: "desc",
     limit: "25",
-    offset: "50",
   });
-  expect(queryOf("", [], "relevance", 0)).toEqual({ sort_order: "desc", limit: "25", offset: "0" });
-  expect(queryOf("a", [], "oldest", 0).sort_order).toBe("asc");
+  expect(queryOf("", [], "relevance")).toEqual({ sort_order: "desc", limit: "25" });
+  expect(queryOf("a", [], "oldest").sort_order).toBe("asc");
 });
 
 test("a day is as long as it is where the reader is", () => {
-  const on = queryOf("", [{ kind: "before", value: "2026-11-27" }, { kind: "after", value: "2026-11-25" }], "newest", 0);
+  const on = queryOf("", [{ kind: "before", value: "2026-11-27" }, { kind: "after", value: "2026-11-25" }], "newest");
   expect(createdMs(on.max_id as string)).toBe(new Date(2026, 10, 27).getTime());
   expect(createdMs((BigInt(on.min_id as string) + 1n).toString())).toBe(new Date(2026, 10, 26).getTime());
 });

@@ -17,7 +17,7 @@ export interface Filter {
 
 export type Sort = "newest" | "oldest" | "relevance";
 
-/** Results per page, and the most results that the server counts and pages to. */
+/** Results per page, and the most results that the server counts. */
 export const PAGE = 25;
 export const MOST = 10_000;
 
@@ -55,10 +55,10 @@ export function asksAnything(text: string, filters: Filter[]): boolean {
   return text.trim() !== "" || filters.length > 0;
 }
 
-/** Return the query for the API; `page` counts from 0. */
-export function queryOf(text: string, filters: Filter[], sort: Sort, page: number): Record<string, string | Id[]> {
+/** Return the query for the API, without the position of the page. */
+export function queryOf(text: string, filters: Filter[], sort: Sort): Record<string, string | Id[]> {
   const values = (kind: Kind) => filters.filter((one) => one.kind === kind).map((one) => one.value);
-  const query: Record<string, string | Id[]> = { limit: String(PAGE), offset: String(page * PAGE) };
+  const query: Record<string, string | Id[]> = { limit: String(PAGE) };
   const lists = {
     author_id: values("from"),
     mentions: values("mentions").filter((value) => /^\d/.test(value)),

@@ -15,9 +15,7 @@ interface Unclear {
 const nameKey = (name: string): string => fold(name).replace(/[_-]/g, "");
 
 const NAMES = new Map<string, Kind>([
-  ...KINDS.flatMap((kind): [string, Kind][] =>
-    kind in search.names ? [[nameKey(Reflect.get(search.names, kind) as string), kind]] : [],
-  ),
+  ...KINDS.map((kind): [string, Kind] => [nameKey(search.names[kind]), kind]),
   ...KINDS.map((kind): [string, Kind] => [kind, kind]),
   ["on", "during"],
 ]);
@@ -68,6 +66,13 @@ export function begunFilter(text: string): { kind: Kind; typed: string; from: nu
   const kind = NAMES.get(nameKey(found?.[1] ?? ""));
   const isQuoted = text.slice(0, found?.index).split('"').length % 2 === 0;
   return found && kind && !isQuoted ? { kind, typed: (found[2] ?? "").toLowerCase(), from: found.index } : null;
+}
+
+/** Return what starts a filter in the reader's language, or in English if that name couldn't be read back. */
+export function filterPrefix(kind: Kind): string {
+  const translated = `${search.names[kind]}:`;
+  const begun = begunFilter(translated);
+  return begun?.kind === kind && begun.from === 0 ? translated : `${kind}:`;
 }
 
 /** Return how many words a date has. A time after it counts too, so that it isn't searched for as a word. */

@@ -1,5 +1,5 @@
 // The panel beside the conversation: a heading and a list of messages, or the reason why the list is empty.
-import { For, type JSX, type Resource, Show, splitProps, Suspense } from "solid-js";
+import { children, For, type JSX, type Resource, Show, splitProps, Suspense } from "solid-js";
 import { meetThread } from "../../actions/threads/meeting.ts";
 import { brief } from "../../core/messages/brief.ts";
 import { textOf } from "../../core/bots/components.ts";
@@ -25,11 +25,13 @@ import styles from "./Panel.module.css";
 
 /** `head` replaces the title on screen; screen readers still read the title. */
 export function Panel(props: { title: string; head?: JSX.Element; children: JSX.Element }): JSX.Element {
+  // Each read of the prop would create its components again.
+  const head = children(() => props.head);
   return (
     <aside class={styles.panel} aria-label={props.title}>
       <header>
-        <h2 class={props.head ? "unseen" : "grow"}>{props.title}</h2>
-        {props.head}
+        <h2 class={head() ? "unseen" : "grow"}>{props.title}</h2>
+        {head()}
         <IconButton icon="close" label={common.close} onClick={() => setPanel("none")} />
       </header>
       {props.children}
@@ -88,10 +90,11 @@ export function MessageList(props: {
 
 /** A message outside its channel, with its author and time. `children` stand below it. */
 export function MessageCard(
-  props: { message: Message; where?: string; marker?: Marker; children?: JSX.Element } & JSX.HTMLAttributes<HTMLElement>,
+  props: { message: Message; where?: string; marker?: Marker; inClosedDm?: boolean; children?: JSX.Element } & JSX.HTMLAttributes<HTMLElement>,
 ): JSX.Element {
-  const [own, rest] = splitProps(props, ["message", "where", "marker", "children", "class"]);
-  meetThread(() => own.message.channel_id);
+  const [own, rest] = splitProps(props, ["message", "where", "marker", "inClosedDm", "children", "class"]);
+  // A channel that isn't loaded otherwise counts as a thread, which may be age-restricted.
+  meetThread(() => (own.inClosedDm ? null : own.message.channel_id));
   meetThread(() => sourceGate(own.message) && own.message.message_reference?.channel_id);
   const shown = () => ({ ...own.message, ...own.message.message_snapshots?.[0]?.message });
   const author = () => own.message.author;
@@ -108,7 +111,7 @@ export function MessageCard(
         <AppMark author={author()} />
         <time class="soft small">{stamp(createdMs(own.message.id), today())}</time>
       </p>
-      <Show when={!isMessageGated(own.message)} fallback={<p class="soft">{channels[own.message.channel_id] ? ageGate.hidden : "…"}</p>}>
+      <Show when={!(own.inClosedDm ? sourceGate : isMessageGated)(own.message)} fallback={<p class="soft">{channels[own.message.channel_id] ? ageGate.hidden : "…"}</p>}>
         <Show when={textOf(shown()) || !(shown().attachments.length || shown().embeds.length || shown().sticker_items?.length)}>
           <Markdown text={brief(own.message)} guildId={guildId()} marker={own.marker} />
         </Show>

@@ -1,12 +1,13 @@
 // The last search and its results. They stay while the person visits a result.
-import { createStore } from "solid-js/store";
+import { createStore, reconcile } from "solid-js/store";
 import type { Filter, Sort } from "../../core/messages/search.ts";
-import type { Id, Message } from "../../core/api/types.ts";
+import type { Channel, Id, Message } from "../../core/api/types.ts";
 import type { Reducers } from "../events.ts";
 
 export interface Search {
-  /** The guild or private channel that is searched. */
+  /** The guild or private channel that is searched, unless the search is `everywhere`. */
   scope: Id | null;
+  everywhere?: boolean;
   text: string;
   filters: Filter[];
   sort: Sort;
@@ -18,6 +19,18 @@ export interface Search {
   /** Number of messages that are indexed so far. */
   indexed: number;
   fault: string;
+  /** The start of each page after the first, up to the next one. */
+  cursors?: string[];
+  /** The threads and posts whose titles match. */
+  titles?: Id[];
+  hasMoreTitles?: boolean;
+  titlesExpanded?: boolean;
+  /** The DMs of the messages, including closed ones. */
+  dms?: Channel[];
+  /** The guilds and DMs that didn't answer, and those without an index, on any page so far. */
+  unavailable?: Id[];
+  unindexed?: Id[];
+  isBehind?: boolean;
 }
 
 const EMPTY: Search = {
@@ -31,7 +44,7 @@ let owner: Id | null = null;
 
 /** Start a new search in a guild or private channel. */
 export function searchIn(scope: Id | null): void {
-  setSearch({ ...EMPTY, scope });
+  setSearch(reconcile({ ...EMPTY, scope }));
 }
 
 const without = (gone: (message: Message) => boolean) =>
@@ -51,6 +64,8 @@ export const reducers: Reducers = {
   CHANNEL_DELETE: (d: { id: Id }) => without((one) => one.channel_id === d.id),
   THREAD_DELETE: (d: { id: Id }) => without((one) => one.channel_id === d.id),
   GUILD_DELETE(d: { id: Id; unavailable?: boolean }) {
-    if (!d.unavailable && d.id === search.scope) searchIn(null);
+    if (d.unavailable) return;
+    if (search.everywhere) without((one) => one.guild_id === d.id);
+    else if (d.id === search.scope) searchIn(null);
   },
 };

@@ -1,4 +1,4 @@
-// The search panel: results by channel, one page at a time.
+// The search panel: matching titles, then messages by channel, one page at a time.
 import { createEffect, createMemo, createSignal, For, type JSX, Match, on, onCleanup, Show, Switch } from "solid-js";
 import { find } from "../../../actions/messages/search.ts";
 import { asksAnything, marker, MOST, PAGE, type Sort } from "../../../core/messages/search.ts";
@@ -6,22 +6,37 @@ import { type Channel, type Message } from "../../../core/api/types.ts";
 import { common } from "../../../i18n/common.ts";
 import { search as words } from "../../../i18n/search.ts";
 import { channels } from "../../../store/guilds/channels.ts";
-import { search, searchIn } from "../../../store/messages/search.ts";
+import { search, searchIn, setSearch } from "../../../store/messages/search.ts";
 import { Button } from "../../../ui/Button.tsx";
 import { Choice } from "../../../ui/Field.tsx";
-import { placeName } from "../../notifications/inbox/unreadChannels.ts";
-import { jumpTo } from "../jump.ts";
 import { MessageCard, Nothing, Panel } from "../../shell/Panel.tsx";
 import panel from "../../shell/Panel.module.css";
-import { SearchBox } from "./SearchBox.tsx";
+import { kindsFor } from "./choices.ts";
+import { FilterChips } from "./FilterChips.tsx";
+import { Gaps } from "./Gaps.tsx";
+import { closedDm, openMessage, placeOf } from "./places.ts";
+import { SearchBox, type SearchField } from "./SearchBox.tsx";
+import { Titles } from "./Titles.tsx";
 import styles from "./Search.module.css";
 
 const SORTS: [Sort, string][] = [["newest", words.sort.newest], ["oldest", words.sort.oldest], ["relevance", words.sort.relevance]];
 
-export default function Search(props: { channel: Channel }): JSX.Element {
-  const scope = () => props.channel.guild_id ?? props.channel.id;
-  if (search.scope !== scope()) searchIn(scope());
-  createEffect(on(scope, (now) => search.scope !== now && searchIn(now), { defer: true }));
+export default function Search(props: { channel?: Channel }): JSX.Element {
+  const scope = createMemo(() => props.channel?.guild_id ?? props.channel?.id ?? null);
+  const follow = () => {
+    // A search of everything stays while the user visits its results.
+    if (search.scope !== scope() && !(search.everywhere && search.phase !== "idle")) searchIn(scope());
+    setSearch({ scope: scope(), everywhere: search.everywhere || !scope() });
+  };
+  follow();
+  createEffect(on(scope, follow, { defer: true }));
+  const within = () => (search.everywhere ? undefined : props.channel);
+  const scopes = (): [string, string][] => [["here", props.channel?.guild_id ? words.scope.guild : words.scope.dm], ["all", words.scope.all]];
+  let field: SearchField | undefined;
+  const widen = (everywhere: boolean) => {
+    setSearch({ everywhere });
+    field?.submit(search.filters.filter(({ kind, value }) => everywhere || kind !== "in" || channels[value]?.guild_id === scope()));
+  };
   // Index of the result that Tab reaches.
   const [at, setAt] = createSignal(0);
   createEffect(on(() => search.messages, () => setAt(0)));
@@ -42,19 +57,18 @@ export default function Search(props: { channel: Channel }): JSX.Element {
   });
   const order = createMemo(() => groups().flatMap(([, messages]) => messages.map((one) => one.id)));
   const mark = createMemo(() => (search.phase === "there" && search.text.trim() ? marker(search.text) : undefined));
-  const cards = () => [...(list?.querySelectorAll<HTMLElement>("article") ?? [])];
+  const cards = () => [...(list?.querySelectorAll<HTMLElement>("[data-result]") ?? [])];
   const go = (index: number) => cards()[index]?.focus();
-  const keys = (event: KeyboardEvent, message: Message) => {
-    if (event.target !== event.currentTarget) return;
-    const index = order().indexOf(message.id);
-    const to: Record<string, number> = { ArrowDown: index + 1, ArrowUp: index - 1, Home: 0, End: order().length - 1 };
-    if (event.key === "Enter") jumpTo(message);
-    else if (to[event.key] === undefined) return;
-    else if (to[event.key] === -1) aside?.querySelector<HTMLElement>("input")?.focus();
-    else go(to[event.key] as number);
+  const keys = (event: KeyboardEvent) => {
+    const index = cards().indexOf(event.target as HTMLElement);
+    const to = ({ ArrowDown: index + 1, ArrowUp: index - 1, Home: 0, End: cards().length - 1 } as Record<string, number>)[event.key];
+    if (index < 0 || to === undefined) return;
+    if (to === -1) aside?.querySelector<HTMLElement>("input")?.focus();
+    else go(to);
     event.preventDefault();
   };
-  const pages = () => Math.ceil(Math.min(search.total, MOST) / PAGE);
+  const pages = () => Math.max(Math.ceil(search.total / PAGE), search.page + 1);
+  const hasTitles = () => Boolean(search.titles?.length);
   const turn = (page: number) =>
     void find({ page }).then(() => {
       // The person may have turned to another page meanwhile.
@@ -65,28 +79,36 @@ export default function Search(props: { channel: Channel }): JSX.Element {
   const told = () => {
     if (search.phase === "looking") return words.searching;
     if (search.phase !== "there") return "";
-    if (search.total === 0) return words.none;
-    return search.total >= MOST ? words.foundOver({ count: search.total }) : words.found({ count: search.total });
-  };
-  const where = (channelId: string) => {
-    const channel = channels[channelId];
-    if (!channel) return "";
-    return placeName(channel);
+    if (search.total === 0) return search.titles?.length ? words.foundTitles({ count: search.titles.length }) : words.none;
+    return search.total >= MOST ? words.foundOver({ count: MOST }) : words.found({ count: search.total });
   };
 
   return (
     <div ref={aside} class={styles.frame}>
-      <Panel title={words.title} head={<SearchBox channel={props.channel} onDown={() => go(at())} />}>
+      <Panel title={words.title} head={<SearchBox channel={within()} ref={(box) => (field = box)} onDown={() => go(at() && at() + cards().length - order().length)} />}>
+        <Show when={props.channel}>
+          <div class={`${styles.bar} ${styles.scope}`}>
+            <Choice
+              plain
+              label={words.scope.label}
+              value={search.everywhere ? "all" : "here"}
+              options={scopes()}
+              onChange={(value) => widen(value === "all")}
+            />
+          </div>
+        </Show>
+        <FilterChips kinds={kindsFor(within())} onPick={(kind) => field?.begin(kind)} />
         <div class={styles.bar} hidden={!asksAnything(search.text, search.filters)}>
           <Choice plain label={words.sort.label} value={search.sort} options={SORTS} onChange={(sort) => void find({ sort })} />
           <p class="soft small" role="status">
             {told()}
           </p>
         </div>
-        <div ref={list} class={panel.list} data-busy={search.phase === "looking" || undefined}>
+        <div ref={list} class={panel.list} data-busy={search.phase === "looking" || undefined} onKeyDown={keys}>
+          <Gaps />
           <Switch>
             <Match when={search.phase === "idle"}>
-              <Nothing icon="search">{words.start}</Nothing>
+              <Nothing icon="search">{words.intro}</Nothing>
             </Match>
             <Match when={search.phase === "indexing"}>
               <Nothing icon="clock">{search.indexed ? words.indexed({ count: search.indexed }) : words.indexing}</Nothing>
@@ -97,28 +119,37 @@ export default function Search(props: { channel: Channel }): JSX.Element {
                 <Button onClick={() => void find({ page: search.page })}>{common.tryAgain}</Button>
               </div>
             </Match>
-            <Match when={search.phase === "there" && !search.messages.length}>
+            <Match when={search.phase === "there" && !search.messages.length && !hasTitles()}>
               <Nothing icon="search">{words.noResults}</Nothing>
             </Match>
-            <Match when={search.messages.length}>
+            <Match when={search.messages.length || hasTitles()}>
+              <Show when={hasTitles()}>
+                <Titles marker={mark()} />
+              </Show>
               <For each={groups()}>
                 {([channelId, messages]) => (
-                  <section class={styles.group} aria-label={where(channelId)}>
-                    <h3 class="cut">{where(channelId)}</h3>
+                  <section class={styles.group} aria-label={placeOf(channelId)}>
+                    <h3 class="cut">{placeOf(channelId)}</h3>
                     <For each={messages}>
                       {(message) => (
                         <MessageCard
                           message={message}
                           marker={mark()}
+                          inClosedDm={Boolean(closedDm(channelId))}
+                          data-result
                           class={styles.card}
                           tabindex={order()[at()] === message.id ? 0 : -1}
                           onFocus={() => setAt(order().indexOf(message.id))}
-                          onKeyDown={(event) => keys(event, message)}
+                          onKeyDown={(event) => {
+                            if (event.key !== "Enter" || event.target !== event.currentTarget) return;
+                            event.preventDefault();
+                            openMessage(message);
+                          }}
                           onClick={(event) => {
-                            if (!(event.target as Element).closest("a, button, video, audio") && !getSelection()?.toString()) jumpTo(message);
+                            if (!(event.target as Element).closest("a, button, video, audio") && !getSelection()?.toString()) openMessage(message);
                           }}
                         >
-                          <Button tabindex="-1" class={styles.jump} onClick={() => jumpTo(message)}>
+                          <Button tabindex="-1" class={styles.jump} onClick={() => openMessage(message)}>
                             {words.jump}
                           </Button>
                         </MessageCard>
@@ -129,7 +160,7 @@ export default function Search(props: { channel: Channel }): JSX.Element {
               </For>
             </Match>
           </Switch>
-          <Show when={pages() > 1 && search.messages.length}>
+          <Show when={pages() > 1}>
             <nav class={styles.pages} aria-label={words.pages}>
               <Button disabled={search.page === 0} onClick={() => turn(search.page - 1)}>
                 {words.back}
@@ -137,7 +168,7 @@ export default function Search(props: { channel: Channel }): JSX.Element {
               <span class="soft small">
                 {words.page({ at: search.page + 1, count: pages() })}
               </span>
-              <Button disabled={search.page + 1 >= pages()} onClick={() => turn(search.page + 1)}>
+              <Button disabled={!search.cursors?.[search.page]} onClick={() => turn(search.page + 1)}>
                 {words.next}
               </Button>
             </nav>

@@ -2,8 +2,8 @@
 import { createMemo, createSignal, createUniqueId, For, type JSX, onMount, Show } from "solid-js";
 import { findMembers } from "../../../actions/guilds/members.ts";
 import { find } from "../../../actions/messages/search.ts";
-import { withFilter } from "../../../core/messages/search.ts";
-import { begunFilter } from "../../../core/messages/searchSyntax.ts";
+import { type Filter, type Kind, withFilter } from "../../../core/messages/search.ts";
+import { begunFilter, filterPrefix } from "../../../core/messages/searchSyntax.ts";
 import type { Channel } from "../../../core/api/types.ts";
 import { search as words } from "../../../i18n/search.ts";
 import { searchLabel } from "../../../i18n/shell.ts";
@@ -11,21 +11,29 @@ import { guilds } from "../../../store/guilds/guilds.ts";
 import { search } from "../../../store/messages/search.ts";
 import offered from "../../../ui/Choices.module.css";
 import { Icon } from "../../../ui/Icon.tsx";
+import { touch } from "../../../ui/media.ts";
 import { say } from "../../../ui/toast.tsx";
 import { Face } from "../../users/Face.tsx";
 import { type Choice, choicesFor, readSearch, USER_KINDS, wordsOf } from "./choices.ts";
 import { takeEarly } from "./EarlySearch.tsx";
 import styles from "./Search.module.css";
 
-/** `onDown` moves the focus to the results. */
-export function SearchBox(props: { channel: Channel; onDown: () => void }): JSX.Element {
+export interface SearchField {
+  /** Start a filter, and suggest its values. */
+  begin(kind: Kind): void;
+  /** Search for the typed text with these filters. */
+  submit(filters: Filter[]): void;
+}
+
+/** Without a channel, it searches everywhere. `onDown` moves the focus to the results. */
+export function SearchBox(props: { channel?: Channel; ref: (field: SearchField) => void; onDown: () => void }): JSX.Element {
   const id = createUniqueId();
   const early = takeEarly();
   const [text, setText] = createSignal(early.text || search.text);
   const [open, setOpen] = createSignal(false);
   const [chosen, setChosen] = createSignal(-1);
   let input!: HTMLInputElement;
-  const guildId = () => props.channel.guild_id;
+  const guildId = () => props.channel?.guild_id;
   const choices = createMemo<Choice[]>(() => (open() ? choicesFor(text(), props.channel) : []));
 
   onMount(() => {
@@ -33,17 +41,17 @@ export function SearchBox(props: { channel: Channel; onDown: () => void }): JSX.
     // Text that was typed while the panel loaded goes on; an old search is replaced.
     if (early.text) write(early.text);
     else input.select();
-    setOpen(search.phase === "idle");
     if (early.text && early.entered) run();
   });
 
   const write = (next: string) => {
     setText(next);
-    setOpen(true);
+    // Suggestions for an empty field would cover the chips, which offer the same.
+    setOpen(next !== "");
     const begun = begunFilter(next);
     // Enter takes the first suggestion only for a filter that is being typed.
     setChosen(begun ? 0 : -1);
-    const of = guildId();
+    const of = search.scope;
     if (begun && USER_KINDS.has(begun.kind) && of && guilds[of]?.large && begun.typed) findMembers(of, begun.typed);
   };
   const run = (filters = search.filters, typed = text()) => {
@@ -56,11 +64,24 @@ export function SearchBox(props: { channel: Channel; onDown: () => void }): JSX.
   const take = (choice: Choice) => {
     const { filter } = choice;
     input.focus();
-    if (!filter) return write(text().replace(/\S*$/, `${choice.kind}:`));
+    if (!filter) return write(text().replace(/\S*$/, filterPrefix(choice.kind)));
     run(withFilter(search.filters, filter), text().slice(0, begunFilter(text())?.from));
   };
+  /** Return the text without a filter that was started and left empty. */
+  const settled = () => (begunFilter(text())?.typed === "" ? text().slice(0, begunFilter(text())?.from) : text());
+  props.ref({
+    begin(kind) {
+      input.focus();
+      write(`${settled().trimEnd()} ${filterPrefix(kind)}`.trimStart());
+    },
+    submit(filters) {
+      // Results must follow the new scope, even if the typed text is questioned.
+      if ("question" in readSearch(settled(), filters, props.channel)) void find({ filters });
+      run(filters, settled());
+    },
+  });
   const drop = (at: number) => {
-    run(search.filters.filter((_, i) => i !== at));
+    run(search.filters.filter((_, i) => i !== at), settled());
     setOpen(false);
     input.focus();
   };
@@ -69,7 +90,7 @@ export function SearchBox(props: { channel: Channel; onDown: () => void }): JSX.
     const step = event.key === "ArrowDown" ? 1 : event.key === "ArrowUp" ? -1 : 0;
     if (step && list.length) setChosen((Math.max(chosen(), step < 0 ? 0 : -1) + step + list.length) % list.length);
     else if (event.key === "ArrowDown") {
-      if (search.messages.length) props.onDown();
+      if (search.messages.length || search.titles?.length) props.onDown();
       else setOpen(true);
     } else if (event.key === "Enter" || (event.key === "Tab" && !event.shiftKey && list[chosen()] && begunFilter(text()))) {
       const choice = list[chosen()];
@@ -104,7 +125,7 @@ export function SearchBox(props: { channel: Channel; onDown: () => void }): JSX.
           aria-controls={choices().length ? id : undefined}
           aria-activedescendant={choices()[chosen()] ? `${id}-${chosen()}` : undefined}
           aria-autocomplete="list"
-          placeholder={search.filters.length ? "" : guildId() ? words.placeholder({ name: guilds[guildId() as string]?.name ?? "" }) : words.here}
+          placeholder={search.filters.length ? "" : guildId() ? words.placeholder({ name: guilds[guildId() as string]?.name ?? "" }) : props.channel ? words.here : words.everywhere}
           autocomplete="off"
           spellcheck={false}
           enterkeyhint="search"
@@ -112,7 +133,7 @@ export function SearchBox(props: { channel: Channel; onDown: () => void }): JSX.
           value={text()}
           onInput={(event) => write(event.currentTarget.value)}
           onKeyDown={keys}
-          onPointerDown={() => setOpen(true)}
+          onPointerDown={() => setOpen(text() !== "")}
           onBlur={() => setOpen(false)}
         />
         <Show when={text() || search.filters.length}>
@@ -123,7 +144,6 @@ export function SearchBox(props: { channel: Channel; onDown: () => void }): JSX.
             onClick={() => {
               setText("");
               run([]);
-              setOpen(true);
               input.focus();
             }}
           >
@@ -140,9 +160,12 @@ export function SearchBox(props: { channel: Channel; onDown: () => void }): JSX.
                 id={`${id}-${at()}`}
                 aria-selected={at() === chosen()}
                 class={offered.choice}
-                onPointerDown={(event) => {
-                  event.preventDefault();
+                // A finger that scrolls the list must not choose.
+                onMouseDown={(event) => event.preventDefault()}
+                onClick={() => {
                   take(choice);
+                  // The on-screen keyboard would cover the results.
+                  if (choice.filter && touch()) input.blur();
                 }}
               >
                 <Show when={choice.userId}>{(user) => <Face id={user()} guildId={guildId()} size={24} />}</Show>

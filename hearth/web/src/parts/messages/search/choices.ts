@@ -1,7 +1,7 @@
-// Suggestions for search filters, and the filters that typed text means.
+// Suggestions for search filters, and the filters that typed text means. Without a channel, the search covers everything.
 import { bestMatches } from "../../../core/messages/editor/completion.ts";
 import { type Filter, type Kind, KINDS, timeRange, withFilter } from "../../../core/messages/search.ts";
-import { begunFilter, DATE_KINDS, splitFilters } from "../../../core/messages/searchSyntax.ts";
+import { begunFilter, DATE_KINDS, filterPrefix, splitFilters } from "../../../core/messages/searchSyntax.ts";
 import { fold } from "../../../core/text/words.ts";
 import { isForum } from "../../../core/threads/threads.ts";
 import { serverNow } from "../../../core/time/serverClock.ts";
@@ -11,7 +11,7 @@ import { relative } from "../../../core/time/time.ts";
 import { type Channel, ChannelType, type Id, isWebhook } from "../../../core/api/types.ts";
 import { search } from "../../../i18n/search.ts";
 import { channelName, channels, hasMessageAccess, isPrivate, isSuggestible, isVoice, isWritten, may } from "../../../store/guilds/channels.ts";
-import { members, nameIn, rolesOf } from "../../../store/guilds/guilds.ts";
+import { guilds, members, nameIn, rolesOf } from "../../../store/guilds/guilds.ts";
 import { messages } from "../../../store/messages/messages.ts";
 import { myId } from "../../../store/users/session.ts";
 import { userName, users } from "../../../store/users/users.ts";
@@ -57,6 +57,16 @@ function meaning(typed: string): string {
   return Object.keys(SYNONYMS).find((value) => SYNONYMS[value]?.test(word)) ?? word.replace(/(?<=...)s$/, "");
 }
 
+const VALUES: Record<string, string> = search.values;
+
+/** Return whether typed text starts a value, in English or in the reader's language. */
+const startsValue = (typed: string, value: string) => value.startsWith(meaning(typed)) || fold(VALUES[value] ?? "").startsWith(fold(typed));
+
+const labelOf = (channel: Channel) => `${isPrivate(channel) ? "" : "#"}${channelName(channel)}`;
+
+/** Return the filters that make sense in a channel's search. */
+export const kindsFor = (channel: Channel | undefined): Kind[] => KINDS.filter((kind) => !(kind === "in" && channel && isPrivate(channel)));
+
 /** Return the days that a date filter's text means. The words of a suggestion count too. */
 function periodOf(typed: string): string | null {
   return parsePeriod(DAYS.find(([, words]) => fold(words) === fold(typed))?.[0] ?? typed, serverNow(), "past");
@@ -68,44 +78,45 @@ function othersIn(guildId: Id): Set<Id> {
   return new Set(theirs.map((one) => one.author.id));
 }
 
-/** Return the names of a guild's roles by their value in a mentions filter. */
+/** Return the names of a guild's roles, or of all guilds' roles, by their value in a mentions filter. */
 function roleNames(guildId: Id | undefined): Map<string, string> {
-  return new Map(rolesOf(guildId ?? "").map(({ id, name }) => (id === guildId ? ["everyone", "everyone"] : [`&${id}`, name])));
+  return new Map((guildId ? [guildId] : Object.keys(guilds)).flatMap((id) => rolesOf(id)).map(({ id, name }) => (guilds[id] ? ["everyone", "everyone"] : [`&${id}`, name])));
 }
 
 /** Return a filter as a person reads it, such as "from: bob". */
 export function wordsOf(filter: Filter, guildId: Id | undefined): string {
   const { kind, value } = filter;
+  const name = search.names[kind];
   const role = kind === "mentions" && roleNames(guildId).get(value);
-  if (role) return `${kind}: @${role}`;
-  if (USER_KINDS.has(kind)) return `${kind}: ${nameIn(guildId, value)}`;
-  if (kind === "in") return `in: #${channels[value] ? channelName(channels[value]) : search.unknown}`;
-  if (DATE_KINDS.has(kind)) return `${kind}: ${periodText(value)}`;
-  return `${kind}: ${value}`;
+  if (role) return `${name}: @${role}`;
+  if (USER_KINDS.has(kind)) return `${name}: ${nameIn(guildId, value)}`;
+  if (kind === "in") return `${name}: ${channels[value] ? labelOf(channels[value]) : search.unknown}`;
+  if (DATE_KINDS.has(kind)) return `${name}: ${periodText(value)}`;
+  return `${name}: ${["has", "authortype", "pinned"].includes(kind) ? VALUES[value] : value}`;
 }
 
 /** Return the filters that fit what a person typed into a channel's search. */
-export function choicesFor(text: string, channel: Channel): Choice[] {
+export function choicesFor(text: string, channel: Channel | undefined): Choice[] {
   const begun = begunFilter(text);
   if (begun) return values(begun.kind, begun.typed, channel);
   const word = (text.split(/\s/).at(-1) ?? "").toLowerCase();
   if (text && !word) return [];
-  return KINDS.filter((kind) => kind.startsWith(word) && !(kind === "in" && isPrivate(channel))).map((kind) => ({
+  return kindsFor(channel).filter((kind) => kind.startsWith(word) || fold(filterPrefix(kind)).startsWith(fold(word))).map((kind) => ({
     kind,
-    label: `${kind}:`,
+    label: filterPrefix(kind),
     note: search.hints[kind],
   }));
 }
 
 /** Return the filter that typed text means; null if nothing fits, or if several things fit equally. */
-function filterFor(kind: Kind, typed: string, channel: Channel): Filter | null {
+function filterFor(kind: Kind, typed: string, channel: Channel | undefined): Filter | null {
   if (!typed) return null;
   if (DATE_KINDS.has(kind)) {
     const value = periodOf(typed);
     return value ? { kind, value } : null;
   }
   const id = /^(?:<[@#]!?)?(&?\d{15,19})>?$/.exec(typed)?.[1];
-  if (id && (kind === "mentions" || (!id.startsWith("&") && (USER_KINDS.has(kind) || (kind === "in" && channel.guild_id))))) return { kind, value: id };
+  if (id && (kind === "mentions" || (!id.startsWith("&") && (USER_KINDS.has(kind) || (kind === "in" && kindsFor(channel).includes(kind)))))) return { kind, value: id };
   const bare = (name: string) => fold(name).replace(/^[@#]/, "");
   if (USER_KINDS.has(kind) && bare(typed) === "me") return { kind, value: myId() };
   const list = values(kind, typed, channel);
@@ -117,15 +128,15 @@ function filterFor(kind: Kind, typed: string, channel: Channel): Filter | null {
 }
 
 /** Return the words and filters of a typed search, or a question about the first part that isn't clear. */
-export function readSearch(text: string, filters: Filter[], channel: Channel): { text: string; filters: Filter[] } | { question: string } {
+export function readSearch(text: string, filters: Filter[], channel: Channel | undefined): { text: string; filters: Filter[] } | { question: string } {
   const { words, typed, unclear } = splitFilters(text, (value) => periodOf(value) !== null);
   const ask = (question: string) => ({ question: `${question} ${search.quote}` });
   if (unclear?.negated) return ask(search.negated);
-  if (unclear) return ask(unclear.meant ? search.misspelled({ name: unclear.name, filter: `${unclear.meant}:` }) : search.noFilter({ name: unclear.name }));
+  if (unclear) return ask(unclear.meant ? search.misspelled({ name: unclear.name, filter: filterPrefix(unclear.meant) }) : search.noFilter({ name: unclear.name }));
   let all = filters;
   for (const { kind, value } of typed) {
     const filter = filterFor(kind, value, channel);
-    const name = `${kind}:${value}`;
+    const name = filterPrefix(kind) + value;
     if (filter) all = withFilter(all, filter);
     else if (!value) return ask(search.noValue({ filter: name }));
     else if (DATE_KINDS.has(kind)) return { question: search.noDate({ filter: name, example: fieldText("date", serverNow()) }) };
@@ -135,12 +146,12 @@ export function readSearch(text: string, filters: Filter[], channel: Channel): {
   return start < end ? { text: words, filters: all } : { question: search.noDays };
 }
 
-function values(kind: Kind, typed: string, channel: Channel): Choice[] {
-  const guildId = channel.guild_id;
+function values(kind: Kind, typed: string, channel: Channel | undefined): Choice[] {
+  const guildId = channel?.guild_id;
   const made = (value: string, label: string, note: string, userId?: Id): Choice => ({ kind, label, note, userId, filter: { kind, value } });
   switch (kind) {
     case "authortype":
-      return ["user", "bot", "webhook"].filter((value) => value.startsWith(meaning(typed))).map((value) => made(value, value, ""));
+      return ["user", "bot", "webhook"].filter((value) => startsValue(typed, value)).map((value) => made(value, VALUES[value] ?? value, ""));
     case "site":
     case "filename":
     case "filetype":
@@ -148,23 +159,23 @@ function values(kind: Kind, typed: string, channel: Channel): Choice[] {
     case "replyto":
     case "from":
     case "mentions": {
-      const ids = guildId ? Object.keys(members[guildId] ?? {}) : [...(channel.recipient_ids ?? []), myId()];
+      const ids = guildId ? Object.keys(members[guildId] ?? {}) : channel ? [...(channel.recipient_ids ?? []), myId()] : Object.keys(users);
       if (kind === "from" && guildId) ids.push(...othersIn(guildId));
       const found = bestMatches([...new Set(ids)], typed.replace(/^@/, ""), (id) => [nameIn(guildId, id), userName(users[id]), users[id]?.username ?? ""]);
-      const roles = kind === "mentions" && typed ? bestMatches([...roleNames(guildId)], typed.replace(/^@/, ""), ([, name]) => [name]) : [];
+      const roles = kind === "mentions" && typed && (guildId || !channel) ? bestMatches([...roleNames(guildId)], typed.replace(/^@/, ""), ([, name]) => [name]) : [];
       if (typed.replace(/^@/, "") === "me") found.splice(0, found.length, ...new Set([myId(), ...found]));
       return [...found.map((id) => made(id, nameIn(guildId, id), users[id]?.username ?? "", id)), ...roles.map(([value, name]) => made(value, `@${name}`, ""))];
     }
     case "in": {
-      if (!guildId) return [];
-      const all = Object.values(channels).filter((one) => one.guild_id === guildId && (isWritten(one) || isForum(one)) && isSuggestible(one) && hasMessageAccess(one) && may(one, "READ_MESSAGE_HISTORY"));
+      if (channel && !guildId) return [];
+      const all = Object.values(channels).filter((one) => (!channel || one.guild_id === guildId) && (isWritten(one) || isForum(one)) && isSuggestible(one) && hasMessageAccess(one) && may(one, "READ_MESSAGE_HISTORY"));
       const parent = (one: Channel) => (one.parent_id && channels[one.parent_id] ? channelName(channels[one.parent_id] as Channel) : "");
-      return bestMatches(all, typed.replace(/^#/, ""), (one) => [channelName(one)], (one) => -Number(isVoice(one))).map((one) => made(one.id, `#${channelName(one)}`, parent(one)));
+      return bestMatches(all, typed.replace(/^#/, ""), (one) => [channelName(one)], (one) => -Number(isVoice(one))).map((one) => made(one.id, labelOf(one), channel ? parent(one) : (guilds[one.guild_id ?? ""]?.name ?? "")));
     }
     case "has":
-      return HAS.filter(([value, note]) => value.startsWith(meaning(typed)) || fold(note).split(" ").at(-1) === fold(typed)).map(([value, note]) => made(value, value, note));
+      return HAS.filter(([value, note]) => startsValue(typed, value) || fold(note).split(" ").at(-1) === fold(typed)).map(([value, note]) => made(value, VALUES[value] ?? value, note));
     case "pinned":
-      return (["yes", "no"] as const).filter((value) => value.startsWith(meaning(typed))).map((value) => made(value, value, search.pinned[value]));
+      return (["yes", "no"] as const).filter((value) => startsValue(typed, value)).map((value) => made(value, search.values[value], search.pinned[value]));
     case "before":
     case "during":
     case "after": {

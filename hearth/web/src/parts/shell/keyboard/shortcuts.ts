@@ -82,7 +82,8 @@ const GLOBAL_HANDLERS: Record<GlobalCommand, Handler> = {
   },
   settings: () => navigate("/settings"),
   search() {
-    if (!openChannel()) return false;
+    // Pages without a search button, such as Settings, leave the key to the browser.
+    if (!openChannel() && !document.querySelector("[data-find]")) return false;
     setPanel("search");
     document.querySelector<HTMLElement>("[data-search] input")?.focus();
     return true;

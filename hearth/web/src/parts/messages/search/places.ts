@@ -1,0 +1,34 @@
+// Names and opens the places of search results, which include DMs that the user has closed.
+import { openDm } from "../../../actions/users/social.ts";
+import type { Channel, Id, Message } from "../../../core/api/types.ts";
+import { channelName, channels } from "../../../store/guilds/channels.ts";
+import { search } from "../../../store/messages/search.ts";
+import { setPane, setPanel } from "../../../store/shell/place.ts";
+import { narrow } from "../../../ui/media.ts";
+import { navigate } from "../../../ui/router.ts";
+import { attempt } from "../../../ui/toast.tsx";
+import { placeName, whereIs } from "../../notifications/inbox/unreadChannels.ts";
+import { jumpTo } from "../jump.ts";
+
+/** Return a DM of the results that isn't in the user's list. */
+export const closedDm = (id: Id): Channel | undefined => (channels[id] ? undefined : search.dms?.find((dm) => dm.id === id));
+
+/** Return a channel's name, with its community if the search covers several. */
+export function placeOf(id: Id): string {
+  const [channel, closed] = [channels[id], closedDm(id)];
+  if (!channel) return closed ? channelName(closed) : "";
+  return search.everywhere ? whereIs(id) : placeName(channel);
+}
+
+export function openMessage(message: Message): void {
+  const recipients = closedDm(message.channel_id)?.recipient_ids;
+  // With several recipients, this would create a new group.
+  if (recipients?.length === 1) void attempt(() => openDm([...recipients]).then(() => jumpTo(message)));
+  else jumpTo(message);
+}
+
+export function openThread(thread: Channel): void {
+  navigate(`/channels/${thread.guild_id}/${thread.id}`);
+  setPane("none");
+  if (narrow()) setPanel("none");
+}
