@@ -114,6 +114,9 @@ METRICS = {
     "package.size": MetricLabel(MEMORY, "executable with cluster drivers", "download", "MB"),
     "package.unpacked": MetricLabel(MEMORY, "executable with cluster drivers", "unpacked", "MB"),
     "year.search": MetricLabel(YEAR, f"{_YEAR}, 200 messages/s", "search p95", "ms"),
+    "year.global_search": MetricLabel(
+        YEAR, "1.1 million messages in 20 guilds, 200 messages/s", "global search p95", "ms"
+    ),
     "year.disk": MetricLabel(YEAR, _YEAR, "disk space with the search index, without files", "MB"),
     "year.start": MetricLabel(YEAR, f"{_YEAR}, cold cache", "startup after kill -9", "s"),
     "year.restore": MetricLabel(YEAR, f"{_YEAR}, cold cache", "restoring a backup", "s"),

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import http.client
 import json
 import random
@@ -15,7 +16,7 @@ from typing import Any
 from urllib.parse import urlencode
 
 from hearth.core.ids import first_id
-from perf.support import harness, seed, servers, year_dataset
+from perf.support import harness, more_guilds, seed, servers, year_dataset
 from perf.support.harness import (
     BenchmarkError,
     Server,
@@ -26,7 +27,8 @@ from perf.support.harness import (
 from perf.support.registry import Result, Scale, scenario, server_with_load
 from perf.support.year_dataset import YearDataset
 
-GOAL_MS = 100.0
+GOAL_MS, GLOBAL_GOAL_MS = 100.0, 300.0
+MORE_GUILDS = 19
 QUERIES = 400
 """Different queries of each kind."""
 
@@ -138,18 +140,52 @@ def write_queries(made: YearDataset) -> Path:
     return write_requests("searches", "GET", mixed)
 
 
-def wait_indexed(server: Server, made: YearDataset) -> None:
-    """Wait until the search index is up to date."""
-    path = f"{seed.API}/guilds/{made.guild}/messages/search?limit=1"
-    status = 0
-    for _ in range(300):
-        status, text = get(server, path, made.owner_token)
-        if status == 200:
-            if not json.loads(text)["total_results"]:
-                raise BenchmarkError("search finds nothing")
+def write_global_queries(made: YearDataset) -> Path:
+    """Write a file of members' searches in all their guilds and DMs, with all kinds in turn."""
+    rng, tokens = random.Random(5), made.tokens.read_text().split()
+    generators = query_generators(made, rng)
+
+    def far_page() -> dict[str, Any]:
+        month = generators["of a month"]()
+        return {"content": month["content"], "cursor": f"0-{month['max_id']}"}
+
+    requests = [
+        (f"/users/@me/messages/search?{urlencode(make(), doseq=True)}", rng.choice(tokens))
+        for _ in range(QUERIES)
+        for make in (generators | {"far page": far_page}).values()
+    ]
+    return write_requests("searches", "GET", requests)
+
+
+def wait_indexed(server: Server, made: YearDataset, word: str = "") -> None:
+    """Wait until the search index is ready and has a message with `word`."""
+    path = f"{seed.API}/users/@me/messages/search?limit=1&content={word}"
+    token, status = made.tokens.read_text().split()[0], 0
+    for _ in range(600):
+        status, text = get(server, path, token)
+        if status == 200 and json.loads(text)["total_results"]:
             return
-        time.sleep(0.2)
+        time.sleep(0.5)
     raise BenchmarkError(f"search does not become ready: {status}")
+
+
+def measure_searches(
+    scale: Scale, made: YearDataset, data: Path, queries: Path, last_word: str = ""
+) -> list[float]:
+    """Search without pause while messages arrive, and return each round's p95."""
+    run: dict[str, Any] = {"requests": write_posts(made, made.channels), "size": 120}
+    run |= {"conns": 4, "rate": POSTS_PER_S, "side": queries, "side_conns": 1}
+    p95: list[float] = []
+    with server_with_load(servers.hearth, data) as (server, load):
+        wait_indexed(server, made, last_word)
+        load.run(seconds=scale.of(5, 1), **run)
+        for i in range(scale.rounds):
+            answer = load.run(seconds=scale.of(10, 2), **run)
+            if answer["status"].keys() != {"200"}:
+                raise BenchmarkError(f"unexpected statuses: {answer['status']}")
+            p95.append(answer["side"]["p95"])
+            progress(f"  round {i + 1}: {p95[-1]:.1f} ms")
+    return p95
 
 
 @scenario("year.search", "year.disk", rounds=3)
@@ -158,22 +194,22 @@ def search(scale: Scale) -> list[Result]:
     created, data = copy_dataset(scale)
     stores = data / "messages/data.mdb", *data.glob("metadata.db*"), *data.glob("search.db*")
     sizes = {path.name: path.stat().st_blocks * 512 for path in stores}
-    run: dict[str, Any] = {"requests": write_posts(created, created.channels), "size": 120}
-    run |= {"conns": 4, "rate": POSTS_PER_S, "side": write_queries(created), "side_conns": 1}
-    p95: list[float] = []
-    with server_with_load(servers.hearth, data) as (server, load):
-        wait_indexed(server, created)
-        load.run(seconds=scale.of(5, 1), **run)
-        for i in range(scale.rounds):
-            answer = load.run(seconds=scale.of(10, 2), **run)
-            if answer["status"].keys() != {"200"}:
-                raise BenchmarkError(f"unexpected statuses: {answer['status']}")
-            p95.append(answer["side"]["p95"])
-            progress(f"  round {i + 1}: {p95[-1]:.1f} ms")
+    p95 = measure_searches(scale, created, data, write_queries(created))
     return [
         Result("year.search", format_spread(p95, 0), f"< {GOAL_MS:.0f}", median(p95) < GOAL_MS),
         Result("year.disk", f"{sum(sizes.values()) / 1e6:.0f}", "", None, sizes),
     ]
+
+
+@scenario("year.global_search", rounds=3)
+def global_search(scale: Scale) -> list[Result]:
+    """Search all guilds and DMs as members of 20 guilds, while messages arrive."""
+    created, data = copy_dataset(scale)
+    asyncio.run(more_guilds.add_guilds(data, created, MORE_GUILDS, created.messages // 10))
+    queries = write_global_queries(created)
+    p95 = measure_searches(scale, created, data, queries, more_guilds.LAST_TEXT)
+    goal, is_met = f"< {GLOBAL_GOAL_MS:.0f}", median(p95) < GLOBAL_GOAL_MS
+    return [Result("year.global_search", format_spread(p95, 0), goal, is_met)]
 
 
 # Startup
