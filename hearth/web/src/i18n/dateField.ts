@@ -7,4 +7,5 @@ export const dateField = texts("dateField", {
   tooEarly: "Choose {date} or later.",
   calendar: "Open calendar",
   clock: "Open clock",
+  presets: { day: "Day", time: "Time", duration: "Duration" },
 });

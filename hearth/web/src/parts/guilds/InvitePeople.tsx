@@ -20,10 +20,10 @@ import { allHidden, HiddenChannels, hiddenIn } from "../imports/HiddenChannels.t
 import { span } from "../shell/durations.ts";
 import { InviteCode, localHint, ShareInvite } from "./sharing.tsx";
 import { InviteOptions } from "../community/welcome/InviteOptions.tsx";
-import styles from "../shell/Pair.module.css";
 import { invites } from "../../i18n/invites.ts";
 import { InviteFriends } from "./InviteFriends.tsx";
 import { ChannelInvites } from "./ChannelInvites.tsx";
+import { Presets } from "../../ui/fields/Presets.tsx";
 
 const text = dialogs.invite;
 
@@ -79,10 +79,8 @@ export default function InvitePeople(props: { channelId: Id; onClose: () => void
       <InviteFriends link={link()} />
       <InviteCode code={shown()?.code} />
       <TextField label={text.link} readonly value={link()} hint={localHint} error={invite.error ? (invite.error as Error).message : undefined} onFocus={(event) => event.currentTarget.select()} />
-      <div class={styles.pair}>
-        <SelectField label={text.age} value={age()} options={AGES} onChange={(event) => setAge(event.currentTarget.value)} />
-        <SelectField label={text.uses} value={uses()} options={USES} onChange={(event) => setUses(event.currentTarget.value)} />
-      </div>
+      <Presets label={text.age} value={age()} options={AGES} onChange={setAge} />
+      <SelectField label={text.uses} value={uses()} options={USES} onChange={(event) => setUses(event.currentTarget.value)} />
       <InviteOptions guildId={guildId()} roleIds={roleIds()} onRoles={setRoleIds} onFile={setFile}>
         <Switch label={invites.temporary} hint={invites.temporaryHint} checked={temporary()} onChange={setTemporary} />
       </InviteOptions>

@@ -3,7 +3,7 @@ import { For, Index, type JSX, Show } from "solid-js";
 import { changePreferences } from "../../actions/notifications/push.ts";
 import type { QuietHours } from "../../core/notifications/quiet.ts";
 import { RelationshipType } from "../../core/api/types.ts";
-import { formatter } from "../../core/time/time.ts";
+import { clockTime, formatter } from "../../core/time/time.ts";
 import { notifications } from "../../i18n/notifications.ts";
 import { preferences } from "../../store/notifications/alerts.ts";
 import { privateList } from "../../store/guilds/channels.ts";
@@ -14,10 +14,14 @@ import { SelectField } from "../../ui/Field.tsx";
 import { attempt } from "../../ui/toast.tsx";
 import { DateField } from "../shell/DateField.tsx";
 import styles from "./notifications.module.css";
+import { Presets } from "../../ui/fields/Presets.tsx";
+import { fieldMs } from "../../core/time/fields.ts";
+import { dateField } from "../../i18n/dateField.ts";
 
 const text = notifications.quiet;
 
 const NIGHT: QuietHours = { days: [0, 1, 2, 3, 4, 5, 6], start: "22:00", end: "07:00" };
+const PERIODS = ["22:00 07:00", "00:00 08:00", "09:00 17:00"];
 const MONDAY = Date.UTC(2024, 0, 1);
 const DAY_MS = 86_400_000;
 
@@ -90,6 +94,15 @@ function Period(props: { hours: QuietHours; onChange: (next: Partial<QuietHours>
       {clock(text.start, "start")}
       {clock(text.end, "end")}
       <IconButton icon="trash" label={text.remove} onClick={() => props.onRemove()} />
+      <div class={styles.presets}>
+        <Presets
+          plain
+          label={dateField.presets.time}
+          value={`${props.hours.start} ${props.hours.end}`}
+          options={PERIODS.map((period) => [period, period.split(" ").map((time) => clockTime(fieldMs("time", time))).join(" – ")])}
+          onChange={(period) => props.onChange({ start: period.slice(0, 5), end: period.slice(6) })}
+        />
+      </div>
     </div>
   );
 }

@@ -6,13 +6,14 @@ import { joinList, splitList } from "../../core/text/lists.ts";
 import { notifications } from "../../i18n/notifications.ts";
 import { type Digest, preferences } from "../../store/notifications/alerts.ts";
 import { Button } from "../../ui/Button.tsx";
-import { Choice, SelectField, Switch, TextField } from "../../ui/Field.tsx";
+import { Choice, Switch, TextField } from "../../ui/Field.tsx";
 import { pasteAsList } from "../../ui/fields/ListPreview.tsx";
 import { attempt, say } from "../../ui/toast.tsx";
 import { span } from "../shell/durations.ts";
 import { createResource } from "../../ui/loading/resource.ts";
 import styles from "./notifications.module.css";
 import { protectText } from "../../ui/unsaved/forms.ts";
+import { Presets } from "../../ui/fields/Presets.tsx";
 
 const text = notifications.what;
 const DELAYS_S = [30, 60, 300, 900, 1800, 3600];
@@ -47,12 +48,12 @@ export function What(): JSX.Element {
         </Show>
       </form>
       <Switch label={text.text} hint={text.textHint} checked={preferences.show_text} onChange={(show_text) => void change({ show_text })} />
-      <SelectField
+      <Presets
         label={text.delay}
         hint={text.delayHint}
         value={String(preferences.delay_s)}
         options={[["0", text.noDelay], ...delays().map((one): [string, string] => [String(one), span(one)])]}
-        onChange={(event) => void change({ delay_s: Number(event.currentTarget.value) })}
+        onChange={(value) => void change({ delay_s: Number(value) })}
       />
       <Show when={mailed()}>
         <div class={styles.mail}>

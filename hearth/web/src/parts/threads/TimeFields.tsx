@@ -1,9 +1,9 @@
-// Menus for the two times of a thread: until it is archived, and between two messages.
+// Presets for the two times of a thread: until it is archived, and between two messages.
 import type { JSX } from "solid-js";
 import { dialogs } from "../../i18n/dialogs.ts";
 import { threads as text } from "../../i18n/threads.ts";
-import { SelectField } from "../../ui/Field.tsx";
 import { slowModes, span } from "../shell/durations.ts";
+import { Presets } from "../../ui/fields/Presets.tsx";
 
 const ARCHIVE_MINUTES = [60, 1440, 4320, 10_080];
 
@@ -14,9 +14,9 @@ interface Props {
 
 export function ArchiveField(props: Props): JSX.Element {
   const options = ARCHIVE_MINUTES.map((minutes): [string, string] => [String(minutes), span(minutes * 60)]);
-  return <SelectField label={text.archiveAfter} hint={text.archiveHint} options={options} value={String(props.value)} onChange={(event) => props.onChange(Number(event.currentTarget.value))} />;
+  return <Presets label={text.archiveAfter} hint={text.archiveHint} options={options} value={String(props.value)} onChange={(value) => props.onChange(Number(value))} />;
 }
 
 export function SlowField(props: Props & { label: string }): JSX.Element {
-  return <SelectField label={props.label} hint={dialogs.channel.slowHint} options={slowModes(props.value)} value={String(props.value)} onChange={(event) => props.onChange(Number(event.currentTarget.value))} />;
+  return <Presets label={props.label} hint={dialogs.channel.slowHint} options={slowModes(props.value)} value={String(props.value)} onChange={(value) => props.onChange(Number(value))} />;
 }

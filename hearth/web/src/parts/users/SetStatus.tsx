@@ -14,11 +14,12 @@ import { boxOf, type Box } from "../../ui/beside.ts";
 import { Button, IconButton } from "../../ui/Button.tsx";
 import button from "../../ui/Button.module.css";
 import { Dialog } from "../../ui/Dialog.tsx";
-import { SelectField, TextField } from "../../ui/Field.tsx";
+import { TextField } from "../../ui/Field.tsx";
 import { Icon } from "../../ui/Icon.tsx";
 import { attempt } from "../../ui/toast.tsx";
 import { EmojiImage } from "../messages/reactions/Reactions.tsx";
 import styles from "./SetStatus.module.css";
+import { Presets } from "../../ui/fields/Presets.tsx";
 
 const text = people.status;
 const EmojiPicker = lazy(() => import("../messages/pickers/EmojiPicker.tsx"));
@@ -56,7 +57,7 @@ export default function SetStatus(props: { onClose: () => void }): JSX.Element {
           <IconButton icon="close" label={text.noEmoji} onClick={() => setEmoji(null)} />
         </Show>
       </div>
-      <SelectField label={text.end} value={end()} options={was?.expires_at ? [[was.expires_at, stamp(Date.parse(was.expires_at), today())], ...ENDS] : ENDS} onChange={(event) => setEnd(event.currentTarget.value)} />
+      <Presets label={text.end} value={end()} options={was?.expires_at ? [[was.expires_at, stamp(Date.parse(was.expires_at), today())], ...ENDS] : ENDS} onChange={setEnd} />
       <Show when={picking()} keyed>
         {(at) => (
           <Suspense>

@@ -10,7 +10,6 @@ import { channels, may } from "../../store/guilds/channels.ts";
 import { userName, users } from "../../store/users/users.ts";
 import { Button } from "../../ui/Button.tsx";
 import { Dialog } from "../../ui/Dialog.tsx";
-import { SelectField } from "../../ui/Field.tsx";
 import { attempt, say } from "../../ui/toast.tsx";
 import { askToStopFollowing } from "../messages/copies/questions.ts";
 import { confirm } from "../shell/dialogs.ts";
@@ -19,6 +18,7 @@ import { Address, placeOf, Summary } from "./pieces.tsx";
 import { createResource } from "../../ui/loading/resource.ts";
 import { isTransient } from "../../ui/loading/failures.ts";
 import styles from "./webhooks.module.css";
+import { Presets } from "../../ui/fields/Presets.tsx";
 
 const UNKNOWN_WEBHOOK = 10015;
 const SPANS_S = [3600, 86_400, 604_800];
@@ -113,11 +113,11 @@ function Remedies(props: { webhook: Webhook; onReplaced: (webhook: Webhook) => v
         <div class={styles.part}>
           <h3>{text.clean.heading}</h3>
           <div class={styles.line}>
-            <SelectField
+            <Presets
               label={text.clean.label}
               options={SPANS_S.map((each) => [String(each), span(each)])}
               value={String(seconds())}
-              onChange={(event) => setSeconds(Number(event.currentTarget.value))}
+              onChange={(value) => setSeconds(Number(value))}
             />
             <Button icon="trash" onClick={clean}>
               {text.clean.action}

@@ -10,6 +10,7 @@ import { copy } from "../../ui/clipboard.ts";
 import { SelectField } from "../../ui/Field.tsx";
 import { ask, Buttons, type Column, createList, FormDialog, Link, type List, Page, Paged, Search } from "./pieces.tsx";
 import { ChannelField, channelsOf, type CommunityDetails, count, Name, type Named, When } from "./shared.tsx";
+import { Presets } from "../../ui/fields/Presets.tsx";
 
 const text = consoleCommunities.invites;
 const title = consoleFrame.names.invites;
@@ -89,7 +90,7 @@ function NewInvite(props: { of: CommunityDetails; onDone: () => void; onClose: (
   return (
     <FormDialog title={text.create} action={consoleCommunities.create.action} run={run} onClose={props.onClose}>
       <ChannelField of={props.of} value={channel()} onChange={setChannel} />
-      <SelectField label={text.after} value={String(DAY_S)} options={AGES} onChange={(event) => setAge(Number(event.currentTarget.value))} />
+      <Presets label={text.after} value={String(age())} options={AGES} onChange={(value) => setAge(Number(value))} />
       <SelectField label={text.most} value="0" options={USES} onChange={(event) => setUses(Number(event.currentTarget.value))} />
     </FormDialog>
   );

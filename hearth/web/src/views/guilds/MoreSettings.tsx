@@ -11,7 +11,7 @@ import { ImagePicker } from "../../parts/messages/media/ImagePicker.tsx";
 import { mayIn } from "../../store/guilds/channels.ts";
 import { myId } from "../../store/users/session.ts";
 import styles from "../settings/Settings.module.css";
-import { channelOptions, type Options, SettingSelect, SettingSwitch } from "./fields.tsx";
+import { channelOptions, type Options, SettingPresets, SettingSelect, SettingSwitch } from "./fields.tsx";
 
 const AFK_TIMEOUTS_S = [60, 300, 900, 1800, 3600];
 const TEXT_TYPES = [ChannelType.TEXT, ChannelType.ANNOUNCEMENT];
@@ -72,7 +72,7 @@ export function MoreSettings(props: { guild: Guild }): JSX.Element {
       <section class={styles.part}>
         <h2>{text.voice}</h2>
         {channelSelect("afk_channel_id", [ChannelType.VOICE], text.afkChannel, text.afkChannelHint)}
-        <SettingSelect
+        <SettingPresets
           label={text.afkTimeout}
           value={String(props.guild.afk_timeout)}
           options={AFK_TIMEOUTS_S.map((seconds) => [String(seconds), span(seconds)])}

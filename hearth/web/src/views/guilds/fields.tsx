@@ -6,6 +6,7 @@ import { placeName } from "../../parts/moderation/members/dryRun.tsx";
 import { channelTree } from "../../store/guilds/channels.ts";
 import { SelectField, Switch } from "../../ui/Field.tsx";
 import { attempt, say } from "../../ui/toast.tsx";
+import { Presets } from "../../ui/fields/Presets.tsx";
 
 export type Options = [value: string, label: string][];
 
@@ -33,6 +34,13 @@ export function SettingSelect(props: Props<string> & { options: Options }): JSX.
       onChange={(event) => void save(event.currentTarget)}
     />
   );
+}
+
+export function SettingPresets(props: Props<string> & { options: Options }): JSX.Element {
+  async function save(value: string): Promise<void> {
+    if (await attempt(() => props.onSave(value))) say(community.saved);
+  }
+  return <Presets {...props} onChange={(value) => void save(value)} />;
 }
 
 export function SettingSwitch(props: Props<boolean>): JSX.Element {

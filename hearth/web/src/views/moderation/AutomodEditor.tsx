@@ -21,6 +21,7 @@ import { say } from "../../ui/toast.tsx";
 import styles from "../settings/Settings.module.css";
 import { isAgeGated } from "../../store/moderation/ageGate.ts";
 import { GatedQuote } from "../../parts/moderation/GatedQuote.tsx";
+import { Presets } from "../../ui/fields/Presets.tsx";
 
 const text = automod.editor;
 const TIMEOUTS = [60, 300, 600, 3600, 86_400, 604_800];
@@ -119,11 +120,11 @@ export function RuleEditor(props: { guildId: Id; draft: RuleDraft; onChange: (ne
         </Show>
         <SelectField label={text.alert} hint={text.alertHint} value={props.draft.alertChannel} options={alertOptions} onChange={(event) => set({ alertChannel: event.currentTarget.value })} />
         <Show when={!profile && (mayIn(props.guildId, "MODERATE_MEMBERS") || props.draft.timeout)}>
-          <SelectField
+          <Presets
             label={text.timeout}
             value={String(props.draft.timeout)}
             options={[["0", text.noTimeout], ...timeouts.map((one): Option => [String(one), span(one)])]}
-            onChange={(event) => set({ timeout: Number(event.currentTarget.value) })}
+            onChange={(value) => set({ timeout: Number(value) })}
           />
         </Show>
       </section>

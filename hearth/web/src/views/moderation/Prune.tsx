@@ -9,11 +9,12 @@ import { span } from "../../parts/shell/durations.ts";
 import { nameIn, rolesOf } from "../../store/guilds/guilds.ts";
 import { Button } from "../../ui/Button.tsx";
 import { Dialog } from "../../ui/Dialog.tsx";
-import { SelectField, TextField } from "../../ui/Field.tsx";
+import { TextField } from "../../ui/Field.tsx";
 import { attempt, say } from "../../ui/toast.tsx";
 import styles from "./Members.module.css";
 import { createRoster } from "./roster.ts";
 import { RosterList } from "./RosterList.tsx";
+import { Presets } from "../../ui/fields/Presets.tsx";
 
 const text = desk.prune;
 
@@ -59,7 +60,7 @@ export function Prune(props: { guildId: Id; onClose: () => void; onDone: () => v
       }
     >
       <div class={styles.filters}>
-        <SelectField label={text.days} value={String(days())} options={DAYS} onChange={(event) => setDays(Number(event.currentTarget.value))} />
+        <Presets label={text.days} value={String(days())} options={DAYS} onChange={(value) => setDays(Number(value))} />
         <div class={styles.search}>
           <TextField label={dialogs.moderate.reason} maxlength="512" value={reason()} onInput={(event) => setReason(event.currentTarget.value)} />
         </div>

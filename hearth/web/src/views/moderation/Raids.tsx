@@ -24,6 +24,7 @@ import { attempt, say } from "../../ui/toast.tsx";
 import { LoadError } from "../../ui/loading/LoadError.tsx";
 import settings from "../settings/Settings.module.css";
 import styles from "../community/welcome/Editors.module.css";
+import { Presets } from "../../ui/fields/Presets.tsx";
 
 const EVERY_MS = 3000;
 const LIMITS = [5, 10, 25, 50, 100, 250];
@@ -127,11 +128,10 @@ function Queue(props: { guildId: Id; waiting: number; act: Act }): JSX.Element {
 }
 
 function PauseField(props: { guildId: Id; what: Pause; label: string; hint: string; until?: string | null; act: Act }): JSX.Element {
-  // The state is loaded again and again. An open menu must survive that.
   const paused = createMemo(() => (props.until && isFuture(props.until) ? props.until : null));
   const lengths = [1, 6, 24].map((hours): [string, string] => [String(hours), text.pauseFor({ time: span(hours * 3600) })]);
   const options = (until: string | null): [string, string][] => (until ? [["now", text.pausedUntil({ time: timeOf(until) })], ["0", text.resume], ...lengths] : [["now", text.open], ...lengths]);
-  return <SelectField label={props.label} hint={props.hint} value="now" options={options(paused())} onChange={({ currentTarget: { value } }) => value !== "now" && props.act(() => pause(props.guildId, props.what, Number(value)))} />;
+  return <Presets label={props.label} hint={props.hint} value="now" options={options(paused())} onChange={(value) => value !== "now" && props.act(() => pause(props.guildId, props.what, Number(value)))} />;
 }
 
 function Alarm(props: { guildId: Id; state: RaidProtection; act: Act }): JSX.Element {

@@ -16,6 +16,7 @@ import { attempt } from "../../ui/toast.tsx";
 import { ManualChanges } from "./ManualChanges.tsx";
 import styles from "./Undo.module.css";
 import { UndoEffects } from "./UndoEffects.tsx";
+import { Presets } from "../../ui/fields/Presets.tsx";
 
 const text = undo.moderator;
 const PERIODS: [string, string][] = [["3600", text.hour], ["86400", text.day], ["", text.whole]];
@@ -77,7 +78,7 @@ export function UndoModerator(props: { guildId: Id; only?: Id }): JSX.Element {
         <Show when={!props.only}>
           <SelectField label={text.person} options={people()} value={chosen()} onChange={(event) => setChosen(event.currentTarget.value)} />
         </Show>
-        <SelectField label={text.period} options={PERIODS} value={period()} onChange={(event) => setPeriod(event.currentTarget.value)} />
+        <Presets label={text.period} options={PERIODS} value={period()} onChange={setPeriod} />
       </div>
       <Show when={error()}>
         <p class="bad" role="alert">

@@ -10,7 +10,6 @@ import { events } from "../../../i18n/events.ts";
 import { nameIn } from "../../../store/guilds/guilds.ts";
 import { Button, IconButton } from "../../../ui/Button.tsx";
 import { Dialog } from "../../../ui/Dialog.tsx";
-import { DateField } from "../../shell/DateField.tsx";
 import { loaded } from "../../../ui/loaded.ts";
 import { below, Menu, type MenuItem, type Spot } from "../../../ui/Menu.tsx";
 import { sending } from "../../../ui/sending.ts";
@@ -20,6 +19,7 @@ import { UserButton } from "../../users/UserButton.tsx";
 import styles from "./Events.module.css";
 import { answer, mayChange, whenOf } from "./words.ts";
 import { LoadError } from "../../../ui/loading/LoadError.tsx";
+import { EndField, StartField } from "./TimeFields.tsx";
 
 const text = events.dates;
 
@@ -134,8 +134,8 @@ function Move(props: { event: Planned; date: Occurrence; running: boolean; onClo
           </Button>
         }
       >
-        <DateField label={events.form.start} required disabled={props.running} value={start()} onInput={moveStart} />
-        <DateField label={events.form.optionalEnd} value={end()} error={error()} onInput={setEnd} />
+        <StartField disabled={props.running} value={start()} onInput={moveStart} />
+        <EndField start={start()} value={end()} error={error()} onInput={setEnd} />
       </Dialog>
     </Portal>
   );

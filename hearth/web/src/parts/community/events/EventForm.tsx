@@ -17,10 +17,10 @@ import { Dialog } from "../../../ui/Dialog.tsx";
 import { Choice, SelectField, TextField } from "../../../ui/Field.tsx";
 import { EditorField } from "../../messages/editor/EditorField.tsx";
 import { ImagePicker } from "../../messages/media/ImagePicker.tsx";
-import { DateField } from "../../shell/DateField.tsx";
 import pair from "../../shell/Pair.module.css";
 import styles from "./Events.module.css";
 import { mayHost } from "./words.ts";
+import { EndField, SeriesEndField, StartField } from "./TimeFields.tsx";
 
 const text = events.form;
 addFieldWords(events.faults);
@@ -126,11 +126,11 @@ export function EventForm(props: { guildId: Id; event?: Planned; onSaved: () => 
         </Show>
       </Show>
       <div class={`${pair.pair} ${styles.times}`}>
-        <DateField required label={text.start} disabled={running} value={form.start} error={fault("scheduled_start")} onInput={moveStart} />
-        <DateField required={elsewhere()} label={elsewhere() ? text.end : text.optionalEnd} value={form.end} error={fault("scheduled_end")} onInput={(end) => set("end", end)} />
+        <StartField disabled={running} value={form.start} error={fault("scheduled_start")} onInput={moveStart} />
+        <EndField required={elsewhere()} start={form.start} value={form.end} error={fault("scheduled_end")} onInput={(end) => set("end", end)} />
         <SelectField label={text.repeat} value={form.rhythm} options={rhythms.filter((one) => one === form.rhythm || canStartOn(one, new Date(form.start))).map((one) => [one, rhythmName(one)])} error={fault("recurrence_rule")} onChange={(input) => set("rhythm", input.currentTarget.value as Rhythm)} />
         <Show when={form.rhythm !== "never" && form.rhythm !== "custom"}>
-          <DateField label={text.until} type="date" min={form.start.slice(0, 10)} value={form.until} onInput={(until) => set("until", until)} />
+          <SeriesEndField start={form.start} value={form.until} onInput={(until) => set("until", until)} />
         </Show>
       </div>
       <Show when={event?.recurrence_rule}>

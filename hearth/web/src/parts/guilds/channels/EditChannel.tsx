@@ -28,6 +28,7 @@ import { createResource } from "../../../ui/loading/resource.ts";
 import { archive } from "../../../i18n/archive.ts";
 import { serverConfig } from "../../../store/shell/serverConfig.ts";
 import { ArchiveSettings } from "../../community/archive/ArchiveSettings.tsx";
+import { Presets } from "../../../ui/fields/Presets.tsx";
 
 const Overwrites = lazy(() => import("./Overwrites.tsx"));
 const RetentionEditor = lazy(() => import("../../moderation/retention/RetentionEditor.tsx"));
@@ -163,13 +164,13 @@ export default function EditChannel(props: { channelId: Id; onClose: () => void 
             <Show when={!category()}>
               <EditorField guildId={guildId} label={forum() ? forums.guidelines : text.topic} maxLength={forum() ? 4096 : 1024} disabled={!manage()} value={topic()} onChange={topic.set} />
               <SelectField label={text.category} options={categoryOptions(guildId, one().parent_id)} disabled={!manage()} value={parent()} onChange={(event) => parent.set(event.currentTarget.value)} />
-              <SelectField
+              <Presets
                 label={text.slow}
                 hint={forum() ? forums.settings.slowPosts : text.slowHint}
                 options={slowModes(Number(slow()))}
                 disabled={!manage()}
                 value={slow()}
-                onChange={(event) => slow.set(event.currentTarget.value)}
+                onChange={slow.set}
               />
               <Show when={isVoice(one())}>
                 <VoiceFields bitrate={bitrate} videoQuality={videoQuality} userLimit={userLimit} encryption={one().type === ChannelType.STAGE ? undefined : encryption} disabled={!manage()} />

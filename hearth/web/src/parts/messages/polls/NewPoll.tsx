@@ -9,12 +9,13 @@ import { polls } from "../../../i18n/polls.ts";
 import { channels } from "../../../store/guilds/channels.ts";
 import { Button, IconButton } from "../../../ui/Button.tsx";
 import { Dialog } from "../../../ui/Dialog.tsx";
-import { SelectField, Switch, TextField } from "../../../ui/Field.tsx";
+import { Switch, TextField } from "../../../ui/Field.tsx";
 import { sending } from "../../../ui/sending.ts";
 import { span } from "../../shell/durations.ts";
 import { EmojiButton } from "./EmojiButton.tsx";
 import styles from "./polls.module.css";
 import { watchNotice } from "../../../store/community/notice.ts";
+import { Presets } from "../../../ui/fields/Presets.tsx";
 
 const text = polls.form;
 
@@ -88,7 +89,7 @@ export default function NewPoll(props: { channelId: Id; onClose: () => void }): 
           </div>
         </Show>
       </div>
-      <SelectField label={text.duration} options={HOURS.map((one) => [String(one), span(one * 3600)])} value={String(form.hours)} onChange={(event) => setForm("hours", Number(event.currentTarget.value))} />
+      <Presets label={text.duration} options={HOURS.map((one) => [String(one), span(one * 3600)])} value={String(form.hours)} onChange={(value) => setForm("hours", Number(value))} />
       <Switch label={text.multiple} checked={form.multiple} onChange={(on) => setForm("multiple", on)} />
       <Show when={post.error()}>
         <p class="bad" role="alert">

@@ -35,6 +35,8 @@ import { createResource } from "../../../ui/loading/resource.ts";
 import { LoadError } from "../../../ui/loading/LoadError.tsx";
 import { PublicNotice } from "../../community/archive/PublicNotice.tsx";
 import { watchNotice } from "../../../store/community/notice.ts";
+import { type Preset, Presets, WithPresets } from "../../../ui/fields/Presets.tsx";
+import { type Later, laterTimes } from "../../../core/messages/later.ts";
 
 export default function Scheduled(props: { onClose: () => void }): JSX.Element {
   const [editing, setEditing] = createSignal<string | null>(null);
@@ -132,6 +134,11 @@ function Edit(props: { one: ScheduledMessage; onDone: () => void }): JSX.Element
   const [wrong, setWrong] = createSignal("");
   const empty = () => !content().trim() && !props.one.attachments.length && !props.one.sticker_items.length;
   const consent = watchNotice(props.one.channel_id);
+  const presets = Object.entries(laterTimes(serverNow())).map(([name, at]): Preset => [fieldTime(at), later.remind[name as Later]]);
+  const changeTime = (next: string) => {
+    setTime(next);
+    setWrong("");
+  };
   let editor!: EditorModel;
   const save = async () => {
     const { one } = props;
@@ -152,15 +159,10 @@ function Edit(props: { one: ScheduledMessage; onDone: () => void }): JSX.Element
         value={content()}
         onChange={setContent}
       />
-      <DateField
-        label={later.remind.own}
-        value={time()}
-        error={wrong()}
-        onInput={(next) => {
-          setTime(next);
-          setWrong("");
-        }}
-      />
+      <WithPresets>
+        <DateField label={later.remind.own} value={time()} error={wrong()} onInput={changeTime} />
+        <Presets plain label={later.remind.own} value={time()} options={presets} onChange={changeTime} />
+      </WithPresets>
       <div class={styles.buttons}>
         <Button kind="primary" disabled={empty() || !time()} onClick={() => void save()}>
           {dialogs.save}

@@ -11,12 +11,13 @@ import { dialogs } from "../../../i18n/dialogs.ts";
 import { nameIn } from "../../../store/guilds/guilds.ts";
 import { Button } from "../../../ui/Button.tsx";
 import { Dialog } from "../../../ui/Dialog.tsx";
-import { SelectField, TextField } from "../../../ui/Field.tsx";
+import { TextField } from "../../../ui/Field.tsx";
 import { attempt, say } from "../../../ui/toast.tsx";
 import { span } from "../../shell/durations.ts";
 import { offerUndo } from "../undoOffer.tsx";
 import { isTimedOut } from "./Signals.tsx";
 import { namesOf } from "./words.ts";
+import { Presets } from "../../../ui/fields/Presets.tsx";
 
 const text = dialogs.moderate;
 
@@ -91,11 +92,11 @@ export default function Act(props: { guildId: Id; userIds: Id[]; what: Deed; onC
         <p>{many}</p>
       </Show>
       <Show when={what === "timeout" || what === "ban"}>
-        <SelectField
+        <Presets
           label={what === "ban" ? text.messages : text.duration}
           value={String(seconds())}
           options={what === "ban" ? DELETED : times}
-          onChange={(event) => setSeconds(Number(event.currentTarget.value))}
+          onChange={(value) => setSeconds(Number(value))}
         />
       </Show>
       <TextField label={text.reason} hint={what === "ban" ? text.banReasonHint : text.reasonHint} maxlength="512" value={reason()} onInput={(event) => setReason(event.currentTarget.value)} />

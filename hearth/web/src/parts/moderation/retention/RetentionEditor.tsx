@@ -17,6 +17,15 @@ import { attempt, say } from "../../../ui/toast.tsx";
 import { confirm } from "../../shell/dialogs.ts";
 import { describeRules } from "./describe.ts";
 import styles from "./Retention.module.css";
+import { type Preset, Presets, WithPresets } from "../../../ui/fields/Presets.tsx";
+import { span } from "../../shell/durations.ts";
+
+const PRESET_DAYS = [7, 30, 90, 365];
+
+function presetsOf(field: AgeField): Preset[] {
+  const allowed = PRESET_DAYS.filter((days) => days >= MIN_DAYS[field]);
+  return [["", text.forever], ...allowed.map((days): Preset => [String(days), span(days * 86_400)])];
+}
 
 export default function RetentionEditor(props: { target: RetentionTarget }): JSX.Element {
   const [found, { refetch }] = createResource(() => props.target, (target) => target.load());
@@ -75,20 +84,23 @@ function Fields(props: { target: RetentionTarget; rules: Rule[]; onSaved: () => 
       </For>
       <For each={fields()}>
         {(field) => (
-          <TextField
-            label={text.fields[field]}
-            inputmode="numeric"
-            autocomplete="off"
-            placeholder={text.forever}
-            error={isInvalid(field) ? text.invalid({ min: String(MIN_DAYS[field]), max: String(MAX_DAYS) }) : undefined}
-            value={input(field)}
-            onInput={(event) => setDraft(field, event.currentTarget.value)}
-            onKeyDown={(event) => {
-              if (event.key !== "Enter") return;
-              event.preventDefault(); // In a channel's settings, Enter would submit the dialog instead.
-              if (canSubmit() && !busy()) void submit();
-            }}
-          />
+          <WithPresets>
+            <TextField
+              label={text.fields[field]}
+              inputmode="numeric"
+              autocomplete="off"
+              placeholder={text.forever}
+              error={isInvalid(field) ? text.invalid({ min: String(MIN_DAYS[field]), max: String(MAX_DAYS) }) : undefined}
+              value={input(field)}
+              onInput={(event) => setDraft(field, event.currentTarget.value)}
+              onKeyDown={(event) => {
+                if (event.key !== "Enter") return;
+                event.preventDefault(); // In a channel's settings, Enter would submit the dialog instead.
+                if (canSubmit() && !busy()) void submit();
+              }}
+            />
+            <Presets plain label={text.fields[field]} value={input(field)} options={presetsOf(field)} onChange={(value) => setDraft(field, value)} />
+          </WithPresets>
         )}
       </For>
       <Switch label={text.keepPins} hint={text.keepPinsHint} checked={limits().keep_pins} onChange={(on) => setDraft("keep_pins", on)} />

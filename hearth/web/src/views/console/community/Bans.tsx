@@ -5,9 +5,10 @@ import type { Id } from "../../../core/api/types.ts";
 import { consoleCommunities as text } from "../../../i18n/consoleCommunities.ts";
 import { consolePeople } from "../../../i18n/consolePeople.ts";
 import { Button } from "../../../ui/Button.tsx";
-import { SelectField, TextField } from "../../../ui/Field.tsx";
+import { TextField } from "../../../ui/Field.tsx";
 import { ask, Buttons, createList, FormDialog, Paged } from "../pieces.tsx";
 import { type CommunityDetails, type Named, PersonField, Who } from "../shared.tsx";
+import { Presets } from "../../../ui/fields/Presets.tsx";
 
 const words = text.bans;
 const PERIODS: [seconds: string, words: string][] = [["0", words.periods.none], ["3600", words.periods.hour], ["86400", words.periods.day], ["604800", words.periods.week]];
@@ -53,7 +54,7 @@ export function BanDialog(props: { guild: Id; user?: Named; onDone?: () => void;
         <PersonField label={consolePeople.person} value={user()} onInput={setUser} />
       </Show>
       <TextField label={words.reason} maxLength={512} autocomplete="off" onInput={(event) => setReason(event.currentTarget.value)} />
-      <SelectField label={words.messages} value="0" options={PERIODS} onChange={(event) => setSeconds(Number(event.currentTarget.value))} />
+      <Presets label={words.messages} value={String(seconds())} options={PERIODS} onChange={(value) => setSeconds(Number(value))} />
     </FormDialog>
   );
 }
