@@ -1,5 +1,5 @@
 // A dialog over the page. The browser keeps the focus inside, and returns it afterwards.
-import { createMemo, createSignal, createUniqueId, type JSX, onCleanup, onMount, Show } from "solid-js";
+import { createEffect, createMemo, createSignal, createUniqueId, type JSX, on, onCleanup, onMount, Show } from "solid-js";
 import { render } from "solid-js/web";
 import { common } from "../i18n/common.ts";
 import { unsaved } from "../i18n/unsaved.ts";
@@ -7,6 +7,7 @@ import { backCloses } from "./back.ts";
 import { Button, IconButton } from "./Button.tsx";
 import styles from "./Dialog.module.css";
 import { holdPage, trackTyping } from "./unsaved/typing.ts";
+import { navigation } from "../i18n/navigation.ts";
 
 /** The second press of a double click on the button that opened the dialog comes within this time. */
 const DOUBLE_MS = 500;
@@ -58,6 +59,10 @@ export function Dialog(props: {
   onClose: () => void;
   onSubmit?: () => void;
   wide?: boolean;
+  /** Fill the screen of a phone. */
+  page?: boolean;
+  /** Return from a page inside the dialog. While this is set, Back and Escape call it instead of closing. */
+  onBack?: () => void;
   /** Show a Cancel button before the actions. */
   cancel?: boolean;
   /** The fields are restored when the dialog opens again, so closing it loses nothing. */
@@ -85,6 +90,10 @@ export function Dialog(props: {
   });
   // Back has used up the dialog's history entry, so it needs a new one after the question. Other dialogs keep theirs.
   backCloses(createMemo(() => !question() || question() !== ownQuestion()), dismiss);
+  const isSubpage = createMemo(() => Boolean(props.onBack));
+  backCloses(isSubpage, () => props.onBack?.());
+  // The focused element leaves with its page.
+  createEffect(on(isSubpage, () => dialog.querySelector("button")?.focus(), { defer: true }));
   holdPage(() => hasText(), dismiss);
   const opened = performance.now();
   let typed = false;
@@ -98,12 +107,14 @@ export function Dialog(props: {
       ref={dialog}
       class={styles.dialog}
       classList={{ [styles.wide as string]: props.wide ?? false }}
+      data-page={props.page || undefined}
       aria-labelledby={id}
       onCancel={(event) => {
         // A canceled file chooser sends this event too.
         if (event.target !== dialog) return;
         event.preventDefault();
-        if (event.cancelable || !hasText()) dismiss();
+        if (event.cancelable && props.onBack) props.onBack();
+        else if (event.cancelable || !hasText()) dismiss();
       }}
       onKeyDown={(event) => {
         // Browsers let a page refuse only the first of two `cancel` events in a row.
@@ -130,7 +141,10 @@ export function Dialog(props: {
         }}
       >
         <header class={styles.head}>
-          <h2 id={id}>{props.title}</h2>
+          <Show when={isSubpage()}>
+            <IconButton icon="back" class={styles.back} label={navigation.back} onClick={() => props.onBack?.()} />
+          </Show>
+          <h2 id={id} class="grow">{props.title}</h2>
           <IconButton icon="close" label={common.close} onClick={() => props.onClose()} />
         </header>
         <Show when={props.intro}>

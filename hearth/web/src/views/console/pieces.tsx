@@ -6,20 +6,26 @@ import { Button } from "../../ui/Button.tsx";
 import { Dialog } from "../../ui/Dialog.tsx";
 import { TextField } from "../../ui/Field.tsx";
 import { Icon } from "../../ui/Icon.tsx";
-import { follow } from "../../ui/router.ts";
+import { follow, navigateUp } from "../../ui/router.ts";
 import { sending } from "../../ui/sending.ts";
 import { type Call, type List, steadily } from "./calls.ts";
 import styles from "./pieces.module.css";
+import { registerParentPage } from "../../ui/pages/subpage.ts";
+import { narrow } from "../../ui/media.ts";
 
 export { confirm as ask } from "../../parts/shell/dialogs.ts";
 export { type Call, createCall, createList, createLoad, type List, steadily } from "./calls.ts";
 
 /** A page with its heading. `back` leads to the list that the page belongs to. */
 export function Page(props: { title: string; intro?: JSX.Element; actions?: JSX.Element; back?: [path: string, words: string]; children?: JSX.Element }): JSX.Element {
+  registerParentPage(() => {
+    const { back } = props;
+    return back && { name: back[1], open: () => navigateUp(back[0]) };
+  });
   return (
     <div class={styles.page}>
       <header class={styles.head}>
-        <Show when={props.back}>
+        <Show when={!narrow() && props.back}>
           {(back) => (
             <a class={styles.back} href={back()[0]} onClick={follow}>
               <Icon name="back" size={16} /> {back()[1]}

@@ -1,5 +1,5 @@
 // Roles of a community: their order, look and permissions.
-import { createSignal, For, type JSX, Show } from "solid-js";
+import { createEffect, createMemo, createSignal, For, type JSX, on, Show } from "solid-js";
 import { changeRole, createRole } from "../../actions/guilds/guilds.ts";
 import { P, type Permission } from "../../core/guilds/permissions.ts";
 import { changes, type Look, lookOf } from "../../core/guilds/roleDraft.ts";
@@ -15,11 +15,11 @@ import { GROUPS, hintOf, wordsOf } from "../../parts/guilds/roles/permissionWord
 import { askToDeleteRole } from "../../parts/shell/questions.ts";
 import { discard, drafts, edit } from "../../parts/guilds/roles/roleDrafts.ts";
 import { mayIn, permissionsIn } from "../../store/guilds/channels.ts";
-import { nameIn, roles, rolesOf } from "../../store/guilds/guilds.ts";
+import { nameIn, rolesOf } from "../../store/guilds/guilds.ts";
 import { myId } from "../../store/users/session.ts";
 import { Button, IconButton } from "../../ui/Button.tsx";
 import { Choice, Switch, TextField } from "../../ui/Field.tsx";
-import { hash } from "../../ui/router.ts";
+import { hash, navigate, navigateUp } from "../../ui/router.ts";
 import { attempt, say } from "../../ui/toast.tsx";
 import own from "./Roles.module.css";
 import { movableRoles, stepRole } from "./roles/order.ts";
@@ -28,6 +28,8 @@ import { RoleIconField } from "./roles/RoleIconField.tsx";
 import { RoleList } from "./roles/RoleList.tsx";
 import { RoleMembers } from "./roles/RoleMembers.tsx";
 import styles from "../settings/Settings.module.css";
+import { narrow } from "../../ui/media.ts";
+import { registerParentPage } from "../../ui/pages/subpage.ts";
 
 const text = community.roles;
 
@@ -43,7 +45,18 @@ export default function Roles(props: { guildId: Id }): JSX.Element {
   const [tab, setTab] = createSignal<Tab>("display");
   const [chosen, setChosen] = createSignal<Id>(/^\d+$/.test(hash()) ? hash() : highest());
   const [query, setQuery] = createSignal("");
-  const role = () => roles[props.guildId]?.[chosen()];
+  const listPath = `/settings/guild/${props.guildId}/roles`;
+  // On a phone, a role is a page with an address of its own.
+  const role = () => rolesOf(props.guildId).find(({ id }) => id === (narrow() ? hash() : chosen()));
+  const subpage = createMemo(() => (narrow() ? role() : undefined));
+  const select = (id: Id) => {
+    setChosen(id);
+    if (narrow()) navigate(`${listPath}#${id}`);
+  };
+  const showList = () => navigateUp(listPath);
+  registerParentPage(() => subpage() && { name: text.title, open: showList });
+  let title!: HTMLHeadingElement;
+  createEffect(on(subpage, (open) => ((!open && document.getElementById(`role-${chosen()}`)) || title).focus(), { defer: true }));
   const nameOf = (one: Role) => (one.id === props.guildId ? "@everyone" : one.name);
   const found = () => {
     const wanted = fold(query().trim());
@@ -54,25 +67,31 @@ export default function Roles(props: { guildId: Id }): JSX.Element {
     const created = await createRole(props.guildId, { name: text.fresh });
     setQuery("");
     setTab("display");
-    setChosen(created.id);
+    select(created.id);
   });
+  const heading = () => {
+    const open = subpage();
+    return open ? nameOf(open) : text.title;
+  };
   return (
     <div class={styles.section}>
-      <h1>{text.title}</h1>
+      <h1 ref={title} class={own.title} tabindex="-1">
+        {heading()}
+      </h1>
       <div class={own.columns}>
-        <div>
+        <div class={own.list} hidden={Boolean(subpage())}>
           <Show when={rolesOf(props.guildId).length > MANY}>
             <TextField label={text.find} type="search" value={query()} onInput={(event) => setQuery(event.currentTarget.value)} />
           </Show>
-          <RoleList guildId={props.guildId} roles={found()} selectedId={role()?.id} onSelect={setChosen} />
+          <RoleList guildId={props.guildId} roles={found()} selectedId={role()?.id} onSelect={select} />
           <Show when={mayIn(props.guildId, "MANAGE_ROLES")}>
-            <Button icon="plus" kind="quiet" onClick={() => void add()}>
+            <Button icon="plus" kind={narrow() ? "primary" : "quiet"} onClick={() => void add()}>
               {text.add}
             </Button>
           </Show>
         </div>
         <Show when={role()} fallback={<p class="soft">{roleSettings.empty}</p>}>
-          {(one) => <Editor guildId={props.guildId} role={one()} tab={tab()} onTab={setTab} onDeleted={selectAnother} />}
+          {(one) => <Editor guildId={props.guildId} role={one()} tab={tab()} onTab={setTab} onDeleted={narrow() ? showList : selectAnother} />}
         </Show>
       </div>
     </div>

@@ -19,6 +19,10 @@ import { attempt } from "../../ui/toast.tsx";
 import styles from "../settings/Settings.module.css";
 import { RuleEditor } from "./AutomodEditor.tsx";
 import { LoadError } from "../../ui/loading/LoadError.tsx";
+import { narrow } from "../../ui/media.ts";
+import { registerParentPage } from "../../ui/pages/subpage.ts";
+import { backCloses } from "../../ui/back.ts";
+import { askToDiscard } from "../../ui/Dialog.tsx";
 
 const ORDER = [Trigger.KEYWORD, Trigger.PRESET, Trigger.SPAM, Trigger.MENTIONS, Trigger.PROFILE];
 
@@ -46,6 +50,14 @@ export default function Automod(props: { guildId: Id }): JSX.Element {
     kept.clear();
     queueMicrotask(() => title?.focus());
   };
+  const goBack = () => {
+    const current = draft();
+    if (current && kept() !== JSON.stringify(draftFrom(current.saved))) askToDiscard(close);
+    else close();
+  };
+  const isSubpage = createMemo(() => narrow() && draft() !== undefined);
+  registerParentPage(() => (isSubpage() ? { name: text.title, open: goBack } : undefined));
+  backCloses(isSubpage, goBack);
   const turn = async (rule: Rule, enabled: boolean) => {
     const { guildId } = props;
     const done = await attempt(() => saveRule(guildId, rule.id, { enabled }));

@@ -14,6 +14,7 @@ import type { PageLink } from "./guildPages.ts";
 import { searchPages } from "./searchPages.ts";
 import styles from "./SettingsLayout.module.css";
 import { LegalLinks } from "../../parts/shell/LegalLinks.tsx";
+import { parentPage } from "../../ui/pages/subpage.ts";
 
 export type PageGroup<Page = PageLink> = [heading: string, pages: Page[]];
 
@@ -38,6 +39,12 @@ interface LayoutProps {
   onSelect?: () => void;
   /** The open page, as a `main` element. */
   children: JSX.Element;
+}
+
+function goUp(listPath: string): void {
+  const parent = parentPage();
+  if (parent) parent.open();
+  else navigateUp(listPath);
 }
 
 export function SettingsLayout(props: LayoutProps): JSX.Element {
@@ -70,10 +77,10 @@ export function SettingsLayout(props: LayoutProps): JSX.Element {
       <Show when={narrow()}>
         <header class={styles.bar}>
           <Show when={backPath()}>
-            {(to) => <IconButton icon="back" label={navigation.back} onClick={() => navigateUp(to())} />}
+            {(to) => <IconButton icon="back" label={navigation.back} onClick={() => goUp(to())} />}
           </Show>
           <Dynamic component={listOnly() ? "h1" : "p"} class="cut grow">
-            {props.title}
+            {parentPage()?.name ?? props.title}
           </Dynamic>
           <IconButton icon="close" label={props.closeLabel} onClick={() => props.onClose()} />
         </header>

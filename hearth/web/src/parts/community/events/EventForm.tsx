@@ -102,6 +102,7 @@ export function EventForm(props: { guildId: Id; event?: Planned; onSaved: () => 
   return (
     <Dialog
       wide
+      page
       title={event ? events.edit : events.create}
       onClose={props.onClose}
       onSubmit={() => void save()}

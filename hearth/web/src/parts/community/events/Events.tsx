@@ -18,6 +18,7 @@ import { EventCard } from "./EventCard.tsx";
 import { EventForm } from "./EventForm.tsx";
 import { createLoadReporter } from "../../../ui/loading/failures.ts";
 import styles from "./Events.module.css";
+import { narrow } from "../../../ui/media.ts";
 
 /** While many people answer, the list is loaded again once in this time. */
 const FRESH_MS = 2000;
@@ -60,6 +61,7 @@ export default function Events(props: { guildId: Id; eventId?: Id; create?: bool
         title={text.title}
         intro={text.zone({ zone: timeZone().replaceAll("_", " ") })}
         onClose={props.onClose}
+        onBack={narrow() && open() ? () => setOpenId() : undefined}
         actions={
           <Show when={!open()} fallback={<Button icon="back" onClick={() => setOpenId()}>{text.all}</Button>}>
             <Show when={mayCreate()} fallback={<Button onClick={props.onClose}>{common.close}</Button>}>

@@ -15,6 +15,8 @@ import { Button } from "../../../ui/Button.tsx";
 import { Dialog } from "../../../ui/Dialog.tsx";
 import { Choice, SelectField, Switch, TextField } from "../../../ui/Field.tsx";
 import { attempt } from "../../../ui/toast.tsx";
+import type { IconName } from "../../../ui/Icon.tsx";
+import styles from "./channels.module.css";
 import { categoryOptions } from "./categories.ts";
 import { createPrivacyDraft } from "./privacyDraft.ts";
 import { PrivacyFields } from "./PrivacyFields.tsx";
@@ -29,6 +31,8 @@ import { archive } from "../../../i18n/archive.ts";
 import { serverConfig } from "../../../store/shell/serverConfig.ts";
 import { ArchiveSettings } from "../../community/archive/ArchiveSettings.tsx";
 import { Presets } from "../../../ui/fields/Presets.tsx";
+import { narrow } from "../../../ui/media.ts";
+import { PageList } from "../../../ui/pages/PageList.tsx";
 
 const Overwrites = lazy(() => import("./Overwrites.tsx"));
 const RetentionEditor = lazy(() => import("../../moderation/retention/RetentionEditor.tsx"));
@@ -40,9 +44,13 @@ const text = dialogs.channel;
 
 type Tab = "overview" | "threads" | "permissions" | "webhooks" | "followers" | "retention" | "archive";
 
+const ICONS: Record<Tab, IconName> = { overview: "pencil", threads: "thread", permissions: "lock", webhooks: "link", followers: "megaphone", retention: "clock", archive: "globe" };
+
 export default function EditChannel(props: { channelId: Id; onClose: () => void }): JSX.Element {
   const channel = () => channels[props.channelId];
-  const [tab, setTab] = createSignal<Tab>("overview");
+  // A phone starts with the list of tabs, and shows each of them as a page.
+  const [chosenTab, setTab] = createSignal<Tab | undefined>(narrow() ? undefined : "overview");
+  const tab = () => chosenTab() ?? (narrow() ? undefined : "overview");
   const name = draftOf(`${props.channelId}.name`, () => channel()?.name ?? "");
   const topic = draftOf(`${props.channelId}.topic`, () => channel()?.topic ?? "");
   const slow = draftOf(`${props.channelId}.slow`, () => String(channel()?.rate_limit_per_user ?? 0));
@@ -118,9 +126,11 @@ export default function EditChannel(props: { channelId: Id; onClose: () => void 
       {(one) => (
         <Dialog
           wide
+          page
           keepsDraft
           title={`${category() || isVoice(one()) ? "" : "#"}${channelName(one())}`}
           onClose={props.onClose}
+          onBack={narrow() && tab() ? () => setTab() : undefined}
           onSubmit={() => canSave() && save()}
           actions={
             <Show when={canSave()}>
@@ -134,7 +144,11 @@ export default function EditChannel(props: { channelId: Id; onClose: () => void 
             </Show>
           }
         >
-          <Choice plain label={text.settings} value={tab()} options={tabs()} onChange={setTab} />
+          <Show when={narrow()} fallback={<Choice plain label={text.settings} value={tab() ?? "overview"} options={tabs()} onChange={setTab} />}>
+            <Show when={tab()} fallback={<PageList label={text.settings} rows={tabs().map(([page, name]) => ({ name, icon: ICONS[page], open: () => setTab(page) }))} />}>
+              <h3 class={styles.pageTitle}>{tabs().find(([page]) => page === tab())?.[1]}</h3>
+            </Show>
+          </Show>
           <Show when={tab() === "overview"} fallback={
             <Suspense>
               <Show when={tab() === "permissions"}>

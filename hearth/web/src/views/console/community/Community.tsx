@@ -1,5 +1,5 @@
 // The console's page of one community: its parts, its facts, and the steps that change all of it.
-import { type Component, createEffect, createSignal, For, type JSX, Show } from "solid-js";
+import { type Component, createSignal, For, type JSX, Show } from "solid-js";
 import { Dynamic } from "solid-js/web";
 import { consoleCall, LONG } from "../../../actions/console/console.ts";
 import { bytes } from "../../../core/time/duration.ts";
@@ -21,6 +21,8 @@ import { Expressions } from "./Expressions.tsx";
 import { Members, Roles } from "./Members.tsx";
 import { Messages } from "./Messages.tsx";
 import { Why } from "./Why.tsx";
+import { narrow } from "../../../ui/media.ts";
+import { PageList } from "../../../ui/pages/PageList.tsx";
 
 addFieldWords({ USER_IS_DISABLED: text.transfer.disabled });
 
@@ -40,32 +42,38 @@ const TABS: Record<Tab, Component<{ of: CommunityDetails; onChange: () => void }
   why: Why,
 };
 
-/** Move a tab to the middle of its row, which scrolls on narrow screens. */
-const reveal = (link: HTMLElement) => requestAnimationFrame(() => link.scrollIntoView({ block: "nearest", inline: "center" }));
-
 export function OneCommunity(props: { id: string; tab?: string }): JSX.Element {
   const community = createCall<CommunityDetails>("show_guild", () => ({ guild: props.id }));
   const tabs = () => (Object.keys(TABS) as Tab[]).filter((one) => one !== "authors" || community.value()?.features.includes("IMPORTED"));
   const tab = () => tabs().find((one) => one === props.tab) ?? "overview";
   const list = consoleFrame.names.communities;
+  const base = `/console/communities/${props.id}`;
+  const title = () => community.value()?.name ?? text.invites.community;
+  /** On a phone, the overview lists the other tabs, and each of them is a page. */
+  const isSubpage = () => narrow() && tab() !== "overview";
   return (
-    <Page title={community.value()?.name ?? text.invites.community} back={["/console/communities", list]}>
+    <Page title={isSubpage() ? text.tabs[tab()] : title()} back={isSubpage() ? [base, title()] : ["/console/communities", list]}>
       <Loaded call={community}>
         {(one) => (
           <>
-            <nav class={styles.tabs} aria-label={text.sections}>
-              <ul>
-                <For each={tabs()}>
-                  {(name) => (
-                    <li>
-                      <a ref={(link) => createEffect(() => name === tab() && reveal(link))} href={`/console/communities/${props.id}/${name}`} aria-current={name === tab() ? "page" : undefined} onClick={follow}>
-                        {text.tabs[name]}
-                      </a>
-                    </li>
-                  )}
-                </For>
-              </ul>
-            </nav>
+            <Show when={!narrow()}>
+              <nav class={styles.tabs} aria-label={text.sections}>
+                <ul>
+                  <For each={tabs()}>
+                    {(name) => (
+                      <li>
+                        <a href={`${base}/${name}`} aria-current={name === tab() ? "page" : undefined} onClick={follow}>
+                          {text.tabs[name]}
+                        </a>
+                      </li>
+                    )}
+                  </For>
+                </ul>
+              </nav>
+            </Show>
+            <Show when={narrow() && !isSubpage()}>
+              <PageList label={text.sections} rows={tabs().slice(1).map((name) => ({ name: text.tabs[name], href: `${base}/${name}` }))} />
+            </Show>
             <Dynamic component={TABS[tab()]} of={one()} onChange={community.reload} />
           </>
         )}

@@ -1,10 +1,12 @@
 // The general settings of the server. /console/settings/files opens at the limits for files.
-import { For, type JSX, onMount } from "solid-js";
+import { For, type JSX, onMount, Show } from "solid-js";
 import { consoleFrame } from "../../../i18n/console.ts";
 import { consoleSettings as text } from "../../../i18n/consoleSettings.ts";
 import { Loaded, Page } from "../pieces.tsx";
 import type { Name } from "./fields.ts";
 import { createSettings, SettingsForm } from "./SettingsForm.tsx";
+import { narrow } from "../../../ui/media.ts";
+import { PageList } from "../../../ui/pages/PageList.tsx";
 
 const PARTS: [keyof typeof text.parts, Name[]][] = [
   ["identity", ["server.icon_data", "server.name", "server.privacy_url", "server.terms_url", "server.legal_notice_url"]],
@@ -19,14 +21,20 @@ const PARTS: [keyof typeof text.parts, Name[]][] = [
 export default function Settings(props: { rest: string[] }): JSX.Element {
   const settings = createSettings();
   const proxiesGifs = () => settings.value()?.["gifs.api_key"].value && !settings.value()?.["gifs.client_key"].value;
-  const reach = (part: string, element: HTMLElement) => onMount(() => part === props.rest[0] && element.scrollIntoView());
+  const reach = (part: string, element: HTMLElement) => onMount(() => !narrow() && part === props.rest[0] && element.scrollIntoView());
+  const title = consoleFrame.names.settings;
+  /** On a phone, each part is a page. The others are only hidden, so they keep their unsaved changes. */
+  const isSubpage = () => narrow() && PARTS.some(([part]) => part === props.rest[0]);
   return (
-    <Page title={consoleFrame.names.settings} intro={text.intro}>
+    <Page title={title} intro={!isSubpage() && text.intro} back={isSubpage() ? ["/console/settings", consoleFrame.title] : undefined}>
+      <Show when={narrow() && !isSubpage()}>
+        <PageList label={title} rows={PARTS.map(([part]) => ({ name: text.parts[part], href: `/console/settings/${part}` }))} />
+      </Show>
       <Loaded call={settings}>
         {() => (
           <For each={PARTS}>
             {([part, names]) => (
-              <div ref={(element) => reach(part, element)}>
+              <div ref={(element) => reach(part, element)} hidden={narrow() && part !== props.rest[0]}>
                 <SettingsForm settings={settings} title={text.parts[part]} intro={part === "gifs" && proxiesGifs() ? text.gifProxy : undefined} names={names} />
               </div>
             )}

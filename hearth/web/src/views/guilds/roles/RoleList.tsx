@@ -103,7 +103,7 @@ export function RoleList(props: Props): JSX.Element {
                   <button
                     type="button"
                     class={styles.handle}
-                    tabindex={selectedId() === role.id ? 0 : -1}
+                    tabindex={!selectedId() || selectedId() === role.id ? 0 : -1}
                     aria-label={text.reorder}
                     aria-describedby={`role-${role.id}`}
                     title={text.reorder}
