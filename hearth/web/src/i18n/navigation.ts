@@ -5,6 +5,7 @@ export const navigation = texts("navigation", {
   more: "More",
   back: "Back",
   findConversation: "Find a conversation",
+  nextNotice: "Next notice",
   showPassword: "Show password",
   search: "Search settings",
   noResults: "No settings found.",

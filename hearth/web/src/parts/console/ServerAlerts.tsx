@@ -9,6 +9,7 @@ import { Icon } from "../../ui/Icon.tsx";
 import { follow } from "../../ui/router.ts";
 import styles from "./ServerAlerts.module.css";
 import { takeOverWords } from "./takeOver.ts";
+import { BannerSlot } from "../shell/Banners.tsx";
 
 /** The alerts that were put away, by key, each with its content at that time. */
 const [hidden, setHidden] = remembered<Record<string, string>>("hiddenAlerts", {});
@@ -23,31 +24,33 @@ export default function ServerAlerts(): JSX.Element {
   return (
     <Show when={open()[at()]}>
       {(alert) => (
-        <section class={styles.banner} aria-label={words.title}>
-          <Icon name="warning" size={18} class={styles.icon} />
-          <div class={styles.words} role="status" tabindex="0">
-            <p class={styles.text} lang={own(alert()) ? undefined : "en"}>
-              <Sentences text={own(alert())?.title ?? alert().text} />
-            </p>
-            <p lang={own(alert()) ? undefined : "en"}>
-              <Sentences text={own(alert())?.text ?? alert().remedy} />
-            </p>
-            <p class={styles.who}>
-              <Show when={session.me?.operator}>
-                <a href="/console/overview" onClick={follow}>
-                  {words.open}
-                </a>
-                {" · "}
-              </Show>
-              {words.who}
-              {open().length > 1 ? ` · ${words.count({ number: at() + 1, all: open().length })}` : ""}
-            </p>
-          </div>
-          <Show when={open().length > 1}>
-            <IconButton icon="chevron" size={18} class={styles.next} label={words.next} onClick={() => setTurns(at() + 1)} />
-          </Show>
-          <IconButton icon="close" size={18} label={words.hide} onClick={() => setHidden({ ...hidden(), [alert().key]: content(alert()) })} />
-        </section>
+        <BannerSlot kind="warning">
+          <section class={styles.banner} aria-label={words.title}>
+            <Icon name="warning" size={18} class={styles.icon} />
+            <div class={styles.words} role="status" tabindex="0">
+              <p class={styles.text} lang={own(alert()) ? undefined : "en"}>
+                <Sentences text={own(alert())?.title ?? alert().text} />
+              </p>
+              <p lang={own(alert()) ? undefined : "en"}>
+                <Sentences text={own(alert())?.text ?? alert().remedy} />
+              </p>
+              <p class={styles.who}>
+                <Show when={session.me?.operator}>
+                  <a href="/console/overview" onClick={follow}>
+                    {words.open}
+                  </a>
+                  {" · "}
+                </Show>
+                {words.who}
+                {open().length > 1 ? ` · ${words.count({ number: at() + 1, all: open().length })}` : ""}
+              </p>
+            </div>
+            <Show when={open().length > 1}>
+              <IconButton icon="chevron" size={18} class={styles.next} label={words.next} onClick={() => setTurns(at() + 1)} />
+            </Show>
+            <IconButton icon="close" size={18} label={words.hide} onClick={() => setHidden({ ...hidden(), [alert().key]: content(alert()) })} />
+          </section>
+        </BannerSlot>
       )}
     </Show>
   );

@@ -7,6 +7,7 @@ import { outbox } from "../../store/messages/outbox.ts";
 import { seemsConnected, session } from "../../store/users/session.ts";
 import { today } from "../../store/time/clock.ts";
 import styles from "./Connection.module.css";
+import { BannerSlot } from "./Banners.tsx";
 
 /** Shorter interruptions are not shown. */
 const GRACE_MS = 1500;
@@ -31,10 +32,12 @@ export function Connection(): JSX.Element {
   return (
     <div class={styles.line} role="status" data-connection={session.connection}>
       <Show when={late()} fallback={<span class="unseen">{seemsConnected() ? text.connected : text.reconnecting}</span>}>
-        <p class={styles.banner}>
-          <i aria-hidden="true" />
-          {navigator.onLine ? text.silent : ""} {text.offline({ time: since() })} {waiting() ? text.waiting({ count: waiting() }) : ""}
-        </p>
+        <BannerSlot kind="connection">
+          <p class={styles.banner}>
+            <i aria-hidden="true" />
+            {navigator.onLine ? text.silent : ""} {text.offline({ time: since() })} {waiting() ? text.waiting({ count: waiting() }) : ""}
+          </p>
+        </BannerSlot>
       </Show>
     </div>
   );

@@ -7,6 +7,7 @@ import { serverAlerts } from "../../store/console/serverAlerts.ts";
 import { viewing } from "../../store/moderation/viewAs.ts";
 import { own } from "../../store/voice/voice.ts";
 import { Connection } from "./Connection.tsx";
+import { Banners } from "./Banners.tsx";
 
 const VoiceStrip = lazy(() => import("../voice/VoiceStrip.tsx"));
 const loadHints = () => import("./hints/Hints.tsx");
@@ -20,8 +21,8 @@ const ViewBanner = lazy(() => import("../moderation/members/ViewBanner.tsx"));
 /** Load the hints, and show them from then on. */
 export const showHints = (): Promise<unknown> => loadHints().then(() => setHintsLoaded(true));
 
-/** Under the header: trouble with the connection or the server, on narrow screens a stay in voice, and hints. */
-export function Under(props: { children?: JSX.Element }): JSX.Element {
+/** Under the header: the controls of a call and of the page (`bar`), then one banner at most. */
+export function Under(props: { bar?: JSX.Element; children?: JSX.Element }): JSX.Element {
   const guild = () => guilds[place().guild ?? ""];
   /** The community, if it greets newcomers or has paused anything. */
   const guarded = () => {
@@ -30,42 +31,45 @@ export function Under(props: { children?: JSX.Element }): JSX.Element {
   };
   return (
     <div>
-      <Suspense>{props.children}</Suspense>
-      <Connection />
-      <Show when={viewing()}>
-        <Suspense>
-          <ViewBanner />
-        </Suspense>
-      </Show>
-      <Show when={guarded()} keyed>
-        {(one) => (
-          <Suspense>
-            <Notices guild={one} />
-          </Suspense>
-        )}
-      </Show>
-      <Show when={guild()?.verification_level ? guild() : undefined} keyed>
-        {(one) => (
-          <Suspense>
-            <VerificationNotice guild={one} />
-          </Suspense>
-        )}
-      </Show>
-      <Show when={serverAlerts().length}>
-        <Suspense>
-          <ServerAlerts />
-        </Suspense>
-      </Show>
       <Show when={own.phase !== "none"}>
         <Suspense>
           <VoiceStrip />
         </Suspense>
       </Show>
-      <Show when={hintsLoaded()}>
-        <Suspense>
-          <Hints />
-        </Suspense>
-      </Show>
+      <Suspense>{props.bar}</Suspense>
+      <Banners>
+        <Suspense>{props.children}</Suspense>
+        <Connection />
+        <Show when={viewing()}>
+          <Suspense>
+            <ViewBanner />
+          </Suspense>
+        </Show>
+        <Show when={guarded()} keyed>
+          {(one) => (
+            <Suspense>
+              <Notices guild={one} />
+            </Suspense>
+          )}
+        </Show>
+        <Show when={guild()?.verification_level ? guild() : undefined} keyed>
+          {(one) => (
+            <Suspense>
+              <VerificationNotice guild={one} />
+            </Suspense>
+          )}
+        </Show>
+        <Show when={serverAlerts().length}>
+          <Suspense>
+            <ServerAlerts />
+          </Suspense>
+        </Show>
+        <Show when={hintsLoaded()}>
+          <Suspense>
+            <Hints />
+          </Suspense>
+        </Show>
+      </Banners>
     </div>
   );
 }

@@ -54,9 +54,15 @@ export function Conversations(props: { channel: Channel | undefined }): JSX.Elem
     <Show when={openId()}>
       <div class={styles.conversation} data-conversation>
         <Header title={channelName(channel())} channel={channel()} />
-        <Under>
+        <Under
+          bar={
+            <Show when={openId()} keyed>
+              {(id) => <Bar id={id} />}
+            </Show>
+          }
+        >
           <Show when={openId()} keyed>
-            {(id) => <Banners id={id} />}
+            {(id) => <RetentionNotice channelId={id} />}
           </Show>
         </Under>
         <Show when={timelineId()}>
@@ -81,14 +87,9 @@ function followChannel(id: Id): () => Channel {
   return () => channels[id] ?? initial;
 }
 
-function Banners(props: { id: Id }): JSX.Element {
+function Bar(props: { id: Id }): JSX.Element {
   const channel = followChannel(props.id);
-  return (
-    <>
-      {isThread(channel()) && <ThreadBar thread={channel()} />}
-      <RetentionNotice channelId={props.id} />
-    </>
-  );
+  return <>{isThread(channel()) && <ThreadBar thread={channel()} />}</>;
 }
 
 function Call(props: { id: Id }): JSX.Element {

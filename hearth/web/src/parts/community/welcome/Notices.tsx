@@ -57,19 +57,19 @@ export default function Notices(props: { guild: Guild }): JSX.Element {
   return (
     <>
       <Show when={(me()?.holds ?? 0) & Hold.RULES}>
-        <Banner icon="rules" text={text.rules} action={text.read} onClick={() => openDialog({ kind: "welcome", guildId, step: "rules" })} />
+        <Banner kind="restriction" icon="rules" text={text.rules} action={text.read} onClick={() => openDialog({ kind: "welcome", guildId, step: "rules" })} />
       </Show>
       <Show when={(me()?.holds ?? 0) & Hold.QUEUE}>
-        <Banner icon="clock" text={text.queue} />
+        <Banner kind="restriction" icon="clock" text={text.queue} />
       </Show>
       <Show when={raid()}>
-        {(state) => <Banner alarm icon="warning" text={state().waiting ? text.raid({ count: state().waiting }) : text.alarm} action={text.review} onClick={open("raids")} />}
+        {(state) => <Banner kind="alarm" icon="warning" text={state().waiting ? text.raid({ count: state().waiting }) : text.alarm} action={text.review} onClick={open("raids")} />}
       </Show>
       <Show when={!incidents()?.raid_detected_at && paused(incidents()?.invites_disabled_until)}>
-        {(time) => <Banner icon="pause" text={text.invites({ time: time() })} action={text.change} onClick={open("raids")} />}
+        {(time) => <Banner kind="warning" icon="pause" text={text.invites({ time: time() })} action={text.change} onClick={open("raids")} />}
       </Show>
-      <Show when={paused(incidents()?.dms_disabled_until)}>{(time) => <Banner icon="pause" text={text.dms({ time: time() })} action={text.change} onClick={open("raids")} />}</Show>
-      <Show when={asks() && loaded(requests)?.total}>{(count) => <Banner icon="userCheck" text={text.requests({ count: count() })} action={text.review} onClick={open("requests")} />}</Show>
+      <Show when={paused(incidents()?.dms_disabled_until)}>{(time) => <Banner kind="warning" icon="pause" text={text.dms({ time: time() })} action={text.change} onClick={open("raids")} />}</Show>
+      <Show when={asks() && loaded(requests)?.total}>{(count) => <Banner kind="task" icon="userCheck" text={text.requests({ count: count() })} action={text.review} onClick={open("requests")} />}</Show>
     </>
   );
 }

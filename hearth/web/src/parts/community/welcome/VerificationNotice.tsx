@@ -34,9 +34,9 @@ export default function VerificationNotice(props: { guild: Guild }): JSX.Element
   return (
     <>
       <Show when={unmet[guildId]}>
-        {(type) => <Banner icon="shield" text={text.unmet[type()]} action={type() === "email" ? text.verify : undefined} onClick={() => navigate("/settings/account")} />}
+        {(type) => <Banner kind="restriction" icon="shield" text={text.unmet[type()]} action={type() === "email" ? text.verify : undefined} onClick={() => navigate("/settings/account")} />}
       </Show>
-      <For each={skipped()}>{(check) => <Banner icon="shield" text={text.skipped[check]} action={text.dismiss} onClick={() => setDismissed([...dismissed(), key(check)])} />}</For>
+      <For each={skipped()}>{(check) => <Banner kind="task" icon="shield" text={text.skipped[check]} action={text.dismiss} onClick={() => setDismissed([...dismissed(), key(check)])} />}</For>
     </>
   );
 }

@@ -7,6 +7,7 @@ import { Button } from "../../../ui/Button.tsx";
 import { Icon } from "../../../ui/Icon.tsx";
 import { openDialog } from "../../shell/dialogs.ts";
 import styles from "./desk.module.css";
+import { BannerSlot } from "../../shell/Banners.tsx";
 
 const text = sight.viewAs;
 
@@ -18,13 +19,15 @@ export default function ViewBanner(): JSX.Element {
     return "user_id" in viewer ? nameIn(guildId, viewer.user_id) : `@${roles[guildId]?.[viewer.role_id]?.name.replace(/^@/, "") ?? ""}`;
   };
   return (
-    <section class={styles.banner} aria-label={text.title}>
-      <Icon name="eye" size={18} />
-      <p role="status">{text.banner({ name: <b>{name()}</b> })}</p>
-      <Button kind="quiet" onClick={() => openDialog({ kind: "viewAs", guildId: viewing()?.guildId ?? "" })}>
-        {text.change}
-      </Button>
-      <Button onClick={() => setViewing(null)}>{text.exit}</Button>
-    </section>
+    <BannerSlot kind="mode">
+      <section class={styles.banner} aria-label={text.title}>
+        <Icon name="eye" size={18} />
+        <p role="status">{text.banner({ name: <b>{name()}</b> })}</p>
+        <Button kind="quiet" onClick={() => openDialog({ kind: "viewAs", guildId: viewing()?.guildId ?? "" })}>
+          {text.change}
+        </Button>
+        <Button onClick={() => setViewing(null)}>{text.exit}</Button>
+      </section>
+    </BannerSlot>
   );
 }

@@ -20,6 +20,7 @@ import { navigate } from "../../../ui/router.ts";
 import { openDialog } from "../../shell/dialogs.ts";
 import { isTransient } from "../../../ui/loading/failures.ts";
 import styles from "./cases.module.css";
+import { type BannerKind, BannerSlot } from "../../shell/Banners.tsx";
 
 /** The member flag of a name that automod blocks. */
 const QUARANTINED = 1 << 7;
@@ -45,16 +46,18 @@ function watched<T>(name: string, version: () => string, load: () => Promise<T>)
   return () => (version() ? (known()[key()]?.value as T | undefined) : undefined);
 }
 
-function Notice(props: { text: string; action: string; onClick: () => void; onHide?: () => void }): JSX.Element {
+function Notice(props: { kind?: BannerKind; text: string; action: string; onClick: () => void; onHide?: () => void }): JSX.Element {
   return (
-    <div class={styles.notice}>
-      <Icon name="shield" size={18} />
-      <p role="status">{props.text}</p>
-      <Button onClick={() => props.onClick()}>{props.action}</Button>
-      <Show when={props.onHide}>
-        <IconButton icon="close" size={18} label={text.hide} onClick={() => props.onHide?.()} />
-      </Show>
-    </div>
+    <BannerSlot kind={props.kind ?? "task"}>
+      <div class={styles.notice}>
+        <Icon name="shield" size={18} />
+        <p role="status">{props.text}</p>
+        <Button onClick={() => props.onClick()}>{props.action}</Button>
+        <Show when={props.onHide}>
+          <IconButton icon="close" size={18} label={text.hide} onClick={() => props.onHide?.()} />
+        </Show>
+      </div>
+    </BannerSlot>
   );
 }
 
@@ -93,7 +96,7 @@ export function CaseNotices(): JSX.Element {
         {(guildId) => (
           <>
             <Show when={(memberOf(guildId, myId())?.flags ?? 0) & QUARANTINED}>
-              <Notice text={text.blockedName} action={text.rename} onClick={() => rename(guildId)} />
+              <Notice kind="restriction" text={text.blockedName} action={text.rename} onClick={() => rename(guildId)} />
             </Show>
             <Waiting guildId={guildId} kind="reports" needs="MODERATE_MEMBERS" />
             <Waiting guildId={guildId} kind="appeals" needs="BAN_MEMBERS" />

@@ -17,6 +17,7 @@ import styles from "./FirstSteps.module.css";
 import { isMine } from "./hints.ts";
 import { serverConfig } from "../../../store/shell/serverConfig.ts";
 import { session } from "../../../store/users/session.ts";
+import { BannerSlot } from "../Banners.tsx";
 
 /** Whether the person has opened or folded the list. On phones it starts folded. */
 const [unfolded, setUnfolded] = createSignal(!narrow());
@@ -54,29 +55,31 @@ export default function FirstSteps(props: { guild: Guild }): JSX.Element {
   });
   return (
     <Show when={!home() || place().channel === home()?.id}>
-      <section class={styles.steps} aria-label={text.title}>
-        <button type="button" class={styles.fold} aria-expanded={unfolded()} onClick={() => setUnfolded(!unfolded())}>
-          <Icon name="chevron" size={16} />
-          <b>{text.title}</b> <span class="soft small">{text.count({ done: done(), all: steps.length })}</span>
-        </button>
-        <IconButton icon="close" size={18} label={text.dismiss} onClick={() => void attempt(() => endChecklist(id))} />
-        <Show when={unfolded()}>
-          <ul>
-            <For each={steps}>
-              {(one) => (
-                <li>
-                  <button type="button" data-done={one.done() || undefined} onClick={one.run}>
-                    <span class={styles.tick}>{one.done() && [<Icon name="check" size={14} />, <span class="unseen">{text.done}</span>]}</span> {one.words}
-                  </button>
-                </li>
-              )}
-            </For>
-          </ul>
-          <Show when={session.me?.operator && !serverConfig().gif_provider}>
-            <button type="button" class={styles.optional} onClick={() => navigate("/console/settings/gifs")}>{text.gifs}</button>
+      <BannerSlot kind="checklist">
+        <section class={styles.steps} aria-label={text.title}>
+          <button type="button" class={styles.fold} aria-expanded={unfolded()} onClick={() => setUnfolded(!unfolded())}>
+            <Icon name="chevron" size={16} />
+            <b>{text.title}</b> <span class="soft small">{text.count({ done: done(), all: steps.length })}</span>
+          </button>
+          <IconButton icon="close" size={18} label={text.dismiss} onClick={() => void attempt(() => endChecklist(id))} />
+          <Show when={unfolded()}>
+            <ul>
+              <For each={steps}>
+                {(one) => (
+                  <li>
+                    <button type="button" data-done={one.done() || undefined} onClick={one.run}>
+                      <span class={styles.tick}>{one.done() && [<Icon name="check" size={14} />, <span class="unseen">{text.done}</span>]}</span> {one.words}
+                    </button>
+                  </li>
+                )}
+              </For>
+            </ul>
+            <Show when={session.me?.operator && !serverConfig().gif_provider}>
+              <button type="button" class={styles.optional} onClick={() => navigate("/console/settings/gifs")}>{text.gifs}</button>
+            </Show>
           </Show>
-        </Show>
-      </section>
+        </section>
+      </BannerSlot>
     </Show>
   );
 }

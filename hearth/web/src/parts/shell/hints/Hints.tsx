@@ -15,6 +15,8 @@ import { CaseNotices } from "../../moderation/reports/Notices.tsx";
 import { offersNewer, reload } from "../update.ts";
 import styles from "./Hints.module.css";
 import { byHand, currentHint, endHint } from "./hints.ts";
+import { BannerSlot } from "../Banners.tsx";
+import { Offer } from "./Offer.tsx";
 
 const FirstSteps = lazy(() => import("./FirstSteps.tsx"));
 
@@ -50,40 +52,46 @@ function Hint(): JSX.Element {
   return (
     <Switch>
       <Match when={offersNewer()}>
-        <section class={styles.hint} aria-label={text.update.done}>
-          <p role="status">{text.update.done}</p>
-          <Button kind="quiet" class={styles.yes} onClick={reload}>
-            {text.update.reload}
-          </Button>
-        </section>
+        <BannerSlot kind="update">
+          <section class={styles.hint} aria-label={text.update.done}>
+            <p role="status">{text.update.done}</p>
+            <Button kind="quiet" class={styles.yes} onClick={reload}>
+              {text.update.reload}
+            </Button>
+          </section>
+        </BannerSlot>
       </Match>
       <Match when={currentHint() === "notify"}>
-        <section class={styles.hint} aria-label={text.notify.offer}>
-          <Show when={obstacle() !== "home"} fallback={<p>{text.notify.home({ share: <Icon name="share" size={16} class={styles.icon} /> })}</p>}>
-            <p>{text.notify.offer}</p>
-            <Button kind="quiet" busy={busy()} class={styles.yes} onClick={() => void notify()}>
-              {text.notify.on}
+        <Offer>
+          <section class={styles.hint} aria-label={text.notify.offer}>
+            <Show when={obstacle() !== "home"} fallback={<p>{text.notify.home({ share: <Icon name="share" size={16} class={styles.icon} /> })}</p>}>
+              <p>{text.notify.offer}</p>
+              <Button kind="quiet" busy={busy()} class={styles.yes} onClick={() => void notify()}>
+                {text.notify.on}
+              </Button>
+            </Show>
+            <Button kind="quiet" onClick={() => endHint("notify")}>
+              {text.notify.off}
             </Button>
-          </Show>
-          <Button kind="quiet" onClick={() => endHint("notify")}>
-            {text.notify.off}
-          </Button>
-        </section>
+          </section>
+        </Offer>
       </Match>
       <Match when={currentHint() === "install"}>
-        <section class={styles.hint} aria-label={text.install.title}>
-          {byHand ? (
-            <p>{text.install.apple({ share: <Icon name="share" size={16} class={styles.icon} /> })}</p>
-          ) : (
-            <>
-              <p>{text.install.offer}</p>
-              <Button kind="quiet" class={styles.yes} onClick={() => void install().then(() => endHint("install"))}>
-                {text.install.action}
-              </Button>
-            </>
-          )}
-          <IconButton icon="close" size={18} label={text.install.dismiss} onClick={() => endHint("install")} />
-        </section>
+        <Offer>
+          <section class={styles.hint} aria-label={text.install.title}>
+            {byHand ? (
+              <p>{text.install.apple({ share: <Icon name="share" size={16} class={styles.icon} /> })}</p>
+            ) : (
+              <>
+                <p>{text.install.offer}</p>
+                <Button kind="quiet" class={styles.yes} onClick={() => void install().then(() => endHint("install"))}>
+                  {text.install.action}
+                </Button>
+              </>
+            )}
+            <IconButton icon="close" size={18} label={text.install.dismiss} onClick={() => endHint("install")} />
+          </section>
+        </Offer>
       </Match>
     </Switch>
   );

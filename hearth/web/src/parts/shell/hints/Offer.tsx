@@ -1,0 +1,30 @@
+// Keeps an offer in the channel where it first appeared, so that ignoring it is an answer too.
+import { createSignal, type JSX, onMount, Show } from "solid-js";
+import { isThread } from "../../../core/threads/threads.ts";
+import { channels } from "../../../store/guilds/channels.ts";
+import { place } from "../../../store/shell/place.ts";
+import { own } from "../../../store/voice/voice.ts";
+import { narrow } from "../../../ui/media.ts";
+import { BannerSlot } from "../Banners.tsx";
+
+const [offeredIn, setOfferedIn] = createSignal<string>();
+
+const channelId = (): string => place().channel ?? "";
+
+/** Threads have a bar of controls under the header, and so do calls on a phone. */
+const hasBar = (): boolean => isThread(channels[channelId()]) || (narrow() && own.phase !== "none");
+
+function Shown(props: { children: JSX.Element }): JSX.Element {
+  onMount(() => setOfferedIn(channelId()));
+  return <>{props.children}</>;
+}
+
+export function Offer(props: { children: JSX.Element }): JSX.Element {
+  return (
+    <Show when={!hasBar() && (offeredIn() ?? channelId()) === channelId()}>
+      <BannerSlot kind="offer">
+        <Shown>{props.children}</Shown>
+      </BannerSlot>
+    </Show>
+  );
+}
