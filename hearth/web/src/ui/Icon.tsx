@@ -8,6 +8,7 @@ const PATHS = {
   thread: "M5 4h14v8.5H9.5L5 16zM9 16.5h6.5L20 20V15",
   rules: "M5 3.5h14v17H5zM9 9.5l2 2 4-4M9 16h6",
   forum: "M4 4.5h16v15H4zM4 12h16M7.5 8.3h6M7.5 15.8h9",
+  photoCamera: "M3 8h4l2-3h6l2 3h4v11H3zM9 13a3 3 0 1 0 6 0 3 3 0 1 0-6 0",
   picture: "M3.5 5h17v14h-17zM4 16.5l5-5 4.5 4.5 2.5-2.5 4 4M15.5 9.2v.01",
   archive: "M3.5 5h17v4h-17zM5 9v10.5h14V9M10 13h4",
   sort: "M4 7h16M7 12h10M10 17h4",

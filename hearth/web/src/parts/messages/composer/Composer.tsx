@@ -48,6 +48,7 @@ import { Typing } from "./Typing.tsx";
 import { maxMessageLength } from "../../../store/shell/serverConfig.ts";
 import { later } from "../../bots/AnswerHosts.tsx";
 import { PublicNotice } from "../../community/archive/PublicNotice.tsx";
+import { chooseFiles, photoItems } from "./fileChooser.ts";
 
 const loadCommands = () => import("../../bots/commands/Commands.tsx");
 const Closed = later(async () => ({ default: (await import("./Closed.tsx")).Closed }));
@@ -95,6 +96,7 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
   const [pickerAt, setPickerAt] = createSignal<Box | null>(null);
   const [pickerTab, setPickerTab] = createSignal<PickerTab>("emoji");
   const [menuAt, setMenuAt] = createSignal<Spot>();
+  const [photoMenuAt, setPhotoMenuAt] = createSignal<Spot>();
   const [commandHooks, setCommandHooks] = createSignal<Hooks>();
   let editor: EditorModel | undefined;
   const area = () => editor?.textarea();
@@ -134,7 +136,7 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
   onShortcut(FIXED.stickers, () => togglePicker("stickers"));
   onShortcut(FIXED.upload, () => {
     if (!isActive() || !canAttach()) return false;
-    picker.click();
+    chooseFiles(picker);
     return true;
   });
 
@@ -215,8 +217,8 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
     editor?.insert("", { from: 0, to: editor.doc().text.length });
   };
   const menuItems = () => {
-    const items: MenuItem[] = [];
-    if (canAttach()) items.push({ text: labels.upload, icon: "clip", run: () => picker.click() });
+    const items: MenuItem[] = canAttach() && touch() ? photoItems(() => picker) : [];
+    if (canAttach()) items.push({ text: labels.upload, icon: "clip", run: () => chooseFiles(picker) });
     if (left() < 0 && canAttachMore(props.channel)) items.push({ text: labels.textAsFile, icon: "note", run: textToFile });
     if (may(channels[id], "SEND_POLLS")) {
       items.push({ text: words.createPoll, icon: "poll", run: () => openDialog({ kind: "poll", channelId: id }) });
@@ -318,7 +320,11 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
           <Show when={canSendGifs() && !((small() || place().thread) && text())}>
             <IconButton icon="gif" label={gifs.label} tip="above" aria-keyshortcuts="Control+G" onClick={(event) => pick("gifs", event.currentTarget)} />
           </Show>
-          <Show when={hasStickers() && !((small() || place().thread) && text())}>
+          <Show when={canAttach() && touch() && !(small() && text())}>
+            <IconButton icon="photoCamera" label={labels.addPhoto} tip="above" aria-haspopup="menu" onClick={(event) => setPhotoMenuAt(below(event.currentTarget))} />
+          </Show>
+          {/* A phone has stickers only as a tab of the emoji picker. */}
+          <Show when={hasStickers() && !small() && !(place().thread && text())}>
             <IconButton icon="sticker" label={composer.stickers} tip="above" onClick={(event) => pick("stickers", event.currentTarget)} />
           </Show>
           <Show when={ready()}>
@@ -332,6 +338,9 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
       <Show when={menuAt()}>
         {(at) => <Menu label={labels.add} at={at()} items={menuItems()} onClose={() => setMenuAt(undefined)} />}
       </Show>
+      <Show when={photoMenuAt()}>
+        {(at) => <Menu label={labels.addPhoto} at={at()} items={photoItems(() => picker)} onClose={() => setPhotoMenuAt(undefined)} />}
+      </Show>
       <Show when={can() && pickerAt()} keyed>
         {(spot) => (
           <Suspense>
@@ -344,7 +353,7 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
               onEmoji={(emoji) => editor?.insert(emoji.id ? emojiTag(emoji) : (emoji.name ?? ""))}
               onSend={dispatch}
               onSchedule={(sticker) => plan({ content: "", stickers: [sticker] })}
-              onUpload={canAttach() ? () => picker.click() : undefined}
+              onUpload={canAttach() ? () => chooseFiles(picker) : undefined}
               onClose={() => setPickerAt(null)}
             />
           </Suspense>
