@@ -164,6 +164,8 @@ class Speaker(WebUser):
         """Click a voice channel, and wait until the connection works."""
         tree = self.page.get_by_role("navigation", name="Channels")
         await tree.get_by_role("link", name=re.compile(f"^{channel}, (voice|live stage)")).click()
+        if await self.page.evaluate("matchMedia('(pointer: coarse)').matches"):
+            await self.page.get_by_role("button", name="Join voice").click()
         await self.is_in()
 
     async def leave(self) -> None:

@@ -19,6 +19,8 @@ export const room = texts("room", {
     stage: "{speakers}, {listeners}. You'll join the audience.",
     listen: "Listen",
     join: "Join voice",
+    joinMuted: "Join muted",
+    joinUnmuted: "Join unmuted",
   },
   tile: {
     you: "{name} (you)",

@@ -47,7 +47,7 @@ export function Voices(props: { channel: Channel }): JSX.Element {
   const speaks = (one: VoiceState) => own.channelId === props.channel.id && isSpeaking(one.user_id);
   const watchStream = (state: VoiceState) => {
     showCall(props.channel);
-    if (state.user_id === myId() || (own.channelId !== props.channel.id && !canJoin(props.channel))) return;
+    if (state.user_id === myId() || (own.channelId !== props.channel.id && (touch() || !canJoin(props.channel)))) return;
     join(props.channel);
     watchUser(state.user_id);
   };

@@ -32,6 +32,7 @@ import { readChannels } from "../../notifications/reading.ts";
 import { UnreadPill } from "./UnreadPill.tsx";
 import { isAgeGated } from "../../../store/moderation/ageGate.ts";
 import { later } from "../../bots/AnswerHosts.tsx";
+import { touch } from "../../../ui/media.ts";
 
 const Voices = later(async () => ({ default: (await import("../../voice/Voices.tsx")).Voices }));
 const Joined = lazy(() => import("../../threads/Joined.tsx"));
@@ -227,8 +228,8 @@ function Entry(props: { channel: Channel }): JSX.Element {
             const plain = !event.ctrlKey && !event.metaKey && !event.shiftKey;
             follow(event);
             setPane("none");
-            // A click on a voice channel joins it.
-            if (voice() && plain && enterable()) join(props.channel);
+            // A click on a voice channel joins it. A tap only shows who is there.
+            if (voice() && plain && !touch() && enterable()) join(props.channel);
           }}
           onPointerDown={longPress(open)}
           onContextMenu={(event) => {

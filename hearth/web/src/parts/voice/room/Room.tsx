@@ -1,10 +1,9 @@
 // A voice channel or call: its people, their video, and the person's controls.
 import { createEffect, createMemo, createSignal, For, type JSX, on, onCleanup, onMount, Show } from "solid-js";
-import { call, join, leave } from "../../../actions/voice/voice.ts";
+import { leave } from "../../../actions/voice/voice.ts";
 import { wantPictures } from "../../../actions/voice/voiceVideo.ts";
 import type { Channel, Id } from "../../../core/api/types.ts";
 import { room as text } from "../../../i18n/room.ts";
-import { shell } from "../../../i18n/shell.ts";
 import { voice } from "../../../i18n/voice.ts";
 import { channelName, isPrivate, may } from "../../../store/guilds/channels.ts";
 import { nameIn } from "../../../store/guilds/guilds.ts";
@@ -14,7 +13,6 @@ import { audienceOf, calls, homeOf, isFull, isStage, own, speakersIn, voicesIn }
 import { room, setSpotlight, spotlight, watched } from "../../../store/voice/voiceRoom.ts";
 import { Button } from "../../../ui/Button.tsx";
 import { keepFocus } from "../../../ui/focus.ts";
-import { attempt } from "../../../ui/toast.tsx";
 import { Controls } from "../Controls.tsx";
 import { createFullScreen, isLandscapePhone, makeBackgroundInert } from "../fullScreen.ts";
 import { createIdle } from "../idle.ts";
@@ -24,6 +22,7 @@ import styles from "./Room.module.css";
 import { Audience, StageHead } from "./Stage.tsx";
 import { Tile } from "./Tile.tsx";
 import { columnsFor, isUnwatched, tilesOf } from "./tiles.ts";
+import { JoinButtons } from "./JoinButtons.tsx";
 
 const GAP = 8;
 
@@ -190,9 +189,7 @@ function Door(props: { channel: Channel; strip?: boolean }): JSX.Element {
         <Called ids={called()} />
       </Show>
       <Show when={!bar()} fallback={<p>{bar()}</p>}>
-        <Button kind="primary" icon={isPrivate(props.channel) ? "phone" : "volume"} onClick={() => (isPrivate(props.channel) ? void attempt(() => call(props.channel, false)) : join(props.channel))}>
-          {isPrivate(props.channel) ? shell.header.joinCall : isStage(props.channel) ? text.door.listen : text.door.join}
-        </Button>
+        <JoinButtons channel={props.channel} />
       </Show>
     </div>
   );
