@@ -77,7 +77,6 @@ async def test_a_taken_port_leads_to_the_config_for_a_proxy(
         await page.get_by_role("button", name="Choose another method").click()
         await page.get_by_role("radio", name="Just try it on this computer").check()
         await page.get_by_role("button", name="Try Hearth").click()
-        await page.get_by_role("button", name="Continue at localhost").click()
         await expect(page.get_by_role("heading")).to_have_text("Create your account")
 
 

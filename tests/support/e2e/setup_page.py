@@ -72,7 +72,10 @@ async def create_community(
         await expect(page.get_by_role("button", name="Remove")).to_be_visible()
     await page.get_by_role("button", name="Create community").click()
     invite = await page.get_by_label("Invite link").input_value()
-    await expect(page.get_by_alt_text("QR code")).not_to_have_js_property("naturalWidth", 0)
+    if "//127." in invite or "//localhost" in invite:
+        await expect(page.get_by_role("note")).to_contain_text("only works on this computer")
+    else:
+        await expect(page.get_by_alt_text("QR code")).not_to_have_js_property("naturalWidth", 0)
     if udp:
         await expect(page.get_by_text(f"For the best calls, open UDP port {udp}")).to_be_visible()
     await page.get_by_role("button", name=f"Open {name}").click()

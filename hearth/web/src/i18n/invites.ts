@@ -8,6 +8,10 @@ export const invites = texts("invites", {
   sentTo: "Sent to {name}",
   temporary: "Grant temporary membership",
   temporaryHint: "Temporary members are removed when they go offline, unless they've been given a role.",
+  local: {
+    others: "To invite other people, open this server at an address that they can reach.",
+    setUp: "Set up a domain",
+  },
   active: "This channel's other invites",
   none: "This channel has no other invites.",
 });

@@ -66,6 +66,7 @@ export const welcome = texts("welcome", {
   restore: "Replacing a lost server? {link}",
   restoreLink: "Restore a backup",
   invite: "Invite your people",
+  inviteLocally: "To try your community as a second person, open the link in a private window.",
   inviteIntro: "Let them scan the code, or send them the link. It's valid for 7 days.",
   again: "Try again",
   link: "Invite link",

@@ -18,7 +18,7 @@ import { SelectField, Switch, TextField } from "../../ui/Field.tsx";
 import { copy } from "../../ui/clipboard.ts";
 import { allHidden, HiddenChannels, hiddenIn } from "../imports/HiddenChannels.tsx";
 import { span } from "../shell/durations.ts";
-import { InviteCode, localHint, ShareInvite } from "./sharing.tsx";
+import { InviteCode, ShareInvite } from "./sharing.tsx";
 import { InviteOptions } from "../community/welcome/InviteOptions.tsx";
 import { invites } from "../../i18n/invites.ts";
 import { InviteFriends } from "./InviteFriends.tsx";
@@ -77,8 +77,8 @@ export default function InvitePeople(props: { channelId: Id; onClose: () => void
         <HiddenChannels guildId={guildId()} hidden={hiddenIn(guildId())} />
       </Show>
       <InviteFriends link={link()} />
-      <InviteCode code={shown()?.code} />
-      <TextField label={text.link} readonly value={link()} hint={localHint} error={invite.error ? (invite.error as Error).message : undefined} onFocus={(event) => event.currentTarget.select()} />
+      <InviteCode invite={shown()} />
+      <TextField label={text.link} readonly value={link()} error={invite.error ? (invite.error as Error).message : undefined} onFocus={(event) => event.currentTarget.select()} />
       <Presets label={text.age} value={age()} options={AGES} onChange={setAge} />
       <SelectField label={text.uses} value={uses()} options={USES} onChange={(event) => setUses(event.currentTarget.value)} />
       <InviteOptions guildId={guildId()} roleIds={roleIds()} onRoles={setRoleIds} onFile={setFile}>

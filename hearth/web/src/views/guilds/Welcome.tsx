@@ -8,7 +8,7 @@ import { reasonOf } from "../../core/api/refusal.ts";
 import type { Guild } from "../../core/api/types.ts";
 import { common } from "../../i18n/common.ts";
 import { welcome as text } from "../../i18n/starter.ts";
-import { InviteCode, localHint, ShareInvite } from "../../parts/guilds/sharing.tsx";
+import { InviteCode, isLocalLink, ShareInvite } from "../../parts/guilds/sharing.tsx";
 import { guilds } from "../../store/guilds/guilds.ts";
 import { canCreateGuilds } from "../../store/guilds/creation.ts";
 import { dialogs } from "../../i18n/dialogs.ts";
@@ -62,13 +62,13 @@ function Invite(props: { guild: Guild; settingUp: boolean }): JSX.Element {
   const [ports] = createBackgroundResource(() => props.settingUp, voicePorts);
   const check = () => <a href="/voice-check" target="_blank">{text.voiceLink}</a>;
   return (
-    <Page step={props.settingUp ? 3 : undefined} title={text.invite} intro={text.inviteIntro}>
+    <Page step={props.settingUp ? 3 : undefined} title={text.invite} intro={isLocalLink(loaded(invite)?.link) ? text.inviteLocally : text.inviteIntro}>
       <Show when={!invite.error} fallback={[<p class="bad" role="alert">{reasonOf(invite.error)}</p>, <Button onClick={() => void refetch()}>{text.again}</Button>]}>
-        <InviteCode code={loaded(invite)?.code} />
+        <InviteCode invite={loaded(invite)} />
         <Show when={loaded(invite)?.link}>
           {(link) => (
             <>
-              <TextField label={text.link} readonly value={link()} hint={localHint} onFocus={(event) => event.currentTarget.select()} />
+              <TextField label={text.link} readonly value={link()} onFocus={(event) => event.currentTarget.select()} />
               <div class={styles.both}>
                 <ShareInvite community={props.guild.name} link={link()} />
                 <Button icon="copy" onClick={() => void copy(link())}>

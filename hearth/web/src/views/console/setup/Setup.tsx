@@ -14,6 +14,8 @@ import { Cards, Note, Page } from "./SetupParts.tsx";
 const WAYS = ["domain", "address", "home", "proxy", "tunnel", "local"] as const;
 const LOOK_MS = 400;
 
+const openClaimPage = (chosen: Chosen) => location.assign(`${chosen.url}#claim=${hash()}`);
+
 export default function Setup(): JSX.Element {
   const [state, setState] = createSignal<SetupState>();
   const [lost, setLost] = createSignal<Problem>();
@@ -29,8 +31,15 @@ export default function Setup(): JSX.Element {
   const look = () => void setupState(hash()).then(show);
   createEffect(look);
   onCleanup(() => clearTimeout(timer));
+  // A local trial has nothing more to say, except in a container. After Back, the page stays and offers other ways.
+  const [submitted, setSubmitted] = createSignal(false);
+  createEffect(() => {
+    const choice = state()?.chosen;
+    if (submitted() && choice?.way === "local" && choice.state === "ready" && !state()?.container) openClaimPage(choice);
+  });
   const chosen = (said: SetupState) => {
     show(said);
+    setSubmitted(true);
     setChanging(false);
   };
   return (
@@ -111,6 +120,9 @@ function Ways(props: { state: SetupState; onChosen: (state: SetupState) => void;
       <Button type="submit" kind="primary" wide busy={busy()}>
         {text.ways[way()].action}
       </Button>
+      <Show when={way() === "local"}>
+        <p class={styles.foot}>{text.readyLocallyIntro}</p>
+      </Show>
       <Show when={way() === "domain" || way() === "address"}>
         <p class={styles.foot}>{text.terms}</p>
       </Show>
@@ -138,7 +150,7 @@ function Progress(props: { chosen: Chosen; state: SetupState; onBack: () => void
     </Button>
   );
   const Continue = () => (
-    <Button kind="primary" wide onClick={() => location.assign(`${props.chosen.url}#claim=${hash()}`)}>
+    <Button kind="primary" wide onClick={() => openClaimPage(props.chosen)}>
       {text.continueAt(host())}
     </Button>
   );
