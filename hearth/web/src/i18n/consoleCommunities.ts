@@ -96,6 +96,7 @@ export const consoleCommunities = texts("consoleCommunities", {
     expires: "Expires",
     never: "Never",
     none: "There are no active invites.",
+    chooseCommunity: "Open a community to create an invite",
     copy: "Copy link",
     revoke: "Revoke",
     question: "Revoke the invite {code}?",

@@ -48,6 +48,7 @@ export const raids = texts("raids", {
     rejected: "Rejected",
     none: "No requests here. To require an application, add questions under “Rules”.",
     facts: "{username} · applied {asked} · account created {created}",
+    editQuestions: "Edit questions",
     noAnswer: "No answer",
     by: "Reviewed by {name}",
     approve: "Approve",

@@ -9,7 +9,7 @@ export const scheduled = texts("scheduled", {
   failed: { one: "{count} scheduled message wasn't sent", other: "{count} scheduled messages weren't sent" },
   notSent: "A scheduled message wasn't sent. {reason}",
   title: "Scheduled messages",
-  none: "No scheduled messages.",
+  none: "No scheduled messages. Write a message, then choose “Send later”.",
   where: "{channel} · {time}",
   elsewhere: "Unknown channel",
   now: "Send now",

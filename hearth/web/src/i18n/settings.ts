@@ -103,7 +103,6 @@ export const settings = texts("settings", {
     languageHint: "The page will reload. Emails and notifications also use this language.",
     languageLater: "You're in a call, so the language will change the next time you reload.",
     unreviewed: "Machine-translated and unreviewed: {languages}.",
-    helpTranslate: "To help improve a translation, see {file} in Hearth's source code.",
     browser: "Browser default",
     clock: "Time format",
     hours12: "12-hour",

@@ -52,7 +52,7 @@ export default function Invites(): JSX.Element {
   const list = invites(() => ({ query: query() }));
   const place: Column<Invite> = { title: text.community, cell: (one) => <Link to={`communities/${one.guild_id}/invites`}>{one.guild_name}</Link> };
   return (
-    <Page title={title} intro={text.intro}>
+    <Page title={title} intro={text.intro} actions={<Link to="communities">{text.chooseCommunity}</Link>}>
       <Search label={text.search} onSearch={setQuery} />
       <Paged label={title} list={list} nothing={query() ? consoleFrame.noResults : text.none} columns={columns(list, place)} />
     </Page>

@@ -1,5 +1,5 @@
 // Settings of a community: overview and invites here, the larger pages in files of their own.
-import { type Component, createSignal, type JSX, Match, Show, Suspense, Switch } from "solid-js";
+import { type Component, createEffect, createSignal, type JSX, Match, on, Show, Suspense, Switch } from "solid-js";
 import { createResource } from "../../ui/loading/resource.ts";
 import { lazy } from "../../ui/loading/lazy.ts";
 import { changeGuild, listInvites } from "../../actions/guilds/guilds.ts";
@@ -27,6 +27,8 @@ import styles from "../settings/Settings.module.css";
 import { Transfer } from "./Transfer.tsx";
 import { Placeholder } from "../../parts/shell/LoadStatus.tsx";
 import { InviteRow } from "../../parts/guilds/InviteRow.tsx";
+import { inviteItems } from "../../parts/guilds/guildItems.ts";
+import { dialog } from "../../parts/shell/dialogs.ts";
 
 const Roles = lazy(() => import("./Roles.tsx"));
 const Bots = lazy(() => import("../bots/Bots.tsx"));
@@ -185,6 +187,7 @@ const MANY = 12;
 
 function Invites(props: { guildId: Id }): JSX.Element {
   const [list, { refetch }] = createResource(() => props.guildId, listInvites);
+  createEffect(on(dialog, (open) => open || void refetch(), { defer: true }));
   const [authority] = createResource(ownAuthority);
   const [query, setQuery] = createSignal("");
   const found = () => {
@@ -196,13 +199,22 @@ function Invites(props: { guildId: Id }): JSX.Element {
   return (
     <div class={styles.section}>
       <h1>{text.invites.title}</h1>
+      <Show when={inviteItems(props.guildId)[0]}>
+        {(item) => (
+          <div>
+            <Button kind="primary" icon="plus" onClick={(event) => item().run?.(event)}>
+              {text.invites.create}
+            </Button>
+          </div>
+        )}
+      </Show>
       <Suspense>
         <Vanity guildId={props.guildId} />
       </Suspense>
       <Show when={(list.latest?.length ?? 0) > MANY}>
         <TextField label={text.invites.find} type="search" value={query()} onInput={(event) => setQuery(event.currentTarget.value)} />
       </Show>
-      <Rows found={list} list={found()} nothing={query() ? text.invites.notFound : text.invites.none}>
+      <Rows found={list} list={found()} nothing={query() ? text.invites.notFound : text.invites.empty}>
         {(one) => <InviteRow invite={one} link={inviteLink(one.code, location.origin, authority())} onRevoked={() => void refetch()} />}
       </Rows>
     </div>

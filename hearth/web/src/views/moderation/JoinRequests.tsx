@@ -21,6 +21,8 @@ import { sending } from "../../ui/sending.ts";
 import { attempt } from "../../ui/toast.tsx";
 import settings from "../settings/Settings.module.css";
 import styles from "../community/welcome/Editors.module.css";
+import { mayIn } from "../../store/guilds/channels.ts";
+import { follow } from "../../ui/router.ts";
 
 const text = raids.requests;
 const answerTo = (field: FormField) => (typeof field.response === "number" ? field.choices?.[field.response] : field.response) || text.noAnswer;
@@ -30,12 +32,13 @@ export default function JoinRequests(props: { guildId: Id }): JSX.Element {
   const [page, { refetch }] = createResource(() => ({ status: status(), changes: requestChanges() }), (of) => listRequests(props.guildId, of.status));
   const [rejecting, setRejecting] = createSignal<JoinRequest>();
   const list = () => loaded(page)?.guild_join_requests ?? [];
+  const rulesLink = () => mayIn(props.guildId, "MANAGE_GUILD") && <a href={`/settings/guild/${props.guildId}/rules`} onClick={follow}>{text.editQuestions}</a>;
   const more = () => (loaded(page)?.total ?? 0) - list().length;
   return (
     <div class={settings.section}>
       <h1>{text.title}</h1>
       <Choice plain label={text.show} value={status()} options={[["SUBMITTED", text.waiting], ["APPROVED", text.approved], ["REJECTED", text.rejected]]} onChange={setStatus} />
-      <For each={list()} fallback={<p class="soft">{page.loading ? "…" : page.error ? reasonOf(page.error) : text.none}</p>}>
+      <For each={list()} fallback={<p class="soft">{page.loading ? "…" : page.error ? reasonOf(page.error) : [text.none, " ", rulesLink()]}</p>}>
         {(one) => (
           <article class={settings.part} aria-label={userName(one.user)}>
             <div class={styles.person}>

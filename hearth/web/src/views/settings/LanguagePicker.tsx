@@ -47,8 +47,7 @@ export function LanguagePicker(): JSX.Element {
         onChange={(event) => void changeLanguage(event.currentTarget)}
       />
       <p class="soft small">
-        {text.unreviewed({ languages: new Intl.ListFormat(language).format(unreviewed) })}{" "}
-        {text.helpTranslate({ file: "CONTRIBUTING.md" })}
+        {text.unreviewed({ languages: new Intl.ListFormat(language).format(unreviewed) })}
       </p>
     </>
   );
