@@ -1,5 +1,6 @@
 // Dragging the rows of a scrolling list. It uses pointer events, because native drag and drop is unreliable by touch.
 import { createSignal, onCleanup } from "solid-js";
+import { narrow } from "../../../ui/media.ts";
 
 /** The list scrolls while the pointer is this close to its top or bottom. */
 const SCROLL_ZONE_PX = 32;
@@ -19,9 +20,11 @@ export function createDragSort(list: () => HTMLElement, onDrop: (id: string, tar
   }
 
   function track(): void {
-    const { top, bottom } = list().getBoundingClientRect();
-    if (pointerY < top + SCROLL_ZONE_PX) list().scrollTop -= SCROLL_STEP_PX;
-    if (pointerY > bottom - SCROLL_ZONE_PX) list().scrollTop += SCROLL_STEP_PX;
+    // On a phone, the list scrolls with its page.
+    const scroller = (narrow() && list().closest("main")) || list();
+    const { top, bottom } = scroller.getBoundingClientRect();
+    if (pointerY < top + SCROLL_ZONE_PX) scroller.scrollTop -= SCROLL_STEP_PX;
+    if (pointerY > bottom - SCROLL_ZONE_PX) scroller.scrollTop += SCROLL_STEP_PX;
     setTarget(rowAtPointer());
     frame = requestAnimationFrame(track);
   }
