@@ -219,7 +219,7 @@ async def test_dialogs_of_a_community_are_accessible(visit: Visit) -> None:
         await expect(page.get_by_role("dialog", name=opened)).to_be_visible()
         await eye.look(page, item)
         await page.keyboard.press("Escape")
-    await _channel(eye, page)
+    await _channel(eye, page, narrow=visit.narrow)
     visit.agree()
 
 
@@ -333,14 +333,23 @@ async def _people(eye: Inspector, page: Page) -> None:
         await expect(page.get_by_role("dialog")).to_have_count(0)
 
 
-async def _channel(eye: Inspector, page: Page) -> None:
+async def _channel(eye: Inspector, page: Page, *, narrow: bool) -> None:
     """Check the settings and permissions of a channel."""
     await page.get_by_role("link", name="general", exact=True).click(button="right")
     await page.get_by_role("menuitem", name="Edit channel").click()
     dialog = page.get_by_role("dialog", name="#general")
+
+    async def switch_to(tab: str) -> None:
+        if narrow:
+            await wait_for_history(page)
+            await page.go_back()
+        await dialog.get_by_role("button" if narrow else "radio", name=tab, exact=True).click()
+
+    if narrow:
+        await dialog.get_by_role("button", name="Overview").click()
     await expect(dialog.get_by_label("Topic")).to_be_visible()
     await eye.look(page, "channel settings")
-    await dialog.get_by_role("radio", name="Permissions").check()
+    await switch_to("Permissions")
     await dialog.get_by_text("Advanced permissions").click()
     await expect(dialog.get_by_role("group", name="View channels")).to_be_visible()
     await eye.look(page, "channel permissions")
@@ -350,12 +359,12 @@ async def _channel(eye: Inspector, page: Page) -> None:
     await page.keyboard.press("Enter")
     await dialog.get_by_role("button", name="View channels: Allowed · Why?").click()
     await eye.look(page, "reasons of a permission")
-    await dialog.get_by_role("radio", name="Overview").check()
+    await switch_to("Overview")
     await dialog.get_by_role("button", name="Delete").click()
     await expect(page.get_by_role("dialog", name="Delete #general?")).to_be_visible()
     await eye.look(page, "question before deleting")
     await page.keyboard.press("Escape")
-    await page.keyboard.press("Escape")
+    await dialog.get_by_role("button", name="Close").click()
     await expect(dialog).to_have_count(0)
 
 

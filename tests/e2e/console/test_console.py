@@ -91,11 +91,26 @@ class ConsoleInspector(Inspector):
             await self.main.get_by_role("link", name=name, exact=True).first.click()
         await self.check(f"at {names[-1]}")
 
+    async def go_up(self) -> None:
+        """Go to the parent page on a phone."""
+        await wait_for_history(self.page)
+        url = self.page.url
+        await self.back.click()
+        await expect(self.page).not_to_have_url(url)
+
+    async def switch_to(self, tab: str) -> None:
+        """Go from one tab of a community to another. On a phone, the overview lists them."""
+        if await self.back.is_visible():
+            await self.go_up()
+            if tab == "Overview":
+                return
+        await self.open(tab)
+
     async def go(self, name: str) -> None:
         """Open a page from the frame's list."""
         nav = self.page.get_by_role("navigation", name="Server console")
-        if await self.back.is_visible():
-            await self.back.click()
+        while await self.back.is_visible():
+            await self.go_up()
         await nav.get_by_role("link", name=name, exact=True).click()
 
     async def shows(self, text: str) -> None:
@@ -182,38 +197,38 @@ async def test_an_operator_manages_users_and_communities(
     await dialog.get_by_role("switch", name="Potters").check()
     await tour.answer("Save")
     await tour.shows("Potters")
-    await tour.open("Roles")
-    await tour.open("Permissions")
+    await tour.switch_to("Roles")
+    await tour.switch_to("Permissions")
     await tour.main.get_by_label("Username or ID").fill("cat")
     await tour.press("Check")
     await tour.shows("Allowed")
     await tour.check("why")
-    await tour.open("Messages")
+    await tour.switch_to("Messages")
     await tour.press("Read")
     await tour.shows("<i>buy</i>")
     await tour.check("messages")
     await tour.press("Delete the message by cat")
     await tour.answer("Delete message")
     await expect(tour.main).not_to_contain_text("<i>buy</i>")
-    await tour.open("Bans")
+    await tour.switch_to("Bans")
     await tour.press("Ban someone")
     await tour.answer("Ban", {"Username or ID": "cat", "Reason": "Spam"})
     await tour.press("Unban")
     await tour.answer("Unban")
     await tour.shows("No one is banned.")
-    await tour.open("Invites")
+    await tour.switch_to("Invites")
     await tour.press("Revoke")
     await tour.answer("Revoke")
     await tour.shows("There are no active invites.")
     await tour.press("Create an invite")
     await tour.answer("Create")
     await tour.shows("#general")
-    await tour.open("Emoji and stickers")
+    await tour.switch_to("Emoji and stickers")
     await expect(tour.main.locator("img")).not_to_have_js_property("naturalWidth", 0)
     await tour.press("Delete")
     await tour.answer("Delete")
     await tour.shows("This community has no emoji.")
-    await tour.open("Overview")
+    await tour.switch_to("Overview")
     await tour.press("Transfer")
     await tour.answer("Transfer", {"New owner": "ann"})
     await expect(tour.main.get_by_role("link", name="ann")).to_be_visible()
@@ -250,9 +265,9 @@ async def test_operator_links_obstacles_bots_and_private_messages(
 
     await tour.open("Permissions")
     await expect(tour.main.get_by_role("link", name="Permissions")).to_be_in_viewport(ratio=1)
-    await tour.open("Appeals")
+    await tour.switch_to("Appeals")
     await tour.shows("No open appeals.")
-    await tour.open("Members")
+    await tour.switch_to("Members")
     await tour.press("Add a member")
     await dialog.get_by_label("Username or ID").fill("kiln")
     await dialog.get_by_label("Bot permissions").fill("8")
@@ -261,7 +276,7 @@ async def test_operator_links_obstacles_bots_and_private_messages(
     await page.get_by_label("Current password").fill(PASSWORD)
     await page.keyboard.press("Enter")
     await expect(dialog).to_have_count(0)
-    await tour.open("Roles")
+    await tour.switch_to("Roles")
     await tour.shows("Administrator")
 
     bob = clients("bob")

@@ -102,9 +102,11 @@ async def test_roles_and_community_settings(
         await apply_crop(page)
 
     await upload("Change banner")
-    for label in ("Inactive channel", "Inactive timeout", "Rules channel"):
+    for label in ("Inactive channel", "Rules channel"):
         async with page.expect_response(f"**/guilds/{guild}"):
-            await page.get_by_label(label).select_option(index=0 if "timeout" in label else 1)
+            await page.get_by_label(label).select_option(index=1)
+    async with page.expect_response(f"**/guilds/{guild}"):
+        await page.get_by_role("radio", name="1 minute").click()
     saved = (await api.get(f"/guilds/{guild}")).body
     assert (saved["afk_timeout"], saved["rules_channel_id"]) == (60, channel)
 

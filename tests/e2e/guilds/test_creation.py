@@ -99,7 +99,7 @@ async def test_the_invite_and_the_welcome_channel_show_what_holds(
     await dialog.get_by_label("Max uses").select_option("1")
     for name in ("Share", "Copy link"):
         await expect(dialog.get_by_role("button", name=name)).to_be_disabled()
-    await expect(dialog.locator("img[src^='/qr/']")).to_have_count(0)
+    await expect(dialog.get_by_role("textbox", name="Link")).to_have_value("")
     await (await held.get()).continue_()
     await dialog.get_by_role("button", name="Share").click()
     code = (await page.evaluate("shared")).split("/")[-1]

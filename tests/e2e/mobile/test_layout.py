@@ -173,9 +173,17 @@ async def test_a_long_press_below_the_name_or_on_a_photo_opens_the_message_menu(
     page = (await WebUser.open(browser, server, "ann", **PHONE)).page
     await _open_general(page)
     photo = media.encode(media.landscape(200, 100))
-    await page.get_by_label("Files to attach").set_input_files(
-        {"name": "lake.png", "mimeType": "image/png", "buffer": photo}
-    )
+    files = page.get_by_label("Files to attach")
+    for opener, item, expected in (
+        ("Add a photo", "Photo library", ["image/*,video/*", None]),
+        ("Add a photo", "Take a photo", ["image/*", "environment"]),
+        ("Upload or create", "Upload a file", ["", None]),
+    ):
+        await button(page, opener).tap()
+        async with page.expect_file_chooser():
+            await page.get_by_role("menuitem", name=item).tap()
+        assert [await files.get_attribute(name) for name in ("accept", "capture")] == expected
+    await files.set_input_files({"name": "lake.png", "mimeType": "image/png", "buffer": photo})
     await page.locator("[data-composer]").fill("quack")
     await page.get_by_role("button", name="Send", exact=True).tap()
     message = page.locator("article:not([data-pending])", has_text="quack")

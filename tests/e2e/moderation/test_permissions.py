@@ -71,6 +71,8 @@ async def test_a_double_click_deletes_nothing(
     await page.get_by_role("button", name="More options for kiln").click()
     await page.get_by_role("menuitem", name="Edit channel").click()
     settings = page.get_by_role("dialog", name="#kiln", exact=True)
+    if width < 1000:
+        await settings.get_by_role("button", name="Overview").click()
     delete = settings.get_by_role("button", name="Delete", exact=True)
     confirm = await ask_twice(page, delete, "Delete #kiln?", "Delete channel")
     assert (await ann.get(f"/channels/{channel}")).status == 200
@@ -94,6 +96,8 @@ async def test_a_double_click_deletes_nothing(
     delete = page.get_by_role("button", name="Delete", exact=True)
     confirm = await ask_twice(page, delete, "Delete the role Wardens?", "Delete role")
     await confirm.click()
+    await expect(page.get_by_role("dialog")).to_have_count(0)
+    await expect(page).to_have_url(f"{server.url}/settings/guild/{guild}/roles")
     await expect(page.get_by_role("button", name="Wardens")).to_have_count(0)
 
     await wait_for_history(page)

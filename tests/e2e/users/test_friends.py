@@ -35,7 +35,7 @@ async def test_a_custom_status_is_shown_until_its_end(
     await page.get_by_label("Search emoji").fill("bread")
     await page.get_by_role("button", name=":bread:").click()
     await page.get_by_label("What's happening?").fill("Baking")
-    await page.get_by_label("Clear after").select_option("30 minutes")
+    await page.get_by_role("radio", name="30 minutes").check()
     await eye.look(page, "custom status")
     await page.get_by_role("button", name="Save").click()
     await bob.go("Den")
@@ -52,7 +52,8 @@ async def test_a_custom_status_is_shown_until_its_end(
     # The dialog offers the current end first.
     await own.click()
     await page.get_by_role("menuitem", name="Edit custom status").click()
-    await expect(page.get_by_label("Clear after")).to_have_value(re.compile(r"^\d{4}-.*T"))
+    clear_after = page.get_by_role("group", name="Clear after").get_by_role("radio", checked=True)
+    await expect(clear_after).to_have_value(re.compile(r"^\d{4}-.*T"))
     await page.get_by_role("button", name="Cancel").click()
     await page.clock.fast_forward("31:00")
     await expect(own).not_to_contain_text("Baking")

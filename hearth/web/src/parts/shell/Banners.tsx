@@ -1,5 +1,16 @@
 // Shows one banner at a time: the most urgent one, with a button that leads through the others.
-import { createContext, createEffect, createMemo, createSignal, type JSX, on, onCleanup, onMount, Show, useContext } from "solid-js";
+import {
+  createContext,
+  createEffect,
+  createMemo,
+  createSignal,
+  type JSX,
+  on,
+  onCleanup,
+  onMount,
+  Show,
+  useContext,
+} from "solid-js";
 import { navigation } from "../../i18n/navigation.ts";
 import styles from "./Banners.module.css";
 
@@ -24,7 +35,11 @@ export function Banners(props: { children: JSX.Element }): JSX.Element {
       .filter((slot, index) => index === 0 || slot.kind !== "offer"),
   );
   const first = createMemo(() => queue()[0]);
-  const position = () => Math.max(0, queue().findIndex((slot) => slot === selected()));
+  const position = () =>
+    Math.max(
+      0,
+      queue().findIndex((slot) => slot === selected()),
+    );
   createEffect(on(first, () => setSelected()));
 
   function enqueue(slot: Slot): () => boolean {

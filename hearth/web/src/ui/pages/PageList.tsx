@@ -8,7 +8,8 @@ import styles from "./PageList.module.css";
 /** A page has an address, or `open` if it's inside a dialog. */
 export type PageRow = { name: string; icon?: IconName } & ({ href: string } | { open: () => void });
 
-const attributesOf = (row: PageRow) => ("href" in row ? { href: row.href, onClick: follow } : { type: "button", onClick: row.open });
+const attributesOf = (row: PageRow) =>
+  "href" in row ? { href: row.href, onClick: follow } : { type: "button", onClick: row.open };
 
 export function PageList(props: { label: string; rows: PageRow[] }): JSX.Element {
   return (

@@ -46,9 +46,7 @@ export function LanguagePicker(): JSX.Element {
         options={[["", text.browser], ...options.toSorted(([, a], [, b]) => a.localeCompare(b, "en"))]}
         onChange={(event) => void changeLanguage(event.currentTarget)}
       />
-      <p class="soft small">
-        {text.unreviewed({ languages: new Intl.ListFormat(language).format(unreviewed) })}
-      </p>
+      <p class="soft small">{text.unreviewed({ languages: new Intl.ListFormat(language).format(unreviewed) })}</p>
     </>
   );
 }

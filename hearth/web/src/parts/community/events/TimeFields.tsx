@@ -28,7 +28,13 @@ export function StartField(props: Props): JSX.Element {
     <WithPresets>
       <DateField {...props} required label={events.form.start} />
       <Show when={!props.disabled}>
-        <Presets plain label={text.day} value={props.value.slice(0, 10)} options={nextDays(now()).map(dayPreset)} onChange={(day) => props.onInput(moveToDay(props.value, day, serverNow()))} />
+        <Presets
+          plain
+          label={text.day}
+          value={props.value.slice(0, 10)}
+          options={nextDays(now()).map(dayPreset)}
+          onChange={(day) => props.onInput(moveToDay(props.value, day, serverNow()))}
+        />
         <Show when={times().length}>
           <Presets plain label={text.time} value={props.value} options={times()} onChange={props.onInput} />
         </Show>

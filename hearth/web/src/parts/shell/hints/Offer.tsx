@@ -1,8 +1,8 @@
 // Keeps an offer in the channel where it first appeared, so that ignoring it is an answer too.
-import { createSignal, type JSX, onMount, Show } from "solid-js";
+import { createEffect, createSignal, type JSX, Show } from "solid-js";
 import { isThread } from "../../../core/threads/threads.ts";
 import { channels } from "../../../store/guilds/channels.ts";
-import { place } from "../../../store/shell/place.ts";
+import { pane, place } from "../../../store/shell/place.ts";
 import { own } from "../../../store/voice/voice.ts";
 import { narrow } from "../../../ui/media.ts";
 import { BannerSlot } from "../Banners.tsx";
@@ -15,7 +15,8 @@ const channelId = (): string => place().channel ?? "";
 const hasBar = (): boolean => isThread(channels[channelId()]) || (narrow() && own.phase !== "none");
 
 function Shown(props: { children: JSX.Element }): JSX.Element {
-  onMount(() => setOfferedIn(channelId()));
+  // Nobody has seen an offer that a phone's lists cover.
+  createEffect(() => pane() === "none" && setOfferedIn((id) => id ?? place().channel ?? undefined));
   return <>{props.children}</>;
 }
 

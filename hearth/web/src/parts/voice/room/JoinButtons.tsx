@@ -40,7 +40,11 @@ export function JoinButtons(props: { channel: Channel }): JSX.Element {
           {text.joinMuted}
         </Button>
       </Show>
-      <Button kind={startsMuted() ? "plain" : "primary"} icon={isPrivate(props.channel) ? "phone" : "volume"} onClick={() => join(false)}>
+      <Button
+        kind={startsMuted() ? "plain" : "primary"}
+        icon={isPrivate(props.channel) ? "phone" : "volume"}
+        onClick={() => join(false)}
+      >
         {label()}
       </Button>
     </div>
