@@ -264,7 +264,7 @@ async def test_operator_links_obstacles_bots_and_private_messages(
     await dialog.get_by_role("link", name="Den").click()
 
     await tour.open("Permissions")
-    await expect(tour.main.get_by_role("link", name="Permissions")).to_be_in_viewport(ratio=1)
+    await expect(tour.main.get_by_role("navigation")).to_be_visible(visible=width > 390)
     await tour.switch_to("Appeals")
     await tour.shows("No open appeals.")
     await tour.switch_to("Members")

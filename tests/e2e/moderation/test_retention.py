@@ -49,8 +49,9 @@ async def test_rules_are_previewed_and_shown_to_members(
     await save.click()
     await expect(page.get_by_text("Channel rule:")).to_be_visible()
     await page.keyboard.press("Escape")
-    await expect(page.get_by_role("note")).to_contain_text("Messages are deleted after 1 day.")
     await expect(page.get_by_text("Retention will permanently delete")).to_be_visible()
+    await page.get_by_role("button", name="Next notice").click()
+    await expect(page.get_by_role("note")).to_contain_text("Messages are deleted after 1 day.")
     await look("notice")
     channel = page.url.rpartition("/")[2]
     for path, days, shown in (  # Edits from elsewhere reach the open channel.

@@ -181,6 +181,6 @@ async def test_volume_quality_and_reloads_on_a_phone(
         && track.getConstraints().height.max === 480
         && track.getConstraints().frameRate.max === 15)""")
 
-    await expect(page.get_by_role("button", name="Join voice")).to_be_visible()
+    await expect(page.get_by_role("button", name="Join muted")).to_be_visible()
     assert await bob.connections() == 0
     assert ann.faults == bob.faults == []

@@ -75,7 +75,8 @@ export function Dialog(props: {
     if (!props.keepsDraft) hasText = trackTyping(dialog);
     dialog.showModal();
     const first = dialog.querySelector<HTMLElement>("[autofocus]") ?? dialog.querySelector<HTMLElement>(":is(input, textarea, select):not([tabindex=\"-1\"])");
-    first?.focus();
+    const selected = first?.matches("[type=radio]") && first.closest("fieldset")?.querySelector<HTMLElement>(":checked");
+    (selected || first)?.focus();
   });
   const [ownQuestion, setOwnQuestion] = createSignal<() => void>();
   const dismiss = () => {

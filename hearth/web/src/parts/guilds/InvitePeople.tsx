@@ -60,6 +60,7 @@ export default function InvitePeople(props: { channelId: Id; onClose: () => void
   const link = () => shown()?.link ?? "";
   return (
     <Dialog
+      page
       title={text.title({ community: community() })}
       intro={seen() ? (closed() ? text.introClosed : text.intro)({ channel: `#${channel() ? channelName(channel()!) : ""}` }) : hiddenChannels.landing({ channel: `#${channel()?.name}` })}
       onClose={props.onClose}

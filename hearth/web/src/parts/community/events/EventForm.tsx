@@ -126,9 +126,9 @@ export function EventForm(props: { guildId: Id; event?: Planned; onSaved: () => 
           <TextField required label={text.location} placeholder={text.locationExample} maxlength="100" value={form.location} error={fault("entity_metadata")} onInput={(input) => set("location", input.currentTarget.value)} />
         </Show>
       </Show>
+      <StartField disabled={running} value={form.start} error={fault("scheduled_start")} onInput={moveStart} />
+      <EndField required={elsewhere()} start={form.start} value={form.end} error={fault("scheduled_end")} onInput={(end) => set("end", end)} />
       <div class={`${pair.pair} ${styles.times}`}>
-        <StartField disabled={running} value={form.start} error={fault("scheduled_start")} onInput={moveStart} />
-        <EndField required={elsewhere()} start={form.start} value={form.end} error={fault("scheduled_end")} onInput={(end) => set("end", end)} />
         <SelectField label={text.repeat} value={form.rhythm} options={rhythms.filter((one) => one === form.rhythm || canStartOn(one, new Date(form.start))).map((one) => [one, rhythmName(one)])} error={fault("recurrence_rule")} onChange={(input) => set("rhythm", input.currentTarget.value as Rhythm)} />
         <Show when={form.rhythm !== "never" && form.rhythm !== "custom"}>
           <SeriesEndField start={form.start} value={form.until} onInput={(until) => set("until", until)} />
