@@ -18,6 +18,10 @@ from tests.support.harness import Client, Server
 
 VOLATILE_FIELDS = {"token", "nonce", "session_id", "seq", "read_at", "os", "user_ids", "message_id"}
 
+VIEWPORT = {"width": 1280, "height": 1080}
+"""The client loads older messages if few screens of them are left, and the rows' heights vary with
+the time of day. At this height, half a page is clearly too few, and a whole page clearly enough."""
+
 CONTROLS = """
   const send = WebSocket.prototype.send, wait = setTimeout, long = new Map();
   WebSocket.prototype.send = function (data) { window.socket = this; send.call(this, data); };
@@ -114,7 +118,7 @@ async def compare(browser, server, population, monkeypatch):
     tokens = [*population.tokens.values()]
     large, small = population.communities[0], population.communities[5]
     first, second, third = map(str, large.channels[:3])
-    user = await visitor(browser, reduced_motion="reduce", locale="en-US")
+    user = await visitor(browser, reduced_motion="reduce", locale="en-US", viewport=VIEWPORT)
     page = user.page
     await page.add_init_script(f"localStorage['hearth.token'] = '\"{tokens[0]}\"'; {CONTROLS}")
     real, simulated = record_browser(page, server.url), record_generator(monkeypatch)
