@@ -25,7 +25,7 @@ from hearth.server.http import raise_open_file_limit
 from perf.support import harness
 from perf.support.evening import dataset, deployment
 from perf.support.evening.page import TIMEOUT_S, wait_for
-from perf.support.evening.wire import READ_BYTES, Connection, Link
+from perf.support.evening.wire import READ_BUFFER, Connection, Link
 from perf.support.harness import BenchmarkError, Server, progress
 from perf.support.registry import Result, Scale, scenario
 from perf.support.seed import API
@@ -59,7 +59,7 @@ class Member(Connection):
             super()._read()
         else:
             with suppress(BlockingIOError):
-                if not self._socket.recv(READ_BYTES, socket.MSG_DONTWAIT):
+                if not self._socket.recv_into(READ_BUFFER, 0, socket.MSG_DONTWAIT):
                     self.close()
 
     def _on_event(self, opcode: int, frame: bytes) -> None:

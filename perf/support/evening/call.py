@@ -39,6 +39,10 @@ class Caller(ReconnectingSocket):
         page.is_in_call, page.on_event = True, self._on_page_event
         self._ask()
 
+    @property
+    def _priority(self) -> str:
+        return "call"
+
     def close(self) -> None:
         self.hang_up()
         self._ask_timers.cancel_all()

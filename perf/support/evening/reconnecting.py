@@ -12,6 +12,7 @@ from collections.abc import Callable
 import msgspec
 from websockets.frames import Opcode
 
+from perf.support.evening.lanes import get_lane
 from perf.support.evening.wire import Connection, Link
 
 FIRST_PAUSE_S = 0.25
@@ -28,9 +29,6 @@ class Timers:
     def __init__(self, tasks: asyncio.TaskGroup) -> None:
         self._tasks = tasks
         self._handles: dict[Callable[[], None], asyncio.TimerHandle] = {}
-
-    def __contains__(self, callback: Callable[[], None]) -> bool:
-        return callback in self._handles
 
     def set(self, callback: Callable[[], None], delay_s: float) -> None:
         self.cancel(callback)
@@ -65,17 +63,22 @@ class ReconnectingSocket(ABC):
         self.is_ready, self.lost_at = False, 0.0
         self._link, self._tasks, self._timers = link, tasks, Timers(tasks)
         self._socket: Connection | None = None
-        self._is_upgraded = self._awaits_ack = False
+        self._is_upgraded = self._awaits_ack = self._is_pausing = False
         self._tries, self._heartbeat_s = 0, 0.0
 
     @property
     def arrived_at(self) -> float:
         return self._socket.arrived_at if self._socket else 0
 
+    @property
+    @abstractmethod
+    def _priority(self) -> str: ...
+
     def dial(self) -> None:
-        self._timers.cancel(self.dial)
+        self._timers.cancel(self._queue_dial)
+        self._is_pausing = False
         try:
-            self._socket = Connection(self._link, is_websocket=True)
+            self._socket = Connection(self._link, is_websocket=True, lane=self._priority)
         except ConnectionError:
             self._on_closed(NO_CLOSE_FRAME)
         else:
@@ -84,16 +87,21 @@ class ReconnectingSocket(ABC):
 
     def hurry(self) -> None:
         """End a pause."""
-        if self.dial in self._timers:
+        if self._is_pausing:
             self.dial()
 
     def retry(self, extra_s: float = 0) -> None:
         pause_s = min(FIRST_PAUSE_S * self.PAUSE_GROWTH**self._tries, self.LONGEST_PAUSE_S)
         self._tries += 1
-        self._timers.set(self.dial, pause_s * random.uniform(0.7, 1) + extra_s)
+        self._is_pausing = True
+        self._timers.set(self._queue_dial, pause_s * random.uniform(0.7, 1) + extra_s)
+
+    def _queue_dial(self) -> None:
+        get_lane(asyncio.get_running_loop(), self._priority).queue_dial(self.hurry)
 
     def send(self, op: int, data: object) -> None:
         if self._socket and self._is_upgraded:
+            self._socket.change_lane(self._priority)  # Each change comes with a command.
             self._socket.send_frame(msgspec.json.encode({"op": op, "d": data}))
 
     def hang_up(self, code: int | None = None) -> None:
@@ -105,6 +113,7 @@ class ReconnectingSocket(ABC):
         if self.is_ready:
             self.lost_at = time.monotonic()
         self._socket, self.is_ready, self._is_upgraded = None, False, False
+        self._is_pausing = False
         self._timers.cancel_all()
 
     @abstractmethod

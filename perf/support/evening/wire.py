@@ -22,9 +22,11 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from OpenSSL import SSL
 from websockets.frames import Frame, Opcode
 
+from perf.support.evening.lanes import get_lane
+
 SO_TIMESTAMPNS, IP_BIND_ADDRESS_NO_PORT = 35, 24
 TIMESPEC = struct.Struct("ll")
-READ_BYTES = 1 << 16
+READ_BUFFER = memoryview(bytearray(1 << 16))
 RECORD_BYTES = 1 << 14
 SHUT_DOWN = 3
 """SSL_SENT_SHUTDOWN and SSL_RECEIVED_SHUTDOWN."""
@@ -76,7 +78,7 @@ def _tls_context() -> SSL.Context:
 class Connection:
     """An HTTP/1.1 connection that can become a WebSocket. It never blocks the event loop."""
 
-    def __init__(self, link: Link, *, is_websocket: bool = False) -> None:
+    def __init__(self, link: Link, *, is_websocket: bool = False, lane: str = "requests") -> None:
         """Start to connect. Raise ConnectionRefusedError if nothing listens."""
         self.is_open = True
         self.arrived_at = 0.0
@@ -99,7 +101,8 @@ class Connection:
             raise OSError(error, os.strerror(error))
         self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self._socket.setsockopt(socket.SOL_SOCKET, SO_TIMESTAMPNS, 1)
-        self._loop.add_reader(self._socket.fileno(), self._read)
+        self._lane = get_lane(self._loop, lane)
+        self._lane.add_reader(self._socket.fileno(), self._read)
         if link.context:
             self._tls = SSL.Connection(_tls_context(), None)
             self._tls.set_alpn_protos([b"http/1.1"] if is_websocket else [b"h2", b"http/1.1"])
@@ -154,6 +157,12 @@ class Connection:
         self._on_frame = on_frame
         self._parse_frames()
 
+    def change_lane(self, name: str) -> None:
+        if self.is_open and (lane := get_lane(self._loop, name)) is not self._lane:
+            self._lane.remove_reader(self._socket.fileno())
+            lane.add_reader(self._socket.fileno(), self._read)
+            self._lane = lane
+
     def send_frame(self, data: bytes, opcode: Opcode = Opcode.TEXT) -> None:
         self._write(Frame(opcode, data).serialize(mask=True))
 
@@ -161,7 +170,7 @@ class Connection:
         """Drop the connection without a goodbye, as a phone does that changes networks."""
         if self.is_open:
             self.is_open = False
-            self._loop.remove_reader(self._socket.fileno())
+            self._lane.remove_reader(self._socket.fileno())
             if self._unsent:
                 self._loop.remove_writer(self._socket.fileno())
             self._socket.close()
@@ -216,7 +225,8 @@ class Connection:
 
     def _read(self) -> None:
         try:
-            data, stamps, _, _ = self._socket.recvmsg(READ_BYTES, 64)
+            size, stamps, _, _ = self._socket.recvmsg_into([READ_BUFFER], 64)
+            data = bytes(READ_BUFFER[:size])
         except BlockingIOError:
             return
         except OSError as error:
