@@ -29,7 +29,7 @@ _IS_INCREMENTAL = (3, 14) <= sys.version_info < (3, 14, 5)
 
 @contextmanager
 def gc_paused() -> Generator[None]:
-    """Disable GC within the context, then freeze its objects: modules live forever."""
+    """Disable GC within the context, then freeze its objects, such as modules, as long-lived."""
     gc.disable()
     try:
         yield

@@ -32,6 +32,7 @@ from hearth.net.gateway.session import RESUME_TIMEOUT_S
 from hearth.net.gateway.session_record import SavedSession
 from hearth.net.gateway.websocket.codec import Payload
 from hearth.runtime.dispatch import dispatch
+from hearth.util.memory import gc_paused
 
 logger = logging.getLogger(__name__)
 
@@ -95,7 +96,8 @@ async def save(gateway: Gateway, path: Path, cache: SharedCache | None = None) -
 
 async def pack(gateway: Gateway, voice: list[SavedVoiceStates], cache: SharedCache | None) -> bytes:
     """Return the encoded sessions and voice states, or their key in the shared cache."""
-    rows, sessions = dump_sessions(gateway, gateway.sessions.values())
+    with gc_paused():
+        rows, sessions = dump_sessions(gateway, gateway.sessions.values())
     key = gateway.runtime.settings.key
     payloads = [(t, _encrypt(key, d) if t == EVENT_WITH_TOKEN else d) for t, d in rows]
     clock, active_at = gateway.runtime.clock, gateway.runtime.activity.active_at
@@ -201,7 +203,8 @@ async def _decode_file(
     if raw is None:
         return None
     try:
-        data = msgspec.msgpack.decode(raw, type=SessionFile)
+        with gc_paused():
+            data = msgspec.msgpack.decode(raw, type=SessionFile)
     except msgspec.DecodeError:
         logger.warning("saved sessions are unreadable and were dropped")
         return None
@@ -217,7 +220,8 @@ async def _restore_sessions(gateway: Gateway, files: Sequence[SessionFile]) -> N
         saved_at = origin_at + data.wall
         runtime.activity.active_at |= {i: saved_at - idle_s for i, idle_s in data.idle_s.items()}
     key = runtime.settings.key
-    Restoration(gateway).start((data.sessions, _load_payloads(key, data)) for data in files)
+    with gc_paused():  # Nobody can post yet, and none of this is garbage.
+        Restoration(gateway).start((data.sessions, _load_payloads(key, data)) for data in files)
     logger.info("restored sessions=%d", len(gateway.sessions))
 
 
