@@ -23,6 +23,7 @@ from hearth.core.community.models import (
 )
 from hearth.core.community.scheduled_events.models import Attendance, ScheduledEvent
 from hearth.core.community.templates import Template
+from hearth.core.empty import EMPTY
 from hearth.core.events.all import EVENTS
 from hearth.core.events.base import Event
 from hearth.core.guilds.audit_log import AuditEntry
@@ -399,6 +400,13 @@ def with_left_threads(
         return events
     ended = ended_memberships(before.threads.values(), delete)
     return [*events, *(ThreadMembersUpdate(id, removed=user_ids) for id, user_ids in ended.items())]
+
+
+def share_empty_tables(snapshot: Snapshot) -> None:
+    """Free the empty tables of a newly loaded snapshot that commits would copy anyway."""
+    for name in snapshot.__struct_fields__:
+        if name not in _CHANGED_IN_PLACE and getattr(snapshot, name) == EMPTY:
+            setattr(snapshot, name, EMPTY)
 
 
 def apply_commit(before: Snapshot, commit: Commit) -> Snapshot:

@@ -5,8 +5,11 @@ Bit i stands for channel i of the `VisibilityIndex`. The result matches VIEW_CHA
 `core/threads/access.py`.
 """
 
+from functools import lru_cache
+
 from msgspec import Struct
 
+from hearth.core.empty import EMPTY
 from hearth.core.guilds.channels import Channel, ChannelType, OverwriteType
 from hearth.core.guilds.members import Member
 from hearth.core.guilds.models import Guild, Snapshot
@@ -96,7 +99,7 @@ def build_visibility(snapshot: Snapshot) -> VisibilityIndex:
         connect=_build_table(snapshot, channel_ids, P.CONNECT, voice),
         voice=voice,
         special_users=frozenset(special_users | sponsors.keys()) or _NOBODY,
-        sponsors=sponsors,
+        sponsors=sponsors or EMPTY,
     )
 
 
@@ -133,7 +136,7 @@ def _build_table(
             if overwrite.allow & permission:
                 allow[target] = allow.get(target, 0) | bit
     granting_roles = {role.id for role in snapshot.roles.values() if role.permissions & permission}
-    return PermissionTable(
+    table = PermissionTable(
         everyone=(
             all_channels if guild_id in granting_roles else 0,
             all_channels ^ everyone_deny,
@@ -152,6 +155,13 @@ def _build_table(
             for user_id in member_allow.keys() | member_deny.keys()
         },
     )
+    return table if table.roles or table.members else _uniform_table(table.everyone)
+
+
+@lru_cache(256)
+def _uniform_table(everyone: tuple[int, int, int]) -> PermissionTable:
+    """Return a table that treats all members alike. Many small guilds share one."""
+    return PermissionTable(everyone, EMPTY, EMPTY)
 
 
 def _granted_channels(

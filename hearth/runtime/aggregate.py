@@ -156,7 +156,7 @@ class Aggregate:
 
     @property
     def part_cache(self) -> dict[Hashable, GuildPart]:
-        """Compressed parts, created lazily and kept until `prune`."""
+        """Compressed parts, created lazily. Only the members outlast `prune`."""
         if self._part_cache is None:
             self._part_cache = {}
         return self._part_cache
@@ -184,7 +184,10 @@ class Aggregate:
 
     def prune(self, now: float) -> bool:
         """Free unused state; return whether no call or rate limit is active."""
-        self._render_cache = self._part_cache = None
+        # Members are by far the costliest part, and a small guild's logins are minutes apart.
+        is_full = self.snapshot is not None and not self.snapshot.is_partial
+        members = is_full and self._part_cache and self._part_cache.get("members")
+        self._render_cache, self._part_cache = None, {"members": members} if members else None
         if self._member_cache is not None:
             self._member_cache.prune()
         if self._call_state is not None and self._call_state.prune(now):

@@ -34,6 +34,7 @@ from hearth.core.commits import (
     Entity,
     apply_commit,
     find_joins,
+    share_empty_tables,
     with_capped_bots,
     with_left_threads,
 )
@@ -380,8 +381,8 @@ class Runtime:
             self._buffered[aggregate_id] = []
             if leader is None:
                 # In a cluster, a cached user may be evicted during the read.
-                is_cached = None if self.has_peers else self.users.loaded.__contains__
-                snapshot = await self.metadata.load_snapshot(aggregate_id, is_cached)
+                get_cached = None if self.has_peers else self.users.loaded.get
+                snapshot = await self.metadata.load_snapshot(aggregate_id, get_cached)
                 if snapshot is not None and partition in epochs:
                     channel_ids = [*snapshot.channels, *snapshot.threads]
                     await self.log.open_aggregate(aggregate_id, channel_ids)
@@ -390,6 +391,7 @@ class Runtime:
             aggregate = Aggregate(self, aggregate_id)
             if snapshot is not None:
                 aggregate.version = self._version_floor if leader is None else snapshot.n
+                share_empty_tables(snapshot)
                 aggregate.set_snapshot(self._share_users(snapshot))
                 if self.has_peers and (epoch is None or epochs.get(partition) != epoch):
                     self.log.close_aggregate(aggregate_id)

@@ -120,7 +120,9 @@ class MemberCache:
 
     def prune(self) -> None:
         """Free everything that is cheap to rebuild."""
-        self._derived = None
+        derived, self._derived = self._derived, None
+        if derived and derived.bots is not None:  # They are few, but finding them reads all users.
+            self._derived = _Derived(derived.snapshot, derived.bots)
         if not self._chunks and len(self._json) <= _MAX_PRUNED_MEMBERS:
             self._json.clear()
         for chunk in self._chunks.values():

@@ -1,7 +1,7 @@
 """The metadata store, composed of each subject's queries."""
 
 import asyncio
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Iterable, Mapping
 from contextlib import AbstractAsyncContextManager
 from pathlib import Path
 
@@ -35,7 +35,7 @@ from hearth.store.metadata.queries.interactions import InteractionQueries
 from hearth.store.metadata.queries.invites import InviteQueries
 from hearth.store.metadata.queries.login_methods import LoginMethodQueries
 from hearth.store.metadata.queries.member_records import MemberRecordQueries
-from hearth.store.metadata.queries.members import MemberQueries
+from hearth.store.metadata.queries.members import MemberQueries, UserLookup
 from hearth.store.metadata.queries.notifications import NotificationQueries
 from hearth.store.metadata.queries.oauth import OAuthQueries
 from hearth.store.metadata.queries.operator import OperatorQueries
@@ -66,18 +66,18 @@ from hearth.store.sql.database import Database, SqlConnection, SqlEngine, SqlSna
 from hearth.store.sql.migrate import load_migrations, migrate
 from hearth.store.sql.sqlite import SqliteEngine, compact_sqlite
 
-_SnapshotKey = tuple[int, Callable[[int], bool] | None]
+_SnapshotKey = tuple[int, UserLookup | None]
 
 
 def _load_snapshots(
     connection: SqlConnection, keys: list[_SnapshotKey]
 ) -> dict[_SnapshotKey, Snapshot]:
     found: dict[_SnapshotKey, Snapshot] = {}
-    for is_cached in {key[1] for key in keys}:
-        ids = [key[0] for key in keys if key[1] == is_cached]
-        snapshots = guilds.load_guild_snapshots(connection, ids, is_cached)
+    for get_cached in {key[1] for key in keys}:
+        ids = [key[0] for key in keys if key[1] == get_cached]
+        snapshots = guilds.load_guild_snapshots(connection, ids, get_cached)
         snapshots |= dms.load_dm_snapshots(connection, {*ids} - snapshots.keys())
-        found |= {(id, is_cached): snapshot for id, snapshot in snapshots.items()}
+        found |= {(id, get_cached): snapshot for id, snapshot in snapshots.items()}
     return found
 
 
@@ -217,13 +217,13 @@ class SqlMetadataStore(
         return await self._database.write(step)
 
     async def load_snapshot(
-        self, aggregate_id: int, is_cached: Callable[[int], bool] | None = None
+        self, aggregate_id: int, get_cached: UserLookup | None = None
     ) -> Snapshot | None:
         """Return a whole guild, or a DM with its recipients and their users.
 
-        A guild lacks the users for which `is_cached`, which runs in a thread, returns True.
+        A guild lacks the users that `get_cached` finds. That function runs in a thread.
         """
-        key = aggregate_id, is_cached
+        key = aggregate_id, get_cached
         return await self._database.read_batched(_load_snapshots, key, consistent=True)
 
     async def check(self) -> list[str]:

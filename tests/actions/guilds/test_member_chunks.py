@@ -104,3 +104,17 @@ async def test_pruning_frees_the_members_of_a_small_guild(app: AppHarness) -> No
     assert guild.member_json(member) is first
     guild.member_cache.prune()
     assert guild.member_json(member) is not first
+
+
+async def test_pruning_keeps_the_bots(app: AppHarness) -> None:
+    guild = await app.leader.load_aggregate(GUILD)
+    bots = guild.member_cache.bots(guild.snapshot)
+    guild.member_cache.prune()
+    assert guild.member_cache.bots(guild.snapshot) is bots
+
+
+async def test_a_shared_empty_table_takes_no_rows(app: AppHarness) -> None:
+    snapshot = await app.snapshot()
+    assert snapshot.sounds is snapshot.stickers
+    with pytest.raises(TypeError, match="shared"):
+        snapshot.sounds[1] = None

@@ -677,8 +677,10 @@ async def test_a_dm_can_be_loaded_alone(populated: SqlMetadataStore) -> None:
     assert guild.guild == entities.guild
     assert 1008 not in guild.channels
     cached_id, *others = guild.users
-    lean = await populated.load_snapshot(GUILD, lambda user_id: user_id == cached_id)
+    cached = guild.users[cached_id]
+    lean = await populated.load_snapshot(GUILD, {cached_id: cached}.get)
     assert lean is not None
+    assert lean.members[cached_id].user_id is cached.id
     assert (lean.members, [*lean.users]) == (guild.members, others)
     assert await populated.load_snapshot(CHANNEL) is None
     assert await populated.load_snapshot(5) is None

@@ -138,7 +138,7 @@ async def test_a_part_is_compressed_once_until_the_cache_expires(
     assert [text[:10] for text in texts[6:]] == [b'"channels"']
     pages.env.runtime.evict_idle(lambda _: True)
     await pages.log_in(11, properties={})
-    assert len(texts) == 13
+    assert len(texts) == 11  # The members stay.
 
 
 @pytest.mark.parametrize("fields", [{}, {"properties": {}}])

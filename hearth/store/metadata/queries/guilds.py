@@ -1,6 +1,6 @@
 """Guilds in SQL."""
 
-from collections.abc import Callable, Collection, Iterable, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from itertools import chain, filterfalse
 from typing import TypeVar
 
@@ -19,7 +19,12 @@ from hearth.store.metadata.base import BaseQueries
 from hearth.store.metadata.queries.automod import AUTOMOD_RULES
 from hearth.store.metadata.queries.channels import CHANNELS, IS_DELETED, mark_purges_sql
 from hearth.store.metadata.queries.emojis import EMOJIS
-from hearth.store.metadata.queries.members import MEMBERS, load_guild_members, load_member_users
+from hearth.store.metadata.queries.members import (
+    MEMBERS,
+    UserLookup,
+    load_guild_members,
+    load_member_users,
+)
 from hearth.store.metadata.queries.oauth import INTEGRATIONS
 from hearth.store.metadata.queries.roles import ROLES
 from hearth.store.metadata.queries.scheduled_events import SCHEDULED_EVENTS
@@ -54,7 +59,7 @@ _GUILD_COLUMNS = {
 
 
 def load_guild_snapshots(
-    connection: SqlConnection, ids: list[int], is_cached: Callable[[int], bool] | None = None
+    connection: SqlConnection, ids: list[int], get_cached: UserLookup | None = None
 ) -> dict[int, Snapshot]:
     """Return whole guilds by ID, each table in order of its IDs, but no cached users."""
     guilds = GUILDS.group_by(connection, "id", ids)
@@ -68,10 +73,10 @@ def load_guild_snapshots(
     emojis, stickers, sounds = parts(EMOJIS), parts(STICKERS), parts(SOUNDS)
     events = parts(SCHEDULED_EVENTS, f"AND status <= {int(ACTIVE)}")
     integrations = INTEGRATIONS.group_by(connection, "guild_id", guilds, "ORDER BY bot_id")
-    members = {key: load_guild_members(connection, key) for key in guilds}
+    members = {key: load_guild_members(connection, key, get_cached) for key in guilds}
     user_ids = chain.from_iterable(members.values())
     users = load_member_users(
-        connection, filterfalse(is_cached, user_ids) if is_cached else user_ids
+        connection, filterfalse(get_cached, user_ids) if get_cached else user_ids
     )
     snapshots: dict[int, Snapshot] = {}
     for key, (guild,) in guilds.items():

@@ -1,6 +1,6 @@
 """Members in SQL."""
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from typing import Any
 
 from hearth.core.cluster.partitions import PartitionFilter
@@ -12,6 +12,8 @@ from hearth.store.metadata.tables import Table
 from hearth.store.sql.database import SqlConnection
 from hearth.util.batches import batches
 
+UserLookup = Callable[[int], User | None]
+
 MEMBERS = Table(Member, "members", ["guild_id", "user_id"])
 
 _PAGE_SIZE = 2_000
@@ -21,7 +23,9 @@ _GUILD_ID, _USER_ID = map(MEMBERS.columns.index, ("guild_id", "user_id"))
 _ID = USERS.columns.index("id")
 
 
-def load_guild_members(connection: SqlConnection, guild_id: int) -> dict[int, Member]:
+def load_guild_members(
+    connection: SqlConnection, guild_id: int, get_cached: UserLookup | None
+) -> dict[int, Member]:
     """Return a guild's members by user ID.
 
     Equal IDs and equal sets of roles share one object, which saves a third of the memory.
@@ -41,6 +45,8 @@ def load_guild_members(connection: SqlConnection, guild_id: int) -> dict[int, Me
     while rows := _read_page(connection, guild_id, after):
         for row in rows:
             after = row[_USER_ID]
+            if get_cached and (user := get_cached(after)):
+                after = row[_USER_ID] = user.id
             row[_GUILD_ID] = guild_id
             members[after] = decode_member(row)
         if len(rows) < _PAGE_SIZE:
