@@ -4,7 +4,6 @@ import asyncio
 import os
 import sys
 import threading
-from collections import deque
 from collections.abc import AsyncGenerator, Callable, Iterable, Mapping, Sequence, Set
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import AbstractContextManager, asynccontextmanager, suppress
@@ -15,6 +14,7 @@ from typing import Any, Protocol, TypeVar
 
 from hearth.core.ports.errors import DatabaseUnavailableError
 from hearth.store.health import StoreHealth
+from hearth.util.batches import batches
 
 K = TypeVar("K")
 T = TypeVar("T")
@@ -145,6 +145,11 @@ class SqlEngine(Protocol):
         """Number of connections for reading. With 0, reads use the writing connection."""
         ...
 
+    @property
+    def long_readers(self) -> int:
+        """How many batches of consistent reads, such as whole guilds, may run at once."""
+        ...
+
     def connect(self, write: bool) -> SqlConnection:
         """Return a new connection."""
         ...
@@ -205,9 +210,6 @@ MAX_CONSISTENT_BATCH_KEYS = 16
 READS_PER_TASK = 16
 """Reads that a thread runs before returning their results."""
 
-MAX_SHORT_READ_STREAK = 4
-"""Maximum batches of short reads that may overtake a waiting long one."""
-
 MAX_DEADLOCK_RETRIES = 3
 
 _IN_DOUBT_POLL_INTERVAL_S = 0.25
@@ -257,14 +259,11 @@ class Database:
         self._write_pool = self._read_pool = _create_pool([writing])
         self._pending_reads: list[PendingRead] = []
         """Reads to dispatch on the next event loop iteration."""
-        self._pending_keys: dict[
-            tuple[BatchLoader[Any, Any], TransactionMode], list[PendingKey]
-        ] = {}
+        self._pending_keys: dict[BatchLoader[Any, Any], list[PendingKey]] = {}
         """The same for `read_batched`. Keys accumulate while all threads are busy."""
-        self._short, self._long = deque[list[PendingRead]](), deque[list[PendingRead]]()
-        """Queued plain and consistent reads. The short, plain ones go first."""
-        self._short_streak = 0
-        self._queue_lock = threading.Lock()
+        self._long_keys: dict[BatchLoader[Any, Any], list[PendingKey]] = {}
+        """The keys of consistent reads. They wait here, so that short reads can pass them."""
+        self._free_long_reads = engine.long_readers
         self._is_scheduled = False
         self._free_threads = max(1, len(reading))
         """Idle reader threads. Negative while reads are queued."""
@@ -312,11 +311,11 @@ class Database:
 
         Keys requested in the same loop iteration, or while no thread is free, share one call.
         """
-        future, mode = (
+        future, queues = (
             self._schedule_read(),
-            TransactionMode.READ if consistent else TransactionMode.AUTOCOMMIT,
+            self._long_keys if consistent else self._pending_keys,
         )
-        self._pending_keys.setdefault((fn, mode), []).append((key, future))
+        queues.setdefault(fn, []).append((key, future))
         try:
             return await future
         except DatabaseUnavailableError:
@@ -364,62 +363,61 @@ class Database:
         Waking a thread costs more than a short read.
         """
         reads, self._pending_reads, self._is_scheduled = self._pending_reads, [], False
-        long: list[PendingRead] = []
         if all_keys or self._free_threads > 0:
             pending_keys, self._pending_keys = self._pending_keys, {}
-            for (fn, mode), pending in pending_keys.items():
-                to, limit = (
-                    (reads, MAX_BATCH_KEYS)
-                    if mode is TransactionMode.AUTOCOMMIT
-                    else (long, MAX_CONSISTENT_BATCH_KEYS)
-                )
-                for start in range(0, len(pending), limit):
-                    to.append(_batch_read(loop, fn, pending[start : start + limit]))
-        for start in range(0, len(reads), READS_PER_TASK):
-            self._short.append(reads[start : start + READS_PER_TASK])
-            self._submit(loop)
-        for read in long:
-            self._long.append([read])
-            self._submit(loop)
+            for fn, pending in pending_keys.items():
+                reads += (_batch_read(loop, fn, keys) for keys in batches(pending, MAX_BATCH_KEYS))
+        while self._long_keys and self._free_long_reads > 0:
+            self._submit_long_read(loop)
+        for batch in batches(reads, READS_PER_TASK):
+            self._submit(loop, batch, TransactionMode.AUTOCOMMIT)
 
-    def _submit(self, loop: asyncio.AbstractEventLoop) -> None:
-        """Submit the next queued reads to a thread."""
+    def _submit_long_read(self, loop: asyncio.AbstractEventLoop) -> None:
+        """Submit one batch. Loaders take turns, because hundreds of guilds can be waiting."""
+        fn = next(iter(self._long_keys))
+        pending = self._long_keys.pop(fn)
+        if rest := pending[MAX_CONSISTENT_BATCH_KEYS:]:
+            self._long_keys[fn] = rest
+        read = _batch_read(loop, fn, pending[:MAX_CONSISTENT_BATCH_KEYS])
+        self._submit(loop, [read], TransactionMode.READ)
+
+    def _submit(
+        self, loop: asyncio.AbstractEventLoop, reads: Sequence[PendingRead], mode: TransactionMode
+    ) -> None:
         try:
-            self._reader.submit(self._run_reads, loop)
+            self._reader.submit(self._run_reads, loop, reads, mode)
         except RuntimeError as closed:
-            _resolve([(future, None, closed) for _, future in self._next()[0]])
+            _resolve([(future, None, closed) for _, future in reads])
         else:
             self._free_threads -= 1
+            self._free_long_reads -= mode is TransactionMode.READ
 
-    def _next(self) -> tuple[list[PendingRead], TransactionMode]:
-        """Return the next reads. After a failover, hundreds of guilds can wait to be loaded."""
-        with self._queue_lock:
-            if self._short and not (self._long and self._short_streak >= MAX_SHORT_READ_STREAK):
-                self._short_streak += bool(self._long)
-                return self._short.popleft(), TransactionMode.AUTOCOMMIT
-            self._short_streak = 0
-            return self._long.popleft(), TransactionMode.READ
-
-    def _run_reads(self, loop: asyncio.AbstractEventLoop) -> None:
-        reads, mode = self._next()
+    def _run_reads(
+        self, loop: asyncio.AbstractEventLoop, reads: Sequence[PendingRead], mode: TransactionMode
+    ) -> None:
         outcomes: list[ReadOutcome] = []
         for fn, future in reads:
             try:
                 outcomes.append((future, self._run(self._read_pool, fn, mode), None))
             except Exception as error:  # noqa: BLE001
                 outcomes.append((future, None, error))
-        loop.call_soon_threadsafe(self._on_reads_done, loop, outcomes)
+        loop.call_soon_threadsafe(self._on_reads_done, loop, outcomes, mode)
 
-    def _on_reads_done(self, loop: asyncio.AbstractEventLoop, outcomes: list[ReadOutcome]) -> None:
+    def _on_reads_done(
+        self, loop: asyncio.AbstractEventLoop, outcomes: list[ReadOutcome], mode: TransactionMode
+    ) -> None:
         self._free_threads += 1
+        self._free_long_reads += mode is TransactionMode.READ
         _resolve(outcomes)
-        if self._pending_keys:
+        if self._pending_keys or self._long_keys:
             self._dispatch_reads(loop, all_keys=True)
 
     async def close(self) -> None:
         """Finish what is queued, then close every connection. Idempotent."""
         loop = asyncio.get_running_loop()
         self._dispatch_reads(loop, all_keys=True)
+        while self._long_keys:
+            self._submit_long_read(loop)
         await loop.run_in_executor(None, self._close)
 
     async def _was_committed(self, n: int) -> bool:
@@ -506,7 +504,7 @@ def _lower_priority(niceness: int) -> None:
 
 
 def _batch_read(
-    loop: asyncio.AbstractEventLoop, fn: BatchLoader[Any, Any], pending: list[PendingKey]
+    loop: asyncio.AbstractEventLoop, fn: BatchLoader[Any, Any], pending: Sequence[PendingKey]
 ) -> PendingRead:
     """Return one read for all these keys. Each future gets its own part of the result."""
     keys = list({key for key, _ in pending})

@@ -211,7 +211,7 @@ class PostgresEngine:
     # SQLite only.
     skipped_migrations = frozenset({"0018_pin_and_slowmode"})
 
-    readers = 2
+    readers = long_readers = 2
 
     def __init__(
         self,

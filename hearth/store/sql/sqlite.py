@@ -227,6 +227,8 @@ class SqliteEngine:
 
     keywords: Mapping[str, str] = {"ID": "INTEGER", "BYTES": "BLOB", "STRICT": "STRICT"}
     skipped_migrations: frozenset[str] = frozenset()
+    long_readers = 1
+    """A second one would compete for the GIL, and leave no thread for tokens and permissions."""
 
     def __init__(self, path: Path | None, readers: int = 2, *, readonly: bool = False) -> None:
         self._path = path

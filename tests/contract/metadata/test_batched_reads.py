@@ -97,10 +97,15 @@ async def test_a_short_read_passes_the_guilds_that_wait_to_be_loaded(
 
     keys = range(20 * MAX_CONSISTENT_BATCH_KEYS)
     reads = [asyncio.create_task(database.read_batched(load, i, consistent=True)) for i in keys]
-    await wait_until(lambda: database._long)
+    await wait_until(lambda: not database._free_long_reads)
     reads.append(asyncio.create_task(database.read(lambda connection: order.append(-1))))
-    await wait_until(lambda: database._short)
-    free.set()
+    try:
+        await asyncio.sleep(0)
+        await wait_until(lambda: not database._pending_reads)
+        if database._engine.readers > database._engine.long_readers:
+            await wait_until(lambda: order == [-1])
+    finally:
+        free.set()
     await asyncio.gather(*reads)
     assert order.index(-1) < len(order) // 2
 
@@ -120,7 +125,7 @@ async def test_short_reads_do_not_starve_a_guild_that_waits(store: SqlMetadataSt
     reads = [database.read_batched(load, 1, consistent=True)]
     reads += [database.read(look) for _ in range(40 * READS_PER_TASK)]
     reading = asyncio.gather(*reads)
-    await wait_until(lambda: database._long)
+    await wait_until(lambda: database._free_threads < 0)
     free.set()
     await reading
     assert order.index("long") < len(order) // 2
