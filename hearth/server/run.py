@@ -14,10 +14,12 @@ import logging
 import os
 from collections.abc import Awaitable, Callable
 from contextlib import AsyncExitStack
+from functools import partial
 from typing import TYPE_CHECKING
 
 from hearth.actions.all import MODULES
 from hearth.actions.messages.expressions.emojis import migrate_emoji_images
+from hearth.actions.users.auth.sessions import flush_token_uses
 from hearth.config import Config
 from hearth.net.admin_server import AdminServer
 from hearth.net.tls.certificate import ServerCertificate
@@ -183,6 +185,8 @@ class _Server:
 
     async def shut_down(self) -> None:
         """Stop accepting work, finish what is in flight, and save the gateway sessions."""
+        if kept_sockets.is_keeping():  # Otherwise, these writes would lengthen a restart's pause.
+            await run_optional(partial(flush_token_uses, self._runtime))
         with optional_step("drain"):
             await self._drain_requests()
         # A restart has sent its close frames, and doesn't wait for the replies.
