@@ -71,7 +71,6 @@ class Gateway(ReconnectingSocket):
 
     @property
     def crowd_s(self) -> float:
-        """How long a crowd may delay this page's return."""
         return self._spread_s * (1 if self._page.is_watching else 3)
 
     @property

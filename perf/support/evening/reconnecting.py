@@ -71,6 +71,11 @@ class ReconnectingSocket(ABC):
         return self._socket.arrived_at if self._socket else 0
 
     @property
+    def crowd_s(self) -> float:
+        """How long a crowd may delay this socket's return."""
+        return 0
+
+    @property
     @abstractmethod
     def _priority(self) -> str: ...
 
@@ -82,7 +87,7 @@ class ReconnectingSocket(ABC):
         except ConnectionError:
             self._on_closed(NO_CLOSE_FRAME)
         else:
-            self._timers.set(self._give_up, self.HELLO_TIMEOUT_S)
+            self._timers.set(self._give_up, self.HELLO_TIMEOUT_S + self.crowd_s)
             self._tasks.create_task(self._upgrade(self._socket))
 
     def hurry(self) -> None:

@@ -38,9 +38,9 @@ export class Line {
     return this.retryAt !== null;
   }
 
-  connecting(now: number): void {
+  connecting(now: number, extraMs = 0): void {
     this.retryAt = null;
-    this.helloBy = now + this.helloMs;
+    this.helloBy = now + this.helloMs + extraMs;
   }
 
   opened(now: number): void {

@@ -144,3 +144,11 @@ test("tries come slower and slower, up to a bound, and at once when asked for", 
   machine.closed(1006, now);
   expect(machine.start(now + 1).at(-1)).toMatchObject({ do: "connect" });
 });
+
+test("a page waits longer for a crowded server to answer", () => {
+  const machine = connected();
+  machine.receive({ op: 7, d: { spread_ms: 8000 } }, 50);
+  const at = machine.wakeAt() as number;
+  machine.tick(at);
+  expect(machine.wakeAt()).toBe(at + 23_000);
+});

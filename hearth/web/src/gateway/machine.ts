@@ -162,7 +162,8 @@ export class Machine {
   /** Replace the socket. The session is resumed on the new one. */
   connect(now: number): Output[] {
     this.line.end();
-    this.line.connecting(now);
+    // A page that gave up in a crowd would lose its place in the server's queue.
+    this.line.connecting(now, this.crowdMs());
     this.identifyAt = null;
     this.isQueuedLast = false;
     return [...this.turn("connecting"), { do: "connect", url: this.url + GATEWAY_FORM }];
