@@ -7,6 +7,7 @@ import { build, type Plugin } from "vite";
 import solid from "vite-plugin-solid";
 import { defineConfig } from "vitest/config";
 import { PHONE_QUERY } from "./src/ui/layout/breakpoints.ts";
+import { catalogs, LANGUAGES } from "./vite.catalogs.ts";
 import { classNames, inlineClasses } from "./vite.classNames.ts";
 import { leanSolid, plainExports } from "./vite.shrink.ts";
 
@@ -57,19 +58,8 @@ function rnnoise(): Plugin {
 /** Files that the client can do without while there is no server. */
 const LATER = /\.(wasm|txt)$|^assets\/(prism|dave\.worker)-|^assets\/inter-(?!latin-wght)/;
 
-const LANGUAGES = readdirSync(join(import.meta.dirname, "src/i18n/languages")).map((name) => basename(name, ".json"));
-const TRANSLATION = new RegExp(`^/assets/(translator|${LANGUAGES.join("|")})-`);
-
-/** Reduce the English catalog to the server's messages. The bundle already has the other texts. */
-const serverMessages: Plugin = {
-  name: "server-messages",
-  apply: "build",
-  enforce: "pre",
-  transform: {
-    filter: { id: /i18n\/languages\/en\.json$/ },
-    handler: (json) => JSON.stringify(Object.fromEntries(Object.entries(JSON.parse(json)).filter(([key]) => key.startsWith("api.")))),
-  },
-};
+const TRANSLATION = new RegExp(`^/assets/(${LANGUAGES.join("|")})-`);
+const CONSTANTS = { LANGUAGES: JSON.stringify(["en", ...LANGUAGES]) };
 
 interface Shell {
   files: string[];
@@ -105,7 +95,7 @@ async function oneScript(file: string, define: Record<string, string> = {}): Pro
 }
 
 let first: Promise<string> | undefined;
-const firstScript = (): Promise<string> => (first ??= oneScript("src/gateway/bootstrap.ts"));
+const firstScript = (): Promise<string> => (first ??= oneScript("src/gateway/bootstrap.ts", CONSTANTS));
 
 /** Put the first script into the page, before the stylesheet: scripts in a page wait for those above them. */
 function early(): Plugin {
@@ -205,9 +195,10 @@ const phoneMedia = {
 };
 
 export default defineConfig({
+  define: CONSTANTS,
   json: { namedExports: false },
   css: { postcss: { plugins: [phoneMedia] } },
-  plugins: [solid({ babel: inlineClasses }), leanSolid, classNames(), early(), precompressed(), rnnoise(), serverMessages, plainExports, chunkLoader(), worker()],
+  plugins: [solid({ babel: inlineClasses }), leanSolid, classNames(), early(), precompressed(), rnnoise(), catalogs(), plainExports, chunkLoader(), worker()],
   worker: {
     format: "es",
     // Only the highlighter's worker has chunks. The prefix keeps them out of the precache.

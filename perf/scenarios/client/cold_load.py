@@ -114,13 +114,14 @@ async def _rounds(rounds: int, port: int, path: str, token: str) -> list[float]:
 
 
 async def open_channel(
-    browser: Browser, address: str, path: str, token: str
+    browser: Browser, address: str, path: str, token: str, locale: str = "en-US"
 ) -> tuple[float, list[Any]]:
     """Return the milliseconds until the channel is readable, and the requests before that."""
     kept = [{"name": "hearth.token", "value": json.dumps(token)}]
     context = await browser.new_context(
         storage_state={"origins": [{"origin": address, "localStorage": kept}]},  # pyright: ignore[reportArgumentType]
         viewport={"width": 412, "height": 915},
+        locale=locale,
     )
     page = await context.new_page()
     devtools = await context.new_cdp_session(page)

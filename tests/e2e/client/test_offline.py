@@ -39,7 +39,7 @@ async def _status(page: Page, path: str) -> int:
 CACHED_LANGUAGES = """async () => {
   const name = (await caches.keys()).find((name) => name.startsWith("hearth.shell."));
   const requests = await (await caches.open(name)).keys();
-  return requests.flatMap(({url}) => /assets.(de|ja|ru|translator)-/.exec(url)?.[1] ?? []).sort();
+  return requests.flatMap(({url}) => /assets.(de|ja|ru)-/.exec(url)?.[1] ?? []).sort();
 }"""
 
 RUSSIAN_WORKER = """async () => {
@@ -61,7 +61,7 @@ async def test_the_client_opens_without_a_server(server: Server, browser: Browse
     await page.reload()
     async with asyncio.timeout(30):
         await page.evaluate(RUSSIAN_WORKER)
-    assert await page.evaluate(CACHED_LANGUAGES) == ["ru", "ru", "translator"]  # Texts and emoji
+    assert await page.evaluate(CACHED_LANGUAGES) == ["ru"] * 3  # Two parts of texts, and emoji
     await asyncio.to_thread(server.stop)
     for path in ("/", "/channels/@me", "/settings/appearance", "/voice-check"):
         assert await _status(page, server.url + path) == 200
@@ -86,7 +86,7 @@ KNOWN = """async ([text, wanted]) => {
       asked.onerror = fail;
     });
     try {
-      const found = opened.transaction("known").objectStore("known").get(0);
+      const found = opened.transaction("known").objectStore("known").getAll();
       await new Promise((done) => { found.onsuccess = done; });
       return JSON.stringify(found.result ?? "").includes(text);
     } finally {

@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { basename, join } from "node:path";
 
-/** Larger chunks are data that few pages need, such as translations. The page downloads them. */
+/** Larger chunks are data that few pages need, such as emoji names. The page downloads them. */
 const MAX_CHUNK_BYTES = 80_000;
 const IMPORTS = /(?:importChunk\("|(?:from|import)"\.\/)([\w.-]+\.js)"/g;
 
@@ -16,8 +16,7 @@ const names = new Set([base]);
 for (const name of names) {
   for (const [, next] of read(name).matchAll(IMPORTS)) if (!names.has(next) && read(next).length <= MAX_CHUNK_BYTES) names.add(next);
 }
-// The inlined chunks wait for the main bundle, which waits for the translator.
-for (const name of names) if (/^(base|translator)-/.test(name)) names.delete(name);
+names.delete(base);
 
 const entry = `export default {${[...names].map((name) => `"${name}": () => import(${JSON.stringify(path(name))})`)}}`;
 const { output } = await createRequire(join(dist, "../package.json"))("rolldown").build({
@@ -44,6 +43,7 @@ process.stdout.write(`(() => {
     if (!names.has(name) || !document.querySelector('script[src$="${base}"]')) return download(name);
     performance.mark("/assets/" + name);
     start();
+    await loadTexts();
     // Like a download, the import ends in a later task.
     return scheduler.postTask((await chunks)[name]);
   };

@@ -3,18 +3,13 @@
 // Browsers may cache a failed import until the page reloads, including that of a dependency. They never cache a failed
 // `fetch`, so a chunk and its dependencies are fetched first, and then imported from the HTTP cache.
 import { Refusal } from "../core/api/refusal.ts";
+import { common } from "../i18n/common.ts";
+import { loadRemainingTexts } from "../i18n/index.ts";
 import { sendRepeatable } from "./interruption.ts";
 
 const TIMEOUT_MS = 30_000;
 /** The build starts a chunk with the names of all chunks that it needs. */
 const DEPENDENCIES = /^\/\/ needs (.+)/;
-
-let failureText = "";
-
-/** Set the message of a failed download. This module can't import the catalogs, because it loads their translation. */
-export function setChunkFailureText(text: string): void {
-  failureText = text;
-}
 
 /** Share a load between its callers, and forget it if it fails. */
 function cached<T>(load: (name: string) => Promise<T>): (name: string) => Promise<T> {
@@ -43,7 +38,7 @@ const download = cached(async (name) => {
   } catch {
     // The network failed, which status 0 stands for.
   }
-  throw new Refusal(status, 0, failureText);
+  throw new Refusal(status, 0, common.loadFailed);
 });
 
 /** Download everything that importing a chunk needs. */
@@ -51,9 +46,14 @@ export async function downloadChunk(name: string): Promise<void> {
   await Promise.all((await download(name)).map(download));
 }
 
+/** A chunk reads its texts as soon as it runs. */
+const loadTexts = cached(async () => {
+  if (!(await loadRemainingTexts())) throw new Refusal(0, 0, common.loadFailed);
+}).bind(null, "texts");
+
 const importChunk = cached(async (name): Promise<unknown> => {
-  await downloadChunk(name);
+  await Promise.all([downloadChunk(name), loadTexts()]);
   return import(/* @vite-ignore */ `/assets/${name}`);
 });
 
-Object.assign(globalThis, { importChunk });
+Object.assign(globalThis, { importChunk, loadTexts });

@@ -1,4 +1,6 @@
 // The page's inline script, which runs while the bundle downloads.
+import { language } from "../i18n/loading/language.ts";
+import { fetchPart } from "../i18n/loading/parts.ts";
 import "./early.ts";
 
 const RETRY_MS = 3000;
@@ -38,5 +40,6 @@ function warmUp(): void {
   }
 }
 
+if (language !== "en") window.firstTexts = fetchPart("first");
 addEventListener("error", handleError, true);
 setTimeout(warmUp);

@@ -23,7 +23,9 @@
 // `make tables` writes these texts to `languages/en.json`. See docs/develop/translating.md.
 import type { JSX } from "solid-js";
 import { readIdentity } from "./identity.ts";
-import type { Catalog, Entry, Translator } from "./translator.ts";
+import { language } from "./loading/language.ts";
+import { fetchPart, type Part } from "./loading/parts.ts";
+import { createTranslator, type Entry } from "./translator.ts";
 
 /** A text, its plural forms, or a group of texts. */
 export type Message = string | { readonly [name: string]: Message };
@@ -40,38 +42,7 @@ type Words<M> = M extends string
     ? Fill<Gaps<M[keyof M]> | "count">
     : { readonly [Name in keyof M]: Words<M[Name]> };
 
-const files = import.meta.glob<{ default: Catalog }>(["./*.json", "!./en.json"], { base: "./languages" });
-
-const sameLanguage = (a: string, b: string): boolean => a.split("-")[0] === b.split("-")[0];
-
-/** Return the first of the reader's languages that the client has, in the browser's order. */
-export function choose(wanted: readonly string[], had: readonly string[]): string {
-  for (const each of wanted) {
-    const found = had.includes(each) ? each : had.find((name) => sameLanguage(name, each));
-    if (found) return found;
-  }
-  return "en";
-}
-
-/** Return the language that was chosen in the settings of this device, or null for the browser's. */
-export function chosenLanguage(): string | null {
-  try {
-    return JSON.parse(localStorage.getItem("hearth.language") ?? "null");
-  } catch {
-    return null;
-  }
-}
-
-/** All languages that the client has. */
-export const languages = ["en", ...Object.keys(files).map((name) => name.slice(2, -5))];
-
-const kept = chosenLanguage();
-
-/** The language of all texts. */
-export const language = choose([...(kept ? [kept] : []), ...navigator.languages], languages);
-
-/** The language with the region that the browser names for it, such as "en-GB". */
-export const locale = navigator.languages.find((one) => sameLanguage(one, language)) ?? language;
+export { choose, chosenLanguage, language, languages, locale } from "./loading/language.ts";
 
 if (typeof document !== "undefined") document.documentElement.lang = language;
 
@@ -81,19 +52,24 @@ export const english: Record<string, Message> = {};
 /** Whether the texts are in English because the translation didn't load. */
 export let translationFailed = false;
 
-async function loadTranslation(retries = 2): Promise<Translator | undefined> {
-  try {
-    const [module, catalog] = await Promise.all([import("./translator.ts"), files[`./${language}.json`]!()]);
-    return module.createTranslator(language, catalog.default);
-  } catch {
-    if (retries) return new Promise((resolve) => setTimeout(() => resolve(loadTranslation(retries - 1)), 1000));
-    translationFailed = true;
-    document.documentElement.lang = "en";
-  }
+async function loadFirstPart(request = fetchPart("first"), retries = 2): Promise<Part | undefined> {
+  const part = await request;
+  if (part) return part;
+  if (retries) return new Promise((resolve) => setTimeout(() => resolve(loadFirstPart(undefined, retries - 1)), 1000));
+  translationFailed = true;
+  document.documentElement.lang = "en";
 }
 
-// Modules that import this one run after the translation has arrived.
-const translator = language === "en" ? undefined : await loadTranslation();
+// Modules that import this one run after their texts have arrived.
+const first = language === "en" ? undefined : await loadFirstPart(globalThis.window?.firstTexts);
+let translator = first && createTranslator(language, first.catalog, first.sources);
+
+/** Load the translation of everything outside the main bundle. Return false after a failure. */
+export async function loadRemainingTexts(): Promise<boolean> {
+  const rest = first && (await fetchPart("rest"));
+  if (rest) translator = createTranslator(language, Object.assign(rest.catalog, first.catalog), Object.assign(rest.sources, first.sources));
+  return !first || Boolean(rest);
+}
 
 /** Translate a message that the server wrote in English. */
 export const serverText = (text: string): string => translator?.message(text) ?? text;

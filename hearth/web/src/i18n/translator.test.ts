@@ -51,7 +51,7 @@ test("every extracted server message finds its translation", () => {
   const templates = Object.entries(source as Catalog)
     .filter(([key]) => key.startsWith("api."))
     .map(([key, entry]) => [key, typeof entry === "string" ? entry : (entry.other ?? "")] as const);
-  const translator = createTranslator("de", Object.fromEntries(templates.map(([key, text]) => [key, `»${text}`])));
+  const translator = createTranslator("de", Object.fromEntries(templates.map(([key, text]) => [key, `»${text}`])), source);
   const messages = templates.map(([, text]) => text.replace(/\{\w+\}/g, "7"));
   expect(messages.length).toBeGreaterThan(300);
   expect(messages.map((text) => translator.message(text))).toEqual(messages.map((text) => `»${text}`));

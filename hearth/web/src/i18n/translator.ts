@@ -1,7 +1,4 @@
-// Looks up texts in a catalog (go-i18n-json-v2). English readers never load this module.
-//
-// It must not import code: the main bundle waits for it.
-import source from "./languages/en.json";
+// Looks up texts in a catalog (go-i18n-json-v2).
 
 /** A text, or its plural forms by CLDR category. */
 export type Entry = string | { readonly [form: string]: string };
@@ -42,7 +39,7 @@ function messagePatterns(sources: Catalog): { key: string; english: Entry; patte
     .toSorted((a, b) => Number(b.wraps) - Number(a.wraps) || b.literals - a.literals);
 }
 
-export function createTranslator(language: string, catalog: Catalog, sources: Catalog = source): Translator {
+export function createTranslator(language: string, catalog: Catalog, sources: Catalog = {}): Translator {
   const plurals = new Intl.PluralRules(language);
   let patterns: ReturnType<typeof messagePatterns> | undefined;
 

@@ -35,8 +35,7 @@ const ROUTES: Route[] = [
 async function keep(): Promise<void> {
   const mine = await caches.open(NAME + version);
   await mine.add(new Request("/", { cache: "no-cache" }));
-  const prefixes = location.search ? ["/assets/translator-", `/assets/${location.search.slice(1)}-`] : [];
-  const left = [...files, ...translations.filter((file) => prefixes.some((prefix) => file.startsWith(prefix)))];
+  const left = [...files, ...translations.filter((file) => file.startsWith(`/assets/${location.search.slice(1)}-`))];
   const lane = async () => {
     for (let file = left.shift(); file; file = left.shift()) {
       const had = await caches.match(file);

@@ -1,5 +1,2 @@
-// Installs the chunk loader. It must be imported before the catalogs, which need it for their translation.
-import { setChunkFailureText } from "../../api/chunks.ts";
-import { common } from "../../i18n/common.ts";
-
-setChunkFailureText(common.loadFailed);
+// Installs the chunk loader, before any module can import a chunk.
+import "../../api/chunks.ts";
