@@ -18,7 +18,7 @@ import { applyPrefs, places } from "./store/shell/prefs.ts";
 import { session } from "./store/users/session.ts";
 import { painted, whenSettled } from "./store/shell/settled.ts";
 import { ServerIcon } from "./parts/shell/ServerIcon.tsx";
-import "./ui/install.ts";
+import { isApp } from "./ui/install.ts";
 import { whenStyled } from "./ui/loading/stylesheet.ts";
 import { hash, navigate, path } from "./ui/router.ts";
 import { guardImeKeys } from "./ui/text/ime.ts";
@@ -168,7 +168,7 @@ document.fonts.addEventListener("loadingdone", () => (document.body.style.textRe
 createRoot(() => whenSettled(() => import("./parts/notifications/alerts.ts").then((alerts) => alerts.startAlerts())));
 if (language !== "en") createRoot(() => whenSettled(() => import("./actions/users/locale.ts").then((locale) => locale.adoptLanguage())));
 // Without a service worker, no page opens while the server is away.
-if (navigator.serviceWorker) createRoot(() => whenSettled(() => import("./actions/shell/offline.ts").then((offline) => offline.prepare())));
+if (navigator.serviceWorker) createRoot(() => whenSettled(() => import("./actions/shell/offline.ts").then((offline) => offline.prepare(isApp()))));
 guardImeKeys();
 unlockEffectsOnGesture();
 resume();

@@ -16,7 +16,7 @@ from playwright.async_api import Browser, BrowserContext, Error, Page, expect
 from hearth.actions.users.auth.sessions import session_id_hash
 from tests.support.e2e.browser import CHROMIUM, CHROMIUM_ARGS, WebUser
 from tests.support.e2e.offline import KEPT, READY
-from tests.support.harness import PASSWORD, Client, Server
+from tests.support.harness import PASSWORD, Client, Server, poll_until
 from tests.support.samples.images import data_uri, still
 
 Clients = Callable[[str], Client]
@@ -135,6 +135,8 @@ async def test_the_last_channels_are_readable_without_a_server(
         (await bob.post(f"/channels/{channel}/messages", {"content": text})).body["id"]
         for channel, text in ((general, "welcome"), (general, "a secret"), (kiln, "cone 6"))
     ]
+    reactors = f"/channels/{kiln}/messages/{sent[2]}/reactions/🔥"
+    await bob.put(f"{reactors}/@me", {})
     reader = await _open(browser, server, "ann")
     page = reader.page
     for channel, text in ((kiln, "cone 6"), (general, "a secret")):
@@ -151,19 +153,30 @@ async def test_the_last_channels_are_readable_without_a_server(
     await expect(page.get_by_text("You've been offline since")).to_be_visible()
     await page.get_by_role("link", name="kiln").click()
     await reader.expect_messages(["cone 6"])
+    # A reaction waits for the server, across a reload.
+    reaction = page.get_by_role("article").locator("[aria-pressed]")
+    await reaction.click()
+    await page.reload()
+    await expect(reaction).to_have_attribute("aria-pressed", "true")
+    await expect(page.get_by_text("You've been offline since")).to_be_visible()
+    await page.get_by_role("link", name=re.compile("^general")).click()
     # The line stays while the channel changes.
     assert await page.get_by_text("You've been offline since").count() == 1
     # A list that needs the server is loaded once the server is back.
     await page.get_by_role("button", name="Inbox").click()
     inbox = page.get_by_role("complementary", name="Inbox")
     await expect(inbox).to_contain_text("Can't reach the server")
-    await page.get_by_role("link", name=re.compile("^general")).click()
     await reader.expect_messages(["welcome", "a secret"])
     await asyncio.to_thread(server.start)
     await reader.connected()
     await reader.expect_messages(["welcome"])
     await expect(page.get_by_text("You've been offline since")).to_have_count(0)
     await expect(inbox).to_contain_text("No recent mentions")
+
+    async def has_both_reactions() -> bool:
+        return len((await bob.get(reactors)).body) == 2
+
+    await poll_until(has_both_reactions)
     # The copy follows, and goes with the session.
     await page.evaluate(KNOWN, ["a secret", False])
     await page.get_by_role("button", name="Settings").click()

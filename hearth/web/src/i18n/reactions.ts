@@ -2,6 +2,7 @@
 import { texts } from "./index.ts";
 
 export const reactions = texts("reactions", {
+  notSent: "A reaction that you changed offline wasn't saved. {reason}",
   title: "Reactions",
   by: "{names} reacted with {emoji}",
   you: "You",

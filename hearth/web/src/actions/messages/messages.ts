@@ -11,8 +11,10 @@ import { apply } from "../../store/index.ts";
 import { messages, moment, place, reactAtOnce, type Stretch, stretches } from "../../store/messages/messages.ts";
 import { lastRead, names, noteRead, reads } from "../../store/notifications/reads.ts";
 import { recordReaction } from "../../store/messages/reactions/frequent.ts";
+import { findQueued, type ReactionChange, setQueued } from "../../store/messages/reactions/queue.ts";
+import { serverNow } from "../../core/time/serverClock.ts";
 import { cancelMark, queueMark } from "../notifications/readMarks.ts";
-import { session, token } from "../../store/users/session.ts";
+import { seemsConnected, session, token } from "../../store/users/session.ts";
 import { learn } from "../../store/users/users.ts";
 import { nameAllEmoji } from "./emojiNames.ts";
 import { afterCrowd, command, connection } from "../users/session.ts";
@@ -206,14 +208,28 @@ export async function newest(channelId: Id, limit: number): Promise<Message[]> {
 
 export const emojiPath = (emoji: Emoji) => encodeURIComponent(emoji.id ? `${emoji.name}:${emoji.id}` : (emoji.name ?? ""));
 
-/** Add or remove a reaction. It shows at once, and is undone if the server refuses. */
-export async function react(message: Message, emoji: Emoji, on: boolean): Promise<void> {
-  reactAtOnce(message.id, emoji, on);
+export async function sendReaction(change: ReactionChange): Promise<void> {
+  await request(change.on ? "PUT" : "DELETE", `${path(change)}/reactions/${emojiPath(change.emoji)}/@me`);
+  if (change.on) recordReaction(change.emoji);
+}
+
+/** Add or remove a reaction. It shows at once, is queued while offline, and is undone if the server refuses. */
+export async function react({ id, channel_id }: Message, emoji: Emoji, on: boolean): Promise<void> {
+  const change = { id, channel_id, emoji, on, at: serverNow() };
+  const enqueue = () => {
+    // A request that hung must not replace a later change.
+    if ((findQueued(change)?.at ?? 0) <= change.at) setQueued(change, true);
+    // The storage may be full or blocked.
+    return findQueued(change);
+  };
+  reactAtOnce(id, emoji, on);
+  if (findQueued(change)) return setQueued(change, true);
+  if (!seemsConnected() && enqueue()) return;
   try {
-    await request(on ? "PUT" : "DELETE", `${path(message)}/reactions/${emojiPath(emoji)}/@me`);
-    if (on) recordReaction(emoji);
+    await sendReaction(change);
   } catch (error) {
-    reactAtOnce(message.id, emoji, !on);
+    if (error instanceof Refusal && error.passing && session.connection !== "ready" && enqueue()) return;
+    reactAtOnce(id, emoji, !on);
     throw error;
   }
 }

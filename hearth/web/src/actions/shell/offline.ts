@@ -1,5 +1,6 @@
 // Keeps what the client knows in the browser, and shows it if the server does not answer at the start.
 import { batch, createEffect, createRoot, on, untrack } from "solid-js";
+import { unwrap } from "solid-js/store";
 import { Refusal } from "../../core/api/refusal.ts";
 import { avatarUrl, groupIconUrl, iconUrl } from "../../core/api/cdn.ts";
 import { picturesOf } from "../../core/messages/media/pictured.ts";
@@ -10,8 +11,8 @@ import { channels, isPrivate, privateList } from "../../store/guilds/channels.ts
 import { guilds, members, roles, setLostMeanwhile } from "../../store/guilds/guilds.ts";
 import { addStore, apply } from "../../store/index.ts";
 import { forgetKnown, keep, read } from "../../store/shell/kept.ts";
-import { keepKnown, type Known, lengthOf, readKnown } from "../../store/shell/known.ts";
-import { messages, place as put, stretches } from "../../store/messages/messages.ts";
+import { keepChannel, keepKnown, type Known, lengthOf, readKnown } from "../../store/shell/known.ts";
+import { messages, place as put, reactAtOnce, stretches } from "../../store/messages/messages.ts";
 import { notifications } from "../../store/notifications/notify.ts";
 import * as outbox from "../../store/messages/outbox.ts";
 import { place } from "../../store/shell/place.ts";
@@ -22,6 +23,8 @@ import { settings } from "../../store/users/settings.ts";
 import { userName, users } from "../../store/users/users.ts";
 import { open } from "../messages/messages.ts";
 import { keepPictures } from "../messages/media/pictures.ts";
+import { queuedReactions } from "../../store/messages/reactions/queue.ts";
+import { prefetched, startPrefetching } from "./prefetch.ts";
 import { startWorker } from "./worker.ts";
 import { avatarIn } from "../../store/users/avatars.ts";
 import { afterRetention } from "../../core/moderation/retention/rules.ts";
@@ -39,7 +42,7 @@ const MOST_MEMBERS = 500;
 const MOST_PRIVATE = 50;
 /** Maximum age of the copy. */
 const MOST_MS = 30 * 86_400_000;
-/** Pause between two copies while the person stays in a channel, and after they open one. */
+/** Pause between two complete copies, and before a channel that was opened is added. */
 const PAUSE_MS = 30_000;
 const OPENED_MS = 500;
 
@@ -47,10 +50,16 @@ const OPENED_MS = 500;
 let visited: Id[] = [];
 /** Kept messages of channels that this page has not loaded yet. */
 const left = new Map<Id, Known["channels"][number]>();
+/** The channels that the last complete copy lists. Others can't be added on their own. */
+let listed = new Set<Id>();
+/** What this page last wrote of each channel. */
+let written = new Map<Id, string>();
+const contentOf = (channel: Known["channels"][number]) => JSON.stringify({ ...channel, messages: "" }) + channel.messages;
 
 /** Return communities, channels and people in the form of the event READY, with so many members per community. */
 function world(most: number): string {
-  const list = Object.values(channels);
+  // Reading through a store would create a proxy for every object.
+  const list = Object.values(unwrap(channels));
   const some = (all: Record<Id, Member> = {}) => {
     const own = all[myId()];
     return [...(own ? [own] : []), ...Object.values(all).filter((one) => one !== own).slice(0, most)];
@@ -58,16 +67,16 @@ function world(most: number): string {
   return JSON.stringify({
     user: me(),
     session_id: "",
-    guilds: Object.values(guilds).map((guild) => ({
+    guilds: Object.values(unwrap(guilds)).map((guild) => ({
       ...guild,
-      roles: Object.values(roles[guild.id] ?? {}),
-      members: some(members[guild.id]),
+      roles: Object.values(unwrap(roles)[guild.id] ?? {}),
+      members: some(unwrap(members)[guild.id]),
       channels: list.filter((one) => one.guild_id === guild.id),
     })),
-    private_channels: list.filter(isPrivate).map((one) => ({ ...one, recipients: (one.recipient_ids ?? []).flatMap((id) => users[id] ?? []) })),
-    relationships: Object.values(relationships).map((one) => ({ ...one, user: users[one.id] })),
-    read_state: Object.entries(reads).map(([id, one]) => ({ id, last_message_id: one.last, mention_count: one.mentions })),
-    user_guild_settings: Object.values(notifications),
+    private_channels: list.filter(isPrivate).map((one) => ({ ...one, recipients: (one.recipient_ids ?? []).flatMap((id) => unwrap(users)[id] ?? []) })),
+    relationships: Object.values(unwrap(relationships)).map((one) => ({ ...one, user: unwrap(users)[one.id] })),
+    read_state: Object.entries(unwrap(reads)).map(([id, one]) => ({ id, last_message_id: one.last, mention_count: one.mentions })),
+    user_guild_settings: Object.values(unwrap(notifications)),
     user_settings: settings,
     // The GIF provider is left out, because the consent may be withdrawn on another device.
     server_config: { limits: serverConfig().limits, public_archive: serverConfig().public_archive },
@@ -75,23 +84,27 @@ function world(most: number): string {
 }
 
 function keptOf(id: Id): Known["channels"] {
-  const stretch = stretches[id];
+  const stretch = unwrap(stretches)[id];
   if (!channels[id]) return [];
   if (!stretch || (!stretch.atEnd && left.has(id))) return [left.get(id) ?? []].flat();
   const ids = stretch.ids.slice(-MOST_MESSAGES);
   const atStart = stretch.atStart && ids.length === stretch.ids.length;
-  return [{ id, atStart, gapAfter: stretch.gapAfter, rules: channelRules[id]?.map((rule) => ({ ...rule })), messages: JSON.stringify(ids.flatMap((each) => messages[each] ?? [])) }];
+  return [{ id, atStart, gapAfter: stretch.gapAfter, rules: channelRules[id]?.map((rule) => ({ ...rule })), messages: JSON.stringify(ids.flatMap((each) => unwrap(messages)[each] ?? [])) }];
+}
+
+function picturesIn(channel: Known["channels"][number]): string[] {
+  const newestFirst = (JSON.parse(channel.messages) as Message[]).reverse();
+  return newestFirst.flatMap((one) => [avatarIn(channels[channel.id]?.guild_id, users[one.author.id]) ?? [], picturesOf(one)].flat());
 }
 
 /** Return the pictures of the lists beside the messages, then those of the kept messages, the newest first. */
 function pictures(kept: Known["channels"]): string[] {
   const near = privateList().slice(0, MOST_PRIVATE);
-  const said = kept.flatMap((one) => (JSON.parse(one.messages) as Message[]).reverse());
   return [
     avatarUrl(me()),
     ...Object.values(guilds).map(iconUrl),
     ...near.flatMap((one) => [groupIconUrl(one), ...(one.recipient_ids ?? []).map((id) => avatarUrl(users[id]))]),
-    ...said.flatMap((one) => [avatarIn(channels[one.channel_id]?.guild_id, users[one.author.id]), ...picturesOf(one)]),
+    ...kept.filter((one) => !one.isPrefetched).flatMap(picturesIn),
   ].filter((url) => url !== undefined);
 }
 
@@ -120,22 +133,44 @@ async function readLeft(): Promise<void> {
   const known = await usable();
   if (known) compare(known);
   for (const one of known?.channels ?? []) {
+    // Loading these again would add to the load of every login.
+    if (one.isPrefetched) continue;
     left.set(one.id, one);
     if (!visited.includes(one.id)) visited.push(one.id);
   }
   visited = visited.slice(0, MOST_CHANNELS);
 }
 
+/** Return a check of whether this session still exists. Another window may end it. */
+function sameSession(): () => boolean {
+  const mine = token();
+  return () => mine !== null && read("token", null) === mine;
+}
+
+/** Add one channel to the copy. The cost doesn't depend on the number of communities, channels or members. */
+async function saveChannel(id: Id): Promise<void> {
+  await reading;
+  const [channel] = keptOf(id);
+  if (session.phase !== "in" || !channel) return;
+  if (!listed.has(id)) return save();
+  if (written.get(id) === contentOf(channel)) return;
+  written.set(id, contentOf(channel));
+  const still = sameSession();
+  await keepChannel({ userId: myId(), at: session.lostAt ?? serverNow(), channel }, still);
+  picturing = picturing.then(() => (still() ? keepPictures(picturesIn(channel), still, false) : undefined)).catch(() => {});
+}
+
 /** Copy what the client knows into the browser's database. */
 async function save(): Promise<void> {
   await reading;
   if (session.phase !== "in") return;
-  const mine = token();
-  const known = { userId: myId(), at: session.lostAt ?? serverNow(), world: world(MOST_MEMBERS), channels: visited.flatMap(keptOf) };
+  const unread = prefetched.filter((id) => !visited.includes(id)).flatMap(keptOf).map((one) => ({ ...one, isPrefetched: true }));
+  listed = new Set(Object.keys(unwrap(channels)));
+  const known = { userId: myId(), at: session.lostAt ?? serverNow(), world: world(MOST_MEMBERS), channels: [...visited.flatMap(keptOf), ...unread] };
   if (known.world.length > ROOM.known / 2) known.world = world(0);
   while (known.channels.length && lengthOf(known) > ROOM.known) known.channels.pop();
-  // Another window may have ended the session meanwhile.
-  const still = () => mine !== null && read("token", null) === mine;
+  written = new Map(known.channels.map((one) => [one.id, contentOf(one)]));
+  const still = sameSession();
   if (still()) keep("owner", known.userId);
   await keepKnown(known, still);
   picturing = picturing.then(() => (still() ? keepPictures(pictures(known.channels), still) : undefined)).catch(() => {});
@@ -181,7 +216,7 @@ async function usable(): Promise<Known | undefined> {
 let started = false;
 
 /** Prepare for days without a server: keep the files of the client, and from now on a copy of what it knows. */
-export async function prepare(): Promise<void> {
+export async function prepare(isInstalled = false): Promise<void> {
   if (started) return;
   started = true;
   const renewed = renew();
@@ -189,26 +224,32 @@ export async function prepare(): Promise<void> {
   startWorker().catch(() => {});
   createRoot(() => {
     let timer: ReturnType<typeof setTimeout> | undefined;
+    let openedTimer: typeof timer;
     let copied: Id | null = null;
+    const saveSoon = (id: Id) => {
+      clearTimeout(openedTimer);
+      openedTimer = setTimeout(() => void whenIdle().then(() => saveChannel(id)), OPENED_MS);
+    };
     createEffect(() => {
       const id = place().channel;
       // Each change of the loaded messages runs this again.
       if (!id || !channels[id] || !stretches[id]?.ids) return;
       visited = [id, ...visited.filter((one) => one !== id)].slice(0, MOST_CHANNELS);
-      if (copied !== id) clearTimeout(timer);
-      else if (timer) return;
-      timer = setTimeout(() => {
+      if (copied !== id) saveSoon(id);
+      timer ??= setTimeout(() => {
         timer = undefined;
         void whenIdle().then(() => save());
-      }, copied === id ? PAUSE_MS : OPENED_MS);
+      }, PAUSE_MS);
       copied = id;
     });
-    createEffect(on(() => channelRules[place().channel ?? ""]?.length, (count) => count && void save()));
+    createEffect(on(() => channelRules[place().channel ?? ""]?.length, (count) => count && saveSoon(place().channel as Id)));
+    if (isInstalled) startPrefetching(save);
     createEffect(on(() => session.connection === "ready", (ready) => ready || untrack(() => void save()), { defer: true }));
     createEffect(() => {
       if (session.phase !== "out") return;
       visited = [];
       left.clear();
+      written.clear();
     });
   });
   document.addEventListener("visibilitychange", () => document.visibilityState === "hidden" && void save());
@@ -226,6 +267,7 @@ export async function recall(): Promise<void> {
     outbox.restore(data.user.id);
     apply("READY", data);
     for (const one of known.channels) put(one.id, JSON.parse(one.messages) as Message[], "newest", { atStart: one.atStart, atEnd: true, gapAfter: one.gapAfter });
+    for (const { id, emoji, on } of queuedReactions()) reactAtOnce(id, emoji, on);
     lostSince(known.at);
   });
   // The pictures of expired messages go too.

@@ -55,7 +55,10 @@ export function foundThreads(parentId: Id, query: Accessor<ThreadQuery>, onPage?
       });
       offset += page.threads.length;
     } catch (error) {
-      if (mine === run) setFailure(reasonOf(error));
+      if (mine !== run) return;
+      setFailure(reasonOf(error));
+      // Offline, the threads that the page already knows stand in for the first page.
+      if (!offset && !asked.name && session.connection !== "ready") setKnown(new Set<Id>());
     }
   };
   // A new session has sent no events about the time before it.

@@ -1,4 +1,6 @@
 // The browser's copy of what the client last knew, for days without a server. One record, of one person.
+//
+// Channels that were saved since that record have records of their own, which the next complete copy replaces.
 import type { Id } from "../../core/api/types.ts";
 import { KNOWN } from "./kept.ts";
 import type { Rule } from "../../core/moderation/retention/rules.ts";
@@ -12,7 +14,11 @@ export interface Known {
   /** Communities, channels and people as JSON, in the form of the event READY. */
   world: string;
   /** Messages as JSON, the channel visited last first. */
-  channels: { id: Id; atStart: boolean; gapAfter?: Id; messages: string; rules?: Rule[] }[];
+  channels: { id: Id; atStart: boolean; gapAfter?: Id; messages: string; rules?: Rule[]; isPrefetched?: boolean }[];
+}
+
+interface ChannelRecord extends Pick<Known, "userId" | "at"> {
+  channel: Known["channels"][number];
 }
 
 /** Return the size of a copy in characters. */
@@ -43,9 +49,22 @@ async function run<T>(mode: IDBTransactionMode, work: (store: IDBObjectStore) =>
   }
 }
 
-export const readKnown = (): Promise<Known | undefined> => run<Known>("readonly", (store) => store.get(0) as IDBRequest<Known>);
+export async function readKnown(): Promise<Known | undefined> {
+  // The copy's key is a number, so it comes before the channels' IDs.
+  const [known, ...records] = (await run("readonly", (store) => store.getAll() as IDBRequest<[Known?, ...ChannelRecord[]]>)) ?? [];
+  if (!known?.world) return undefined;
+  // A tab with an older client replaces only the copy.
+  const newer = records.filter(({ userId, at }) => userId === known.userId && at >= known.at);
+  for (const { channel } of newer.sort((a, b) => a.at - b.at)) known.channels = [channel, ...known.channels.filter(({ id }) => id !== channel.id)];
+  return known;
+}
 
 /** Replace the copy, if `still` returns true at the moment of writing. */
 export async function keepKnown(known: Known, still: () => boolean): Promise<void> {
-  await run("readwrite", (store) => (still() ? store.put(known, 0) : null));
+  await run("readwrite", (store) => (still() ? store.clear() && store.put(known, 0) : null));
+}
+
+/** Add or replace one channel of the copy, on the same condition. */
+export async function keepChannel(record: ChannelRecord, still: () => boolean): Promise<void> {
+  await run("readwrite", (store) => (still() ? store.put(record, record.channel.id) : null));
 }

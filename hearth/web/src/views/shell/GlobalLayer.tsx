@@ -9,7 +9,9 @@ import { own, ringing } from "../../store/voice/voice.ts";
 import { KeyBuffer } from "../../ui/loading/KeyBuffer.ts";
 import { ContextMenu } from "../../parts/messages/Message.tsx";
 import { serverConfig } from "../../store/shell/serverConfig.ts";
-import { whenSettled } from "../../store/shell/settled.ts";
+import { whenSettled, whenWanted } from "../../store/shell/settled.ts";
+import { queuedReactions } from "../../store/messages/reactions/queue.ts";
+import { say } from "../../ui/toast.tsx";
 import styles from "./GlobalLayer.module.css";
 
 const Switcher = lazy(async () => ({ default: (await import("../../parts/shell/keyboard/Switcher.tsx")).Switcher }));
@@ -21,6 +23,10 @@ const VoiceStrip = lazy(() => import("../../parts/voice/VoiceStrip.tsx"));
 export function GlobalLayer(): JSX.Element {
   useShortcuts();
   whenSettled(() => Promise.all([ContextMenu.preload(), Switcher.preload()]));
+  whenWanted(
+    () => queuedReactions().length > 0,
+    async () => (await import("../../actions/messages/queuedReactions.ts")).sendQueuedReactions((text) => say(text, true)),
+  );
   onCleanup(() => setSwitching(false));
   const hasCallBar = () => own.phase !== "none" && !inMainWindow();
   // With `:has()` on the root, every inserted element would restyle the whole page.

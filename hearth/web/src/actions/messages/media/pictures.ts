@@ -12,11 +12,11 @@ const SIZE = "X-Size";
 const sizes = new Map<string, number>();
 
 /**
- * Keep these pictures, the most important first, as long as there is room. All others are deleted.
+ * Keep these pictures, the most important first, as long as there is room. If the list is complete, all others are deleted.
  *
  * `still` returns false once the person has logged out.
  */
-export async function keepPictures(wanted: string[], still: () => boolean): Promise<void> {
+export async function keepPictures(wanted: string[], still: () => boolean, isComplete = true): Promise<void> {
   // Without a secure connection, browsers keep nothing.
   if (!("caches" in globalThis)) return;
   const cache = await caches.open(PICTURES);
@@ -37,7 +37,7 @@ export async function keepPictures(wanted: string[], still: () => boolean): Prom
     room -= size;
     stay.add(url);
   }
-  for (const one of await cache.keys()) if (!stay.has(hereUrl(one.url))) await cache.delete(one);
+  if (isComplete) for (const one of await cache.keys()) if (!stay.has(hereUrl(one.url))) await cache.delete(one);
   if (!still()) await caches.delete(PICTURES);
 }
 

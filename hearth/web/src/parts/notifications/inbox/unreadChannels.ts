@@ -1,19 +1,13 @@
 // The channels of the inbox, and where they are.
-import { compare } from "../../../core/api/snowflake.ts";
 import { isForum, isThread } from "../../../core/threads/threads.ts";
 import type { Channel, Id } from "../../../core/api/types.ts";
 import { later } from "../../../i18n/later.ts";
 import { channelName, channels, isPrivate, signedName } from "../../../store/guilds/channels.ts";
 import { guilds } from "../../../store/guilds/guilds.ts";
-import { mutedChannel, mutedGuild } from "../../../store/notifications/notify.ts";
-import { hasNews, mentionsIn } from "../../../store/notifications/reads.ts";
+import { channelsWithNews } from "../../../store/notifications/unreadList.ts";
 
-/** Return the channels with new messages, without muted ones: first those with mentions, then the latest. */
-export function unreadChannels(): Channel[] {
-  const found = Object.values(channels).filter((one) => hasNews(one) && !isForum(one) && !mutedChannel(one) && !mutedGuild(one.guild_id));
-  const named = (one: Channel) => Math.min(mentionsIn(one), 1);
-  return found.sort((a, b) => named(b) - named(a) || compare(b.last_message_id ?? "0", a.last_message_id ?? "0"));
-}
+/** Return the conversations that the inbox lists. */
+export const unreadChannels = (): Channel[] => channelsWithNews().filter((one) => !isForum(one));
 
 /** Return "general", or "general › Plans" for a thread. */
 function wayTo(channel: Channel): string {
