@@ -134,6 +134,9 @@ METRICS = {
     "load.js": MetricLabel(CLIENT, "first channel in a new browser", "JavaScript with gzip", "KB"),
     "load.cold": MetricLabel(CLIENT, _PHONE, "first channel", "ms"),
     "interactions.cold": MetricLabel(CLIENT, f"demo community, {_PHONE}", "first channel", "ms"),
+    "interactions.cold_russian": MetricLabel(
+        CLIENT, f"demo community, {_PHONE}", "first channel in Russian", "ms"
+    ),
     **{
         f"interactions.{kind}": MetricLabel(
             CLIENT, "demo community, 4× CPU throttling", f"p95 to paint {result}", "ms"

@@ -28,6 +28,7 @@ from tests.support.paths import ROOT
 
 SAMPLES_PER_ROUND = 4
 GOALS_MS = {"keystroke": 200, "switch": 150, "picker": 150, "menu": 200, "switcher": 200}
+LOCALES = {"cold": "en-US", "cold_russian": "ru-RU"}
 CHANNELS = "photos", "formatting", "alerts", "general"
 TEXT = "Who is **in** tonight? "
 
@@ -82,7 +83,7 @@ class DemoServer:
                 self.call(f"{newest}/ack", {})
 
 
-@scenario("interactions.cold", *(f"interactions.{kind}" for kind in (*GOALS_MS, "scale", "heap")))
+@scenario(*(f"interactions.{kind}" for kind in (*LOCALES, *GOALS_MS, "scale", "heap")))
 def interactions(scale: Scale) -> list[Result]:
     """Time everyday actions and cold loads."""
     with _demo() as server:
@@ -110,7 +111,7 @@ async def _measure(server: DemoServer, rounds: int) -> list[Result]:
         page = await _open_desktop(browser, server)
         samples = await _interact(page, server, rounds * SAMPLES_PER_ROUND)
         await page.context.close()
-        loads = await _cold_loads(browser, server, rounds)
+        loads = [await _cold_loads(browser, server, rounds, kind) for kind in LOCALES]
         results = await measure_switching(browser, rounds * SAMPLES_PER_ROUND)
         await browser.close()
     for kind, times in samples.items():
@@ -119,7 +120,7 @@ async def _measure(server: DemoServer, rounds: int) -> list[Result]:
         progress(f"  {kind}: {' '.join(f'{ms:.0f}' for ms in times)} ms")
         goal = GOALS_MS[kind]
         results.append(Result(f"interactions.{kind}", text, f"≤ {goal}", p95 <= goal))
-    return [*results, Result("interactions.cold", format_spread(loads, 0), "", None)]
+    return [*results, *loads]
 
 
 async def _open_desktop(browser: Browser, server: DemoServer) -> Page:
@@ -178,13 +179,16 @@ async def _interact(page: Page, server: DemoServer, count: int) -> dict[str, lis
     return samples
 
 
-async def _cold_loads(browser: Browser, server: DemoServer, rounds: int) -> list[float]:
+async def _cold_loads(browser: Browser, server: DemoServer, rounds: int, kind: str) -> Result:
     times: list[float] = []
     proxy = await asyncio.start_server(ThrottlingProxy(server.port).accept, "127.0.0.1", 0)
     with closing(proxy):
         url = f"http://127.0.0.1:{proxy.sockets[0].getsockname()[1]}"
         for _ in range(rounds + 1):
-            took, _ = await open_channel(browser, url, server.paths["general"], server.token)
+            took, _ = await open_channel(
+                browser, url, server.paths["general"], server.token, LOCALES[kind]
+            )
             times.append(took)
-            progress(f"  cold load: {took:.0f} ms")
-    return times[1:]  # The first round warms up the server.
+            progress(f"  cold load in {LOCALES[kind]}: {took:.0f} ms")
+    # The first round warms up the server.
+    return Result(f"interactions.{kind}", format_spread(times[1:], 0), "", None)
