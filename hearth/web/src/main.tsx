@@ -19,6 +19,7 @@ import { session } from "./store/users/session.ts";
 import { painted, whenSettled } from "./store/shell/settled.ts";
 import { ServerIcon } from "./parts/shell/ServerIcon.tsx";
 import { isApp } from "./ui/install.ts";
+import { keepScrollPositions } from "./ui/history/scroll.ts";
 import { whenStyled } from "./ui/loading/stylesheet.ts";
 import { hash, navigate, path } from "./ui/router.ts";
 import { guardImeKeys } from "./ui/text/ime.ts";
@@ -32,6 +33,7 @@ import "./main.css";
 // Their styles override the shared ones above.
 import Shell from "./views/shell/Shell.tsx";
 import { GlobalLayer } from "./views/shell/GlobalLayer.tsx";
+import { keepLayoutInHistory } from "./views/shell/layoutHistory.ts";
 
 declare global {
   interface Window {
@@ -151,6 +153,8 @@ function Splash(): JSX.Element {
   );
 }
 
+createRoot(keepLayoutInHistory);
+keepScrollPositions();
 const safe = withoutSecret(path());
 if (safe) navigate(safe, { replace: true });
 applyPrefs();

@@ -6,12 +6,14 @@ import type { JSX } from "solid-js";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { MessageEditor } from "../src/parts/messages/editor/MessageEditor.tsx";
 import { Dialog } from "../src/ui/Dialog.tsx";
-import { navigate, path } from "../src/ui/router.ts";
-import { cancelOnEscape, leaveForms, protectForm } from "../src/ui/unsaved/forms.ts";
+import { follow, navigate, navigateUp, path } from "../src/ui/router.ts";
+import { cancelOnEscape, protectForm } from "../src/ui/unsaved/forms.ts";
+import { settle } from "./support/history.ts";
 import { ann, logIn, M1, message } from "./support/session.ts";
 
 // In a small window, Back uses history entries of its own, which `test_touch.py` tries in a browser.
 vi.hoisted(() => vi.stubGlobal("matchMedia", () => Object.assign(new EventTarget(), { matches: false })));
+await vi.hoisted(async () => (await import("./support/history.ts")).stubHistory());
 
 const SOURCES = `${import.meta.dirname}/../src`;
 
@@ -33,14 +35,12 @@ function type(value: string): void {
   fireEvent.input(field(), { target: { value } });
 }
 
-function back(): void {
-  history.replaceState(null, "", "/before");
-  dispatchEvent(new PopStateEvent("popstate"));
-}
+const back = () => history.go(-1);
 
 beforeEach(() => {
   onClose.mockReset();
   logIn();
+  navigate("/before");
   navigate("/form");
 });
 
@@ -56,7 +56,6 @@ test.each<[string, () => JSX.Element, () => unknown]>([
   ["Back over a dialog", poll, back],
   ["Escape in an edit", () => <MessageEditor message={message(M1, { author: ann })} onDone={onClose} />, escape],
   ["Escape in an inline form", () => <form ref={cancelOnEscape(onClose)} children={<input />} />, escape],
-  ["closing the page of a form", () => <form ref={protectForm} children={<input />} />, () => leaveForms(onClose)],
 ])("%s asks before it discards text", async (_, view, stray) => {
   render(view);
   type("Where do we eat?");
@@ -67,6 +66,43 @@ test.each<[string, () => JSX.Element, () => unknown]>([
   stray();
   fireEvent.click(await screen.findByText("Discard"));
   expect([isAsking(), onClose.mock.calls.length]).toEqual([false, 1]);
+});
+
+const withLink = () => [
+  <input />,
+  <a href="/before" onClick={follow}>
+    Away
+  </a>,
+];
+const form = () => <form ref={protectForm}>{withLink()}</form>;
+const clickLink = () => fireEvent.click(screen.getByText("Away"));
+
+test.each<[string, () => JSX.Element, () => unknown, string]>([
+  ["a link", form, clickLink, "/before"],
+  ["a link in a dialog", inDialog(withLink), clickLink, "/before"],
+  ["a button or shortcut", form, () => navigate("/other"), "/other"],
+  ["Back", form, back, "/before"],
+  ["the arrow to the previous page", form, () => navigateUp("/before"), "/before"],
+  ["the arrow to an unvisited page", form, () => navigateUp("/other"), "/other"],
+])("%s asks before it leaves typed text", async (_, view, leave, target) => {
+  render(view);
+  type("Where do we eat?");
+  for (const [answer, wanted] of Object.entries({ "Keep editing": "/form", Discard: target })) {
+    leave();
+    fireEvent.click(await screen.findByText(answer));
+    await settle();
+    expect([path(), location.pathname, isAsking()]).toEqual([wanted, wanted, false]);
+  }
+});
+
+test.each<[string, () => JSX.Element, boolean]>([
+  ["a redirect", form, true],
+  ["a dialog that opens what it has created", poll, false],
+])("%s doesn't ask", (_, view, replace) => {
+  render(view);
+  type("Pottery");
+  navigate("/other", { replace });
+  expect([path(), isAsking()]).toEqual(["/other", false]);
 });
 
 test.each<[string, () => JSX.Element, string]>([

@@ -12,6 +12,7 @@ from playwright.async_api import Browser, Page, expect
 
 from tests.support.e2e.accessibility import Inspector
 from tests.support.e2e.browser import WebUser, wait_for_history, wait_indexed
+from tests.support.e2e.phone import open_tab
 from tests.support.harness import PASSWORD, Client, Server
 from tests.support.samples.images import animation, data_uri
 
@@ -175,7 +176,6 @@ async def test_a_channel_and_its_panels_are_accessible(visit: Visit) -> None:
     await expect(page.get_by_role("textbox", name="Description of notes.txt")).to_be_visible()
     await eye.look(page, "files")
     for name, opened in (
-        ("Inbox", page.get_by_role("complementary", name="Inbox")),
         ("Pinned messages", page.get_by_role("complementary", name="Pinned messages")),
         ("Quick switcher (Ctrl K)", page.get_by_role("combobox")),
         ("Emoji", page.get_by_label("Search emoji")),
@@ -192,7 +192,7 @@ async def test_the_inbox_and_the_search_are_accessible(visit: Visit) -> None:
     """Check all tabs of the inbox, the times for a reminder, and what a search finds."""
     page = await visit.open(visit.path)
     await expect(page.locator("article")).to_have_count(6)
-    await _catch_up(visit.eye, page)
+    await _catch_up(visit.eye, page, narrow=visit.narrow)
     await _search(visit.eye, page)
     visit.agree()
 
@@ -228,9 +228,10 @@ async def test_conversations_and_own_settings_are_accessible(visit: Visit) -> No
     page, eye = await visit.open("/channels/@me"), visit.eye
     await expect(page.get_by_text("No friends yet")).to_be_visible()
     await eye.look(page, "friends")
-    if visit.narrow:
-        await page.get_by_role("button", name="Channels and communities").click()
-    for button in ("New message", "Add a community"):
+    for tab, button in (("DMs", "New message"), ("Communities", "Add a community")):
+        if visit.narrow:
+            await open_tab(page, tab)
+            await eye.look(page, tab)
         await page.get_by_role("button", name=button).click()
         await expect(page.get_by_role("dialog", name=button)).to_be_visible()
         await eye.look(page, button)
@@ -368,16 +369,21 @@ async def _channel(eye: Inspector, page: Page, *, narrow: bool) -> None:
     await expect(dialog).to_have_count(0)
 
 
-async def _catch_up(eye: Inspector, page: Page) -> None:
-    """Look at the other tabs of the inbox, and at the times for a reminder."""
+async def _catch_up(eye: Inspector, page: Page, *, narrow: bool) -> None:
+    """Look at the tabs of the inbox, and at the times for a reminder."""
     last = page.locator("[data-timeline] article").last
     await last.click(button="right")
     await page.get_by_role("menuitem", name="Mark unread").click()
     await last.click(button="right")
     await page.get_by_role("menuitem", name="More").click()
     await page.get_by_role("menuitem", name="Save").click()
-    await page.get_by_role("button", name="Inbox", exact=True).click()
+    if narrow:
+        await open_tab(page, "Inbox")
+    else:
+        await page.get_by_role("button", name="Inbox", exact=True).click()
     inbox = page.get_by_role("complementary", name="Inbox")
+    await inbox.get_by_role("radio", name="Mentions").check()
+    await eye.look(page, "Mentions")
     for tab in ("Unread", "Saved"):
         await inbox.get_by_role("radio", name=tab).click()
         await expect(inbox.get_by_role("article")).to_contain_text("hello from bob")
@@ -388,7 +394,9 @@ async def _catch_up(eye: Inspector, page: Page) -> None:
     await page.keyboard.press("Escape")
     await page.keyboard.press("Escape")
     await expect(inbox).to_be_hidden()
-    # The third one marks the channel as read.
+    if narrow:
+        await page.keyboard.press("Escape")
+    # The last one marks the channel as read.
     await page.keyboard.press("Escape")
 
 
@@ -440,7 +448,7 @@ async def test_every_layout_shows_all_panes(server: Server, browser: Browser, si
     rail = page.get_by_role("navigation", name="Communities")
     if width <= 768:
         await expect(rail).to_be_hidden()
-        await page.get_by_role("button", name="Channels and communities").press("Enter")
+        await open_tab(page, "Communities")
     await rail.get_by_role("link", name="Den").click()
     channel = page.get_by_role("link", name="general", exact=True)
     await expect(channel).to_have_attribute("aria-current", "page")

@@ -12,6 +12,7 @@ from playwright.async_api import Browser, Locator, Page, expect
 
 from tests.support.conformance.discord_py import point_library_at
 from tests.support.e2e.browser import WebUser, visitor, wait_for_history, wait_indexed
+from tests.support.e2e.phone import open_tab
 from tests.support.harness import Client, Server
 from tests.support.samples.images import still
 from tests.support.sizes import pick
@@ -78,7 +79,7 @@ async def test_a_new_server_becomes_a_community_with_a_bot(
     async def nav(page: Page) -> None:
         """On phones, open the pane with communities and channels."""
         if narrow:
-            await page.get_by_role("button", name="Channels and communities").click()
+            await open_tab(page, "Communities")
 
     # The claim link creates the first account. The owner creates a community and an invite.
     owner = await visitor(browser, **screen)

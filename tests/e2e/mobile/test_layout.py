@@ -10,19 +10,19 @@ from tests.demo import media
 from tests.support.e2e.accessibility import Inspector
 from tests.support.e2e.browser import WebUser, wait_for_history
 from tests.support.e2e.messages import DEVELOPER_MODE, button, guild_and_channel, post_files
-from tests.support.e2e.phone import IPHONE, KEYBOARD, PHONE, SMALL, Finger
+from tests.support.e2e.phone import IPHONE, KEYBOARD, PHONE, SMALL, Finger, open_tab
 from tests.support.harness import Client, Server, poll_until
 
 Clients = Callable[[str], Client]
 
 
 async def _open_general(page: Page) -> None:
-    """Open a channel with the quick switcher, which also closes the drawer."""
+    """Open a channel with the quick switcher, which also leaves the home screen."""
     await page.get_by_role("button", name="Channels and communities").tap()
     await page.get_by_role("button", name="Find a conversation").tap()
     await page.get_by_role("dialog").get_by_role("combobox").fill("general")
     await page.get_by_role("option", name="general").first.tap()
-    await expect(page.get_by_role("navigation", name="Communities")).to_be_hidden()
+    await expect(page.get_by_role("navigation", name="Tabs")).to_be_hidden()
     await wait_for_history(page)
 
 
@@ -112,6 +112,8 @@ async def test_settings_and_dialogs_work_in_landscape(server: Server, browser: B
     await page.evaluate(KEYBOARD, 390)
     await wait_for_history(page)
 
+    await open_tab(page, "You")
+    await inspector.look(page, "you")
     await page.get_by_role("button", name="Settings", exact=True).tap()
     pages = page.get_by_role("navigation", name="Settings")
     await expect(pages).to_be_visible()

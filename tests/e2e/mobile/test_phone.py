@@ -10,7 +10,7 @@ from playwright.async_api import Browser, FilePayload, Locator, Page, expect
 
 from tests.support.e2e.browser import TIMEOUT_MS, WITHOUT_PUSH, WebUser, wait_for_history
 from tests.support.e2e.offline import skip_precache
-from tests.support.e2e.phone import IPHONE, KEYBOARD, PHONE, SMALL
+from tests.support.e2e.phone import IPHONE, KEYBOARD, PHONE, SMALL, open_tab
 from tests.support.harness import Client, Server
 from tests.support.samples.images import still
 
@@ -27,7 +27,7 @@ OFFER = """() => {
 
 async def _enter(page: Page, channel: str) -> None:
     """Open a channel of the first community."""
-    await page.get_by_role("button", name="Channels and communities").tap()
+    await open_tab(page, "Communities")
     await page.get_by_role("link", name="Den").tap()
     tree = page.get_by_role("navigation", name="Channels")
     await tree.get_by_role("link", name=channel, exact=True).tap()
@@ -199,7 +199,8 @@ async def test_everything_has_room_on_a_phone(
     await devtools.send("Emulation.setSafeAreaInsetsOverride", {"insets": insets})
     await _within(composer, 47, 700 - 47, 390 - 21)
     await _within(more, 47, 700 - 47, 390 - 21)
-    await page.get_by_role("button", name="Channels and communities").tap()
+    await open_tab(page, "Communities")
+    await _within(page.get_by_role("navigation", name="Tabs"), 47, 700 - 47, 390 - 21)
     await _within(page.get_by_role("button", name="Add a community"), 47, 700 - 47, 390 - 21)
     assert await page.evaluate(SMALL) == []
     assert ann.faults == []

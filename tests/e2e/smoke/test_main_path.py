@@ -19,7 +19,7 @@ from tests.support.e2e.browser import (
 from tests.support.e2e.crop_dialog import apply_crop
 from tests.support.e2e.keyboard import Walker
 from tests.support.e2e.messages import choose, guild_and_channel
-from tests.support.e2e.phone import Finger
+from tests.support.e2e.phone import Finger, open_tab
 from tests.support.harness import Client, Server, poll_until
 from tests.support.samples.images import still
 
@@ -350,10 +350,8 @@ async def test_back_and_swipes_move_panes(server: Server, browser: Browser) -> N
         is_mobile=True, reduced_motion="reduce",
     )  # fmt: skip
     page = ann.page
-    menu = page.get_by_role("button", name="Channels and communities")
     tree = page.get_by_role("navigation", name="Channels")
-    await menu.tap()
-    await page.get_by_role("link", name="Den").tap()
+    await open_tab(page, "Communities")
     await tree.get_by_role("link", name="general", exact=True).tap()
     await expect(tree).to_be_hidden()
     await wait_for_history(page)
@@ -371,19 +369,20 @@ async def test_back_and_swipes_move_panes(server: Server, browser: Browser) -> N
     await expect(members).to_be_visible()
     await finger.sideways(120, 400, 200)
     await expect(members).to_be_hidden()
-    await page.get_by_role("button", name="Inbox").tap()
+    await open_tab(page, "Inbox")
     inbox = page.get_by_role("complementary", name="Inbox")
     await expect(inbox).to_be_visible()
     await wait_for_history(page)
     await page.go_back()
     await expect(inbox).to_be_hidden()
-    await finger.sideways(60, 400, 200)
     await page.get_by_role("button", name="Add a community").tap()
     dialog = page.get_by_role("dialog", name="Add a community")
     await expect(dialog).to_be_visible()
     await wait_for_history(page)
     await page.go_back()
     await expect(dialog).to_have_count(0)
+    await finger.sideways(330, 600, -200)
     assert page.url == there
     await expect(page.get_by_role("heading", name="general", exact=True)).to_be_visible()
+    await expect(page.locator("main header").get_by_text("Den")).to_be_visible()
     assert ann.faults == []

@@ -8,6 +8,7 @@ from playwright.async_api import Browser, Page, expect
 
 from tests.support.e2e.accessibility import Inspector
 from tests.support.e2e.browser import WebUser, wait_for_history, wait_indexed
+from tests.support.e2e.phone import open_tab
 from tests.support.e2e.scenarios import scenario
 from tests.support.harness import Client, Server
 from tests.support.samples.images import still
@@ -217,7 +218,7 @@ async def test_links_search_and_inbox_lead_into_archived_threads_on_a_phone(
     await page.get_by_role("article").get_by_text("needle").tap()
     await expect(title).to_have_text("Found")
     await back()
-    await page.get_by_role("button", name="Inbox").tap()
+    await open_tab(page, "Inbox")
     await page.get_by_role("radio", name="Mentions").check()
     mention = page.get_by_role("article").filter(has_text="Named")
     await mention.get_by_role("button", name="Jump").tap()

@@ -4,7 +4,7 @@ import asyncio
 import time
 from typing import Any
 
-from playwright.async_api import Locator
+from playwright.async_api import Locator, Page, expect
 
 PHONE: dict[str, Any] = {
     "viewport": {"width": 390, "height": 844},
@@ -27,6 +27,18 @@ SMALL = """() => [...document.querySelectorAll("button, input, textarea, nav a")
   .filter(([, box]) => box.width && (box.width < 44 || box.height < 44))
   .map(([one, box]) => `${one.ariaLabel ?? one.textContent}: ${box.width} x ${box.height}`)"""
 """Returns the controls that are too small for a finger."""
+
+
+async def open_tab(page: Page, name: str) -> None:
+    """Open a tab of the home screen. A conversation has no tabs, so leave it first."""
+    tabs = page.get_by_role("navigation", name="Tabs")
+    home = page.get_by_role("button", name="Channels and communities")
+    await expect(tabs.or_(home).first).to_be_visible()
+    if not await tabs.is_visible():
+        await home.click()
+    tab = tabs.get_by_role("button", name=name)
+    await tab.click()
+    await expect(tab).to_have_attribute("aria-current", "page")
 
 
 class Finger:

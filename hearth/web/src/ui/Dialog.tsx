@@ -79,9 +79,12 @@ export function Dialog(props: {
     (selected || first)?.focus();
   });
   const [ownQuestion, setOwnQuestion] = createSignal<() => void>();
-  const dismiss = () => {
+  const dismiss = (proceed?: () => void) => {
     if (!hasText()) return props.onClose();
-    const close = askToDiscard(() => props.onClose());
+    const close = askToDiscard(() => {
+      props.onClose();
+      proceed?.();
+    });
     setOwnQuestion(() => close);
   };
   onCleanup(() => {
@@ -95,7 +98,7 @@ export function Dialog(props: {
   backCloses(isSubpage, () => props.onBack?.());
   // The focused element leaves with its page.
   createEffect(on(isSubpage, () => dialog.querySelector("button")?.focus(), { defer: true }));
-  holdPage(() => hasText(), dismiss);
+  holdPage({ hasText: () => hasText(), ask: (proceed, cause) => dismiss(cause === "history" ? undefined : proceed), linksOnly: true });
   const opened = performance.now();
   let typed = false;
   /** Close by a click beside the dialog, unless that would lose typed text. */

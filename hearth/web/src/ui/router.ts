@@ -1,19 +1,102 @@
-// The address bar as signals: it alone says which page is shown.
+// The address bar as signals, and the browser's history.
 //
-// On phones, Back closes what lies over the page first. An open drawer or dialog has an entry of its own in
-// the browser's history, with the same address as the page below it.
-import { batch, createSignal } from "solid-js";
+// Two things besides pages have history entries, with the address of the page below them. A cover, such as a phone's
+// search results, is a view that Back and Forward return to. A layer, such as a dialog, is gone once it closes.
+import { batch, createSignal, untrack } from "solid-js";
+import { captureView, createEntry, type Entry, findEntry, restoreView, storeEntries, type ViewState } from "./history/entries.ts";
 
 const [path, setPath] = createSignal(location.pathname);
 /** The part of the address behind the "#". Browsers never send it to a server. */
 const [hash, setHash] = createSignal(location.hash.slice(1));
 export { hash, path };
 
-function read(address: { pathname: string; hash: string } = location): void {
+interface HistoryState {
+  key?: string;
+  index?: number;
+  layer?: boolean;
+}
+
+const state = () => (history.state ?? {}) as HistoryState;
+const address = () => path() + (hash() && `#${hash()}`);
+
+/** The browser's position in its history. Layers count too. */
+let index = state().index ?? 0;
+let current = adoptEntry();
+restoreView(current.view);
+
+/** Return the entry that the browser is at. One that the router doesn't know gets a key. */
+function adoptEntry(): Entry {
+  const known = findEntry(state().key);
+  if (known?.path === location.pathname) return known;
+  const entry = createEntry(location.pathname, index);
+  history.replaceState({ key: entry.key, index }, "");
+  return entry;
+}
+
+function show(url: { pathname: string; hash: string }, view?: ViewState, keepCover = false): void {
   batch(() => {
-    setPath(address.pathname);
-    setHash(address.hash.slice(1));
+    if (!view && !keepCover) untrack(() => cover?.close());
+    setPath(url.pathname);
+    setHash(url.hash.slice(1));
+    restoreView(view);
   });
+}
+
+interface Cover {
+  /** Name what covers the page, from the bottom up, or return "". */
+  name: () => string;
+  close: () => void;
+  /** Return false if the user can scroll the page beside the cover. */
+  hidesPage: () => boolean;
+}
+
+let cover: Cover | undefined;
+const coverName = () => untrack(() => cover?.name());
+
+/** Give covers their history entries. Call `beginTransition` before one opens or closes. */
+export function trackCover(tracked: Cover): void {
+  cover = tracked;
+}
+
+function save(): void {
+  current.view = captureView();
+  current.cover = coverName();
+}
+
+// Phones discard a hidden page without `pagehide`.
+for (const type of ["pagehide", "visibilitychange"]) {
+  addEventListener(type, () => {
+    save();
+    storeEntries();
+  });
+}
+
+/** All changes that one action makes, in any order, are a single step in the history. */
+let transition: { from: Entry; isForward?: boolean } | undefined;
+
+/** Save the view before it changes. */
+export function beginTransition(): NonNullable<typeof transition> {
+  if (transition) return transition;
+  save();
+  queueMicrotask(endTransition);
+  return (transition = { from: current });
+}
+
+function endTransition(): void {
+  const name = coverName() ?? "";
+  const was = current.cover ?? "";
+  if (transition?.from === current && name !== was) {
+    const previous = findEntry(current.previousKey);
+    const closes = was.startsWith(name) && !transition.isForward;
+    if (closes && previous?.path === path() && previous.cover === name) {
+      current = previous;
+      change(() => rewind(index - previous.index, layers));
+    } else push(address());
+    batch(() => restoreView(cover?.hidesPage() ? current.view : undefined));
+  }
+  transition = undefined;
+  // Layers that stay open over the new view get new entries.
+  layers.forEach(addEntry);
 }
 
 interface Layer {
@@ -39,26 +122,57 @@ function change(step: () => void): void {
   else step();
 }
 
-/** Each guard returns true to keep the page when the user goes back or forward. */
-export const historyGuards = new Set<() => boolean>();
+/** Go back without showing what is there, past the entries of `closed`. */
+function rewind(steps: number, closed: Layer[] = []): void {
+  for (const layer of closed) layer.entry = false;
+  if (!steps) return;
+  leaves(true);
+  history.go(-steps);
+}
 
-export const goBack = (): void => change(() => history.back());
+/** Protects typed text that would be lost with the page. */
+export interface Guard {
+  hasText: () => boolean;
+  /** Ask the user, and call `proceed` to leave after all. */
+  ask: (proceed: () => void, cause: "history" | "navigation") => void;
+  /** Let buttons navigate, as a dialog's do after they have saved its text. */
+  linksOnly?: boolean;
+}
+
+export const guards = new Set<Guard>();
+const findGuard = (isLink?: boolean) => [...guards].findLast((guard) => (isLink || !guard.linksOnly) && untrack(guard.hasText));
+let isTraversalConfirmed = false;
 
 addEventListener("popstate", () => {
+  // An entry without an index is new: the user has changed the fragment.
+  const steps = (state().index ?? index + 1) - index;
+  index += steps;
   if (leaving) {
     leaves(false);
     while (waiting.length && !leaving) waiting.shift()?.();
     return;
   }
-  const top = layers.findLast((layer) => layer.entry);
-  if (top) {
-    top.entry = false;
-    top.close();
-  } else if (location.pathname !== path() && [...historyGuards].some((keeps) => keeps())) {
-    history.pushState(null, "", path() + (hash() && `#${hash()}`));
-  } else read();
+  const guard = !isTraversalConfirmed && location.pathname !== path() && findGuard(true);
+  isTraversalConfirmed = false;
+  if (guard) {
+    rewind(steps);
+    const repeat = () => {
+      isTraversalConfirmed = true;
+      history.go(steps);
+    };
+    return guard.ask(() => change(repeat), "history");
+  }
+  const isSameView = state().key === current.key;
+  const open = layers.filter((layer) => layer.entry);
+  const closed = isSameView ? open.slice(steps) : open;
+  for (const layer of closed) layer.entry = false;
+  if (!isSameView) {
+    beginTransition();
+    current = adoptEntry();
+    show(location, current.view);
+  } else if (steps && !open.length) history.go(Math.sign(steps)); // Skips the entry of a layer that is gone.
+  for (const layer of closed.reverse()) if (layers.includes(layer)) layer.close();
 });
-addEventListener("hashchange", () => read());
 
 /** Let Back close something that lies over the page. Call the returned function when it closes, in any way. */
 export function closeOnBack(close: () => void): () => void {
@@ -73,43 +187,75 @@ export function closeOnBack(close: () => void): () => void {
 
 /** Remove the entries of layers from the history. */
 function leave(some: Layer[]): void {
-  const entries = some.filter((layer) => layer.entry);
-  if (!entries.length) return;
-  for (const layer of entries) layer.entry = false;
-  leaves(true);
-  history.go(-entries.length);
+  rewind(some.filter((layer) => layer.entry).length, some);
 }
 
 function addEntry(layer: Layer): void {
   change(() => {
     if (layer.entry || !layers.includes(layer)) return;
     layer.entry = true;
-    history.pushState({ layer: true }, "");
+    history.pushState({ key: state().key, index: ++index, layer: true }, "");
   });
 }
 
-/** Show another page. `replace` leaves no way back to the present one. */
-export function navigate(to: string, options: { replace?: boolean } = {}): void {
-  if (to === path() + (hash() && `#${hash()}`)) return;
-  // Entries of open layers lie above the page's own entry. To replace a page, remove them first.
-  if (options.replace) change(() => leave(layers));
+function push(to: string): void {
+  const entry = (current = createEntry(new URL(to, location.origin).pathname, index, current.key));
   change(() => {
-    const open = layers.filter((layer) => layer.entry);
-    // A new page takes the entry of an open layer, so Back leads to the page before.
-    if (options.replace || open.length) history.replaceState(null, "", to);
-    else history.pushState({ from: location.pathname }, "", to);
-    for (const layer of open) layer.entry = false;
+    // A new view takes the entry of an open layer, so Back leads to the view before.
+    const takesOver = state().layer;
+    entry.index = takesOver ? index : ++index;
+    history[takesOver ? "replaceState" : "pushState"]({ key: entry.key, index }, "", to);
+    for (const layer of layers) layer.entry = false;
   });
-  // The signals change last: pages that react to them may navigate again.
-  read(new URL(to, location.origin));
-  // Layers that stay open over the new page get new entries.
-  queueMicrotask(() => layers.forEach(addEntry));
+}
+
+interface NavigateOptions {
+  /** Redirect: leave no way back to the present page, and ask no guard. */
+  replace?: boolean;
+  /** Change the page below the cover. */
+  keepCover?: boolean;
+  /** The user follows a link or a notification, which saves no dialog's text. */
+  isLink?: boolean;
+  view?: ViewState;
+}
+
+/** Show another page, but ask first if that would lose typed text. */
+export function navigate(to: string, options: NavigateOptions = {}): void {
+  const url = new URL(to, location.origin);
+  const proceed = () => {
+    const isHere = to === address();
+    if (isHere && options.replace) return;
+    beginTransition().isForward = true;
+    if (options.replace) {
+      if (!findEntry(current.key)) current = createEntry(url.pathname, current.index);
+      const { key } = Object.assign(current, { path: url.pathname });
+      // Entries of open layers lie above the page's own entry. To replace a page, remove them first.
+      change(() => leave(layers));
+      change(() => history.replaceState({ key, index }, "", to));
+    } else if (!isHere) push(to);
+    // The signals change last: pages that react to them may navigate again.
+    show(url, options.view, options.replace || options.keepCover);
+  };
+  const guard = !options.replace && url.pathname !== path() && findGuard(options.isLink);
+  if (guard) guard.ask(proceed, "navigation");
+  else proceed();
+}
+
+/** Show the latest earlier entry that fits, as the user left it. Without one, show `fallback`. */
+export function returnTo(fits: (entry: Entry) => boolean, fallback: string): void {
+  let entry = findEntry(current.previousKey);
+  while (entry && !fits(entry)) entry = findEntry(entry.previousKey);
+  navigate(entry?.path ?? fallback, { view: entry?.view });
 }
 
 /** Show a parent page, so that Back does not lead to the present page again. */
 export function navigateUp(to: string): void {
-  if (!leaving && history.state?.from === to) history.back();
-  else navigate(to, { replace: true });
+  const previous = findEntry(current.previousKey);
+  if (previous?.path === to && !leaving) return history.go(previous.index - index);
+  const proceed = () => navigate(to, { replace: true });
+  const guard = findGuard();
+  if (guard) guard.ask(proceed, "navigation");
+  else proceed();
 }
 
 /** Return the parts of a path by a pattern such as "/channels/:guild/:channel?", or null if the path does not match. */
@@ -137,10 +283,15 @@ function decode(word: string): string {
   }
 }
 
-/** Follow a link without loading the page, unless the click asks for another window. */
-export function follow(event: MouseEvent & { currentTarget: HTMLAnchorElement }): void {
+type LinkClick = MouseEvent & { currentTarget: HTMLAnchorElement };
+
+/** Return a click handler that passes a link's address to `open`, unless the click asks for another window. */
+export const followWith = (open: (to: string) => void) => (event: LinkClick): void => {
   if (event.defaultPrevented || event.button !== 0 || event.metaKey || event.ctrlKey || event.shiftKey) return;
   event.preventDefault();
   const { pathname, hash: behind } = new URL(event.currentTarget.href);
-  navigate(pathname + behind);
-}
+  open(pathname + behind);
+};
+
+/** Follow a link without loading the page. */
+export const follow = followWith((to) => navigate(to, { isLink: true }));

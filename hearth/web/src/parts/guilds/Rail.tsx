@@ -8,7 +8,7 @@ import { shell } from "../../i18n/shell.ts";
 import { channels, channelTree, isVoice, isWritten, privateList } from "../../store/guilds/channels.ts";
 import { guilds } from "../../store/guilds/guilds.ts";
 import { mutedChannel } from "../../store/notifications/notify.ts";
-import { isOpenGuild, place, setPane } from "../../store/shell/place.ts";
+import { isOpenGuild, place } from "../../store/shell/place.ts";
 import { openFolders, places, setOpenFolders } from "../../store/shell/prefs.ts";
 import { guildBadge, mentionsIn } from "../../store/notifications/reads.ts";
 import { relationships } from "../../store/users/relationships.ts";
@@ -18,11 +18,12 @@ import { Badge } from "../../ui/Badge.tsx";
 import { Flame, Icon } from "../../ui/Icon.tsx";
 import { atPointer, type Spot } from "../../ui/Menu.tsx";
 import { longPress } from "../../ui/press.ts";
-import { follow, path } from "../../ui/router.ts";
+import { follow, followWith, navigate, path } from "../../ui/router.ts";
 import { RailDm } from "../users/RailDm.tsx";
 import styles from "./Rail.module.css";
 import { dragged, dragging, folderName, moveKeys, over, told } from "./railMoves.ts";
 import { activeVoiceChannels, own } from "../../store/voice/voice.ts";
+import { narrow } from "../../ui/media.ts";
 
 const RailMenu = lazy(() => import("./RailMenu.tsx"));
 
@@ -39,6 +40,9 @@ function pathIn(guildId: string, kept: string | undefined): string {
 }
 
 const text = shell.rail;
+
+/** On a phone, the home screen stays to show the community's channels. */
+const browse = followWith((to) => navigate(to, { keepCover: true }));
 
 /** A finger scrolls and opens the menu instead of dragging. */
 const DRAGS = matchMedia("(hover: hover)").matches;
@@ -61,24 +65,26 @@ export function Rail(props: { onAdd: () => void }): JSX.Element {
   return (
     <nav class={styles.rail} aria-label={text.label}>
       <ul>
-        <li>
-          <a
-            class={styles.entry}
-            href="/channels/@me"
-            aria-current={place().guild === "@me" ? "page" : undefined}
-            aria-label={named(shell.directMessages, false, waiting())}
-            data-tip={shell.directMessages}
-            data-tip-at="end"
-            onClick={follow}
-          >
-            <span class={styles.home}>
-              <Flame size={28} />
-            </span>
-            <Badge count={waiting()} class={styles.badge} />
-          </a>
-        </li>
-        <For each={shownDms()}>{(channel) => <RailDm channel={channel} />}</For>
-        <li class={styles.line} aria-hidden="true" />
+        <Show when={!narrow()}>
+          <li>
+            <a
+              class={styles.entry}
+              href="/channels/@me"
+              aria-current={place().guild === "@me" ? "page" : undefined}
+              aria-label={named(shell.directMessages, false, waiting())}
+              data-tip={shell.directMessages}
+              data-tip-at="end"
+              onClick={follow}
+            >
+              <span class={styles.home}>
+                <Flame size={28} />
+              </span>
+              <Badge count={waiting()} class={styles.badge} />
+            </a>
+          </li>
+          <For each={shownDms()}>{(channel) => <RailDm channel={channel} />}</For>
+          <li class={styles.line} aria-hidden="true" />
+        </Show>
         <For each={keys()}>
           {(key) => (
             <Show when={order().find((one) => one.id !== null && keyOf(one) === key)} fallback={<Entry id={key} onMenu={open} />}>
@@ -93,10 +99,7 @@ export function Rail(props: { onAdd: () => void }): JSX.Element {
             aria-label={text.add}
             data-tip={text.add}
             data-tip-at="end"
-            onClick={() => {
-              setPane("none");
-              props.onAdd();
-            }}
+            onClick={() => props.onAdd()}
           >
             <span class={styles.home}>
               <Icon name="plus" size={24} />
@@ -111,10 +114,7 @@ export function Rail(props: { onAdd: () => void }): JSX.Element {
             aria-label={shell.discover}
             data-tip={shell.discover}
             data-tip-at="end"
-            onClick={(event) => {
-              setPane("none");
-              follow(event);
-            }}
+            onClick={follow}
           >
             <span class={styles.home}>
               <Icon name="compass" size={24} />
@@ -191,7 +191,7 @@ function Entry(props: { id: string; inside?: boolean; onMenu: OnMenu }): JSX.Ele
             aria-description={inVoice() ? text.voice : undefined}
             data-tip={guild().name}
             data-tip-at="end"
-            onClick={follow}
+            onClick={browse}
           >
             <Avatar id={props.id} name={guild().name} src={iconUrl(guild() as Guild)} size={48} square />
             <VoiceBadge guildIds={[props.id]} />

@@ -2,8 +2,6 @@
 import { isUnmet, loadThread } from "../../actions/threads/meeting.ts";
 import type { Message } from "../../core/api/types.ts";
 import { channels } from "../../store/guilds/channels.ts";
-import { setPane, setPanel } from "../../store/shell/place.ts";
-import { narrow } from "../../ui/media.ts";
 import { navigate, path } from "../../ui/router.ts";
 import { attempt } from "../../ui/toast.tsx";
 
@@ -12,9 +10,6 @@ export function jumpTo(message: Pick<Message, "id" | "channel_id">): void {
   if (isUnmet(message.channel_id)) return void attempt(() => loadThread(message.channel_id, { mayFail: true }).then(() => jumpTo(message)));
   const channel = `/channels/${channels[message.channel_id]?.guild_id ?? "@me"}/${message.channel_id}`;
   const to = `${channel}/${message.id}`;
-  const again = path() === to;
-  if (again) navigate(channel, { replace: true });
-  navigate(to, { replace: again });
-  setPane("none");
-  if (narrow()) setPanel("none");
+  if (path() === to) for (const step of [channel, to]) navigate(step, { replace: true });
+  navigate(to);
 }

@@ -34,6 +34,7 @@ import { type EventReminder, eventReminder, remindOf } from "./reminder.ts";
 import { inMainWindow } from "../shell/keyboard/navigation.ts";
 import { takeAnswer } from "../../core/notifications/answer.ts";
 import { answerCall } from "../voice/showCall.ts";
+import { isAtHome } from "../shell/home.ts";
 
 /** Pause between two sounds for the same channel. */
 const SOUND_MS = 30_000;
@@ -67,7 +68,7 @@ const plain = new Map<string, Notification>();
 
 /** Return whether the person has a channel before their eyes. */
 const isOpen = (channelId: Id): boolean =>
-  isBeingRead(channelId) || (inMainWindow() && isOnScreen(channelId) && document.hasFocus() && document.visibilityState === "visible");
+  isBeingRead(channelId) || (inMainWindow() && !isAtHome() && isOnScreen(channelId) && document.hasFocus() && document.visibilityState === "visible");
 
 /** Return the title and text of a channel's notification, for its newest message and the number of unread ones. */
 function wordsOf(message: Message, channel: Channel, kind: "mention" | "message", count: number): { title: string; body: string } {
@@ -132,7 +133,7 @@ async function show(notification: Pushed["notification"]): Promise<void> {
     const made = new Notification(title, options);
     made.onclick = () => {
       window.focus();
-      navigate(to);
+      navigate(to, { isLink: true });
       made.close();
     };
     plain.set(notification.tag ?? "", made);
@@ -284,7 +285,7 @@ function called(id: Id): void {
 function follow(event: MessageEvent<{ open?: string; reply?: boolean } | null>): void {
   const { open, reply } = event.data ?? {};
   if (!open) return;
-  navigate(open);
+  navigate(open, { isLink: true });
   void checkAnswer();
   const message = messages[open.split("/").at(-1) ?? ""];
   if (reply && message) setReplyingTo(message.channel_id, message);

@@ -1,5 +1,5 @@
 // The bar above the conversation: its name and topic, and buttons for calls, pins, members and search.
-import { type JSX, Show } from "solid-js";
+import { createMemo, type JSX, Show } from "solid-js";
 import { call } from "../../actions/voice/voice.ts";
 import { hasThreads, isForum, isThread } from "../../core/threads/threads.ts";
 import { type Channel, ChannelType } from "../../core/api/types.ts";
@@ -23,7 +23,7 @@ import { keysFor } from "./keyboard/keyWords.ts";
 import styles from "./Header.module.css";
 import { HeaderMenu } from "./HeaderMenu.tsx";
 import { narrow, tight, touch } from "../../ui/media.ts";
-import { follow } from "../../ui/router.ts";
+import { followWith, returnTo } from "../../ui/router.ts";
 import { TitleWithTopic } from "../messages/markup/Topic.tsx";
 import { openSwitcher } from "./keyboard/switcher.ts";
 import { attempt } from "../../ui/toast.tsx";
@@ -31,8 +31,14 @@ import { closeThread } from "../threads/navigation.ts";
 import { isAgeGated } from "../../store/moderation/ageGate.ts";
 import { showProfile } from "../users/profile.ts";
 import { startVideoCall } from "../voice/showCall.ts";
+import { openHome } from "./home.ts";
+import { Badge } from "../../ui/Badge.tsx";
+import { guilds } from "../../store/guilds/guilds.ts";
 
 const text = shell.header;
+
+/** A thread's parent comes back as the user left it. */
+const followUp = followWith((to) => returnTo(({ path, cover }) => path === to && !cover, to));
 
 export function toggleMembers(): void {
   if (tight()) setPane(pane() === "members" ? "none" : "members");
@@ -47,17 +53,28 @@ export function toggleMembers(): void {
 export function Header(props: { title: string; channel?: Channel; icon?: IconName }): JSX.Element {
   const personal = () => (props.channel && isPrivate(props.channel) ? props.channel : undefined);
   const askToFollow = () => props.channel && openDialog({ kind: "follow", channelId: props.channel.id });
+  const parentChannel = () => isThread(props.channel) && channels[props.channel?.parent_id ?? ""];
+  const mentions = createMemo(() => (narrow() ? totalMentions() : 0));
+  const communityName = () => (narrow() ? guilds[props.channel?.guild_id ?? ""]?.name : undefined);
+  const title = () => (
+    <div class={styles.title}>
+      <h1 class="cut">{props.title}</h1>
+      <Show when={communityName()}>
+        <p class="cut">{communityName()}</p>
+      </Show>
+    </div>
+  );
   return (
     <header class={styles.header}>
-      <button type="button" class={styles.menu} aria-label={totalMentions() ? text.openMentions({ count: totalMentions() }) : text.open} aria-expanded={pane() === "nav"} onClick={() => setPane(pane() === "nav" ? "none" : "nav")}>
-        <Icon name="menu" />
-        <Show when={totalMentions()}>
-          <span class={styles.dot} />
-        </Show>
-      </button>
-      <Show when={isThread(props.channel) && channels[props.channel?.parent_id ?? ""]}>
+      <Show when={narrow() && !parentChannel()}>
+        <button type="button" class={styles.menu} aria-label={mentions() ? text.openMentions({ count: mentions() }) : text.open} onClick={openHome}>
+          <Icon name="back" />
+          <Badge count={mentions()} class={styles.count} />
+        </button>
+      </Show>
+      <Show when={parentChannel()}>
         {(parent) => (
-          <a class={styles.parent} href={`/channels/${parent().guild_id}/${parent().id}`} aria-label={threadLinks.back({ channel: signedName(parent()) })} onClick={follow}>
+          <a class={styles.parent} href={`/channels/${parent().guild_id}/${parent().id}`} aria-label={threadLinks.back({ channel: signedName(parent()) })} onClick={followUp}>
             <Icon name="back" size={18} />
             <span class={`cut ${styles.wide}`}>{signedName(parent())}</span>
           </a>
@@ -66,8 +83,8 @@ export function Header(props: { title: string; channel?: Channel; icon?: IconNam
       <Show when={personal()} fallback={<Icon name={props.icon ?? (props.channel ? titleIcon(props.channel) : "people")} class={styles.icon} />}>
         {(channel) => <PrivateFace channel={channel()} size={24} />}
       </Show>
-      <Show when={props.channel && !isForum(props.channel) && !isAgeGated(props.channel.id) && props.channel.topic} fallback={<h1 class={`cut ${styles.title}`}>{props.title}</h1>}>
-        {(topic) => <TitleWithTopic title={props.title} topic={topic()} guildId={props.channel?.guild_id} />}
+      <Show when={props.channel && !isForum(props.channel) && !isAgeGated(props.channel.id) && props.channel.topic} fallback={title()}>
+        {(topic) => <TitleWithTopic title={props.title} communityName={communityName()} topic={topic()} guildId={props.channel?.guild_id} />}
       </Show>
       <span class="grow" />
       <Show when={props.channel}>
@@ -95,7 +112,9 @@ export function Header(props: { title: string; channel?: Channel; icon?: IconNam
           </>
         )}
       </Show>
-      <IconButton icon="at" label={text.inbox} pressed={panel() === "inbox"} onClick={() => setPanel(panel() === "inbox" ? "none" : "inbox")} />
+      <Show when={!narrow()}>
+        <IconButton icon="at" label={text.inbox} pressed={panel() === "inbox"} onClick={() => setPanel(panel() === "inbox" ? "none" : "inbox")} />
+      </Show>
       <IconButton class={styles.go} icon="bolt" label={shortcut("go") ? text.go({ keys: keysFor("go") }) : text.goPlain} onClick={openSwitcher} />
       <Show when={personal()}>
         {(channel) => <IconButton class={styles.wide} icon="userAdd" label={people.group.add} onClick={() => openDialog({ kind: "people", channelId: channel().id })} />}
@@ -109,12 +128,10 @@ export function Header(props: { title: string; channel?: Channel; icon?: IconNam
       <Show when={props.channel && props.channel.type !== ChannelType.DM}>
         <IconButton icon="people" label={text.members} class={personal() ? styles.wide : styles.people} pressed={tight() ? pane() === "members" : membersOpen() && !place().thread && !chatting() && panel() === "none"} onClick={toggleMembers} />
       </Show>
-      <Show when={props.channel}>
-        <button type="button" class={styles.find} data-find data-tip={shortcut("search") ? text.searchTip({ keys: keysFor("search") }) : text.searchLabel} aria-label={text.searchLabel} aria-pressed={panel() === "search"} onClick={() => setPanel(panel() === "search" ? "none" : "search")}>
-          <Icon name="search" size={tight() ? 20 : 18} />
-          <span>{text.search}</span>
-        </button>
-      </Show>
+      <button type="button" class={styles.find} data-find data-tip={shortcut("search") ? text.searchTip({ keys: keysFor("search") }) : text.searchLabel} aria-label={text.searchLabel} aria-pressed={panel() === "search"} onClick={() => setPanel(panel() === "search" ? "none" : "search")}>
+        <Icon name="search" size={tight() ? 20 : 18} />
+        <span>{text.search}</span>
+      </button>
       <Show when={touch() && narrow() && props.channel}>{(channel) => <HeaderMenu channel={channel()} />}</Show>
     </header>
   );

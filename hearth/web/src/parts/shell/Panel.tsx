@@ -10,7 +10,7 @@ import { ageGate } from "../../i18n/ageGate.ts";
 import { common } from "../../i18n/common.ts";
 import { channels } from "../../store/guilds/channels.ts";
 import { authorName } from "../../store/guilds/guilds.ts";
-import { setPanel } from "../../store/shell/place.ts";
+import { panel, setPanel } from "../../store/shell/place.ts";
 import { isMessageGated, sourceGate } from "../../store/moderation/ageGate.ts";
 import { today } from "../../store/time/clock.ts";
 import { IconButton } from "../../ui/Button.tsx";
@@ -22,6 +22,7 @@ import { type Marker, Markdown } from "../messages/markup/Markdown.tsx";
 import { Stickers } from "../messages/media/Stickers.tsx";
 import { LoadError } from "../../ui/loading/LoadError.tsx";
 import styles from "./Panel.module.css";
+import { narrow } from "../../ui/media.ts";
 
 /** `head` replaces the title on screen; screen readers still read the title. */
 export function Panel(props: { title: string; head?: JSX.Element; children: JSX.Element }): JSX.Element {
@@ -32,7 +33,10 @@ export function Panel(props: { title: string; head?: JSX.Element; children: JSX.
       <header>
         <h2 class={head() ? "unseen" : "grow"}>{props.title}</h2>
         {head()}
-        <IconButton icon="close" label={common.close} onClick={() => setPanel("none")} />
+        {/* On phones, the inbox is a tab. */}
+        <Show when={!narrow() || panel() !== "inbox"}>
+          <IconButton icon="close" label={common.close} onClick={() => setPanel("none")} />
+        </Show>
       </header>
       {props.children}
     </aside>

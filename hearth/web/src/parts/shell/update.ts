@@ -45,9 +45,6 @@ function busy(): boolean {
 /** Load the page again, with everything that is open and typed. Return false if the browser cannot keep it. */
 function renew(): boolean {
   if (!carryOver()) return false;
-  // An address that leads to a message would take the reader back there.
-  const place = /^\/channels\/[^/]+\/[^/]+(?=\/)/.exec(path());
-  if (place) history.replaceState(history.state, "", place[0]);
   location.reload();
   return true;
 }

@@ -6,7 +6,7 @@ import { shell } from "../../i18n/shell.ts";
 import { threads as text } from "../../i18n/threads.ts";
 import { channelName, may } from "../../store/guilds/channels.ts";
 import { mutedChannel } from "../../store/notifications/notify.ts";
-import { isOnScreen, place, setPane } from "../../store/shell/place.ts";
+import { isOnScreen, place } from "../../store/shell/place.ts";
 import { isUnread, mentionsIn } from "../../store/notifications/reads.ts";
 import { viewing } from "../../store/moderation/viewAs.ts";
 import { Badge } from "../../ui/Badge.tsx";
@@ -69,10 +69,7 @@ function Row(props: { thread: Channel }): JSX.Element {
         data-unread={isUnread(props.thread) || undefined}
         data-mentions={count() || undefined}
         data-muted={mutedChannel(props.thread) || undefined}
-        onClick={(event) => {
-          follow(event);
-          setPane("none");
-        }}
+        onClick={follow}
         {...menu.handlers}
       >
         <Show when={isSecret(props.thread)}>

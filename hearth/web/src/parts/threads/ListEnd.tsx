@@ -18,7 +18,7 @@ export function ListEnd(props: { found: Found; icon: IconName; nothing: string }
           <Button onClick={more}>{common.tryAgain}</Button>
         </Match>
         <Match when={phase() === "more"}>
-          <Button onClick={more}>{text.list.more}</Button>
+          <Button data-more onClick={more}>{text.list.more}</Button>
         </Match>
         <Match when={phase() === "all" && !threads().length}>
           <Nothing icon={props.icon}>{props.nothing}</Nothing>

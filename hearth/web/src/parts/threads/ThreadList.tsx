@@ -1,5 +1,5 @@
 // The panel with the active and the archived threads of a channel.
-import { createSignal, For, type JSX, Show } from "solid-js";
+import { For, type JSX, Show } from "solid-js";
 import type { Channel } from "../../core/api/types.ts";
 import { threadLinks } from "../../i18n/threadLinks.ts";
 import { threads as text } from "../../i18n/threads.ts";
@@ -18,10 +18,11 @@ import { menuAt } from "./menuAt.tsx";
 import { followThread } from "./navigation.ts";
 import { mayStartPrivate, pathOf } from "./rights.ts";
 import styles from "./threads.module.css";
+import { createEntrySignal } from "../../ui/history/entries.ts";
 
 export default function ThreadList(props: { channel: Channel }): JSX.Element {
-  const [which, setWhich] = createSignal<"active" | "archived">("active");
-  const [name, setName] = createSignal("");
+  const [which, setWhich] = createEntrySignal<"active" | "archived">("threads.which", "active");
+  const [name, setName] = createEntrySignal("threads.name", "");
   const archived = () => which() === "archived";
   const found = foundThreads(props.channel.id, () => ({ name: name().trim(), archived: archived(), sort_by: archived() ? "archive_time" : "last_message_time" }));
   return (

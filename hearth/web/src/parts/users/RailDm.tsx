@@ -4,7 +4,6 @@ import { lazy } from "../../ui/loading/lazy.ts";
 import type { Channel } from "../../core/api/types.ts";
 import { shell } from "../../i18n/shell.ts";
 import { channelName } from "../../store/guilds/channels.ts";
-import { setPane } from "../../store/shell/place.ts";
 import { mentionsIn } from "../../store/notifications/reads.ts";
 import { Badge } from "../../ui/Badge.tsx";
 import { atPointer, type Spot } from "../../ui/Menu.tsx";
@@ -31,10 +30,7 @@ export function RailDm(props: { channel: Channel }): JSX.Element {
         data-unread
         data-tip={channelName(channel)}
         data-tip-at="end"
-        onClick={(event) => {
-          follow(event);
-          setPane("none");
-        }}
+        onClick={follow}
         onPointerDown={longPress(openMenu)}
         onContextMenu={(event) => {
           event.preventDefault();

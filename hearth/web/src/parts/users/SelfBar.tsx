@@ -28,20 +28,25 @@ const text = shell.status;
 
 const STATUSES: OwnStatus[] = ["online", "idle", "dnd", "invisible"];
 
+const now = () => settings.status;
+
+export const statusItems = (): MenuItem[] => [
+  ...STATUSES.map((status) => ({ text: text[status], sign: <StatusSign class={styles.sign} status={status === "invisible" ? "offline" : status} />, checked: now() === status, run: () => void attempt(() => setStatus(status)) })),
+  { text: settings.custom_status ? people.status.change : people.status.set, icon: "smile" as const, apart: true, run: () => openDialog({ kind: "status" }) },
+  ...(settings.custom_status ? [{ text: people.status.remove, icon: "close" as const, run: () => void attempt(() => setCustomStatus(null)) }] : []),
+];
+
+export const accountItems = (): MenuItem[] => [
+  { text: profile.edit, icon: "pencil" as const, apart: true, run: () => navigate("/settings/profile") },
+  { text: shell.settings, icon: "gear" as const, run: () => navigate("/settings") },
+  ...(me().operator ? [{ text: shell.console, icon: "shield" as const, run: () => navigate("/console") }] : []),
+  copyIdItem("user", myId()),
+];
+
 export function SelfBar(): JSX.Element {
   const [menu, setMenu] = createSignal<Spot | null>(null);
   const inputMenu = createCallMenu("inputs");
   const outputMenu = createCallMenu("outputs");
-  const now = () => settings.status;
-  const items = (): MenuItem[] => [
-    ...STATUSES.map((status) => ({ text: text[status], sign: <StatusSign class={styles.sign} status={status === "invisible" ? "offline" : status} />, checked: now() === status, run: () => void attempt(() => setStatus(status)) })),
-    { text: settings.custom_status ? people.status.change : people.status.set, icon: "smile" as const, apart: true, run: () => openDialog({ kind: "status" }) },
-    ...(settings.custom_status ? [{ text: people.status.remove, icon: "close" as const, run: () => void attempt(() => setCustomStatus(null)) }] : []),
-    { text: profile.edit, icon: "pencil" as const, apart: true, run: () => navigate("/settings/profile") },
-    { text: shell.settings, icon: "gear" as const, run: () => navigate("/settings") },
-    ...(me().operator ? [{ text: shell.console, icon: "shield" as const, run: () => navigate("/console") }] : []),
-    copyIdItem("user", myId()),
-  ];
   return (
     <section class={styles.bar} aria-label={text.you}>
       <button
@@ -62,7 +67,7 @@ export function SelfBar(): JSX.Element {
       <IconButton {...inputMenu.handlers} icon={micOff() ? "micOff" : "mic"} class={micOff() ? styles.off : undefined} label={micOff() ? shell.unmute : shell.mute} tip="above" onClick={() => setMuted(!micOff())} />
       <IconButton {...outputMenu.handlers} icon={deafened() ? "earsOff" : "ears"} class={deafened() ? styles.off : undefined} label={deafened() ? shell.undeafen : shell.deafen} tip="above" onClick={() => setDeafened(!deafened())} />
       <IconButton icon="gear" label={shell.settings} tip="above" onClick={() => navigate("/settings")} />
-      <Show when={menu()}>{(at) => <Menu label={text.own} at={at()} items={items()} onClose={() => setMenu(null)} />}</Show>
+      <Show when={menu()}>{(at) => <Menu label={text.own} at={at()} items={[...statusItems(), ...accountItems()]} onClose={() => setMenu(null)} />}</Show>
       <inputMenu.Host />
       <outputMenu.Host />
     </section>

@@ -1,5 +1,5 @@
 // The channel on screen, and what is open around it.
-import { createRoot, createSelector, createSignal } from "solid-js";
+import { createRoot, createSelector, createSignal, untrack } from "solid-js";
 import { createStore } from "solid-js/store";
 import type { Place } from "../../core/guilds/channels/route.ts";
 import type { Id } from "../../core/api/types.ts";
@@ -36,11 +36,25 @@ export function hasLeft(id: Id): boolean {
   return left.has(id);
 }
 
+/** Called before a pane, panel or tab changes, while the old view can still be measured. */
+export const beforeLayoutChange = new Set<() => void>();
+
+function createLayoutSignal<T extends string>(initial: T): [() => T, (next: T) => void] {
+  const [value, setValue] = createSignal(initial);
+  const set = (next: T) => {
+    if (next !== untrack(value)) for (const listener of beforeLayoutChange) listener();
+    setValue(() => next);
+  };
+  return [value, set];
+}
+
+/** The list that the "nav" pane shows on phones. */
+export const [homeTab, setHomeTab] = createLayoutSignal<"communities" | "dms" | "you">("communities");
 /** The pane that lies over the messages on small screens. */
-export const [pane, setPane] = createSignal<"none" | "nav" | "members">("none");
+export const [pane, setPane] = createLayoutSignal<"none" | "nav" | "members">("none");
 /** The pane that a finger is moving. It is visible, but Back and the focus follow `pane`. */
 export const [draggedPane, setDraggedPane] = createSignal<"nav" | "members">();
 /** Whether a voice channel shows its chat. */
 export const [chatting, setChatting] = createSignal(false);
 /** The panel beside the messages. */
-export const [panel, setPanel] = createSignal<"none" | "pins" | "inbox" | "search" | "threads">("none");
+export const [panel, setPanel] = createLayoutSignal<"none" | "pins" | "inbox" | "search" | "threads">("none");

@@ -1,6 +1,6 @@
 // Notices text that would be lost with its form, and what would take the page away from it.
 import { onCleanup } from "solid-js";
-import { historyGuards } from "../router.ts";
+import { type Guard, guards } from "../router.ts";
 
 type Field = HTMLInputElement | HTMLTextAreaElement;
 
@@ -27,20 +27,13 @@ export function trackTyping(form: HTMLElement): () => boolean {
   return () => [...edited].some((field) => field.isConnected && field.value.trim() && field.value !== originals.get(field));
 }
 
-/** While the calling component has text, Back and Forward call `onBack` instead, and the browser asks before it unloads. */
-export function holdPage(hasText: () => boolean, onBack: () => void): () => void {
-  const guard = () => {
-    // The router first restores the address.
-    if (hasText()) queueMicrotask(onBack);
-    return hasText();
-  };
-  const warn = (event: Event) => hasText() && event.preventDefault();
-  const release = () => {
-    historyGuards.delete(guard);
-    removeEventListener("beforeunload", warn);
-  };
-  historyGuards.add(guard);
+/** While the calling component has text, the router consults its guard, and the browser asks before it unloads. */
+export function holdPage(guard: Guard): void {
+  const warn = (event: Event) => guard.hasText() && event.preventDefault();
+  guards.add(guard);
   addEventListener("beforeunload", warn);
-  onCleanup(release);
-  return release;
+  onCleanup(() => {
+    guards.delete(guard);
+    removeEventListener("beforeunload", warn);
+  });
 }

@@ -10,6 +10,7 @@ import { navigate } from "../../ui/router.ts";
 import { OneCommunity } from "./community/Community.tsx";
 import { createList, FormDialog, Link, Page, Paged, Search } from "./pieces.tsx";
 import { type Community, count, Name, PersonField, When } from "./shared.tsx";
+import { createEntrySignal } from "../../ui/history/entries.ts";
 
 const title = consoleFrame.names.communities;
 
@@ -22,7 +23,7 @@ export default function Communities(props: { rest: string[] }): JSX.Element {
 }
 
 function All(): JSX.Element {
-  const [query, setQuery] = createSignal("");
+  const [query, setQuery] = createEntrySignal("console.communities.query", "");
   const [creating, setCreating] = createSignal(false);
   const list = createList<Community>("find_guilds", "guilds", () => ({ query: query() }), (_, skip) => ({ skip }));
   return (

@@ -5,12 +5,11 @@ import { consoleFrame as text } from "../../i18n/console.ts";
 import { Dialogs } from "../../parts/shell/Dialogs.tsx";
 import { proofAnswered, proofWanted } from "../../store/console/console.ts";
 import { serverAlerts } from "../../store/console/serverAlerts.ts";
-import { places } from "../../store/shell/prefs.ts";
 import { session } from "../../store/users/session.ts";
 import { Button } from "../../ui/Button.tsx";
 import { Icon } from "../../ui/Icon.tsx";
 import { narrow } from "../../ui/media.ts";
-import { navigate, path } from "../../ui/router.ts";
+import { path } from "../../ui/router.ts";
 import { type PageGroup, SettingsLayout } from "../settings/SettingsLayout.tsx";
 import styles from "./Console.module.css";
 import { type ConsolePage, GROUPS, PAGES } from "./pages.ts";
@@ -18,6 +17,7 @@ import { ProofQuestion } from "./ProofQuestion.tsx";
 import { ViewerHost } from "../../parts/messages/media/ViewerHost.tsx";
 import { Placeholder } from "../../parts/shell/LoadStatus.tsx";
 import { serverName } from "../../store/shell/identity.ts";
+import { returnToMainWindow } from "../../parts/shell/keyboard/navigation.ts";
 
 function alertBadge() {
   const count = serverAlerts().length;
@@ -29,7 +29,7 @@ const pageGroups = () => GROUPS.map((group): PageGroup => [
   PAGES.filter((page) => page.group === group).map(({ name, title, icon }) => ({ tab: name, name: title, icon, badge: name === "overview" ? alertBadge() : undefined })),
 ]);
 
-const close = () => navigate(places()[""] ?? "/channels/@me");
+const close = () => returnToMainWindow();
 
 export default function Console(): JSX.Element {
   return (

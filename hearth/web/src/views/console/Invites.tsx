@@ -11,6 +11,7 @@ import { SelectField } from "../../ui/Field.tsx";
 import { ask, Buttons, type Column, createList, FormDialog, Link, type List, Page, Paged, Search } from "./pieces.tsx";
 import { ChannelField, channelsOf, type CommunityDetails, count, Name, type Named, When } from "./shared.tsx";
 import { Presets } from "../../ui/fields/Presets.tsx";
+import { createEntrySignal } from "../../ui/history/entries.ts";
 
 const text = consoleCommunities.invites;
 const title = consoleFrame.names.invites;
@@ -48,7 +49,7 @@ function columns(list: List<Invite>, place: Column<Invite>): Column<Invite>[] {
 }
 
 export default function Invites(): JSX.Element {
-  const [query, setQuery] = createSignal("");
+  const [query, setQuery] = createEntrySignal("console.invites.query", "");
   const list = invites(() => ({ query: query() }));
   const place: Column<Invite> = { title: text.community, cell: (one) => <Link to={`communities/${one.guild_id}/invites`}>{one.guild_name}</Link> };
   return (

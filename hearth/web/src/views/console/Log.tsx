@@ -1,10 +1,11 @@
 // The operator log: what operators have read and changed.
-import { createSignal, type JSX, Show } from "solid-js";
+import { type JSX, Show } from "solid-js";
 import type { Id } from "../../core/api/types.ts";
 import { consoleFrame } from "../../i18n/console.ts";
 import { consolePeople } from "../../i18n/consolePeople.ts";
 import { createList, Page, Paged, Search, Tag } from "./pieces.tsx";
 import { Name, When } from "./shared.tsx";
+import { createEntrySignal } from "../../ui/history/entries.ts";
 
 const text = consolePeople.log;
 
@@ -20,7 +21,7 @@ interface Entry {
 }
 
 export default function Log(): JSX.Element {
-  const [query, setQuery] = createSignal("");
+  const [query, setQuery] = createEntrySignal("console.log.query", "");
   const list = createList<Entry>("read_operator_log", "entries", () => ({ query: query() }), (last) => ({ before: last.id }));
   return (
     <Page title={consoleFrame.names.log} intro={text.intro}>

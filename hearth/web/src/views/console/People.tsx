@@ -13,6 +13,7 @@ import { LinkDialog, OperatorLink } from "./PasswordLink.tsx";
 import { Person, Status } from "./Person.tsx";
 import { type Column, createList, Filters, FormDialog, Page, Paged, Search } from "./pieces.tsx";
 import { Name, type Named, PersonField, When, Who } from "./shared.tsx";
+import { createEntrySignal } from "../../ui/history/entries.ts";
 
 interface Row extends Named {
   state: keyof typeof text.states;
@@ -44,7 +45,7 @@ export function Bots(props: { rest: string[] }): JSX.Element {
 }
 
 function PeopleList(): JSX.Element {
-  const [query, setQuery] = createSignal("");
+  const [query, setQuery] = createEntrySignal("console.people.query", "");
   const [only, setOnly] = createSignal("all");
   const [creating, setCreating] = createSignal(false);
   const [inviting, setInviting] = createSignal(false);
@@ -97,7 +98,7 @@ function NewPerson(props: { onMade: (made: { username: string; link: string }) =
 }
 
 function BotList(): JSX.Element {
-  const [query, setQuery] = createSignal("");
+  const [query, setQuery] = createEntrySignal("console.people.query", "");
   const [creating, setCreating] = createSignal(false);
   const list = accounts(() => ({ query: query(), bots: true }));
   return (

@@ -19,6 +19,7 @@ import { Buttons, createList, Empty, FormDialog, Link, Loaded, More, Page, stead
 import styles from "./shared.module.css";
 import { Name, type Named } from "./shared.tsx";
 import { protectText } from "../../ui/unsaved/forms.ts";
+import { createEntrySignal } from "../../ui/history/entries.ts";
 
 const text = consoleCommunities.reports;
 
@@ -26,8 +27,8 @@ type Placed<T> = T & { guild_name: string };
 type Kind = "reports" | "appeals";
 
 export default function Reports(): JSX.Element {
-  const [kind, setKind] = createSignal<Kind>("reports");
-  const [shown, setShown] = createSignal<"open" | "decided">("open");
+  const [kind, setKind] = createEntrySignal<Kind>("console.reports.kind", "reports");
+  const [shown, setShown] = createEntrySignal<"open" | "decided">("console.reports.shown", "open");
   const [deleting, setDeleting] = createSignal(false);
   return (
     <Page title={consoleFrame.names.reports} intro={text.intro} actions={<Button onClick={() => setDeleting(true)}>{consoleCommunities.messages.byLink}</Button>}>
@@ -47,7 +48,7 @@ export default function Reports(): JSX.Element {
 
 /** The appeals of one community. */
 export function AppealsOf(props: { of: { id: Id } }): JSX.Element {
-  const [shown, setShown] = createSignal<"open" | "decided">("open");
+  const [shown, setShown] = createEntrySignal<"open" | "decided">("console.reports.shown", "open");
   return (
     <>
       <div class={styles.choices}>

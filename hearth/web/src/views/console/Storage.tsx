@@ -9,12 +9,13 @@ import { attempt } from "../../ui/toast.tsx";
 import { createList, Link, Page, Paged, Search } from "./pieces.tsx";
 import styles from "./shared.module.css";
 import { type Community, count } from "./shared.tsx";
+import { createEntrySignal } from "../../ui/history/entries.ts";
 
 const words = text.storage;
 const title = consoleFrame.names.storage;
 
 export default function Storage(): JSX.Element {
-  const [query, setQuery] = createSignal("");
+  const [query, setQuery] = createEntrySignal("console.storage.query", "");
   const list = createList<Community>("find_guilds", "guilds", () => ({ query: query(), by_size: true }), (_, skip) => ({ skip }));
   const share = (one: Community) => `${(100 * one.file_bytes) / (list.value()?.[0]?.file_bytes || 1)}%`;
   return (

@@ -173,7 +173,7 @@ export function Paged<T>(props: { label: string; list: List<T>; columns: Column<
 export function More<T>(props: { list: List<T> }): JSX.Element {
   return (
     <Show when={props.list.hasMore()}>
-      <Button class={styles.more} onClick={() => props.list.loading() || void props.list.more()}>
+      <Button data-more class={styles.more} onClick={() => props.list.loading() || void props.list.more()}>
         {text.more}
       </Button>
     </Show>

@@ -101,7 +101,7 @@ export default function Authors(props: { guildId: Id }): JSX.Element {
                 </For>
               </ul>
               <Show when={more()}>
-                <Button onClick={() => void load(authors.length + PAGE)}>{text.showMore}</Button>
+                <Button data-more onClick={() => void load(authors.length + PAGE)}>{text.showMore}</Button>
               </Show>
             </section>
           </>

@@ -253,7 +253,7 @@ function Back(): JSX.Element {
   const guildId = /^(\d{1,19})\./.exec(state)?.[1];
   const [outcome, setOutcome] = createSignal<Outcome>();
   const [error, setError] = createSignal(secret && guildId && session.phase !== "out" ? "" : claims.refusals.LOGIN_FAILED);
-  history.replaceState(null, "", path());
+  history.replaceState(history.state, "", path());
   if (secret && guildId && !error()) claim(guildId, { step: "login", secret, state }).then(setOutcome, (failure) => setError(reasonOf(failure)));
   return (
     <Switch fallback={<p role="status">{common.loading}</p>}>

@@ -22,12 +22,13 @@ import { attempt } from "../../ui/toast.tsx";
 import { createLoadReporter } from "../../ui/loading/failures.ts";
 import styles from "../settings/Settings.module.css";
 import own from "./AuditLog.module.css";
+import { createEntrySignal } from "../../ui/history/entries.ts";
 
 const WEBHOOK_CHANGED = 51;
 
 export default function AuditLog(props: { guildId: Id }): JSX.Element {
-  const [who, setWho] = createSignal("");
-  const [what, setWhat] = createSignal("");
+  const [who, setWho] = createEntrySignal("audit.who", "");
+  const [what, setWhat] = createEntrySignal("audit.what", "");
   const [entries, setEntries] = createSignal<AuditEntry[]>([]);
   // People in loaded entries stay in the filter, also while it shows one of them only.
   const [doers, setDoers] = createSignal<Id[]>([]);
@@ -105,7 +106,7 @@ export default function AuditLog(props: { guildId: Id }): JSX.Element {
       </ul>
       <Show when={more()}>
         <div>
-          <Button busy={busy()} onClick={() => void load(entries().at(-1)?.id)}>
+          <Button data-more busy={busy()} onClick={() => void load(entries().at(-1)?.id)}>
             {text.older}
           </Button>
         </div>

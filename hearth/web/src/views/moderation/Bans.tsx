@@ -1,5 +1,5 @@
 // The people who are banned from a community, with the reasons.
-import { createEffect, createSignal, type JSX, on, Show } from "solid-js";
+import { createEffect, type JSX, on, Show } from "solid-js";
 import { createResource } from "../../ui/loading/resource.ts";
 import { listBans, unban } from "../../actions/guilds/guilds.ts";
 import type { Id } from "../../core/api/types.ts";
@@ -14,12 +14,13 @@ import { TextField } from "../../ui/Field.tsx";
 import { Rows } from "../../ui/Rows.tsx";
 import { attempt } from "../../ui/toast.tsx";
 import styles from "../settings/Settings.module.css";
+import { createEntrySignal } from "../../ui/history/entries.ts";
 
 export default function Bans(props: { guildId: Id }): JSX.Element {
   const [list, { refetch }] = createResource(() => props.guildId, listBans);
   // The panel for a person can unban them.
   createEffect(on(dialog, (open) => open || void refetch(), { defer: true }));
-  const [query, setQuery] = createSignal("");
+  const [query, setQuery] = createEntrySignal("bans.query", "");
   const found = () => {
     const wanted = fold(query().trim());
     return (list.latest ?? []).filter((one) =>

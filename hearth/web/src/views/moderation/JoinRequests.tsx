@@ -23,12 +23,13 @@ import settings from "../settings/Settings.module.css";
 import styles from "../community/welcome/Editors.module.css";
 import { mayIn } from "../../store/guilds/channels.ts";
 import { follow } from "../../ui/router.ts";
+import { createEntrySignal } from "../../ui/history/entries.ts";
 
 const text = raids.requests;
 const answerTo = (field: FormField) => (typeof field.response === "number" ? field.choices?.[field.response] : field.response) || text.noAnswer;
 
 export default function JoinRequests(props: { guildId: Id }): JSX.Element {
-  const [status, setStatus] = createSignal("SUBMITTED");
+  const [status, setStatus] = createEntrySignal("joinRequests.status", "SUBMITTED");
   const [page, { refetch }] = createResource(() => ({ status: status(), changes: requestChanges() }), (of) => listRequests(props.guildId, of.status));
   const [rejecting, setRejecting] = createSignal<JoinRequest>();
   const list = () => loaded(page)?.guild_join_requests ?? [];

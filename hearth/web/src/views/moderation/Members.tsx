@@ -23,6 +23,7 @@ import styles from "./Members.module.css";
 import { Prune } from "./Prune.tsx";
 import { createRoster, type Roster } from "./roster.ts";
 import { RosterList } from "./RosterList.tsx";
+import { createEntrySignal } from "../../ui/history/entries.ts";
 
 const text = desk.members;
 
@@ -38,12 +39,12 @@ const JOINED: [string, string][] = [["0", text.anyTime], [String(HOUR_S), text.l
 const ACTIVE: [string, string][] = [["0", text.anyTime], ...PERIODS];
 
 export default function Members(props: { guildId: Id }): JSX.Element {
-  const [typed, setTyped] = createSignal("");
-  const [role, setRole] = createSignal("");
-  const [joined, setJoined] = createSignal(0);
-  const [active, setActive] = createSignal(0);
-  const [order, setOrder] = createSignal("newest");
-  const [flagged, setFlagged] = createSignal(false);
+  const [typed, setTyped] = createEntrySignal("members.typed", "");
+  const [role, setRole] = createEntrySignal("members.role", "");
+  const [joined, setJoined] = createEntrySignal("members.joined", 0);
+  const [active, setActive] = createEntrySignal("members.active", 0);
+  const [order, setOrder] = createEntrySignal("members.order", "newest");
+  const [flagged, setFlagged] = createEntrySignal("members.flagged", false);
   const [selected, setSelected] = createSignal<Id[]>([]);
   const [pruning, setPruning] = createSignal(false);
   const searched = calm(typed, TYPING_MS);

@@ -17,12 +17,13 @@ import { steady } from "../../ui/Rows.tsx";
 import { attempt, say } from "../../ui/toast.tsx";
 import { LoadError } from "../../ui/loading/LoadError.tsx";
 import styles from "../settings/Settings.module.css";
+import { createEntrySignal } from "../../ui/history/entries.ts";
 
 export const timeOf = (iso: string): string => stampWithin(Date.parse(iso), today());
 
 export function Queue<Kind extends keyof Queues>(props: { guildId: Id; kind: Kind; children: (one: Queues[Kind]) => JSX.Element }): JSX.Element {
   const words = text[props.kind];
-  const [shown, setShown] = createSignal<"open" | "decided">("open");
+  const [shown, setShown] = createEntrySignal<"open" | "decided">("queue.shown", "open");
   const [pages, setPages] = createSignal(1);
   const [found] = createResource(
     () => `${versionOf(props.kind, props.guildId)} ${shown()} ${pages()}`,
@@ -49,7 +50,7 @@ export function Queue<Kind extends keyof Queues>(props: { guildId: Id; kind: Kin
       </LoadError>
       <Show when={list.length >= pages() * PAGE}>
         <div>
-          <Button onClick={() => setPages(pages() + 1)}>{text.queue.older}</Button>
+          <Button data-more onClick={() => setPages(pages() + 1)}>{text.queue.older}</Button>
         </div>
       </Show>
     </div>

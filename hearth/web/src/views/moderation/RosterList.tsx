@@ -56,7 +56,7 @@ export function RosterList(props: { guildId: Id; roster: Roster; before?: (id: I
         </p>
       </Show>
       <Show when={state.next}>
-        <Button class={styles.more} onClick={() => state.busy || more()}>
+        <Button data-more class={styles.more} onClick={() => state.busy || more()}>
           {text.more}
         </Button>
       </Show>

@@ -23,13 +23,14 @@ import { UndoEffects } from "./UndoEffects.tsx";
 import { UndoModerator } from "./UndoModerator.tsx";
 import { inOrder, sentenceOf } from "./undoWords.ts";
 import { LoadError } from "../../ui/loading/LoadError.tsx";
+import { createEntrySignal } from "../../ui/history/entries.ts";
 
 /** Deletions that are shown at first, and with each "Show more". */
 const PAGE = 50;
 const MOST = 1000;
 
 export default function Undo(props: { guildId: Id }): JSX.Element {
-  const [view, setView] = createSignal<"deleted" | "moderator">("deleted");
+  const [view, setView] = createEntrySignal<"deleted" | "moderator">("undo.view", "deleted");
   /** Without the audit log, people see their own actions only. */
   const only = () => (mayIn(props.guildId, "VIEW_AUDIT_LOG") ? undefined : myId());
   return (
@@ -112,7 +113,7 @@ function Deleted(props: { guildId: Id; only?: Id }): JSX.Element {
       </ul>
       <Show when={shown()?.before}>
         <div>
-          <Button busy={page.loading} onClick={more}>
+          <Button data-more busy={page.loading} onClick={more}>
             {text.more}
           </Button>
         </div>

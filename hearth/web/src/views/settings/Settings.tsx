@@ -9,7 +9,6 @@ import { ProfileHost } from "../../parts/users/ProfileHost.tsx";
 import { OPEN } from "../../ui/open.ts";
 import { applicationOf } from "../../store/bots/applications.ts";
 import { guilds } from "../../store/guilds/guilds.ts";
-import { places } from "../../store/shell/prefs.ts";
 import { session } from "../../store/users/session.ts";
 import { Button, IconButton } from "../../ui/Button.tsx";
 import type { IconName } from "../../ui/Icon.tsx";
@@ -22,7 +21,7 @@ import { USER_PAGES, userPageView } from "./userPages.ts";
 import { ViewerHost } from "../../parts/messages/media/ViewerHost.tsx";
 import { Placeholder } from "../../parts/shell/LoadStatus.tsx";
 import { serverName } from "../../store/shell/identity.ts";
-import { leaveForms } from "../../ui/unsaved/forms.ts";
+import { returnToMainWindow } from "../../parts/shell/keyboard/navigation.ts";
 
 const Applications = lazy(() => import("../bots/applications/Applications.tsx"));
 const GuildSettings = lazy(() => import("../guilds/GuildSettings.tsx"));
@@ -52,12 +51,12 @@ export default function Settings(): JSX.Element {
     return application() ? [["", APPLICATION_TABS.map(([tab, name, icon]) => ({ tab, name, icon }))]] : USER_PAGES;
   };
   const title = () => (guildId() ? (guilds[guildId() as string]?.name ?? text.title) : (application()?.name ?? text.title));
-  const close = () => navigate(guildId() ? `/channels/${guildId()}` : (places()[""] ?? "/channels/@me"));
+  const close = () => returnToMainWindow(guildId() && `/channels/${guildId()}`);
   const keys = (event: KeyboardEvent) => {
     if (event.key !== "Escape" || document.querySelector(OPEN)) return;
     // The same key would close the question.
     event.preventDefault();
-    leaveForms(close);
+    close();
   };
   addEventListener("keydown", keys);
   onCleanup(() => removeEventListener("keydown", keys));

@@ -1,26 +1,20 @@
 // The main window: communities, channels, the conversation, and what stands beside it.
-import { createEffect, createMemo, createSignal, on, type JSX, Match, Show, Suspense, Switch, untrack } from "solid-js";
+import { createComputed, createEffect, createMemo, createSignal, on, type JSX, Match, Show, Suspense, Switch, untrack } from "solid-js";
 import { lazy } from "../../ui/loading/lazy.ts";
 import { lookForCall } from "../../actions/voice/voice.ts";
 import { ChannelType } from "../../core/api/types.ts";
 import { parsePlace } from "../../core/guilds/channels/route.ts";
 import { isForum, isThread } from "../../core/threads/threads.ts";
 import { common } from "../../i18n/common.ts";
-import { navigation } from "../../i18n/navigation.ts";
 import { shell } from "../../i18n/shell.ts";
 import { ModalHost } from "../../parts/bots/ComponentsHost.tsx";
-import { ChannelTree } from "../../parts/guilds/channels/ChannelTree.tsx";
 import { openDialog, dialog, question } from "../../parts/shell/dialogs.ts";
 import { EmojiPickerHost } from "../../parts/messages/pickers/EmojiPickerHost.tsx";
-import { GuildHead } from "../../parts/guilds/GuildHead.tsx";
 import { Header } from "../../parts/shell/Header.tsx";
 import { isSought, lostChannel } from "../../parts/guilds/channels/lostChannel.ts";
-import { PrivateList } from "../../parts/messages/dms/PrivateList.tsx";
 import { ProfileHost } from "../../parts/users/ProfileHost.tsx";
-import { guildPath, Rail } from "../../parts/guilds/Rail.tsx";
+import { guildPath } from "../../parts/guilds/Rail.tsx";
 import { tellOfRemovals } from "../../parts/guilds/removals.ts";
-import { SelfBar } from "../../parts/users/SelfBar.tsx";
-import { setSwitching } from "../../parts/shell/keyboard/switcher.ts";
 import { EarlySearch } from "../../parts/messages/search/EarlySearch.tsx";
 import { showHints, Under } from "../../parts/shell/Under.tsx";
 import { ViewerHost } from "../../parts/messages/media/ViewerHost.tsx";
@@ -34,16 +28,17 @@ import { search } from "../../store/messages/search.ts";
 import { session } from "../../store/users/session.ts";
 import { painted, whenSettled } from "../../store/shell/settled.ts";
 import { own } from "../../store/voice/voice.ts";
-import { backCloses } from "../../ui/back.ts";
 import { Button } from "../../ui/Button.tsx";
-import { keepFocus } from "../../ui/focus.ts";
-import { narrow, tight, touch } from "../../ui/media.ts";
+import { narrow, tight } from "../../ui/media.ts";
 import { navigate, path } from "../../ui/router.ts";
 import { Placeholder } from "../../parts/shell/LoadStatus.tsx";
 import { Conversations } from "./Conversations.tsx";
+import { Sidebar } from "./Sidebar.tsx";
 import styles from "./Shell.module.css";
 import { ServerIcon } from "../../parts/shell/ServerIcon.tsx";
 import { serverName } from "../../store/shell/identity.ts";
+import { isAtHome } from "../../parts/shell/home.ts";
+import { isRestored } from "../../ui/history/entries.ts";
 
 const loadFriends = () => import("../users/Friends.tsx");
 const Friends = lazy(loadFriends);
@@ -62,7 +57,7 @@ const loadMembers = () => import("../../parts/guilds/MemberList.tsx");
 const MemberList = lazy(loadMembers);
 const [membersLoaded, setMembersLoaded] = createSignal(false);
 const FloatingVideo = lazy(() => import("../../parts/voice/FloatingVideo.tsx"));
-const VoicePanel = lazy(() => import("../../parts/voice/VoicePanel.tsx"));
+const TabBar = lazy(() => import("./phone/TabBar.tsx"));
 const Discover = lazy(() => import("../community/discovery/Discover.tsx"));
 const EventLink = lazy(() => import("../../parts/community/events/EventLink.tsx"));
 
@@ -70,7 +65,8 @@ const EventLink = lazy(() => import("../../parts/community/events/EventLink.tsx"
 if (/^\/channels\/@me\/?$/.test(path())) loadFriends().catch(() => {});
 
 export default function Shell(): JSX.Element {
-  createEffect(() => setPlace(parsePlace(path(), () => !tight())));
+  // An effect would be too late: the previous conversation would be uncovered, and read, for a moment.
+  createComputed(() => setPlace(parsePlace(path(), () => !tight())));
   const guildId = createMemo(() => (place().guild === "@me" ? null : place().guild));
   const guild = () => (guildId() ? guilds[guildId() as string] : undefined);
   const channel = createMemo(() => {
@@ -83,7 +79,10 @@ export default function Shell(): JSX.Element {
   const sideThread = () => (channel() && panel() === "none" && !isAgeGated(place().channel as string) ? place().thread : undefined);
   const withMembers = () => channel() !== undefined && channel()?.type !== ChannelType.DM;
   /** Narrow screens show the lists of communities and channels only on request. Messages come first. */
-  const withNav = () => painted() || !narrow() || !channel();
+  const withNav = () => painted() || !narrow() || !channel() || isAtHome();
+  /** The page below the home screen reads nothing, and shows only while a swipe reveals it. */
+  const isCovered = createMemo(() => isAtHome() && !draggedPane());
+  const hasTabs = () => narrow() && (panel() === "none" ? isAtHome() || !place().channel : panel() === "inbox");
 
   // A path without a channel leads to the nearest one, unless the person must read what happened.
   const lost = lostChannel(channel, (at) => {
@@ -102,7 +101,7 @@ export default function Shell(): JSX.Element {
     on(
       () => [place().channel, session.connection] as const,
       ([id, connection], before) => {
-        if (before?.[0] !== id) setChatting(false);
+        if (before?.[0] !== id && !isRestored()) setChatting(false);
         const one = id ? channels[id] : undefined;
         if (one && isPrivate(one) && connection === "ready") lookForCall(one.id);
       },
@@ -111,7 +110,10 @@ export default function Shell(): JSX.Element {
   createEffect(
     on(
       () => place().channel,
-      () => setPanel((was) => (was === "inbox" || (was === "search" && search.scope === searchScope()) ? was : "none")),
+      () => {
+        const stays = panel() === "inbox" || (panel() === "search" && (search.everywhere || search.scope === searchScope()));
+        if (!stays && !isRestored()) setPanel("none");
+      },
     ),
   );
   createEffect(() => {
@@ -124,6 +126,7 @@ export default function Shell(): JSX.Element {
   // Ctrl F must find the search box at once, and what takes the place of a channel must not blink.
   whenSettled(() => Promise.all([loadSearch(), loadFriends(), loadLost()]));
   whenSettled(async () => tight() || ThreadPanel.preload());
+  whenSettled(async () => narrow() && TabBar.preload());
   whenSettled(showHints);
   whenSettled(() => import("../../parts/messages/share/arrivals.ts").then((arrivals) => arrivals.askForPlace()));
   // The member list follows the first messages, also without a server. After a failure it waits for a connection.
@@ -132,8 +135,6 @@ export default function Shell(): JSX.Element {
   whenSettled(showMembers);
   tellOfRemovals();
 
-  backCloses(() => pane() !== "none", () => setPane("none"));
-  backCloses(() => panel() !== "none" && (narrow() || touch()), () => setPanel("none"));
   let root!: HTMLDivElement;
   const [swipes, setSwipes] = createSignal<typeof import("./swipes.ts")>();
   const loadSwipes = async () => navigator.maxTouchPoints > 0 && setSwipes(await import("./swipes.ts"));
@@ -147,64 +148,18 @@ export default function Shell(): JSX.Element {
       class={styles.shell}
       data-pane={draggedPane() ?? pane()}
       data-members={membersOpen() && !sideThread() && !chatting() && withMembers() && panel() === "none" ? "open" : undefined}
+      data-tabs={hasTabs() || undefined}
       data-split={sideThread() && ""}
-      data-panel={panel() !== "none" || undefined}
+      data-panel={panel() === "none" ? undefined : panel()}
     >
-      <Show when={draggedPane() || pane() !== "none"}>
+      <Show when={draggedPane() || pane() === "members"}>
         <button type="button" class={styles.shade} aria-label={common.close} onClick={() => setPane("none")} />
       </Show>
-      <div class={styles.nav}>
-        <div class={styles.rail} data-region>
-          <Show when={withNav()}>
-            <Rail onAdd={() => openDialog({ kind: "add" })} />
-          </Show>
-        </div>
-        <div class={styles.side}>
-          <Show
-            when={guild()}
-            fallback={
-              <>
-                <header class={styles.head}>
-                  <ServerIcon size={22} />
-                  <span class="cut">{serverName()}</span>
-                </header>
-                <SwitcherButton />
-                <div class={styles.list} data-region>
-                  <Show when={withNav()}>
-                    <PrivateList />
-                  </Show>
-                </div>
-              </>
-            }
-          >
-            {(one) => (
-              <>
-                <GuildHead guild={one()} />
-                <SwitcherButton />
-                <div class={styles.list} data-region>
-                  <Show when={withNav()}>
-                    <ChannelTree guildId={one().id} />
-                  </Show>
-                </div>
-              </>
-            )}
-          </Show>
-          <div ref={keepFocus} data-region>
-            <Show when={own.phase !== "none"}>
-              <Suspense>
-                <VoicePanel />
-              </Suspense>
-            </Show>
-            <Show when={withNav()}>
-              <SelfBar />
-            </Show>
-          </div>
-        </div>
-      </div>
-      <main class={styles.main}>
-        <Conversations channel={channel()} />
+      <Sidebar isReady={withNav()} />
+      <main class={styles.main} aria-hidden={isCovered() || undefined}>
+        <Conversations channel={isCovered() ? undefined : channel()} />
         <Switch fallback={<Nowhere guildId={guildId()} />}>
-          <Match when={channel()}>{null}</Match>
+          <Match when={channel() || isCovered()}>{null}</Match>
           <Match when={isSought()}>
             <Header icon="home" title={guild()?.name ?? serverName()} />
             <Under />
@@ -280,14 +235,19 @@ export default function Shell(): JSX.Element {
           </div>
         )}
       </Show>
-      <Show when={panel() === "search" && channel()}>
-        {(one) => (
-          <div class={styles.panel} data-region>
-            <Suspense fallback={<EarlySearch />}>
-              <Search channel={one()} />
-            </Suspense>
-          </div>
-        )}
+      <Show when={panel() === "search"}>
+        <div class={styles.panel} data-region>
+          <Suspense fallback={<EarlySearch />}>
+            <Search channel={isAtHome() ? undefined : channel()} />
+          </Suspense>
+        </div>
+      </Show>
+      <Show when={hasTabs() || draggedPane() === "nav"}>
+        <div class={styles.tabs} data-region>
+          <Suspense>
+            <TabBar />
+          </Suspense>
+        </div>
       </Show>
       <Show when={own.phase !== "none"}>
         <Suspense>
@@ -304,17 +264,6 @@ export default function Shell(): JSX.Element {
       <ViewerHost />
       <ModalHost />
     </div>
-  );
-}
-
-/** Opens the quick switcher on phones, whose header has no room for it. */
-function SwitcherButton(): JSX.Element {
-  return (
-    <Show when={narrow() && touch()}>
-      <Button class={styles.switcher} icon="search" onClick={() => setSwitching(true)}>
-        {navigation.findConversation}
-      </Button>
-    </Show>
   );
 }
 

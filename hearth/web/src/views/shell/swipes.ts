@@ -1,10 +1,11 @@
 // Decides what a swipe in the main window moves: a drawer, a panel or a message.
 import { swipeToReply } from "../../parts/messages/swipeToReply.tsx";
-import { pane, setDraggedPane, setPane, setPanel } from "../../store/shell/place.ts";
+import { homeTab, pane, panel as openPanel, place, setDraggedPane, setPane, setPanel } from "../../store/shell/place.ts";
 import { narrow, tight } from "../../ui/media.ts";
 import { OPEN } from "../../ui/open.ts";
 import { onSwipe, slideOut, type Swipe } from "../../ui/swipe.ts";
 import styles from "./Shell.module.css";
+import { isAtHome, openHome, parentTab } from "../../parts/shell/home.ts";
 
 /** A swipe from this close to the right edge opens the member list, even on a message. */
 const EDGE_PX = 36;
@@ -18,6 +19,8 @@ function dragDrawer(shell: HTMLElement, name: "nav" | "members"): Swipe | undefi
   setDraggedPane(name);
   for (const animation of drawer.getAnimations()) animation.finish();
   const shade = partOf(shell, "shade");
+  // Pages without a conversation have tabs too, so those stay.
+  const tabs = name === "nav" && place().channel ? partOf(shell, "tabs") : null;
   const width = drawer.offsetWidth;
   return {
     thresholdPx: 0.4 * width,
@@ -26,16 +29,19 @@ function dragDrawer(shell: HTMLElement, name: "nav" | "members"): Swipe | undefi
       const progress = Math.min(1, distancePx / width);
       const hidden = opens ? 1 - progress : progress;
       drawer.style.translate = `${(name === "nav" ? -100 : 100) * hidden}%`;
+      tabs?.style.setProperty("translate", drawer.style.translate);
       shade?.style.setProperty("opacity", String(1 - hidden));
     },
     release(completed) {
       if (!completed) return;
       // The keyboard would cover half of the drawer.
       if (opens) shell.querySelector<HTMLElement>("textarea:focus")?.blur();
-      setPane(opens ? name : "none");
+      if (opens && name === "nav") openHome();
+      else setPane(opens ? name : "none");
     },
     end() {
       drawer.style.translate = "";
+      tabs?.style.removeProperty("translate");
       shade?.style.removeProperty("opacity");
       setDraggedPane(undefined);
     },
@@ -46,10 +52,11 @@ export function enableSwipes(shell: HTMLElement): void {
   onSwipe(shell, (direction, target, startX) => {
     if (direction === "up" || direction === "down" || document.querySelector(OPEN)) return undefined;
     const right = direction === "right";
-    if (pane() === "nav" && narrow()) return right ? undefined : dragDrawer(shell, "nav");
+    if (narrow() && openPanel() === "inbox") return undefined;
     if (pane() === "members" && tight()) return right ? dragDrawer(shell, "members") : undefined;
     const panel = partOf(shell, "panel");
     if (panel?.contains(target)) return right && tight() ? slideOut(panel, direction, () => setPanel("none")) : undefined;
+    if (isAtHome()) return right || homeTab() !== parentTab() ? undefined : dragDrawer(shell, "nav");
     if (right) return narrow() ? dragDrawer(shell, "nav") : undefined;
     const reply = startX < innerWidth - EDGE_PX ? swipeToReply(target) : undefined;
     return reply ?? (tight() && !panel ? dragDrawer(shell, "members") : undefined);

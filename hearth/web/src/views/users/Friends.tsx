@@ -21,11 +21,12 @@ import { Face } from "../../parts/users/Face.tsx";
 import { showProfile } from "../../parts/users/profile.ts";
 import styles from "./Friends.module.css";
 import { ActiveNow } from "./ActiveNow.tsx";
+import { createEntrySignal } from "../../ui/history/entries.ts";
 
 type Tab = "online" | "all" | "waiting" | "blocked";
 
 export default function Friends(): JSX.Element {
-  const [tab, setTab] = createSignal<Tab>("all");
+  const [tab, setTab] = createEntrySignal<Tab>("friends.tab", "all");
   const [name, setName] = createSignal("");
   const [error, setError] = createSignal("");
   const of = (...types: number[]) =>

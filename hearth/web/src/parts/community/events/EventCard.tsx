@@ -7,7 +7,6 @@ import { coverUrl, type Planned, rhythmOf, Status } from "../../../core/communit
 import { events as text } from "../../../i18n/events.ts";
 import { shell } from "../../../i18n/shell.ts";
 import { channels, channelTree, isWritten, may } from "../../../store/guilds/channels.ts";
-import { setPane } from "../../../store/shell/place.ts";
 import { Button, IconButton } from "../../../ui/Button.tsx";
 import { copy } from "../../../ui/clipboard.ts";
 import { Icon } from "../../../ui/Icon.tsx";
@@ -34,7 +33,6 @@ export function EventCard(props: { event: Planned; whole: boolean; reload: () =>
     const there = channel();
     if (!there) return;
     navigate(`/channels/${event.guild_id}/${there.id}`);
-    setPane("none");
     join(there);
     props.onLeave();
   };

@@ -6,7 +6,7 @@ import { type Channel, ChannelType } from "../../../core/api/types.ts";
 import { shell } from "../../../i18n/shell.ts";
 import { channelName, privateList } from "../../../store/guilds/channels.ts";
 import { mutedChannel } from "../../../store/notifications/notify.ts";
-import { isOpenChannel, place, setPane } from "../../../store/shell/place.ts";
+import { isOpenChannel, place } from "../../../store/shell/place.ts";
 import { isUnread, mentionsIn } from "../../../store/notifications/reads.ts";
 import { relationships } from "../../../store/users/relationships.ts";
 import { Badge } from "../../../ui/Badge.tsx";
@@ -30,10 +30,7 @@ export function PrivateList(): JSX.Element {
   const requests = () => Object.values(relationships).filter((one) => one.type === 3).length;
   return (
     <nav class={styles.list} aria-label={shell.directMessages}>
-      <a class={styles.friends} href="/channels/@me" aria-current={place().guild === "@me" && place().channel === null ? "page" : undefined} onClick={(event) => {
-        follow(event);
-        setPane("none");
-      }}>
+      <a class={styles.friends} href="/channels/@me" aria-current={place().guild === "@me" && place().channel === null ? "page" : undefined} onClick={follow}>
         <Icon name="people" />
         <span class="grow">{shell.friends}</span>
         <Badge count={requests()} words={text.requests({ count: requests() })} />
@@ -72,10 +69,7 @@ function Entry(props: { channel: Channel }): JSX.Element {
         aria-current={isOpenChannel(props.channel.id) ? "page" : undefined}
         data-unread={isUnread(props.channel) || undefined}
         data-muted={mutedChannel(props.channel) || undefined}
-        onClick={(event) => {
-          follow(event);
-          setPane("none");
-        }}
+        onClick={follow}
         onPointerDown={longPress(open)}
         onContextMenu={(event) => {
           event.preventDefault();

@@ -8,7 +8,7 @@ import styles from "./Topic.module.css";
 
 const TopicDialog = later(() => import("./TopicDialog.tsx"));
 
-export function TitleWithTopic(props: { title: string; topic: string; guildId?: Id }): JSX.Element {
+export function TitleWithTopic(props: { title: string; topic: string; guildId?: Id; communityName?: string }): JSX.Element {
   const [expanded, setExpanded] = createSignal(false);
   const expand = (event: MouseEvent) => {
     if (event.target instanceof Element && !event.target.closest("a, button")) setExpanded(true);
@@ -22,6 +22,9 @@ export function TitleWithTopic(props: { title: string; topic: string; guildId?: 
           </button>
         </h1>
         <p class={`cut ${styles.topic}`} data-topic onClick={expand}>
+          <Show when={props.communityName}>
+            <bdi class={styles.community}>{props.communityName}</bdi>
+          </Show>
           <Markdown form={narrow() ? "preview" : "line"} text={props.topic} guildId={props.guildId} />
         </p>
       </div>

@@ -18,6 +18,7 @@ import { closedDm, openMessage, placeOf } from "./places.ts";
 import { SearchBox, type SearchField } from "./SearchBox.tsx";
 import { Titles } from "./Titles.tsx";
 import styles from "./Search.module.css";
+import { keepSearchInHistory } from "./history.ts";
 
 const SORTS: [Sort, string][] = [["newest", words.sort.newest], ["oldest", words.sort.oldest], ["relevance", words.sort.relevance]];
 
@@ -29,6 +30,7 @@ export default function Search(props: { channel?: Channel }): JSX.Element {
     setSearch({ scope: scope(), everywhere: search.everywhere || !scope() });
   };
   follow();
+  keepSearchInHistory();
   createEffect(on(scope, follow, { defer: true }));
   const within = () => (search.everywhere ? undefined : props.channel);
   const scopes = (): [string, string][] => [["here", props.channel?.guild_id ? words.scope.guild : words.scope.dm], ["all", words.scope.all]];

@@ -17,6 +17,7 @@ import { Face } from "../../users/Face.tsx";
 import { type Choice, choicesFor, readSearch, USER_KINDS, wordsOf } from "./choices.ts";
 import { takeEarly } from "./EarlySearch.tsx";
 import styles from "./Search.module.css";
+import { keepInEntry } from "../../../ui/history/entries.ts";
 
 export interface SearchField {
   /** Start a filter, and suggest its values. */
@@ -36,7 +37,15 @@ export function SearchBox(props: { channel?: Channel; ref: (field: SearchField) 
   const guildId = () => props.channel?.guild_id;
   const choices = createMemo<Choice[]>(() => (open() ? choicesFor(text(), props.channel) : []));
 
+  let isReturn = false;
+  keepInEntry("search.typed", text, (saved) => {
+    isReturn = true;
+    setText(saved);
+  });
+
   onMount(() => {
+    // A keyboard would cover the results that the user came back for.
+    if (isReturn) return;
     input.focus();
     // Text that was typed while the panel loaded goes on; an old search is replaced.
     if (early.text) write(early.text);

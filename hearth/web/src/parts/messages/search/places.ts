@@ -3,8 +3,6 @@ import { openDm } from "../../../actions/users/social.ts";
 import type { Channel, Id, Message } from "../../../core/api/types.ts";
 import { channelName, channels } from "../../../store/guilds/channels.ts";
 import { search } from "../../../store/messages/search.ts";
-import { setPane, setPanel } from "../../../store/shell/place.ts";
-import { narrow } from "../../../ui/media.ts";
 import { navigate } from "../../../ui/router.ts";
 import { attempt } from "../../../ui/toast.tsx";
 import { placeName, whereIs } from "../../notifications/inbox/unreadChannels.ts";
@@ -29,6 +27,4 @@ export function openMessage(message: Message): void {
 
 export function openThread(thread: Channel): void {
   navigate(`/channels/${thread.guild_id}/${thread.id}`);
-  setPane("none");
-  if (narrow()) setPanel("none");
 }

@@ -1,5 +1,5 @@
 // The inbox: mentions, channels with unread messages, and saved messages.
-import { createSignal, type JSX, Match, onMount, Suspense, Switch } from "solid-js";
+import { type JSX, Match, onMount, Suspense, Switch } from "solid-js";
 import { lazy } from "../../../ui/loading/lazy.ts";
 import { later } from "../../../i18n/later.ts";
 import { totalMentions } from "../../../store/notifications/reads.ts";
@@ -8,6 +8,7 @@ import styles from "./Inbox.module.css";
 import { unreadChannels } from "./unreadChannels.ts";
 import { Panel } from "../../shell/Panel.tsx";
 import { Placeholder } from "../../shell/LoadStatus.tsx";
+import { createEntrySignal } from "../../../ui/history/entries.ts";
 
 const Mentions = lazy(() => import("./Mentions.tsx"));
 const Unread = lazy(() => import("./Unread.tsx"));
@@ -21,7 +22,7 @@ let last: Tab | null = null;
 
 export default function Inbox(): JSX.Element {
   const first = (): Tab => (totalMentions() === 0 && unreadChannels().length > 0 ? "unread" : "mentions");
-  const [tab, setTab] = createSignal<Tab>(totalMentions() > 0 ? "mentions" : (last ?? first()));
+  const [tab, setTab] = createEntrySignal<Tab>("inbox.tab", totalMentions() > 0 ? "mentions" : (last ?? first()));
   const show = (next: Tab) => {
     last = next;
     setTab(next);

@@ -63,7 +63,7 @@ export default function Mentions(): JSX.Element {
           {text.filter}
         </Button>
         <Show when={hasOlder()}>
-          <Button kind="quiet" busy={list.loading} onClick={() => setCount(count() + PAGE_SIZE)}>
+          <Button data-more kind="quiet" busy={list.loading} onClick={() => setCount(count() + PAGE_SIZE)}>
             {text.older}
           </Button>
         </Show>

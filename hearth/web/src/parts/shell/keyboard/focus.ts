@@ -9,6 +9,7 @@ import { chatting, place } from "../../../store/shell/place.ts";
 import { touch } from "../../../ui/media.ts";
 import { own } from "../../../store/voice/voice.ts";
 import { pushKey } from "../../../store/voice/voiceDevice.ts";
+import { isRestored } from "../../../ui/history/entries.ts";
 
 export const FIELDS = "input, textarea, select, [contenteditable]";
 const FORUM_FIELD = "[data-fills] input:not([type=file])";
@@ -111,6 +112,7 @@ export function focusOnArrival(): void {
 /** Scroll the lists of communities and channels to their selected rows. */
 export function revealSelectedRows(): void {
   requestAnimationFrame(() => {
+    if (isRestored()) return;
     // A row that was just clicked must stay under the pointer.
     for (const row of visible(document, "[data-region] nav [aria-current]:not(:hover)")) {
       // Leaves room for the "Unread" pills at the list's edges.

@@ -6,25 +6,30 @@ import { isAside, isForum, isThread } from "../../../core/threads/threads.ts";
 import { channels, channelTree, isVoice, isWritten, privateList } from "../../../store/guilds/channels.ts";
 import { isHiddenByMute, mutedGuild } from "../../../store/notifications/notify.ts";
 import { isUnread, mentionsIn } from "../../../store/notifications/reads.ts";
-import { panel, place, setChatting, setPane, setPanel } from "../../../store/shell/place.ts";
-import { folded, recentChannels } from "../../../store/shell/prefs.ts";
+import { panel, place, setChatting, setPanel } from "../../../store/shell/place.ts";
+import { folded, places, recentChannels } from "../../../store/shell/prefs.ts";
 import { railOrder } from "../../../store/users/settings.ts";
 import { narrow, tight, touch } from "../../../ui/media.ts";
-import { navigate, path } from "../../../ui/router.ts";
+import { navigate, path, returnTo } from "../../../ui/router.ts";
 import { guildPath } from "../../guilds/Rail.tsx";
 import { hideProfile } from "../../users/profile.ts";
 import { focusConversation, revealSelectedRows } from "./focus.ts";
 
 const HOME = "@me";
 
-export const inMainWindow = (): boolean => /^\/(channels|discover|events)(\/|$)/.test(path());
+const isMainPath = (at: string) => /^\/(channels|discover|events)(\/|$)/.test(at);
+export const inMainWindow = (): boolean => isMainPath(path());
+
+/** Close the settings or the console, and show the main window as the user left it. */
+export function returnToMainWindow(fallback = places()[""] ?? `/channels/${HOME}`): void {
+  returnTo((entry) => isMainPath(entry.path), fallback);
+}
 
 export const channelPath = (channel: Channel): string => `/channels/${channel.guild_id ?? HOME}/${channel.id}`;
 
 /** Open a page, uncovered and ready for typing. `typed` is text that was typed ahead. */
 export function openPath(to: string, typed = ""): void {
   hideProfile();
-  setPane("none");
   if (tight() && panel() !== "none") setPanel("none");
   navigate(to);
   const channel = channels[place().channel ?? ""];

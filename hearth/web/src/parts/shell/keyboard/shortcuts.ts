@@ -32,6 +32,7 @@ import {
   openPath,
 } from "./navigation.ts";
 import { setSwitching, switching } from "./switcher.ts";
+import { returnToMainWindow } from "./navigation.ts";
 
 /** Returns false if it doesn't apply, which leaves the keys to the browser. */
 type Handler = () => boolean | void;
@@ -145,10 +146,10 @@ function run(command: Command | undefined): boolean {
 /** Dismiss the topmost thing, and return whether there was one. */
 function dismiss(): boolean {
   const [incoming] = ringing();
-  if (path().startsWith("/console") && !focusedField()) navigate(lastPath());
+  if (path().startsWith("/console") && !focusedField()) returnToMainWindow();
   else if (!inMainWindow()) return false;
-  else if (pane() !== "none") setPane("none");
   else if (panel() !== "none") togglePanel("none");
+  else if (pane() !== "none") setPane("none");
   else if (incoming) void attempt(() => decline(incoming));
   else return false;
   return true;

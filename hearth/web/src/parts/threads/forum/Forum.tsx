@@ -25,6 +25,7 @@ import { NewPost } from "./NewPost.tsx";
 import { Post } from "./Post.tsx";
 import { existing, TagButtons } from "./Tags.tsx";
 import { noteWriting } from "../../../store/community/notice.ts";
+import { keepInEntry } from "../../../ui/history/entries.ts";
 
 /** How a person looks at a forum, where that differs from the forum's settings. */
 interface View {
@@ -56,6 +57,7 @@ export default function Forum(props: { forum: Channel }): JSX.Element {
     allTags: forum.default_tag_setting === "match_all",
     ...views()[id],
   });
+  keepInEntry(`forum.${id}.tags`, () => [...(filters[id] ?? [])], (saved) => setFilters(id, saved));
   const tags = () => (isWriting() ? [] : existing(forum, filters[id] ?? []));
   const found = foundThreads(
     id,

@@ -16,6 +16,7 @@ import { attempt } from "../../../ui/toast.tsx";
 import { ListedCard } from "./ListedCard.tsx";
 import { createLoadReporter } from "../../../ui/loading/failures.ts";
 import styles from "./outside.module.css";
+import { createEntrySignal } from "../../../ui/history/entries.ts";
 
 const text = outside.discover;
 
@@ -23,7 +24,7 @@ const text = outside.discover;
 const TYPING_MS = 600;
 
 export default function Discover(): JSX.Element {
-  const [query, setQuery] = createSignal("");
+  const [query, setQuery] = createEntrySignal("discover.query", "");
   const [found, setFound] = createSignal<{ guilds: Listed[]; total: number; query: string }>();
   const [error, setError] = createSignal("");
   const [stages] = createResource(listLiveStages);
@@ -89,7 +90,7 @@ export default function Discover(): JSX.Element {
               </For>
             </ul>
             <Show when={page().guilds.length < page().total}>
-              <Button onClick={() => void load(page().guilds)}>{text.more}</Button>
+              <Button data-more onClick={() => void load(page().guilds)}>{text.more}</Button>
             </Show>
           </section>
         )}

@@ -14,6 +14,7 @@ import { calm } from "../../../ui/loaded.ts";
 import { Buttons, createCall, createList, createLoad, Filters, FormDialog, Loaded, Paged, Search, Table, Tag } from "../pieces.tsx";
 import { type CommunityDetails, type Named, PersonField, SUGGEST_MS, When, Who } from "../shared.tsx";
 import { BanDialog } from "./Bans.tsx";
+import { createEntrySignal } from "../../../ui/history/entries.ts";
 
 const words = text.members;
 
@@ -29,7 +30,7 @@ const ranked = (roles: Role[] = []) => roles.toSorted((a, b) => b.position - a.p
 
 export function Members(props: { of: CommunityDetails; onChange: () => void }): JSX.Element {
   const guild = props.of.id;
-  const [query, setQuery] = createSignal("");
+  const [query, setQuery] = createEntrySignal("console.members.query", "");
   const [adding, setAdding] = createSignal(false);
   const [edited, setEdited] = createSignal<Member>();
   const [banned, setBanned] = createSignal<Named>();

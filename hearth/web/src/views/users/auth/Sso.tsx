@@ -24,7 +24,7 @@ const SSO_GROUP_REQUIRED = 990022;
 export default function Sso(props: { provider: string }): JSX.Element {
   const query = new URLSearchParams(location.search);
   // The provider's answer stays out of the browser's history.
-  history.replaceState(null, "", location.pathname);
+  history.replaceState(history.state, "", location.pathname);
   const isRepeated = isRepeatedCallback(query);
   const visit = isRepeated ? null : takeVisit();
   const provider = visit?.name ?? "";

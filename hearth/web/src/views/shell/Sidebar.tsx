@@ -1,0 +1,99 @@
+// The lists of communities, channels and DMs: a sidebar on wide screens, and the home screen on phones.
+import { type JSX, Match, Show, Suspense, Switch } from "solid-js";
+import { shell } from "../../i18n/shell.ts";
+import { ChannelTree } from "../../parts/guilds/channels/ChannelTree.tsx";
+import { GuildHead } from "../../parts/guilds/GuildHead.tsx";
+import { Rail } from "../../parts/guilds/Rail.tsx";
+import { PrivateList } from "../../parts/messages/dms/PrivateList.tsx";
+import { Connection } from "../../parts/shell/Connection.tsx";
+import { openDialog } from "../../parts/shell/dialogs.ts";
+import { isAtHome, parentTab } from "../../parts/shell/home.ts";
+import { Placeholder } from "../../parts/shell/LoadStatus.tsx";
+import { ServerIcon } from "../../parts/shell/ServerIcon.tsx";
+import { SelfBar } from "../../parts/users/SelfBar.tsx";
+import { guilds } from "../../store/guilds/guilds.ts";
+import { serverName } from "../../store/shell/identity.ts";
+import { homeTab, place } from "../../store/shell/place.ts";
+import { own } from "../../store/voice/voice.ts";
+import { keepFocus } from "../../ui/focus.ts";
+import { lazy } from "../../ui/loading/lazy.ts";
+import { narrow } from "../../ui/media.ts";
+import styles from "./Shell.module.css";
+
+const VoicePanel = lazy(() => import("../../parts/voice/VoicePanel.tsx"));
+const FindBar = lazy(() => import("./phone/FindBar.tsx"));
+const NoCommunity = lazy(() => import("./phone/NoCommunity.tsx"));
+const You = lazy(() => import("./phone/You.tsx"));
+
+/** `isReady` is false while the lists would delay the first messages. */
+export function Sidebar(props: { isReady: boolean }): JSX.Element {
+  const guild = () => guilds[place().guild ?? ""];
+  const tab = () => (isAtHome() ? homeTab() : narrow() ? parentTab() : guild() ? "communities" : "dms");
+  const List = (list: { children: JSX.Element }) => (
+    <Show when={props.isReady}>
+      <Show when={narrow()}>
+        <div class={styles.find}>
+          <Suspense>
+            <FindBar />
+          </Suspense>
+        </div>
+      </Show>
+      <div class={styles.list} data-region>
+        {list.children}
+      </div>
+    </Show>
+  );
+  return (
+    <div class={styles.nav} data-tab={tab()} role={isAtHome() ? "main" : undefined}>
+      <Show when={isAtHome()}>
+        <div class={styles.status}>
+          <h1 class="unseen">{{ communities: shell.rail.label, dms: shell.directMessages, you: shell.status.you }[tab()]}</h1>
+          <Connection />
+        </div>
+      </Show>
+      <div class={styles.rail} data-region>
+        <Show when={props.isReady}>
+          <Rail onAdd={() => openDialog({ kind: "add" })} />
+        </Show>
+      </div>
+      <div class={styles.side}>
+        <Switch>
+          <Match when={tab() === "dms"}>
+            <header class={styles.head} role={narrow() ? "none" : undefined}>
+              <ServerIcon size={22} />
+              <span class="cut">{serverName()}</span>
+            </header>
+            <List>
+              <PrivateList />
+            </List>
+          </Match>
+          <Match when={tab() === "communities" && guild()}>
+            {(one) => (
+              <>
+                <GuildHead guild={one()} />
+                <List>
+                  <ChannelTree guildId={one().id} />
+                </List>
+              </>
+            )}
+          </Match>
+          <Match when={isAtHome()}>
+            <div class={styles.list} data-region>
+              <Suspense fallback={<Placeholder />}>{tab() === "you" ? <You /> : <NoCommunity />}</Suspense>
+            </div>
+          </Match>
+        </Switch>
+        <div ref={keepFocus} data-region>
+          <Show when={own.phase !== "none"}>
+            <Suspense>
+              <VoicePanel />
+            </Suspense>
+          </Show>
+          <Show when={props.isReady && (!narrow() || own.phase !== "none")}>
+            <SelfBar />
+          </Show>
+        </div>
+      </div>
+    </div>
+  );
+}

@@ -1,0 +1,82 @@
+// A phone's bottom tabs.
+import { batch, createMemo, type JSX, onMount, Show } from "solid-js";
+import { RelationshipType } from "../../../core/api/types.ts";
+import { shell } from "../../../i18n/shell.ts";
+import { tabs as text } from "../../../i18n/tabs.ts";
+import { isAtHome, parentTab } from "../../../parts/shell/home.ts";
+import { lastDmOrCommunity } from "../../../parts/shell/keyboard/navigation.ts";
+import { Face } from "../../../parts/users/Face.tsx";
+import { privateList } from "../../../store/guilds/channels.ts";
+import { guildList, guilds } from "../../../store/guilds/guilds.ts";
+import { guildBadge, mentionsIn } from "../../../store/notifications/reads.ts";
+import { homeTab, panel, place, setHomeTab, setPane, setPanel } from "../../../store/shell/place.ts";
+import { relationships } from "../../../store/users/relationships.ts";
+import { myId, seemsConnected } from "../../../store/users/session.ts";
+import { Badge } from "../../../ui/Badge.tsx";
+import { Icon } from "../../../ui/Icon.tsx";
+import { touch } from "../../../ui/media.ts";
+import { navigate } from "../../../ui/router.ts";
+import styles from "./TabBar.module.css";
+
+type TabName = ReturnType<typeof homeTab> | "inbox";
+
+const currentTab = (): TabName => (panel() === "inbox" ? "inbox" : isAtHome() ? homeTab() : parentTab());
+const sum = (counts: number[]) => counts.reduce((total, count) => total + count, 0);
+
+function select(tab: TabName): void {
+  batch(() => {
+    if (tab === "inbox") return setPanel("inbox");
+    setPanel("none");
+    setHomeTab(tab);
+    setPane("nav");
+    if (tab === "communities" && !guilds[place().guild ?? ""] && guildList().length) {
+      navigate(lastDmOrCommunity({ ...place(), guild: "@me" }), { keepCover: true });
+    }
+  });
+}
+
+export default function TabBar(): JSX.Element {
+  const badges = createMemo(() => guildList().map((guild) => guildBadge(guild.id)));
+  const requests = () => Object.values(relationships).filter((one) => one.type === RelationshipType.INCOMING).length;
+  let bar: HTMLElement | undefined;
+  // The button that opened the home screen is gone.
+  onMount(() => !touch() && isAtHome() && bar?.querySelector<HTMLElement>("[aria-current]")?.focus());
+  return (
+    <nav ref={(element) => (bar = element)} class={styles.bar} aria-label={text.label}>
+      <Tab name="communities" label={shell.rail.label} isUnread={badges().some((badge) => badge.unread)}>
+        <Icon name="home" size={24} />
+      </Tab>
+      <Tab name="dms" label={text.dms} count={sum(privateList().map(mentionsIn)) + requests()}>
+        <Icon name="chat" size={24} />
+      </Tab>
+      <Tab name="inbox" label={shell.header.inbox} count={sum(badges().map((badge) => badge.mentions))}>
+        <Icon name="at" size={24} />
+      </Tab>
+      <Tab name="you" label={shell.status.you}>
+        <Face id={myId()} size={24} status={seemsConnected()} />
+      </Tab>
+    </nav>
+  );
+}
+
+function Tab(props: { name: TabName; label: string; count?: number; isUnread?: boolean; children: JSX.Element }): JSX.Element {
+  const spoken = () => {
+    if (props.count) return text.news({ name: props.label, count: props.count });
+    return props.isUnread ? shell.rail.unread({ name: props.label }) : props.label;
+  };
+  return (
+    <button type="button" aria-current={currentTab() === props.name ? "page" : undefined} onClick={() => select(props.name)}>
+      <span class={styles.icon} aria-hidden="true">
+        {props.children}
+        <Badge count={props.count ?? 0} class={styles.count} />
+        <Show when={props.isUnread}>
+          <span class={styles.dot} />
+        </Show>
+      </span>
+      <span class="unseen">{spoken()}</span>
+      <span class="cut" aria-hidden="true">
+        {props.label}
+      </span>
+    </button>
+  );
+}
