@@ -6,6 +6,7 @@ from datetime import UTC, datetime, timedelta
 from playwright.async_api import Browser, expect
 
 from tests.support.e2e.browser import WebUser
+from tests.support.e2e.phone import Finger
 from tests.support.harness import Client, Server
 
 
@@ -87,6 +88,58 @@ async def test_one_key_goes_through_the_unread_channels(
     await expect(cards.first).to_contain_text("#clay · Den")
     await page.keyboard.press("d")
     await expect(inbox.get_by_text("You're all caught up.")).to_be_visible()
+    assert ann.faults == []
+
+
+async def test_catching_up_in_one_pass(
+    server: Server, browser: Browser, clients: Callable[[str], Client]
+) -> None:
+    api, bob = clients("ann"), clients("bob")
+    _, found = await _channels(api, bob, ["adults", "clay", "kiln"], ["hello"])
+    adults, _, kiln = found
+    await api.patch(f"/channels/{adults}", {"nsfw": True})
+    await bob.post(f"/channels/{kiln}/messages", {"content": "a long story\n" * 60})
+    ann = await WebUser.open(browser, server, "ann", has_touch=True)
+    page, keys = ann.page, ann.page.keyboard
+    finger = Finger(await page.context.new_cdp_session(page))
+    await page.get_by_role("button", name="Inbox").click()
+    await page.get_by_role("button", name="Catch up").click()
+    dialog = page.get_by_role("dialog", name="Catch up")
+    box, hello = dialog.locator("[data-composer]"), dialog.get_by_text("hello")
+
+    # Only the first message fits on the screen.
+    await expect(dialog.get_by_role("button", name="Mark read to here")).to_be_visible()
+    await keys.press("ArrowRight")
+    await expect(dialog).to_contain_text("The rest of #kiln stays unread.")
+    await expect(dialog.locator("[data-timeline] h2")).to_contain_text("clay")
+    await expect(hello).to_be_in_viewport()
+    await keys.press("ArrowUp")
+    await keys.press("+")
+    await dialog.locator("[data-tile]").first.click()
+    await expect(dialog.locator("article [aria-pressed=true]")).to_be_visible()
+    await finger.sideways(500, 300, 200)
+    await expect(dialog).to_contain_text("#clay is marked as read.")
+    await keys.press("Control+z")
+    await expect(dialog).to_contain_text("2 left")
+    await keys.type("so, done")
+    await keys.press("ArrowLeft")
+    await expect(box).to_have_value("so, done")
+    await finger.sideways(700, 300, -200)
+    await expect(dialog).to_contain_text("#clay stays unread. Your draft is saved.")
+    await dialog.get_by_role("button", name="Undo").click()
+    await dialog.get_by_role("button", name="Send", exact=True).click()
+    await expect(dialog.locator("[data-message-id]").last).to_contain_text("so, done")
+    await keys.press("ArrowRight")
+
+    # The age gate hides the messages, so they stay unread.
+    await expect(dialog.get_by_role("heading", name="#adults")).to_be_visible()
+    await expect(dialog.locator("[data-timeline], [data-composer]")).to_have_count(0)
+    await keys.press("ArrowRight")
+    await expect(dialog).to_contain_text("2 conversations are still unread.")
+    await keys.press("Escape")
+    cards = page.get_by_role("complementary", name="Inbox").get_by_role("article")
+    await expect(dialog).to_have_count(0)
+    await expect(cards).to_contain_text(["1 new message", "#adults"])
     assert ann.faults == []
 
 

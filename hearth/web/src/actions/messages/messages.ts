@@ -258,7 +258,7 @@ export async function readAll(list: readonly Channel[]): Promise<void> {
 }
 
 /** Mark a message and all later ones of its channel as unread. The server counts the mentions in them. */
-export async function unread(message: Message): Promise<void> {
+export async function unread(message: Pick<Message, "id" | "channel_id">): Promise<void> {
   const { id, channel_id } = message;
   const message_id = String(BigInt(id) - 1n);
   // A copy, because the store changes the object in place.

@@ -13,6 +13,7 @@ import { Placeholder } from "../../parts/shell/LoadStatus.tsx";
 import { Under } from "../../parts/shell/Under.tsx";
 import { channelName, channels, hasMessageAccess, isPrivate, isVoice, isWritten, may } from "../../store/guilds/channels.ts";
 import { isAgeGated } from "../../store/moderation/ageGate.ts";
+import { isCatchingUp } from "../../store/notifications/catchUp.ts";
 import { chatting, pane } from "../../store/shell/place.ts";
 import { noteVisit } from "../../store/shell/prefs.ts";
 import { calls, own } from "../../store/voice/voice.ts";
@@ -31,7 +32,16 @@ const MAX_TIMELINES = 5;
 
 const isChat = (channel: Channel) => isWritten(channel) && !isVoice(channel);
 
+/** Catching up shows the same channels, and each can have only one timeline and one composer. */
 export function Conversations(props: { channel: Channel | undefined }): JSX.Element {
+  return (
+    <Show when={!isCatchingUp()}>
+      <OpenConversation channel={props.channel} />
+    </Show>
+  );
+}
+
+function OpenConversation(props: { channel: Channel | undefined }): JSX.Element {
   const openId = createMemo(() => props.channel?.id);
   const gated = createMemo(() => isAgeGated(openId() ?? ""));
   createEffect(on(openId, (id) => id && noteVisit(id)));

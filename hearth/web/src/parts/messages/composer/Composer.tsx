@@ -14,6 +14,7 @@ import { composer } from "../../../i18n/composer.ts";
 import { editor as labels } from "../../../i18n/editor.ts";
 import { gifs } from "../../../i18n/gifs.ts";
 import { messages as words } from "../../../i18n/messages.ts";
+import { isCatchingUp } from "../../../store/notifications/catchUp.ts";
 import { carried } from "../../../store/shell/carried.ts";
 import { channels, hasMessageAccess, isPrivate, may, signedName, stickerGuilds } from "../../../store/guilds/channels.ts";
 import { editing, replyingTo, replyPings, type ReplyTarget, setEditing, setReplyingTo } from "../../../store/messages/targets.ts";
@@ -84,7 +85,7 @@ const [commandsLoaded, setCommandsLoaded] = createSignal(false);
 export function Composer(props: { channel: Channel; name: string }): JSX.Element {
   const id = props.channel.id;
   const text = () => draftOf(id);
-  const inPanel = place().thread === id;
+  const inPanel = place().thread === id && !isCatchingUp();
   const before = carried(inPanel ? "threadComposer" : "composer", (): Open => ({ id, reply: replyingTo(id), ping: ping(), editing: editing(id) }));
   const ping = () => replyPings(id);
   if (before?.id === id) {

@@ -3,6 +3,7 @@ import { createSignal, onCleanup, onMount } from "solid-js";
 import type { Id } from "../../../core/api/types.ts";
 import { panel, place } from "../../../store/shell/place.ts";
 import type { EditorModel } from "../editor/model.ts";
+import { isCatchingUp } from "../../../store/notifications/catchUp.ts";
 
 const [editors, setEditors] = createSignal<EditorModel[]>([]);
 
@@ -32,6 +33,7 @@ export function registerComposer(editor: EditorModel): void {
 
 /** Return the composer of a channel, by default the active one. */
 export function activeComposer(channelId?: Id): EditorModel | undefined {
+  if (!channelId && isCatchingUp()) return editors().at(-1);
   const id = channelId ?? (isPanelActive() ? place().thread : place().channel);
   return editors().find((editor) => editor.scope().channel?.id === id);
 }

@@ -3,6 +3,7 @@ import { createSignal, type JSX, Show, Suspense } from "solid-js";
 import { lazy } from "../../../ui/loading/lazy.ts";
 import type { Emoji, Id } from "../../../core/api/types.ts";
 import { type Box, boxOf } from "../../../ui/beside.ts";
+import { TopLayer } from "../../users/TopLayer.tsx";
 
 const EmojiPicker = lazy(() => import("./EmojiPicker.tsx"));
 
@@ -25,9 +26,11 @@ export function EmojiPickerHost(): JSX.Element {
   return (
     <Show when={asked()} keyed>
       {(now) => (
-        <Suspense>
-          <EmojiPicker asked={now} onClose={() => setAsked(null)} />
-        </Suspense>
+        <TopLayer>
+          <Suspense>
+            <EmojiPicker asked={now} onClose={() => setAsked(null)} />
+          </Suspense>
+        </TopLayer>
       )}
     </Show>
   );

@@ -29,6 +29,7 @@ import { nextRows, type Rows } from "./rows.ts";
 import { isReturning, rememberSpot, spotIn, takeReturn } from "./spots.ts";
 import { unreadNews } from "./unread.ts";
 import { timelines } from "./controls.ts";
+import { isCatchingUp } from "../../../store/notifications/catchUp.ts";
 
 /** Rows that one frame makes at each end, before another frame shows them. */
 const MADE = 5;
@@ -67,14 +68,16 @@ export function createVisit(opened: Channel, { list, setList, made, shown, first
   readAgain(id);
   // New messages stay marked as long as the channel is on screen.
   const [newAfter, setNewAfter] = createSignal(hasNews(opened) ? lastRead(opened) : null);
-  const linked = () => (place().channel === id ? place().message : null);
+  // A review starts at the first unread message, and leaves the read mark to its caller.
+  const isReview = isCatchingUp();
+  const linked = () => (!isReview && place().channel === id ? place().message : null);
   const returned = takeReturn(id);
   const opensAtLink = returned === undefined && linked() !== null;
-  let was = opensAtLink || returned === null ? undefined : (returned ?? spotIn(id));
+  let was = isReview || opensAtLink || returned === null ? undefined : (returned ?? spotIn(id));
   /** Whether the channel opens elsewhere than at its end: at the last position, or at the first unread message. */
   let away = !opensAtLink && (was !== undefined || newAfter() !== null);
   const [stuck, setStuck] = createSignal(!away);
-  const focused = attention();
+  const focused = isReview ? () => false : attention();
   const [failure, setFailure] = createSignal("");
   const isOnline = () => session.connection === "ready";
   // Without a connection, the banner above says what is wrong.
@@ -310,7 +313,7 @@ export function createVisit(opened: Channel, { list, setList, made, shown, first
     // The last visit's position could pass for a scroll to the end.
     if (away && shown().length) position.scrollTop = 0;
     view(id);
-    rememberSpot(id, anchor, () => away, returnTo);
+    if (!isReview) rememberSpot(id, anchor, () => away, returnTo);
     timelines.set(id, {
       scrollPage(step) {
         anchor.release();
@@ -418,7 +421,7 @@ export function createVisit(opened: Channel, { list, setList, made, shown, first
     load();
     fill();
   };
-  const barAfter = () => (unseen() || !knows() ? newAfter() : null);
+  const barAfter = () => (!isReview && (unseen() || !knows()) ? newAfter() : null);
 
   return {
     news,

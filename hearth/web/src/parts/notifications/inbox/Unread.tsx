@@ -1,5 +1,6 @@
 // Channels with unread messages, each with its newest ones. One key marks a channel as read and goes on.
 import { createMemo, createSignal, For, type JSX, onCleanup, onMount, Show } from "solid-js";
+import { Portal } from "solid-js/web";
 import { createResource } from "../../../ui/loading/resource.ts";
 import { countAfter, newest, read } from "../../../actions/messages/messages.ts";
 import { compare, createdMs } from "../../../core/api/snowflake.ts";
@@ -26,6 +27,9 @@ import styles from "./Inbox.module.css";
 import { unreadChannels, whereIs } from "./unreadChannels.ts";
 import { pressed } from "../../../core/shell/keys.ts";
 import { LoadError } from "../../../ui/loading/LoadError.tsx";
+import { catchUp } from "../../../i18n/catchUp.ts";
+import { isCatchingUp, setCatchingUp } from "../../../store/notifications/catchUp.ts";
+import { CatchUp } from "../catchUp/CatchUp.tsx";
 
 const text = later.inbox;
 
@@ -65,9 +69,18 @@ export default function Unread(): JSX.Element {
     around?.addEventListener("keydown", keys);
     onCleanup(() => around?.removeEventListener("keydown", keys));
   });
+  onCleanup(() => setCatchingUp(false));
   return (
     <div ref={list} class={panel.list} tabindex="-1" role="group" aria-label={text.unread} data-controls>
+      <Show when={isCatchingUp()}>
+        <Portal>
+          <CatchUp onOpen={open} onClose={() => setCatchingUp(false)} />
+        </Portal>
+      </Show>
       <Show when={ids().length}>
+        <Button kind="primary" icon="bolt" onClick={() => setCatchingUp(true)}>
+          {catchUp.title}
+        </Button>
         <p class={`soft small ${styles.hint}`}>{text.keys({ key: <kbd>{DONE.toUpperCase()}</kbd> })}</p>
       </Show>
       <For each={ids()} fallback={<Nothing icon="check">{text.noUnread}</Nothing>}>
@@ -79,6 +92,7 @@ export default function Unread(): JSX.Element {
 
 function open(id: Id): void {
   navigate(`/channels/${channels[id]?.guild_id ?? "@me"}/${id}`);
+  setCatchingUp(false);
   setPane("none");
   if (narrow()) setPanel("none");
 }
