@@ -292,6 +292,12 @@ class Listener:
         self._loop.remove_reader(self._socket)
         self._socket.close()
 
+    async def empty_queue(self, timeout_s: float) -> None:
+        """Wait until all accepted connections have begun their handshakes."""
+        deadline = self._loop.time() + timeout_s
+        while self._queue.has_waiters and self._loop.time() < deadline:  # noqa: ASYNC110
+            await asyncio.sleep(0)
+
     async def finish_handshakes(self, seconds: float) -> None:
         """Wait for unfinished handshakes, then cancel the rest."""
         since = self._loop.time() - _STALLED_HANDSHAKE_S
@@ -381,6 +387,8 @@ class Listener:
                 await self._loop.connect_accepted_socket(self._http.accept, sock)
                 return
             await self._wait_for_turn(sock, key)
+            if task := asyncio.current_task():
+                self._handshakes[task] = self._loop.time()  # Waiting in the queue isn't stalling.
             context = await self._context_for(sock)
             async with asyncio.timeout(self._http.head_timeout_s):
                 await accept_tls(sock, context, self._http.accept())

@@ -125,6 +125,9 @@ async def drain_requests(
         listener.close()
     if is_restart:
         rest.gateway.request_reconnect()
+    if is_restart or stop.is_replaced:  # Unlike the kernel's backlog, no successor inherits these.
+        for listener in listeners:
+            await listener.empty_queue(DRAIN_TIMEOUT_S)
     await _wait_for_first_requests(http, listeners)
     if stop.is_replaced:
         await http.drain(IDLE_TIMEOUT_S, WORKER_DRAIN_TIMEOUT_S, stop.server_stopping)

@@ -32,6 +32,11 @@ class HandshakeQueue:
         self._recent, self._earlier = set[str](), set[str]()
         self._recent_since = monotonic()
 
+    @property
+    def has_waiters(self) -> bool:
+        """Whether a handshake is waiting for its turn."""
+        return bool(self._lanes)
+
     def try_turn(self, address: str) -> bool:
         """Take a turn if that needs no waiting."""
         if self._lanes or not self._free_turns:

@@ -407,6 +407,18 @@ async def test_a_full_queue_leaves_connections_in_the_backlog(rig):
 
 
 @with_rig
+async def test_a_restart_serves_queued_connections(rig):
+    ports = record_handshakes(rig)
+    clients = dial_crowd(rig, 100, ["http/1.1"])
+    while not ports:  # noqa: ASYNC110  The queue empties in a few iterations.
+        await asyncio.sleep(0)
+    await rig.listener.empty_queue(60)
+    await asyncio.sleep(0)
+    assert len(ports) == len(clients)
+    await rig.listener.finish_handshakes(0)
+
+
+@with_rig
 async def test_a_stop_closes_queued_connections(rig):
     ports = record_handshakes(rig)
     *_, last = dial_crowd(rig, 100, ["http/1.1"])
