@@ -22,6 +22,7 @@ from hearth.net.gateway.session import Session
 from hearth.net.gateway.session_mover import SessionMover
 from hearth.net.gateway.session_record import SavedSession
 from hearth.net.gateway.websocket.codec import Payload
+from hearth.runtime.aggregate import UNCONFIRMED
 
 logger = logging.getLogger(__name__)
 
@@ -161,9 +162,11 @@ class SessionTransfers(SessionMover):
         """Ask a crowd to reconnect, as fast as other workers fetch its sessions.
 
         A client can land on any worker, so a session that is handed over first moves twice.
+        It stays connected until the new leader has loaded its guilds in the background. Otherwise
+        it would wait offline, and posts would queue behind those loads.
         """
         gateway, now = self._gateway, self._runtime.clock.now
-        remaining = [*gateway.by_session] if len(gateway.by_session) > BATCH_SIZE else []
+        remaining = [*reversed(gateway.by_session)] if len(gateway.by_session) > BATCH_SIZE else []
         deadlines: dict[str, float] = {}
         window, self._released_at = MIN_WINDOW, now()
         ends_at = now() + timeout_s
@@ -171,6 +174,9 @@ class SessionTransfers(SessionMover):
             if interrupt.is_set() or now() >= min(ends_at, self._released_at + STALL_TIMEOUT_S):
                 return
             while remaining and len(deadlines) < window:
+                if self._awaits_leader(remaining[-1]):
+                    self._released_at = now()  # This is no stall.
+                    break
                 if connection := gateway.by_session.get(session_id := remaining.pop()):
                     connection.request_reconnect()
                     deadlines[session_id] = now() + PROMPT_RESUME_S
@@ -180,6 +186,11 @@ class SessionTransfers(SessionMover):
             deadlines = {i: at for i, at in waiting.items() if at > now()}
             late = len(waiting) - len(deadlines)
             window = min(max(window + moved - 2 * late, MIN_WINDOW), MAX_WINDOW)
+
+    def _awaits_leader(self, session_id: str) -> bool:
+        session = self._gateway.sessions.get(session_id)
+        replicas = map(self._runtime.aggregates.get, session.guilds if session else ())
+        return any(replica and replica.version == UNCONFIRMED for replica in replicas)
 
     async def hand_over_all(self, hand_over: Callable[[bytes], Awaitable[None]]) -> None:
         """Hand off all sessions before this worker exits.

@@ -57,6 +57,9 @@ MAX_FAILURES = 5
 HANDOVER_TIMEOUT_S = 240.0
 """How long a retiring worker may take before it is killed. Moving sessions can take minutes."""
 
+HANDOVER_S_PER_CONNECTION = 0.4
+"""A crowd gets longer, because a nearly full machine moves only a few clients per second."""
+
 SLOW_START_S = 10.0
 """A replacement that takes longer may need the database connections of the replaced workers."""
 
@@ -330,7 +333,8 @@ class Supervisor:
                 if self._is_node:
                     self._retire(old_pids)
         if not _is_stop_pending():
-            self._retire(self._replaced, HANDOVER_TIMEOUT_S * len(self._worker_sockets))
+            timeout_s = reload_timeout_s(len(self._worker_sockets), self._replaced)
+            self._retire(self._replaced, timeout_s)
         self._replaced = []
         remaining = len(old_children.keys() & self._children.keys())
         if not remaining:
@@ -445,6 +449,15 @@ class Supervisor:
 
     def _all_sockets(self) -> set[socket.socket]:
         return {sock for sockets in self._worker_sockets for sock in sockets}
+
+
+def reload_timeout_s(pool_size: int, pids: Iterable[int]) -> float:
+    """Return how long these workers may take to retire together."""
+    connections = 0
+    for pid in pids:
+        with suppress(OSError):
+            connections = max(connections, len(os.listdir(f"/proc/{pid}/fd")))
+    return max(HANDOVER_TIMEOUT_S * pool_size, HANDOVER_S_PER_CONNECTION * connections)
 
 
 def _is_stop_pending() -> bool:

@@ -49,7 +49,7 @@ from hearth.server.storage.retry import connect_with_retry
 from hearth.server.workers.media_handover import MEDIA_SOCKET, media_handover
 from hearth.server.workers.partial_replicas import configure_worker, start_sweep
 from hearth.server.workers.presence import start_presence
-from hearth.server.workers.supervisor import HANDOVER_TIMEOUT_S, Worker
+from hearth.server.workers.supervisor import Worker, reload_timeout_s
 from hearth.store.files.disk import DiskBlobStore
 from hearth.store.images.pool import ImagePool
 from hearth.store.messages.reader import ReadOnlyLog
@@ -111,7 +111,7 @@ async def serve_worker(config: Config, worker: Worker) -> None:
         if stop.is_replaced:
             with optional_step("move-clients"):
                 # The handover of the rest must end before the supervisor kills this process.
-                timeout_s = HANDOVER_TIMEOUT_S * worker.pool_size * 2 / 3
+                timeout_s = reload_timeout_s(worker.pool_size, [os.getpid()]) * 2 / 3
                 await transfers.let_clients_move(timeout_s, stop.server_stopping)
         is_full_shutdown = not stop.is_worker_only and await leader.wait_for_shutdown()
         if not is_full_shutdown:

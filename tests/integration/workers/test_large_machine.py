@@ -1,6 +1,8 @@
 """On one machine, workers can hold partial replicas, and a crowd moves between them once."""
 
 import asyncio
+import os
+import socket
 from collections.abc import AsyncIterator
 from contextlib import ExitStack
 from math import inf
@@ -14,8 +16,9 @@ from hearth.core.guilds import partial
 from hearth.net.gateway import ready
 from hearth.net.workers import session_transfer
 from hearth.net.workers.follower import LeaderClient
+from hearth.runtime.aggregate import UNCONFIRMED
 from hearth.runtime.presence.uplink import MAX_RESENT
-from hearth.server.workers import partial_replicas
+from hearth.server.workers import partial_replicas, supervisor
 from tests.support.harness import wait_until
 from tests.support.integration.followers import (
     INVALID_SESSION,
@@ -120,6 +123,33 @@ async def test_a_crowd_is_asked_to_move_no_faster_than_it_is_fetched(
         await new.line.transfers.fetch(session.id, session.token)
     await moving
     assert (len(old.gateway.sessions), len(new.gateway.sessions)) == (0, 2)
+
+
+async def test_a_crowd_stays_connected_until_the_leader_has_its_guilds(
+    group: InProcessMachine, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(session_transfer, "BATCH_SIZE", 0)
+    old = await group.follower()
+    await old.connect(ANN)
+    replica = old.runtime.aggregates[GUILD_ID]
+    version, replica.version = replica.version, UNCONFIRMED
+    moving = asyncio.create_task(old.line.transfers.let_clients_move(inf, asyncio.Event()))
+    for _ in range(3):
+        await asyncio.sleep(2 * session_transfer.RESUME_POLL_S)
+        group.gateway_env.clock.seconds += session_transfer.STALL_TIMEOUT_S / 2
+    assert old.gateway.by_session
+    replica.version = version
+    await wait_until(lambda: not old.gateway.by_session)
+    moving.cancel()
+
+
+def test_a_reload_may_take_longer_with_more_connections(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(supervisor, "HANDOVER_TIMEOUT_S", 1)
+    assert supervisor.reload_timeout_s(2, [-1]) == 2
+    with ExitStack() as stack:
+        for _ in range(50):
+            stack.enter_context(socket.socket())
+        assert supervisor.reload_timeout_s(2, [os.getpid()]) > 20
 
 
 @pytest.mark.parametrize("cause", ["stall", "timeout", "stop"])
