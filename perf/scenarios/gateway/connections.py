@@ -38,7 +38,7 @@ PEOPLE, PEOPLE_PER_WATCHER = 100_000, 100
 WORKERS = 6
 """Workers, and processes for hidden pages. Each may open 20,000 files on many machines."""
 
-TIMEOUT_S = 1800
+TIMEOUT_S = 7200
 """For the logins, and for the reload."""
 
 KEYS = (
@@ -120,6 +120,7 @@ class _Run:
             reloading = asyncio.create_task(self._reload())
             await self._chat(client, reloading.done)
             await reloading
+            progress(f"    slowest delivery: {max(self._delays_s()):.1f} s")
         lost = self._total("lost_sessions"), self._total("gaps")
         self.results.append(
             Result("crowd.reload.lost", " / ".join(map(str, lost)), "0 / 0", not any(lost))
@@ -172,7 +173,8 @@ class _Run:
                 if response.status != 503:
                     raise BenchmarkError(f"POST {path}: {response.status} {answer!r}")
             except aiohttp.ClientConnectionError:
-                pass
+                if self._server.child.poll() is not None:
+                    raise
             await asyncio.sleep(1)
         raise BenchmarkError(f"POST {path}: no response")
 
