@@ -3,11 +3,12 @@
 import asyncio
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
+from contextlib import suppress
 
 from msgspec import Struct
 from msgspec.structs import replace
 
-from hearth.actions.messages.consumers.search import prepare_search
+from hearth.actions.messages.consumers.search import needs_build, prepare_search
 from hearth.actions.messages.search import is_index_behind, render_hits, searchable_channel_ids
 from hearth.core.errors import ApiError
 from hearth.core.messages.dms.models import DmChannelObject, dm_channel_object
@@ -32,7 +33,7 @@ from hearth.runtime.scopes import GuildLeaderScope, GuildScope, HumanScope, Mess
 LEADER_TIMEOUT_S = 4.0
 
 INDEXING_BUDGET_S = 2.0
-"""After this, a leader opens and builds no more indexes for one search, and returns what it has."""
+"""How long a search waits for missing indexes. Those that exist are searched regardless."""
 
 MAX_CONCURRENT_SHARDS = 4
 
@@ -149,10 +150,12 @@ def _merge(query: GlobalSearchQuery, parts: Sequence[PartialResults]) -> Partial
 async def search_in_leader(scope: GuildLeaderScope, body: LeaderSearch) -> PartialResults:
     """Search any of this leader's guilds and DMs, with one index query per shard."""
     runtime = scope.runtime
+    with suppress(ApiError):  # This only batches the reads. Each shard reports its own failure.
+        await runtime.load_aggregates(body.aggregate_ids)
     deadline = runtime.clock.now() + INDEXING_BUDGET_S
-    await runtime.load_aggregates(body.aggregate_ids)
     by_journal = defaultdict[int, list[int]](list)
-    for aggregate_id in body.aggregate_ids:
+    # Missing indexes come first, so that every search builds some of them.
+    for aggregate_id in sorted(body.aggregate_ids, key=lambda id: not needs_build(runtime, id)):
         by_journal[runtime.log.journal_of(aggregate_id)].append(aggregate_id)
     slots = asyncio.Semaphore(MAX_CONCURRENT_SHARDS)
 
@@ -167,8 +170,11 @@ async def search_in_leader(scope: GuildLeaderScope, body: LeaderSearch) -> Parti
     parts = await asyncio.gather(*(search_shard(*shard) for shard in by_journal.items()))
     found = _merge(body.query, parts)
     for aggregate_id in {hit.aggregate_id for hit in (*found.messages, *found.titles)}:
-        if reader := await _authorize(runtime, body.user_id, aggregate_id):
-            await _render(reader, found)
+        try:
+            if reader := await _authorize(runtime, body.user_id, aggregate_id):
+                await _render(reader, found)
+        except ApiError:
+            found.unavailable_ids.append(aggregate_id)
     return replace(found, is_behind=is_index_behind(runtime))
 
 
@@ -194,13 +200,13 @@ async def _search_shard(
     state, query, found = runtime.search, search.query, PartialResults()
     if not all(map(runtime.leads, search.aggregate_ids)):
         return PartialResults(unavailable_ids=search.aggregate_ids)
-    if state.index is None or (state.is_lazy and runtime.clock.now() > deadline):
+    if state.index is None:
         return PartialResults(indexing_ids=search.aggregate_ids)
     ready_ids: list[int] = []
     for aggregate_id in search.aggregate_ids:
-        is_ready = await prepare_search(runtime, aggregate_id)
+        is_ready = await _prepare(runtime, aggregate_id, deadline)
         (ready_ids if is_ready else found.indexing_ids).append(aggregate_id)
-    if found.indexing_ids:
+    if found.indexing_ids and runtime.clock.now() < deadline:
         found.documents_indexed = await state.index_of(journal).count()
     homes, thread_ids = await _searchable_channels(runtime, search, ready_ids)
     criteria = build_criteria(query, sorted({*homes.values()}), [*homes])
@@ -221,6 +227,24 @@ async def _search_shard(
         for channel_id, id in hits.found
     ]
     return found
+
+
+# On a crash: a job repeats the step.
+async def _prepare(runtime: Runtime, aggregate_id: int, deadline: float) -> bool:
+    """Return whether an aggregate can be searched. A build that misses the deadline continues."""
+    if not needs_build(runtime, aggregate_id):
+        return await prepare_search(runtime, aggregate_id)
+    if (timeout_s := deadline - runtime.clock.now()) <= 0:
+        return False
+
+    async def build() -> bool:
+        with suppress(ApiError):
+            return await prepare_search(runtime, aggregate_id)
+        return False
+
+    task = runtime.tasks.start(build(), name="search-build")
+    await asyncio.wait([task], timeout=timeout_s)
+    return task.done() and task.result()
 
 
 async def _searchable_channels(

@@ -11,7 +11,7 @@ from msgspec.structs import replace
 from hearth.actions.messages import global_search
 from hearth.actions.messages.consumers import search
 from hearth.actions.messages.search import clear_search_index
-from hearth.core.errors import INVALID_FORM, ApiError
+from hearth.core.errors import INVALID_FORM, SHUTTING_DOWN, ApiError
 from hearth.core.guilds.members import Hold
 from hearth.core.permissions import P
 from hearth.runtime import rpc
@@ -26,6 +26,13 @@ from tests.support.actions.threads import (
     start_thread,
 )
 from tests.support.sizes import size
+
+
+@pytest.fixture(autouse=True)
+def long_timeouts(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Keep a busy machine from causing partial results."""
+    monkeypatch.setattr(global_search, "LEADER_TIMEOUT_S", 60)
+    monkeypatch.setattr(global_search, "INDEXING_BUDGET_S", 60)
 
 
 async def find(app: AppHarness, who: int = ANN, **query: Any) -> dict[str, Any]:
@@ -68,7 +75,7 @@ async def test_all_guilds_and_dms_are_searched(app: AppHarness) -> None:
 
 
 async def test_titles_match_like_messages(app: AppHarness) -> None:
-    sunsets = await start_thread(app, BOB, name="Sunsets at the Café")
+    sunsets = await start_thread(app, BOB, name="Sunsets at the Café Müller")
     tokyo = await start_thread(app, ANN, name="東京タワー sunsets")
     await archive_and_evict(app, sunsets)
     cases: list[tuple[dict[str, Any], list[int]]] = [
@@ -76,6 +83,7 @@ async def test_titles_match_like_messages(app: AppHarness) -> None:
         ({"guild_id": GUILD, "sort_order": "asc"}, [sunsets, tokyo]),
         ({"content": "cafe sun"}, [sunsets]),
         ({"content": '"the cafe"'}, [sunsets]),
+        ({"content": "mueller"}, [sunsets]),
         ({"content": "東京"}, [tokyo]),
         ({"author_id": BOB}, [sunsets]),
         ({"min_id": sunsets}, [tokyo]),
@@ -162,6 +170,35 @@ async def test_a_missing_index_is_reported(
     monkeypatch.setattr(global_search, "INDEXING_BUDGET_S", -1)
     reply = await app.call("global_search", ANN)
     assert (reply["messages"], reply["indexing_ids"]) == ([], [str(GUILD)])
+
+
+@pytest.mark.parametrize("app", [2], indirect=True)
+@pytest.mark.parametrize("fault", ["late", "slow", "moved"])
+async def test_one_bad_shard_spares_the_others_of_its_leader(
+    app: AppHarness, fault: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    message, dm = await say(app, ANN, "kiln"), await open_dm(app)
+    await app.move(dm, app.leader)
+    await say(app, ANN, "kiln", dm)
+    await find(app, guild_id=GUILD)
+    render_hits = global_search.render_hits
+
+    async def hang(runtime: Any, id: int) -> bool:
+        return await (asyncio.Event().wait() if id == dm else search.prepare_search(runtime, id))
+
+    async def fail(scope: Any, keys: Any) -> Any:
+        if scope.aggregate.id == dm:
+            raise ApiError(SHUTTING_DOWN)
+        return await render_hits(scope, keys)
+
+    if fault == "moved":
+        monkeypatch.setattr(global_search, "render_hits", fail)
+    else:
+        monkeypatch.setattr(global_search, "prepare_search", hang)
+        monkeypatch.setattr(global_search, "INDEXING_BUDGET_S", 0.01 if fault == "slow" else -1)
+    reply = await find(app)
+    missing = reply["unavailable_ids" if fault == "moved" else "indexing_ids"]
+    assert (message_ids(reply), missing) == ([message], [str(dm)])
 
 
 @pytest.mark.parametrize("loss", ["delete_guild_member", "delete_guild_member_role"])

@@ -145,7 +145,8 @@ add("ack_bulk", {"read_states": [{"channel_id": "{channel}", "message_id": "{mes
 add("channel_search", channel_id="{indexed}")
 add("global_search", given="indexed")
 add("global_search", query={"channel_id": "{indexed}"})
-add("global_search", query={"guild_id": "{guild}", "nsfw_guild_id": "{guild}"}, given="indexed")
+add("global_search", query={"guild_id": "{guild}"}, given="indexed")
+add("global_search", query={"nsfw_guild_id": "{guild}"}, given="indexed")
 add("guild_search", given="indexed")
 add("guild_search", query={"channel_id": "{indexed}"})
 

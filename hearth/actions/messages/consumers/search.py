@@ -130,6 +130,15 @@ def _rows_behind(runtime: Runtime, shard: Shard) -> int:
     return runtime.log.last_row(partition=shard.journal) - shard.cursor
 
 
+def needs_build(runtime: Runtime, aggregate_id: int) -> bool:
+    """Return whether `prepare_search` would have to open a shard or index an aggregate."""
+    if not runtime.search.is_lazy:
+        return False
+    shard = runtime.search.shard(runtime.log.journal_of(aggregate_id))
+    is_built = aggregate_id in shard.aggregates and aggregate_id not in shard.unfinished
+    return not (is_built and steps.is_open(runtime, shard))
+
+
 # On a crash: a job repeats the step.
 async def prepare_search(runtime: Runtime, aggregate_id: int, max_lag_s: float = math.inf) -> bool:
     """Return whether an aggregate can be searched now. If not, its indexing has begun."""

@@ -1,11 +1,12 @@
 """Matches the titles of threads and posts by the same rules as the text of messages."""
 
+import re
 from collections.abc import Sequence
 
 from msgspec import Struct
 
-from hearth.core.messages.search.index import Phrase, SearchCriteria
-from hearth.core.text.words import index_terms
+from hearth.core.messages.search.index import MAX_PHRASES, Phrase, SearchCriteria
+from hearth.core.text.words import index_terms, search_terms
 
 
 class TitleCriteria(Struct, frozen=True):
@@ -14,6 +15,11 @@ class TitleCriteria(Struct, frozen=True):
     thread_ids: Sequence[int]
     content: str
     messages: SearchCriteria
+
+    def substrings(self) -> list[str]:
+        """Return what every matching name contains. The "e" of "ue" may stand for an umlaut."""
+        terms = search_terms(self.content)
+        return [part for term in terms for part in re.split("(?<=[aou])e", term)][:MAX_PHRASES]
 
     def matches(self, thread_id: int, owner_id: int | None, title: str) -> bool:
         """Return whether a thread matches. Its only tag is its author, so `has:` finds none."""

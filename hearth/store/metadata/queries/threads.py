@@ -6,7 +6,6 @@ from itertools import islice
 from hearth.core.cluster.partitions import PartitionFilter
 from hearth.core.guilds.channels import Channel
 from hearth.core.ids import EPOCH_MS
-from hearth.core.messages.search.index import MAX_PHRASES
 from hearth.core.messages.search.titles import TitleCriteria
 from hearth.core.text.words import PHRASE_BREAK, fold, search_terms, signed_words
 from hearth.core.threads.models import PINNED, Thread, ThreadCount, ThreadFilter, ThreadMember
@@ -130,9 +129,8 @@ class ThreadQueries(BaseQueries):
             among, ids = connection.in_condition("id", criteria.thread_ids)
             source = f"FROM channels WHERE {among}"
             # SQL finds the names that contain the words anywhere, and Python decides.
-            words = search_terms(criteria.content)[:MAX_PHRASES]
             contains, values = name_condition(
-                connection, words, "name_words", id="id",
+                connection, criteria.substrings(), "name_words", id="id",
                 source=source, parameters=[ids], key=_strip_separators,
             )  # fmt: skip
             columns = "id", "owner_id", "name"
