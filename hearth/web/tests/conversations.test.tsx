@@ -66,7 +66,7 @@ test.each([GROUP, null])("a timeline that is hidden for %s reads and announces n
   await settle();
   expect([reads[TEXT]?.last, isBeingRead(TEXT), timelines.has(TEXT)]).toEqual([M2, false, false]);
   expect(kept?.closest("[data-hidden-view]")?.textContent).not.toContain("unseen");
-  expect(screen.queryByRole("article")).toBeNull();
+  expect([kept?.isConnected, screen.queryByRole("article")]).toEqual([true, null]);
   await go(TEXT);
   expect(row(M1)).toBe(kept);
   expect([reads[TEXT]?.last, document.querySelector("[data-announcer]")?.textContent]).toEqual([M3, ""]);

@@ -60,9 +60,10 @@ function OpenConversation(props: { channel: Channel | undefined }): JSX.Element 
     render: (id) => <Messages id={id} />,
   });
 
+  // The timelines stay in the document behind other pages too, or they would lose their layout.
   return (
-    <Show when={openId()}>
-      <div class={styles.conversation} data-conversation>
+    <div class={openId() ? styles.conversation : styles.unused} data-conversation>
+      <Show when={openId()}>
         <Header title={channelName(channel())} channel={channel()} />
         <Under
           bar={
@@ -75,19 +76,17 @@ function OpenConversation(props: { channel: Channel | undefined }): JSX.Element 
             {(id) => <RetentionNotice channelId={id} />}
           </Show>
         </Under>
-        <Show when={timelineId()}>
-          <div class={styles.timeline} data-region>
-            <Show when={timelineId()} keyed>
-              {(id) => <Call id={id} />}
-            </Show>
-            {timelines}
-          </div>
+      </Show>
+      <div class={timelineId() ? styles.timeline : styles.unused} data-region={timelineId() && ""}>
+        <Show when={timelineId()} keyed>
+          {(id) => <Call id={id} />}
         </Show>
-        <Show when={openId()} keyed>
-          {(id) => <Content id={id} />}
-        </Show>
+        {timelines}
       </div>
-    </Show>
+      <Show when={openId()} keyed>
+        {(id) => <Content id={id} />}
+      </Show>
+    </div>
   );
 }
 

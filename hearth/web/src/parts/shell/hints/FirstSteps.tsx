@@ -1,5 +1,5 @@
 // The checklist of a new community, in its first text channel. Its steps tick themselves, and it goes away after the last one.
-import { createEffect, createSignal, For, type JSX, Show } from "solid-js";
+import { createEffect, createMemo, createSignal, For, type JSX, Show } from "solid-js";
 import { createStore } from "solid-js/store";
 import { endChecklist, hasWritten } from "../../../actions/guilds/firstSteps.ts";
 import type { Guild, Id } from "../../../core/api/types.ts";
@@ -34,7 +34,7 @@ export default function FirstSteps(props: { guild: Guild }): JSX.Element {
     if (!written[id] && Object.values(messages).some((one) => isMine(one) && channels[one.channel_id]?.guild_id === id)) setWritten(id, true);
   });
   const entrance = () => channels[props.guild.system_channel_id ?? ""] ?? channelTree(id).flatMap((branch) => branch.channels).find((one) => !isVoice(one));
-  const home = () => channelTree(id).flatMap((branch) => branch.channels).find((channel) => isWritten(channel) && !isVoice(channel));
+  const home = createMemo(() => channelTree(id).flatMap((branch) => branch.channels).find((channel) => isWritten(channel) && !isVoice(channel)));
   const write = () => document.querySelector<HTMLElement>("[data-composer]")?.focus();
   const invite = () => {
     const channel = entrance();
