@@ -290,8 +290,10 @@ export function createVisit(opened: Channel, { list, setList, made, shown, first
   };
 
   const returnTo = (spot: Spot | null) => {
-    if (!spot) return void present();
-    was = spot;
+    if (!spot && !unseen()) return void present();
+    // The reader was at the end, which is now above the unread messages.
+    if (!spot) setNewAfter(lastRead(channels[id] ?? opened));
+    was = spot ?? undefined;
     away = true;
     void showCached();
     if (isOnline()) load();
