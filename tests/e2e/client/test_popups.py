@@ -137,8 +137,8 @@ async def test_pop_ups_open_beside_their_button(
         await profile.get_by_role("button", name="Close").click()
     if width < 1000:
         await page.keyboard.press("Escape")
-        await page.locator("main header button[aria-expanded]").first.click()
-    await opener.open("community", page.get_by_role("banner").get_by_role("button", name="Den"))
+        await page.get_by_role("button", name="Channels and communities").click()
+    await opener.open("community", page.get_by_role("button", name="Den", exact=True))
     tree = page.get_by_role("navigation", name="Channels")
     await tree.get_by_role("link", name="general", exact=True).hover()
     await opener.open(
@@ -149,8 +149,9 @@ async def test_pop_ups_open_beside_their_button(
     )
     await opener.open("category", tree.get_by_role("button", name="More options for Workshop"))
     await opener.open("category, right click", tree.get_by_text("Workshop"), "right")
-    own = page.get_by_role("region", name="You")
-    await opener.open("own status", own.get_by_role("button").first)
+    if width >= 1000:  # Phones have a tab instead of this menu.
+        own = page.get_by_role("region", name="You")
+        await opener.open("own status", own.get_by_role("button").first)
     assert opener.far == []
     assert reader.faults == []
 

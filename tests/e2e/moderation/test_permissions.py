@@ -67,7 +67,7 @@ async def test_a_double_click_deletes_nothing(
     page = reader.page
     await expect(page.locator("[data-composer]")).to_be_visible()
     if width < 1000:
-        await page.locator("main header button[aria-expanded]").first.click()
+        await page.get_by_role("button", name="Channels and communities").click()
     await page.get_by_role("button", name="More options for kiln").click()
     await page.get_by_role("menuitem", name="Edit channel").click()
     settings = page.get_by_role("dialog", name="#kiln", exact=True)
