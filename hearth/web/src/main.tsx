@@ -153,31 +153,36 @@ function Splash(): JSX.Element {
   );
 }
 
-createRoot(keepLayoutInHistory);
-keepScrollPositions();
-const safe = withoutSecret(path());
-if (safe) navigate(safe, { replace: true });
-applyPrefs();
-const loadTypefaceAndTips = () => Promise.all([import("./ui/typeface.ts"), import("./ui/tips.ts")]);
-createRoot((dispose) =>
-  createEffect(() => {
-    // The first channel gets the bandwidth, unless the service worker already has the font.
-    if (!painted() && session.phase !== "out" && !navigator.serviceWorker?.controller) return;
-    loadTypefaceAndTips().catch(() => createRoot(() => whenSettled(loadTypefaceAndTips)));
-    dispose();
-  }),
-);
-// Chromium can keep the boxes that it drew before the emoji font arrived, until a font property changes.
-document.fonts.addEventListener("loadingdone", () => (document.body.style.textRendering = "optimizeLegibility"));
-createRoot(() => whenSettled(() => import("./parts/notifications/alerts.ts").then((alerts) => alerts.startAlerts())));
-if (language !== "en") createRoot(() => whenSettled(() => import("./actions/users/locale.ts").then((locale) => locale.adoptLanguage())));
-// Without a service worker, no page opens while the server is away.
-if (navigator.serviceWorker) createRoot(() => whenSettled(() => import("./actions/shell/offline.ts").then((offline) => offline.prepare(isApp()))));
-guardImeKeys();
-unlockEffectsOnGesture();
-resume();
-keepStatus();
-createRoot(rejoinAfterReload);
-watchUpdates();
-tellOfLimits((seconds) => say(refusals.slowed({ time: duration(seconds) })));
-whenStyled(() => render(() => <App />, document.getElementById("root") as HTMLElement));
+function start(): void {
+  createRoot(keepLayoutInHistory);
+  keepScrollPositions();
+  const safe = withoutSecret(path());
+  if (safe) navigate(safe, { replace: true });
+  applyPrefs();
+  const loadTypefaceAndTips = () => Promise.all([import("./ui/typeface.ts"), import("./ui/tips.ts")]);
+  createRoot((dispose) =>
+    createEffect(() => {
+      // The first channel gets the bandwidth, unless the service worker already has the font.
+      if (!painted() && session.phase !== "out" && !navigator.serviceWorker?.controller) return;
+      loadTypefaceAndTips().catch(() => createRoot(() => whenSettled(loadTypefaceAndTips)));
+      dispose();
+    }),
+  );
+  // Chromium can keep the boxes that it drew before the emoji font arrived, until a font property changes.
+  document.fonts.addEventListener("loadingdone", () => (document.body.style.textRendering = "optimizeLegibility"));
+  createRoot(() => whenSettled(() => import("./parts/notifications/alerts.ts").then((alerts) => alerts.startAlerts())));
+  if (language !== "en") createRoot(() => whenSettled(() => import("./actions/users/locale.ts").then((locale) => locale.adoptLanguage())));
+  // Without a service worker, no page opens while the server is away.
+  if (navigator.serviceWorker) createRoot(() => whenSettled(() => import("./actions/shell/offline.ts").then((offline) => offline.prepare(isApp()))));
+  guardImeKeys();
+  unlockEffectsOnGesture();
+  resume();
+  keepStatus();
+  createRoot(rejoinAfterReload);
+  watchUpdates();
+  tellOfLimits((seconds) => say(refusals.slowed({ time: duration(seconds) })));
+  whenStyled(() => render(() => <App />, document.getElementById("root") as HTMLElement));
+}
+
+// Some browser APIs capture a stack trace. With the bundle's top level on the stack, that can make V8 parse it all again.
+queueMicrotask(start);

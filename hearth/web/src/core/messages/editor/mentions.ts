@@ -40,6 +40,8 @@ export function createDirectory(usernames: DirectoryEntry[], otherNames: Directo
 
 /** Return the positions of each "@" and "#" that can start a mention. */
 export function sigilPositions(text: string): number[] {
+  // The empty composer of the first page needn't compile the pattern.
+  if (!/[@#]/.test(text)) return [];
   const regions = scan(text);
   return [...text.matchAll(SIGIL)]
     .map((match) => match.index)

@@ -23,7 +23,8 @@ export type ActionIntent =
   | { kind: "replace"; search: string; replacement: string }
   | { kind: "nick" | "thread"; name: string };
 
-const REACTION = /^\+(:[\w+\-]{1,64}:|<a?:\w{1,32}:\d{1,20}>|\p{RGI_Emoji})$/v;
+/** Even creating this pattern is too slow for the startup. */
+const reactionPattern = () => /^\+(:[\w+\-]{1,64}:|<a?:\w{1,32}:\d{1,20}>|\p{RGI_Emoji})$/v;
 const SUBSTITUTION = /^s\/((?:\\.|[^\\/\n])+)\/((?:\\.|[^\\/\n])*)\/?$/;
 
 const EMOTICONS = new Map(
@@ -85,7 +86,7 @@ export function parseAction(source: string): ActionIntent | undefined {
   const text = source.trim();
   const command = builtinIn(text);
   if (command === "nick" || command === "thread") return { kind: command, name: argumentOf(text) };
-  const emoji = REACTION.exec(text)?.[1];
+  const emoji = text.startsWith("+") && reactionPattern().exec(text)?.[1];
   if (emoji) return { kind: "react", emoji };
   const [, search, replacement = ""] = SUBSTITUTION.exec(text)?.map((part) => part.replaceAll("\\/", "/")) ?? [];
   return search ? { kind: "replace", search, replacement } : undefined;

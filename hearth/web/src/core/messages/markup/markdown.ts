@@ -321,7 +321,6 @@ function count(text: string, char: string): number {
   return text.split(char).length - 1;
 }
 
-const ONE_EMOJI = /\p{RGI_Emoji}|\p{Extended_Pictographic}\ufe0f?|\s+/vy;
 /** Maximum emoji in a message that shows them large. */
 const MOST_LARGE = 30;
 
@@ -330,10 +329,11 @@ export function countEmoji(text: string): number {
   // Most texts are settled without the full emoji pattern, which takes 10 ms to compile.
   if (/[^\s\p{Emoji_Component}\p{Extended_Pictographic}]/u.test(text)) return Infinity;
   if (!text.trim()) return 0;
+  const oneEmoji = /\p{RGI_Emoji}|\p{Extended_Pictographic}\ufe0f?|\s+/vy;
   let found = 0;
   // One emoji at a time, and never back: a single pattern for all of them takes exponential time.
-  for (let at = 0; at < text.length && found <= MOST_LARGE; at = ONE_EMOJI.lastIndex) {
-    const one = matchAt(ONE_EMOJI, text, at);
+  for (let at = 0; at < text.length && found <= MOST_LARGE; at = oneEmoji.lastIndex) {
+    const one = matchAt(oneEmoji, text, at);
     if (!one) return Infinity;
     if (one[0].trim()) found += 1;
   }

@@ -88,7 +88,7 @@ export function Editor(props: EditorProps): JSX.Element {
 
   function pickEmoji(): void {
     if (props.onPickEmoji) return props.onPickEmoji(emojiButton);
-    // The shared picker is inert behind a dialog, and settings pages have none.
+    // Settings pages and their dialogs have no shared picker.
     if (props.channel && !root.closest("dialog")) openPicker(emojiButton, scope().guildId, insertEmoji, "text");
     else setPickerAnchor(boxOf(emojiButton));
   }
