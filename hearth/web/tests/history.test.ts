@@ -5,7 +5,7 @@ import { beforeEach, expect, test, vi } from "vitest";
 import { openHome } from "../src/parts/shell/home.ts";
 import { returnToMainWindow } from "../src/parts/shell/keyboard/navigation.ts";
 import { pane, panel, setPane, setPanel } from "../src/store/shell/place.ts";
-import { createEntrySignal, forgetEntries } from "../src/ui/history/entries.ts";
+import { claimEntries, createEntrySignal, forgetEntries } from "../src/ui/history/entries.ts";
 import { closeOnBack, navigate, path } from "../src/ui/router.ts";
 import { keepLayoutInHistory } from "../src/views/shell/layoutHistory.ts";
 import { settle } from "./support/history.ts";
@@ -75,6 +75,7 @@ test.each<[string, Step[], string]>([
   ["gets its value back", [back], "kiln"],
   ["gets it after a visit too short to load", [back, forward, back], "kiln"],
   ["starts empty on a new visit", [open("a")], ""],
+  ["starts empty for another user", [() => claimEntries("other"), back], ""],
   ["starts empty after a logout", [forgetEntries, back], ""],
 ])("a component that loads late %s", async (_, steps, wanted) => {
   const [, setQuery, unmount] = mountField();

@@ -18,6 +18,7 @@ export interface Entry {
 }
 
 const STORAGE_KEY = "hearth.history";
+const OWNER_KEY = "hearth.historyOwner";
 /** Fewer than the 50 that browsers keep, so that going back to a known entry always works. */
 const MAX_ENTRIES = 46;
 
@@ -49,6 +50,16 @@ export function forgetEntries(): void {
   entries = [];
   restoreView(undefined);
   storeEntries();
+}
+
+/** Forget another user's entries. A tab that wasn't running has missed the logout. */
+export function claimEntries(userId: string): void {
+  try {
+    if ((sessionStorage.getItem(OWNER_KEY) ?? userId) !== userId) forgetEntries();
+    sessionStorage.setItem(OWNER_KEY, userId);
+  } catch {
+    // Without storage, there are no earlier entries.
+  }
 }
 
 const parts = new Set<{ name: string; read: () => unknown; write: (value: never) => void }>();

@@ -80,8 +80,8 @@ export default function Shell(): JSX.Element {
   const withMembers = () => channel() !== undefined && channel()?.type !== ChannelType.DM;
   /** Narrow screens show the lists of communities and channels only on request. Messages come first. */
   const withNav = () => painted() || !narrow() || !channel() || isAtHome();
-  /** The page below the home screen reads nothing, and shows only while a swipe reveals it. */
-  const isCovered = createMemo(() => isAtHome() && !draggedPane());
+  /** The page below the home screen is closed. A swipe that is then canceled must not open it, and mark it as read. */
+  const isCovered = createMemo<boolean>((was) => isAtHome() && (was || !draggedPane()));
   const hasTabs = () => narrow() && (panel() === "none" ? isAtHome() || !place().channel : panel() === "inbox");
 
   // A path without a channel leads to the nearest one, unless the person must read what happened.

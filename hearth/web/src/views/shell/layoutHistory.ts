@@ -1,10 +1,10 @@
 // Saves the main window's panes and panels with each history entry.
-import { createEffect, on } from "solid-js";
+import { createComputed, createEffect, on } from "solid-js";
 import { returnToSpots, visibleSpots } from "../../parts/messages/timeline/spots.ts";
 import { inMainWindow } from "../../parts/shell/keyboard/navigation.ts";
 import * as layout from "../../store/shell/place.ts";
 import { session } from "../../store/users/session.ts";
-import { forgetEntries, keepInEntry } from "../../ui/history/entries.ts";
+import { claimEntries, forgetEntries, keepInEntry } from "../../ui/history/entries.ts";
 import { narrow, tight, touch } from "../../ui/media.ts";
 import { beginTransition, trackCover } from "../../ui/router.ts";
 
@@ -29,6 +29,7 @@ export function keepLayoutInHistory(): void {
   keepInEntry("timelines", visibleSpots, returnToSpots);
   trackCover({ name: coverName, close: closeCover, hidesPage: narrow });
   layout.beforeLayoutChange.add(beginTransition);
+  createComputed(() => session.me && claimEntries(session.me.id));
   // A page starts logged out, until it has read its token.
   createEffect(
     on(

@@ -1,5 +1,5 @@
 // A channel's name and topic in the header. Both open the full topic.
-import { createSignal, type JSX, Show } from "solid-js";
+import { createEffect, createSignal, type JSX, on, Show } from "solid-js";
 import type { Id } from "../../../core/api/types.ts";
 import { narrow } from "../../../ui/media.ts";
 import { later } from "../../bots/AnswerHosts.tsx";
@@ -10,6 +10,12 @@ const TopicDialog = later(() => import("./TopicDialog.tsx"));
 
 export function TitleWithTopic(props: { title: string; topic: string; guildId?: Id; communityName?: string }): JSX.Element {
   const [expanded, setExpanded] = createSignal(false);
+  createEffect(
+    on(
+      () => props.title,
+      () => setExpanded(false),
+    ),
+  );
   const expand = (event: MouseEvent) => {
     if (event.target instanceof Element && !event.target.closest("a, button")) setExpanded(true);
   };

@@ -17,7 +17,7 @@ import { sending } from "../../../ui/sending.ts";
 import { focusComposer } from "../../messages/composer/active.ts";
 import { DropFiles } from "../../messages/composer/DropFiles.tsx";
 import UploadTray from "../../messages/composer/UploadTray.tsx";
-import type { Draft } from "../../shell/drafts.ts";
+import { type Draft, draftOf as fieldDraft } from "../../shell/drafts.ts";
 import { attachFiles, attachPaste } from "../../messages/editor/attachments.ts";
 import { EditorField } from "../../messages/editor/EditorField.tsx";
 import { openThread } from "../navigation.ts";
@@ -32,7 +32,9 @@ const text = forums.new;
 export function NewPost(props: { forum: Channel; title: Draft; onClose: () => void }): JSX.Element {
   const { forum, title } = props;
   const { id } = forum;
-  const [tags, setTags] = createSignal<Id[]>([]);
+  const tagDraft = fieldDraft(`${id}.tags`, () => "");
+  const tags = () => tagDraft().split(",").filter(Boolean);
+  const setTags = (ids: Id[]) => tagDraft.set(ids.join());
   const [tried, setTried] = createSignal(false);
   let form!: HTMLFormElement;
   let picker!: HTMLInputElement;
@@ -54,6 +56,7 @@ export function NewPost(props: { forum: Channel; title: Draft; onClose: () => vo
     const made = await createPost(forum, title().trim(), message(), existing(forum, tags()), draftConsent(id) && sawNotice(id, "title"));
     draft(id, "");
     title.clear();
+    tagDraft.clear();
     props.onClose();
     openThread(made);
     // The form is gone, and the composer of the post follows it.
