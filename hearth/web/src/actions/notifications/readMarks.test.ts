@@ -2,7 +2,6 @@
 import { beforeEach, expect, test, vi } from "vitest";
 import { logIn, M1, M2, M3, ready, receive, TEXT } from "../../../tests/support/session.ts";
 import type { BulkAckPut } from "../../core/api/schema.ts";
-import type { Message } from "../../core/api/types.ts";
 import { reads } from "../../store/notifications/reads.ts";
 import { readAll } from "../../store/shell/kept.ts";
 import { unread } from "../messages/messages.ts";
@@ -75,7 +74,7 @@ test("the next page sends the marks of one that crashed", async () => {
 });
 
 test.each(["this device", "another device"])("Mark unread on %s cancels a waiting mark", async (where) => {
-  if (where === "this device") await unread({ id: M1, channel_id: TEXT } as Message);
+  if (where === "this device") await unread({ id: M1, channel_id: TEXT });
   else dispatch("MESSAGE_ACK", { channel_id: TEXT, message_id: M1, manual: true, version: Date.now() });
   await wait(10_000);
   expect([sent(), reads[TEXT]?.manual, readAll("reads.")]).toEqual([[M1], true, {}]);

@@ -52,7 +52,7 @@ let visited: Id[] = [];
 const left = new Map<Id, Known["channels"][number]>();
 /** The channels that the last complete copy lists. Others can't be added on their own. */
 let listed = new Set<Id>();
-/** What this page last wrote of each channel. */
+/** The content that this page last wrote for each channel. */
 let written = new Map<Id, string>();
 const contentOf = (channel: Known["channels"][number]) => JSON.stringify({ ...channel, messages: "" }) + channel.messages;
 
