@@ -93,7 +93,7 @@ async def test_titles_match_like_messages(app: AppHarness) -> None:
         *(({"content": text}, []) for text in ("sets", '"cafe the"', '"sun"', "%", "", "a " * 500)),
     ]
     for query, expected in cases:
-        reply = await find(app, **{"content": "sunsets", **query})
+        reply = await find(app, ANN, **{"content": "sunsets", **query})
         assert ids(reply["titles"]) == expected, query
     await edit_thread(app, ANN, tokyo, name="Dawn")
     await app.call("delete_channel", ANN, channel_id=sunsets)
@@ -122,12 +122,12 @@ async def test_pages_stay_stable_while_messages_come_and_go(app: AppHarness, ord
         assert message_ids(reply) == expected[start : start + 3]
         assert reply["total_results"] == 9 - start
         query["cursor"], (last,) = reply["next_cursor"], reply["messages"][-1]
-        at = {"channel_id": int(last["channel_id"]), "message_id": int(last["id"])}
+        at: dict[str, Any] = {"channel_id": int(last["channel_id"]), "message_id": int(last["id"])}
         await app.call("delete_message", ANN, **at)
         for place in () if order == "asc" else places:
             await say(app, ANN, "kiln", place)
     assert query["cursor"] is None
-    assert (await find(app, **query | {"cursor": "999-" + "9" * 19}))["unavailable_ids"] == []
+    assert (await find(app, ANN, **query | {"cursor": "999-" + "9" * 19}))["unavailable_ids"] == []
     app.take_events()
     await app.expect_error(INVALID_FORM, "global_search", ANN, query={"cursor": "next"})
 
@@ -218,7 +218,7 @@ async def test_access_that_is_lost_during_a_search_leaks_no_text(
     assert "kiln" not in str(reply)
 
 
-class World:
+class Scene:
     """Two guilds, their threads and some DMs, in which access changes at random."""
 
     def __init__(self, app: AppHarness, seed: int) -> None:
@@ -256,7 +256,7 @@ class World:
             case "deny":
                 bit = rng.choice([0, P.VIEW_CHANNEL, P.READ_MESSAGE_HISTORY, P.CONNECT])
                 body = {"type": 1, "deny": str(bit), "allow": str(P.MANAGE_THREADS * is_on)}
-                at = {"channel_id": channel, "overwrite_id": who}
+                at: dict[str, Any] = {"channel_id": channel, "overwrite_id": who}
                 await app.call("set_channel_permission_overwrite", ANN, body, **at)
             case "role":
                 name = "add_guild_member_role" if is_on else "delete_guild_member_role"
@@ -301,17 +301,17 @@ class World:
 
 @pytest.mark.parametrize("seed", range(size(1, 30)))
 async def test_random_permissions_leak_nothing(app: AppHarness, seed: int) -> None:
-    world = World(app, seed)
-    await world.populate()
+    scene = Scene(app, seed)
+    await scene.populate()
     for step in range(25):
         for _ in range(4):
             app.clock.seconds += 600
             with suppress(ApiError):
-                await world.change()
+                await scene.change()
         for who in (BOB, CAT):
-            adult_in = world.rng.choice([0, *world.guild_of.values()])
+            adult_in = scene.rng.choice([0, *scene.guild_of.values()])
             reply = await find(app, who, content="kiln", nsfw_guild_id=adult_in)
-            messages, titles = await world.readable(who, adult_in)
+            messages, titles = await scene.readable(who, adult_in)
             found = message_ids(reply), reply["total_results"], ids(reply["titles"])
             assert found == (messages, len(messages), titles), f"seed {seed}, step {step}"
             places = {int(message["channel_id"]) for (message,) in reply["messages"]}

@@ -26,7 +26,7 @@ export const search = texts("search", {
     filename: "File name",
     filetype: "File type",
   },
-  /** What follows a filter's name, as in "has: image". */
+  /** The values of filters, as in "has: image". */
   values: {
     image: "image",
     file: "file",
