@@ -42,6 +42,8 @@ function visibleIn(id: string): string {
 test("the most urgent banner shows, and the next one follows it", () => {
   const setKinds = show("note", "offer", "restriction", "task");
   expect(visible()).toBe("restriction");
+  setKinds(["warning", "deadline"]);
+  expect(visible()).toBe("deadline");
   setKinds(["note", "offer"]);
   expect(visible()).toBe("offer");
   setKinds(["note"]);

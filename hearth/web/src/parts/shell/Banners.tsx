@@ -15,7 +15,19 @@ import { navigation } from "../../i18n/navigation.ts";
 import styles from "./Banners.module.css";
 
 /** The most urgent kind comes first. A note never goes away, so it must not keep anything else waiting. */
-const KINDS = ["connection", "mode", "restriction", "alarm", "warning", "update", "task", "checklist", "offer", "note"] as const;
+const KINDS = [
+  "connection",
+  "mode",
+  "restriction",
+  "alarm",
+  "deadline",
+  "warning",
+  "update",
+  "task",
+  "checklist",
+  "offer",
+  "note",
+] as const;
 
 export type BannerKind = (typeof KINDS)[number];
 

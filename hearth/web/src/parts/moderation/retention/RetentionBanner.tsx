@@ -12,7 +12,7 @@ export default function RetentionBanner(props: { rules: Rule[]; pending?: Pendin
     <>
       <Show when={props.pending}>
         {(pending) => (
-          <BannerSlot kind="warning">
+          <BannerSlot kind="deadline">
             <p class={`small ${styles.banner} ${styles.warning}`} role="status">
               <Icon name="trash" size={16} />
               <span>{describePending(pending())}</span>
