@@ -105,9 +105,10 @@ async def open_community(browser: Browser, server: Server, channel_count: int) -
 
 
 async def _compare_cpu(few: Reader, many: Reader, samples: int) -> Result:
+    """Alternate between two adjacent rows, so that neither list has to scroll."""
     warm_up = 4
     pairs = [
-        (await few.time_switch(turn % 2), await many.time_switch(turn % 2))
+        (await few.time_switch(1 + turn % 2), await many.time_switch(1 + turn % 2))
         for turn in range(warm_up + samples)
     ][warm_up:]
     return _ratio("scale", median([ms for ms, _ in pairs]), median([ms for _, ms in pairs]), "ms")
