@@ -109,24 +109,14 @@ export function focusOnArrival(): void {
   if (!touch() && !isBusy && !place().message && !place().thread) focusConversation();
 }
 
-/** Room for the "Unread" pills at a list's edges. */
-const PILL_PX = 48;
-
-function isRevealed(row: HTMLElement): boolean {
-  const list = row.closest("nav") ?? row;
-  const [view, box] = [list.getBoundingClientRect(), row.getBoundingClientRect()];
-  return box.top >= view.top + Math.min(PILL_PX, list.scrollTop) && box.bottom <= view.bottom - PILL_PX;
-}
-
 /** Scroll the lists of communities and channels to their selected rows. */
 export function revealSelectedRows(): void {
   requestAnimationFrame(() => {
     if (isRestored()) return;
     // A row that was just clicked must stay under the pointer.
     for (const row of visible(document, "[data-region] nav [aria-current]:not(:hover)")) {
-      // Chromium repaints the whole list after `scrollIntoView`, even if nothing moves.
-      if (isRevealed(row)) continue;
-      row.style.scrollMarginBlock = `${PILL_PX}px`;
+      // Leaves room for the "Unread" pills at the list's edges.
+      row.style.scrollMarginBlock = "48px";
       row.scrollIntoView({ block: "nearest" });
     }
   });
