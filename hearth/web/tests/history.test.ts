@@ -6,7 +6,7 @@ import { openHome } from "../src/parts/shell/home.ts";
 import { returnToMainWindow } from "../src/parts/shell/keyboard/navigation.ts";
 import { pane, panel, setPane, setPanel } from "../src/store/shell/place.ts";
 import { claimEntries, createEntrySignal, forgetEntries } from "../src/ui/history/entries.ts";
-import { closeOnBack, navigate, path } from "../src/ui/router.ts";
+import { closeOnBack, navigate, navigateUp, path } from "../src/ui/router.ts";
 import { keepLayoutInHistory } from "../src/views/shell/layoutHistory.ts";
 import { settle } from "./support/history.ts";
 import { logIn } from "./support/session.ts";
@@ -55,6 +55,7 @@ test.each<[string, Step[], string]>([
   ["a panel from a menu", [dialog, both(dismiss, search)], "a+search a"],
   ["a dialog that replaces the home screen", [openHome, both(() => setPane("none"), dialog)], "a+dialog a"],
   ["a link in a dialog", [dialog, both(open("b"), dismiss)], "b a"],
+  ["going up from a dialog", [open("b"), dialog, both(() => navigateUp("/channels/a"), dismiss)], "a"],
   ["a dialog that stays", [dialog, open("b")], "b+dialog b a"],
   ["Forward to a closed dialog", [dialog, back, forward], "a"],
   ["a jump past a dialog", [open("b"), dialog, () => history.go(-2)], "a"],

@@ -252,7 +252,11 @@ export function returnTo(fits: (entry: Entry) => boolean, fallback: string): voi
 /** Show a parent page, so that Back does not lead to the present page again. */
 export function navigateUp(to: string): void {
   const previous = findEntry(current.previousKey);
-  if (previous?.path === to && !leaving) return history.go(previous.index - index);
+  if (previous?.path === to) {
+    // A dialog that closes meanwhile must not go back as well.
+    change(() => leave(layers));
+    return change(() => history.go(previous.index - index));
+  }
   const proceed = () => navigate(to, { replace: true });
   const guard = findGuard();
   if (guard) guard.ask(proceed, "navigation");

@@ -10,6 +10,12 @@ export function stubHistory(): void {
     entries[index] = { state, url };
     setUrl(url);
   };
+  // Test files can share a window, where the routers of earlier files still listen.
+  const events = new EventTarget();
+  const listen = addEventListener.bind(window);
+  vi.stubGlobal("addEventListener", (...args: Parameters<typeof addEventListener>) =>
+    args[0] === "popstate" ? events.addEventListener(...args) : listen(...args),
+  );
   vi.stubGlobal("history", {
     get state() {
       return entries[index]?.state;
@@ -24,7 +30,7 @@ export function stubHistory(): void {
         if (!entries[index + steps]) return;
         index += steps;
         setUrl(entries[index]?.url);
-        dispatchEvent(new Event("popstate"));
+        events.dispatchEvent(new Event("popstate"));
       });
     },
   });

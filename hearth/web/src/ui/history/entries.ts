@@ -1,4 +1,4 @@
-// What each history entry shows besides its URL: panels, tabs, queries and scroll positions.
+// The view of each history entry, besides its URL: panels, tabs, queries and scroll positions.
 //
 // `history.state` holds only an entry's key. A page learns of Back when it can no longer write to the entry that it left.
 import { createSignal, getOwner, onCleanup, type Signal, untrack } from "solid-js";
@@ -12,7 +12,7 @@ export interface Entry {
   /** Without the fragment, which can hold a secret. */
   path: string;
   previousKey?: string;
-  /** What covers the page, as the router's `Cover` names it. */
+  /** The name of the pane or panel that covers the page. */
   cover?: string;
   view?: ViewState;
 }
