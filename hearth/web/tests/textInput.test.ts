@@ -25,7 +25,7 @@ test("only the IME guard checks for compositions", () => {
 });
 
 test("the IME guard runs before every key handler", () => {
-  expect(read("main.tsx")).toMatch(/^guardImeKeys\(\);$[^]*\brender\(/m);
+  expect(read("main.tsx")).toMatch(/^ *guardImeKeys\(\);$[^]*\brender\(/m);
   // This listener only notes that the keyboard is in use.
   expect(filesWith(/^(?:window\.)?addEventListener\("keydown".*true/m)).toEqual(["ui/reached.ts"]);
 });

@@ -10,7 +10,6 @@ const COMMANDS: Record<string, Command> = { arrowright: "read", arrowleft: "skip
 export function commandFor(event: KeyboardEvent): Command | undefined {
   const target = event.target as Element;
   const command = event.key === " " && !event.shiftKey ? "continue" : COMMANDS[pressed(event)];
-  if (event.isComposing) return undefined;
   if (target instanceof HTMLTextAreaElement && target.matches("[data-composer]")) {
     return !target.value && (command === "read" || command === "skip") ? command : undefined;
   }
