@@ -1,6 +1,6 @@
 // @vitest-environment happy-dom
 // On a phone, each action is one step in the history, and each step comes back as it was left.
-import { createRoot } from "solid-js";
+import { createComputed, createRoot, createSignal } from "solid-js";
 import { beforeEach, expect, test, vi } from "vitest";
 import { openHome } from "../src/parts/shell/home.ts";
 import { returnToMainWindow } from "../src/parts/shell/keyboard/navigation.ts";
@@ -68,6 +68,21 @@ test.each<[string, Step[], string]>([
     await run(back);
   }
   expect(shown()).toBe("start");
+});
+
+test("leaving the home screen never uncovers the previous page", async () => {
+  await run(openHome);
+  const uncovered: string[] = [];
+  const dispose = createRoot((end) => {
+    // The shell derives its place from the path in the same way.
+    const [page, setPage] = createSignal("");
+    createComputed(() => setPage(path()));
+    createComputed(() => pane() === "none" && uncovered.push(page()));
+    return end;
+  });
+  await run(open("b"));
+  dispose();
+  expect(uncovered).toEqual(["/channels/b"]);
 });
 
 const mountField = () => createRoot((dispose) => [...createEntrySignal("query", ""), dispose] as const);

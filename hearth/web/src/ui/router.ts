@@ -35,9 +35,10 @@ function adoptEntry(): Entry {
 
 function show(url: { pathname: string; hash: string }, view?: ViewState, keepCover = false): void {
   batch(() => {
-    if (!view && !keepCover) untrack(() => cover?.close());
     setPath(url.pathname);
     setHash(url.hash.slice(1));
+    // The path changes first, or the previous page would be uncovered and miss a link to one of its messages.
+    if (!view && !keepCover) untrack(() => cover?.close());
     restoreView(view);
   });
 }
