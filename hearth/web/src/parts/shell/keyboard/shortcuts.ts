@@ -30,9 +30,9 @@ import {
   inMainWindow,
   lastDmOrCommunity,
   openPath,
+  returnToMainWindow,
 } from "./navigation.ts";
 import { setSwitching, switching } from "./switcher.ts";
-import { returnToMainWindow } from "./navigation.ts";
 
 /** Returns false if it doesn't apply, which leaves the keys to the browser. */
 type Handler = () => boolean | void;
