@@ -7,7 +7,7 @@ const ASSETS = 'script[src^="/assets/"], link[rel=stylesheet][href^="/assets/"]'
 
 /** Return a name for the client in the server's `page`, or null if this page runs the same client. */
 export async function newerClient(page: string): Promise<string | null> {
-  const first = /\/assets\/[^"]+\.js/.exec(page)?.[0];
+  const first = /src="(\/assets\/[^"]+\.js)"/.exec(page)?.[1];
   const mine = [...document.querySelectorAll(ASSETS)].map((one) => one.getAttribute("src") ?? one.getAttribute("href") ?? "");
   // A page may use only the bucket that its policy names.
   const bucket = /<meta name="bucket" content="([^"]*)">/.exec(page)?.[1] ?? "";
