@@ -258,7 +258,7 @@ async def test_an_operator_manages_authors_in_the_console(
     await click(ann.page, "Ask an administrator")
     await ann.page.keyboard.press("Enter")
     await expect(ann.page.get_by_text("An administrator will review")).to_be_visible()
-    await page.get_by_role("link", name="Overview").last.click()
+    await click(page, "Back")
     await click(page, "Export")
     async with page.expect_download() as download:
         await click(page, "Export")

@@ -124,7 +124,9 @@ async def test_twenty_photos_load_under_five_megabytes(
     await page.goto("/".join((server.url, "channels", *await guild_and_channel(bob))))
     for number in reversed(range(20)):
         image = page.get_by_alt_text(f"photo-{number}.jpg")
-        await image.evaluate("image => { image.scrollIntoView(); return image.decode(); }")
+        await image.evaluate("image => image.scrollIntoView()")
+        await expect(image).not_to_have_js_property("naturalWidth", 0)
+        await expect(image).to_have_js_property("complete", True)
         assert await image.evaluate("image => image.naturalWidth > image.width")
     resources = await page.evaluate("performance.getEntriesByType('resource').map(r => r.toJSON())")
     photos = [entry for entry in resources if "/attachments/" in entry["name"]]

@@ -151,7 +151,9 @@ async def test_an_iphone_is_not_scrolled_under_the_finger(
         await api.post(path, {"content": "line\n" * 30})
     page = (await WebUser.open(browser, server, "ann", user_agent=IPHONE, **PHONE)).page
     await _open_general(page)
-    # This hint loads late, and moves the timeline.
+    # This hint follows the user's own message, and moves the timeline.
+    await expect(page.get_by_role("article").last).to_contain_text("line")
+    await api.post(path, {"content": "last"})
     await expect(page.get_by_role("region", name="Install")).to_be_visible()
     timeline, last = page.locator("[data-timeline]"), page.get_by_role("article").last
     await poll_until(lambda: timeline.evaluate("element => element.scrollTop > 1500"))
