@@ -6,7 +6,7 @@ from typing import Any, NoReturn
 class _EmptyDict(dict[Any, Any]):
     """Refuses rows, which would appear in every guild. msgspec can't encode a mapping proxy."""
 
-    def _refuse(self, *args: object, **kwargs: object) -> NoReturn:
+    def _refuse(self: object, *args: object, **kwargs: object) -> NoReturn:
         raise TypeError("This table is shared. Replace it instead of changing it.")
 
     __setitem__ = __ior__ = setdefault = update = _refuse

@@ -186,7 +186,7 @@ class Aggregate:
         """Free unused state; return whether no call or rate limit is active."""
         # Members are by far the costliest part, and a small guild's logins are minutes apart.
         is_full = self.snapshot is not None and not self.snapshot.is_partial
-        members = is_full and self._part_cache and self._part_cache.get("members")
+        members = self._part_cache.get("members") if is_full and self._part_cache else None
         self._render_cache, self._part_cache = None, {"members": members} if members else None
         if self._member_cache is not None:
             self._member_cache.prune()
