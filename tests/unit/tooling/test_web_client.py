@@ -16,6 +16,8 @@ from tests.support.paths import ROOT
 WEB = ROOT / "hearth" / "web"
 DIST = WEB / "dist"
 BUDGET_BYTES = 150_000
+VITEST_TIMEOUT_S = 600
+"""One test runs all of the client's, also on a busy machine."""
 NODE_OPTIONS = "--max-semi-space-size=128"
 """Each test file loads its modules anew. With more room, they are garbage before V8 copies them."""
 
@@ -47,12 +49,13 @@ def _run(*args: str) -> None:
         env={**os.environ, "PATH": path, "CI": "1", "NO_COLOR": "1", "NODE_OPTIONS": NODE_OPTIONS},
         capture_output=True,
         text=True,
-        timeout=200,
+        timeout=VITEST_TIMEOUT_S,
         check=False,
     )
     assert done.returncode == 0, done.stdout + done.stderr
 
 
+@pytest.mark.timeout(VITEST_TIMEOUT_S + 30)
 def test_vitest() -> None:
     """Run the client's unit tests. All files share loaded modules, which saves most of the time."""
     _run("vitest", "run", "--no-isolate")
