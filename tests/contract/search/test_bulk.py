@@ -162,8 +162,9 @@ async def test_an_id_that_comes_twice_is_indexed_once(index: FtsIndex):
 
 async def test_a_result_is_looked_up_by_its_id_alone(index: FtsIndex, tmp_path: Path):
     statement = fts._SEARCH_SQL.format(order="DESC", by="id DESC", size="0")
+    values = ["a", 0, 9, "[1]", 9, -1, 0, 9, 0]
     with closing(sqlite3.connect(tmp_path / "search.db")) as connection:
-        plan = connection.execute(f"EXPLAIN QUERY PLAN {statement}", ["a", 0, 9, "[1]", 9, 9, 0])
+        plan = connection.execute(f"EXPLAIN QUERY PLAN {statement}", values)
         assert any("COVERING INDEX documents_by_id (id=?)" in step[-1] for step in plan.fetchall())
 
 
