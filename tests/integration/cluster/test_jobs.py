@@ -104,10 +104,10 @@ async def test_jobs_follow_their_guild(nodes: list[Node], port: int) -> None:
         plum = await env.say(env.bob, "plum")
         assert await search(env, "plum") == ["plum"]
         assert (has_indexed(first, "plum"), has_indexed(bobs_leader, "plum")) == (True, False)
-        everywhere = (await env.bob.get("/users/@me/messages/search?content=plum")).body
-        assert [message["id"] for [message] in everywhere["messages"]] == [plum["id"]]
         for job in ("search", "preview", "push"):
             await first.shows(f'hearth_cluster_jobs_total{{job="{job}"}}', 1)
+        everywhere = (await env.bob.get("/users/@me/messages/search?content=plum")).body
+        assert [message["id"] for [message] in everywhere["messages"]] == [plum["id"]]
 
         due = timestamp(int(time.time() * 1000) + 1000)
         later = {"channel_id": str(env.channel), "scheduled_at": due, "content": "quince"}
