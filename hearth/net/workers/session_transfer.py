@@ -35,8 +35,11 @@ BATCH_SIZE = 200
 HANDOVER_TIMEOUT_S = 20.0
 """An exiting worker abandons its remaining sessions after this long without progress."""
 
-MIN_WINDOW, MAX_WINDOW = 4, 500
-"""How many of an exiting worker's clients reconnect at once. A new leader is slow at first."""
+MIN_WINDOW, MAX_WINDOW = 4, 32
+"""How many of an exiting worker's clients reconnect at once.
+
+The maximum keeps one core busy. Any more would only wait offline, and delay posts.
+"""
 
 PROMPT_RESUME_S, RESUME_POLL_S = 5.0, 0.1
 """A session that is fetched within this time widens the window, and any other narrows it."""
