@@ -11,7 +11,7 @@ from typing import NamedTuple
 import click
 
 from hearth.server.upgrades.installation import EXECUTABLE_ENV
-from hearth.server.upgrades.restart import RESTART_SIGNAL
+from hearth.server.upgrades.restart import QUEUED_NOTICE, RESTART_SIGNAL, is_queued
 
 SHUTDOWN_TIMEOUT_S = 180.0
 """Timeout for the old version to release the admin socket. The new one has no limit."""
@@ -53,6 +53,9 @@ def restart_server(data: Path, program: Path) -> None:
                 " rollback`."
             )
         if current == old and time.monotonic() > deadline:
+            if is_queued(main):
+                click.echo(QUEUED_NOTICE)
+                return
             raise click.ClickException("The old version is still running. See its log for details.")
         time.sleep(POLL_INTERVAL_S)
     click.echo("The new version is running.")

@@ -204,6 +204,8 @@ class MaintenanceService:
             return TaskFinding("server", "trouble", text)
         os.kill(os.getpid(), restart.RESTART_SIGNAL)
         await asyncio.sleep(2 * DRY_RUN_TIMEOUT_S)
+        if restart.is_queued(os.getppid()):
+            return TaskFinding("server", "warning", restart.QUEUED_NOTICE)
         return TaskFinding(
             "server", "trouble", "The server did not restart.", "See its log for details."
         )

@@ -12,7 +12,8 @@ import os
 import signal
 import threading
 from collections.abc import Callable, Generator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
+from pathlib import Path
 
 from hearth.server.workers.reexec import dry_run, own_command
 from hearth.util import kept_sockets
@@ -26,6 +27,8 @@ RECOVERY_SIGNAL = signal.SIGUSR1
 
 TAKES_SOCKETS = "takes-sockets"
 """A line that a dry run prints. Versions that don't would find their own ports in use."""
+
+QUEUED_NOTICE = "An earlier reload is still moving clients. The server restarts when it has ended."
 
 _LISTEN_FDS_START = 3
 """The descriptor of the first inherited socket; see sd_listen_fds(3)."""
@@ -90,6 +93,15 @@ def install_handlers(stopping: asyncio.Event, stop: Callable[[], None], *, is_wo
         loop.add_signal_handler(signal.SIGHUP, restart)  # A reload, as with workers.
     elif signal.getsignal(signal.SIGHUP) is not signal.SIG_IGN:  # Not under nohup.
         loop.add_signal_handler(signal.SIGHUP, stop)
+
+
+def is_queued(supervisor_pid: int) -> bool:
+    """Return whether a supervisor has a reload waiting behind the one that is running."""
+    with suppress(OSError, IndexError):
+        status = Path(f"/proc/{supervisor_pid}/status").read_bytes()
+        pending = int(status.partition(b"ShdPnd:")[2].split()[0], 16)
+        return bool(pending & 1 << (signal.SIGHUP - 1))
+    return False
 
 
 def _ignore_signals() -> None:

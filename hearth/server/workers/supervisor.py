@@ -36,7 +36,7 @@ from hearth.net.tls.certificate import create_context
 from hearth.server.upgrades import restart
 from hearth.server.workers import reexec
 from hearth.server.workers.reexec import SupervisorHandover, WorkerProcess
-from hearth.server.workers.watchdog import Watchdog, wait_for_signal
+from hearth.server.workers.watchdog import TICK_S, Watchdog, wait_for_signal
 from hearth.util.parent_process import exit_with_parent
 from hearth.util.shared_counters import SharedCounter, create_shared_counters, create_shared_int
 
@@ -310,7 +310,7 @@ class Supervisor:
             self._children,
             node=self._is_node,
         )
-        reexec.exec_successor(handover, _is_stop_pending)
+        reexec.exec_successor(handover, _is_reload_canceled)
 
     def _rolling_restart(self) -> None:
         """Replace the previous supervisor's children, starting with the leader.
@@ -339,7 +339,7 @@ class Supervisor:
         remaining = len(old_children.keys() & self._children.keys())
         if not remaining:
             logger.info("workers replaced count=%d", len(self._worker_sockets))
-        elif not _is_stop_pending():
+        elif not _is_reload_canceled():
             logger.error("workers not replaced kept=%d reason=no successor started", remaining)
 
     def _retire(self, pids: Sequence[int], timeout_s: float = HANDOVER_TIMEOUT_S) -> None:
@@ -355,10 +355,15 @@ class Supervisor:
             os.kill(pid, signal.SIGHUP)
 
     def _wait_for_exit(self, pid: int, deadline: float) -> None:
-        child = self._children[pid]
+        child, tick_at = self._children[pid], time.monotonic() + TICK_S
         while not os.waitpid(pid, os.WNOHANG)[0]:
             if self._replaced and not self._is_node:
-                # Nobody else would accept the connections of a replacement that has crashed.
+                if _is_reload_canceled():
+                    return
+                # Nobody else would accept the connections of a replacement that hangs or crashes.
+                if time.monotonic() > tick_at:
+                    tick_at = time.monotonic() + TICK_S
+                    self._kill_hung_workers()
                 self._reap(self._children.keys() - self._replaced)
             if not self._should_keep_waiting(child.slot):
                 return
@@ -462,6 +467,11 @@ def reload_timeout_s(pool_size: int, pids: Iterable[int]) -> float:
 
 def _is_stop_pending() -> bool:
     return bool(signal.sigpending() & _STOP_SIGNALS)
+
+
+def _is_reload_canceled() -> bool:
+    """Return whether all children are about to stop. A rollback can't wait for a crowd to move."""
+    return _is_stop_pending() or restart.RECOVERY_SIGNAL in signal.sigpending()
 
 
 def _request_recovery() -> None:

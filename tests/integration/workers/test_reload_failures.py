@@ -1,10 +1,13 @@
 """The supervisor finishes a reload although new workers fail."""
 
+import signal
 import subprocess
 import sys
 from pathlib import Path
 
 import pytest
+
+from hearth.server.upgrades import restart
 
 SERVER = """
 import asyncio, logging, os, pathlib, signal, sys, time
@@ -14,6 +17,7 @@ if reexec.is_dry_run():
     sys.exit()
 logging.basicConfig(level=logging.INFO, format="%(message)s")
 supervisor.RESTART_DELAY_S, supervisor.HANDOVER_TIMEOUT_S = 0.1, 15
+supervisor.TICK_S = 0.02
 fault, restarted, addresses = sys.argv[1], pathlib.Path(sys.argv[2]), ["127.0.0.1:0"]
 reloads = int(os.environ.get("RELOADS", 0))
 os.environ["RELOADS"] = str(reloads + 1)
@@ -23,13 +27,20 @@ async def serve(worker):
     if fault == "start" and reloads == 1 and worker.slot:
         os.kill(os.getppid(), signal.SIGHUP)  # The operator is already trying again.
         return 1
+    is_faulty = fault in ("crash", "hang") and reloads == 1 and worker.slot == 1
+    if not is_faulty or fault != "hang" or worker.crashes[0]:
+        worker.watchdog = None  # This function blocks the event loop.
     worker.signal_ready()
-    if fault == "crash" and reloads == 1 and worker.slot == 1:
+    if is_faulty:
         if not worker.crashes[0]:
+            time.sleep(60 if fault == "hang" else 0)
             return 1
         restarted.touch()
     signal.sigwait({signal.SIGHUP, signal.SIGTERM})
-    while fault == "crash" and worker.slot and not reloads and not restarted.exists():
+    if fault == "crowd" and worker.slot == 1 and not reloads:
+        logging.info("moving clients")
+        signal.sigwait({signal.SIGTERM})
+    while fault in ("crash", "hang") and worker.slot and not reloads and not restarted.exists():
         time.sleep(0.02)  # Its clients wait in the backlog of the crashed worker.
     return 0
 
@@ -40,7 +51,7 @@ supervisor.Supervisor(addresses, 3, work, handover).run(
 """
 
 
-@pytest.mark.parametrize("fault", ["start", "crash"])
+@pytest.mark.parametrize("fault", ["start", "crash", "hang"])
 def test_a_reload_ends_with_new_workers_in_all_slots(tmp_path: Path, fault: str) -> None:
     command = sys.executable, "-c", SERVER, fault, tmp_path / "restarted"
     log = ""
@@ -51,4 +62,19 @@ def test_a_reload_ends_with_new_workers_in_all_slots(tmp_path: Path, fault: str)
                 server.terminate()
     assert server.returncode == 0, log
     assert "worker exited" in log
-    assert "killed" not in log
+    assert "timeout" not in log
+    assert ("hung worker killed" in log) == (fault == "hang")
+
+
+def test_a_rollback_ends_a_long_reload_while_another_reload_waits(tmp_path: Path) -> None:
+    command = sys.executable, "-c", SERVER, "crowd", tmp_path
+    with subprocess.Popen(command, stderr=subprocess.PIPE, text=True) as server:
+        assert "moving clients\n" in server.stderr
+        was_queued = restart.is_queued(server.pid)
+        server.send_signal(signal.SIGHUP)
+        is_queued = restart.is_queued(server.pid)
+        server.send_signal(restart.RECOVERY_SIGNAL)
+        log = server.stderr.read()
+    assert (was_queued, is_queued, server.returncode) == (False, True, 0), log
+    assert "timeout" not in log
+    assert "launcher" not in log
