@@ -207,7 +207,7 @@ class Gateway:
         if ended:
             self.drop(session)
             return
-        if self.closing or not self.is_accepting:
+        if connection.is_dismissed and (self.closing or not self.is_accepting):
             self.hub.await_resume(session, self.runtime.clock.now())
             return
         self.announce(session)  # Leaders notify a disconnected user on other devices.
@@ -310,6 +310,7 @@ class GatewayConnection(WebSocketConnection):
         "_unsent_bytes",
         "coding",
         "gateway",
+        "is_dismissed",
         "is_relayed",
         "limit_key",
         "protocol",
@@ -339,6 +340,8 @@ class GatewayConnection(WebSocketConnection):
         self.coding = parse_compression(query)
         self.url = url
         self.is_relayed = RELAY_PARAMETER in query
+        self.is_dismissed = False
+        """Whether the server has asked this client to reconnect."""
         self.v9 = query.get("v") == "9"
         self.wants_spread = query.get("spread") == "1"
         now = gateway.runtime.clock.now()
@@ -424,6 +427,7 @@ class GatewayConnection(WebSocketConnection):
 
     def request_reconnect(self, spread_ms: int | None = None) -> None:
         """Ask the client to reconnect, within `spread_ms` if a crowd does. It can then resume."""
+        self.is_dismissed = True
         self.send_control(RECONNECT, self._encode_spread(spread_ms))
         self.close(UNKNOWN_ERROR)
 

@@ -44,7 +44,10 @@ class FrameKind(IntEnum):
     INHERIT = 11
     """Move these sessions to another worker, because theirs is exiting."""
     LAST = 12
-    """Respond after the last commit if the server is stopping, or else with an empty payload."""
+    """Respond after the last commit if the server is stopping, or else with an empty payload.
+
+    From an exiting leader, it means that every stored change has been published.
+    """
     HOLD = 13
     """Hold new requests until there is a new leader. Respond once none are in flight."""
     UNREADY = 14

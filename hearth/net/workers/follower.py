@@ -104,6 +104,9 @@ class LeaderClient:
         """The connection to the last leader that announced its shutdown."""
         self.has_crashed = False
         """Whether the previous leader exited without notice."""
+        self._finished_connection: RpcConnection | None = None
+        self.has_all_commits = False
+        """Whether the previous leader confirmed that this worker got its every change."""
         self._damaged: list[tuple[int, int]] = []
         self.metrics: Callable[[], str] = str
         """Returns the metrics of this process."""
@@ -166,6 +169,11 @@ class LeaderClient:
         self._closing = True
         await self._connection.close()
 
+    @property
+    def is_resyncing(self) -> bool:
+        """Whether commits and barriers are held back."""
+        return not self._synced.is_set()
+
     async def wait_synced(self) -> None:
         """Wait until no commits are held back."""
         await self._synced.wait()
@@ -225,8 +233,8 @@ class LeaderClient:
     async def refollow(self, aggregate_ids: list[int], *, is_urgent: bool) -> None:
         """Wait until these aggregates' fingerprints have been published. Raises `ApiError`.
 
-        Deleted aggregates have none. Without `has_fingerprints`, the resync has already done the
-        work.
+        Deleted aggregates have none. If the leader's version sends none at all, the resync has
+        already done the work.
         """
         while True:
             try:
@@ -234,7 +242,7 @@ class LeaderClient:
                     while not (self._connected.is_set() and self._synced.is_set()):
                         await self._connected.wait()
                         await self._synced.wait()
-                if self.has_fingerprints:
+                if self.info.form:
                     await self._connection.request(
                         FrameKind.FOLLOW, _encode(RefollowRequest(aggregate_ids, is_urgent))
                     )
@@ -453,6 +461,8 @@ class LeaderClient:
             self._connected.clear()
             self._draining_connection = connection
             self.tasks.start(self._handle_hold(connection, number), name="hold")
+        elif kind is FrameKind.LAST:
+            self._finished_connection = None if self.is_resyncing else connection
         elif kind is FrameKind.METRICS:
             connection.send(FrameKind.ANSWER, self.metrics().encode(), number)
         elif self.transfers is None:
@@ -541,6 +551,7 @@ class LeaderClient:
         self._connected.clear()
         self._backlog.lift()
         self.has_crashed = connection is not self._draining_connection
+        self.has_all_commits = connection is self._finished_connection
         if self._resync_task is not None:
             self._resync_task.cancel()  # It would wait forever for responses from the dead leader.
         if self._task is None and not self._closing and self._resync is not None:

@@ -255,6 +255,8 @@ class LeaderBus(MemoryBus):
 class Leader(RpcService):
     """Serves one machine's workers. `migrations` is the metadata store's migration count."""
 
+    is_resyncing = False
+
     def __init__(
         self,
         runtime: Runtime,
@@ -339,8 +341,10 @@ class Leader(RpcService):
         for connection, number in self._pending_transfers:
             connection.send(FrameKind.FAILED, b"", number)
 
-    async def close(self) -> None:
+    async def close(self, *, has_published_all: bool = False) -> None:
         """Let the workers exit after the last commit, or leave them to the next leader."""
+        for connection in self._connections if has_published_all else ():
+            connection.send(FrameKind.LAST)
         if self._stopping.is_set():
             self._commits_ended.set()
             await self._wait_until(lambda: not self._connections)

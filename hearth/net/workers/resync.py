@@ -43,6 +43,8 @@ class ReplicaSync:
         """The replicas that are older than the current connection."""
         self._missed: dict[Aggregate, list[Replayed]] = {}
         """Messages that wait for their replica's fingerprint."""
+        self._is_clean_handover = False
+        """Whether the replicas are known to be current, so that a new version needn't prove it."""
         # The leader's response is ordered after all its commits.
         self._joins = MissedJoinDetector(gateway, lambda _: leader.refollow([], is_urgent=True))
         gateway.hub.unverified.verify = self._joins.verify
@@ -62,7 +64,13 @@ class ReplicaSync:
         aggregates, self._former = self._former, {}
         missed = await self._leader.find_missed(aggregates)
         await reload_tokens(self._gateway)
-        is_eager = missed is None or not self._leader.has_fingerprints
+        self._is_clean_handover = (
+            self._leader.has_all_commits
+            and bool(self._leader.info.form)
+            and missed == {}
+            and all(each.version != UNCONFIRMED for each in aggregates.values())
+        )
+        is_eager = missed is None or not (self._leader.has_fingerprints or self._is_clean_handover)
         matches: dict[Aggregate, _LoadedState | None] = {}
         if is_eager and missed is not None:
             for batch in batches([*aggregates.values()], BATCH_SIZE):
@@ -113,17 +121,17 @@ class ReplicaSync:
 
     def _receive(self, commit: Commit) -> None:
         """Compare a replica with the aggregate that the leader has just loaded."""
-        if (
-            commit.aggregate_id
-            or (loaded := commit.loaded) is None
-            or not self._leader.has_fingerprints
-        ):
+        if commit.aggregate_id or (loaded := commit.loaded) is None:
             return
         aggregate = self._runtime.aggregates.get(loaded.key)
         # A newer replica was loaded while this commit was held back.
         if aggregate is None or aggregate.snapshot is None or aggregate.version > loaded.n:
             return
-        if aggregate.snapshot.is_partial:
+        if not self._leader.has_fingerprints:
+            if not self._is_clean_handover or aggregate.version != UNCONFIRMED:
+                return
+            is_same = not aggregate.snapshot.is_partial or bool(loaded.partial_fingerprint)
+        elif aggregate.snapshot.is_partial:
             is_same = fingerprint(aggregate.snapshot) == loaded.partial_fingerprint
         else:
             is_same = full_fingerprint(aggregate.snapshot) == loaded.fingerprint

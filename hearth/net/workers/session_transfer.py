@@ -60,6 +60,11 @@ class TransferBarrier(Struct, array_like=True):
 class TransferPeers(Protocol):
     """The other workers."""
 
+    @property
+    def is_resyncing(self) -> bool:
+        """Whether barriers are held back."""
+        ...
+
     async def find_session(self, session_id: str) -> bytes:
         """Run `SessionTransfers.find` in the worker that has the session, if any."""
         ...
@@ -177,7 +182,7 @@ class SessionTransfers(SessionMover):
             if interrupt.is_set() or now() >= min(ends_at, self._released_at + STALL_TIMEOUT_S):
                 return
             while remaining and len(deadlines) < window:
-                if self._awaits_leader(remaining[-1]):
+                if self._peers.is_resyncing or self._awaits_leader(remaining[-1]):
                     self._released_at = now()  # This is no stall.
                     break
                 if connection := gateway.by_session.get(session_id := remaining.pop()):

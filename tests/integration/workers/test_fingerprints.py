@@ -181,6 +181,30 @@ async def test_versions_with_other_fields_compare_whole_snapshots(
     assert (INVALID_SESSION in bob.ops()) == differs
 
 
+@pytest.mark.parametrize("is_confirmed", [True, False])
+async def test_an_upgrade_after_a_clean_stop_waits_for_no_snapshots(
+    group: InProcessMachine,
+    worker: Follower,
+    chat: int,
+    monkeypatch: pytest.MonkeyPatch,
+    is_confirmed: bool,
+) -> None:
+    bob = await worker.connect(BOB)
+    if not is_confirmed:  # An earlier leader may have lost a change.
+        await busy_owner(group, worker)
+    await group.owner.close(has_published_all=True)
+    monkeypatch.setattr(follower, "fingerprint_format", lambda: b"other")
+    lock = await busy_owner(group, worker)
+    await group.say("one")
+    assert (await next_event(bob, "MESSAGE_CREATE"))["content"] == "one"
+    assert (chat not in group.runtime.aggregates) == is_confirmed
+    lock.release()
+    await worker.confirmed()
+    await group.say("two", chat)
+    assert (await next_event(bob, "MESSAGE_CREATE"))["content"] == "two"
+    assert INVALID_SESSION not in bob.ops()
+
+
 async def test_a_replica_from_the_new_leader_needs_no_fingerprint(
     group: InProcessMachine, worker: Follower
 ) -> None:

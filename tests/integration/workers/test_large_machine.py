@@ -107,6 +107,36 @@ async def test_a_replica_outlives_its_leader_if_the_next_one_can_keep_it_current
     assert (INVALID_SESSION not in ann.ops()) == survives
 
 
+@pytest.mark.parametrize("serves_partial", [True, False])
+async def test_a_partial_replica_outlives_an_upgrade(
+    group: InProcessMachine, monkeypatch: pytest.MonkeyPatch, serves_partial: bool
+) -> None:
+    await lead(group, serves_partial=True)
+    worker = await group.follower()
+    ann = await worker.connect(ANN)
+    await group.owner.close(has_published_all=True)
+    monkeypatch.setattr(LeaderClient, "has_fingerprints", False)
+    await lead(group, serves_partial=serves_partial)
+    await worker.confirmed()
+    await group.say("one")
+    await worker.reconnect()
+    assert ("MESSAGE_CREATE" in ann.names()) == serves_partial
+
+
+async def test_a_client_that_drops_during_a_reload_is_not_taken_for_moving(
+    group: InProcessMachine,
+) -> None:
+    worker = await group.follower()
+    for user_id in ANN, BOB:
+        await worker.connect(user_id)
+    worker.gateway.closing = True
+    moving, dropping = worker.gateway.by_session.values()
+    moving.request_reconnect()
+    dropping.connection_lost(None)
+    has_dropped = {each.user_id: value for each, value in worker.gateway.hub.detached.items()}
+    assert has_dropped == {ANN: False, BOB: True}
+
+
 async def test_a_crowd_is_asked_to_move_no_faster_than_it_is_fetched(
     group: InProcessMachine, monkeypatch: pytest.MonkeyPatch
 ) -> None:
