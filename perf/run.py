@@ -27,9 +27,6 @@ from perf.support.metrics import METRICS
 from perf.support.registry import SCENARIOS, Scale, select_scenarios
 from tests.support.paths import ROOT
 
-TIMEOUT_S = 1800
-"""How long one of several benchmarks may take, including the generation of its data."""
-
 
 def load_scenarios() -> None:
     """Import every module in perf/scenarios/, which registers its scenarios."""
@@ -68,7 +65,7 @@ def measure(name: str, quick: bool, rounds: int, against: str | None) -> None:
             raise BenchmarkError(f"no result for {', '.join(sorted(absent))}: see perf/README.md")
 
 
-def measure_each(names: list[str], command: list[str], timeout_s: float) -> list[str]:
+def measure_each(names: list[str], command: list[str], timeout_s: float | None) -> list[str]:
     """Run `command NAME` for each benchmark, and return the names of those that failed.
 
     Separate processes keep one benchmark's crash, hang or CPU affinity from affecting the next.
@@ -77,7 +74,8 @@ def measure_each(names: list[str], command: list[str], timeout_s: float) -> list
     for name in names:
         progress(name)
         began = time.monotonic()
-        if not harness.run_isolated([*command, name], timeout_s):
+        limit_s = SCENARIOS[name].timeout_s if timeout_s is None else timeout_s
+        if not harness.run_isolated([*command, name], limit_s):
             failed.append(name)
         progress(f"  {name} took {time.monotonic() - began:.0f} s")
     return failed
@@ -91,9 +89,7 @@ def main() -> int:
     parser.add_argument("--quick", action="store_true", help="small and short; records nothing")
     parser.add_argument("--against", metavar="COMMIT", help="compare; records nothing")
     parser.add_argument("--rounds", type=int, default=0)
-    parser.add_argument(
-        "--timeout", type=float, default=TIMEOUT_S, help="seconds for each of several benchmarks"
-    )
+    parser.add_argument("--timeout", type=float, help="seconds for each of several benchmarks")
     parser.add_argument("--list", action="store_true", help="only print the selected names")
     parser.add_argument("--note", nargs=2, metavar=("KEY", "TEXT"))
     parser.add_argument("--render", action="store_true", help="only regenerate the pages")

@@ -13,6 +13,9 @@ from perf.support.metrics import HEADLINES, METRICS
 
 Values = list[float]
 
+TIMEOUT_S = 1800
+"""How long one of several benchmarks may take, including the generation of its data."""
+
 
 @dataclass
 class Result:
@@ -46,6 +49,7 @@ class Benchmark:
     run: Scenario
     keys: tuple[str, ...]
     rounds: int
+    timeout_s: float = TIMEOUT_S
 
 
 SCENARIOS: dict[str, Benchmark] = {}
@@ -58,13 +62,15 @@ ALIASES = {
 """Other names that the command line accepts."""
 
 
-def scenario(*keys: str, rounds: int = 5) -> Callable[[Scenario], Scenario]:
+def scenario(
+    *keys: str, rounds: int = 5, timeout_s: float = TIMEOUT_S
+) -> Callable[[Scenario], Scenario]:
     """Register a scenario under its function's name. Each key needs a label in `metrics.py`."""
     for key in keys:
         assert key in METRICS, key
 
     def add(function: Scenario) -> Scenario:
-        SCENARIOS[function.__name__] = Benchmark(function, keys, rounds)
+        SCENARIOS[function.__name__] = Benchmark(function, keys, rounds, timeout_s)
         return function
 
     return add

@@ -228,7 +228,7 @@ def measure(people: int, seconds: float) -> list[Result]:
     return run.results
 
 
-@scenario(*KEYS, rounds=1)
+@scenario(*KEYS, rounds=1, timeout_s=2 * TIMEOUT_S)
 def connections_100k(scale: Scale) -> list[Result]:
     return measure(scale.of(PEOPLE, 2 * dataset.GROUP), scale.of(40, 4))
 
