@@ -1,5 +1,6 @@
 """Loads a command's configuration, and turns startup errors into one-line messages."""
 
+import errno
 import os
 from collections.abc import Generator
 from contextlib import contextmanager
@@ -10,12 +11,13 @@ from msgspec.structs import replace
 
 from hearth.commands.file_ownership import owner_name
 from hearth.config import Config, ConfigError
+from hearth.config.container import add_container_advice, find_loopback_settings
 from hearth.config.derived import ConfigValues
 from hearth.config.load import apply_setup_choice, build_config, read_values
 from hearth.config.normalize import Warn
 from hearth.config.sections import ConfigSource
 from hearth.store.data_directory import has_data
-from hearth.util.containers import in_container
+from hearth.util.containers import container_networks, in_container
 from hearth.util.tcp_ports import ALLOW_LOW_PORTS
 
 
@@ -24,13 +26,16 @@ def load_config(config: Path | None, data: str | None, listen: str | None = None
     warnings: list[str] = []
     explicit = load_explicit_values(config, data, listen, warnings.append)
     names = frozenset(f"{section}.{key}" for section, table in explicit.items() for key in table)
+    if (unreachable := find_loopback_settings(explicit)) and container_networks():
+        warnings += unreachable
+    warnings = [_advise(warning, config) for warning in warnings]
     try:
         return replace(
             build_config(apply_setup_choice(explicit)),
             source=ConfigSource(config, names, warnings=tuple(warnings)),
         )
     except ConfigError as error:
-        raise click.ClickException(str(error)) from None
+        raise click.ClickException(_advise(str(error), config)) from None
 
 
 def load_explicit_values(
@@ -45,7 +50,12 @@ def load_explicit_values(
     try:
         return read_values(config, given=overrides, warn=warn)
     except ConfigError as error:
-        raise click.ClickException(str(error)) from None
+        raise click.ClickException(_advise(str(error), config)) from None
+
+
+def _advise(message: str, file: Path | None) -> str:
+    """Name the variables in a container, unless its operator uses a config file."""
+    return add_container_advice(message) if file is None and in_container() else message
 
 
 def require_data(config: Config) -> None:
@@ -103,7 +113,13 @@ def report_errors(config: Config) -> Generator[None]:
         where = error.filename or ", ".join(config.http.listen)
         number = error.errno or 0
         reason = os.strerror(number) if number > 0 else error.strerror or error
-        raise click.ClickException(f"{where}: {reason}.") from None
+        message = f"{where}: {reason}."
+        if number == errno.EADDRNOTAVAIL and container_networks():
+            message += (
+                " A container doesn't have its host's addresses. Use 0.0.0.0 in HEARTH_HTTP_LISTEN,"
+                " and publish the port."
+            )
+        raise click.ClickException(message) from None
 
 
 def _permission_denied_message(path: Path) -> str:

@@ -9,7 +9,15 @@ import msgspec
 from msgspec import Meta
 
 from hearth.config.normalize import Warn, has_type, ignore_warning, normalize_value
-from hearth.config.values import BucketEndpoint, Host, Ip, IpPort, Network, PrivateHost
+from hearth.config.values import (
+    BucketEndpoint,
+    Host,
+    Ip,
+    IpPort,
+    MediaAddress,
+    Network,
+    PrivateHost,
+)
 from hearth.util.urls import strip_credentials
 
 
@@ -30,16 +38,8 @@ def _decode_hook(kind: type, value: object) -> object:
     """Return `value` as one of the types that msgspec does not know, such as Path."""
     if kind is Path and isinstance(value, str) and value and "\0" not in value:
         return Path(value)
-    if kind is Network and isinstance(value, str):
-        return Network(value)
-    if kind is Ip and isinstance(value, str):
-        return Ip(value)
-    if kind is Host and isinstance(value, str):
-        return Host(value)
-    if kind is PrivateHost and isinstance(value, str):
-        return PrivateHost(value)
-    if kind is IpPort and isinstance(value, str):
-        return IpPort(value)
+    if kind in (Network, Ip, Host, PrivateHost, IpPort, MediaAddress) and isinstance(value, str):
+        return kind(value)
     raise ValueError("not one")
 
 

@@ -56,7 +56,7 @@ quotes a secret. Doubtful input gets a warning in the log and in `hearth doctor`
 | Paths | `~` and `$NAME` are expanded, unless the path exists as written. |
 | Relative paths | They start at the working directory, not at the config file. |
 | Passwords in URLs | Encoded for you. Percent-encode `%`, `/` and `@` to rule out ambiguity. |
-| An empty variable | Clears a list. Otherwise it is ignored with a warning. |
+| An empty variable | Clears a list from the config file or the defaults. Otherwise it is ignored. |
 | An empty variable for the data's location, the certificate or `cluster.address` | An error. |
 | Other `HEARTH_` variables | Ignored with a warning. Those that Kubernetes sets get none. |
 

@@ -96,6 +96,9 @@ def read_values(
             value = validate(name, section, key, text, strict=False)
             if value == () and values[section].get(key, getattr(SECTIONS[section](), key)):
                 warn(f"{name} is empty, which clears {section}.{key}. Unset it to keep that list.")
+            elif value == () and (section, key) != ("tls", "redirect"):  # Its default is derived.
+                # A panel's blank field must not override the setup page or lock the console.
+                continue
             values[section][key] = value
     for path, text in (given or {}).items():
         section, _, key = path.partition(".")
@@ -136,6 +139,8 @@ def _is_unset(name: str, text: str) -> bool:
     section, key = _split_variable(name)
     if section == "sso":
         return not text
+    if (section, key) == ("http", "listen"):
+        return True
     with suppress(ConfigError):
         _validate(name, section, key, text, strict=False)
         return False
@@ -283,6 +288,11 @@ def _read_toml(file: Path) -> dict[str, Any]:
         data = file.read_bytes()
     except FileNotFoundError:
         raise ConfigError(f"{file}: there is no such file.") from None
+    except IsADirectoryError:
+        raise ConfigError(
+            f"{file} cannot be read: Is a directory. Docker creates one if a mounted file is"
+            " missing on the host. Name a file instead."
+        ) from None
     except OSError as error:
         raise ConfigError(f"{file} cannot be read: {error.strerror}.") from None
     if data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
@@ -332,6 +342,8 @@ def _validate(
     except msgspec.ValidationError:
         name, secret = f"{section}.{key}", (family, key) in {*SECRET_SETTINGS, ("backups", "place")}
         explanation = explain_refusal(name, kind, value, strict=strict, secret=secret)
+        if _NEVER_EMPTY.fullmatch(source) and not strip_quotes(value):
+            explanation += " Give the variable a value, or remove it."
         raise ConfigError(f"{source}: {name} must be {explanation}") from None
 
 

@@ -6,9 +6,11 @@ from hearth.config.sections import SECTIONS, SsoConfig
 
 _OTHER_VARIABLES = re.compile(
     # The launcher, the Compose files and bots.
-    r"HEARTH_(EXECUTABLE|UNPACKED|SECRET|TOKEN"
+    r"HEARTH_(EXECUTABLE|UNPACKED|SECRET|TOKEN|IMAGE"
     # Development tools.
     r"|TEST_\w+|FORMER|FULL_MATRIX|PERF_CACHE|RECORD|SEEDS?|SKIP_WEB|SOAK"
+    # Docker copies the variables of a linked container.
+    r"|ENV_\w+"
     # Kubernetes sets these for each service whose name begins with "hearth".
     r"|(\w+_)?(SERVICE_HOST|SERVICE_PORT(_\w+)?|PORT_\d+_(TCP|UDP|SCTP)(_\w+)?))"
 )
@@ -22,12 +24,22 @@ _SYNONYMS = {
     "data_dir": "server.data",
     "database_url": "storage.metadata",
     "redis_url": "storage.counters",
+    "public_ip": "voice.addresses",
+    "external_ip": "voice.addresses",
+    "udp_port": "voice.public_port",
     "smtp_host": "mail.server",
     "smtp_port": "mail.port",
     "smtp_user": "mail.user",
     "smtp_password": "mail.password",
 }
 """Names that other servers use for these settings."""
+
+_VOICE_SYNONYMS = {
+    **dict.fromkeys(("ip", "host", "hostname", "public_ip", "external_ip"), "voice.addresses"),
+    **dict.fromkeys(("port", "udp_port"), "voice.public_port"),
+    "address": "voice.addresses",
+    "tcp_port": "voice.public_tcp_port",
+}
 
 
 def is_meant_as_setting(name: str, value: str) -> bool:
@@ -49,6 +61,8 @@ def suggest_setting(section: str, key: str) -> str | None:
         spellings.setdefault(known, f"{name}.{known}")
     if section in ("", "server", "http"):
         spellings |= _SYNONYMS
+    elif section == "voice":
+        spellings |= _VOICE_SYNONYMS
     similar = get_close_matches(key.lower(), spellings, 1, 0.75)
     return spellings[similar[0]] if similar else None
 

@@ -87,6 +87,8 @@ def _normalize_text(kind: Any, typed: str, warn: Warn) -> str:
         text = re.sub(r"(?i)^https?://|\.?/?$", "", text)
         # A domain includes its subdomains.
         return re.sub(r"^\*?\.", "", text) if kind == values.Domain else _encode_host(text)
+    if has_type(kind, values.MediaAddress):
+        return _normalize_media_address(text)
     if has_type(kind, values.OutboundHost) and "*" in text:
         warn("has a wildcard, which matches no host. List each host.")
     if has_type(kind, values.BucketEndpoint):
@@ -113,6 +115,15 @@ def _normalize_url(kind: Any, text: str, warn: Warn) -> str:
             warn("is used without its credentials. Check the URL, and use only Latin-1 characters.")
             return strip_credentials(url)  # aiohttp's errors would quote them.
     return url
+
+
+def _normalize_media_address(typed: str) -> str:
+    text = normalize_digits(typed)
+    # The port of a pasted URL is the web server's, or its proxy's.
+    if url := re.fullmatch(r"(?i)https?://(\[[^]]*\]|[^:/?#@]*)(:\d+)?([/?#].*)?", text):
+        text = url[1]
+    host, colon, rest = re.sub(r"(?i)^udp://|/(udp)?$", "", text).partition(":")
+    return _encode_host(host) + colon + rest
 
 
 def _encode_host(name: str) -> str:

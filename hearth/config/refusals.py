@@ -30,9 +30,13 @@ _NUMBER_CORRECTIONS = (
     (r",", "", "Write the number without commas, and with a point before decimals."),
     (r"^([\d.]+) *[A-Za-z%/]+$", r"\1", "Write the number without a unit."),
     (r"^(\d+)\.\d+$", r"\1", "Use a whole number."),
+    (r"^(\d+):\d+(/\w+)?$", r"\1", "Write one number, not a port mapping."),
 )
 _TEXT_CORRECTIONS = (
     (r"\s+#.*", "", "Move the comment to its own line."),
+    (r"^(HEARTH_\w+)?=", "", "Write only the value, without the name and the equals sign."),
+    (r"^[\\\"']+|[\\\"']+$", "", "Remove the quotes."),
+    (r"^([\d.]+|[\w:]*::[\w:]*)/\d+$", r"\1", "Remove the prefix length."),
     (r"[\r\n]+", "", "It contains a line break."),
     (r"\s+", "", "It contains a space."),
     (r"[^ -~]", "", "It contains an invisible or non-ASCII character."),
@@ -139,7 +143,7 @@ def _find_cause(kind: Any, value: Any, wrap: Callable[[Any], Any], *, strict: bo
         return "Remove the quotes." if isinstance(value, str) else "Put it in quotes."
     if not text.strip():
         return "It is empty."
-    if re.fullmatch(r"\$\{?\w+\}?", text):
+    if re.fullmatch(r"\$(\w+|\{.+\}|\(\w+\))", text):
         return "Hearth doesn't expand variables here."
     for fixed, cause in _corrections(kind, text):
         if fixed and fixed != text and _is_valid(kind, wrap(fixed), strict=False):

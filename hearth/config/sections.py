@@ -40,7 +40,7 @@ from hearth.config.values import (
     Kbps,
     KeyFile,
     ListenAddress,
-    MediaIp,
+    MediaHost,
     MessageLength,
     NodeAddress,
     NodeName,
@@ -54,6 +54,7 @@ from hearth.config.values import (
     PrivateHosts,
     ProviderName,
     PublicEndpoint,
+    PublicPort,
     RecheckSeconds,
     RedirectAddress,
     Region,
@@ -575,10 +576,20 @@ class VoiceConfig(Struct, frozen=True, kw_only=True):
     address that users can reach directly.
     """
 
-    addresses: tuple[MediaIp, ...] = ()
-    """The IP addresses that clients send media to, the best first. Bots get the first IPv4 address.
-    Set the public address if the server is behind NAT or in a container. If it is not set, each
-    client gets the address by which it reached the server."""
+    addresses: tuple[MediaHost, ...] = ()
+    """The [hostnames or IP addresses](../install/voice.md#addresses-and-ports) that clients send
+    media to, the best first. Set the public one if the server is behind NAT or in a container.
+    Hearth looks up hostnames every 30 seconds. An entry can have its own port, as in
+    `192.168.1.5:30180`. If it is not set, clients get this machine's address."""
+
+    public_port: PublicPort | None = None
+    """The UDP port that clients send media to, if a router or a container engine forwards it to
+    another port number. With several `processes`, it is the first of consecutive ports. If it is
+    not set, clients get the port that Hearth listens on."""
+
+    public_tcp_port: PublicPort | None = None
+    """The TCP port for browsers that can't use UDP, if it differs from `public_port`. It must lead
+    to the first port of `http.listen`, without an HTTP proxy in between."""
 
     guests_check: Boolean = True
     """Whether users without an account can
@@ -595,8 +606,8 @@ class VoiceConfig(Struct, frozen=True, kw_only=True):
 
     stun: StunAddress | None = None
     """A STUN server that tells Hearth its own public address, for a server behind NAT whose address
-    changes. Browsers get the result, and so do bots on the internet unless `addresses` is set.
-    Without this setting, Hearth asks no STUN server. With `p2p`, browsers ask it too."""
+    changes. Browsers get the result, and so do bots on the internet unless `addresses` has a public
+    address. Without this setting, Hearth asks no STUN server. With `p2p`, browsers ask it too."""
 
     turn: tuple[TurnUrl, ...] = ()
     """[TURN relays](../install/voice.md#turn-relays) for browsers that can reach this server by

@@ -25,10 +25,11 @@ DESTINATION_SETTINGS = _qualify(
     "place public_keys s3_endpoint s3_region s3_key_id s3_secret sftp_password sftp_host_keys",
 )
 TURN_SETTINGS = _qualify("voice", "turn turn_secret")
+MEDIA_ADDRESS_SETTINGS = _qualify("voice", "addresses public_port public_tcp_port")
 GIF_SETTINGS = _qualify("gifs", "provider client_key api_key")
 
 RESTART_REQUIRED = (
-    *_qualify("voice", "addresses stun p2p viewer_kbps upload_kbps"),
+    *_qualify("voice", "stun p2p viewer_kbps upload_kbps"),
     *TURN_SETTINGS,
     *_qualify("push", "contact content"),
 )
@@ -57,6 +58,7 @@ EDITABLE_SETTINGS = (
     *_qualify("backups", "at keep_days keep_weeks keep_months test_days"),
     "updates.url",
     "voice.guests_check",
+    *MEDIA_ADDRESS_SETTINGS,
     *RESTART_REQUIRED,
 )
 
@@ -112,7 +114,7 @@ def get_locked_settings(config: Config) -> set[str]:
         if locked.intersection(group):
             locked.update(group)
     if config.cluster.address is not None:
-        locked.add("voice.addresses")  # Each node has its own.
+        locked.update(MEDIA_ADDRESS_SETTINGS)  # Each node has its own.
     return locked.intersection(EDITABLE_SETTINGS)
 
 

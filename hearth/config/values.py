@@ -10,7 +10,7 @@ from typing import Annotated, Literal, Self
 
 from msgspec import Meta
 
-from hearth.util.hosts import is_private, normalize_host
+from hearth.util.hosts import format_host_port, is_private, normalize_host
 
 PORT_PATTERN = r"(6553[0-5]|655[0-2]\d|65[0-4]\d\d|6[0-4]\d{3}|[1-5]\d{4}|\d{1,4})"
 ListenAddress = Annotated[
@@ -333,7 +333,6 @@ TrustedProxy = Annotated[
     Network,
     Meta(description="an address, a network such as 10.0.0.0/8 or unix, or a list of these"),
 ]
-MediaIp = Annotated[Ip, Meta(description="an IP address, or a list of these")]
 
 PROVIDER_ID_PATTERN = r"[a-z0-9]{1,32}"
 """IDs have no underscores, because these separate the parts of an environment variable."""
@@ -478,6 +477,46 @@ class PrivateHost(Host):
             raise ValueError("not private")
         return host
 
+
+class MediaAddress(str):
+    """A hostname or an IP address, optionally with a port."""
+
+    __slots__ = ()
+
+    def __new__(cls, text: str) -> Self:
+        """Normalize `text`. Raises ValueError."""
+        host, port = _split_optional_port(text)
+        host = Ip(host) if ":" in host else normalize_host(host)
+        if port is not None and not 0 < port <= 65535:
+            raise ValueError("no port")
+        return super().__new__(cls, format_host_port(host, port) if port else host)
+
+    @property
+    def host(self) -> str:
+        """The hostname or IP address, without brackets."""
+        return _split_optional_port(str(self))[0]
+
+    @property
+    def port(self) -> int:
+        """The port, or 0 if there is none."""
+        return _split_optional_port(self)[1] or 0
+
+
+def _split_optional_port(text: str) -> tuple[str, int | None]:
+    match = re.fullmatch(r"(?:\[(.+)\]|([^:]+))(?::([0-9]{1,9}))?", text)
+    if match is None:
+        return text, None
+    return match[1] or match[2], int(match[3]) if match[3] else None
+
+
+MediaHost = Annotated[
+    MediaAddress,
+    Meta(description="a hostname or an IP address, optionally with a port, or a list of these"),
+]
+
+PublicPort = Annotated[
+    int, Meta(ge=1, le=65535, description="a number from 1 to 65535", examples=[30180])
+]
 
 PrivateHosts = Annotated[
     tuple[PrivateHost, ...],

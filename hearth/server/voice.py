@@ -5,7 +5,6 @@ import logging
 import socket
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
-from functools import partial
 from importlib import import_module
 
 from hearth.config import Config
@@ -23,10 +22,11 @@ from hearth.net.voice.turn import GUEST, PROBE_TTL_S, TurnCredentials, stun_urls
 from hearth.runtime.runtime import Runtime
 from hearth.server.jobs import run_periodically
 from hearth.server.metrics import register_voice_metrics
-from hearth.server.network.bot_address import select_bot_address
+from hearth.server.network.media_addresses import MediaAddresses
+from hearth.server.operator.service_alerts import alert_reporter
+from hearth.server.operator.stored_settings import get_live_settings
 from hearth.sfu.transport.udp import bind_udp
 from hearth.util import kept_sockets
-from hearth.util.addresses import LOOPBACK, local_ipv4
 from hearth.util.metrics import Metrics
 from hearth.util.network_status import NETWORK_STATUS_FILE
 
@@ -64,7 +64,6 @@ def start_voice(
 
     rest.voice = connect
     rest.same_address = config.voice.same_address
-    rest.voice_ip = partial(select_bot_address, config)
     runtime.voice.check = voice.probe_routes
     _enable_connection_tests(config, runtime)
     runtime.voice.health = voice.health
@@ -161,8 +160,11 @@ def create_voice_gateway(
         http.media = media.accept_tcp
         return media
 
-    return VoiceGateway(
-        gateway.runtime,
+    runtime, live = gateway.runtime, get_live_settings(gateway.runtime)
+    report = alert_reporter(runtime, "voice-addresses", str(config.cluster.address or ""))
+    advertised = MediaAddresses(live.config, address[0], report)
+    voice = VoiceGateway(
+        runtime,
         open_media,
         is_afk=gateway.is_afk,
         scale=config.limits.scale,
@@ -171,14 +173,12 @@ def create_voice_gateway(
         stun=stun_urls(config.voice.turn, config.voice.stun),
         node=node,
         wait_synced=wait_for_sync,
+        addresses=advertised,
     )
-
-
-def get_media_ip(config: Config, addresses: Sequence[SocketAddress]) -> str:
-    """Return the address of this node for the media of bots, which know only IPv4."""
-    address = _udp_address(config, addresses)
-    hosts = () if address is None else _media_settings(config, address, addresses).hosts
-    return next((host for host in hosts if "." in host), "") or local_ipv4()
+    advertised.on_change = voice.apply_addresses
+    live.hooks.append(advertised.reconfigure)
+    runtime.tasks.start(advertised.run(), name="voice-addresses")
+    return voice
 
 
 def get_media_sockets(config: Config, addresses: Sequence[SocketAddress]) -> list[SocketAddress]:
@@ -198,14 +198,10 @@ def _udp_address(config: Config, addresses: Sequence[SocketAddress]) -> SocketAd
 def _media_settings(
     config: Config, address: SocketAddress, addresses: Sequence[SocketAddress]
 ) -> MediaSettings:
-    is_wildcard = address[0] in ("", "0.0.0.0", "::")  # noqa: S104
-    # These are sent to a child process, and the encoder does not support `Ip`.
-    named = tuple(map(str, config.voice.addresses))
-    hosts = named or ((local_ipv4(), LOOPBACK) if is_wildcard else (address[0],))
     status_path = config.server.data.absolute() / NETWORK_STATUS_FILE
     return MediaSettings(
         host=address[0],
-        hosts=hosts,
+        hosts=(),
         tcp_port=addresses[0][1] if addresses else 0,
         stun=config.voice.stun or "",
         viewer_kbps=config.voice.viewer_kbps,

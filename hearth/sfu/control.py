@@ -11,6 +11,7 @@ from msgspec.msgpack import Decoder, Encoder
 
 from hearth.core.voice.media_messages import Lane, MediaMessage, TrackDeclaration
 from hearth.core.voice.ports import (
+    Advertisement,
     MediaKind,
     MediaPermissions,
     MediaRoute,
@@ -132,6 +133,13 @@ class ReceiveMedia(_Message, frozen=True, tag="ReceiveMedia"):
     message: MediaMessage
 
 
+class Advertise(_Message, frozen=True, tag="Advertise"):
+    """See `MediaBackend.advertise`."""
+
+    advertisement: Advertisement
+    peer: int = 0
+
+
 ControlRequest = (
     Begin
     | Join
@@ -146,6 +154,7 @@ ControlRequest = (
     | SelectWebSocket
     | SetLaneOpen
     | ReceiveMedia
+    | Advertise
 )
 
 

@@ -9,7 +9,9 @@ from typing import cast
 
 from hearth.core.voice.ports import (
     ENCRYPTION_MODES,
+    Advertisement,
     MediaBackend,
+    MediaEndpoint,
     MediaHealth,
     MediaListener,
     MediaPeer,
@@ -45,6 +47,9 @@ class InProcessMedia:
 
     def accept_tcp(self, on_close: Callable[[], None]) -> asyncio.Protocol | None:
         return self.sfu.accept_tcp(on_close)
+
+    def advertise(self, advertisement: Advertisement) -> None:
+        self.sfu.advertise(advertisement)
 
     async def probe_routes(self) -> Sequence[MediaRoute]:
         server = await self.sfu.load_webrtc()
@@ -91,7 +96,8 @@ def configure(sfu: Sfu, udp: socket.socket, settings: MediaSettings) -> None:
     sfu.network_status = settings.network_status
     sfu.viewer_bits = settings.viewer_kbps * 1000 or math.inf
     sfu.upload_bits = settings.upload_kbps * 1000 or math.inf
-    sfu.hosts = settings.hosts
+    sfu.process_index = settings.process_index
+    sfu.advertise(Advertisement(tuple(map(MediaEndpoint, settings.hosts))))
     sfu.tcp_port = settings.tcp_port
     sfu.name = settings.name
     sfu.attach_socket(udp, settings.host)

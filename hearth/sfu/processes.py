@@ -21,6 +21,7 @@ from msgspec.structs import replace
 
 from hearth.core.voice.media_messages import Lane, MediaMessage, TrackDeclaration
 from hearth.core.voice.ports import (
+    Advertisement,
     MediaHealth,
     MediaKind,
     MediaListener,
@@ -184,6 +185,7 @@ class MediaProcess:
         """The UDP port."""
         self._udp = udp
         self._begin = begin
+        self._advertise: control.Advertise | None = None
         self._listener = listener
         self._loop = asyncio.get_running_loop()
         self._pending: dict[int, asyncio.Future[control.Answer]] = {}
@@ -233,6 +235,12 @@ class MediaProcess:
             raise ValueError("The offer is not valid text.") from None
         finally:
             self._pending.pop(number, None)
+
+    def advertise(self, advertisement: Advertisement) -> None:
+        """Set the addresses of this process and its successors, without starting one."""
+        self._advertise = control.Advertise(advertisement)
+        if self._writer is not None:
+            self.send(self._advertise)
 
     def hand_over(self, descriptor: int, data: bytes, on_close: Callable[[], None]) -> bool:
         """Hand over a TCP connection; return whether it worked. `on_close` runs when it ends."""
@@ -320,7 +328,8 @@ class MediaProcess:
         self._handover_socket = handover_socket
         self._silent_ticks, self._timeout_ticks = 0, STARTUP_TIMEOUT_TICKS
         self._writer = writer
-        writer.write(control.encode_message(self._begin) + b"".join(self._waiting))
+        first = [control.encode_message(each) for each in (self._begin, self._advertise) if each]
+        writer.write(b"".join(first + self._waiting))
         self._waiting.clear()
         if self._closing:
             writer.write_eof()
@@ -441,7 +450,9 @@ class MediaProcessPool:
         share = -(-settings.upload_kbps // len(udp))
         self._processes: list[MediaProcess] = []
         for index, sock in enumerate(udp):
-            process_settings = replace(settings, name=_ufrag_prefix(index), upload_kbps=share)
+            process_settings = replace(
+                settings, name=_ufrag_prefix(index), upload_kbps=share, process_index=index
+            )
             self._processes.append(
                 MediaProcess(index, sock, control.Begin(process_settings, level), listener)
             )
@@ -485,6 +496,10 @@ class MediaProcessPool:
             return None
 
         return TcpHandover(find, on_close)
+
+    def advertise(self, advertisement: Advertisement) -> None:
+        for process in self._processes:
+            process.advertise(advertisement)
 
     async def probe_routes(self) -> Sequence[MediaRoute]:
         """Start all processes and return their routes, omitting unresponsive ones."""

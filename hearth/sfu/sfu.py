@@ -11,7 +11,13 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from hearth.core.voice.ports import MediaListener, MediaPermissions
+from hearth.core.voice.ports import (
+    Advertisement,
+    MediaEndpoint,
+    MediaListener,
+    MediaPermissions,
+    offset_port,
+)
 from hearth.sfu.allocator import fair_shares
 from hearth.sfu.room import ESTIMATE_INTERVAL_S, Peer, Room
 from hearth.sfu.transport.udp import UdpSocket, bind_udp
@@ -42,8 +48,8 @@ class Sfu:
         self.udp = UdpSocket()
         self.rooms: dict[int, Room] = {}
         self.webrtc: WebRtcServer | None = None
-        self.hosts: Sequence[str] = ()
-        """The addresses that browsers connect to, best first. Without any, the bound address."""
+        self._advertisement = Advertisement()
+        self.process_index = 0
         self.viewer_bits = self.upload_bits = math.inf
         """Maximum bits/s of video to one viewer, and to all together."""
         self.tcp_port = 0
@@ -109,24 +115,37 @@ class Sfu:
 
         return WebSocketTransport(peer)
 
+    def advertise(self, advertisement: Advertisement) -> None:
+        """Set the addresses that browsers connect to. Without any, they get the bound one."""
+        self._advertisement = advertisement
+        if self.webrtc is not None:
+            self._set_candidates(self._stun_address)
+
     def _set_candidates(self, public: tuple[str, int] | None) -> None:
         """Set the advertised addresses. `public` is the one that a STUN server sees."""
         from hearth.sfu.sdp import IceCandidate
 
         assert self.webrtc is not None
-        udp = [(host, self.port) for host in self.hosts or (self._host,)]
+        advertised = self._advertisement
+        endpoints = [*advertised.endpoints] or [MediaEndpoint(self._host)]
         self._stun_address = public
         if self.network_status:
             mapped = read_network_status(Path(self.network_status)).public_address
-            udp = [(mapped, self.port), *udp] if mapped else udp
+            endpoints = [MediaEndpoint(mapped), *endpoints] if mapped else endpoints
         if public is not None:
-            # A NAT may map to a different external port, or forward the same one.
-            udp = [public, (public[0], self.port), *udp]
+            endpoints.insert(0, MediaEndpoint(public[0], advertised.udp_port, advertised.tcp_port))
+        routes = [
+            (host, offset_port(udp_port, self.process_index) or self.port, tcp_port)
+            for host, udp_port, tcp_port in endpoints
+        ]
+        if public is not None:
+            # A NAT may map outgoing packets to another port than the forwarded one.
+            routes.insert(0, (*public, advertised.tcp_port))
         candidates: dict[IceCandidate, None] = {}
-        for host, port in udp:
-            candidates[IceCandidate("udp", host, port)] = None
+        for host, udp_port, tcp_port in routes:
+            candidates[IceCandidate("udp", host, udp_port)] = None
             if self.tcp_port:
-                candidates[IceCandidate("tcp", host, self.tcp_port)] = None
+                candidates[IceCandidate("tcp", host, tcp_port or self.tcp_port)] = None
         self.webrtc.candidates = list(candidates)
 
     def accept_tcp(

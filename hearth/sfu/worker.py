@@ -71,6 +71,9 @@ class MediaWorker:
         if isinstance(request, control.Check):
             self.send(control.Answer(request.ask, routes=tuple(await self.media.probe_routes())))
             return
+        if isinstance(request, control.Advertise):
+            self.sfu.advertise(request.advertisement)
+            return
         assert not isinstance(request, control.Begin)
         peer = self._peers.get(request.peer)
         if peer is None:

@@ -18,6 +18,8 @@ PRIVATE_NETWORKS = tuple(
 PRIVATE_DOMAINS = ("local", "lan", "home", "home.arpa", "internal", "localhost")
 """Suffixes that don't exist in public DNS."""
 
+_RESERVED_DOMAINS = ("test", "invalid", "example", "example.com", "example.net", "example.org")
+
 
 def parse_ip(host: str) -> IPv4Address | IPv6Address | None:
     """Parse a host as an IP address, or return None."""
@@ -62,6 +64,11 @@ def is_private(host: str) -> bool:
     if address is None:
         return any(is_in_domain(host, domain) for domain in PRIVATE_DOMAINS)
     return any(address in network for network in PRIVATE_NETWORKS)
+
+
+def is_reserved(name: str) -> bool:
+    """Return whether a name never leads to a public server (RFC 2606)."""
+    return any(is_in_domain(name, domain) for domain in _RESERVED_DOMAINS)
 
 
 def loopback_address(host: str) -> str | None:

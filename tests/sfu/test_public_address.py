@@ -4,6 +4,7 @@ import asyncio
 import contextlib
 from collections.abc import AsyncGenerator
 
+from hearth.core.voice.ports import Advertisement, MediaEndpoint
 from hearth.sfu.sfu import Sfu
 from hearth.sfu.transport.public_address import REFRESH_INTERVAL_S
 from tests.support.sfu.call import Call, virtual
@@ -63,6 +64,15 @@ async def test_browsers_are_told_the_public_address(call: Call):
         assert 6 <= len(answers.asked) - count <= 9
         assert len(set(answers.asked)) == len(answers.asked)
         assert told(sfu)[0][1] == "203.0.113.8"
+        # Forwarded ports apply to the discovered address too. Only UDP has a port per process.
+        sfu.process_index = 1
+        sfu.advertise(Advertisement((MediaEndpoint("10.0.0.5", 30, 40),), 10, 20))
+        assert told(sfu)[1:] == [
+            ("tcp", "203.0.113.8", 20),
+            ("udp", "203.0.113.8", 11),
+            ("udp", "10.0.0.5", 31),
+            ("tcp", "10.0.0.5", 40),
+        ]
 
 
 @virtual

@@ -12,8 +12,11 @@ from hearth.commands.doctor.hosts import is_local_host, parse_ip, url_host
 from hearth.commands.doctor.listeners import check_free
 from hearth.commands.doctor.server import query_server
 from hearth.config import Config
+from hearth.core.operator.models import AlertText
 from hearth.core.voice.ports import MediaRoute
 from hearth.util.hosts import is_private, loopback_address
+
+LOOKUP_TIMEOUT_S = 4.0
 
 
 def check_voice(config: Config) -> list[Finding]:
@@ -24,7 +27,7 @@ def check_voice(config: Config) -> list[Finding]:
     tcp = [listener for listener in config.http.listen if listener.rpartition(":")[2].isdecimal()]
     addresses = [config.voice.udp] if config.voice.udp else tcp[:1]
     free = [finding for address in addresses for finding in check_free(address, socket.SOCK_DGRAM)]
-    return [*free, *check_endpoint(config)]
+    return [*free, *check_hostnames(config), *check_endpoint(config)]
 
 
 def check_connectivity(config: Config, report: dict[str, Any]) -> list[Finding]:
@@ -42,6 +45,7 @@ def check_connectivity(config: Config, report: dict[str, Any]) -> list[Finding]:
         results += turn.check_relays(relayed, routes, local_addresses)
     return [
         *check_ports(config, routes),
+        *check_hostnames(config),
         *check_addresses(config, routes),
         *results,
     ]
@@ -51,7 +55,13 @@ def check_ports(config: Config, routes: Sequence[MediaRoute]) -> list[Finding]:
     """Check that media has the intended port."""
     udp = {route.port for route in routes if route.protocol == "udp"}
     tcp = {route.port for route in routes if route.protocol == "tcp"}
-    if config.voice.udp is None and tcp and not udp & tcp:
+    voice = config.voice
+    has_public_ports = voice.public_port or voice.public_tcp_port
+    if has_public_ports and config.network.port_mapping:
+        text = "network.port_mapping forwards only the port numbers that Hearth listens on."
+        remedy = "Remove voice.public_port and voice.public_tcp_port, or forward them yourself."
+        return [Finding("ports", "warning", text, remedy)]
+    if voice.udp is None and not has_public_ports and tcp and not udp & tcp:
         port, other = min(tcp), min(udp)
         return [
             Finding(
@@ -67,6 +77,30 @@ def check_ports(config: Config, routes: Sequence[MediaRoute]) -> list[Finding]:
     more = "".join(f" and TCP {port}" for port in sorted(tcp))
     requirement = "" if config.network.tunnel else " These ports must be open."
     return [Finding("ports", "ok", f"Media uses {listed}{more}.{requirement}")]
+
+
+def check_hostnames(config: Config) -> list[Finding]:
+    """Look up the hostnames in `voice.addresses`."""
+    from hearth.server.network.media_lookup import literal_address, resolve_media_host
+
+    names = [entry.host for entry in config.voice.addresses if not literal_address(entry.host)]
+
+    async def check(name: str) -> Finding:
+        result = await resolve_media_host(name, timeout_s=LOOKUP_TIMEOUT_S)
+        if isinstance(result, AlertText):
+            return Finding("addresses", "trouble", result.text, result.remedy)
+        text = f"{name} resolves to {', '.join(result)}."
+        if "." in name and not is_private(name) and all(map(is_private, result)):
+            text += (
+                " With split DNS, users outside this network also need a name that resolves to your"
+                " public address here, or voice.stun."
+            )
+        return Finding("addresses", "ok", text)
+
+    async def check_all() -> list[Finding]:
+        return await asyncio.gather(*map(check, names))
+
+    return asyncio.run(check_all()) if names else []
 
 
 def check_addresses(config: Config, routes: Sequence[MediaRoute]) -> list[Finding]:

@@ -101,13 +101,36 @@ class MediaHealth(Struct, frozen=True, kw_only=True):
     """How often the process was restarted."""
 
 
+class MediaEndpoint(NamedTuple):
+    """An IP address and ports that lead to the media server. Port 0 means the bound one."""
+
+    host: str
+    udp_port: int = 0
+    tcp_port: int = 0
+
+
+class Advertisement(Struct, frozen=True):
+    """Where clients reach the first media process. Later ones have the next UDP ports."""
+
+    endpoints: tuple[MediaEndpoint, ...] = ()
+    """Best first."""
+    udp_port: int = 0
+    tcp_port: int = 0
+    """The ports for the address that STUN discovers."""
+
+
+def offset_port(first_port: int, process_index: int) -> int:
+    """Return the advertised UDP port of a media process, or 0 for the bound one."""
+    return first_port + process_index if 0 < first_port <= 65535 - process_index else 0
+
+
 class MediaSettings(Struct, frozen=True, kw_only=True):
     """The settings of a media server."""
 
     host: str
     """The address that its UDP socket is bound to."""
     hosts: tuple[str, ...]
-    """The addresses that browsers connect to, best first. Without any, `host`."""
+    """The addresses for browsers until `MediaBackend.advertise` is called. Default: `host`."""
     tcp_port: int = 0
     """The TCP port that also accepts media, or 0."""
     stun: str = ""
@@ -120,6 +143,7 @@ class MediaSettings(Struct, frozen=True, kw_only=True):
     """The prefix of the ICE usernames of its browsers."""
     network_status: str = ""
     """The path of the file with the router's current public address, or empty."""
+    process_index: int = 0
 
 
 class MediaPeer(Protocol):
@@ -256,6 +280,10 @@ class MediaBackend(Protocol):
 
         `on_close` is called once when the connection closes.
         """
+        ...
+
+    def advertise(self, advertisement: Advertisement) -> None:
+        """Set the addresses for all later SDP answers and probes."""
         ...
 
     async def probe_routes(self) -> Sequence[MediaRoute]:

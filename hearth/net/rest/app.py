@@ -58,6 +58,7 @@ from hearth.net.voice.protocol import VoiceClientInfo
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.runtime import Runtime
 from hearth.util.addresses import local_ipv4
+from hearth.util.hosts import has_labels
 from hearth.util.metrics import CONTENT_TYPE, Metrics
 
 logger = logging.getLogger(__name__)
@@ -134,8 +135,6 @@ class HttpApp:
         """Whether each response is the last one on its connection."""
         self.voice: VoiceProtocolFactory | None = None
         """Creates voice gateway connections. Set once the media address is known."""
-        self.voice_ip: Callable[[str], str] = lambda client_ip: ""
-        """Returns a bot's media address. If empty, it is the address that the bot connected to."""
         self.same_address = True
         """Whether a bot's media must come from the address of its gateway connection."""
         self._proxies = proxies
@@ -409,10 +408,19 @@ class HttpApp:
         address = self.client_ip(request)
         if not self._limiter.has_capacity(address):
             raise rate_limited(CONNECTION_RETRY_AFTER_S)
-        ip = normalize_ip(address) if self.same_address else ""
-        media_ip = self.voice_ip(normalize_ip(address)) or self._local_ip(request)
+        remote_ip = normalize_ip(address)
+        # A proxy may have replaced the host with that of its upstream.
+        is_direct = remote_ip == normalize_ip(request.remote)
+        host = request.headers.get("Host", "").partition(":")[0] if is_direct else ""
         agent = request.headers.get("User-Agent", "").encode("ascii", "ignore").decode()
-        caller = VoiceClientInfo(ip, media_ip, agent, relays_dave=True)
+        caller = VoiceClientInfo(
+            ip=remote_ip if self.same_address else "",
+            media_ip=self._local_ip(request),
+            user_agent=agent,
+            relays_dave=True,
+            remote_ip=remote_ip,
+            host=host if has_labels(host) else "",
+        )
 
         def connect(transport: asyncio.Transport) -> asyncio.Protocol:
             key = self._limiter.acquire(address) or ""

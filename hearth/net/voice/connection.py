@@ -214,6 +214,8 @@ class VoiceConnection(VoiceSocket):
             self.close(protocol.SESSION_INVALID)
         if self.participant is not participant:
             return
+        ip, port = self.gateway.select_address(participant, self.client)
+        participant.udp_route = self.client, (ip, port)
         # Bots cannot use relays.
         wall = self.gateway.runtime.wall_ms() / 1000
         relays = self.gateway.turn.servers(request.user_id, wall) if request.video else []
@@ -223,8 +225,8 @@ class VoiceConnection(VoiceSocket):
                 _encode(
                     {
                         "ssrc": participant.peer.ssrc,
-                        "ip": self.client.media_ip,
-                        "port": participant.peer.port,
+                        "ip": ip,
+                        "port": port,
                         "modes": ENCRYPTION_MODES,
                         # discordgo reads the interval here, not in HELLO.
                         "heartbeat_interval": int(protocol.HEARTBEAT_INTERVAL_S * 1000),

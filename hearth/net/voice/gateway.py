@@ -28,7 +28,9 @@ from hearth.core.voice.ports import (
     MediaListener,
     MediaPermissions,
     MediaRoute,
+    offset_port,
 )
+from hearth.net.voice.addresses import AddressSource
 from hearth.net.voice.dave.problems import EncryptionRequiredError, ProblemReporter
 from hearth.net.voice.dave.room import RoomEncryption
 from hearth.net.voice.dispatch import call_in_background
@@ -39,6 +41,7 @@ from hearth.net.voice.protocol import (
     DISCONNECTED,
     GOING_AWAY,
     SESSION_INVALID,
+    VoiceClientInfo,
     VoiceIdentify,
     VoiceResume,
 )
@@ -91,8 +94,10 @@ class VoiceGateway:
         stun: Sequence[str] = (),
         node: str = "",
         wait_synced: Callable[[], Awaitable[object]] | None = None,
+        addresses: AddressSource | None = None,
     ) -> None:
         self.runtime = runtime
+        self._addresses = addresses
         self.node = node
         self._wait_synced = wait_synced
         self._stale: Set[int] = frozenset()
@@ -218,7 +223,33 @@ class VoiceGateway:
         async with self._media_lock:
             if self.media is None:
                 self.media = await self._open_media(self.events)
-            return self.media
+                self.apply_addresses()
+        if self._addresses is not None:
+            await self._addresses.wait_ready()
+        return self.media
+
+    def select_address(self, participant: Participant, client: VoiceClientInfo) -> tuple[str, int]:
+        """Return the IP address and UDP port for opcode 2."""
+        bound_port = participant.peer.port
+        if self._addresses is None:
+            return client.media_ip, bound_port
+        host, first_port, _ = self._addresses.select(client)
+        index = [process.port for process in self.health()].index(bound_port) if first_port else 0
+        return host, offset_port(first_port, index) or bound_port
+
+    def apply_addresses(self) -> None:
+        """Advertise the current addresses, and reconnect the bots that have an outdated one.
+
+        Browsers notice a dead path themselves, and get the new addresses with their next offer.
+        """
+        if self.media is None or self._addresses is None or self.closing:
+            return
+        self.media.advertise(self._addresses.advertisement)
+        for participant in list(self.participants.values()):
+            if participant.udp_route is not None and not participant.is_browser:
+                client, address = participant.udp_route
+                if self.select_address(participant, client) != address:
+                    self.reconnect(participant)
 
     async def probe_routes(self) -> Sequence[MediaRoute]:
         """Return the media routes for a connection test. Raises OSError if startup fails."""

@@ -11,7 +11,7 @@ from typing import Any, Protocol
 import msgspec
 
 from hearth.core.voice.ports import MediaPeer, MediaPermissions
-from hearth.net.voice.protocol import VoiceIdentify
+from hearth.net.voice.protocol import VoiceClientInfo, VoiceIdentify
 
 _encode = msgspec.json.Encoder().encode
 
@@ -122,6 +122,8 @@ class Participant:
         self.detached_seq = 0
         """The last sequence number before the socket was lost."""
         self.user_agent = ""
+        self.udp_route: tuple[VoiceClientInfo, tuple[str, int]] | None = None
+        """The client that identified, and the address and port that opcode 2 gave it."""
         self.active_at = now
         """When the user last spoke."""
         self.is_browser = False

@@ -78,12 +78,16 @@ class VoiceClientInfo(Struct, array_like=True):
     """Client details from the upgrade request. Nodes forward them to each other."""
 
     ip: str
-    """Its address, or empty if unknown."""
+    """The address that its media must come from, or empty for any."""
     media_ip: str
-    """The address that it should send media to."""
+    """This machine's IPv4 address, preferably the one that it connected to."""
     user_agent: str = ""
     relays_dave: bool = False
     """False behind a node of an older version, which drops DAVE's messages."""
+    remote_ip: str = ""
+    """Its address, or empty if unknown."""
+    host: str = ""
+    """The host that it says it dialed. This affects only where its own media goes."""
 
 
 class VoiceIdentify(Struct, frozen=True):

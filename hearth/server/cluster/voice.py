@@ -11,8 +11,6 @@ from collections.abc import Coroutine, Sequence, Set
 from contextlib import AsyncExitStack, suppress
 from typing import Any
 
-from msgspec.structs import replace
-
 from hearth.config import Config
 from hearth.core.cluster.nodes import NodeAddress
 from hearth.core.voice.events import DEFAULT_REGION
@@ -27,9 +25,8 @@ from hearth.net.voice.protocol import GOING_AWAY, VoiceClientInfo
 from hearth.net.workers.voice_relay import VOICE_SERVICE, VOICE_SOCKET, accept_relayed
 from hearth.server.jobs import run_periodically
 from hearth.server.metrics import register_voice_metrics
-from hearth.server.network.bot_address import select_bot_address
 from hearth.server.network.monitor import monitor_network
-from hearth.server.voice import SocketAddress, create_voice_gateway, get_media_ip, get_media_sockets
+from hearth.server.voice import SocketAddress, create_voice_gateway, get_media_sockets
 from hearth.server.workers.media_handover import MEDIA_SOCKET, accept_streams
 from hearth.server.workers.worker import WorkerServices
 from hearth.store.lock import AlreadyRunningError, lock_directory
@@ -84,11 +81,8 @@ class NodeVoice:
             self._run(self._open(voice_gateway, addresses))
 
     async def _open(self, voice_gateway: VoiceGateway, addresses: Sequence[SocketAddress]) -> None:
-        own_ip = get_media_ip(self._config, addresses)
-
         def accept(transport: asyncio.Transport, client: VoiceClientInfo) -> asyncio.Protocol:
-            media_ip = select_bot_address(self._config, client.ip) or own_ip
-            return VoiceConnection(voice_gateway, transport, replace(client, media_ip=media_ip))
+            return VoiceConnection(voice_gateway, transport, client)
 
         data, identity = self._config.server.data, self._client.identity
         await self._lock()

@@ -12,16 +12,13 @@ from urllib.parse import SplitResult, urlsplit
 from hearth.config import Config
 from hearth.core.operator.reachability import NetworkFacts, select_public_address
 from hearth.util.addresses import local_ipv4
-from hearth.util.hosts import is_in_domain, is_private
+from hearth.util.hosts import is_private, is_reserved
 from hearth.util.network_status import NetworkStatus
 
 T = TypeVar("T")
 
 PROBE_TIMEOUT_S = 3.0
 """The limit for the DNS lookup, and for the request. Both fit in the doctor's timeout."""
-
-_RESERVED_DOMAINS = ("test", "invalid", "example", "example.com", "example.net", "example.org")
-"""These names never lead to a public server (RFC 2606)."""
 
 
 def gather_facts(config: Config, status: NetworkStatus, router_address: str = "") -> NetworkFacts:
@@ -74,7 +71,7 @@ def _run_with_timeout(function: Callable[[], T]) -> T | None:
 
 
 def _resolve(host: str) -> tuple[str, ...]:
-    if not host or any(is_in_domain(host, domain) for domain in _RESERVED_DOMAINS):
+    if not host or is_reserved(host):
         return ()
     try:
         results = socket.getaddrinfo(host, None, type=socket.SOCK_STREAM)

@@ -16,7 +16,7 @@ from hearth.store.metadata import SqlMetadataStore
 BUCKET_KEYS = [f"bucket-{each}" for each in ("read", "write", "list", "delete")]
 
 ALERT_KEYS = frozenset(
-    ["mail", "database", "cassandra", "valkey", "sso", *BUCKET_KEYS]
+    ["mail", "database", "cassandra", "valkey", "sso", "voice-addresses", *BUCKET_KEYS]
     + [f"push-{each}" for each in (*PROVIDER_DOMAINS, "firebase", "local")]
 )
 """The keys of these alerts."""
@@ -24,10 +24,10 @@ ALERT_KEYS = frozenset(
 POLL_INTERVAL_S = 5.0
 
 
-def alert_reporter(runtime: Runtime, key: str) -> AlertReporter:
+def alert_reporter(runtime: Runtime, key: str, node: str = "") -> AlertReporter:
     """Return a function that raises or clears an alert without waiting. Any thread may call it."""
     assert key in ALERT_KEYS
-    loop, node = asyncio.get_running_loop(), runtime.alerts.node
+    loop, node = asyncio.get_running_loop(), node or runtime.alerts.node
 
     def start(problem: AlertText | None) -> None:
         with suppress(RuntimeError):  # The server is stopping.

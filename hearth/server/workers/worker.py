@@ -5,7 +5,6 @@ import logging
 import os
 from collections.abc import Callable
 from contextlib import AsyncExitStack
-from functools import partial
 from typing import Protocol, cast
 
 from hearth.config import Config
@@ -37,7 +36,6 @@ from hearth.server.http import (
 )
 from hearth.server.jobs import run_periodically, start_sweeps
 from hearth.server.metrics import register_worker_metrics
-from hearth.server.network.bot_address import select_bot_address
 from hearth.server.operator.stored_settings import LiveSettings, get_live_settings
 from hearth.server.optional_steps import optional_step, run_optional
 from hearth.server.run import LEADER_SOCKET
@@ -162,7 +160,6 @@ class WorkerServices:
         register_worker_metrics(metrics, runtime, gateway, self.http, worker)
         self.http.media = media_handover(config.server.data / MEDIA_SOCKET)
         self.rest.same_address = config.voice.same_address
-        self.rest.voice_ip = partial(select_bot_address, config)
 
 
 def _follow_leader(config: Config, services: WorkerServices, leader: LeaderClient) -> None:

@@ -12,6 +12,7 @@ from hearth.core.voice.ports import MediaRoute
 from hearth.sfu.transport.probe import probe_route
 from tests.support.cli import hearth
 from tests.support.harness import Client, Server
+from tests.support.integration.maintenance import change_settings
 from tests.support.integration.voice import examine
 
 
@@ -70,6 +71,9 @@ async def test_guests_with_a_public_address_get_only_public_addresses(tmp_path: 
             ["198.41.0.4"] * 2 + ["10.0.0.7"] * 2 + ["127.0.0.1"] * 2,
             ["198.41.0.4"] * 2,
         ]
+        change_settings(server, {"voice.public_port": 10, "voice.public_tcp_port": 20})
+        _, changed = await _check(server, ann.token)
+        assert [route["port"] for route in changed["routes"]] == [10, 20] * 3
     finally:
         assert server.stop() == 0
 

@@ -13,10 +13,12 @@ from hearth.commands.doctor.voice import check_addresses, check_ports
 from hearth.config import Config
 from hearth.config.sections import NetworkConfig, ServerConfig, VoiceConfig
 from hearth.config.stored_settings import EDITABLE_SETTINGS
+from hearth.config.values import MediaAddress
 from hearth.core.operator.reachability import NetworkFacts, diagnose
 from hearth.core.voice.ports import MediaRoute
+from hearth.net.voice.protocol import VoiceClientInfo
 from hearth.server.network import monitor
-from hearth.server.network.bot_address import select_bot_address
+from hearth.server.network.media_addresses import MediaAddresses
 from hearth.util.network_status import NETWORK_STATUS_FILE, NetworkStatus, read_network_status
 from tests.support.harness import wait_until
 from tests.support.sfu.stun_server import FakeStunServer
@@ -99,6 +101,10 @@ def test_only_sockets_that_face_the_router_are_mapped():
     assert monitor.select_ports(tcp, [(LAN, 443)], LAN) == [("TCP", 443), ("UDP", 443)]
 
 
+def select_bot_address(config: Config, ip: str) -> str:
+    return MediaAddresses(config, "::", lambda _: None).select(VoiceClientInfo(ip, "")).host
+
+
 async def test_remote_bots_get_the_current_address(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     monkeypatch.setattr(monitor, "POLL_INTERVAL_S", 0.01)
     transport, stun = await asyncio.get_running_loop().create_datagram_endpoint(
@@ -112,6 +118,6 @@ async def test_remote_bots_get_the_current_address(tmp_path: Path, monkeypatch: 
                 stun.seen = address, 1
                 await wait_until(lambda: select_bot_address(config, bot) == stun.seen[0])
             assert select_bot_address(config, LAN) == ""
-            fixed = replace(config, voice=replace(voice, addresses=(OURS,)))
+            fixed = replace(config, voice=replace(voice, addresses=(MediaAddress(OURS),)))
             assert select_bot_address(fixed, bot) == OURS
     assert select_bot_address(config, bot) == ""

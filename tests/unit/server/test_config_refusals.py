@@ -4,10 +4,13 @@ import json
 from pathlib import Path
 from typing import Any
 
+import click
 import pytest
 from msgspec.structs import fields
 
+from hearth.commands import config as command_config
 from hearth.config import SECTIONS, Config, ConfigError, env_var_name, load
+from hearth.config.container import add_container_advice
 from hearth.config.load import SECRET_SETTINGS
 from hearth.config.normalize import has_type
 from hearth.config.sections import SsoConfig
@@ -98,6 +101,16 @@ def test_the_message_names_the_cause(tmp_path: Path, text: str):
     ("name", "text", "cause"),
     [
         ("HEARTH_MAIL_PORT", "587 # submission", "Move the comment"),
+        ("HEARTH_VOICE_PUBLIC_PORT", "30180:8080/udp", "not a port mapping"),
+        ("HEARTH_VOICE_PUBLIC_PORT", "${PORT:-1}", "doesn't expand variables"),
+        ("HEARTH_VOICE_PUBLIC_PORT", '\\"1\\"', "Remove the quotes"),
+        ("HEARTH_VOICE_PORT", "1", "Did you mean voice.public_port"),
+        ("HEARTH_VOICE_ADDRESSES", "$(HOST_IP)", "doesn't expand variables"),
+        ("HEARTH_VOICE_ADDRESSES", "192.168.1.5/24", "Remove the prefix length"),
+        ("HEARTH_VOICE_ADDRESSES", "192.168.1.256", "or an IP address"),
+        ("HEARTH_VOICE_ADDRESSES", "nas:0", "The port is out of range"),
+        ("HEARTH_LOG_LEVEL", "HEARTH_LOG_LEVEL=info", "Write only the value"),
+        ("HEARTH_SERVER_DATA", "", "or remove it"),
         ("HEARTH_SSO_MY_CLUB_ISSUER", "https://a", "cannot contain underscores"),
         ("HEARTH_SSO_CLUB_GROUPS", '{"board": ["1"]}', "with = after each name"),
         ("HEARTH_SSO_CLUB_GROUPS", "{ board = [1] }", "entry 'board'. Put it in quotes."),
@@ -130,3 +143,34 @@ def test_no_secret_is_quoted(tmp_path: Path, section: str, key: str):
     name = f"{section.replace('sso', 'sso.club')}.{key}"
     value = "hunter2 \0" + "é" * 1024 * (key.endswith(("password", "api_key")))
     assert "hunter2" not in "".join(refuse_everywhere(tmp_path, name, value))
+
+
+def test_a_container_gets_the_variable_of_every_setting():
+    for name in KINDS:
+        variable = env_var_name(*name.rsplit(".", 1))
+        assert add_container_advice(f"Add {name}.").endswith(f"{name} is the variable {variable}.")
+        assert add_container_advice(f"{variable}: {name}.") == f"{variable}: {name}."
+
+
+@pytest.mark.parametrize(
+    ("name", "text", "advice"),
+    [
+        ("HEARTH_MAIL_SERVER", "a", "mail.sender is the variable HEARTH_MAIL_SENDER"),
+        ("HEARTH_VOICE_IP", "a", "HEARTH_VOICE_ADDRESSES"),
+        ("HEARTH_PORT", "3000", "publish port 8080"),
+        ("HEARTH_HTTP_PORT", "3000", "publish port 8080"),
+        ("HEARTH_HTTP_LISTEN", "localhost:80", "Use 0.0.0.0:80"),
+        ("HEARTH_VOICE_UDP", "[::1]:80", "a published port cannot reach"),
+    ],
+)
+def test_advice_in_a_container(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, name: str, text: str, advice: str
+):
+    monkeypatch.setenv("container", "oci")
+    monkeypatch.setenv(name, text)
+    monkeypatch.setattr(command_config, "container_networks", lambda: ["172.18.0.0/16"])
+    try:
+        messages = command_config.load_config(None, str(tmp_path)).source.warnings
+    except click.ClickException as error:
+        messages = [error.message]
+    assert advice in " ".join(messages)

@@ -85,7 +85,7 @@ def test_no_empty_variable_changes_a_setting_silently():
         except ConfigError:
             rejected.add(name)
         else:
-            assert "is empty" in warning or value == field.default == (), name
+            assert "is empty" in warning or (not value and field.default == ()), name
     assert rejected == {
         *("server.data", "server.expect_data", "tls.certificate", "tls.key", "cluster.address"),
         *("storage.metadata", "storage.messages", "storage.files"),
@@ -125,6 +125,15 @@ def test_a_path_beside_the_config_file_is_questioned(tmp_path):
         ("gifs.api_url", "http://u:zq@a.test:x", "http://a.test:x", "without its credentials"),
         ("storage.s3_endpoint", "http://a:1/; http://b/", "http://a:1,http://b", ""),
         ("tls.names", "https://Bücher.example/", ("xn--bcher-kva.example",), ""),
+        ("voice.addresses", "HTTPS://Bücher.example.:8443/a?b", ("xn--bcher-kva.example",), ""),
+        ("voice.addresses", "NAS.lan.:30180/udp nas", ("nas.lan:30180", "nas"), ""),
+        ("voice.addresses", "[FD00:0::1]:5, http://[::1]:6/", ("[fd00::1]:5", "::1"), ""),
+        ("voice.addresses", "１０．０．０．１ fe80::1%eth0", ("10.0.0.1", "fe80::1%eth0"), ""),
+        ("voice.addresses", "''", None, ""),
+        ("tls.names", "", None, ""),
+        ("tls.redirect", "", (), ""),
+        ("http.trusted_proxies", " ", None, ""),
+        ("http.listen", "", None, "is ignored"),
         ("previews.refused_domains", "*.a.test,b.test.", ("a.test", "b.test"), ""),
         ("previews.refused_domains", "*..", ("*..",), "malformed"),
         ("outside.allowed_hosts", "*.lan", ("*.lan",), "wildcard"),

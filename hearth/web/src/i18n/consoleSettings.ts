@@ -85,6 +85,8 @@ export const consoleSettings = texts("consoleSettings", {
     "voice.upload_kbps": { label: "Total video bandwidth (kbit/s)", hint: "For a server on a home connection. 0 means no limit." },
     "voice.viewer_kbps": { label: "Video bandwidth per viewer (kbit/s)", hint: "0 means no limit." },
     "voice.addresses": { label: "Public IP addresses", hint: "Needed behind a router or in a container. Put the best one first." },
+    "voice.public_port": { label: "Voice port", hint: "The UDP port that your router or container publishes. Leave empty if it is the one that Hearth listens on." },
+    "voice.public_tcp_port": { label: "Voice port for TCP", hint: "For networks that block UDP. Leave empty to use the voice port." },
     "voice.stun": { label: "STUN server", hint: "Detects a dynamic public IP address. For example: stun.example.org:3478" },
     "voice.turn": { label: "TURN relays", hint: "For example: turns:turn.example.org:443" },
     "voice.turn_secret": { label: "TURN secret" },

@@ -61,7 +61,7 @@ export default function Voice(): JSX.Element {
                 <>
                   <SettingsForm settings={settings} title={text.limits} names={["voice.upload_kbps", "voice.viewer_kbps", "voice.p2p", "voice.guests_check"]} />
                   <RestartNotice server={server} />
-                  <SettingsForm settings={settings} title={text.network} names={["voice.addresses", "voice.stun", "voice.turn", "voice.turn_secret"]} />
+                  <SettingsForm settings={settings} title={text.network} names={["voice.addresses", "voice.public_port", "voice.public_tcp_port", "voice.stun", "voice.turn", "voice.turn_secret"]} />
                 </>
               )}
             </Loaded>

@@ -1,0 +1,51 @@
+"""Explains settings in the terms of a container: variables, published ports and mounts."""
+
+import re
+
+from hearth.config.derived import ConfigValues
+from hearth.config.load import env_var_name
+from hearth.config.sections import SECTIONS, SsoConfig
+from hearth.util.hosts import loopback_address
+
+_SETTING = re.compile(r"(?<![\w./'-])(sso\.[a-z0-9]+|[a-z]+)\.([a-z0-9_]+)\b")
+
+_PORT_VARIABLE = re.compile(r"HEARTH_((HTTP|SERVER)_)?PORT\b")
+
+
+def add_container_advice(message: str) -> str:
+    """Add the variables for the settings that a message names."""
+    if _PORT_VARIABLE.match(message) and "Did you mean" in message:
+        return (
+            f"{message} In a container, remove the variable, and publish port 8080 under the number"
+            " that you want."
+        )
+    variables = {
+        env_var_name(section, key): f"{section}.{key}"
+        for section, key in _SETTING.findall(message)
+        if _is_setting(section, key)
+    }
+    missing = [
+        f"{setting} is the variable {name}"
+        for name, setting in variables.items()
+        if name not in re.findall(r"\w+", message)
+    ]
+    return f"{message} In a container, {', and '.join(missing)}." if missing else message
+
+
+def _is_setting(section: str, key: str) -> bool:
+    kind = SsoConfig if section.startswith("sso.") else SECTIONS.get(section)
+    return kind is not None and key in kind.__struct_fields__
+
+
+def find_loopback_settings(values: ConfigValues) -> list[str]:
+    """Return a warning for each socket that a published port cannot reach."""
+    udp = values["voice"].get("udp")
+    sockets = {"http.listen": values["http"].get("listen", ()), "voice.udp": [udp] if udp else []}
+    return [
+        f"{name} is {addresses[0]}, which a published port cannot reach. Use"
+        f" 0.0.0.0:{addresses[0].rpartition(':')[2]}, unless a proxy shares this container's"
+        " network."
+        for name, addresses in sockets.items()
+        if addresses
+        and all(loopback_address(each.rpartition(":")[0].strip("[]")) for each in addresses)
+    ]
