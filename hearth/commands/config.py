@@ -26,16 +26,14 @@ def load_config(config: Path | None, data: str | None, listen: str | None = None
     warnings: list[str] = []
     explicit = load_explicit_values(config, data, listen, warnings.append)
     names = frozenset(f"{section}.{key}" for section, table in explicit.items() for key in table)
-    if (unreachable := find_loopback_settings(explicit)) and container_networks():
-        warnings += unreachable
-    warnings = [_advise(warning, config) for warning in warnings]
     try:
-        return replace(
-            build_config(apply_setup_choice(explicit)),
-            source=ConfigSource(config, names, warnings=tuple(warnings)),
-        )
+        loaded = build_config(values := apply_setup_choice(explicit))
     except ConfigError as error:
         raise click.ClickException(_advise(str(error), config)) from None
+    if (unreachable := find_loopback_settings(values)) and container_networks():
+        warnings += unreachable
+    advice = tuple(_advise(warning, config) for warning in warnings)
+    return replace(loaded, source=ConfigSource(config, names, warnings=advice))
 
 
 def load_explicit_values(

@@ -2,9 +2,9 @@
 
 import re
 
-from hearth.config.derived import ConfigValues
+from hearth.config.derived import ConfigValues, is_network_unconfigured
 from hearth.config.load import env_var_name
-from hearth.config.sections import SECTIONS, SsoConfig
+from hearth.config.sections import SECTIONS, HttpConfig, SsoConfig
 from hearth.util.hosts import loopback_address
 
 _SETTING = re.compile(r"(?<![\w./'-])(sso\.[a-z0-9]+|[a-z]+)\.([a-z0-9_]+)\b")
@@ -39,8 +39,13 @@ def _is_setting(section: str, key: str) -> bool:
 
 def find_loopback_settings(values: ConfigValues) -> list[str]:
     """Return a warning for each socket that a published port cannot reach."""
+    # Without network settings, the setup page chooses where to listen.
+    default = () if is_network_unconfigured(values) else HttpConfig().listen
     udp = values["voice"].get("udp")
-    sockets = {"http.listen": values["http"].get("listen", ()), "voice.udp": [udp] if udp else []}
+    sockets = {
+        "http.listen": values["http"].get("listen", default),
+        "voice.udp": [udp] if udp else [],
+    }
     return [
         f"{name} is {addresses[0]}, which a published port cannot reach. Use"
         f" 0.0.0.0:{addresses[0].rpartition(':')[2]}, unless a proxy shares this container's"

@@ -13,7 +13,9 @@ import pytest
 import uvloop
 
 from hearth.core.voice.ports import (
+    Advertisement,
     MediaBackend,
+    MediaEndpoint,
     MediaPeer,
     MediaPermissions,
     MediaSettings,
@@ -274,6 +276,7 @@ async def test_a_crashed_process_is_restarted(apart: MediaEnv) -> None:
     """All its participants can connect again, to the same port."""
     one, of_one = await apart.join(11)
     port = one.port
+    apart.media.advertise(Advertisement((MediaEndpoint(HERE), MediaEndpoint(HERE, 9))))
     async with listening(apart.media.accept_tcp, None) as (tcp, http):
         two = apart.media.join(1, 12, ALL_PERMISSIONS)
         await apart.connect(two, tcp=tcp)
@@ -296,6 +299,7 @@ async def test_a_crashed_process_is_restarted(apart: MediaEnv) -> None:
     of_again, of_other = await apart.connect(again), await apart.connect(other)
     await apart.hears(of_again, of_other, b"back")
     assert again.port == port
+    assert [route.port for route in await apart.media.probe_routes()] == [port, 9]
     (now,) = apart.media.health()
     assert (now.restarts, now.pid) != (0, health.pid)
     assert apart.told.crashes == [one, two, three]

@@ -160,6 +160,7 @@ def test_a_container_gets_the_variable_of_every_setting():
         ("HEARTH_PORT", "3000", "publish port 8080"),
         ("HEARTH_HTTP_PORT", "3000", "publish port 8080"),
         ("HEARTH_HTTP_LISTEN", "localhost:80", "Use 0.0.0.0:80"),
+        ("HEARTH_HTTP_PUBLIC_URL", "https://a.test", "the variable HEARTH_HTTP_LISTEN"),
         ("HEARTH_VOICE_UDP", "[::1]:80", "a published port cannot reach"),
     ],
 )
