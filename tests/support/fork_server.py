@@ -262,15 +262,18 @@ def _exit_fast(codes: list[int]) -> None:
 def _main() -> None:
     codes: list[int] = []
     atexit.register(_exit_fast, codes)  # It runs after all threads and all other exit handlers.
+    gc.disable()
 
     import hearth.server.run  # noqa: F401
     from hearth.cli import main
     from hearth.net.rest import app, static
     from tests.support import crash_injection, fast_hashing, hang_injection, loopback
+    from tests.support.memory_metadata import enable_template
 
     loopback.enforce()
     hang_injection.arm()
     fast_hashing.enable()
+    enable_template()
     for name in _LAZY_IMPORTS:
         importlib.import_module(name)
     main.commands = dict(main.commands)  # Import every command once.
@@ -278,8 +281,9 @@ def _main() -> None:
     static.preload_assets = cache(static.preload_assets)
     static.preload_assets()
     app.StaticRoutes = cache(app.StaticRoutes)
-    app.StaticRoutes(bucket=None)
+    app.StaticRoutes(static.DIST, bucket=None)
     gc.freeze()
+    gc.enable()
     signal.signal(signal.SIGCHLD, _reap)
     if _serve_forks(socket.socket(fileno=int(sys.argv[1]))):
         crash_injection.arm()

@@ -1,5 +1,7 @@
 """Runs at the start of every Python subprocess of a test server."""
 
+import atexit
+import gc
 import os
 import sys
 from pathlib import Path
@@ -18,3 +20,7 @@ finally:
 
 loopback.enforce()
 hang_injection.arm()
+if "PYTEST_VERSION" in os.environ:  # Benchmarks run this file too.
+    # Collecting the modules, during imports and at exit, takes a quarter of a short process's time.
+    gc.set_threshold(12_000)
+    atexit.register(gc.freeze)
