@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from tests.support.harness import AdminError, Server
+from tests.support.harness import AdminError, Server, backoff
 
 POLL_INTERVAL_S, TASK_TIMEOUT_S = 0.05, 120.0
 
@@ -27,13 +27,13 @@ def setting_errors(server: Server, values: dict[str, Any]) -> dict[str, str]:
 async def wait_for_state(server: Server, check: Any) -> Any:
     """Return the state of the server once it passes a check. The server may restart meanwhile."""
     async with asyncio.timeout(TASK_TIMEOUT_S):
-        while True:
+        for delay_s in backoff(POLL_INTERVAL_S):
             try:
                 if check(state := await asyncio.to_thread(server.admin_call, "show_server")):
                     return state
             except OSError:
                 pass
-            await asyncio.sleep(POLL_INTERVAL_S)
+            await asyncio.sleep(delay_s)
 
 
 async def run_task(server: Server, name: str, **more: str) -> list[dict[str, str]]:
