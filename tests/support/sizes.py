@@ -6,7 +6,8 @@
 import os
 import random
 import subprocess
-from collections.abc import Iterable
+import zlib
+from collections.abc import Iterable, Iterator
 from functools import cache
 from typing import TypeVar
 
@@ -41,6 +42,18 @@ def pick(values: Iterable[T], key: str) -> list[T]:
     """Return the one value of an unordered matrix that the commit and `key` select."""
     matrix = list(values)
     return matrix if FULL_MATRIX else [random.Random(f"{_commit()} {key}").choice(matrix)]
+
+
+def pick_part(names: Iterable[str], parts: int, key: str) -> list[str]:
+    """Split a long table into fixed parts, and return the one that the commit and `key` select."""
+    picked = pick(range(parts), key)
+    return [name for name in names if zlib.crc32(name.encode()) % parts in picked]
+
+
+def pick_steps(steps: Iterable[int], key: str) -> Iterator[int]:
+    """Yield the first step, and every third one from an offset that the commit and `key` select."""
+    offsets = pick(range(3), key)
+    return (step for index, step in enumerate(steps) if not index or index % 3 in offsets)
 
 
 @cache

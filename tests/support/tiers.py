@@ -116,6 +116,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 def pytest_configure(config: pytest.Config) -> None:
     requirements.running_tier = config.option.tier
+    config.addinivalue_line("markers", "cases(where): keeps the parameters that a function accepts")
 
 
 def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
@@ -153,6 +154,9 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Func
 
 
 def _is_selected(item: pytest.Item, config: pytest.Config) -> bool:
+    cases = item.get_closest_marker("cases")
+    if cases and not cases.kwargs["where"](**item.callspec.params):
+        return False
     if config.option.subject and subjects(item.nodeid).isdisjoint(config.option.subject):
         return False
     if config.option.tier is None:

@@ -52,21 +52,9 @@ from tests.support.integration.self_upgrade import MIGRATION, Machine
 from tests.support.paths import GOLDEN_FORMATS, ROOT
 from tests.support.services.s3 import S3Server, settings
 from tests.support.setup_server import SetupServer
-from tests.support.sizes import size
+from tests.support.sizes import pick, pick_steps, size
 
 __all__ = ["start"]
-
-
-KINDS = pytest.mark.parametrize(
-    ("kind", "workers"),
-    [
-        (SocketActivatedServer, 2),
-        (Server, 2),
-        (SocketActivatedServer, 1),
-        (Server, 1),
-    ],
-    ids=["systemd-workers", "workers", "systemd", "alone"],
-)
 
 
 async def test_steps_that_cannot_be_done_are_rejected(tmp_path: Path) -> None:
@@ -198,7 +186,8 @@ def test_the_stored_form_of_an_order_is_unchanged(tmp_path: Path) -> None:
     assert swap.read_plan(written) == order
 
 
-@KINDS
+@pytest.mark.parametrize("kind", pick([SocketActivatedServer, Server], "restore socket"))
+@pytest.mark.parametrize("workers", pick([1, 2], "restore workers"))
 async def test_a_backup_replaces_the_data_of_a_running_server(
     start: Start, tmp_path: Path, kind: type[Server], workers: int
 ) -> None:
@@ -323,7 +312,7 @@ async def test_a_new_machine_restores_and_leaves_the_destination_alone(
     assert len(server.admin_call("show_server")["machine"]["backups"]["kept"]) == 2
 
 
-@pytest.mark.parametrize("workers", ["1", "2"])
+@pytest.mark.parametrize("workers", pick(["1", "2"], "bucket restore"))
 async def test_a_server_from_the_setup_page_restores_from_a_bucket(
     start: Start, tmp_path: Path, s3: S3Server, workers: str
 ) -> None:
@@ -373,7 +362,7 @@ def test_a_killed_swap_leaves_the_old_or_the_new_data(tmp_path: Path) -> None:
     order = swap.RecoveryPlan(entry=entry, backup="2027-01-01.1", kept=kept)
     swap.save_plan(ready / swap.STAGING_DIR / "order.json", order)
     outcomes: list[bool] = []
-    for number in range(1, 200, size(3, 1)):
+    for number in pick_steps(range(1, 200, size(3, 1)), "swap"):
         shutil.rmtree(data, ignore_errors=True)
         shutil.copytree(ready, data)
         env = os.environ | kill_at(number, data)
@@ -394,7 +383,9 @@ def test_a_killed_swap_leaves_the_old_or_the_new_data(tmp_path: Path) -> None:
     assert (outcomes[0], outcomes[-1], sorted(outcomes)) == (False, True, outcomes)
 
 
-@pytest.mark.parametrize(("workers", "migration"), [(1, MIGRATION), (2, MIGRATION), (1, "")])
+@pytest.mark.parametrize(
+    ("workers", "migration"), [*pick([(1, MIGRATION), (2, MIGRATION)], "rollback"), (1, "")]
+)
 async def test_the_console_rolls_an_upgrade_back(
     tmp_path: Path, workers: int, migration: str
 ) -> None:

@@ -29,7 +29,7 @@ from tests.support.paths import ROOT
 from tests.support.requirements import missing, probe
 from tests.support.services import postgres
 from tests.support.services.s3 import S3Server, settings
-from tests.support.sizes import seeds
+from tests.support.sizes import seeds, size
 
 IMAGE = random.Random(1).randbytes(200_000)
 
@@ -297,7 +297,8 @@ async def test_kills_at_any_moment_leave_whole_backups(backup_env: BackupEnv, se
     await backup_env.begin(HEARTH_BACKUPS_TEST_DAYS="7")
     server = backup_env.server
     done("run", "--data", server.data)
-    for _ in range(8):
+    kills = size(3, 8)
+    for _ in range(kills):
         for _ in range(10):
             await send(backup_env.ann, backup_env.channel, chance.randbytes(300_000))
         before = everything(backup_env.place)
@@ -311,9 +312,9 @@ async def test_kills_at_any_moment_leave_whole_backups(backup_env: BackupEnv, se
         await wait_until(lambda pid=pid: pid is None or not is_running(pid))
         done("test", "--place", backup_env.place, "--key", backup_env.key)
         server.start()
-    assert done("test", "--data", server.data)["counts"]["blobs"] == 81
+    assert done("test", "--data", server.data)["counts"]["blobs"] == 10 * kills + 1
     assert list(backup_env.place.rglob("*.part")) == []
-    assert len(list(backup_env.place.glob("files/*/*"))) == 81
+    assert len(list(backup_env.place.glob("files/*/*"))) == 10 * kills + 1
 
 
 async def test_a_small_disk_for_backups_is_not_filled(backup_env: BackupEnv) -> None:

@@ -227,7 +227,7 @@ async def test_a_community_comes_over_through_a_revocation_and_follows(
 
 @pytest.mark.timeout(1800)
 async def test_many_messages_come_over_through_errors_and_a_kill(tmp_path: Path) -> None:
-    count = size(20_000, 100_000)
+    count = size(10_000, 100_000)
     it = sample(count, seed=2)
     with fake_discord_thread(it) as discord:
         discord.limit, discord.window_s, discord.per_second = 10, 0.1, 250

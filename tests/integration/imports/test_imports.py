@@ -19,13 +19,13 @@ from hearth.store.imports.archive import ImportArchive
 from tests.support.cli import hearth
 from tests.support.cluster.nodes import cluster, coordinator, leader_of, wait_balanced
 from tests.support.fakes.discord_api import fake_discord
-from tests.support.harness import POLL_INTERVAL_S, Server, wait_until
+from tests.support.harness import Server, backoff
 from tests.support.integration.imports import start_import, wait_for_import
 from tests.support.samples.dce_export import GUILD_ID, write_export
 from tests.support.samples.discord_guild import sample
 from tests.support.services import cassandra, postgres
 from tests.support.services.s3 import S3Server
-from tests.support.sizes import size
+from tests.support.sizes import pick, size
 
 
 def admin(data: Path, *words: Any, stdin: str = "", code: int = 0) -> Any:
@@ -43,8 +43,9 @@ def assert_whole(server: Server, import_id: str, messages: int) -> None:
     assert stats["totals"]["files"] == run["done"]["files"] > 0
     # With Cassandra, a guild is indexed at its first search.
     is_lazy = "HEARTH_STORAGE_MESSAGES" in server.env
+    delays = backoff()
     while not is_lazy and server.admin_call("show_stats")["search"]["documents"] < messages:
-        time.sleep(POLL_INTERVAL_S)
+        time.sleep(next(delays))
     assert server.admin_call("check_storage")["faults"] == []
 
 
@@ -110,11 +111,14 @@ def storage(request: pytest.FixtureRequest) -> Iterator[dict[str, str]]:
 
 @pytest.mark.parametrize(
     ("storage", "messages", "kills"),
-    [
-        ("local", size(5_000, 12_000), size(3, 15)),
-        ("postgres", 5_000, 3),
-        ("cassandra", 5_000, 3),
-    ],
+    pick(
+        [
+            ("local", size(5_000, 12_000), size(3, 15)),
+            ("postgres", 5_000, 3),
+            ("cassandra", 5_000, 3),
+        ],
+        "killed import",
+    ),
     indirect=["storage"],
 )
 @pytest.mark.timeout(600)
@@ -147,7 +151,9 @@ def test_a_killed_import_goes_on_by_itself(
 
 
 @pytest.mark.timeout(600)
-@pytest.mark.parametrize("storage", ["local", "workers", "cassandra"], indirect=True)
+@pytest.mark.parametrize(
+    "storage", pick(["local", "workers", "cassandra"], "busy import"), indirect=True
+)
 async def test_users_post_through_an_import_and_a_kill(
     tmp_path: Path, storage: dict[str, str]
 ) -> None:
@@ -162,7 +168,7 @@ async def test_users_post_through_an_import_and_a_kill(
             while server.admin_call("show_import", {"id": import_id})["done"]["messages"] < goal:
                 assert (await ann.post(path, {"content": "meanwhile"})).status == 200
                 posted += 1
-                await asyncio.sleep(POLL_INTERVAL_S)
+                await asyncio.sleep(0.05)
             await ann.close()
             server.kill()
             server.start()
@@ -171,7 +177,10 @@ async def test_users_post_through_an_import_and_a_kill(
         # With Cassandra, only searched guilds are indexed.
         assert (await ann.get(f"/guilds/{guild}/messages/search?content=meanwhile")).status < 300
         indexed = posted if "HEARTH_STORAGE_MESSAGES" in storage else total
-        await wait_until(lambda: server.admin_call("show_stats")["search"]["documents"] == indexed)
+        for delay_s in backoff():
+            if server.admin_call("show_stats")["search"]["documents"] == indexed:
+                break
+            await asyncio.sleep(delay_s)
         assert server.admin_call("show_stats")["messages"] == total
         assert server.admin_call("check_storage")["faults"] == []
     finally:

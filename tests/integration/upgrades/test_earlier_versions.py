@@ -18,6 +18,7 @@ from tests.support.integration.guilds import GuildEnv
 from tests.support.paths import ROOT
 from tests.support.services import cassandra
 from tests.support.services.s3 import S3Server
+from tests.support.sizes import pick
 
 pytestmark = [pytest.mark.timeout(600)]
 
@@ -72,7 +73,7 @@ async def test_an_upgrade_keeps_sessions_and_loses_no_event(tmp_path: Path, work
         server.kill()
 
 
-@pytest.mark.parametrize("order", ["leader last", "leader first"])
+@pytest.mark.parametrize("order", pick(["leader last", "leader first"], "upgrade order"))
 async def test_a_cluster_upgrades_node_by_node(
     tmp_path: Path, s3: S3Server, previous: tuple[str, ...], order: str
 ) -> None:

@@ -29,6 +29,7 @@ from tests.support.paths import ROOT
 from tests.support.services import postgres
 from tests.support.services.s3 import S3Server
 from tests.support.services.smtp import mailbox
+from tests.support.sizes import pick
 
 Prefix = tuple[str, ...]
 
@@ -93,7 +94,7 @@ def run_python(prefix: Prefix, *args: str | Path) -> None:
     subprocess.run([*prefix, sys.executable, *args], check=True)
 
 
-@pytest.mark.parametrize("engine", ["sqlite", "postgres"])
+@pytest.mark.parametrize("engine", pick(["sqlite", "postgres"], "encryption"))
 async def test_an_upgrade_and_its_rollback(
     tmp_path: Path, old: Prefix, stack: AsyncExitStack, engine: str
 ) -> None:

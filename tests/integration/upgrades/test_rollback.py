@@ -45,7 +45,7 @@ from tests.support.integration.rollback import (
 from tests.support.services import postgres as databases
 from tests.support.services.s3 import S3Server
 from tests.support.services.s3 import settings as bucket_settings
-from tests.support.sizes import sample, size
+from tests.support.sizes import pick, pick_steps, sample, size
 
 
 @pytest.fixture
@@ -208,7 +208,7 @@ def test_the_snapshot_is_a_backup(data: Path, tmp_path: Path) -> None:
 
 
 @pytest.mark.timeout(900)
-@pytest.mark.parametrize("commit", sample(earlier_versions.COMMITS))
+@pytest.mark.parametrize("commit", pick(earlier_versions.COMMITS, "earlier program"))
 async def test_the_earlier_program_opens_the_data_again(tmp_path: Path, commit: str) -> None:
     old, new = Server(tmp_path / "data"), Server(tmp_path / "data")
     old.prefix = earlier_versions.check_out(commit, tmp_path / "code")
@@ -299,9 +299,9 @@ class UpgradeRoundTrip:
 @pytest.mark.timeout(900)
 def test_kills_from_start_to_end_lose_nothing(data: Path) -> None:
     trip = UpgradeRoundTrip(data)
-    for kill in (trip.kill_upgrade, trip.kill_rollback):
-        steps = next(step for step in count(1, size(5, 1)) if not kill(step))
-        assert steps > 50
+    upgrade_steps = pick_steps(count(1, size(5, 1)), "killed upgrade")
+    assert next(step for step in upgrade_steps if not trip.kill_upgrade(step)) > 50
+    assert next(step for step in count(1, size(5, 1)) if not trip.kill_rollback(step)) > 50
     assert trip.interrupted > size(1, 10)
 
 

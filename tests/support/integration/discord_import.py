@@ -3,7 +3,7 @@
 import asyncio
 from typing import Any
 
-from tests.support.harness import Client, Server
+from tests.support.harness import Client, Server, backoff
 
 
 class BotImport:
@@ -15,12 +15,12 @@ class BotImport:
 
     async def reach(self, state: str) -> Any:
         """Wait until the import stands still, which must be in `state`."""
-        while True:
+        for delay_s in backoff(0.05):
             shown = self.server.admin_call("show_import", {"id": self.id})
             if shown["state"] not in ("checking", "running"):
                 assert shown["state"] == state, shown
                 return shown
-            await asyncio.sleep(0.05)
+            await asyncio.sleep(delay_s)
 
     async def step(self, step: str, state: str | None, **more: Any) -> Any:
         """Take a step, and wait for the state that follows."""

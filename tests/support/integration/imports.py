@@ -7,17 +7,19 @@ from typing import Any
 
 import aiohttp
 
-from tests.support.harness import PASSWORD, POLL_INTERVAL_S, Client, Server, poll_until
+from tests.support.harness import PASSWORD, Client, Server, backoff, poll_until
+
+IMPORT_POLL_INTERVAL_S = 0.04
 
 
 def wait_for_import(server: Server, import_id: str, state: str, messages: int | None = None) -> Any:
     """Return an import once it has a state, or has brought a number of messages."""
-    while True:
+    for delay_s in backoff(IMPORT_POLL_INTERVAL_S):
         run = server.admin_call("show_import", {"id": import_id})
         if run["state"] == state or (messages is not None and run["done"]["messages"] >= messages):
             return run
         assert run["problem"] is None
-        time.sleep(POLL_INTERVAL_S)
+        time.sleep(delay_s if messages is None else IMPORT_POLL_INTERVAL_S)
 
 
 def start_import(server: Server, export: Path, owner: str = "ann") -> str:

@@ -1,6 +1,7 @@
 """The source for DiscordChatExporter's files, with the awkward cases of real exports."""
 
 import json
+import os
 import shutil
 import tracemalloc
 from pathlib import Path
@@ -30,6 +31,7 @@ from tests.support.samples.dce_export import (
     write_channel,
     write_export,
 )
+from tests.support.sizes import size
 
 ANN, BOB = user(1, "ann", "Ann the Keeper", [KEEPERS, GUESTS]), user(2, "bob", "Bob")
 GENERAL_ID, RULES_ID, PARTY_ID = GUILD_ID + 201, GUILD_ID + 202, GUILD_ID + 401
@@ -249,7 +251,9 @@ async def test_direct_messages_and_other_communities_stay_out(tmp_path: Path) ->
 
 @pytest.mark.slow
 async def test_a_large_channel_needs_little_memory(tmp_path: Path) -> None:
-    counts = write_export(tmp_path, 60_000, 1)
+    counts = write_export(tmp_path, size(20_000, 60_000), 1)
+    files = [Path(folder, name) for folder, _, names in os.walk(tmp_path) for name in names]
+    assert max(file.stat().st_size for file in files) > 8 << 20
     tracemalloc.start()
     try:
         assert (await DceSource(ImportArchive(tmp_path)).survey()).messages == counts

@@ -17,6 +17,19 @@ def test_samples_depend_only_on_the_commit(monkeypatch):
     assert (sampled, picked) == (set(range(10)), set("abc"))
 
 
+def test_parts_and_steps_add_up_to_the_whole(monkeypatch):
+    monkeypatch.setattr(sizes, "FULL_MATRIX", False)
+    parts, steps = set(), set()
+    for commit in range(60):
+        monkeypatch.setattr(sizes, "_commit", str(commit).strip)
+        parts.add("".join(sizes.pick_part("abcdefghijkl", 3, "key")))
+        steps.add((*sizes.pick_steps(range(1, 8), "key"),))
+    assert steps == {(1, 4, 7), (1, 2, 5), (1, 3, 6)}
+    assert (len(parts), sorted("".join(parts))) == (3, [*"abcdefghijkl"])
+
+
 def test_a_full_matrix_has_every_value(monkeypatch):
     monkeypatch.setattr(sizes, "FULL_MATRIX", True)
     assert sizes.sample("abcdef") == sizes.pick("abcdef", "key") == [*"abcdef"]
+    assert sizes.pick_part("abcdef", 3, "key") == [*"abcdef"]
+    assert [*sizes.pick_steps(range(5), "key")] == [*range(5)]
