@@ -196,7 +196,7 @@ class _Server:
         await self._services.stop_maintenance()
         is_complete = await self._services.stop_writing()
         if self._leader is not None:
-            await run_optional(self._leader.close)
+            await run_optional(partial(self._leader.close, has_published_all=is_complete))
         with optional_step("save-sessions"):
             if is_complete:
                 await save_sessions(self._config, self._gateway, LEADER_SLOT)

@@ -83,6 +83,13 @@ class VoiceConnection(VoiceSocket):
             self._detach()
             super().close(code)
 
+    def request_reconnect(self) -> None:
+        """Let the client reconnect. Bots get a new token, because discord.py cannot resume."""
+        if self.participant is None or self.participant.is_browser:
+            self.close(protocol.GOING_AWAY)
+        else:
+            self.gateway.reconnect(self.participant)
+
     def on_close_frame(self, code: int) -> None:
         """Handle the client's close code. After 1000, 1001 and 4014 it cannot resume."""
         participant = self.participant

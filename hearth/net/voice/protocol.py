@@ -88,6 +88,8 @@ class VoiceClientInfo(Struct, array_like=True):
     """Its address, or empty if unknown."""
     host: str = ""
     """The host that it says it dialed. This affects only where its own media goes."""
+    worker: int = 0
+    """The worker that relays the connection to its machine's leader."""
 
 
 class VoiceIdentify(Struct, frozen=True):

@@ -25,6 +25,7 @@ from hearth.net.workers.backlog import RequestBacklog
 from hearth.net.workers.connection import FrameKind, PeerClosedError, RemoteError, RpcConnection
 from hearth.net.workers.leader import (
     NO_ROW,
+    NO_SESSIONS,
     READS_AEAD,
     READS_REMOTELY,
     SUPPORTS_BATCHES,
@@ -272,6 +273,11 @@ class LeaderClient:
     async def hand_over(self, sessions: bytes) -> None:
         """Ask for another worker to adopt these sessions."""
         await self._request(FrameKind.INHERIT, sessions, retry=False, timeout_s=TRANSFER_TIMEOUT_S)
+
+    async def hand_over_calls(self) -> None:
+        """Have the voice clients that this worker relays reconnect through another one."""
+        with suppress(ApiError):  # Without a leader, they are disconnected already.
+            await self.hand_over(NO_SESSIONS)
 
     async def wait_for_shutdown(self) -> bool:
         """Wait for the last commit on shutdown; return False if only this worker is stopping."""

@@ -33,6 +33,7 @@ from hearth.net.cluster.channel_heads import (
 from hearth.net.cluster.huge_guilds.commits import seed_snapshot
 from hearth.net.gateway.connection import OFFLINE_DELAY_S, Gateway
 from hearth.net.rest.app import VoiceProtocolFactory
+from hearth.net.voice.connection import VoiceConnection
 from hearth.net.voice.protocol import VoiceClientInfo
 from hearth.net.workers.connection import FrameKind, PeerClosedError, RemoteError, RpcConnection
 from hearth.net.workers.service import DRAIN_TIMEOUT_S, RpcService, ask_all
@@ -90,6 +91,9 @@ READS_REMOTELY = b"\0\0"
 
 READS_AEAD = b"\0\0\0"
 """Precedes either prefix in workers that decrypt both formats of `core/encryption.py`."""
+
+NO_SESSIONS = _encode([])
+"""The payload of an `INHERIT` that only moves the worker's voice connections."""
 
 NO_ROW = -1
 """Placeholder for leaders whose version sends no journal row."""
@@ -304,6 +308,7 @@ class Leader(RpcService):
         lost = Batcher[str](runtime.tasks, "forget-sessions", MAX_LOST_SESSIONS)
         runtime.presence.on_session_lost = lambda session_id: lost.add(session_id, self._end_calls)
         self._voice_server: asyncio.Server | None = None
+        self._voice_connections: WeakSet[VoiceConnection] = WeakSet()
         self._voice_path: Path | None = None
 
     async def open(self, others: int) -> None:
@@ -319,7 +324,10 @@ class Leader(RpcService):
         """Accept connections to the voice gateway that other workers relay."""
 
         def accept(transport: asyncio.Transport, caller: VoiceClientInfo) -> asyncio.Protocol:
-            return factory(transport, caller, lambda: None)
+            connection = factory(transport, caller, lambda: None)
+            if isinstance(connection, VoiceConnection):
+                self._voice_connections.add(connection)
+            return connection
 
         self._voice_server = await accept_relayed(path, accept)
         self._voice_path = path
@@ -545,7 +553,10 @@ class Leader(RpcService):
             return await self._handle_shutdown(connection)
         if kind is FrameKind.INHERIT:
             self._leaving[connection] = None
-            return await self._hand_over(connection, data)
+            for relayed in [*self._voice_connections]:
+                if relayed.client.worker == connection.worker:
+                    relayed.request_reconnect()
+            return b"" if data == NO_SESSIONS else await self._hand_over(connection, data)
         if kind is FrameKind.REPORT:
             return (await self.collect_metrics()).encode()
         return await self._handle_storage_request(kind, data)

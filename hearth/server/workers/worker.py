@@ -115,6 +115,7 @@ async def serve_worker(config: Config, worker: Worker) -> None:
         if not is_full_shutdown:
             with optional_step("hand-over-sessions"):
                 await transfers.hand_over_all(leader.hand_over)
+                await leader.hand_over_calls()
         await run_optional(gateway.close)
         if is_full_shutdown:
             with optional_step("save-sessions"):
@@ -205,6 +206,7 @@ def _apply_leader_info(
         transport: asyncio.Transport, client: VoiceClientInfo, on_close: Callable[[], None]
     ) -> asyncio.Protocol:
         path = config.server.data / VOICE_SOCKET
+        client.worker = leader.number
         return LeaderVoiceRelay(transport, path, encode_preamble(client), on_close)
 
     rest.voice = relay if info.has_voice else None

@@ -156,6 +156,11 @@ async def test_bots_go_on_after_a_crash_of_the_owner(workers: Room) -> None:
     os.kill(leader_pid(workers.server), signal.SIGKILL)
     await until(lambda: client.token != before)
     await wait_for_audio(workers, node, bot, client, ear, "killed")
+    # As in a reload, the worker that relays the voice socket retires.
+    before = client.token
+    os.kill(_worker_of(workers, client.ws.ws), signal.SIGTERM)
+    await until(lambda: client.token != before)
+    await wait_for_audio(workers, node, bot, client, ear, "moved")
 
 
 def _worker_of(room: Room, socket: aiohttp.ClientWebSocketResponse) -> int:
