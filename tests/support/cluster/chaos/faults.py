@@ -10,6 +10,8 @@ from random import Random
 from tests.support.cluster.chaos.deployment import Deployment
 from tests.support.cluster.chaos.machines import Machine, send_signal
 
+RELOAD_TIMEOUT_S = 120
+
 _PROCESSES = "leader", "worker", "helper", "supervisor"
 _ENGINES = "postgres", "valkey", "cassandra", "s3"
 
@@ -71,6 +73,17 @@ class Fault:
             await machine.stop()
 
     async def _reload(self, target: str) -> None:
+        """Reload a node. It looks healthy during its dry run, so wait for the end."""
+
+        def count_reloads() -> int:
+            return self._node.log.read_text().count("workers replaced")
+
+        async def finish(earlier: int) -> None:
+            async with asyncio.timeout(RELOAD_TIMEOUT_S):
+                while count_reloads() == earlier:  # noqa: ASYNC110
+                    await asyncio.sleep(0.2)
+
+        self._undo.push_async_callback(finish, count_reloads())
         self._signal("supervisor", signal.SIGHUP)
 
     async def _cut(self, target: str) -> None:
