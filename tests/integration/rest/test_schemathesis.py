@@ -28,7 +28,7 @@ from hearth.actions.all import MODULES
 from hearth.core.operations import OPERATIONS
 from tests.support.harness import Server
 from tests.support.samples.images import data_uri, still
-from tests.support.sizes import sample, size
+from tests.support.sizes import pick_part, size
 
 assert MODULES
 
@@ -42,13 +42,8 @@ NAMES = [name for name, each in OPERATIONS.items() if each.path]
 RIGHT = WRONG = size(3, 300)
 """Number of requests of each kind per operation."""
 
-WITH_BODY = sorted(name for name in NAMES if OPERATIONS[name].body is not None)
-"""Generating a body takes long, so each commit fuzzes a third of these operations."""
-
-FUZZED = [
-    *(name for name in NAMES if name not in WITH_BODY),
-    *sample(WITH_BODY, len(WITH_BODY) // 3),
-]
+FUZZED = pick_part(NAMES, 6, "fuzzer")
+"""Generating requests takes long, so each commit fuzzes a sixth of the operations."""
 
 MAX_URL = 16 << 10
 """The HTTP parser rejects longer request lines."""
