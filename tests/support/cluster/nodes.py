@@ -26,7 +26,7 @@ from hearth.core.cluster.status import STATUS_SOCKET
 from tests.support import hang_injection
 from tests.support.cluster.namespaces import NamespaceBridge, NetworkNamespace
 from tests.support.cluster.waits import waiting_for
-from tests.support.harness import WAIT_TIMEOUT_S, Client, Server, is_running, reserve_port
+from tests.support.harness import WAIT_TIMEOUT_S, Client, Server, backoff, is_running, reserve_port
 from tests.support.services import cassandra, postgres, valkey
 from tests.support.services.s3 import S3Server, settings
 
@@ -86,8 +86,10 @@ class Node(Server):
 
     async def shows(self, name: str, value: float) -> None:
         """Wait until a metric has a value."""
-        while await self.metric(name) != value:  # noqa: ASYNC110
-            await asyncio.sleep(POLL_INTERVAL_S)
+        for delay_s in backoff(POLL_INTERVAL_S):
+            if await self.metric(name) == value:
+                return
+            await asyncio.sleep(delay_s)
 
     async def metric(self, name: str) -> float | None:
         """Return one of the node's metrics, or None if it is unavailable."""
@@ -214,17 +216,17 @@ def assignment(node: Node) -> list[tuple[str | None, int]]:
 
 async def leader_of(nodes: Sequence[Node], aggregate_id: int) -> Node:
     """Return the leader of a guild, DM or user, as soon as one of these nodes is."""
-    while True:
+    for delay_s in backoff(POLL_INTERVAL_S):
         name, _ = (await asyncio.to_thread(assignment, nodes[0]))[partition_of(aggregate_id)]
         for node in nodes:
             if node.process is not None and node.env["HEARTH_CLUSTER_NAME"] == name:
                 return node
-        await asyncio.sleep(POLL_INTERVAL_S)
+        await asyncio.sleep(delay_s)
 
 
 async def coordinator(nodes: Sequence[Node]) -> Node:
     """Return the coordinator, as soon as one of these nodes is. Old versions have one leader."""
-    while True:
+    for delay_s in backoff(POLL_INTERVAL_S):
         for node in nodes:
             metrics = await node.metrics()
             is_leading = "hearth_log_queue" in metrics and metrics.get(
@@ -232,17 +234,17 @@ async def coordinator(nodes: Sequence[Node]) -> Node:
             )
             if is_leading and metrics.get("hearth_cluster_owner"):
                 return node
-        await asyncio.sleep(POLL_INTERVAL_S)
+        await asyncio.sleep(delay_s)
 
 
 async def wait_connected(nodes: Sequence[Node]) -> None:
     """Wait until all these nodes serve, and agree on the coordinator."""
-    while True:
+    for delay_s in backoff(POLL_INTERVAL_S):
         metrics = [await node.metrics() for node in nodes]
         epochs = {found.get("hearth_cluster_epoch") for found in metrics}
         if len(epochs) == 1 and all(found.get("hearth_cluster_linked") for found in metrics):
             return
-        await asyncio.sleep(POLL_INTERVAL_S)
+        await asyncio.sleep(delay_s)
 
 
 async def wait_balanced(nodes: Sequence[Node]) -> None:
@@ -251,11 +253,11 @@ async def wait_balanced(nodes: Sequence[Node]) -> None:
     spread = 1 if nodes[0].env.get("HEARTH_STORAGE_COUNTERS") else PARTITIONS
     counts: list[float] = []
     with waiting_for("balanced, connected nodes", lambda: [f"partitions: {counts}"]):
-        while True:
+        for delay_s in backoff(2 * POLL_INTERVAL_S):
             counts = [await node.metric("hearth_cluster_partitions") or 0 for node in leaders]
             if sum(counts) == PARTITIONS and max(counts) - min(counts) <= spread:
                 return await wait_connected(nodes)
-            await asyncio.sleep(2 * POLL_INTERVAL_S)
+            await asyncio.sleep(delay_s)
 
 
 async def guild_led_by(nodes: Sequence[Node], leader: Node, owner: str) -> tuple[int, int]:
@@ -271,7 +273,7 @@ async def retry_at_leader(
 ) -> Any:
     """Repeat a request at the coordinator until it succeeds. Return the body."""
     timeout = aiohttp.ClientTimeout(total=REQUEST_TIMEOUT_S)
-    while True:
+    for delay_s in backoff():
         who.server = await coordinator(nodes)
         try:
             response = await who.call(method, path, timeout=timeout, **more)
@@ -280,6 +282,7 @@ async def retry_at_leader(
         if response.status < 300:
             return response.body
         assert response.status >= 500, response.body
+        await asyncio.sleep(delay_s)
 
 
 async def try_post(node: Node, who: Client, place: str) -> int:
