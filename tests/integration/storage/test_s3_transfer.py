@@ -91,7 +91,7 @@ class TransferEnv:
                     response = await send(self.ann, self.channel, data)
                     if response.status == 200:
                         self.files[response.body["attachments"][0]["url"]] = data
-                await asyncio.sleep(0.1)
+                await asyncio.sleep(0.2)
 
         task = asyncio.create_task(upload())
         try:
@@ -226,7 +226,7 @@ async def test_workers_move_there_and_back_without_a_stop(s3: S3Server, tmp_path
     guild_env = TransferEnv(s3, tmp_path, workers=3)
     old, new = "disk", guild_env.place.name
     assert guild_env.server.process is not None
-    for done in range(3):
+    for done in range(size(2, 3)):
         await guild_env.add()
         async with guild_env.uploading():
             assert "SIGHUP" in await guild_env.copy(new)
