@@ -73,10 +73,20 @@ LOW_CPU_ARGS = [
     f"{CHROMIUM_ARGS[0]},RenderDocument,PartitionAllocBackupRefPtr",
     *CHROMIUM_ARGS[1:],
     "--in-process-gpu",
+    # One renderer per context. A new page would otherwise discard its first when it navigates.
+    "--renderer-process-limit=1",
+    "--disable-site-isolation-trials",
     # This replaces Playwright's list, which has the second feature.
     "--enable-features=NetworkServiceInProcess2,CDPScreenshotNewSurface",
+    # A page lives for seconds, so optimizing pays off only for the hottest code, such as audio.
+    "--js-flags=--invocation-count-for-maglev=3000 --invocation-count-for-turbofan=50000",
+    "--v8-cache-options=none",
 ]
-"""Arguments for a browser with fewer processes. It's unlike a user's, so benchmarks avoid them."""
+"""Arguments for a browser with less overhead. It's unlike a user's, so benchmarks avoid them."""
+LARGE_AUDIO_BUFFER_JS = """window.AudioContext &&= class extends AudioContext {
+  constructor(options = { latencyHint: 0.2 }) { super(options); }
+}"""
+"""The first click starts the context for sound effects, which would wake up every 10 ms."""
 TIMEOUT_MS = 30_000
 
 expect.set_options(timeout=TIMEOUT_MS)
@@ -129,7 +139,7 @@ class WebUser:
 
         `host` is another name for the server's, and `url` the address of a proxy.
         `path` is the first page, which is cheaper than to navigate there afterward.
-        `service_workers="allow"` starts the service worker, which loads all files of the client.
+        `service_workers="allow"` starts the service worker.
         Animations are off unless `reduced_motion="no-preference"`, because the CPU draws them.
         """
         context.setdefault("reduced_motion", "reduce")
@@ -141,8 +151,8 @@ class WebUser:
         # The script runs for the first load only, so that logging out lasts.
         store_token = f"localStorage.setItem('hearth.token', JSON.stringify({json.dumps(token)}))"
         async with await instance.page.add_init_script(f"if (window === top) {store_token}"):
-            if script:
-                await instance.page.add_init_script(script)
+            # Every page in a call has a script, so calls keep their latency.
+            await instance.page.add_init_script(script or LARGE_AUDIO_BUFFER_JS)
             await instance.page.goto(url + path)
         if not path.startswith(("/settings", "/console")):  # These don't show the connection.
             await instance.connected()
@@ -260,10 +270,7 @@ async def ann_and_bob(browser: Browser, server: Server) -> tuple[WebUser, WebUse
 
 
 async def visitor(browser: Browser, **context: Any) -> WebUser:
-    """Return a user with a new browser profile, and no service worker unless one is requested.
-
-    The worker's download of the whole client costs as much CPU time as ten page loads.
-    """
+    """Return a user with a new browser profile, and no service worker unless one is requested."""
     context.setdefault("service_workers", "block")
     return WebUser(await (await browser.new_context(**context)).new_page())
 
