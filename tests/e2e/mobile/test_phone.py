@@ -9,7 +9,6 @@ import pytest
 from playwright.async_api import Browser, FilePayload, Locator, Page, expect
 
 from tests.support.e2e.browser import TIMEOUT_MS, WITHOUT_PUSH, WebUser, wait_for_history
-from tests.support.e2e.offline import skip_precache
 from tests.support.e2e.phone import IPHONE, KEYBOARD, PHONE, SMALL, open_tab
 from tests.support.harness import Client, Server
 from tests.support.samples.images import still
@@ -48,7 +47,6 @@ async def test_notifications_are_offered(
     phone: Any = {"user_agent": IPHONE, "service_workers": "allow", **PHONE}
     safari = "if (!localStorage.installed) delete window.Notification;"
     ann = await WebUser.open(browser, server, "ann", safari + WITHOUT_PUSH, **phone)
-    await skip_precache(ann.page.context)
     page = ann.page
     install = page.get_by_role("region", name="Install Hearth")
     notify = page.get_by_role("region", name="Get notified about mentions?")
@@ -109,7 +107,6 @@ async def test_other_apps_share_with_a_channel(
     """The share sheet of a phone posts the form that the manifest describes."""
     phone: Any = {"service_workers": "allow", **PHONE}
     ann = await WebUser.open(browser, server, "ann", **phone)
-    await skip_precache(ann.page.context)
     page = ann.page
     manifest = await page.evaluate("async () => (await fetch('/manifest.webmanifest')).json()")
     target, fields = manifest["share_target"], manifest["share_target"]["params"]

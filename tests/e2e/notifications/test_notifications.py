@@ -9,7 +9,6 @@ import pytest
 from playwright.async_api import Browser, Page, expect
 
 from tests.support.e2e.browser import WITHOUT_PUSH, WebUser
-from tests.support.e2e.offline import skip_precache
 from tests.support.harness import Client, Server, wait_until
 
 pytestmark = pytest.mark.whole_browser
@@ -48,7 +47,6 @@ async def _open(server: Server, browser: Browser) -> WebUser:
     """Return ann, who wants notifications on this device."""
     allowed: Any = {"permissions": ["notifications"], "service_workers": "allow"}
     ann = await WebUser.open(browser, server, "ann", **allowed)
-    await skip_precache(ann.page.context)
     await ann.page.context.add_init_script(WITHOUT_PUSH)
     await ann.page.evaluate("localStorage['hearth.alerts.on'] = 'true'")
     await ann.page.evaluate("navigator.serviceWorker.ready.then(() => true)")

@@ -1,4 +1,4 @@
-// Prints a script that contains the lazy chunks of the built client, and answers the page's `importChunk` with them.
+// Prints the names of the built client's lazy chunks, and a script that answers the page's `importChunk` with them.
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { basename, join } from "node:path";
@@ -27,7 +27,7 @@ const { output } = await createRequire(join(dist, "../package.json"))("rolldown"
   output: { format: "cjs", codeSplitting: false, strictExecutionOrder: true, minify: true },
 });
 
-process.stdout.write(`(() => {
+const script = `(() => {
   const names = new Set(${JSON.stringify([...names])});
   let start, download;
   const started = new Promise((resolve) => (start = resolve));
@@ -48,4 +48,5 @@ process.stdout.write(`(() => {
     return scheduler.postTask((await chunks)[name]);
   };
   Object.defineProperty(window, "importChunk", { get: () => importChunk, set: (loader) => (download = loader) });
-})()`);
+})()`;
+process.stdout.write(JSON.stringify({ names: [...names], script }));
