@@ -29,16 +29,25 @@ _WATCHER = """() => {
     && parseFloat(style(one).outlineWidth) > 0 && !/, 0\\)$/.test(style(one).outlineColor)
     && one.checkVisibility({opacityProperty: true}) && one.offsetWidth > 1;
   const reached = new Set(), pressed = new Set();
-  let round = new Set(), unmarked = [];
+  let round = new Set(), unmarked = [], pending = [];
+  const missed = () => controls().filter(one => !reached.has(one));
   window.keys = {
-    missed: () => controls().filter(one => !reached.has(one)).map(name),
-    begin: () => { round = new Set(); unmarked = []; },
+    missed: () => missed().map(name),
+    // Start a round, and return the number of controls that it has to reach.
+    begin: () => { round = new Set(); unmarked = []; return (pending = missed()).length; },
+    // Open another page. The frame stays, so its controls count as reached.
+    open: path => {
+      pressed.clear();
+      history.pushState({index: history.state.index + 1}, "", path);
+      dispatchEvent(new PopStateEvent("popstate"));
+    },
     unmarked: () => unmarked,
-    // Note the focused element, and return whether Tab has come round to it again.
+    // Note the focused element, and return whether Tab has nothing new to reach.
     note: () => {
       const one = document.activeElement;
       if (one === document.body) return false;
-      const again = round.has(one);
+      const again = round.has(one) || (reached.has(one)
+        && pending.every(control => reached.has(control)) && !missed().length);
       round.add(one);
       reached.add(unit(one));
       const marks = [one, one.nextElementSibling, one.parentElement, one.closest("label")];
@@ -57,6 +66,9 @@ _WATCHER = """() => {
     },
   };
 }"""
+
+_CAN_NAVIGATE = "window.keys && dispatchEvent(new Event('beforeunload', {cancelable: true}))"
+"""Whether the client is loaded, and has no unsaved form that it would ask about."""
 
 
 class Walker:
@@ -82,11 +94,10 @@ class Walker:
         await self.rest()
 
     async def tab_through(self, place: str) -> None:
-        """Press Tab once round the page or its dialog, unless all controls were reached before."""
+        """Press Tab until it has passed all new controls of the page or its dialog."""
         page = self.page
-        if not await page.evaluate("keys.missed()"):
+        if not await page.evaluate("keys.begin()"):
             return
-        await page.evaluate("keys.begin()")
         for _ in range(MAX_STOPS):
             await page.keyboard.press("Tab")
             if await page.evaluate("keys.note()"):
@@ -125,12 +136,16 @@ class Walker:
     async def use(self, url: URL) -> set[str]:
         """Use all controls of a page, and return the paths that its links and buttons lead to."""
         page, found = self.page, set[str]()
-        await page.goto(str(url))
-        self.loading.clear()
+        if await page.evaluate(_CAN_NAVIGATE):
+            await page.evaluate("path => keys.open(path)", url.path)
+            await self.rest()
+        else:
+            await page.goto(str(url))
+            self.loading.clear()
+            await page.evaluate(_WATCHER)
         await expect(page.get_by_role("main").get_by_role("heading", level=1)).to_be_visible()
         await self.rest()
         await expect(page.locator("main p[aria-busy]")).to_have_count(0)
-        await page.evaluate(_WATCHER)
         await self.tab_through(url.path)
         while True:
             found.update(await page.locator("a").evaluate_all("all => all.map(a => a.pathname)"))
