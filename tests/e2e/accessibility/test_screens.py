@@ -15,6 +15,7 @@ from tests.support.e2e.browser import WebUser, wait_for_history, wait_indexed
 from tests.support.e2e.phone import open_tab
 from tests.support.harness import PASSWORD, Client, Server
 from tests.support.samples.images import animation, data_uri
+from tests.support.sizes import pick
 
 WIDTHS = {"wide": (1440, "dark"), "middle": (1024, "light"), "narrow": (390, "light")}
 
@@ -79,7 +80,7 @@ class Visit:
 @pytest_asyncio.fixture(
     scope="module",
     loop_scope="session",
-    params=["wide", "narrow"],
+    params=pick(["wide", "narrow"], "screens"),
 )
 async def visit(
     request: pytest.FixtureRequest,
@@ -87,7 +88,7 @@ async def visit(
     seeded_data: Path,
     tmp_path_factory: pytest.TempPathFactory,
 ) -> AsyncIterator[Visit]:
-    """Ann's visit in a wide and in a narrow window.
+    """Ann's visit in a wide or in a narrow window.
 
     All tests of one size share the server and the page, because both take long to prepare. Each
     test begins with an address of its own.

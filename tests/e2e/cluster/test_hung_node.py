@@ -17,6 +17,7 @@ from tests.support.e2e.calls import Speaker, shared_code
 from tests.support.harness import PASSWORD, poll_until
 from tests.support.services.proxies import Proxy, ProxyCommand, haproxy, nginx
 from tests.support.services.s3 import S3Server
+from tests.support.sizes import pick
 
 pytestmark = [
     pytest.mark.timeout(400),
@@ -104,7 +105,7 @@ async def in_call(
     await ann.close()
 
 
-@pytest.mark.parametrize("recipe", [haproxy, nginx])
+@pytest.mark.parametrize("recipe", pick([haproxy, nginx], "hung node"))
 async def test_the_call_goes_on_before_the_proxy_notices(
     browser: Browser, nodes: list[Node], recipe: ProxyCommand
 ) -> None:
@@ -118,7 +119,10 @@ async def test_the_call_goes_on_before_the_proxy_notices(
             await cat.is_in()
 
 
-@pytest.mark.parametrize("roles", [(), ("rest,gateway",)], ids=["voice", "no voice"])
+@pytest.mark.parametrize(
+    "roles",
+    pick([pytest.param((), id="voice"), pytest.param(("rest,gateway",), id="no voice")], "stall"),
+)
 async def test_a_stall_of_another_node_costs_neither_call_nor_session(
     browser: Browser, nodes: list[Node]
 ) -> None:

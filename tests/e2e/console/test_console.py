@@ -131,7 +131,7 @@ async def enter(
 
 
 @pytest.mark.parametrize(
-    ("width", "scheme"), [(390, "light"), *pick([(1024, "light"), (1440, "dark")], "console pages")]
+    ("width", "scheme"), pick([(390, "light"), (1024, "light"), (1440, "dark")], "console pages")
 )
 async def test_every_page_opens_by_keyboard_without_a_violation(
     browser: Browser, server: Server, clients: Callable[[str], Client], width: int, scheme: str

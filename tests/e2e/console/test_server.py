@@ -57,12 +57,8 @@ async def test_an_owner_sets_up_backups_and_restarts(
     page, inspector = await console(browser, server, "overview"), Inspector()
 
     async def look(name: str) -> None:
-        for width, scheme in ((390, "dark"), (1024, "light"), (1440, "dark")):
-            await page.set_viewport_size({"width": width, "height": 1500 if width > 400 else 2200})
-            await page.emulate_media(color_scheme="dark" if scheme == "dark" else "light")
-            await inspector.look(page, f"{name} {width}")
-            if IMAGES:
-                await page.screenshot(path=f"{IMAGES}/{name}-{width}.png")
+        windows = (390, 2200, "dark"), (1024, 1500, "light"), (1440, 1500, "dark")
+        await inspector.look_in_windows(page, name, *windows, screenshots=IMAGES)
 
     async def press(name: str) -> None:
         await page.get_by_role("button", name=name, exact=True).last.click()

@@ -166,10 +166,8 @@ async def test_the_screens_are_accessible_at_each_width(
     inspector = Inspector()
 
     async def look(page: Page, where: str) -> None:
-        for width, scheme in ((390, "light"), (1024, "light"), (1440, "dark")):
-            await page.set_viewport_size({"width": width, "height": 800})
-            await page.emulate_media(color_scheme="dark" if scheme == "dark" else "light")
-            await inspector.look(page, f"{where} at {width}")
+        windows = (390, 800, "light"), (1024, 800, "light"), (1440, 800, "dark")
+        await inspector.look_in_windows(page, where, *windows)
 
     await walk(server, browser, clients, look)
     assert inspector.faults == []

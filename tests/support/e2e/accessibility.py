@@ -1,10 +1,15 @@
 """Accessibility checks with axe."""
 
-from typing import Any
+from typing import Any, Literal
 
 from playwright.async_api import Page
 
 from hearth.net.rest.static import DIST
+from tests.support.e2e.browser import wait_for_history, wait_for_paint
+from tests.support.sizes import pick
+
+Window = tuple[int, int, Literal["dark", "light"]]
+"""A width, a height and a color scheme."""
 
 AXE = DIST.parent / "node_modules" / "axe-core" / "axe.min.js"
 
@@ -13,8 +18,9 @@ async def violations(page: Page, axe: str) -> list[str]:
     """Return the violations that axe finds, one per line."""
     if await page.evaluate("typeof axe") == "undefined":
         await page.evaluate(axe)
-    run = "axe.run(document, {resultTypes: ['violations'], selectors: false})"
-    found: Any = await page.evaluate(f"{run}.then(all => all.violations)")
+    # Only an experimental rule, which is off, reads the stylesheets that axe would also preload.
+    options = "{resultTypes: ['violations'], selectors: false, preload: {assets: ['media']}}"
+    found: Any = await page.evaluate(f"axe.run(document, {options}).then(all => all.violations)")
     return [
         f"{item['id']}: {node['html'][:200]} {node.get('failureSummary', '')[:300]}"
         for item in found
@@ -42,10 +48,30 @@ class Inspector:
 
     async def look(self, page: Page, where: str) -> None:
         """Check the current screen."""
-        width = await page.evaluate("innerWidth")
-        if await page.evaluate("document.documentElement.scrollWidth") != width:
-            self.faults.append(f"{where} is wider than the window")
+        await self._check_width(page, where)
         # Elements that still fade in have less contrast. Later ones appear without animation.
         await page.emulate_media(reduced_motion="reduce")
         await page.evaluate(STILL)
         self.faults += [f"{where}: {item}" for item in await violations(page, self.axe)]
+
+    async def look_in_windows(
+        self, page: Page, where: str, *windows: Window, screenshots: str | None = None
+    ) -> None:
+        """Check that the screen fits each window, and run axe in the one that the commit selects.
+
+        The page stays in the last window. `screenshots` is a directory.
+        """
+        for window in windows:
+            width, height, scheme = window
+            await page.set_viewport_size({"width": width, "height": height})
+            await page.emulate_media(color_scheme=scheme, reduced_motion="reduce")
+            await wait_for_paint(page)
+            await wait_for_history(page)
+            check = self.look if window in pick(windows, where) else self._check_width
+            await check(page, f"{where} at {width}")
+            if screenshots:
+                await page.screenshot(path=f"{screenshots}/{where}-{width}.png")
+
+    async def _check_width(self, page: Page, where: str) -> None:
+        if await page.evaluate("document.documentElement.scrollWidth !== innerWidth"):
+            self.faults.append(f"{where} is wider than the window")

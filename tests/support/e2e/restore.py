@@ -13,12 +13,8 @@ class Owner:
         self.page, self.inspector = page, Inspector()
 
     async def look(self, name: str) -> None:
-        for width, scheme in ((390, "dark"), (1024, "light"), (1440, "light")):
-            await self.page.set_viewport_size({"width": width, "height": 1200})
-            await self.page.emulate_media(color_scheme="dark" if scheme == "dark" else "light")
-            await self.inspector.look(self.page, f"{name} {width}")
-            if IMAGES:
-                await self.page.screenshot(path=f"{IMAGES}/{name}-{width}.png")
+        windows = (390, 1200, "dark"), (1024, 1200, "light"), (1440, 1200, "light")
+        await self.inspector.look_in_windows(self.page, name, *windows, screenshots=IMAGES)
 
     async def press(self, name: str) -> None:
         await self.page.get_by_role("button", name=name, exact=True).last.click()
