@@ -150,7 +150,10 @@ METRICS = {
         }.items()
     },
     "interactions.scale": MetricLabel(
-        CLIENT, "500 channels, compared with 5", "CPU time of a switch", "×"
+        CLIENT, "500 channels, compared with 5", "CPU time of a switch between distant rows", "×"
+    ),
+    "interactions.scale_adjacent": MetricLabel(
+        CLIENT, "500 channels, compared with 5", "CPU time of a switch between adjacent rows", "×"
     ),
     "interactions.heap": MetricLabel(
         CLIENT, "500 channel switches, compared with 50", "JavaScript heap", "×"

@@ -18,7 +18,7 @@ from typing import Any
 from playwright.async_api import Browser, Page, async_playwright
 
 from perf.scenarios.client.cold_load import CPU_SLOWDOWN, ThrottlingProxy, open_channel
-from perf.scenarios.client.switching import measure_switching
+from perf.scenarios.client.switching import ROW_PAIRS, measure_switching
 from perf.support.harness import BenchmarkError, format_spread, free_port, median, progress
 from perf.support.registry import Result, Scale, scenario
 from tests.demo.content import MEMBER
@@ -83,7 +83,7 @@ class DemoServer:
                 self.call(f"{newest}/ack", {})
 
 
-@scenario(*(f"interactions.{kind}" for kind in (*LOCALES, *GOALS_MS, "scale", "heap")))
+@scenario(*(f"interactions.{kind}" for kind in (*LOCALES, *GOALS_MS, *ROW_PAIRS, "heap")))
 def interactions(scale: Scale) -> list[Result]:
     """Time everyday actions and cold loads."""
     with _demo() as server:
@@ -109,18 +109,19 @@ async def _measure(server: DemoServer, rounds: int) -> list[Result]:
     async with async_playwright() as playwright:
         browser = await playwright.chromium.launch(executable_path=CHROMIUM, args=CHROMIUM_ARGS)
         page = await _open_desktop(browser, server)
-        samples = await _interact(page, server, rounds * SAMPLES_PER_ROUND)
+        results = await _interact(page, server, rounds * SAMPLES_PER_ROUND)
         await page.context.close()
-        loads = [await _cold_loads(browser, server, rounds, kind) for kind in LOCALES]
-        results = await measure_switching(browser, rounds * SAMPLES_PER_ROUND)
+        results += [await _cold_loads(browser, server, rounds, kind) for kind in LOCALES]
+        results += await measure_switching(browser, rounds * SAMPLES_PER_ROUND)
         await browser.close()
-    for kind, times in samples.items():
-        p95 = sorted(times)[math.ceil(0.95 * len(times)) - 1]
-        text = f"{p95:.0f}; median {median(times):.0f}"
-        progress(f"  {kind}: {' '.join(f'{ms:.0f}' for ms in times)} ms")
-        goal = GOALS_MS[kind]
-        results.append(Result(f"interactions.{kind}", text, f"≤ {goal}", p95 <= goal))
-    return [*results, *loads]
+    return results
+
+
+def _summarize(kind: str, times: list[float]) -> Result:
+    p95 = sorted(times)[math.ceil(0.95 * len(times)) - 1]
+    text, goal = f"{p95:.0f}; median {median(times):.0f}", GOALS_MS[kind]
+    progress(f"  {kind}: p95 {text} ms, of {' '.join(f'{ms:.0f}' for ms in times)}")
+    return Result(f"interactions.{kind}", text, f"≤ {goal}", p95 <= goal)
 
 
 async def _open_desktop(browser: Browser, server: DemoServer) -> Page:
@@ -143,8 +144,12 @@ def _messages(path: str) -> str:
     return f'[data-timeline="{path.rsplit("/", 1)[1]}"] article'
 
 
-async def _interact(page: Page, server: DemoServer, count: int) -> dict[str, list[float]]:
+async def _interact(page: Page, server: DemoServer, count: int) -> list[Result]:
     samples: dict[str, list[float]] = defaultdict(list)
+    results: list[Result] = []
+
+    def report(kind: str) -> None:
+        results.append(_summarize(kind, samples[kind]))
 
     async def measure(kind: str, event: str, selector: str, action: Awaitable[None]) -> None:
         await page.evaluate(IDLE_JS)
@@ -162,21 +167,26 @@ async def _interact(page: Page, server: DemoServer, count: int) -> dict[str, lis
         await page.hover(f'nav a[href="{path}"]:has-text("{name}")')
         await page.mouse.down()
         await measure("switch", "pointerup", _messages(path), page.mouse.up())
+    report("switch")
     await page.focus("[data-composer]")
     for key in (TEXT * count)[: 2 * count]:
         await measure("keystroke", "keydown", "[data-composer]", page.keyboard.press(key))
+    report("keystroke")
     for _ in range(count):
         await page.focus("[data-composer]")
         emoji = "[role=dialog] [data-tile]"
         await measure_popup("picker", "keydown", emoji, page.keyboard.press("Control+e"))
+    report("picker")
     for _ in range(count):
         place = "dialog[open] [role=option]"
         await measure_popup("switcher", "keydown", place, page.keyboard.press("Control+k"))
+    report("switcher")
     await page.locator("[data-timeline] article").last.hover(position={"x": 4, "y": 4})
     for _ in range(count):
         await measure_popup("menu", "pointerdown", "[role=menu]", page.mouse.down(button="right"))
         await page.mouse.up(button="right")
-    return samples
+    report("menu")
+    return results
 
 
 async def _cold_loads(browser: Browser, server: DemoServer, rounds: int, kind: str) -> Result:
@@ -191,4 +201,6 @@ async def _cold_loads(browser: Browser, server: DemoServer, rounds: int, kind: s
             times.append(took)
             progress(f"  cold load in {LOCALES[kind]}: {took:.0f} ms")
     # The first round warms up the server.
-    return Result(f"interactions.{kind}", format_spread(times[1:], 0), "", None)
+    text = format_spread(times[1:], 0)
+    progress(f"  {kind}: {text} ms")
+    return Result(f"interactions.{kind}", text, "", None)

@@ -21,6 +21,8 @@ MESSAGES_PER_CHANNEL = 10
 GOAL_RATIO = 1.2
 SETTLE_S = 1.5
 """A switch's cost includes the work that it defers, such as the offline copy."""
+ROW_PAIRS = {"scale": (0, 1), "scale_adjacent": (1, 2)}
+"""The channels to alternate between. The first pair is at opposite ends of the list."""
 
 SWITCH_JS = """async (id) => {
   (window.links[id] ??= document.querySelector(`[data-place="${id}"] a`)).click();
@@ -66,7 +68,8 @@ async def measure_switching(browser: Browser, samples: int) -> list[Result]:
         try:
             few = await open_community(browser, server, FEW_CHANNELS)
             many = await open_community(browser, server, MANY_CHANNELS)
-            results = [await _compare_cpu(few, many, samples), await _compare_heap(many)]
+            results = [await _compare_cpu(few, many, samples, kind) for kind in ROW_PAIRS]
+            results.append(await _compare_heap(many))
             for reader in (few, many):
                 await reader.page.context.close()
             return results
@@ -104,14 +107,13 @@ async def open_community(browser: Browser, server: Server, channel_count: int) -
     return Reader(page, devtools, channels)
 
 
-async def _compare_cpu(few: Reader, many: Reader, samples: int) -> Result:
-    """Alternate between two adjacent rows, so that neither list has to scroll."""
-    warm_up = 4
+async def _compare_cpu(few: Reader, many: Reader, samples: int, kind: str) -> Result:
+    warm_up, rows = 4, ROW_PAIRS[kind]
     pairs = [
-        (await few.time_switch(1 + turn % 2), await many.time_switch(1 + turn % 2))
+        (await few.time_switch(rows[turn % 2]), await many.time_switch(rows[turn % 2]))
         for turn in range(warm_up + samples)
     ][warm_up:]
-    return _ratio("scale", median([ms for ms, _ in pairs]), median([ms for _, ms in pairs]), "ms")
+    return _ratio(kind, median([ms for ms, _ in pairs]), median([ms for _, ms in pairs]), "ms")
 
 
 async def _compare_heap(reader: Reader) -> Result:
