@@ -8,6 +8,7 @@ import { channels, isLive } from "../guilds/channels.ts";
 import type { Reducers } from "../events.ts";
 import { myId } from "../users/session.ts";
 import { learn } from "../users/users.ts";
+import { deleteKeys } from "../deleteKeys.ts";
 
 /** A loaded part of a history. `atStart`: nothing is older. `atEnd`: nothing is newer. */
 export interface Stretch {
@@ -115,7 +116,7 @@ export function place(
   });
 }
 
-export const forget = (ids: Id[]): void => setMessages(produce((all) => ids.forEach((id) => delete all[id])));
+export const forget = (ids: Id[]): void => deleteKeys(messages, setMessages, ids);
 
 /** Drop rows at one end until `most` are left. */
 export function trim(channelId: Id, side: "old" | "new", most: number): void {
@@ -136,7 +137,7 @@ function drop(channelId: Id): void {
   if (!stretch) return;
   const { ids } = stretch;
   batch(() => {
-    setStretches(produce((all) => void delete all[channelId]));
+    deleteKeys(stretches, setStretches, [channelId]);
     forget(ids);
   });
 }
@@ -174,9 +175,9 @@ function remove(channelId: Id, ids: Id[]): void {
   const lost = new Set(ids);
   batch(() => {
     if (stretches[channelId]) setStretches(channelId, "ids", (all) => all.filter((id) => !lost.has(id)));
+    forget(ids);
     setMessages(
       produce((all) => {
-        for (const id of ids) delete all[id];
         for (const message of Object.values(all)) {
           const to = message.message_reference?.message_id;
           if (to && lost.has(to) && message.referenced_message) message.referenced_message = null;
