@@ -7,7 +7,14 @@ import { deviceNow } from "../../core/time/serverClock.ts";
 import { channels, isLive, setLastMessage } from "../../store/guilds/channels.ts";
 import { guilds } from "../../store/guilds/guilds.ts";
 import { addStore } from "../../store/index.ts";
-import { isDormant, LARGE_GUILD_MEMBERS, setConfirmedFocus, setDormant, type Viewed } from "../../store/messages/focus.ts";
+import {
+  confirmedFocus,
+  isDormant,
+  LARGE_GUILD_MEMBERS,
+  setConfirmedFocus,
+  setDormant,
+  type Viewed,
+} from "../../store/messages/focus.ts";
 import { noteGap, stretches } from "../../store/messages/messages.ts";
 import { messageSound, wanted } from "../../store/notifications/alertPrefs.ts";
 import { preferenceChanges, preferences } from "../../store/notifications/alerts.ts";
@@ -16,6 +23,7 @@ import { markStale } from "../../store/notifications/stale.ts";
 import { panel, place } from "../../store/shell/place.ts";
 import { session } from "../../store/users/session.ts";
 import { command } from "../users/session.ts";
+import { unwrap } from "solid-js/store";
 
 const SUBSCRIBE_GUILDS = 37;
 /** The server's limits. */
@@ -94,7 +102,11 @@ function send(focus: ReturnType<typeof buildFocus>): void {
 
 /** Switch to a focus, and check the channels that get events again. */
 function confirm(next: Viewed, quietMs: Record<Id, number> = {}): void {
-  const opened = Object.values(channels).filter(({ id }) => !isLive(id) && isLive(id, next));
+  // This follows each switch in a large guild, so it checks the permissions of only those channels that may open.
+  const before = confirmedFocus();
+  const opened = Object.values(unwrap(channels)).filter(
+    ({ id, guild_id = "" }) => before[guild_id] && (next[guild_id]?.channels.includes(id) ?? true) && !isLive(id),
+  );
   for (const { id, last_message_id } of opened) {
     const stretch = stretches[id];
     const hasChanged = (quietMs[id] ?? 0) <= (ages.get(id)?.() ?? Infinity);

@@ -1,10 +1,10 @@
 // The messages that the person has read, and the badges that follow.
-import { createMemo, createRoot } from "solid-js";
+import { createMemo, createRoot, mapArray } from "solid-js";
 import { createStore, produce, reconcile } from "solid-js/store";
 import type { UnreadStateObject } from "../../core/api/schema.ts";
 import { compare, createdMs, idAt, newer } from "../../core/api/snowflake.ts";
 import { isAside, isForum, isThread } from "../../core/threads/threads.ts";
-import { type Channel, ChannelType, type Id, type Message, type ReadState } from "../../core/api/types.ts";
+import { type Channel, type Id, type Message, type ReadState } from "../../core/api/types.ts";
 import { channels, hasMessageAccess, isPrivate, isWritten } from "../guilds/channels.ts";
 import type { Reducers } from "../events.ts";
 import { guilds, memberOf } from "../guilds/guilds.ts";
@@ -68,17 +68,26 @@ export interface Badge {
   mentions: number;
 }
 
+/** Give each channel a memo, so that reading one checks no other. Its value is the mention count, or -1 if the channel is read. */
+function trackUnread() {
+  const track = (channel: Channel) => ({ channel, count: createMemo(() => (isUnread(channel) ? mentionsIn(channel) : -1)) });
+  const all = createMemo(mapArray(() => Object.values(channels), track));
+  return createMemo(() => {
+    const byGuild: Record<Id, (() => number)[]> = {};
+    for (const { channel, count } of all()) (byGuild[channel.guild_id ?? ""] ??= []).push(count);
+    return byGuild;
+  });
+}
+
+/** Created on first use, so that a phone's first messages don't wait for it. */
+let unreadByGuild: ReturnType<typeof trackUnread> | undefined;
+
 /** Return the badge of a guild in the rail. */
 export function guildBadge(guildId: Id): Badge {
-  let unread = false;
-  let mentions = 0;
-  const muted = mutedGuild(guildId);
-  for (const channel of Object.values(channels)) {
-    if (channel.guild_id !== guildId || channel.type === ChannelType.CATEGORY) continue;
-    mentions += mentionsIn(channel);
-    if (!muted && !unread) unread = isUnread(channel);
-  }
-  return { unread: unread || mentions > 0, mentions };
+  const counts = (unreadByGuild ??= createRoot(trackUnread, null))()[guildId] ?? [];
+  const unread = counts.map((count) => count()).filter((count) => count >= 0);
+  const mentions = unread.reduce((total, count) => total + count, 0);
+  return { unread: mentions > 0 || (unread.length > 0 && !mutedGuild(guildId)), mentions };
 }
 
 /** Return the number of mentions in all channels. */

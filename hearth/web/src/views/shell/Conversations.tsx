@@ -43,7 +43,7 @@ export function Conversations(props: { channel: Channel | undefined }): JSX.Elem
 
 function OpenConversation(props: { channel: Channel | undefined }): JSX.Element {
   const openId = createMemo(() => props.channel?.id);
-  const gated = createMemo(() => isAgeGated(openId() ?? ""));
+  const gated = createMemo(() => props.channel && isAgeGated(props.channel.id));
   createEffect(on(openId, (id) => id && noteVisit(id)));
   createEffect(on([openId, gated, chatting], ([id]) => id && queueMicrotask(focusOnArrival)));
   createEffect(on([openId, pane], () => (!narrow() || pane() === "nav") && revealSelectedRows()));

@@ -28,10 +28,16 @@ export function UnreadPill(props: { list: () => HTMLElement; side: "above" | "be
     const sizes = new ResizeObserver(look);
     sizes.observe(list);
     // Marks come and go, and so do channels: folded categories hide those that were read.
-    const changes = new MutationObserver(look);
+    let frame = 0;
+    const changes = new MutationObserver(() => {
+      // Measuring at once would force a layout in the middle of a channel switch.
+      cancelAnimationFrame(frame);
+      frame = requestAnimationFrame(look);
+    });
     changes.observe(list, { subtree: true, childList: true, attributes: true, attributeFilter: ["data-unread", "data-mentions"] });
     list.addEventListener("scroll", look, { passive: true });
     onCleanup(() => {
+      cancelAnimationFrame(frame);
       sizes.disconnect();
       changes.disconnect();
       list.removeEventListener("scroll", look);

@@ -19,6 +19,38 @@ const MOST_RECENT = 16;
 const MOST_FOUND = 80;
 const ICONS = { smileys: "smile", people: "user", nature: "leaf", food: "cup", activities: "ball", places: "car", objects: "bulb", symbols: "heart", flags: "flag" } as const;
 
+interface Named {
+  text: string;
+  names: string[];
+}
+
+/** The picker opens with nearly 2,000 of these and renders a few dozen, so they compute their fields on demand. */
+class UnicodeTile implements Tile {
+  private readonly emoji: Named;
+  private readonly onChoose: (emoji: Emoji) => void;
+
+  constructor(emoji: Named, onChoose: (emoji: Emoji) => void) {
+    this.emoji = emoji;
+    this.onChoose = onChoose;
+  }
+
+  get words(): string {
+    return this.emoji.names[0] ?? this.emoji.text;
+  }
+
+  get label(): string {
+    return `:${this.words}:`;
+  }
+
+  get glyph(): string {
+    return all()?.withTone(this.emoji.text, skinTone()) ?? this.emoji.text;
+  }
+
+  choose(): void {
+    this.onChoose({ id: null, name: this.glyph });
+  }
+}
+
 export default function EmojiPicker(props: { asked: Asked; onClose: () => void }): JSX.Element {
   return (
     <PickerPanel label={pickers.emoji.label} at={props.asked.at} onClose={props.onClose}>
@@ -44,8 +76,7 @@ export function EmojiGrid(props: { asked: Omit<Asked, "at">; onClose: () => void
     glyph: emoji.name ?? "",
     choose: () => choose(emoji),
   });
-  const plain = (one: { text: string; names: string[] }) =>
-    tile({ id: null, name: all()?.withTone(one.text, skinTone()) ?? one.text }, one.names[0] ?? one.text);
+  const plain = (one: Named): Tile => new UnicodeTile(one, choose);
   const own = createMemo(() =>
     emojiGuilds(props.asked.guildId).map((guild): Group => [
       guild.id === props.asked.guildId ? pickers.thisCommunity : guild.name,

@@ -53,7 +53,7 @@ export function Picker(props: {
   });
 
   const choose = (tile: Tile, event: MouseEvent) => {
-    if (props.staysOpen?.(event)) return withoutKeyboard(tile.choose, document.activeElement === input ? input : (event.currentTarget as HTMLElement));
+    if (props.staysOpen?.(event)) return withoutKeyboard(() => tile.choose(), document.activeElement === input ? input : (event.currentTarget as HTMLElement));
     props.onClose();
     tile.choose();
   };
