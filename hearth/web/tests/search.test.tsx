@@ -108,6 +108,32 @@ test.each([404, 503, 200])("a community stays searchable when an older node caus
   expect(screen.getByRole("article").textContent).toContain("my kiln");
 });
 
+test.each([404, 503])("after a %i, a search of everything covers the open community, and names the rest", async (status) => {
+  respondWithPage();
+  respond({ code: 0, message: "" }, status);
+  for (let i = 0; i < 2; i += 1) respondWithPage({ total_results: 26 });
+  await searchFrom(TEXT);
+  await click("radio", "Everywhere");
+  await click("button", "Next");
+  expect([lastUrl().pathname, lastQuery().offset]).toEqual([`/api/v10/guilds/${GUILD}/messages/search`, "25"]);
+  expect(screen.getByRole("alert").textContent).toContain("Couldn't search: Den and 1 other");
+});
+
+test("without an open community, it says what still works", async () => {
+  respond({ code: 0, message: "" }, 503);
+  await searchFrom();
+  screen.getByText(/Open a community or conversation/);
+});
+
+test("authors of the same name can be told apart", async () => {
+  const namesakes = [{ id: "70001", imported: true }, ...["70002", "70003"].map((id) => ({ id, bot: true }))];
+  for (const author of namesakes) receive("MESSAGE_CREATE", message(M1, { author: { ...bob, ...author } }));
+  render(() => <Search />);
+  fireEvent.input(screen.getByRole("combobox"), { target: { value: "from:bob" } });
+  const notes = (await screen.findAllByRole("option")).map((option) => option.lastElementChild?.textContent);
+  expect(new Set(notes)).toEqual(new Set(["bob", "Imported · bob", "APP · bob · …0002", "APP · bob · …0003"]));
+});
+
 test("a late response doesn't fill a search that was reset", async () => {
   server.mockImplementationOnce(() => {
     searchIn(GROUP);

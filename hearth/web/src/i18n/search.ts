@@ -55,6 +55,7 @@ export const search = texts("search", {
     conversations: { one: "{count} conversation", other: "{count} conversations" },
     others: { one: "{count} other", other: "{count} others" },
   },
+  notEverywhere: "Can't search everywhere right now. Open a community or conversation and search there, or try again later.",
   clear: "Clear search",
   remove: "Remove filter {filter}",
   sort: { label: "Sort by", newest: "Newest", oldest: "Oldest", relevance: "Most relevant" },

@@ -3,12 +3,13 @@ import { request } from "../../api/client.ts";
 import { reasonOf, Refusal } from "../../core/api/refusal.ts";
 import { asksAnything, PAGE, queryOf } from "../../core/messages/search.ts";
 import type { Channel, Id, Message, User } from "../../core/api/types.ts";
-import { channels, noteThreads } from "../../store/guilds/channels.ts";
+import { channels, noteThreads, privateList } from "../../store/guilds/channels.ts";
 import { guilds } from "../../store/guilds/guilds.ts";
 import { isAgeConfirmed } from "../../store/moderation/ageConfirmation.ts";
 import { type Search, search, setSearch } from "../../store/messages/search.ts";
 import { isBlocked } from "../../store/users/relationships.ts";
 import { learn } from "../../store/users/users.ts";
+import { search as words } from "../../i18n/search.ts";
 
 interface Found {
   messages: Message[][];
@@ -43,16 +44,31 @@ async function fetchPage(): Promise<Found> {
   const { text, filters, sort, page } = search;
   const scope = search.everywhere ? null : search.scope;
   const [query, cursor] = [queryOf(text, filters, sort), search.cursors?.[page - 1]];
-  if (scope && cursor === BY_OFFSET) return fetchByOffset(scope, query, page);
+  const fallBack = () => (scope ? fetchByOffset(scope, query, page) : fetchOpenPlace(query, page));
+  if (cursor === BY_OFFSET) return fallBack();
   const within = scope && (guilds[scope] ? { guild_id: scope } : { channel_id: [scope] });
   const confirmed = (scope ? [scope] : Object.keys(guilds)).filter(isAgeConfirmed);
   try {
     const found = await request<Found>("GET", "/users/@me/messages/search", { query: { ...query, ...within, cursor, nsfw_guild_id: confirmed } });
     if (!scope || !found.unavailable_ids?.length) return found;
   } catch (error) {
-    if (!scope || !(error instanceof Refusal && [404, 503].includes(error.status))) throw error;
+    if (!(error instanceof Refusal && [404, 503].includes(error.status))) throw error;
+    // One place's results can't continue those of all places.
+    if (!scope && page) throw new Error(words.notEverywhere);
   }
-  return fetchByOffset(scope, query, page);
+  return fallBack();
+}
+
+/** The guild or DM of the first page from `fetchOpenPlace`. The user may open another before the next page. */
+let openPlace: Id | null = null;
+
+/** Stand in for a search of everything: search the open guild or DM, and report all others as unavailable. */
+async function fetchOpenPlace(query: ReturnType<typeof queryOf>, page: number): Promise<Found> {
+  const scope = (openPlace = (page && openPlace) || search.scope);
+  const isElsewhere = search.filters.some(({ kind, value }) => kind === "in" && (channels[value]?.guild_id ?? value) !== scope);
+  if (!scope || isElsewhere) throw new Error(words.notEverywhere);
+  const others = [...Object.keys(guilds), ...privateList().map((dm) => dm.id)].filter((id) => id !== scope);
+  return { ...(await fetchByOffset(scope, query, page)), unavailable_ids: others };
 }
 
 async function fetchByOffset(scope: Id, query: ReturnType<typeof queryOf>, page: number): Promise<Found> {

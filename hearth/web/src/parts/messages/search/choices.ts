@@ -15,6 +15,7 @@ import { guilds, members, nameIn, rolesOf } from "../../../store/guilds/guilds.t
 import { messages } from "../../../store/messages/messages.ts";
 import { myId } from "../../../store/users/session.ts";
 import { userName, users } from "../../../store/users/users.ts";
+import { messages as messageTexts } from "../../../i18n/messages.ts";
 
 export interface Choice {
   label: string;
@@ -78,6 +79,15 @@ function othersIn(guildId: Id): Set<Id> {
   return new Set(theirs.map((one) => one.author.id));
 }
 
+/** Tell a user from others of the same name. Only an account's username is unique: not a webhook's or an imported author's. */
+function identify(id: Id, among: Id[]): string {
+  const describe = (userId: Id) => {
+    const user = users[userId];
+    return [user?.imported ? messageTexts.imported : user?.bot && messageTexts.app, user?.username].filter(Boolean).join(" · ");
+  };
+  return among.some((other) => other !== id && describe(other) === describe(id)) ? `${describe(id)} · …${id.slice(-4)}` : describe(id);
+}
+
 /** Return the names of a guild's roles, or of all guilds' roles, by their value in a mentions filter. */
 function roleNames(guildId: Id | undefined): Map<string, string> {
   return new Map((guildId ? [guildId] : Object.keys(guilds)).flatMap((id) => rolesOf(id)).map(({ id, name }) => (guilds[id] ? ["everyone", "everyone"] : [`&${id}`, name])));
@@ -121,7 +131,7 @@ function filterFor(kind: Kind, typed: string, channel: Channel | undefined): Fil
   if (USER_KINDS.has(kind) && bare(typed) === "me") return { kind, value: myId() };
   const list = values(kind, typed, channel);
   // A username is unique, so it comes before display names. A text channel comes before other channels of its name.
-  const byUsername = list.filter((one) => one.userId && bare(one.note) === bare(typed));
+  const byUsername = list.filter((one) => one.userId && bare(users[one.userId]?.username ?? "") === bare(typed));
   const byLabel = list.filter((one) => bare(one.label) === bare(typed));
   const written = byLabel.filter((one) => kind === "in" && channels[one.filter?.value ?? ""]?.type === ChannelType.TEXT);
   return [byUsername, byLabel, written, list].find((found) => found.length === 1)?.[0]?.filter ?? null;
@@ -164,7 +174,7 @@ function values(kind: Kind, typed: string, channel: Channel | undefined): Choice
       const found = bestMatches([...new Set(ids)], typed.replace(/^@/, ""), (id) => [nameIn(guildId, id), userName(users[id]), users[id]?.username ?? ""]);
       const roles = kind === "mentions" && typed && (guildId || !channel) ? bestMatches([...roleNames(guildId)], typed.replace(/^@/, ""), ([, name]) => [name]) : [];
       if (typed.replace(/^@/, "") === "me") found.splice(0, found.length, ...new Set([myId(), ...found]));
-      return [...found.map((id) => made(id, nameIn(guildId, id), users[id]?.username ?? "", id)), ...roles.map(([value, name]) => made(value, `@${name}`, ""))];
+      return [...found.map((id) => made(id, nameIn(guildId, id), identify(id, found), id)), ...roles.map(([value, name]) => made(value, `@${name}`, ""))];
     }
     case "in": {
       if (channel && !guildId) return [];
