@@ -78,7 +78,8 @@ function App(): JSX.Element {
   const invited = () => (session.phase === "in" && !arriving() && entry()?.kind === "invite" ? entry()?.code : undefined);
   return (
     <>
-      <Suspense fallback={<Splash />}>
+      {/* Once the app is running, the splash screen would look like a restart. */}
+      <Suspense fallback={painted() ? <main class="splash"><Placeholder /></main> : <Splash />}>
         <Switch fallback={<Splash />}>
           <Match when={path() === "/setup"}>
             <Setup />

@@ -18,7 +18,7 @@ export const Trust = lazy(() => import("./views/console/setup/Trust.tsx"));
 export const Welcome = lazy(() => import("./views/guilds/Welcome.tsx"));
 export const UseTemplate = lazy(() => import("./views/community/discovery/UseTemplate.tsx"));
 export const Console = lazy(() => import("./views/console/Console.tsx"));
-export const Settings = lazy(() => import("./views/settings/Settings.tsx"));
+export { Settings } from "./views/settings/lazySettings.ts";
 
 /** Return whether everyone can open a page, logged in or not. */
 export function isOpen(path: string): boolean {

@@ -4,7 +4,7 @@ import { createComputed, createRoot, createSignal } from "solid-js";
 import { beforeEach, expect, test, vi } from "vitest";
 import { openHome } from "../src/parts/shell/home.ts";
 import { returnToMainWindow } from "../src/parts/shell/keyboard/navigation.ts";
-import { pane, panel, setPane, setPanel } from "../src/store/shell/place.ts";
+import { pane, panel, setHomeTab, setPane, setPanel } from "../src/store/shell/place.ts";
 import { claimEntries, createEntrySignal, forgetEntries } from "../src/ui/history/entries.ts";
 import { closeOnBack, navigate, navigateUp, path } from "../src/ui/router.ts";
 import { keepLayoutInHistory } from "../src/views/shell/layoutHistory.ts";
@@ -51,6 +51,9 @@ test.each<[string, Step[], string]>([
   ["a closed panel", [search, closeSearch], "a"],
   ["a panel that closes after a return", [search, open("b"), back, closeSearch], "a"],
   ["the open channel's own row", [openHome, open("a")], "a a+nav a"],
+  ["a channel from the list", [open("g/b"), openHome, open("g/c")], "c c+nav b a"],
+  ["a DM from its tab", [openHome, () => setHomeTab("dms"), open("@me/d")], "d d+nav a+nav a"],
+  ["a channel that the list lacks", [open("g/b"), openHome, open("h/c")], "c b+nav b a"],
   ["a search from the home screen", [openHome, search, closeSearch], "a+nav a"],
   ["a panel from a menu", [dialog, both(dismiss, search)], "a+search a"],
   ["a dialog that replaces the home screen", [openHome, both(() => setPane("none"), dialog)], "a+dialog a"],

@@ -189,6 +189,7 @@ async def test_a_long_press_below_the_name_or_on_a_photo_opens_the_message_menu(
         assert [await files.get_attribute(name) for name in ("accept", "capture")] == expected
     await files.set_input_files({"name": "lake.png", "mimeType": "image/png", "buffer": photo})
     await page.locator("[data-composer]").fill("quack")
+    await expect(button(page, "Add a photo")).to_be_visible()
     await page.get_by_role("button", name="Send", exact=True).tap()
     message = page.locator("article:not([data-pending])", has_text="quack")
     devtools: Any = await page.context.new_cdp_session(page)
@@ -232,6 +233,11 @@ async def test_drawers_messages_and_photos_follow_the_finger(
     await finger.drag(text, right=200)
     await finger.up()
     await expect(page.get_by_role("link", name="Den")).to_be_in_viewport(ratio=1)
+    await expect(page.locator("[data-timeline]")).to_have_count(0)
+    await finger.drag(tree, right=-80)
+    await expect(page.locator("[data-timeline]").get_by_text("quack")).to_be_visible()
+    await finger.up()
+    await expect(page.locator("[data-timeline]")).to_have_count(0)
     await page.go_back()
     await expect(tree).to_be_hidden()
 

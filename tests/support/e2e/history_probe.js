@@ -21,7 +21,8 @@
   window.probe = {
     view: () => ({
       shown: [
-        location.pathname,
+        // A phone's list stays the same view when Back selects the row that was opened from it.
+        inSight("[role=main] nav").length ? inSight("[role=main] header").map((one) => one.textContent).join() : location.pathname,
         ...inSight("h1, aside, [data-timeline]").map((one) => one.dataset.timeline ?? one.ariaLabel ?? one.textContent),
         ...inSight("button[aria-current] > :last-child, aside label:has(:checked)").map((one) => one.textContent),
         ...inSight("[data-search] input").map((one) => one.value),

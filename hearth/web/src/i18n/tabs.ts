@@ -8,4 +8,5 @@ export const tabs = texts("tabs", {
   choose: "Choose a community to see its channels.",
   none: "You aren't in a community yet.",
   join: "Join a community",
+  preview: { own: "You: {text}", named: "{name}: {text}", draft: "Draft", blocked: "Blocked message", empty: "No messages yet" },
 });

@@ -49,6 +49,8 @@ interface Cover {
   close: () => void;
   /** Return false if the user can scroll the page beside the cover. */
   hidesPage: () => boolean;
+  /** Return whether an entry's cover is a list with a row for this page. */
+  lists: (entry: Entry, page: string) => boolean;
 }
 
 let cover: Cover | undefined;
@@ -170,7 +172,10 @@ addEventListener("popstate", () => {
   for (const layer of closed) layer.entry = false;
   if (!isSameView) {
     beginTransition();
+    const { previousKey } = current;
     current = adoptEntry();
+    // Back to a list keeps the page that was opened from it, as the selected row and below the list.
+    if (current.key === previousKey && cover?.lists(current, path())) history.replaceState(state(), "", (current.path = path()));
     show(location, current.view);
   } else if (steps && !open.length) history.go(Math.sign(steps)); // Skips the entry of a layer that is gone.
   for (const layer of closed.reverse()) if (layers.includes(layer)) layer.close();

@@ -29,6 +29,8 @@ export class Recorder {
   private readonly chunks: Blob[] = [];
   private readonly levels: number[] = [];
   private readonly began = performance.now();
+  /** The browser also stops by itself, when the microphone goes away. */
+  readonly stopped: Promise<unknown>;
   private readonly timer: ReturnType<typeof setInterval>;
 
   private constructor(context: AudioContext, suppressor: AudioNode | null, media: MediaStream, told: (seconds: number, levels: number[]) => void) {
@@ -45,6 +47,7 @@ export class Recorder {
     if (out) sound.connect(out);
     this.recorder = new MediaRecorder(out?.stream ?? media, { mimeType: type || undefined, audioBitsPerSecond: BITS });
     this.recorder.ondataavailable = (event) => this.chunks.push(event.data);
+    this.stopped = new Promise((done) => (this.recorder.onstop = done));
     const analyser = new AnalyserNode(this.context, { fftSize: 2048 });
     sound.connect(analyser);
     const samples = new Float32Array(analyser.fftSize);
@@ -73,9 +76,8 @@ export class Recorder {
   /** Stop, and return the recording. */
   async end(): Promise<Recorded> {
     const seconds = Math.min(this.seconds(), LONGEST_S);
-    const done = new Promise((stopped) => (this.recorder.onstop = stopped));
-    this.recorder.stop();
-    await done;
+    if (this.recorder.state !== "inactive") this.recorder.stop();
+    await this.stopped;
     this.drop();
     const type = this.recorder.mimeType.split(";")[0] as string;
     return { file: new File(this.chunks, this.name, { type }), seconds, waveform: waveformOf(this.levels) };

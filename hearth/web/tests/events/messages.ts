@@ -7,9 +7,10 @@ import { enqueue, outgoingIn } from "../../src/store/messages/outbox.ts";
 import { noteSaved, saved } from "../../src/store/messages/saved.ts";
 import { noteScheduled, scheduled } from "../../src/store/messages/scheduled.ts";
 import { search, setSearch } from "../../src/store/messages/search.ts";
-import { ann, bob, cat, FORUM, GUILD, loadHistory, M1, M2, M3, message, OTHER_GUILD, OTHER_TEXT, ready, receive, TEXT, THREAD, thread, VOICE } from "../support/session.ts";
+import { ann, bob, cat, FORUM, GROUP, GUILD, loadHistory, M1, M2, M3, message, OTHER_GUILD, OTHER_TEXT, ready, receive, TEXT, THREAD, thread, VOICE } from "../support/session.ts";
 import type { Row, Table } from "./table.ts";
 import { consentVersion } from "../../src/store/community/archive.ts";
+import { previews } from "../../src/store/messages/previews.ts";
 
 const history = () => stretches[TEXT]?.ids;
 const loadedChannels = () => Object.keys(stretches);
@@ -53,7 +54,27 @@ const changesSchedule = (payload: object, expected?: string[]): Row => ({ sets }
   sets(payload, schedule, expected);
 };
 
+const inGroup = (id: string) => message(id, { channel_id: GROUP, guild_id: undefined });
+const preview = () => previews[GROUP]?.id;
+const dropsPreview = (payload: object, ignored?: object): Row => ({ sets, keeps }) => {
+  receive("MESSAGE_CREATE", inGroup(M2));
+  if (ignored) keeps(ignored, preview);
+  sets(payload, preview, undefined);
+};
+
 export const messageRows: Table = {
+  "store/messages/previews.ts": {
+    READY: dropsPreview(ready()),
+    CHANNEL_DELETE: dropsPreview({ id: GROUP }),
+    MESSAGE_CREATE({ sets, keeps }) {
+      sets(inGroup(M2), preview, M2);
+      keeps(inGroup(M1), preview);
+      keeps(message(M3), () => previews[TEXT]);
+    },
+    MESSAGE_UPDATE: dropsPreview(inGroup(M2), inGroup(M1)),
+    MESSAGE_DELETE: dropsPreview(inGroup(M2), inGroup(M1)),
+    MESSAGE_DELETE_BULK: dropsPreview({ channel_id: GROUP, ids: [M1, M2] }),
+  },
   "store/messages/messages.ts": {
     READY({ sets }) {
       loadThreeChannels();

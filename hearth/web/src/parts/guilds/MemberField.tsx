@@ -11,6 +11,7 @@ import { TextField } from "../../ui/Field.tsx";
 import { Face } from "../users/Face.tsx";
 import styles from "./MemberField.module.css";
 import { createMemberSearch } from "./memberSearch.ts";
+import { backClosesSuggestions } from "../../ui/back.ts";
 
 const text = permissions.editor;
 const MOST = 8;
@@ -34,6 +35,7 @@ export function MemberField(props: { label: string; guildId: Id; value?: Id; eli
     });
   };
   createEffect(on(found, () => list?.isConnected && putBeside(list, boxOf(frame.querySelector("input") as Element), "below"), { defer: true }));
+  backClosesSuggestions(() => query() !== null, () => setQuery(null));
   const choose = (one: Id | undefined) => {
     if (!one) return;
     setQuery(null);

@@ -12,6 +12,7 @@ import { own } from "../../store/voice/voice.ts";
 import { OPEN } from "../../ui/open.ts";
 import { path } from "../../ui/router.ts";
 import { say } from "../../ui/toast.tsx";
+import { hasVoiceDrafts } from "../../store/messages/voiceDrafts.ts";
 
 /** A name for the server's client, if this page runs another client. */
 const [newer, setNewer] = createSignal<string | null>(null);
@@ -36,7 +37,7 @@ export const offersNewer = (): boolean => newer() !== null && session.connection
 
 /** Return whether a reload would interrupt something. */
 function busy(): boolean {
-  if (inWork()) return true;
+  if (inWork() || hasVoiceDrafts()) return true;
   const plays = [...document.querySelectorAll<HTMLMediaElement>("video:not([loop]), audio")].some((one) => !one.paused);
   const typed = [...document.querySelectorAll<HTMLInputElement>(FIELDS)].some((field) => field.value);
   return choosing || plays || typed || document.querySelector(ACTIVE) !== null;

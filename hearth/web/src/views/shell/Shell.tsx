@@ -20,7 +20,7 @@ import { showHints, Under } from "../../parts/shell/Under.tsx";
 import { ViewerHost } from "../../parts/messages/media/ViewerHost.tsx";
 import { channels, isPrivate, isWritten, mayIn, signedName } from "../../store/guilds/channels.ts";
 import { guilds } from "../../store/guilds/guilds.ts";
-import { chatting, draggedPane, pane, panel, place, setChatting, setPane, setPanel, setPlace } from "../../store/shell/place.ts";
+import { chatting, draggedPane, homeTab, pane, panel, place, setChatting, setPane, setPanel, setPlace } from "../../store/shell/place.ts";
 import { membersOpen, places, setPlaces } from "../../store/shell/prefs.ts";
 import { totalMentions } from "../../store/notifications/reads.ts";
 import { isAgeGated } from "../../store/moderation/ageGate.ts";
@@ -80,8 +80,8 @@ export default function Shell(): JSX.Element {
   const withMembers = () => channel() !== undefined && channel()?.type !== ChannelType.DM;
   /** Narrow screens show the lists of communities and channels only on request. Messages come first. */
   const withNav = () => painted() || !narrow() || !channel() || isAtHome();
-  /** The page below the home screen is closed. A swipe that is then canceled must not open it, and mark it as read. */
-  const isCovered = createMemo<boolean>((was) => isAtHome() && (was || !draggedPane()));
+  /** The page below the home screen is closed, except while a swipe reveals it. */
+  const isCovered = createMemo(() => isAtHome() && !draggedPane());
   const hasTabs = () => narrow() && (panel() === "none" ? isAtHome() || !place().channel : panel() === "inbox");
 
   // A path without a channel leads to the nearest one, unless the person must read what happened.
@@ -156,7 +156,7 @@ export default function Shell(): JSX.Element {
         <button type="button" class={styles.shade} aria-label={common.close} onClick={() => setPane("none")} />
       </Show>
       <Sidebar isReady={withNav()} />
-      <main class={styles.main} aria-hidden={isCovered() || undefined}>
+      <main class={styles.main} aria-hidden={isAtHome() || undefined}>
         <Conversations channel={isCovered() ? undefined : channel()} />
         <Switch fallback={<Nowhere guildId={guildId()} />}>
           <Match when={channel() || isCovered()}>{null}</Match>
@@ -238,7 +238,7 @@ export default function Shell(): JSX.Element {
       <Show when={panel() === "search"}>
         <div class={styles.panel} data-region>
           <Suspense fallback={<EarlySearch />}>
-            <Search channel={isAtHome() ? undefined : channel()} />
+            <Search channel={isAtHome() && homeTab() !== "communities" ? undefined : channel()} />
           </Suspense>
         </div>
       </Show>

@@ -21,6 +21,7 @@ import { narrow } from "../../ui/media.ts";
 import styles from "./Shell.module.css";
 
 const VoicePanel = lazy(() => import("../../parts/voice/VoicePanel.tsx"));
+const VoiceStrip = lazy(() => import("../../parts/voice/VoiceStrip.tsx"));
 const FindBar = lazy(() => import("./phone/FindBar.tsx"));
 const NoCommunity = lazy(() => import("./phone/NoCommunity.tsx"));
 const You = lazy(() => import("./phone/You.tsx"));
@@ -29,6 +30,8 @@ const You = lazy(() => import("./phone/You.tsx"));
 export function Sidebar(props: { isReady: boolean }): JSX.Element {
   const guild = () => guilds[place().guild ?? ""];
   const tab = () => (isAtHome() ? homeTab() : narrow() ? parentTab() : guild() ? "communities" : "dms");
+  /** On a phone, only the channel list has all of a call's controls. */
+  const hasCallBar = () => isAtHome() && tab() !== "communities";
   const List = (list: { children: JSX.Element }) => (
     <Show when={props.isReady}>
       <Show when={narrow()}>
@@ -60,8 +63,8 @@ export function Sidebar(props: { isReady: boolean }): JSX.Element {
         <Switch>
           <Match when={tab() === "dms"}>
             <header class={styles.head} role={narrow() ? "none" : undefined}>
-              <ServerIcon size={22} />
-              <span class="cut">{serverName()}</span>
+              {!narrow() && <ServerIcon size={22} />}
+              <span class="cut">{narrow() ? shell.directMessages : serverName()}</span>
             </header>
             <List>
               <PrivateList />
@@ -85,11 +88,9 @@ export function Sidebar(props: { isReady: boolean }): JSX.Element {
         </Switch>
         <div ref={keepFocus} data-region>
           <Show when={own.phase !== "none"}>
-            <Suspense>
-              <VoicePanel />
-            </Suspense>
+            <Suspense>{hasCallBar() ? <VoiceStrip standalone /> : <VoicePanel />}</Suspense>
           </Show>
-          <Show when={props.isReady && (!narrow() || own.phase !== "none")}>
+          <Show when={props.isReady && (!narrow() || (own.phase !== "none" && !hasCallBar()))}>
             <SelfBar />
           </Show>
         </div>

@@ -57,7 +57,7 @@ export function enableSwipes(shell: HTMLElement): void {
     const panel = partOf(shell, "panel");
     if (panel?.contains(target)) return right && tight() ? slideOut(panel, direction, () => setPanel("none")) : undefined;
     if (isAtHome()) return right || homeTab() !== parentTab() ? undefined : dragDrawer(shell, "nav");
-    // A recording or a command's form stands in for the message box, and would close with the conversation.
+    // A recording or a command's form stands in for the message box. A stray swipe must not interrupt it.
     const isComposing = shell.querySelector("main [hidden] [data-composer]");
     if (right) return narrow() && !isComposing ? dragDrawer(shell, "nav") : undefined;
     const reply = startX < innerWidth - EDGE_PX ? swipeToReply(target) : undefined;

@@ -17,6 +17,7 @@ import { exactly, namesPeople, type Offer, offersFor, suggestions } from "./offe
 import { OptionField } from "./OptionField.tsx";
 import { runDraft } from "./run.ts";
 import { askToDiscard } from "../../../ui/Dialog.tsx";
+import { backClosesSuggestions } from "../../../ui/back.ts";
 
 /** Pause after a key before the server is asked for more members of a large community. */
 const FIND_MS = 200;
@@ -132,6 +133,7 @@ export function CommandForm(props: { channel: Channel; entry: Entry; usable: Ent
   const resizes = new ResizeObserver(placeList);
   onMount(() => resizes.observe(form));
   onCleanup(() => resizes.disconnect());
+  backClosesSuggestions(open, () => setOpen(undefined));
   const offer = (option: Option) => setOpen(isClosed(option) || option.autocomplete ? option : undefined);
   const take = (taken: Offer) => {
     const option = open() as Option;

@@ -21,6 +21,7 @@ import { CommandForm } from "./CommandForm.tsx";
 import { commandHooks, type Hooks, setCommandHooks } from "./hooks.ts";
 import { List, navigation } from "./List.tsx";
 import { runFromMenu } from "./run.ts";
+import { backClosesSuggestions } from "../../../ui/back.ts";
 
 /** Longest wait before changed commands load again. The wait is random, so that the members of a community do not all ask at once. */
 const SPREAD_MS = 2000;
@@ -80,6 +81,7 @@ export default function Commands(props: Props): JSX.Element {
   });
   // "/s" marks sarcasm, so Enter must not turn it into /shrug.
   const list = navigation(rows, () => (isBuiltin(rows()[0]) && (typed().length < 2 || waiting()) ? -1 : 0));
+  backClosesSuggestions(() => rows().length || waiting(), () => setDismissed(true));
   const ownerOf = (row: Row) => (isBuiltin(row) ? editor.builtIn : botName(row.botId));
   const botOf = (row: Row) => (isBuiltin(row) ? undefined : row.botId);
   const follow = (event: FocusEvent) => event.target === props.area() && setFocused(event.type === "focusin");

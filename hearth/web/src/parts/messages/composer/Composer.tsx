@@ -1,5 +1,5 @@
 // The composer of a channel: it writes, replies, attaches files, and says why a person can't post.
-import { batch, createMemo, createSignal, type JSX, Show, Suspense } from "solid-js";
+import { batch, createComputed, createMemo, createSignal, type JSX, Show, Suspense } from "solid-js";
 import { lazy } from "../../../ui/loading/lazy.ts";
 import type { Planned } from "../../../actions/messages/scheduled.ts";
 import { loadEmoji } from "../../../actions/messages/emojiNames.ts";
@@ -50,6 +50,7 @@ import { maxMessageLength } from "../../../store/shell/serverConfig.ts";
 import { later } from "../../bots/AnswerHosts.tsx";
 import { PublicNotice } from "../../community/archive/PublicNotice.tsx";
 import { chooseFiles, photoItems } from "./fileChooser.ts";
+import { voiceDrafts } from "../../../store/messages/voiceDrafts.ts";
 
 const loadCommands = () => import("../../bots/commands/Commands.tsx");
 const Closed = later(async () => ({ default: (await import("./Closed.tsx")).Closed }));
@@ -93,6 +94,7 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
     setEditing(id, before.editing);
   }
   const [recording, setRecording] = createSignal(false);
+  createComputed(() => voiceDrafts[id] && setRecording(true));
   const [planned, setPlanned] = createSignal<Planned | null>(null);
   const [pickerAt, setPickerAt] = createSignal<Box | null>(null);
   const [pickerTab, setPickerTab] = createSignal<PickerTab>("emoji");
@@ -150,9 +152,9 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
   // One step, because the name of a command empties the text again.
   const write = (next: string) => batch(() => draft(id, next));
   typeAnywhere(() => (isActive() ? area() : undefined));
-  whenSettled(() => loadScheduledLine().then(() => setLineLoaded(true)));
+  if (!lineLoaded()) whenSettled(() => loadScheduledLine().then(() => setLineLoaded(true)));
   whenSettled(() => Promise.all([ExpressionPicker.preload(), loadEmoji()]));
-  whenSettled(() => loadCommands().then(() => setCommandsLoaded(true)));
+  if (!commandsLoaded()) whenSettled(() => loadCommands().then(() => setCommandsLoaded(true)));
 
   const input = (value: string) => {
     write(value);
@@ -321,7 +323,7 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
           <Show when={canSendGifs() && !((small() || place().thread) && text())}>
             <IconButton icon="gif" label={gifs.label} tip="above" aria-keyshortcuts="Control+G" onClick={(event) => pick("gifs", event.currentTarget)} />
           </Show>
-          <Show when={canAttach() && touch() && !(small() && text())}>
+          <Show when={canAttach() && touch()}>
             <IconButton icon="photoCamera" label={labels.addPhoto} tip="above" aria-haspopup="menu" onClick={(event) => setPhotoMenuAt(below(event.currentTarget))} />
           </Show>
           {/* A phone has stickers only as a tab of the emoji picker. */}

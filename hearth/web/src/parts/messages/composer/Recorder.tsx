@@ -1,5 +1,5 @@
 // In place of the composer while a person records a voice message: listen first, then send or discard it.
-import { createSignal, type JSX, onCleanup, onMount, Show } from "solid-js";
+import { createEffect, createRoot, createSignal, type JSX, onCleanup, onMount, Show } from "solid-js";
 import { record, type Recorded, type Recorder as Running, sendRecorded } from "../../../actions/messages/media/recording.ts";
 import { reasonOf } from "../../../core/api/refusal.ts";
 import type { Id } from "../../../core/api/types.ts";
@@ -10,28 +10,51 @@ import { say } from "../../../ui/toast.tsx";
 import styles from "./Recorder.module.css";
 import { Bars, minutes, VoiceMessage } from "../media/VoiceMessage.tsx";
 import { watchNotice } from "../../../store/community/notice.ts";
+import { hasVoiceDrafts, setVoiceDrafts, voiceDrafts } from "../../../store/messages/voiceDrafts.ts";
+import { session } from "../../../store/users/session.ts";
+import { keepScreenOn } from "../../../ui/wakeLock.ts";
 
 const BARS = 60;
 
+addEventListener("beforeunload", (event) => hasVoiceDrafts() && event.preventDefault());
+createRoot(() => createEffect(() => session.phase === "out" && setVoiceDrafts(Object.keys(voiceDrafts), undefined)));
+
+/** Leaving the conversation stops the microphone, and keeps the recording as a draft. */
 export default function Recorder(props: { channelId: Id; onSend: (file: SentFile, consent: boolean) => void; onClose: () => void }): JSX.Element {
   const [seconds, setSeconds] = createSignal(0);
   const [levels, setLevels] = createSignal<number[]>([]);
   const [taken, setTaken] = createSignal<{ recorded: Recorded; url: string } | null>(null);
   const [busy, setBusy] = createSignal(false);
-  const consent = watchNotice(props.channelId);
+  const { channelId, onSend, onClose } = props;
+  const draft = voiceDrafts[channelId];
+  const sawNotice = watchNotice(channelId);
+  const consent = () => sawNotice() && (draft?.consent ?? true);
+  const userId = session.me?.id;
+  let result = draft?.recorded;
+  let isFinished = false;
+  const isWanted = () => !isFinished && session.phase === "in" && session.me?.id === userId;
   let running: Running | null = null;
   let closed = false;
   let box!: HTMLDivElement;
   const failed = (error: unknown) => say(reasonOf(error), true);
   const stop = async () => {
-    const now = running;
-    running = null;
-    if (!now) return;
-    const recorded = await now.end();
-    if (!closed) setTaken({ recorded, url: URL.createObjectURL(recorded.file) });
+    const recorded = await (result ??= running?.end());
+    if (recorded && !closed && !taken()) setTaken({ recorded, url: URL.createObjectURL(recorded.file) });
+    return recorded;
   };
+  const keepDraft = () => result && isWanted() && setVoiceDrafts(channelId, { recorded: result, consent: consent() });
+  const finish = () => {
+    isFinished = true;
+    if (!closed) onClose();
+  };
+  // A locked phone turns the microphone off.
+  createEffect(() => !draft && !taken() && keepScreenOn());
+  const warn = (event: Event) => event.preventDefault();
+  addEventListener("beforeunload", warn);
   onMount(async () => {
     box.focus();
+    setVoiceDrafts(channelId, undefined);
+    if (draft) return void stop();
     try {
       const begun = await record(
         (now, all) => {
@@ -40,31 +63,33 @@ export default function Recorder(props: { channelId: Id; onSend: (file: SentFile
         },
         () => void stop(),
       );
-      if (closed) begun.drop();
-      else running = begun;
+      if (closed) return begun.drop();
+      running = begun;
+      void begun.stopped.then(stop);
     } catch (error) {
       failed(error);
-      props.onClose();
+      finish();
     }
   });
   onCleanup(() => {
     closed = true;
-    running?.drop();
+    removeEventListener("beforeunload", warn);
+    void stop();
+    if (!busy()) keepDraft();
     const old = taken();
     if (old) URL.revokeObjectURL(old.url);
   });
   const send = async () => {
-    const { channelId } = props;
+    if (busy()) return;
     setBusy(true);
     try {
-      await stop();
-      const ready = taken();
-      if (!ready) return;
-      const file = await sendRecorded(channelId, ready.recorded);
-      if (closed) return;
-      props.onSend(file, consent());
-      props.onClose();
+      const recorded = await stop();
+      if (!recorded) return;
+      const file = await sendRecorded(channelId, recorded);
+      if (isWanted()) onSend(file, consent());
+      finish();
     } catch (error) {
+      if (closed) keepDraft();
       failed(error);
     } finally {
       setBusy(false);
@@ -78,14 +103,14 @@ export default function Recorder(props: { channelId: Id; onSend: (file: SentFile
       aria-label={voiceRecording.label}
       tabindex="-1"
       onKeyDown={(event) => {
-        if (event.key === "Escape") props.onClose();
+        if (event.key === "Escape") finish();
         else if (event.key === "Enter" && event.target === box) void send();
         else return;
         event.preventDefault();
         event.stopPropagation();
       }}
     >
-      <IconButton icon="trash" label={voiceRecording.discard} tip="above" onClick={props.onClose} />
+      <IconButton icon="trash" label={voiceRecording.discard} tip="above" onClick={finish} />
       <Show
         when={taken()}
         fallback={

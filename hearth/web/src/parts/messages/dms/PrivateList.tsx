@@ -6,7 +6,7 @@ import { type Channel, ChannelType } from "../../../core/api/types.ts";
 import { shell } from "../../../i18n/shell.ts";
 import { channelName, privateList } from "../../../store/guilds/channels.ts";
 import { mutedChannel } from "../../../store/notifications/notify.ts";
-import { isOpenChannel, place } from "../../../store/shell/place.ts";
+import { draggedPane, isOpenChannel, pane, place } from "../../../store/shell/place.ts";
 import { isUnread, mentionsIn } from "../../../store/notifications/reads.ts";
 import { relationships } from "../../../store/users/relationships.ts";
 import { Badge } from "../../../ui/Badge.tsx";
@@ -21,8 +21,11 @@ import { openDialog } from "../../shell/dialogs.ts";
 import { PrivateFace } from "../../users/Face.tsx";
 import { MoreButton } from "../../shell/MoreButton.tsx";
 import styles from "./PrivateList.module.css";
+import { narrow } from "../../../ui/media.ts";
+import { later } from "../../bots/AnswerHosts.tsx";
 
 const PrivateMenu = lazy(() => import("./PrivateMenu.tsx"));
+const DmPreview = later(() => import("./DmPreview.tsx"));
 
 const text = shell.direct;
 
@@ -36,7 +39,7 @@ export function PrivateList(): JSX.Element {
         <Badge count={requests()} words={text.requests({ count: requests() })} />
       </a>
       <h2 class={styles.title}>
-        <span class="grow">{shell.directMessages}</span>
+        <span class={narrow() ? "unseen" : "grow"}>{shell.directMessages}</span>
         <IconButton icon="plus" size={16} label={text.add} onClick={() => openDialog({ kind: "dm" })} />
       </h2>
       <ul>
@@ -76,11 +79,13 @@ function Entry(props: { channel: Channel }): JSX.Element {
           open(event.clientX, event.clientY);
         }}
       >
-        <PrivateFace channel={props.channel} size={32} />
+        <PrivateFace channel={props.channel} size={narrow() ? 44 : 32} />
         <span class={styles.names}>
           <span class="cut">{name()}</span>
-          <Show when={group()} fallback={<CustomStatus id={props.channel.recipient_ids?.[0] ?? ""} />}>
-            <span class="cut soft">{text.members({ count: (props.channel.recipient_ids?.length ?? 0) + 1 })}</span>
+          <Show when={!narrow()} fallback={(draggedPane() ?? pane()) === "nav" && <DmPreview channel={props.channel} />}>
+            <Show when={group()} fallback={<CustomStatus id={props.channel.recipient_ids?.[0] ?? ""} />}>
+              <span class="cut soft">{text.members({ count: (props.channel.recipient_ids?.length ?? 0) + 1 })}</span>
+            </Show>
           </Show>
         </span>
         <Badge count={count()} words={text.unread({ count: count() })} />

@@ -7,6 +7,7 @@ import { Face } from "../../users/Face.tsx";
 import type { Autocomplete } from "./autocomplete.ts";
 import styles from "./Editor.module.css";
 import { Icon } from "../../../ui/Icon.tsx";
+import { backClosesSuggestions } from "../../../ui/back.ts";
 
 const GAP_PX = 6;
 
@@ -32,6 +33,7 @@ export function Suggestions(props: { state: Autocomplete; anchor: Element; guild
     visualViewport?.addEventListener("resize", update, { signal: listeners.signal });
     addEventListener("scroll", update, { capture: true, passive: true, signal: listeners.signal });
   });
+  backClosesSuggestions(() => true, props.state.close);
   onCleanup(() => listeners.abort());
   createEffect(on(() => props.state.candidates(), update));
   createEffect(() => list.children[props.state.selected()]?.scrollIntoView({ block: "nearest" }));

@@ -18,6 +18,7 @@ import { type Choice, choicesFor, readSearch, USER_KINDS, wordsOf } from "./choi
 import { takeEarly } from "./EarlySearch.tsx";
 import styles from "./Search.module.css";
 import { keepInEntry } from "../../../ui/history/entries.ts";
+import { backClosesSuggestions } from "../../../ui/back.ts";
 
 export interface SearchField {
   /** Start a filter, and suggest its values. */
@@ -78,6 +79,10 @@ export function SearchBox(props: { channel?: Channel; ref: (field: SearchField) 
   };
   /** Return the text without a filter that was started and left empty. */
   const settled = () => (begunFilter(text())?.typed === "" ? text().slice(0, begunFilter(text())?.from) : text());
+  backClosesSuggestions(() => choices().length, () => {
+    setOpen(false);
+    setText(settled());
+  });
   props.ref({
     begin(kind) {
       input.focus();

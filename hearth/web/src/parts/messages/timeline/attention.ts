@@ -1,5 +1,6 @@
 // Tells whether somebody looks at this page.
 import { type Accessor, createSignal, onCleanup } from "solid-js";
+import { isAtHome } from "../../shell/home.ts";
 
 const looks = () => document.hasFocus() && document.visibilityState === "visible";
 
@@ -15,5 +16,6 @@ export function attention(): Accessor<boolean> {
     removeEventListener("blur", look);
     document.removeEventListener("visibilitychange", look);
   });
-  return focused;
+  // A swipe that shows the conversation below the home screen may still be canceled.
+  return () => focused() && !isAtHome();
 }

@@ -5,7 +5,7 @@ import { read } from "../../../actions/messages/messages.ts";
 import { type Channel, ChannelType, type Id } from "../../../core/api/types.ts";
 import { forums as text } from "../../../i18n/forums.ts";
 import { may } from "../../../store/guilds/channels.ts";
-import { remembered } from "../../../store/shell/kept.ts";
+import { keep, read as readStored, remembered } from "../../../store/shell/kept.ts";
 import { draftOf as unsentText } from "../../../store/messages/outbox.ts";
 import { forgetFirstMessages, keepFirstMessages } from "../../../store/threads/posts.ts";
 import { hasNews } from "../../../store/notifications/reads.ts";
@@ -26,6 +26,7 @@ import { Post } from "./Post.tsx";
 import { existing, TagButtons } from "./Tags.tsx";
 import { noteWriting } from "../../../store/community/notice.ts";
 import { keepInEntry } from "../../../ui/history/entries.ts";
+import { myId } from "../../../store/users/session.ts";
 
 /** How a person looks at a forum, where that differs from the forum's settings. */
 interface View {
@@ -42,11 +43,16 @@ export default function Forum(props: { forum: Channel }): JSX.Element {
   const { forum } = props;
   const { id } = forum;
   const title = draftOf(`${id}.title`, () => "");
+  // The same text is the search or a new post's title. Only a title is stored, like the rest of its draft.
+  const titleKey = `postTitle.${myId()}.${id}`;
+  const unsentTitle = readStored<string>(titleKey, "");
+  if (unsentTitle) title.set(unsentTitle);
   createEffect((before: string) => {
     if (title() !== before) noteWriting(id, "title", before !== "", title() !== "");
     return title();
   }, title());
-  const [writing, setWriting] = createSignal(Boolean(unsentText(id) || uploadsIn(id).length));
+  const [writing, setWriting] = createSignal(Boolean(unsentTitle || unsentText(id) || uploadsIn(id).length));
+  createEffect(() => writing() && keep(titleKey, title() || null));
   const [spot, setSpot] = createSignal<Spot | null>(null);
   let frame!: HTMLDivElement;
   const mayPost = () => may(forum, "SEND_MESSAGES");
@@ -82,6 +88,7 @@ export default function Forum(props: { forum: Channel }): JSX.Element {
   ];
   const stopWriting = () => {
     setWriting(false);
+    keep(titleKey, null);
     frame.querySelector<HTMLElement>("input[type=search]")?.focus();
   };
   const searching = () => Boolean(title().trim() || tags().length);

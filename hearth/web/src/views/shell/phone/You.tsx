@@ -9,8 +9,11 @@ import { userName } from "../../../store/users/users.ts";
 import { Icon } from "../../../ui/Icon.tsx";
 import type { MenuItem } from "../../../ui/Menu.tsx";
 import styles from "./home.module.css";
+import { Settings } from "../../settings/lazySettings.ts";
 
 export default function You(): JSX.Element {
+  // Opening the settings tries again, and reports a failure.
+  Settings.preload().catch(() => {});
   return (
     <div class={styles.you}>
       <div class={styles.identity}>

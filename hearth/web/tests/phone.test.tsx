@@ -1,0 +1,157 @@
+// @vitest-environment happy-dom
+// On a phone, unsent work survives leaving a conversation, and the DM list shows what is in each.
+import { cleanup, fireEvent, render, screen } from "@solidjs/testing-library";
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { RelationshipType } from "../src/core/api/types.ts";
+import Recorder from "../src/parts/messages/composer/Recorder.tsx";
+import DmPreview from "../src/parts/messages/dms/DmPreview.tsx";
+import { SearchBox } from "../src/parts/messages/search/SearchBox.tsx";
+import { attention } from "../src/parts/messages/timeline/attention.ts";
+import { draftOf } from "../src/parts/shell/drafts.ts";
+import Forum from "../src/parts/threads/forum/Forum.tsx";
+import { setLastMessage } from "../src/store/guilds/channels.ts";
+import { draft } from "../src/store/messages/outbox.ts";
+import { hasVoiceDrafts } from "../src/store/messages/voiceDrafts.ts";
+import { setPane } from "../src/store/shell/place.ts";
+import { connectionIs } from "../src/store/users/session.ts";
+import { settle } from "./support/history.ts";
+import { ann, bob, FORUM, GROUP, logIn, M1, M2, message, receive, storedChannel } from "./support/session.ts";
+
+const { endRecording, upload } = await vi.hoisted(async () => {
+  vi.stubGlobal("matchMedia", () => Object.assign(new EventTarget(), { matches: true }));
+  (await import("./support/history.ts")).stubHistory();
+  return { endRecording: vi.fn<() => Promise<object>>(), upload: vi.fn<() => Promise<object>>() };
+});
+vi.mock("../src/store/shell/settled.ts", async (original) => ({ ...(await original()), whenSettled() {} }));
+vi.mock("../src/actions/messages/media/recording.ts", () => ({
+  record(report: (seconds: number, levels: number[]) => void) {
+    report(3, []);
+    return Promise.resolve({ end: endRecording, stopped: new Promise(() => {}) });
+  },
+  sendRecorded: upload,
+}));
+
+const server = vi.fn<() => Promise<Response>>();
+let scrollIntoView: () => void;
+const tap = (name: string) => fireEvent.click(screen.getByRole("button", { name }));
+const type = (field: HTMLElement, value: string) => fireEvent.input(field, { target: { value } });
+const inGroup = (id: string, more = {}) => message(id, { channel_id: GROUP, guild_id: undefined, ...more });
+const showPreview = () => render(() => <DmPreview channel={storedChannel(GROUP)} />).container.firstElementChild;
+
+class Observer {
+  constructor(report: (entries: object[]) => void) {
+    scrollIntoView = () => report([{ isIntersecting: true }]);
+  }
+  observe = vi.fn<() => void>();
+  disconnect = vi.fn<() => void>();
+}
+
+beforeEach(() => {
+  vi.stubGlobal("fetch", server.mockReset().mockReturnValue(new Promise(() => {})));
+  vi.stubGlobal("IntersectionObserver", Observer);
+  vi.spyOn(URL, "createObjectURL").mockReturnValue("blob:recording");
+  endRecording.mockReset().mockResolvedValue({ file: new File([], "voice.webm"), seconds: 3, waveform: "" });
+  logIn();
+  connectionIs("ready");
+  draft(GROUP, "");
+});
+
+afterEach(async () => {
+  cleanup();
+  await vi.dynamicImportSettled();
+});
+
+test.each<[string, object, (() => void)?]>([
+  ["bob: it was ▒▒▒", { content: "**it** was ||me||\nsorry" }],
+  ["You: hello", { author: ann }],
+  ["Draft: ask @bob", {}, () => draft(GROUP, `ask <@${bob.id}>`)],
+  ["Blocked message", {}, () => receive("RELATIONSHIP_ADD", { id: bob.id, type: RelationshipType.BLOCKED })],
+])("the DM list shows “%s”", (expected, fields, change) => {
+  const line = showPreview();
+  receive("MESSAGE_CREATE", inGroup(M1, fields));
+  change?.();
+  expect(line?.textContent).toBe(expected);
+});
+
+test("a preview loads once it is in view, and omits a message that is deleted meanwhile", async () => {
+  setLastMessage(GROUP, M2);
+  server.mockImplementationOnce(() => {
+    receive("MESSAGE_DELETE", inGroup(M2));
+    return Promise.resolve(Response.json([inGroup(M2, { content: "oops" })]));
+  });
+  server.mockResolvedValueOnce(Response.json([inGroup(M1)]));
+  const line = showPreview();
+  await settle();
+  expect(server).not.toHaveBeenCalled();
+  scrollIntoView();
+  await vi.waitFor(() => expect(line?.textContent).toBe("bob: hello"), 30_000);
+});
+
+async function showRecorder(onSend = () => {}): Promise<void> {
+  render(() => <Recorder channelId={GROUP} onSend={onSend} onClose={cleanup} />);
+  await settle();
+}
+
+test("leaving stops a recording, and keeps it until it is discarded", async () => {
+  await showRecorder();
+  cleanup();
+  expect(endRecording).toHaveBeenCalledOnce();
+  expect(showPreview()?.textContent).toBe("Draft: Voice message");
+  await showRecorder();
+  screen.getByRole("button", { name: "Play" });
+  tap("Discard");
+  expect(hasVoiceDrafts()).toBe(false);
+});
+
+test("leaving during its upload sends a recording, or keeps it if that fails", async () => {
+  const onSend = vi.fn<() => void>();
+  upload.mockRejectedValueOnce(new Error("offline")).mockResolvedValueOnce({});
+  for (const sent of [0, 1]) {
+    await showRecorder(onSend);
+    tap("Send voice message");
+    cleanup();
+    await settle();
+    expect([onSend.mock.calls.length, hasVoiceDrafts()]).toEqual([sent, !sent]);
+  }
+});
+
+function reopenForum(): void {
+  cleanup();
+  render(() => <Forum forum={storedChannel(FORUM)} />);
+}
+
+test("a forum's search returns as a search, and a title as a title, also after a reload", () => {
+  reopenForum();
+  type(screen.getByRole("searchbox"), "Kiln");
+  reopenForum();
+  tap("New post");
+  cleanup();
+  draftOf(`${FORUM}.title`, () => "").clear();
+  reopenForum();
+  expect(screen.getByRole<HTMLInputElement>("textbox", { name: "Title" }).value).toBe("Kiln");
+  tap("Cancel");
+  reopenForum();
+  screen.getByRole("searchbox");
+});
+
+test("Back closes a filter's suggestions, and keeps the words", async () => {
+  render(() => <SearchBox ref={() => {}} onDown={() => {}} />);
+  const field = screen.getByRole<HTMLInputElement>("combobox");
+  type(field, "kiln has:");
+  screen.getByRole("listbox");
+  history.go(-1);
+  await settle();
+  expect([screen.queryByRole("listbox"), field.value.trim()]).toEqual([null, "kiln"]);
+});
+
+test("nobody reads the conversation below the home screen", () => {
+  vi.spyOn(document, "hasFocus").mockReturnValue(true);
+  setPane("nav");
+  const { container } = render(() => {
+    const isLooking = attention();
+    return <p>{String(isLooking())}</p>;
+  });
+  expect(container.textContent).toBe("false");
+  setPane("none");
+  expect(container.textContent).toBe("true");
+});
