@@ -16,7 +16,7 @@ import { AutomodAlert, later, OnlyYou, Thinking } from "../bots/AnswerHosts.tsx"
 import { Attachments } from "./media/Attachments.tsx";
 import { ComponentsHost } from "../bots/ComponentsHost.tsx";
 import { focusComposer } from "./composer/active.ts";
-import { MessageEditor } from "./editor/MessageEditor.tsx";
+import { EditedFiles, MessageEditor } from "./editor/MessageEditor.tsx";
 import { Linked } from "./Linked.tsx";
 import { Markdown } from "./markup/Markdown.tsx";
 import styles from "./Message.module.css";
@@ -29,6 +29,8 @@ import { meetThread } from "../../actions/threads/meeting.ts";
 import { isCopy, sourceGate } from "../../store/moderation/ageGate.ts";
 import { GatedQuote } from "../moderation/GatedQuote.tsx";
 import { directProvider } from "../../store/messages/gifs/consent.ts";
+import { myId } from "../../store/users/session.ts";
+import { whenSettled } from "../../store/shell/settled.ts";
 
 const SOURCE_MESSAGE_DELETED = 1 << 3;
 
@@ -61,6 +63,8 @@ export function MessageBody(props: Place & { elementId?: string }): JSX.Element 
     if (props.message.flags & MessageFlag.LOADING) return "thinking";
     return written ? "text" : "system";
   });
+  // The buttons that remove a file must appear together with the editor.
+  if (props.message.attachments?.length && props.message.author.id === myId()) whenSettled(EditedFiles.preload);
   const edited = () => {
     // Saving takes a moment. A person who has moved on keeps their next edit and the focus.
     if (editing(channelId) !== id) return;

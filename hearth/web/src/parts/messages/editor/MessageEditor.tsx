@@ -19,7 +19,7 @@ import type { EditorModel } from "./model.ts";
 import { maxMessageLength } from "../../../store/shell/serverConfig.ts";
 import { noteWriting, sawNotice } from "../../../store/community/notice.ts";
 
-const EditedFiles = lazy(() => import("./EditedFiles.tsx"));
+export const EditedFiles = lazy(() => import("./EditedFiles.tsx"));
 
 /** Unsaved changes by message ID. They survive a visit to another channel. */
 const unsaved: Map<string, string> = new Map<string, string>(carried("edits", () => [...unsaved]));
