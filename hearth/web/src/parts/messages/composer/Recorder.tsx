@@ -82,6 +82,9 @@ export default function Recorder(props: { channelId: Id; onSend: (file: SentFile
   const send = async () => {
     if (busy()) return;
     setBusy(true);
+    // The upload can outlive this component.
+    const warnOfUpload = (event: Event) => event.preventDefault();
+    addEventListener("beforeunload", warnOfUpload);
     try {
       const recorded = await stop();
       if (!recorded) return;
@@ -92,6 +95,7 @@ export default function Recorder(props: { channelId: Id; onSend: (file: SentFile
       if (closed) keepDraft();
       failed(error);
     } finally {
+      removeEventListener("beforeunload", warnOfUpload);
       setBusy(false);
     }
   };
