@@ -10,13 +10,18 @@ import secrets
 from bisect import bisect_left, bisect_right
 from collections import Counter, deque
 from collections.abc import AsyncIterator, Callable, Iterator
-from contextlib import asynccontextmanager, contextmanager
+from contextlib import (
+    AbstractAsyncContextManager,
+    AbstractContextManager,
+    asynccontextmanager,
+    contextmanager,
+)
 from functools import cache, partial
 from html import escape
 from itertools import cycle
 from threading import Thread
 from time import monotonic, time
-from typing import Any
+from typing import Any, TypeVar
 
 from aiohttp import web
 from yarl import URL
@@ -36,6 +41,8 @@ from tests.support.samples.discord_guild import (
     sample,
     timestamp_of,
 )
+
+T = TypeVar("T")
 
 CONTENT_INTENT, MEMBERS_INTENT = 1 << 19, 1 << 15
 
@@ -607,16 +614,25 @@ async def fake_discord(
             await runner.cleanup()
 
 
-@contextmanager
-def fake_discord_thread(community: SampleGuild | None = None) -> Iterator[FakeDiscord]:
+def fake_discord_thread(
+    community: SampleGuild | None = None,
+) -> AbstractContextManager[FakeDiscord]:
     """Serve a community from a thread, for fixtures of a module and for tests that block."""
-    loop, served = asyncio.new_event_loop(), fake_discord(community)
+    return serve_in_thread(fake_discord(community))
+
+
+@contextmanager
+def serve_in_thread(served: AbstractAsyncContextManager[T]) -> Iterator[T]:
+    """Enter a context in the event loop of a new thread."""
+    loop = asyncio.new_event_loop()
     thread = Thread(target=loop.run_forever)
     thread.start()
     try:
         yield asyncio.run_coroutine_threadsafe(served.__aenter__(), loop).result()
     finally:
-        asyncio.run_coroutine_threadsafe(served.__aexit__(None, None, None), loop).result()
-        loop.call_soon_threadsafe(loop.stop)
-        thread.join()
-        loop.close()
+        try:
+            asyncio.run_coroutine_threadsafe(served.__aexit__(None, None, None), loop).result()
+        finally:
+            loop.call_soon_threadsafe(loop.stop)
+            thread.join()
+            loop.close()
