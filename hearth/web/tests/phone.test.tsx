@@ -3,6 +3,7 @@
 import { cleanup, fireEvent, render, screen } from "@solidjs/testing-library";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { RelationshipType } from "../src/core/api/types.ts";
+import { Composer } from "../src/parts/messages/composer/Composer.tsx";
 import Recorder from "../src/parts/messages/composer/Recorder.tsx";
 import DmPreview from "../src/parts/messages/dms/DmPreview.tsx";
 import { SearchBox } from "../src/parts/messages/search/SearchBox.tsx";
@@ -11,6 +12,7 @@ import { draftOf } from "../src/parts/shell/drafts.ts";
 import Forum from "../src/parts/threads/forum/Forum.tsx";
 import { setLastMessage } from "../src/store/guilds/channels.ts";
 import { draft } from "../src/store/messages/outbox.ts";
+import { replyingTo, setReplyingTo } from "../src/store/messages/targets.ts";
 import { hasVoiceDrafts } from "../src/store/messages/voiceDrafts.ts";
 import { setPane } from "../src/store/shell/place.ts";
 import { connectionIs } from "../src/store/users/session.ts";
@@ -31,7 +33,7 @@ vi.mock("../src/actions/messages/media/recording.ts", () => ({
   sendRecorded: upload,
 }));
 
-const server = vi.fn<() => Promise<Response>>();
+const server = vi.fn<(url: string, init: { body?: string }) => Promise<Response>>();
 let scrollIntoView: () => void;
 const tap = (name: string) => fireEvent.click(screen.getByRole("button", { name }));
 const type = (field: HTMLElement, value: string) => fireEvent.input(field, { target: { value } });
@@ -113,6 +115,52 @@ test("leaving during its upload sends a recording, or keeps it if that fails", a
     await settle();
     expect([onSend.mock.calls.length, hasVoiceDrafts()]).toEqual([sent, !sent]);
   }
+});
+
+const showComposer = () => render(() => <Composer channel={storedChannel(GROUP)} name="group" />);
+
+async function startRecording(): Promise<void> {
+  showComposer();
+  tap("Record a voice message");
+  await vi.dynamicImportSettled();
+  await settle();
+}
+
+async function leaveDuringUpload(): Promise<PromiseWithResolvers<object>> {
+  const pending = Promise.withResolvers<object>();
+  upload.mockReturnValueOnce(pending.promise);
+  await startRecording();
+  tap("Send voice message");
+  cleanup();
+  return pending;
+}
+
+test("a slow voice message keeps its own reply, and leaves a later one open", async () => {
+  setReplyingTo(GROUP, inGroup(M1));
+  const pending = await leaveDuringUpload();
+  setReplyingTo(GROUP, inGroup(M2));
+  pending.resolve({});
+  const bodies = () => server.mock.calls.map(([, init]) => init.body).join();
+  await vi.waitFor(() => expect(bodies()).toContain("message_reference"), 30_000);
+  expect(bodies()).toContain(`"message_id":"${M1}"`);
+  expect(replyingTo(GROUP)?.id).toBe(M2);
+});
+
+test.each(["open", "left"])("a failed upload waits behind a newer recording that is %s", async (newer) => {
+  const pending = await leaveDuringUpload();
+  endRecording.mockResolvedValue({ file: new File([], "voice.webm"), seconds: 7, waveform: "" });
+  await startRecording();
+  if (newer === "left") cleanup();
+  pending.reject(new Error("offline"));
+  await settle();
+  cleanup();
+  const { container } = showComposer();
+  for (const length of ["0:07", "0:03"]) {
+    await settle();
+    expect(container.textContent).toContain(length);
+    tap("Discard");
+  }
+  expect(hasVoiceDrafts()).toBe(false);
 });
 
 function reopenForum(): void {

@@ -260,10 +260,11 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
           <Suspense>
             <Recorder
               channelId={id}
-              onSend={(file, consent) => dispatch({ files: [file], consent })}
+              onSend={(written) => send(id, written)}
               onClose={() => {
                 setRecording(false);
-                area()?.focus();
+                if (voiceDrafts[id]) setRecording(true);
+                else area()?.focus();
               }}
             />
           </Suspense>

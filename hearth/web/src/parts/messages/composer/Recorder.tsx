@@ -1,10 +1,11 @@
 // In place of the composer while a person records a voice message: listen first, then send or discard it.
 import { createEffect, createRoot, createSignal, type JSX, onCleanup, onMount, Show } from "solid-js";
 import { record, type Recorded, type Recorder as Running, sendRecorded } from "../../../actions/messages/media/recording.ts";
+import type { Written } from "../../../actions/messages/send.ts";
 import { reasonOf } from "../../../core/api/refusal.ts";
 import type { Id } from "../../../core/api/types.ts";
 import { voiceRecording } from "../../../i18n/voiceRecording.ts";
-import type { SentFile } from "../../../store/messages/outbox.ts";
+import { replyingTo, replyPings, setReplyingTo } from "../../../store/messages/targets.ts";
 import { IconButton } from "../../../ui/Button.tsx";
 import { say } from "../../../ui/toast.tsx";
 import styles from "./Recorder.module.css";
@@ -20,13 +21,13 @@ addEventListener("beforeunload", (event) => hasVoiceDrafts() && event.preventDef
 createRoot(() => createEffect(() => session.phase === "out" && setVoiceDrafts(Object.keys(voiceDrafts), undefined)));
 
 /** Leaving the conversation stops the microphone, and keeps the recording as a draft. */
-export default function Recorder(props: { channelId: Id; onSend: (file: SentFile, consent: boolean) => void; onClose: () => void }): JSX.Element {
+export default function Recorder(props: { channelId: Id; onSend: (written: Written) => void; onClose: () => void }): JSX.Element {
   const [seconds, setSeconds] = createSignal(0);
   const [levels, setLevels] = createSignal<number[]>([]);
   const [taken, setTaken] = createSignal<{ recorded: Recorded; url: string } | null>(null);
   const [busy, setBusy] = createSignal(false);
   const { channelId, onSend, onClose } = props;
-  const draft = voiceDrafts[channelId];
+  const draft = voiceDrafts[channelId]?.[0];
   const sawNotice = watchNotice(channelId);
   const consent = () => sawNotice() && (draft?.consent ?? true);
   const userId = session.me?.id;
@@ -42,7 +43,11 @@ export default function Recorder(props: { channelId: Id; onSend: (file: SentFile
     if (recorded && !closed && !taken()) setTaken({ recorded, url: URL.createObjectURL(recorded.file) });
     return recorded;
   };
-  const keepDraft = () => result && isWanted() && setVoiceDrafts(channelId, { recorded: result, consent: consent() });
+  const keepDraft = (position: "first" | "last") => {
+    if (!result || !isWanted()) return;
+    const kept = { recorded: result, consent: consent() };
+    setVoiceDrafts(channelId, (others = []) => (position === "first" ? [kept, ...others] : [...others, kept]));
+  };
   const finish = () => {
     isFinished = true;
     if (!closed) onClose();
@@ -53,7 +58,7 @@ export default function Recorder(props: { channelId: Id; onSend: (file: SentFile
   addEventListener("beforeunload", warn);
   onMount(async () => {
     box.focus();
-    setVoiceDrafts(channelId, undefined);
+    if (draft) setVoiceDrafts(channelId, (all = []) => (all.length > 1 ? all.slice(1) : undefined));
     if (draft) return void stop();
     try {
       const begun = await record(
@@ -75,7 +80,7 @@ export default function Recorder(props: { channelId: Id; onSend: (file: SentFile
     closed = true;
     removeEventListener("beforeunload", warn);
     void stop();
-    if (!busy()) keepDraft();
+    if (!busy()) keepDraft("first");
     const old = taken();
     if (old) URL.revokeObjectURL(old.url);
   });
@@ -83,16 +88,20 @@ export default function Recorder(props: { channelId: Id; onSend: (file: SentFile
     if (busy()) return;
     setBusy(true);
     // The upload can outlive this component.
+    const [replyTo, ping] = [replyingTo(channelId)?.id, replyPings(channelId)];
     const warnOfUpload = (event: Event) => event.preventDefault();
     addEventListener("beforeunload", warnOfUpload);
     try {
       const recorded = await stop();
       if (!recorded) return;
       const file = await sendRecorded(channelId, recorded);
-      if (isWanted()) onSend(file, consent());
+      if (isWanted()) {
+        onSend({ files: [file], consent: consent(), ...(replyTo && { replyTo, ping }) });
+        if (replyingTo(channelId)?.id === replyTo) setReplyingTo(channelId, null);
+      }
       finish();
     } catch (error) {
-      if (closed) keepDraft();
+      if (closed) keepDraft("last");
       failed(error);
     } finally {
       removeEventListener("beforeunload", warnOfUpload);
