@@ -122,6 +122,10 @@ def register_voice_metrics(metrics: Metrics, voice: VoiceGateway) -> None:
          "resident_bytes")  # fmt: skip
     each("hearth_voice_drops_total", "counter",
          "Datagrams that the system dropped because a buffer was full.", "drops")  # fmt: skip
+    each("hearth_voice_video_bits_per_second", "gauge", "Video sent to all viewers.",
+         "video_bitrate")  # fmt: skip
+    each("hearth_voice_capped_viewers", "gauge",
+         "Viewers who get less video because of a configured limit.", "capped_viewers")  # fmt: skip
     each("hearth_voice_restarts_total", "counter", "Restarts of the process after it died.",
          "restarts")  # fmt: skip
 

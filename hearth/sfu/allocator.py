@@ -29,10 +29,13 @@ class LayerRequest(NamedTuple):
 
 
 def ideal_layer(request: LayerRequest) -> int:
-    """Return the layer for unlimited bandwidth: the smallest that fills the shown area."""
+    """Return the layer for unlimited bandwidth: the smallest that fills the shown area.
+
+    A screen's smaller layers are only for poor links, so its area doesn't count.
+    """
     best = len(request.bitrates) - 1
     chosen = min(best, request.quality * len(request.bitrates) // 101)
-    if request.pixels and all(request.heights):
+    if request.pixels and not request.screen and all(request.heights):
         for rank, height in enumerate(request.heights):
             # Assume 16:9. Slight upscaling is not noticeable.
             if height * height * 16 / 9 * 1.3 >= request.pixels:
@@ -49,10 +52,7 @@ def allocate(
     Streams over the cap get -1 (paused). Screens are then upgraded step by step, followed by the
     largest tiles.
     """
-    ranked = sorted(
-        requests,
-        key=lambda request: (not request.screen, -request.pixels, -request.quality, request.ssrc),
-    )
+    ranked = sorted(requests, key=_priority)
     chosen: dict[int, int] = {}
     spent = 0.0
     for request in ranked:
@@ -79,6 +79,17 @@ def allocate(
                 chosen[request.ssrc] = rank
                 rising = True
     return chosen
+
+
+def minimum_bitrate(requests: Sequence[LayerRequest]) -> float:
+    """Return the bits/s of the most important stream's smallest layer."""
+    return _bitrate(min(requests, key=_priority), 0) if requests else 0.0
+
+
+def full_screens_budget(requests: Sequence[LayerRequest]) -> float:
+    """Return the budget that gives screens their best layers, or 0 if they have no choice."""
+    chosen = {request.ssrc: ideal_layer(request) * request.screen for request in requests}
+    return _UPGRADE_HEADROOM * total_bitrate(requests, chosen) if any(chosen.values()) else 0.0
 
 
 def total_bitrate(requests: Sequence[LayerRequest], chosen: Mapping[int, int]) -> float:
@@ -111,6 +122,33 @@ def fair_shares(demands: Sequence[float], capacity: float) -> list[float]:
         granted[number] = min(demands[number], remaining / (len(demands) - done))
         remaining -= granted[number]
     return granted
+
+
+class UploadDemand(NamedTuple):
+    """The bits/s that one viewer needs to see anything, and to see everything."""
+
+    minimum: float
+    ideal: float
+    is_waiting: bool
+    """Whether the last division left it out."""
+
+
+def divide_upload(demands: Sequence[UploadDemand], capacity: float) -> list[float]:
+    """Give as many viewers as possible their minimum, and share the rest fairly.
+
+    Equal shares could be too small for everyone. Those who already watch keep their place.
+    """
+    shares = [0.0] * len(demands)
+    extras = shares.copy()
+    for number, demand in sorted(enumerate(demands), key=lambda item: item[1].is_waiting):
+        if demand.minimum * (_UPGRADE_HEADROOM if demand.is_waiting else 1) <= capacity:
+            capacity -= demand.minimum
+            shares[number], extras[number] = demand.minimum, max(0, demand.ideal - demand.minimum)
+    return [sum(parts) for parts in zip(shares, fair_shares(extras, capacity), strict=True)]
+
+
+def _priority(request: LayerRequest) -> tuple[bool, int, int, int]:
+    return not request.screen, -request.pixels, -request.quality, request.ssrc
 
 
 def _bitrate(request: LayerRequest, rank: int) -> float:

@@ -2,20 +2,26 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Protocol
 
 from hearth.sfu.allocator import (
     LayerRequest,
     allocate,
+    full_screens_budget,
     ideal_layer,
+    minimum_bitrate,
     next_upgrade_bitrate,
     total_bitrate,
 )
 from hearth.sfu.audio import AudioTrack, TrackPublisher
 from hearth.sfu.bandwidth import BandwidthEstimator
 from hearth.sfu.slot import ReceiveSlot
-from hearth.sfu.video import VideoSlot, VideoTrack
+from hearth.sfu.video import FrameSlot, VideoLayer, VideoSlot, VideoTrack
+
+_SIMILAR_LINK = 0.85
+"""A viewer with this share of the best viewer's bandwidth fits the screen's budget too."""
 
 
 class Subscriber(TrackPublisher, Protocol):
@@ -30,6 +36,7 @@ class Subscriber(TrackPublisher, Protocol):
     bandwidth: BandwidthEstimator
     cap: float
     ideal_bitrate: float
+    min_bitrate: float
 
 
 SlotConnector = Callable[[ReceiveSlot, AudioTrack | VideoTrack | None], None]
@@ -106,20 +113,26 @@ def requested_quality(viewer: Subscriber, track: VideoTrack) -> int:
 
 
 def _layer_request(
-    viewer: Subscriber, track: VideoTrack, slot: VideoSlot, now: float
-) -> tuple[LayerRequest, list[int]]:
-    """Return a viewer's demand for a stream, and the ranks of its active layers."""
-    running = [layer for layer in track.layers if layer.is_active(now)] or track.layers[:1]
-    request = LayerRequest(
+    viewer: Subscriber, track: VideoTrack, slot: VideoSlot, layers: Sequence[VideoLayer]
+) -> LayerRequest:
+    """Return a viewer's demand for these layers of a stream."""
+    is_screen = track.kind == "screen"
+    # A screen's bitrate swings widely, and each return to a layer costs everyone a keyframe.
+    bitrates = [
+        layer.peak_bitrate
+        if is_screen and slot.limit and layer is not slot.layer
+        else layer.bitrate
+        for layer in layers
+    ]
+    return LayerRequest(
         track.ssrc,
-        track.kind == "screen",
+        is_screen,
         requested_quality(viewer, track),
         viewer.pixels.get(track.ssrc, 0),
-        [layer.bitrate for layer in running],
-        [layer.height for layer in running],
-        running.index(slot.layer) if slot.layer in running else None,
+        [track.budget.predict(bitrate) for bitrate in bitrates],
+        [layer.height for layer in layers],
+        layers.index(slot.layer) if slot.layer in layers else None,
     )
-    return request, [layer.rank for layer in running]
 
 
 def assign_video(
@@ -127,9 +140,8 @@ def assign_video(
     slots: Sequence[VideoSlot],
     video: Sequence[VideoTrack],
     connect: SlotConnector,
-    now: float,
 ) -> None:
-    """Give the streams that a viewer wants a slot, and choose the layer of each."""
+    """Give the streams that a viewer wants a slot."""
     subscribed = [
         candidate
         for candidate in video
@@ -144,31 +156,88 @@ def assign_video(
         if all(slot.track is not track for slot in slots):
             # `subscribed` is no longer than `slots`, so a slot is free.
             connect(free.pop(0), track)
-    requests: list[LayerRequest] = []
-    ranks: dict[int, list[int]] = {}
+
+
+def update_screen_budgets(
+    viewers: Mapping[Subscriber, Sequence[VideoSlot]],
+    video: Sequence[VideoTrack],
+    allowance: float,
+    now: float,
+) -> None:
+    """Fit each screen to its best viewer. The server can send `allowance` bits/s to each."""
+    best: dict[VideoTrack, tuple[float, bool]] = {}
+    for viewer, slots in viewers.items():
+        tracks = [slot.track for slot in slots if isinstance(slot.track, VideoTrack)]
+        screens = [track for track in tracks if track.kind == "screen"]
+        cameras = sum(track.layers[0].bitrate for track in tracks if track.kind != "screen")
+        total = min(viewer.bandwidth.ceiling, allowance)
+        for track in screens:
+            offer = max(total - cameras, total / 2) / len(screens), total == allowance
+            best[track] = max(best.get(track, offer), offer)
+    for track in video:
+        available, is_capped = best.get(track, (math.inf, False))
+        cause = "server_upload" if is_capped else "viewer_link"
+        track.budget.update(available, cause, track.running_layers(now)[-1].bitrate, now)
+
+
+def select_layers(
+    viewer: Subscriber, slots: Sequence[VideoSlot], max_bitrate: float, now: float
+) -> None:
+    """Choose the layer of each stream that a viewer has a slot for, and record what limits it."""
+    bandwidth = viewer.bandwidth
+    shown: list[tuple[VideoSlot, VideoTrack, list[VideoLayer], LayerRequest]] = []
+    too_large: list[LayerRequest] = []
     for slot in slots:
-        if isinstance(slot.track, VideoTrack):
-            request, ranks[slot.track.ssrc] = _layer_request(viewer, slot.track, slot, now)
-            requests.append(request)
-    if not requests:
-        viewer.ideal_bitrate = viewer.bandwidth.rate = viewer.bandwidth.next_bitrate = 0.0
+        if not isinstance(track := slot.track, VideoTrack):
+            continue
+        slot.decodable = [
+            codec
+            for codec in viewer.video_report.codecs
+            if codec in slot.codecs or isinstance(slot, FrameSlot)
+        ]
+        layers = [layer for layer in track.running_layers(now) if layer.codec in slot.decodable]
+        request = _layer_request(viewer, track, slot, layers)
+        if not layers:
+            slot.limit = "codec"
+        elif _exceeds_link(track, request, bandwidth.ceiling):
+            slot.limit = "viewer_link"
+            too_large.append(request)
+        else:
+            shown.append((slot, track, layers, request))
+            continue
+        track.select_layer(slot, None, now)
+    if not shown and not too_large:
+        viewer.ideal_bitrate = viewer.min_bitrate = bandwidth.rate = bandwidth.next_bitrate = 0.0
         return
-    bandwidth, cap = viewer.bandwidth, viewer.cap
+    requests = [request for *_, request in shown]
+    ideal = {request.ssrc: ideal_layer(request) for request in requests}
     bandwidth.rate = sum(slot.layer.bitrate for slot in slots if slot.layer is not None)
-    viewer.ideal_bitrate = total_bitrate(
-        requests, {request.ssrc: ideal_layer(request) for request in requests}
-    )
-    chosen = allocate(requests, bandwidth.estimate, cap)
-    next_bitrate = next_upgrade_bitrate(requests, chosen)
-    bandwidth.next_bitrate = next_bitrate if next_bitrate <= cap else 0.0
-    for slot in slots:
-        track = slot.track
-        if isinstance(track, VideoTrack):
-            # A viewer that cannot receive yet would miss the keyframe.
-            rank = chosen[track.ssrc] if slot.viewer.ready else -1
-            track.select_layer(
-                slot, track.layers[ranks[track.ssrc][rank]] if rank >= 0 else None, now
-            )
+    viewer.ideal_bitrate = total_bitrate(requests, ideal)
+    viewer.min_bitrate = minimum_bitrate(requests)
+    # A viewer with any share keeps its first stream, even if that has grown since the division.
+    cap = min(max(viewer.cap, viewer.min_bitrate), max_bitrate) if viewer.cap else 0.0
+    budget = min(max(bandwidth.estimate, full_screens_budget(requests)), bandwidth.ceiling)
+    chosen = allocate(requests, budget, cap)
+    within_cap = ideal if cap == math.inf else allocate(requests, math.inf, cap)
+    paused = {request.ssrc: -1 for request in too_large}
+    next_bitrate = next_upgrade_bitrate(requests + too_large, chosen | paused)
+    bandwidth.next_bitrate = next_bitrate if next_bitrate <= cap or too_large else 0.0
+    for slot, track, layers, _ in shown:
+        rank = chosen[track.ssrc]
+        if rank == ideal[track.ssrc]:
+            slot.limit = None
+        elif rank >= within_cap[track.ssrc]:
+            slot.limit = "server_upload"
+        else:
+            slot.limit = "viewer_link" if bandwidth.is_limited else None
+        # A viewer that cannot receive yet would miss the keyframe.
+        track.select_layer(slot, layers[rank] if rank >= 0 and slot.viewer.ready else None, now)
+
+
+def _exceeds_link(track: VideoTrack, request: LayerRequest, ceiling: float) -> bool:
+    """Return whether no layer of a screen fits a link, and the sender won't adapt to it either."""
+    needed = min(request.bitrates[0], _SIMILAR_LINK * track.budget.available)
+    return request.screen and ceiling < needed
 
 
 def changed_demands(

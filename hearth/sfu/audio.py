@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, Protocol
 
 from hearth.core.voice.ports import MediaKind, MediaPermissions
+from hearth.core.voice.streams import VideoReport
 from hearth.sfu.frame_policy import AUDIO_TRAILERS, OPUS_SILENCE, PLAINTEXT_REPORT_PACKETS
 from hearth.sfu.numbering import SequenceRewriter, choose_offset
 from hearth.sfu.rtp import AUDIO_TAIL, SEQUENCE_MODULUS, PacketLayout, pack_header
@@ -52,6 +53,7 @@ class TrackPublisher(Protocol):
 
     permissions: MediaPermissions
     voice: VoiceActivity
+    video_report: VideoReport
 
     @property
     def user_id(self) -> int:
@@ -65,6 +67,10 @@ class TrackPublisher(Protocol):
 
     def bots(self) -> Sequence[BotTransport]:
         """Return the transports of all bots that may hear it."""
+        ...
+
+    def reroute(self) -> None:
+        """See `Routable`."""
         ...
 
     def report_plaintext(self) -> None:

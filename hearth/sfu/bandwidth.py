@@ -63,6 +63,12 @@ _PROBE_NACK_ALLOWANCE = 6
 _PADDING_STEPS = (0.2, 0.4, 0.7, 1.0)
 """The padding of a probe grows in these steps."""
 
+_PERSISTENT_S = 4.0
+"""Congestion that repeats within this time is the link's limit, and not just a hiccup."""
+
+_RECOVERED_S, _RECOVERED_HEADROOM = 15.0, 1.4
+"""A link is no longer limited after this long without congestion, if it has room to spare."""
+
 
 class BandwidthProbe(NamedTuple):
     """A bandwidth probe, which adds padding to the video."""
@@ -82,6 +88,9 @@ class BandwidthEstimator:
         """bits/s of the shown video. Set by the caller."""
         self.next_bitrate = 0.0
         """bits/s that the next better layer needs, or 0. Set by the caller."""
+        self.is_limited = False
+        """Whether persistent congestion has confirmed the estimate. Otherwise it's a guess."""
+        self._overloaded_at = float("-inf")
         self.probe: BandwidthProbe | None = None
         self.needs_update = False
         """Whether a report shows severe loss. If so, call `update` immediately."""
@@ -146,7 +155,7 @@ class BandwidthEstimator:
     def on_backlog(self, now: float) -> None:
         """Record that video was dropped because a WebSocket has fallen behind."""
         if now >= self._ignore_until:
-            self._back_off(min(self.estimate, self.rate or self.estimate) / 2, now)
+            self._on_congestion(self.rate, 0.5, now)
             self.needs_update = True
 
     def update(self, now: float) -> float:
@@ -169,24 +178,32 @@ class BandwidthEstimator:
             self._back_off(self.estimate, now)
         elif loss > _LOSS_HIGH and not by_chance:
             delivered = 1 - (loss if loss > _LOSS_SEVERE else loss / 2)
-            self._back_off(min(self.estimate, sent or self.estimate) * delivered, now)
+            self._on_congestion(sent, delivered, now)
         elif remb is not None and fell and sent > MIN_BITRATE and remb < 0.9 * sent:
-            self._back_off(remb, now)
+            self._on_congestion(remb, 1.0, now)
         elif self._queued >= 2:
-            self._back_off(0.85 * min(self.estimate, sent or self.estimate), now)
+            self._on_congestion(sent, 0.85, now)
         elif self.probe is not None:
             if now >= self.probe.ends + _REPORT_LAG_S:
                 self.estimate = max(self.estimate, self.probe.target)
                 self.probe = None
                 self._nacks = 0
         elif now >= self._backoff_until:
-            if loss < _LOSS_LOW:
+            if loss < _LOSS_LOW or (self.is_limited and not self.next_bitrate):
                 grown = min(self.estimate * _GROWTH**elapsed, 1.5 * self.rate)
                 self.estimate = min(MAX_BITRATE, max(self.estimate, grown, remb or 0.0))
             self._maybe_probe(now)
+            has_room = not self.next_bitrate and self.estimate > _RECOVERED_HEADROOM * self.rate
+            if has_room and now - self._congested_at > _RECOVERED_S:
+                self.is_limited = False
         if now - self._congested_at > _BACKOFF_RESET_S:
             self._congestion_count = 0
         return self.estimate
+
+    @property
+    def ceiling(self) -> float:
+        """The bits/s that the link is known not to exceed, or infinity."""
+        return self.estimate if self.is_limited else math.inf
 
     @property
     def is_probing(self) -> bool:
@@ -220,13 +237,24 @@ class BandwidthEstimator:
             self.estimate < min(self.next_bitrate, self._previous_next_bitrate)
             and self.next_bitrate <= MAX_BITRATE
         ):
-            self.probe = BandwidthProbe(
-                min(_MARGIN * self.next_bitrate, MAX_BITRATE), now, now + PROBE_DURATION_S
-            )
+            # A screen's layers are far apart, and one leap would flood a narrow link.
+            step = max(2 * self.estimate, INITIAL_BITRATE) if self.is_limited else MAX_BITRATE
+            target = min(_MARGIN * self.next_bitrate, step, MAX_BITRATE)
+            self.probe = BandwidthProbe(target, now, now + PROBE_DURATION_S)
             self._nack_limit = (
                 _PROBE_NACK_ALLOWANCE + 2 * (PROBE_DURATION_S + _REPORT_LAG_S) * self._nack_rate
             )
         self._previous_next_bitrate = self.next_bitrate
+
+    def _on_congestion(self, bitrate: float, share: float, now: float) -> None:
+        """Back off, because the link carries only this share of a bitrate."""
+        if self.probe is None and self.rate:
+            self.is_limited |= now - self._overloaded_at < _PERSISTENT_S
+            self._overloaded_at = now
+            if self.is_limited and self.rate > self.estimate:
+                # Screens are sent above the estimate, which mustn't shrink again with each report.
+                self.estimate = bitrate
+        self._back_off(min(self.estimate, bitrate or self.estimate) * share, now)
 
     def _back_off(self, estimate: float, now: float) -> None:
         self.probe = None

@@ -18,6 +18,7 @@ from hearth.core.voice.ports import (
     MediaSettings,
     PublishedStream,
 )
+from hearth.core.voice.streams import StreamStatus, VideoReport
 
 MAX_MESSAGE_BYTES = 2 << 20
 """Maximum message length. The longest real one has a video frame of 1 MiB."""
@@ -38,6 +39,8 @@ class Begin(_Message, frozen=True, tag="Begin"):
 
     settings: MediaSettings
     level: int
+    accepts_status: bool = False
+    """False for a server of an older version, which can't decode `Status`."""
 
 
 class Join(_Message, frozen=True, tag="Join"):
@@ -140,6 +143,13 @@ class Advertise(_Message, frozen=True, tag="Advertise"):
     peer: int = 0
 
 
+class ReportVideo(_Message, frozen=True, tag="ReportVideo"):
+    """See `MediaPeer.set_video_report`."""
+
+    peer: int
+    report: VideoReport
+
+
 ControlRequest = (
     Begin
     | Join
@@ -155,6 +165,7 @@ ControlRequest = (
     | SetLaneOpen
     | ReceiveMedia
     | Advertise
+    | ReportVideo
 )
 
 
@@ -224,6 +235,8 @@ class Pulse(_Message, frozen=True, tag="Pulse"):
     lag_s: float
     resident_bytes: int
     drops: int
+    video_bitrate: int = 0
+    capped_viewers: int = 0
 
 
 class SendMedia(_Message, frozen=True, tag="SendMedia"):
@@ -240,8 +253,25 @@ class Plaintext(_Message, frozen=True, tag="Plaintext"):
     peer: int
 
 
+class Status(_Message, frozen=True, tag="Status"):
+    """See `MediaListener.on_stream_status`."""
+
+    peer: int
+    streams: tuple[StreamStatus, ...]
+
+
 ControlEvent = (
-    Answer | Spoke | Published | Mapped | Lost | Demand | Parted | Pulse | SendMedia | Plaintext
+    Answer
+    | Spoke
+    | Published
+    | Mapped
+    | Lost
+    | Demand
+    | Parted
+    | Pulse
+    | SendMedia
+    | Plaintext
+    | Status
 )
 
 _encoder = Encoder()

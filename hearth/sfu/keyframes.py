@@ -12,6 +12,24 @@ MIN_INTERVAL_S, MAX_INTERVAL_S = 0.5, 2.0
 SLOW_KEYFRAME_S, MAX_COOLDOWN_S = 0.1, 5.0
 """After a slow keyframe, the link gets as long to drain as the keyframe took to arrive."""
 
+MAX_RECOVERY_INTERVAL_S, RECOVERY_RESET_S = 8.0, 4.0
+"""One viewer's requests back off to this interval, until it has been quiet for a while."""
+
+
+class RecoveryBackoff:
+    """Spaces out the requests of one viewer, because all viewers pay for a keyframe."""
+
+    def __init__(self) -> None:
+        self.due_at = -inf
+        self._interval_s = MIN_INTERVAL_S
+
+    def on_request(self, now: float) -> None:
+        """Record that the viewer has caused a keyframe."""
+        if now - self.due_at > max(RECOVERY_RESET_S, self._interval_s):
+            self._interval_s = MIN_INTERVAL_S
+        self.due_at = now + self._interval_s
+        self._interval_s = min(2 * self._interval_s, MAX_RECOVERY_INTERVAL_S)
+
 
 class KeyframeThrottle:
     """Merges requests, and decides when to send one to the publisher."""

@@ -62,17 +62,20 @@ class InProcessMedia:
     def health(self) -> Sequence[MediaHealth]:
         """Return statistics. All but the room count cover the whole process."""
         rooms = self.sfu.rooms.values()
+        peers = [peer for room in rooms for peer in room.peers]
         return [
             MediaHealth(
                 process="main",
                 pid=os.getpid(),
                 port=self.sfu.port,
                 rooms=len(rooms),
-                peers=sum(len(room.peers) for room in rooms),
+                peers=len(peers),
                 lag_s=self._lag.worst_s,
                 resident_bytes=resident_bytes(),
                 drops=self.sfu.udp.drops,
                 restarts=0,
+                video_bitrate=int(sum(peer.bandwidth.rate for peer in peers)),
+                capped_viewers=sum(peer.is_capped for peer in peers),
             )
         ]
 
@@ -95,7 +98,7 @@ def configure(sfu: Sfu, udp: socket.socket, settings: MediaSettings) -> None:
     sfu.stun = settings.stun
     sfu.network_status = settings.network_status
     sfu.viewer_bits = settings.viewer_kbps * 1000 or math.inf
-    sfu.upload_bits = settings.upload_kbps * 1000 or math.inf
+    sfu.upload.bitrate = settings.upload_kbps * 1000 or math.inf
     sfu.process_index = settings.process_index
     sfu.advertise(Advertisement(tuple(map(MediaEndpoint, settings.hosts))))
     sfu.tcp_port = settings.tcp_port

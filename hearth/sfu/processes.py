@@ -31,6 +31,7 @@ from hearth.core.voice.ports import (
     MediaSettings,
     PublishedStream,
 )
+from hearth.core.voice.streams import VideoReport
 from hearth.sfu import control
 from hearth.sfu.transport.tcp_handover import HandoverTarget, TcpHandover
 from hearth.util import child_process
@@ -156,6 +157,9 @@ class RemotePeer:
         self._send(
             control.Want(self.number, _clamp(others), _valid_ssrcs(wanted), _valid_ssrcs(pixels))
         )
+
+    def set_video_report(self, report: VideoReport) -> None:
+        self._send(control.ReportVideo(self.number, report))
 
     def _send(self, request: control.ControlRequest) -> None:
         if not self.closed:
@@ -412,6 +416,7 @@ class MediaProcess:
         | control.Mapped
         | control.Lost
         | control.Demand
+        | control.Status
         | control.SendMedia
         | control.Plaintext,
     ) -> None:
@@ -428,6 +433,8 @@ class MediaProcess:
             listener.on_slot_mapped(peer, event.mid, event.user_id, event.ssrc, event.kind)
         elif isinstance(event, control.Plaintext):
             listener.on_plaintext(peer)
+        elif isinstance(event, control.Status):
+            listener.on_stream_status(peer, event.streams)
         elif isinstance(event, control.Lost):
             listener.on_lost(peer, event.why)
         else:
@@ -453,9 +460,8 @@ class MediaProcessPool:
             process_settings = replace(
                 settings, name=_ufrag_prefix(index), upload_kbps=share, process_index=index
             )
-            self._processes.append(
-                MediaProcess(index, sock, control.Begin(process_settings, level), listener)
-            )
+            begin = control.Begin(process_settings, level, accepts_status=True)
+            self._processes.append(MediaProcess(index, sock, begin, listener))
         self._numbers = count(1)
 
     def join(self, room_id: int, user_id: int, permissions: MediaPermissions) -> MediaPeer:
@@ -524,6 +530,8 @@ class MediaProcessPool:
                 resident_bytes=process.stats.resident_bytes,
                 drops=process.stats.drops,
                 restarts=process.restarts,
+                video_bitrate=process.stats.video_bitrate,
+                capped_viewers=process.stats.capped_viewers,
             )
             for process in self._processes
         ]

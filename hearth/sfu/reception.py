@@ -10,6 +10,9 @@ _MAX_NACKS = 6
 _REORDER_THRESHOLD = 2
 """NACK a packet after this many later ones. Until then it may just be reordered."""
 
+_MAX_URGENT = 16
+"""With more packets missing, NACKs wait for the timer, which bounds the work per packet."""
+
 _NACK_INTERVAL_S = 0.06
 _NACK_TIMEOUT_S = 1.0
 
@@ -24,6 +27,8 @@ class ReceiveStats:
         self.highest = sequence
         """The newest sequence number. Its upper bits count how often the numbers wrapped."""
         self.packets = 0
+        self.has_new_gap = False
+        """Whether a missing packet awaits its first NACK, which shouldn't wait for a timer."""
         self._reported_expected = 0
         self._reported_packets = 0
         self._jitter = 0.0
@@ -49,6 +54,7 @@ class ReceiveStats:
             self._missing.clear()
             self._first += ahead - 1
         elif ahead > 1:
+            self.has_new_gap = len(self._missing) < _MAX_URGENT
             for lost in range(self.highest + 1, self.highest + ahead):
                 self._missing[lost] = (now, now, 0)
             while len(self._missing) > MAX_MISSING:
@@ -58,6 +64,7 @@ class ReceiveStats:
 
     def due_nacks(self, now: float) -> list[int]:
         """Return the sequence numbers to NACK now."""
+        self.has_new_gap = False
         if not self._missing:
             return []
         nacks: list[int] = []
@@ -67,6 +74,8 @@ class ReceiveStats:
             elif due <= now and (self.highest - number >= _REORDER_THRESHOLD or now - since > 0.02):
                 self._missing[number] = (since, now + _NACK_INTERVAL_S, tries + 1)
                 nacks.append(number % SEQUENCE_MODULUS)
+            elif not tries:
+                self.has_new_gap = True
         return nacks
 
     def is_missing(self, sequence: int) -> bool:

@@ -16,12 +16,23 @@ from hearth.core.voice.ports import (
     MediaPermissions,
     PublishedStream,
 )
-from hearth.sfu.assign import active_tracks, assign_audio, assign_video, changed_demands
+from hearth.core.voice.streams import StreamStatus, VideoReport
+from hearth.sfu.assign import (
+    Subscriber,
+    active_tracks,
+    assign_audio,
+    assign_video,
+    changed_demands,
+    select_layers,
+    update_screen_budgets,
+)
 from hearth.sfu.audio import AudioTrack, BotTransport
 from hearth.sfu.bandwidth import BandwidthEstimator
 from hearth.sfu.routing import routing_input
 from hearth.sfu.slot import ReceiveSlot
 from hearth.sfu.speakers import VoiceActivity, select_loudest
+from hearth.sfu.stream_status import sender_status, viewer_status
+from hearth.sfu.upload import UploadPacer
 from hearth.sfu.video import VideoSlot, VideoTrack
 
 ESTIMATE_INTERVAL_S = 1.0
@@ -37,6 +48,8 @@ class RoomHost(Protocol):
     listener: MediaListener
     loudest: int
     viewer_bits: float
+    screen_allowance: float
+    upload: UploadPacer
 
     @property
     def port(self) -> int:
@@ -45,6 +58,10 @@ class RoomHost(Protocol):
 
     def now(self) -> float:
         """Return monotonic seconds."""
+        ...
+
+    def share_upload(self) -> None:
+        """Divide the upload limit among all viewers."""
         ...
 
     def on_peer_left(self, room: Room) -> None:
@@ -138,17 +155,40 @@ class Room:
         now = self.sfu.now()
         audio, video = active_tracks(track for peer in self.peers for track in peer.tracks())
         viewers = [(peer, connection) for peer in self.peers if (connection := peer.connection)]
+        video_slots: dict[Subscriber, list[VideoSlot]] = {}
+        audience_changed = False
         for viewer, connection in viewers:
             slots = connection.slots.values()
             audio_slots = [slot for slot in slots if slot.kind == "audio"]
-            video_slots = [slot for slot in slots if isinstance(slot, VideoSlot)]
+            video_slots[viewer] = [slot for slot in slots if isinstance(slot, VideoSlot)]
             assign_audio(viewer, audio_slots, audio, self.connect)
-            assign_video(viewer, video_slots, video, self.connect, now)
+            assign_video(viewer, video_slots[viewer], video, self.connect)
+            watches = any(slot.track.kind == "screen" for slot in video_slots[viewer] if slot.track)
+            audience_changed |= watches != viewer.watches_screen
+            viewer.watches_screen = watches
+        if audience_changed:
+            self.sfu.share_upload()
+        update_screen_budgets(video_slots, video, self.sfu.screen_allowance, now)
+        for viewer, _ in viewers:
+            select_layers(viewer, video_slots[viewer], self.sfu.viewer_bits, now)
         peers = [peer for peer, _ in viewers]
         for peer, connection in viewers:
             demands = changed_demands(connection.tracks.values(), peers)
             if demands:
                 self.sfu.listener.on_demand(peer, demands)
+            self._report_status(peer, video, video_slots[peer])
+
+    def _report_status(
+        self, peer: Peer, video: Sequence[VideoTrack], slots: Sequence[VideoSlot]
+    ) -> None:
+        watched = [
+            viewer_status(slot.track, slot) for slot in slots if isinstance(slot.track, VideoTrack)
+        ]
+        peer.is_capped = any(status.limit == "server_upload" for status in watched)
+        streams = [sender_status(track) for track in video if track.publisher is peer] + watched
+        if streams != peer.stream_status:
+            peer.stream_status = streams
+            self.sfu.listener.on_stream_status(peer, streams)
 
     def connect(self, slot: ReceiveSlot, track: AudioTrack | VideoTrack | None) -> None:
         """Switch a slot to another track or to none, and notify the viewer."""
@@ -238,6 +278,14 @@ class Peer:
         """Maximum bits/s of video that it is sent."""
         self.ideal_bitrate = 0.0
         """bits/s of video that it would get without any limit."""
+        self.min_bitrate = 0.0
+        """bits/s that it needs to see its most important stream."""
+        self.watches_screen = False
+        self.is_capped = False
+        """Whether it gets less video because of the operator's limits."""
+        self.video_report = VideoReport()
+        self.stream_status: Sequence[StreamStatus] = []
+        """The status that its client was last sent."""
         self.closed = False
         self.default_quality = 100
         self.wanted: Mapping[int, int] = {}
@@ -387,6 +435,11 @@ class Peer:
     ) -> None:
         """Record what this viewer shows (opcode 15)."""
         self.default_quality, self.wanted, self.pixels = others, dict(wanted), dict(pixels)
+        self.room.schedule_assignment()
+
+    def set_video_report(self, report: VideoReport) -> None:
+        """Record what its client can decode, and what limits its encoders."""
+        self.video_report = report
         self.room.schedule_assignment()
 
     def started_speaking(self, track: AudioTrack, now: float) -> None:

@@ -19,6 +19,11 @@ MAX_OFFER_BYTES = 192 << 10
 MAX_SECTIONS = 64
 _MAX_LINES = 8000
 _MAX_LAYERS = 3
+_H264_PROFILES = ("42e01f", "42001f")
+"""Constrained Baseline, and Baseline, which is how Chromium labels most hardware encoders.
+
+Those use no tool outside Constrained Baseline, so viewers need only one of the two.
+"""
 _TOKEN = re.compile(r"[A-Za-z0-9+/_.{}-]{1,64}")
 _RID = re.compile(r"[A-Za-z0-9_-]{1,16}")
 _MID = re.compile(r"[A-Za-z0-9_-]{1,16}")
@@ -31,6 +36,8 @@ class Codec(NamedTuple):
     payload_type: int
     rtx: int | None
     """The RTX payload type."""
+    profile: str = ""
+    """H.264's `profile-level-id`."""
 
 
 class MediaSection(NamedTuple):
@@ -195,14 +202,15 @@ def _parse_codecs(lines: list[str], kind: str, formats: list[str]) -> tuple[Code
             found_codecs.setdefault("opus", Codec("opus", payload_type, None))
         elif kind == "video" and name == "vp8/90000":
             found_codecs.setdefault("VP8", Codec("VP8", payload_type, rtx.get(payload_type)))
-        elif (
-            kind == "video"
-            and name == "h264/90000"
-            and "packetization-mode=1" in fmtp
-            and "profile-level-id=42e0" in fmtp
-        ):
-            found_codecs.setdefault("H264", Codec("H264", payload_type, rtx.get(payload_type)))
-    return tuple(found_codecs[name] for name in ("opus", "VP8", "H264") if name in found_codecs)
+        elif kind == "video" and name == "h264/90000" and "packetization-mode=1" in fmtp:
+            for profile in _H264_PROFILES:
+                if f"profile-level-id={profile[:4]}" in fmtp:
+                    codec = Codec("H264", payload_type, rtx.get(payload_type), profile)
+                    found_codecs.setdefault(profile, codec)
+    profiles = [profile for profile in _H264_PROFILES if profile in found_codecs]
+    if "a=recvonly" in lines:
+        del profiles[1:]
+    return tuple(found_codecs[name] for name in ("opus", "VP8", *profiles) if name in found_codecs)
 
 
 def _parse_extensions(lines: list[str]) -> dict[str, int]:
@@ -343,7 +351,7 @@ def _media_lines(section: MediaSection, own: SsrcPair | None, *, stereo: bool) -
         if codec.name == "H264":
             lines.append(
                 f"a=fmtp:{number} level-asymmetry-allowed=1;packetization-mode=1;"
-                "profile-level-id=42e01f"
+                f"profile-level-id={codec.profile}"
             )
         lines += [f"a=rtcp-fb:{number} {what}" for what in ("nack", "nack pli", "ccm fir")]
         if may_send and TRANSPORT_CC in section.extensions:

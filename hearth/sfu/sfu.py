@@ -18,9 +18,10 @@ from hearth.core.voice.ports import (
     MediaPermissions,
     offset_port,
 )
-from hearth.sfu.allocator import fair_shares
+from hearth.sfu.allocator import UploadDemand, divide_upload, fair_shares
 from hearth.sfu.room import ESTIMATE_INTERVAL_S, Peer, Room
 from hearth.sfu.transport.udp import UdpSocket, bind_udp
+from hearth.sfu.upload import UploadPacer
 from hearth.util.network_status import read_network_status
 
 if TYPE_CHECKING:
@@ -34,6 +35,9 @@ TICK_INTERVAL_S = 0.05
 
 MAX_ACTIVE_SPEAKERS = 8
 """How many users are heard at once in a large room."""
+
+_PAYLOAD_SHARE = 0.9
+"""The part of the upload limit that is left after packet headers and retransmissions."""
 
 _STUN_TIMEOUT_S = 1.0
 """How long the first browser waits for the public address."""
@@ -50,8 +54,11 @@ class Sfu:
         self.webrtc: WebRtcServer | None = None
         self._advertisement = Advertisement()
         self.process_index = 0
-        self.viewer_bits = self.upload_bits = math.inf
-        """Maximum bits/s of video to one viewer, and to all together."""
+        self.viewer_bits = math.inf
+        """Maximum bits/s of video to one viewer."""
+        self.upload = UploadPacer()
+        self.screen_allowance = math.inf
+        """The bits/s for each viewer of a screen, if all of them take as much as they can."""
         self.tcp_port = 0
         """The TCP port that also accepts media, or 0."""
         self.name = ""
@@ -171,6 +178,7 @@ class Sfu:
             self._timer = None
         if self.webrtc is not None:
             self.webrtc.close()
+        self.upload.close()
         self.udp.close()
 
     def join(
@@ -199,20 +207,30 @@ class Sfu:
         room = self.rooms.get(room_id)
         return () if room is None else tuple(room.peers)
 
-    def _share_upload(self) -> None:
+    def share_upload(self) -> None:
         """Divide the upload limit among all viewers."""
         peers = [peer for room in self.rooms.values() for peer in room.peers]
-        demands = [min(peer.ideal_bitrate, self.viewer_bits) for peer in peers]
-        granted = fair_shares(demands, self.upload_bits)
-        for peer, demand, share in zip(peers, demands, granted, strict=True):
-            peer.cap = share if share < demand else self.viewer_bits
+        capacity = _PAYLOAD_SHARE * self.upload.bitrate
+        demands: list[UploadDemand] = []
+        greedy: list[float] = []
+        for peer in peers:
+            most = min(peer.bandwidth.ceiling, self.viewer_bits)
+            ideal = min(peer.ideal_bitrate, most)
+            demands.append(UploadDemand(min(peer.min_bitrate, most), ideal, not peer.cap))
+            # A screen's bitrate follows the allowance, so it can't tell how much is wanted.
+            greedy.append(most if peer.watches_screen else ideal)
+        shares = divide_upload(demands, capacity)
+        for peer, demand, share in zip(peers, demands, shares, strict=True):
+            peer.cap = share if share < demand.ideal - 1 else self.viewer_bits
+        level = max(fair_shares(greedy, capacity)) if sum(greedy) > capacity else capacity
+        self.screen_allowance = min(level, self.viewer_bits)
 
     def _tick(self) -> None:
         self._timer = None
         now = self.now()
         if now - self._shared_at >= ESTIMATE_INTERVAL_S:
             self._shared_at = now
-            self._share_upload()
+            self.share_upload()
         for room in list(self.rooms.values()):
             try:
                 room.tick(now)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import secrets
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, NamedTuple
@@ -9,6 +10,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from msgspec.structs import replace
 
 from hearth.core.voice.ports import MediaKind
+from hearth.core.voice.streams import VIDEO_CODECS, StreamLimit
 from hearth.sfu.audio import VIDEO_HZ, TrackPublisher
 from hearth.sfu.codecs import (
     NO_INFO,
@@ -20,10 +22,11 @@ from hearth.sfu.codecs import (
 )
 from hearth.sfu.frame_policy import EncryptedVideoGate
 from hearth.sfu.frames import CachedPacket, FrameAssembler, VideoFrame
-from hearth.sfu.keyframes import KeyframeThrottle
+from hearth.sfu.keyframes import KeyframeThrottle, RecoveryBackoff
 from hearth.sfu.numbering import SequenceRewriter, choose_offset
 from hearth.sfu.reception import ReceiveStats
 from hearth.sfu.rtp import (
+    PACKET_OVERHEAD_BYTES,
     SEQUENCE_MODULUS,
     TIMESTAMP_MODULUS,
     VIDEO_TAIL,
@@ -33,7 +36,9 @@ from hearth.sfu.rtp import (
     pack_header,
     send_time,
 )
+from hearth.sfu.screen_budget import ScreenBudget
 from hearth.sfu.slot import FrameViewer, ReceiveSlot, Viewer
+from hearth.sfu.upload import UploadPacer
 
 if TYPE_CHECKING:
     from hearth.sfu.fanout import Fanout, FanoutTarget
@@ -47,16 +52,19 @@ HISTORY_TTL_S = 1.0
 MAX_RETRANSMITS = 6
 """Maximum retransmissions of a packet to one viewer. With three, 5% loss causes freezes."""
 
+MAX_REPAIR_SHARE, MAX_REPAIR_BURST = 0.5, 300
+"""Retransmissions per packet sent to a viewer, and at once. They use everybody's upload."""
+
 MAX_FRAME_RATE, _FRAME_BURST_S = 64, 1.0
 """The limit for frame slots, where each frame costs a socket write per viewer."""
 
 _FRAME_TICKS = VIDEO_HZ // 30
 _MAX_PADDING_PACKETS = 200
-_PACKET_OVERHEAD = 60
-"""Approximate per-packet overhead in bytes."""
 
 _RATE_WINDOW_S = 0.5
 _ACTIVE_TIMEOUT_S = 1.0
+_SCREEN_LAYER_TIMEOUT_S = 2.0
+_PEAK_DECAY = 0.95
 
 
 class NumberOffsets(NamedTuple):
@@ -94,6 +102,19 @@ class VideoSlot(ReceiveSlot):
         self.rtx_sequence = secrets.randbits(14)
         self.resent: dict[int, int] = {}
         """Sequence number → how often that packet was retransmitted."""
+        self.decodable: Sequence[str] = VIDEO_CODECS
+        self.limit: StreamLimit | None = None
+        """Why it shows less than its viewer wants."""
+        self.recovery = RecoveryBackoff()
+        self._repairs = -math.inf
+
+    def admit_repair(self) -> bool:
+        """Return whether its viewer may get another retransmission, and count it if so."""
+        earned = MAX_REPAIR_SHARE * self.sent()[0]
+        if self._repairs >= earned:
+            return False
+        self._repairs = max(self._repairs, earned - MAX_REPAIR_BURST) + 1
+        return True
 
 
 class FrameSlot(VideoSlot):
@@ -126,7 +147,7 @@ class VideoLayer:
         self.rank = rank
         """0 is the lowest resolution."""
         self.ssrc = 0
-        self.codec = ""
+        self.codec: str = VIDEO_CODECS[0]
         self.gate = EncryptedVideoGate()
         self.reception: ReceiveStats | None = None
         """Reception statistics; None until the source is known."""
@@ -137,6 +158,8 @@ class VideoLayer:
         self.height = 0
         self.bitrate = 0.0
         """bits/s, smoothed."""
+        self.peak_bitrate = 0.0
+        """The highest recent `bitrate`. It halves in about seven seconds."""
         self.active_at = float("-inf")
         self.changed = True
         """Whether to rebuild the fanouts on the next packet."""
@@ -164,7 +187,8 @@ class VideoLayer:
     def bind(self, ssrc: int, codec: str, reception: ReceiveStats | None) -> None:
         """Receive this layer from an SSRC."""
         self.ssrc = ssrc
-        self.codec = codec
+        if not self.packets:  # Otherwise `forward` changes it, along with the viewers.
+            self.codec = codec
         self.reception = reception
         self.ring = [None] * HISTORY_SIZE
 
@@ -175,6 +199,11 @@ class VideoLayer:
         sequence, timestamp = self.rewriter.rewrite(
             packet.ssrc, packet.sequence, packet.timestamp, now
         )
+        codec = self.track.codecs.get(packet.payload_type, self.codec)
+        if codec != self.codec and payload:
+            if sequence != self.rewriter.last:
+                return  # A late packet of the previous codec.
+            self._change_codec(codec)
         info = PAYLOAD_PARSERS[self.codec](payload) if payload else NO_INFO
         self.packets += 1
         self.octets += len(payload)
@@ -227,9 +256,23 @@ class VideoLayer:
                 self.forward(each, data, now)
         elif payload and (
             packet.timestamp == self._throttle.timestamp
-            or PAYLOAD_PARSERS[self.codec](payload).keyframe
+            or PAYLOAD_PARSERS[self.track.codecs.get(packet.payload_type, self.codec)](
+                payload
+            ).keyframe
         ):
             self._throttle.on_packet(packet.timestamp, now)
+
+    def _change_codec(self, codec: str) -> None:
+        """Continue in another codec, without the viewers that can't decode it."""
+        self.codec = codec
+        self.ring = [None] * HISTORY_SIZE
+        self.changed = True
+        self._assembler = None
+        self._throttle.wanted = True  # Unless this packet begins a keyframe, as it should.
+        for slot in (*self.live, *self.waiting):
+            if codec not in slot.decodable:
+                self.track.select_layer(slot, None, 0.0)
+        self.track.publisher.reroute()
 
     def _send_frames(self, assembler: FrameAssembler, now: float) -> None:
         """Send the frames that have become complete."""
@@ -339,6 +382,12 @@ class VideoLayer:
             slot.last_picture = (self._last_picture + shift.picture) % PICTURE_ID_MODULUS
             slot.last_level = (self._last_level + shift.level) % TL0_INDEX_MODULUS
 
+    def skip_to_keyframe(self, now: float) -> None:
+        """Send nothing until the next keyframe. Viewers see no gap, so they report no loss."""
+        for slot in list(self.live):
+            self.detach(slot)
+            self.track.select_layer(slot, slot.next_layer or self, now)
+
     def _build_fanouts(self) -> None:
         """Group the viewers whose packets can be sent together."""
         self.changed = False
@@ -374,6 +423,19 @@ class VideoLayer:
         self.request_keyframe(now)
         return True
 
+    def recover(self, slot: VideoSlot, now: float) -> None:
+        """Request a keyframe for a WebRTC viewer, but rarely if others would pay for it."""
+        if len(self.track.slots) == 1:
+            self.on_picture_loss(now)
+        elif (
+            now >= slot.recovery.due_at and not self._throttle.wanted and self.on_picture_loss(now)
+        ):
+            slot.recovery.on_request(now)
+
+    def is_in_keyframe(self, packet: RtpPacket) -> bool:
+        """Return whether a packet continues the newest keyframe."""
+        return packet.timestamp == self._throttle.timestamp
+
     def is_unrecoverable(self, sequence: int) -> bool:
         """Return whether a packet is gone that viewers need to decode the current video."""
         evicted = self.last_evicted is not None and not is_newer(sequence, self.last_evicted)
@@ -390,6 +452,7 @@ class VideoLayer:
             if at:
                 rate = (self.octets - octets) * 8 / (now - at)
                 self.bitrate = rate if not self.bitrate else (self.bitrate + rate) / 2
+                self.peak_bitrate = max(self.bitrate, self.peak_bitrate * _PEAK_DECAY)
             self._counted = (self.octets, now)
             self._advance_marks()
 
@@ -421,7 +484,12 @@ class VideoTrack:
         mid: str,
         rids: Sequence[str],
         send_keyframe_request: Callable[[int], bool],
+        upload: UploadPacer,
     ) -> None:
+        self._upload = upload
+        self.codecs: dict[int, str] = {}
+        """The publisher's payload types, including those for RTX → codec name."""
+        self.budget = ScreenBudget()
         self.publisher = publisher
         self.kind: MediaKind = "video"
         self.ssrc = secrets.randbits(31) | 1
@@ -443,8 +511,23 @@ class VideoTrack:
         for layer in self.layers:
             layer.changed = layer.changed or value
 
+    def running_layers(self, now: float) -> list[VideoLayer]:
+        """Return the layers that the publisher encodes, and at least one."""
+        if self.kind != "screen":
+            return [layer for layer in self.layers if layer.is_active(now)] or self.layers[:1]
+        # A still screen sends nothing, so a layer has ended only if another one goes on.
+        since = max(layer.active_at for layer in self.layers) - _SCREEN_LAYER_TIMEOUT_S
+        return [layer for layer in self.layers if layer.active_at >= since]
+
     def forward(self, layer: VideoLayer, packet: RtpPacket, payload: bytes, now: float) -> None:
-        """Send a packet of a layer to everyone who sees it."""
+        """Send a packet of a layer to everyone who sees it, within the upload limit."""
+        if self._upload.bitrate == math.inf:
+            self.deliver(layer, packet, payload, now)
+        elif self.publisher.permissions.video_in:
+            self._upload.add(layer, packet, payload, now)
+
+    def deliver(self, layer: VideoLayer, packet: RtpPacket, payload: bytes, now: float) -> None:
+        """Send a packet now, if the publisher's permissions allow it."""
         permissions = self.publisher.permissions
         if not permissions.video_in:
             return
@@ -472,6 +555,7 @@ class VideoTrack:
         """Let a slot receive it. `select_layer` chooses the layer."""
         assert isinstance(slot, VideoSlot)
         self.slots.append(slot)
+        slot.limit, slot.recovery = None, RecoveryBackoff()
 
     def drop(self, slot: ReceiveSlot) -> None:
         """Stop sending to a slot."""
@@ -498,8 +582,7 @@ class VideoTrack:
 
     def resend(self, slot: VideoSlot, sequences: list[int], now: float) -> None:
         """Retransmit the packets that a viewer NACKs, if they are still buffered."""
-        codec = slot.codecs.get(slot.layer.codec if slot.layer is not None else "")
-        if codec is None or codec[1] is None or slot.track is not self:
+        if slot.layer is None or slot.track is not self:
             return
         for sequence in sequences:
             times = slot.resent.get(sequence, 0)
@@ -508,17 +591,22 @@ class VideoTrack:
             )
             if span is None:
                 continue
+            _, rtx = slot.codecs.get(span.layer.codec, (0, None))
+            if rtx is None:
+                continue
             original = (sequence - span.shift.sequence) % SEQUENCE_MODULUS
             cached = span.layer.ring[original % HISTORY_SIZE]
             if times >= MAX_RETRANSMITS or cached is None or cached.sequence != original:
                 if slot.layer is span.layer and span.layer.is_unrecoverable(original):
                     # Only a keyframe lets the viewer continue.
-                    span.layer.request_keyframe(now)
+                    span.layer.recover(slot, now)
+                continue
+            if not slot.admit_repair() or not self._upload.admit_repair(len(cached.payload), now):
                 continue
             slot.resent[sequence] = times + 1
             while len(slot.resent) > HISTORY_SIZE:
                 del slot.resent[next(iter(slot.resent))]
-            self._resend(slot, span, cached, codec[1], now)
+            self._resend(slot, span, cached, rtx, now)
 
     def pad(self, slot: VideoSlot, octets: float, now: float) -> float:
         """Resend recent packets as probe padding, newest first.
@@ -537,8 +625,12 @@ class VideoTrack:
                 break
             if is_newer(span.first, (number + span.shift.sequence) % SEQUENCE_MODULUS):
                 break
+            if self._upload.is_backlogged or not self._upload.admit_repair(
+                len(cached.payload), now
+            ):
+                break
             self._resend(slot, span, cached, codec[1], now)
-            octets -= len(cached.payload) + _PACKET_OVERHEAD
+            octets -= len(cached.payload) + PACKET_OVERHEAD_BYTES
             number = (number - 1) % SEQUENCE_MODULUS
         return octets
 

@@ -12,12 +12,13 @@ import logging
 import signal
 import socket
 import sys
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 
 import msgspec
 
 from hearth.core.voice.media_messages import Lane
 from hearth.core.voice.ports import MediaKind, MediaPeer, PublishedStream
+from hearth.core.voice.streams import StreamStatus
 from hearth.sfu import control
 from hearth.sfu.media import InProcessMedia, configure
 from hearth.sfu.room import Peer
@@ -38,6 +39,7 @@ class MediaWorker:
 
     def __init__(self, send: Callable[[control.ControlEvent], None]) -> None:
         self.send = send
+        self.sends_status = False
         self.sfu = Sfu(self)
         self.media = InProcessMedia(self.sfu)
         self._peers: dict[int, Peer] = {}
@@ -98,6 +100,8 @@ class MediaWorker:
             peer.label_streams(request.kinds)
         elif isinstance(request, control.Want):
             peer.set_subscriptions(request.others, request.wanted, request.pixels)
+        elif isinstance(request, control.ReportVideo):
+            peer.set_video_report(request.report)
         else:
             del self._peers[request.peer], self._numbers[peer]
             self._reported.pop(request.peer, None)
@@ -151,6 +155,10 @@ class MediaWorker:
         if (number := self._numbers.get(peer)) is not None:
             self.send(control.Demand(number, dict(wanted)))
 
+    def on_stream_status(self, peer: MediaPeer, streams: Sequence[StreamStatus]) -> None:
+        if self.sends_status and (number := self._numbers.get(peer)) is not None:
+            self.send(control.Status(number, tuple(streams)))
+
     # TCP connections
 
     async def adopt_connection(self, number: int, sock: socket.socket, first: bytes) -> None:
@@ -175,7 +183,13 @@ class MediaWorker:
         (health,) = self.media.health()
         self.send(
             control.Pulse(
-                health.rooms, health.peers, health.lag_s, health.resident_bytes, health.drops
+                health.rooms,
+                health.peers,
+                health.lag_s,
+                health.resident_bytes,
+                health.drops,
+                health.video_bitrate,
+                health.capped_viewers,
             )
         )
 
@@ -214,6 +228,7 @@ async def serve(
         if not isinstance(begin, control.Begin):
             raise ValueError("The first request must be Begin.")
         logging.getLogger("hearth").setLevel(begin.level)
+        worker.sends_status = begin.accepts_status
         configure(worker.sfu, udp, begin.settings)
         # Load the WebRTC libraries now: the process was started because a user is joining.
         await worker.sfu.load_webrtc()

@@ -1,6 +1,7 @@
-"""The media server alone, controlled by lines of JSON, for perf/scenarios/voice/forwarding.py.
+"""The media server alone, controlled by lines of JSON, for perf/scenarios/voice/.
 
 sfu_server.py PORT LOUDEST; each line {"room", "user", "offer", "frames"} gets the reply {"answer"}.
+For lines with a "command", see `run_command`.
 """
 
 from __future__ import annotations
@@ -8,11 +9,14 @@ from __future__ import annotations
 import asyncio
 import json
 import sys
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
+from typing import Any
 
+import msgspec
 import uvloop
 
 from hearth.core.voice.ports import MediaKind, MediaPeer, MediaPermissions
+from hearth.core.voice.streams import StreamStatus
 from hearth.sfu.sfu import Sfu
 from hearth.util.memory import collect_and_freeze, tune_gc
 
@@ -35,7 +39,23 @@ class NullListener:
     def on_crashed(self, peer: MediaPeer) -> None: ...
 
     def on_media(self, peer: MediaPeer, lane: str, data: bytes) -> None: ...
+    def on_stream_status(self, peer: MediaPeer, streams: Sequence[StreamStatus]) -> None: ...
     def on_demand(self, peer: MediaPeer, wanted: Mapping[int, int]) -> None: ...
+
+
+def run_command(sfu: Sfu, request: dict[str, Any]) -> object:
+    """Set the upload limit, or act for a user of room 1, whose first user has the screen."""
+    if request["command"] == "limit":
+        sfu.upload.bitrate = request["bitrate"]
+        return {}
+    peers = sfu.peers(1)
+    peer = next(peer for peer in peers if peer.user_id == request["user"])
+    screen = peers[0].streams[-1]
+    if request["command"] == "share":
+        peer.label_streams({screen.mid: "screen"})
+    elif request["command"] == "watch":
+        peer.set_subscriptions(0, {screen.ssrc: 100}, {})
+    return {"streams": msgspec.to_builtins(peer.stream_status)}
 
 
 async def serve(port: int, loudest: int) -> None:
@@ -51,6 +71,9 @@ async def serve(port: int, loudest: int) -> None:
     print(f"ready http://127.0.0.1:{port}", flush=True)
     while line := await reader.readline():
         request = json.loads(line)
+        if "command" in request:
+            print(json.dumps(run_command(sfu, request)), flush=True)
+            continue
         permissions = MediaPermissions(
             audio_in=True, audio_out=True, video_in=True, priority=False, frames=request["frames"]
         )

@@ -7,6 +7,7 @@ import pytest
 from hearth.sfu.frame_policy import MAGIC_MARKER
 from hearth.sfu.frames import packetize_vp8
 from hearth.sfu.rtp import RtpPacket
+from hearth.sfu.upload import UploadPacer
 from hearth.sfu.video import VideoTrack
 from tests.support.websocket_caller import vp8_frame
 
@@ -20,7 +21,7 @@ class Uplink:
         self.now = 0.0
         self.requests = []
         publisher = SimpleNamespace(permissions=SimpleNamespace(video_in=True, frames=frames))
-        (self.layer,) = VideoTrack(publisher, "0", (), self._request).layers
+        (self.layer,) = VideoTrack(publisher, "0", (), self._request, UploadPacer()).layers
         self.layer.bind(1, "VP8", None)
 
     def _request(self, ssrc):

@@ -142,10 +142,10 @@ async def test_the_configured_bitrate_is_never_exceeded(call: Call):
     assert {watch.layer for _, watch, _ in viewers} == {"h"}
     # The upload limit holds for all viewers together and is shared among them.
     call.sfu.viewer_bits = float("inf")
-    call.sfu.upload_bits = 2 * RATES["h"] * 1.3
+    call.sfu.upload.bitrate = 2 * RATES["h"] * 1.3
     await asyncio.sleep(SETTLED_S)
-    assert sum(peer.bandwidth.rate for peer, _, _ in viewers) < call.sfu.upload_bits
-    call.sfu.upload_bits = float("inf")
+    assert sum(peer.bandwidth.rate for peer, _, _ in viewers) < call.sfu.upload.bitrate
+    call.sfu.upload.bitrate = float("inf")
     for _, watch, _ in viewers:
         await call.until(lambda watch=watch: watch.layer == "f", 30)
 

@@ -17,7 +17,7 @@ def test_an_offer_is_parsed():
     assert audio.extensions == {rtp.AUDIO_LEVEL: 14, rtp.MID: 4}
     # With bundle-only, port 0 does not reject a section. VP8 is preferred to H264.
     assert camera.usable
-    assert camera.codecs == (sdp.Codec("VP8", 96, 97), sdp.Codec("H264", 102, 103))
+    assert camera.codecs == (sdp.Codec("VP8", 96, 97), sdp.Codec("H264", 102, 103, "42e01f"))
     assert camera.rids == ("q", "h", "f")
     assert (camera.sends, camera.receives) == (True, False)
     assert (slot.sends, slot.receives) == (False, True)
@@ -43,6 +43,25 @@ def test_the_answer_matches_the_offer():
     assert "a=ssrc-group:FID 5 6" in slot
     assert data[0].startswith("m=application 0 ")
     assert "a=inactive" in data
+
+
+@pytest.mark.parametrize(
+    ("direction", "offered", "expected"),
+    [
+        ("sendonly", "42001f 42e01f 640c1f", "42e01f 42001f"),
+        ("inactive", "42001f 42e01f", "42e01f 42001f"),
+        ("recvonly", "42001f 42e01f", "42e01f"),
+        ("recvonly", "42001f", "42001f"),
+        ("sendonly", "42E034 4d001f", "42e01f"),
+    ],
+)
+def test_senders_may_use_both_baseline_profiles(direction: str, offered: str, expected: str):
+    lines = ["m=video 9 UDP/TLS/RTP/SAVPF 40 41 42", "a=mid:4", "a=rtcp-mux", f"a={direction}"]
+    for number, profile in enumerate(offered.split(), 40):
+        lines.append(f"a=rtpmap:{number} H264/90000")
+        lines.append(f"a=fmtp:{number} packetization-mode=1;profile-level-id={profile}")
+    section = answered(OFFER + "\r\n".join(lines))[-1]
+    assert [line[-6:] for line in section if "profile-level-id" in line] == expected.split()
 
 
 def test_an_inactive_section_keeps_its_layers_extensions_and_feedback():

@@ -10,6 +10,7 @@ from typing import Literal, NamedTuple, Protocol
 from msgspec import Struct
 
 from hearth.core.voice.media_messages import Lane, MediaMessage, TrackDeclaration
+from hearth.core.voice.streams import StreamStatus, VideoReport
 
 MediaKind = Literal["audio", "video", "screen"]
 
@@ -99,6 +100,10 @@ class MediaHealth(Struct, frozen=True, kw_only=True):
     """Datagrams that the kernel failed to send."""
     restarts: int
     """How often the process was restarted."""
+    video_bitrate: int = 0
+    """The bits/s of video to all viewers."""
+    capped_viewers: int = 0
+    """Viewers who get less video because of the operator's limits."""
 
 
 class MediaEndpoint(NamedTuple):
@@ -212,6 +217,10 @@ class MediaPeer(Protocol):
         """
         ...
 
+    def set_video_report(self, report: VideoReport) -> None:
+        """Set what its client can decode, and what limits its encoders."""
+        ...
+
 
 class MediaListener(Protocol):
     """Receives the events of rooms, in the event loop."""
@@ -251,6 +260,10 @@ class MediaListener(Protocol):
 
         `wanted` is the best quality that anyone wants by `PublishedStream.ssrc`. 0 is nobody.
         """
+        ...
+
+    def on_stream_status(self, peer: MediaPeer, streams: Sequence[StreamStatus]) -> None:
+        """The status of the video that `peer` sends or watches has changed. This is all of it."""
         ...
 
 

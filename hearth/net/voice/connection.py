@@ -145,6 +145,7 @@ class VoiceConnection(VoiceSocket):
         elif isinstance(output, P2pSignal):
             self.gateway.p2p.handle_signal(participant, output)
         else:
+            participant.peer.set_video_report(output.report)
             participant.peer.set_subscriptions(output.others, output.wanted, output.pixels)
 
     def _receive_dave(self, participant: Participant, message: DaveMessage) -> None:

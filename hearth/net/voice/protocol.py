@@ -5,13 +5,14 @@ Connections". `receive` handles one complete message, and `tick` handles timeout
 monotonic seconds.
 """
 
-from typing import Any
+from typing import Any, get_args
 
 import msgspec
 from msgspec import Struct
 
 from hearth.core.serialization import Snowflake
 from hearth.core.voice.media_messages import MAX_TRACKS, TrackDeclaration
+from hearth.core.voice.streams import VIDEO_CODECS, SenderLimit, VideoReport
 from hearth.net.voice.dave.messages import (
     BINARY_CLIENT_OPCODES,
     CLIENT_OPCODES,
@@ -45,6 +46,7 @@ HEARTBEAT_ACK, RESUME, HELLO, RESUMED, CLIENTS_CONNECT, VIDEO, CLIENT_DISCONNECT
 )  # fmt: skip
 MEDIA_SINK_WANTS = 15
 OPEN_VIDEO_LANE = 101
+STREAM_STATUS = 103
 IGNORED_OPCODES = frozenset({14, 16, 17, 18, 19, 20, *range(21, 32)})
 """Opcodes for features that Hearth lacks, and DAVE's from clients that don't use it."""
 
@@ -194,6 +196,7 @@ class MediaSinkWants(Struct, frozen=True):
     others: int
     wanted: dict[int, int]
     pixels: dict[int, int]
+    report: VideoReport = msgspec.field(default_factory=VideoReport)
 
 
 class CloseVoice(Struct, frozen=True):
@@ -366,4 +369,16 @@ def _parse_sink_wants(d: dict[str, Any]) -> MediaSinkWants:
         others,
         msgspec.convert({k: v for k, v in d.items() if k.isdecimal()}, numbers, strict=False),
         {int(ssrc): int(count) for ssrc, count in pixels.items()},
+        _parse_video_report(d),
+    )
+
+
+def _parse_video_report(d: dict[str, Any]) -> VideoReport:
+    """Read Hearth's additions to opcode 15. Unknown names are skipped, for newer clients."""
+    codecs = msgspec.convert(d.get("codecs", VIDEO_CODECS), list[str])
+    limits = msgspec.convert(d.get("limits", {}), dict[int, Any], strict=False)
+    known = get_args(SenderLimit)
+    return VideoReport(
+        tuple(codec for codec in VIDEO_CODECS if codec in codecs),
+        {ssrc: name for ssrc, name in limits.items() if name in known and 0 <= ssrc < 1 << 32},
     )

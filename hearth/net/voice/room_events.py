@@ -1,16 +1,18 @@
 """Turns media server events into messages for a room's participants."""
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 from hearth.core.voice.media_messages import Lane
 from hearth.core.voice.ports import MediaKind, MediaPeer, PublishedStream
+from hearth.core.voice.streams import StreamStatus
 from hearth.net.voice.participants import Participant, ParticipantRegistry
 from hearth.net.voice.protocol import (
     CLIENT_DISCONNECT,
     CLIENTS_CONNECT,
     MEDIA_SINK_WANTS,
     SPEAKING,
+    STREAM_STATUS,
     VIDEO,
 )
 
@@ -190,6 +192,11 @@ class RoomNotifier:
                 **{str(ssrc): quality for ssrc, quality in wanted.items()},
             }
             participant.send(MEDIA_SINK_WANTS, d)
+
+    def on_stream_status(self, peer: MediaPeer, streams: Sequence[StreamStatus]) -> None:
+        participant = self._participants.for_peer(peer)
+        if participant is not None:
+            participant.send(STREAM_STATUS, {"streams": streams})
 
     def on_media(self, peer: MediaPeer, lane: Lane, data: bytes) -> None:
         participant = self._participants.for_peer(peer)

@@ -167,6 +167,13 @@ class WebRtcTransport:
         for mid, section in self.sections.items():
             if section.sends and mid not in self.tracks:
                 self._publish(section)
+            if isinstance(track := self.tracks.get(mid), VideoTrack):
+                track.codecs = {
+                    number: codec.name
+                    for codec in section.codecs
+                    for number in (codec.payload_type, codec.rtx)
+                    if number is not None
+                }
             if section.receives:
                 self._open_slot(section)
         self._assign_audio_sessions()
@@ -191,7 +198,7 @@ class WebRtcTransport:
             self.tracks[section.mid] = track
         else:
             self.tracks[section.mid] = VideoTrack(
-                self.peer, section.mid, section.rids, self._request_keyframe
+                self.peer, section.mid, section.rids, self._request_keyframe, self.peer.sfu.upload
             )
 
     def _unpublish(self, mid: str) -> None:
@@ -209,7 +216,9 @@ class WebRtcTransport:
             else:
                 slot = VideoSlot(self, section.mid, ssrc, rtx)
             self.slots[section.mid] = slot
-        slot.codecs = {codec.name: (codec.payload_type, codec.rtx) for codec in section.codecs}
+        slot.codecs = {
+            codec.name: (codec.payload_type, codec.rtx) for codec in reversed(section.codecs)
+        }
         slot.mid_id = section.extensions.get(rtp.MID)
         tail = rtp.AUDIO_LEVEL if section.kind == "audio" else rtp.ABS_SEND_TIME
         slot.tail_id = section.extensions.get(tail)
@@ -376,6 +385,12 @@ class WebRtcTransport:
         elif layer is not None:
             forward = track.repair if source.is_rtx else track.forward
             forward(layer, packet, bytes(data[packet.start : packet.end]), now)
+            if source.reception.has_new_gap:
+                self._send_nacks(source, now)
+
+    def _send_nacks(self, source: RtpSource, now: float) -> None:
+        if missing := source.reception.due_nacks(now):
+            self.send_rtcp(rtcp.nack(self.peer.ssrc, source.reception.ssrc, missing))
 
     def _within_limit(self, octets: int, now: float) -> bool:
         """Return whether one more packet is allowed. Disconnects a flooding browser."""
@@ -466,7 +481,7 @@ class WebRtcTransport:
                     if isinstance(slot, VideoSlot) and isinstance(slot.track, VideoTrack):
                         slot.track.resend(slot, message.sequences, now)
                 elif isinstance(slot, VideoSlot) and slot.layer is not None:
-                    slot.layer.on_picture_loss(now)
+                    slot.layer.recover(slot, now)
 
     # Timers
 
@@ -491,9 +506,9 @@ class WebRtcTransport:
             self.paused = True
         if not self.ready:
             return
-        for ssrc, source in self.sources.items():
-            if source.sends_nacks and (missing := source.reception.due_nacks(now)):
-                self.send_rtcp(rtcp.nack(self.peer.ssrc, ssrc, missing))
+        for source in self.sources.values():
+            if source.sends_nacks:
+                self._send_nacks(source, now)
         if self.unbound:
             self._release_unbound(now - UNBOUND_TTL_S)
         if self.peer.bandwidth.probe is not None:

@@ -27,9 +27,11 @@ from hearth.core.voice.media_messages import (
     MediaMessage,
     TrackDeclaration,
 )
+from hearth.core.voice.streams import VIDEO_CODECS
 from hearth.sfu.audio import AudioTrack
 from hearth.sfu.backlog import LateAudioFilter, SendWindow
 from hearth.sfu.frames import VideoFrame, packetize_h264, packetize_vp8
+from hearth.sfu.keyframes import RecoveryBackoff
 from hearth.sfu.pacing import Pacer, Reassembler
 from hearth.sfu.room import SILENCE, Peer
 from hearth.sfu.rtp import SEQUENCE_MODULUS, TIMESTAMP_MODULUS, RtpPacket
@@ -48,9 +50,6 @@ KEYFRAME_BYTES_PER_S, MAX_KEYFRAME_GRACE_S = 20_000, 8.0
 
 AUDIO_PRIORITY_DELAY_S = 0.3
 """Video is also dropped while audio is this late, because both share the viewer's link."""
-
-MIN_RECOVERY_INTERVAL_S, MAX_RECOVERY_INTERVAL_S = 0.5, 8.0
-"""Backoff of a viewer's keyframe requests. Keyframes cost all viewers bandwidth."""
 
 
 class AudioInput:
@@ -79,9 +78,10 @@ class VideoInput:
         self.track = track
         (self._layer,) = track.layers
         self._layer.ssrc = track.ssrc
+        track.codecs = dict(enumerate(VIDEO_CODECS))
         self._limits = TokenBucket(*VIDEO_RATE), total_limit
-        self._expected: int | None = None
-        """The sequence number of the only delta frame that viewers could decode."""
+        self._expected: tuple[int, str] | None = None
+        """The sequence number and codec of the only delta frame that viewers could decode."""
         self._packets = self._pictures = 0
 
     def receive(self, message: MediaMessage, now: float) -> None:
@@ -90,21 +90,28 @@ class VideoInput:
         expected, self._expected = self._expected, None
         if not self.track.publisher.permissions.video_in:
             return
-        decodable = message.flags & KEYFRAME or (message.sequence, codec) == (expected, layer.codec)
+        decodable = message.flags & KEYFRAME or (message.sequence, codec) == expected
         payloads = self._packetize(message.payload, codec, now) if decodable else []
         if not payloads:
             layer.request_keyframe(now)
             return
-        if codec != layer.codec:
-            layer.bind(layer.ssrc, codec, None)
-            self.track.reset_receivers()
-        self._expected = (message.sequence + 1) % SEQUENCE_MODULUS
+        self._expected = (message.sequence + 1) % SEQUENCE_MODULUS, codec
+        payload_type = VIDEO_CODECS.index(codec)
         self._pictures += 1
         for number, payload in enumerate(payloads, 1):
             self._packets += 1
             marker, sequence = number == len(payloads), self._packets % SEQUENCE_MODULUS
             packet = RtpPacket(
-                marker, 0, sequence, message.timestamp, layer.ssrc, 0, 0, False, 0, len(payload)
+                marker,
+                payload_type,
+                sequence,
+                message.timestamp,
+                layer.ssrc,
+                0,
+                0,
+                False,
+                0,
+                len(payload),
             )
             self.track.forward(layer, packet, payload, now)
 
@@ -136,8 +143,7 @@ class WebSocketTransport(FrameViewer):
         self._accepts_fragments = False
         self._pacer: Pacer | None = None
         self._reassembler = Reassembler()
-        self._recover_at = 0.0
-        self._recovery_interval_s = MIN_RECOVERY_INTERVAL_S
+        self._recovery = RecoveryBackoff()
 
     @property
     def peer(self) -> Peer:
@@ -169,7 +175,9 @@ class WebSocketTransport(FrameViewer):
             return AudioInput(peer.microphone)
         if declared.type == "screen_audio":
             return AudioInput(AudioTrack(peer, secrets.randbits(31) | 1, mid, is_screen_audio=True))
-        track = VideoTrack(peer, mid, (), partial(self._request_keyframe, declared.id))
+        track = VideoTrack(
+            peer, mid, (), partial(self._request_keyframe, declared.id), peer.sfu.upload
+        )
         track.kind = declared.type
         return VideoInput(track, self._limit)
 
@@ -289,7 +297,7 @@ class WebSocketTransport(FrameViewer):
 
     def _recover_video(self, now: float) -> None:
         """Request the keyframes that this viewer lacks, once its backlog is gone."""
-        if now < self._recover_at or not self._is_open["video"]:
+        if now < self._recovery.due_at or not self._is_open["video"]:
             return
         if self._is_congested(now, MAX_FRAME_BYTES):
             return
@@ -300,10 +308,7 @@ class WebSocketTransport(FrameViewer):
         ]
         requested = [layer.on_picture_loss(now) for layer in layers]
         if any(requested):
-            self._recover_at = now + self._recovery_interval_s
-            self._recovery_interval_s = min(2 * self._recovery_interval_s, MAX_RECOVERY_INTERVAL_S)
-        elif not layers and now - self._recover_at > self._recovery_interval_s:
-            self._recovery_interval_s = MIN_RECOVERY_INTERVAL_S
+            self._recovery.on_request(now)
 
     def close(self) -> None:
         """Release all tracks and slots."""

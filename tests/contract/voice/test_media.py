@@ -21,6 +21,7 @@ from hearth.core.voice.ports import (
     MediaSettings,
     PublishedStream,
 )
+from hearth.core.voice.streams import VideoReport
 from hearth.sfu.media import open_media
 from hearth.sfu.processes import MediaProcessPool
 from hearth.sfu.transport.probe import probe_route
@@ -188,6 +189,12 @@ async def test_video_is_forwarded_to_viewers_who_request_it(media_env: MediaEnv)
     two.set_subscriptions(0, {stream.ssrc: 100, 1 << 70: 1}, {stream.ssrc: 1 << 80})
     await wait_until(lambda: frames() and media_env.told.maps[-1][4] == "screen")
     await wait_until(lambda: (11, {stream.ssrc: 100}) in media_env.told.demands)
+    # The sender and the viewer learn about each other's codecs.
+    status = media_env.told.status
+    one.set_video_report(VideoReport(limits={stream.ssrc: "sender_cpu"}))
+    await wait_until(lambda: [item.limit for item in status[12]] == ["sender_cpu"])
+    assert status[11][0].codecs == ("VP8",)
+    await wait_until(lambda: frames() and any(h.video_bitrate for h in media_env.media.health()))
     # Revoking the video permission stops the video at once.
     one.set_permissions(ALL_PERMISSIONS._replace(video_in=False))
     assert (known := shown()) is not None

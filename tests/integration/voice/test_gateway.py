@@ -399,6 +399,9 @@ async def test_viewers_learn_the_sender_and_section_of_each_video(talk: VoiceGui
     assert event["streams"][0]["mid"] == mid
     while (await one.next(15)).get(str(stream["ssrc"])) != 100:
         show.frame()
+    await one.say(15, {"any": 0, "limits": {str(stream["ssrc"]): "sender_cpu"}})
+    while [item["limit"] for item in (await two.next(103))["streams"]] != ["sender_cpu"]:
+        pass
     # Without the permission to stream, the video is not forwarded.
     deny = {"type": 1, "deny": str(P.STREAM)}
     path = f"/channels/{talk.channel}/permissions/{one.client.id}"

@@ -1,9 +1,10 @@
 """A listener that records all notifications of the media server."""
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 
 from hearth.core.voice.media_messages import Lane
 from hearth.core.voice.ports import MediaKind, MediaPeer, MediaPermissions
+from hearth.core.voice.streams import StreamStatus
 
 ALL_PERMISSIONS = MediaPermissions(audio_in=True, audio_out=True, video_in=True, priority=False)
 
@@ -19,6 +20,8 @@ class RecordingListener:
         self.plaintext: list[int] = []
         self.crashes: list[MediaPeer] = []
         self.demands: list[tuple[int, dict[int, int]]] = []
+        self.status: dict[int, Sequence[StreamStatus]] = {}
+        """The newest stream status of each user."""
         self.sockets: dict[MediaPeer, Callable[[Lane, bytes], None]] = {}
 
     def on_speaking(self, peer: MediaPeer, flags: int) -> None:
@@ -43,6 +46,9 @@ class RecordingListener:
 
     def on_crashed(self, peer: MediaPeer) -> None:
         self.crashes.append(peer)
+
+    def on_stream_status(self, peer: MediaPeer, streams: Sequence[StreamStatus]) -> None:
+        self.status[peer.user_id] = streams
 
     def on_demand(self, peer: MediaPeer, wanted: Mapping[int, int]) -> None:
         self.demands.append((peer.user_id, dict(wanted)))

@@ -27,6 +27,8 @@ from hearth.sfu.transport.aiortc_internals import (
 )
 
 OPUS, VP8, RTX = 111, 96, 97
+PAYLOAD_TYPES = {"VP8": VP8, "H264": 102}
+"""Each codec's RTX has the next number."""
 EXTENSION_IDS = {
     rtp.AUDIO_LEVEL: 1,
     rtp.ABS_SEND_TIME: 2,
@@ -87,7 +89,11 @@ class TestPeer:
         video_slots: int = 0,
         keep: bool = True,
         host: str = "127.0.0.1",
+        codecs: tuple[str, ...] = ("VP8",),
     ) -> None:
+        self.codecs = codecs
+        self.codec = codecs[0]
+        """The codec that its video packets are labeled with."""
         self.microphone = microphone
         self.camera = camera
         self.audio_slots = audio_slots
@@ -191,7 +197,8 @@ class TestPeer:
         return f"a=candidate:1 1 udp 2130706431 {host} {port} typ host"
 
     def _section(self, kind: str, mid: str, direction: str) -> list[str]:
-        formats = str(OPUS) if kind == "audio" else f"{VP8} {RTX}"
+        numbers = [PAYLOAD_TYPES[codec] for codec in self.codecs]
+        formats = str(OPUS) if kind == "audio" else " ".join(f"{n} {n + 1}" for n in numbers)
         lines = [
             f"m={kind} 9 UDP/TLS/RTP/SAVPF {formats}",
             "c=IN IP4 0.0.0.0",
@@ -206,12 +213,12 @@ class TestPeer:
         lines += [f"a=extmap:{EXTENSION_IDS[uri]} {uri}" for uri in uris]
         if kind == "audio":
             return [*lines, f"a=rtpmap:{OPUS} opus/48000/2"]
-        return [
-            *lines,
-            f"a=rtpmap:{VP8} VP8/90000",
-            f"a=rtpmap:{RTX} rtx/90000",
-            f"a=fmtp:{RTX} apt={VP8}",
-        ]
+        for codec, number in zip(self.codecs, numbers, strict=True):
+            lines.append(f"a=rtpmap:{number} {codec}/90000")
+            if codec == "H264":
+                lines.append(f"a=fmtp:{number} packetization-mode=1;profile-level-id=42e01f")
+            lines += [f"a=rtpmap:{number + 1} rtx/90000", f"a=fmtp:{number + 1} apt={number}"]
+        return lines
 
     def answer_to(self, offer: str) -> str:
         """Return the answer to an offer of another browser, and start the connection."""
@@ -223,7 +230,7 @@ class TestPeer:
             assert mid is not None
             mids.append(mid[1])
             kind = part.split()[0]
-            name = "opus/48000/2" if kind == "audio" else "VP8/90000"
+            name = "opus/48000/2" if kind == "audio" else f"{self.codec}/90000"
             codec = re.search(rf"a=rtpmap:(\d+) {name}", part)
             assert codec is not None
             lines += [
@@ -421,7 +428,7 @@ class TestPeer:
     ) -> None:
         """Send one video packet with a sequence number that was used before."""
         packet = self.packet(
-            VP8,
+            PAYLOAD_TYPES[self.codec],
             self.layer_ssrcs[rid],
             sequence,
             timestamp,
@@ -437,7 +444,7 @@ class TestPeer:
         """Send a packet again as a retransmission."""
         ssrc = self.repair_ssrcs[rid]
         packet = self.packet(
-            RTX,
+            PAYLOAD_TYPES[self.codec] + 1,
             ssrc,
             self.next(ssrc),
             timestamp,

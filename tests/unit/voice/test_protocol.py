@@ -7,6 +7,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from hearth.core.voice.streams import VideoReport
 from hearth.net.voice.dave.messages import DaveMessage
 from hearth.net.voice.p2p_signals import (
     MAX_SDP_BYTES,
@@ -80,6 +81,9 @@ def test_client_messages_are_parsed() -> None:
     assert isinstance(say(talk, 12, {"audio_ssrc": 9}), VideoUpdate)
     wants = {"any": 0, "7": 100, "pixelCounts": {"7": 921600.0}}
     assert say(talk, 15, wants) == MediaSinkWants(0, {7: 100}, {7: 921600})
+    limits = {"7": "sender_cpu", "8": "newer", "9": None, "-1": "sender_cpu"}
+    wants |= {"codecs": ["AV1", "VP8"], "limits": limits}
+    assert say(talk, 15, wants).report == VideoReport(("VP8",), {7: "sender_cpu"})
     assert say(talk, 100, {"type": "allow", "on": True}) == AllowSignal(True)
     long = "v" * MAX_SDP_BYTES
     described = {"type": "description", "id": 1, "kind": "offer", "sdp": long}
@@ -98,6 +102,8 @@ def test_client_messages_are_parsed() -> None:
         (1, {"protocol": 1}),
         (5, {"speaking": "loud"}),
         (15, []),
+        (15, {"codecs": "VP8"}),
+        (15, {"limits": {"screen": "sender_cpu"}}),
         (15, {"7": "x"}),
         (15, {"pixelCounts": {"x": 1}}),
         (15, {str(n): 1 for n in range(300)}),

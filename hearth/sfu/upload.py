@@ -1,0 +1,97 @@
+"""Enforces the operator's limit on the server's total video upload.
+
+An average isn't enough: a keyframe for ten viewers would fill the router's queue, and audio would
+wait behind it. Video therefore waits here, where audio passes it.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import math
+from collections import deque
+from typing import TYPE_CHECKING, NamedTuple
+
+from hearth.sfu.rtp import PACKET_OVERHEAD_BYTES, RtpPacket
+
+if TYPE_CHECKING:
+    from hearth.sfu.video import VideoLayer, VideoTrack
+
+MAX_BURST_S = 0.02
+"""How much unused upload time video may catch up on, and how far repairs may overdraw it."""
+
+MAX_BACKLOG_S, MAX_KEYFRAME_DELAY_S = 1.0, 8.0
+"""Later video is skipped. A keyframe gets longer, because skipping it would cost another."""
+
+_MIN_TIMER_S = 0.004
+
+
+class _QueuedPacket(NamedTuple):
+    track: VideoTrack
+    layer: VideoLayer
+    packet: RtpPacket
+    payload: bytes
+    queued_at: float
+    size: int
+
+
+class UploadPacer:
+    """Delays published video so that all of its copies together stay within `bitrate`."""
+
+    def __init__(self) -> None:
+        self.bitrate = math.inf
+        self._queue: deque[_QueuedPacket] = deque()
+        self._queued_bytes = 0
+        self._free_at = -math.inf
+        self._timer: asyncio.TimerHandle | None = None
+
+    def add(self, layer: VideoLayer, packet: RtpPacket, payload: bytes, now: float) -> None:
+        """Deliver a packet to the layer's viewers as soon as the limit allows."""
+        size = _upload_bytes(layer, payload)
+        self._queue.append(_QueuedPacket(layer.track, layer, packet, payload, now, size))
+        self._queued_bytes += size
+        if self._timer is None:
+            self._drain(now)
+
+    def admit_repair(self, size: int, now: float) -> bool:
+        """Return whether a retransmission may pass the queue, and count it if so."""
+        if self._free_at > now + MAX_BURST_S:
+            return False
+        self._charge(size + PACKET_OVERHEAD_BYTES, now)
+        return True
+
+    @property
+    def is_backlogged(self) -> bool:
+        """Whether video is waiting."""
+        return bool(self._queue)
+
+    def close(self) -> None:
+        """Drop the waiting video."""
+        if self._timer is not None:
+            self._timer.cancel()
+        self._queue.clear()
+
+    def _charge(self, size: int, now: float) -> None:
+        self._free_at = max(self._free_at, now - MAX_BURST_S) + size * 8 / self.bitrate
+
+    def _on_timer(self) -> None:
+        self._timer = None
+        self._drain(asyncio.get_running_loop().time())
+
+    def _drain(self, now: float) -> None:
+        queue = self._queue
+        while queue and (self._free_at <= now or now - queue[0].queued_at > MAX_KEYFRAME_DELAY_S):
+            track, layer, packet, payload, queued_at, size = queue.popleft()
+            self._queued_bytes -= size
+            delay_s = now - queued_at
+            is_behind = min(delay_s, self._queued_bytes * 8 / self.bitrate) > MAX_BACKLOG_S
+            if delay_s > MAX_KEYFRAME_DELAY_S or (is_behind and not layer.is_in_keyframe(packet)):
+                layer.skip_to_keyframe(now)
+            track.deliver(layer, packet, payload, now)
+            self._charge(_upload_bytes(layer, payload), now)
+        if queue:
+            wait_s = min(max(self._free_at - now, _MIN_TIMER_S), MAX_BACKLOG_S)
+            self._timer = asyncio.get_running_loop().call_later(wait_s, self._on_timer)
+
+
+def _upload_bytes(layer: VideoLayer, payload: bytes) -> int:
+    return (len(payload) + PACKET_OVERHEAD_BYTES) * len(layer.live)
