@@ -4,17 +4,13 @@ An average isn't enough: a keyframe for ten viewers would fill the router's queu
 wait behind it. Video therefore waits here, where audio passes it.
 """
 
-from __future__ import annotations
-
 import asyncio
 import math
 from collections import deque
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
 from hearth.sfu.rtp import PACKET_OVERHEAD_BYTES, RtpPacket
-
-if TYPE_CHECKING:
-    from hearth.sfu.video import VideoLayer, VideoTrack
+from hearth.sfu.video import VideoLayer, VideoTrack
 
 MAX_BURST_S = 0.02
 """How much unused upload time video may catch up on, and how far repairs may overdraw it."""

@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 import secrets
 from collections.abc import Callable, Sequence
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, NamedTuple, Protocol
 
 from msgspec.structs import replace
 
@@ -38,7 +38,6 @@ from hearth.sfu.rtp import (
 )
 from hearth.sfu.screen_budget import ScreenBudget
 from hearth.sfu.slot import FrameViewer, ReceiveSlot, Viewer
-from hearth.sfu.upload import UploadPacer
 
 if TYPE_CHECKING:
     from hearth.sfu.fanout import Fanout, FanoutTarget
@@ -65,6 +64,19 @@ _RATE_WINDOW_S = 0.5
 _ACTIVE_TIMEOUT_S = 1.0
 _SCREEN_LAYER_TIMEOUT_S = 2.0
 _PEAK_DECAY = 0.95
+
+
+class UploadLimit(Protocol):
+    """The limit that all tracks share. See `hearth.sfu.upload`."""
+
+    bitrate: float
+
+    @property
+    def is_backlogged(self) -> bool: ...
+
+    def add(self, layer: VideoLayer, packet: RtpPacket, payload: bytes, now: float) -> None: ...
+
+    def admit_repair(self, size: int, now: float) -> bool: ...
 
 
 class NumberOffsets(NamedTuple):
@@ -484,7 +496,7 @@ class VideoTrack:
         mid: str,
         rids: Sequence[str],
         send_keyframe_request: Callable[[int], bool],
-        upload: UploadPacer,
+        upload: UploadLimit,
     ) -> None:
         self._upload = upload
         self.codecs: dict[int, str] = {}

@@ -1,4 +1,4 @@
-"""What clients and the media server tell each other about the limits of video streams."""
+"""The messages that describe the codecs and limits of video streams."""
 
 from typing import Literal
 
@@ -17,7 +17,7 @@ class VideoReport(Struct, frozen=True):
     codecs: tuple[str, ...] = VIDEO_CODECS
     """The codecs that it can decode."""
     limits: dict[int, SenderLimit] = {}
-    """What limits its own streams, by SSRC."""
+    """The limits of its own streams, by SSRC."""
 
 
 class StreamStatus(Struct, frozen=True):
