@@ -26,6 +26,9 @@ READ_SLICE_S = 0.002
 In a large room, one datagram can take half a millisecond.
 """
 
+MAX_READ_SLICE_S = 0.1
+"""Datagrams that were left over get as much time as the other work took, up to this."""
+
 MAX_DATAGRAM_BYTES = 2048
 _BUFFER_BYTES = 4 << 20
 _DISCOVERY = b"\x00\x01\x00\x46"
@@ -75,6 +78,7 @@ class UdpSocket:
         self.browsers: DatagramHandler | None = None
         """Handles everything else: STUN, DTLS and SRTP."""
         self.drops = 0
+        self._yielded_at: float | None = None
 
     def open(self, sock: socket.socket) -> None:
         """Start to read a socket from `bind_udp`. `close` closes it."""
@@ -121,7 +125,9 @@ class UdpSocket:
         return True
 
     def _read(self) -> None:
-        deadline = time.monotonic() + READ_SLICE_S
+        now = time.monotonic()
+        waited_s, self._yielded_at = now - (self._yielded_at or now), None
+        deadline = now + min(max(waited_s, READ_SLICE_S), MAX_READ_SLICE_S)
         while self._socket is not None and time.monotonic() < deadline:
             try:
                 length, address = self._socket.recvfrom_into(self.inbox)
@@ -131,6 +137,7 @@ class UdpSocket:
                 # An ICMP error refers to an earlier datagram. Later ones are still queued.
                 continue
             self.receive(self.inbox[:length], address)
+        self._yielded_at = time.monotonic()
 
     def feed(self, data: bytes, address: SocketAddress) -> None:
         """Handle a datagram that was received elsewhere."""
