@@ -264,6 +264,11 @@ class Listener:
         """Let connections wait until this process or another one accepts them."""
         self._socket.listen(BACKLOG)
 
+    def give_head_start(self, addresses: Sequence[str], duration_s: float) -> None:
+        """Let the TLS handshakes of these IP addresses and of requests go first for a while."""
+        keys = (rate_limit_key(normalize_ip(address)) for address in addresses)
+        self._queue.give_head_start(keys, duration_s)
+
     async def open(self) -> None:
         """Accept connections from now on."""
         if self.certificate is None:

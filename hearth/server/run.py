@@ -237,6 +237,9 @@ class _Server:
         self._listeners = await create_listeners(
             self._config, self._http, certificate, self._worker, accept=serves_clients
         )
+        if head_start_s := self._gateway.head_start_s():
+            for listener in self._listeners:
+                listener.give_head_start(self._gateway.caller_addresses, head_start_s)
         if not serves_clients and not self._has_running_workers and self._config.tls.names:
             # No worker is up yet to answer the ACME challenge for the first certificate.
             for listener in self._listeners:

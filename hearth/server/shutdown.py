@@ -115,6 +115,7 @@ async def drain_requests(
     """
     rest.draining = True
     rest.gateway.flush_presences()
+    rest.gateway.note_callers()
     if is_restart := kept_sockets.is_keeping():
         await _outlast_slow_requests(http, stop)
         await _dismiss_pages(rest.gateway)

@@ -23,6 +23,8 @@ from hearth.net.gateway.audience import in_shard
 from hearth.net.gateway.commands import handle_command, read_body
 from hearth.net.gateway.hub import Hub
 from hearth.net.gateway.login_queue import (
+    HEAD_START_SPREADS,
+    MAX_HEAD_START_S,
     MAX_SPREAD_MS,
     SPREAD_MS_PER_SESSION,
     LoginQueue,
@@ -109,6 +111,8 @@ class Gateway:
         self.on_bot_session: Callable[[Session], None] = lambda session: None
         """Called with each new session of a bot."""
         self.closing = False
+        self.caller_addresses: list[str] = []
+        """The IP addresses of those who were in a call at the latest restart."""
         self.is_accepting = True
         """Whether clients may connect. A leader accepts none, but can hold detached sessions."""
         self.has_voice = True
@@ -131,6 +135,17 @@ class Gateway:
         """Return the time over which pages should spread their reconnects if all are cut off."""
         crowd = max(len(self.sessions), len(self.connections))
         return min(int(crowd * SPREAD_MS_PER_SESSION), MAX_SPREAD_MS)
+
+    def note_callers(self) -> None:
+        """Remember where callers connect from. Before a TLS handshake, nothing else shows them."""
+        callers = filter(None, map(self.by_session.get, self.hub.voice.session_ids()))
+        peers = (caller.transport.get_extra_info("peername") for caller in callers)
+        self.caller_addresses = sorted({peer[0] for peer in peers if peer})
+
+    def head_start_s(self) -> float:
+        """Return how long the callers go first after a restart."""
+        duration_s = min(HEAD_START_SPREADS * self.spread_ms() / 1000, MAX_HEAD_START_S)
+        return duration_s if self.caller_addresses else 0
 
     def delay_presence(self, session: Session, command: GatewayCommand) -> bool:
         """Under overload, postpone a command that changes a presence. Return whether it was."""

@@ -12,6 +12,9 @@ from itertools import count
 SPREAD_MS_PER_SESSION, MAX_SPREAD_MS = 0.8, 15_000
 """The time over which pages spread their reconnects. It is about the CPU time of their resumes."""
 
+HEAD_START_SPREADS, MAX_HEAD_START_S = 0.4, 3.0
+"""How long a restarted server holds the crowd back. A browser rebuilds its call in this time."""
+
 CALL_DELAY_S, VISIBLE_DELAY_S, HIDDEN_DELAY_S = 0.0, 2.0, 12.0
 """A client is ranked as if it had arrived this much later, which bounds who can overtake it."""
 

@@ -98,6 +98,7 @@ class Restoration:
         """Load all that no call has asked for, the busiest guilds first."""
         runtime, waiting, loop = self._runtime, self._waiting, asyncio.get_running_loop()
         await self._hub.presences.contacts.load_restored()
+        await asyncio.sleep(self._gateway.head_start_s())
         await self._pause(min(self._gateway.spread_ms() / 1000, MAX_PAUSE_S))
         guild_ids = sorted(waiting, key=lambda guild_id: len(waiting[guild_id]))
         while guild_ids:

@@ -56,6 +56,8 @@ class SessionFile(Struct, array_like=True):
     voice: list[SavedVoiceStates] = []
     idle_s: dict[int, float] = {}
     """How long ago users last did something. Those at their desk get no push notifications."""
+    caller_addresses: bytes = b""
+    """An encrypted JSON list of IP addresses."""
 
 
 FORMAT = 1
@@ -103,7 +105,8 @@ async def pack(gateway: Gateway, voice: list[SavedVoiceStates], cache: SharedCac
     clock, active_at = gateway.runtime.clock, gateway.runtime.activity.active_at
     now = clock.now()
     idle_s = {user_id: now - at for user_id, at in active_at.items()}
-    data = SessionFile(FORMAT, clock.wall(), payloads, sessions, voice, idle_s)
+    callers = _encrypt(key, msgspec.json.encode(gateway.caller_addresses))
+    data = SessionFile(FORMAT, clock.wall(), payloads, sessions, voice, idle_s, callers)
     content = msgspec.msgpack.encode(data)
     if cache is not None:
         name = CACHE_POINTER_PREFIX + os.urandom(16)
@@ -220,6 +223,8 @@ async def _restore_sessions(gateway: Gateway, files: Sequence[SessionFile]) -> N
         saved_at = origin_at + data.wall
         runtime.activity.active_at |= {i: saved_at - idle_s for i, idle_s in data.idle_s.items()}
     key = runtime.settings.key
+    for sealed in filter(None, (data.caller_addresses for data in files)):
+        gateway.caller_addresses += msgspec.json.decode(_decrypt(key, sealed)) or ()
     with gc_paused():  # Nobody can post yet, and none of this is garbage.
         Restoration(gateway).start((data.sessions, _load_payloads(key, data)) for data in files)
     logger.info("restored sessions=%d", len(gateway.sessions))

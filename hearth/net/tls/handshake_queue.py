@@ -5,6 +5,7 @@ docs/develop/design/overload.md explains the design.
 
 import asyncio
 from collections import deque
+from collections.abc import Iterable
 from time import monotonic
 
 MIN_TURNS_PER_STEP, MAX_TURNS_PER_STEP = 4, 16
@@ -19,6 +20,9 @@ RECENT_S = 15.0
 _HTTP2_OFFER = b"\x02h2\x08http/1.1"
 """A browser's ALPN list for requests. For a WebSocket, Chromium offers only HTTP/1.1."""
 
+_CROWD = False, False
+"""The lane of those who show neither sign: no request, and an unknown address."""
+
 
 class HandshakeQueue:
     """A fair queue. Its lanes take turns, so a short one is fast and none starves."""
@@ -31,15 +35,26 @@ class HandshakeQueue:
         self._is_renewing = False
         self._recent, self._earlier = set[str](), set[str]()
         self._recent_since = monotonic()
+        self._holds_crowd = False
 
     @property
     def has_waiters(self) -> bool:
         """Whether a handshake is waiting for its turn."""
         return bool(self._lanes)
 
+    def give_head_start(self, addresses: Iterable[str], duration_s: float) -> None:
+        """Let these addresses pass the crowd, and hold the crowd back for a while."""
+        self._recent.update(addresses)
+        self._holds_crowd = True
+        self._loop.call_later(duration_s, self._release_crowd)
+
+    def _release_crowd(self) -> None:
+        self._holds_crowd = False
+        self._renew_soon()
+
     def try_turn(self, address: str) -> bool:
         """Take a turn if that needs no waiting."""
-        if self._lanes or not self._free_turns:
+        if self._lanes or self._holds_crowd or not self._free_turns:
             return False
         self._take_turn(address)
         return True
@@ -69,8 +84,8 @@ class HandshakeQueue:
         earned = int((monotonic() - since) / STEP_S_PER_TURN) if self._lanes else 0
         self._free_turns = min(max(earned, MIN_TURNS_PER_STEP), MAX_TURNS_PER_STEP)
         self._is_renewing = False
-        while self._lanes and self._free_turns:
-            lane = next(iter(self._lanes))
+        held = _CROWD if self._holds_crowd else None
+        while self._free_turns and (lane := next((i for i in self._lanes if i != held), None)):
             waiters = self._lanes.pop(lane)
             address, turn = waiters.popleft()
             if waiters:

@@ -224,6 +224,9 @@ async def test_voice_states_survive_a_normal_restart(guild_env: GatewayEnv, tmp_
     session, seq = bob.session.id, bob.seq
     names = {who: client.session.id for who, client in ((ANN, ann), (CAT, cat))}
     seqs = {ANN: ann.seq, CAT: cat.seq}
+    for client, address in (bob, "192.0.2.1"), (cat, "192.0.2.2"):
+        client.connection.transport._extra["peername"] = address, 50_000
+    guild_env.gateway.note_callers()
     await guild_env.gateway.close()
     await guild_env.settle()
     # Ann's session does not survive the restart.
@@ -231,10 +234,14 @@ async def test_voice_states_survive_a_normal_restart(guild_env: GatewayEnv, tmp_
     await save(guild_env.gateway, tmp_path / "sessions")
     await guild_env.stop()
     later = GatewayEnv(guild_env.directory, 1)
+    later.runtime.settings.key = guild_env.runtime.settings.key
+    assert b"192.0.2" not in (tmp_path / "sessions").read_bytes()
     await restore(later.gateway, [tmp_path / "sessions"])
     states = later.runtime.aggregates[GUILD_ID].snapshot.voice_states  # type: ignore[union-attr]
     assert set(states) == {BOB}
     assert later.runtime.tokens.user_ids() == {BOB}  # A caller's return needs no SQL.
+    assert later.gateway.caller_addresses == ["192.0.2.1"]
+    assert later.gateway.head_start_s() > 0
     back = await later.resume(f"token{BOB}", session, seq)
     events = back.take()
     assert events[-1][0] == "RESUMED"

@@ -43,6 +43,16 @@ async def test_requests_and_second_sockets_pass_a_crowd(clock: Clock) -> None:
     assert order == ["page0", "poster", "caller", *(address for address, _ in pages[1:])]
 
 
+async def test_the_crowd_waits_during_the_callers_head_start(clock: Clock) -> None:
+    queue = HandshakeQueue()
+    queue.give_head_start(["caller"], 0.5)
+    assert not queue.try_turn("page")
+    page = queue.wait_for_turn("page", WEBSOCKET)
+    await serve(queue, [("caller", WEBSOCKET), ("poster", REQUEST), ("caller", WEBSOCKET)])
+    assert not page.done()
+    await page
+
+
 async def test_a_flood_gets_only_its_share(clock: Clock) -> None:
     order = await serve(HandshakeQueue(), crowd("flood", REQUEST) + crowd("page", WEBSOCKET))
     assert order[1::2] == [address for address, _ in crowd("page", WEBSOCKET)]
