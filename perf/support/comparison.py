@@ -10,7 +10,15 @@ import sys
 import time
 from pathlib import Path
 
-from perf.support.harness import BUILD, CORES, BenchmarkError, format_spread, progress, rotate_order
+from perf.support.harness import (
+    BUILD,
+    CORES,
+    BenchmarkError,
+    cache_dir,
+    format_spread,
+    progress,
+    rotate_order,
+)
 from perf.support.registry import SCENARIOS, Result, Scale
 from tests.support.paths import ROOT
 
@@ -104,7 +112,10 @@ def _warm_up(tree: Path) -> None:
 def _run(tree: Path, name: str, scale: Scale) -> dict[str, str]:
     command = [sys.executable, "perf/run.py", name, f"--rounds={scale.rounds}"]
     command += ["--quick"] if scale.quick else []
-    environment = os.environ | {"PYTHONPATH": str(tree)}
+    # The commit needs datasets in its own format, and can export a baseline of its own.
+    environment = {"GIT_DIR": str(ROOT / ".git"), **os.environ, "PYTHONPATH": str(tree)}
+    if tree != ROOT:
+        environment["HEARTH_PERF_CACHE"] = str(cache_dir() / tree.name)
     try:
         output = subprocess.check_output(command, cwd=tree, env=environment, text=True)
     except subprocess.CalledProcessError as error:
