@@ -32,28 +32,38 @@ CONCURRENT_PAGES = 64
 TRANSPORTS = {"WebRTC": "allowFallback", "WebSocket": NO_MEDIA_PORT}
 """The script that prepares a page for each transport."""
 
-LISTEN_JS = """() => {
-  const context = new AudioContext();
-  const analysers = new Map();
-  const samples = new Float32Array(512);
-  const isAudible = ({ srcObject, muted, volume }) => {
-    if (!srcObject || muted || !volume) return false;
-    if (!analysers.has(srcObject)) {
-      const source = context.createMediaStreamSource(srcObject);
-      analysers.set(srcObject, source.connect(new AnalyserNode(context, { fftSize: 512 })));
+LISTEN_JS = """async () => {
+  const processor = `registerProcessor("listener", class extends AudioWorkletProcessor {
+    process([[samples]]) {
+      if (!samples?.some((sample) => sample > 0.05)) return true;
+      const now = Date.now() / 1000;
+      if (now - this.heardAt > 0.2) this.port.postMessage([this.heardAt, now]);
+      this.heardAt = now;
+      return true;
     }
-    analysers.get(srcObject).getFloatTimeDomainData(samples);
-    return Math.max(...samples) > 0.05;
-  };
-  let heardAt = Date.now();
+  })`;
+  const context = new AudioContext();
+  await context.audioWorklet.addModule(`data:text/javascript,${encodeURIComponent(processor)}`);
+  const listener = new AudioWorkletNode(context, "listener", { numberOfOutputs: 0 });
+  const sources = new Map();
   window.silences = [];
+  listener.port.onmessage = ({ data }) => silences.push(data);
   setInterval(() => {
-    if (!players.some(isAudible)) return;
-    if (Date.now() - heardAt > 200) silences.push([heardAt / 1000, Date.now() / 1000]);
-    heardAt = Date.now();
-  }, 20);
+    const audible = players.filter((one) => !one.muted && one.volume).map((one) => one.srcObject);
+    for (const stream of audible) {
+      if (!stream || sources.has(stream)) continue;
+      sources.set(stream, context.createMediaStreamSource(stream));
+      sources.get(stream).connect(listener);
+    }
+    for (const [stream, source] of sources) {
+      if (!audible.includes(stream) && sources.delete(stream)) source.disconnect();
+    }
+  }, 50);
 }"""
-"""Records the start and end of each silence at the page's players, as Unix times."""
+"""Records the start and end of each silence at the page's players, as Unix times.
+
+It listens on the audio thread, which plays on while a busy page runs no timers.
+"""
 
 USES_WEBRTC_JS = "connections.some((peer) => peer.connectionState === 'connected')"
 
@@ -63,8 +73,9 @@ async def _measure_call(
 ) -> float:
     """Return the seconds of silence for the listener who has most. The call is encrypted."""
     script, tones = TRANSPORTS[transport], {"ann": 440, "bob": 880}
+    options = {"ignore_https_errors": True, "bypass_csp": True}
     speakers = [
-        await Speaker.come(browser, server, name, hertz, script, ignore_https_errors=True)
+        await Speaker.come(browser, server, name, hertz, script, **options)
         for name, hertz in tones.items()
     ]
 
@@ -85,7 +96,8 @@ async def _measure_call(
     starts, signaled_at = server.log.read_text().count("ready listeners="), time.monotonic()
     os.kill(server.process.pid, signal.SIGUSR2)
     await wait_for(lambda: server.log.read_text().count("ready listeners=") > starts, "a restart")
-    await wait_for(lambda: all(page.ready_at > signaled_at for page in crowd), "the crowd")
+    for page in crowd:
+        await wait_for(lambda page=page: page.ready_at > signaled_at, "the crowd")
     await asyncio.sleep(SETTLE_S)
     await hear_each_other()
     totals: list[float] = []
@@ -95,6 +107,8 @@ async def _measure_call(
         totals.append(sum(end - start for start, end in silences))
         await speaker.leave()
         await speaker.page.context.close()
+    for load, timers in crowd[0].recorder.planned_loads.items() if crowd else ():
+        timers.cancel(load)  # It would fall into the next restart.
     return max(totals)
 
 
