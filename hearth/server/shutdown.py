@@ -115,9 +115,10 @@ async def drain_requests(
     """
     rest.draining = True
     rest.gateway.flush_presences()
+    is_restart = kept_sockets.is_keeping()
+    has_overdue_requests = is_restart and not await _outlast_slow_requests(http, stop)
     rest.gateway.note_callers()
-    if is_restart := kept_sockets.is_keeping():
-        await _outlast_slow_requests(http, stop)
+    if is_restart:
         await _dismiss_pages(rest.gateway)
     elif not stop.is_replaced:
         # Nobody else accepts connections on these sockets, so they stay open for now.
@@ -138,17 +139,21 @@ async def drain_requests(
     await http.drain(0.0, FIRST_REQUEST_TIMEOUT_S)
     rest.closing = True
     http.pre_shutdown()
-    await http.shutdown(DRAIN_TIMEOUT_S / 4)
+    await http.shutdown(QUICK_REQUEST_S if has_overdue_requests else DRAIN_TIMEOUT_S / 4)
 
 
-async def _outlast_slow_requests(http: HttpServer, stop: StopSignal) -> None:
-    """Serve everybody while uploads finish, so that the pause neither waits for nor cuts them."""
+async def _outlast_slow_requests(http: HttpServer, stop: StopSignal) -> bool:
+    """Serve everybody while uploads finish, so that the pause neither waits for nor cuts them.
+
+    Return whether they did finish.
+    """
     now = asyncio.get_running_loop().time
     deadline = now() + DRAIN_TIMEOUT_S
     while (started_at := now()) < deadline:
         await http.drain(QUICK_REQUEST_S, deadline - started_at, stop.repeated)
         if now() - started_at < QUICK_REQUEST_S:
-            return
+            return now() < deadline
+    return False
 
 
 async def _dismiss_pages(gateway: Gateway) -> None:

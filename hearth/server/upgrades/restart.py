@@ -37,6 +37,7 @@ STOP_TIMEOUT_S = 60.0
 """A stop that takes longer is cut short. That is as safe as a crash."""
 
 _restart_requested, _recovery_requested = asyncio.Event(), asyncio.Event()
+_restart_deferred = asyncio.Event()
 _stop_timer: threading.Timer | None = None
 _spare_sockets: list[int] = []
 """Copies of the inherited sockets, which the server closes when it stops."""
@@ -89,6 +90,9 @@ def install_handlers(stopping: asyncio.Event, stop: Callable[[], None], *, is_wo
     loop.add_signal_handler(RECOVERY_SIGNAL, recover)
     if is_worker:
         return
+    if _restart_deferred.is_set():
+        _restart_deferred.clear()
+        restart()
     if not _HAS_TERMINAL:
         loop.add_signal_handler(signal.SIGHUP, restart)  # A reload, as with workers.
     elif signal.getsignal(signal.SIGHUP) is not signal.SIG_IGN:  # Not under nohup.
@@ -104,12 +108,18 @@ def is_queued(supervisor_pid: int) -> bool:
     return False
 
 
-def _ignore_signals() -> None:
-    """Keep the restart signals from killing a process that has no handlers, also after an exec."""
+def _ignore_signals(*, defer: bool = False) -> None:
+    """Keep the restart signals from killing a process that has no handlers, also after an exec.
+
+    `defer` saves a restart for `install_handlers`, because the settings have been read already.
+    """
     blocked = signal.pthread_sigmask(signal.SIG_BLOCK, ())  # A supervisor still has to read these.
     numbers = {RESTART_SIGNAL, RECOVERY_SIGNAL, *(() if _HAS_TERMINAL else [signal.SIGHUP])}
     for number in numbers - blocked:
-        signal.signal(number, signal.SIG_IGN)
+        if defer and number != RECOVERY_SIGNAL:
+            signal.signal(number, lambda *_: _restart_deferred.set())
+        else:
+            signal.signal(number, signal.SIG_IGN)
 
 
 def request_restart(*, recovery: bool = False) -> None:
@@ -145,7 +155,7 @@ def cancel_on_stop_signal() -> None:
 @contextmanager
 def exec_on_restart() -> Generator[None]:
     """Re-execute this process after the block if a restart was requested, even after an error."""
-    _ignore_signals()
+    _ignore_signals(defer=True)
     kept_sockets.receive()
     is_passed = os.environ.get("LISTEN_PID") == str(os.getpid())
     count = int(os.environ.get("LISTEN_FDS", "0")) if is_passed else 0

@@ -137,7 +137,9 @@ class UdpSocket:
                 # An ICMP error refers to an earlier datagram. Later ones are still queued.
                 continue
             self.receive(self.inbox[:length], address)
-        self._yielded_at = time.monotonic()
+        with contextlib.suppress(OSError):  # Without a backlog, the next wait is idle time.
+            if self._socket is not None and self._socket.recv(1, socket.MSG_PEEK):
+                self._yielded_at = time.monotonic()
 
     def feed(self, data: bytes, address: SocketAddress) -> None:
         """Handle a datagram that was received elsewhere."""

@@ -28,6 +28,11 @@ def terminate():
     if not pkgutil.resolve_name("hearth.server.workers.reexec.is_dry_run")():
         signal.raise_signal(signal.SIGTERM)
 
+def signal_once(data):
+    if not (mark := data.with_name("signaled")).exists():
+        mark.touch()
+        signal.raise_signal(signal.SIGUSR2)
+
 for name, value in {%s}.items():
     owner, _, attribute = name.rpartition(".")
     setattr(pkgutil.resolve_name("hearth." + owner), attribute, value)
@@ -109,6 +114,13 @@ def test_a_stop_signal_cancels_a_restart_after_the_loop_has_closed(tmp_path):
     server.process.send_signal(signal.SIGUSR2)
     assert server.process.wait(30) == 0
     server.stop()
+
+
+async def test_a_restart_signal_during_the_start_takes_effect(tmp_path):
+    faults = {"server.workers.orphans.wait_for_orphans": "lambda c: signal_once(c.server.data)"}
+    server = faulty_server(tmp_path, faults).start()
+    await wait_for_log(server, "ready listeners=", 2)
+    assert server.stop() == 0
 
 
 def test_the_supervisor_kills_a_process_that_does_not_stop(tmp_path):
