@@ -100,7 +100,7 @@ def parse_h264(payload: bytes) -> PayloadInfo:
             offset += 2 + (payload[offset] << 8 | payload[offset + 1])
         return PayloadInfo(False, True)
     if kind == FU_A:
-        return PayloadInfo(False, len(payload) > 1 and bool(payload[1] & 0x80))
+        return PayloadInfo(False, True) if len(payload) > 1 and payload[1] & 0x80 else NO_INFO
     return PayloadInfo(kind == _SPS, True)
 
 

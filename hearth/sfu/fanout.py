@@ -4,16 +4,21 @@ This is the media server's hot path: a room with 30 active speakers sends 43,500
 All per-viewer work runs in C, over prebuilt lists: `bytes.join` assembles the packets, `map`
 encrypts them, and `sendmmsg` sends them. Never add Python code that runs per viewer and packet.
 Statistics and routing decisions belong in the caller.
+
+The packets of a video frame also pass through the kernel together (UDP segmentation offload).
 """
 
+import errno
 import socket
 import struct
 import sys
+from array import array
 from collections.abc import Callable, Sequence
 from typing import Any, NamedTuple
 
 import cffi
 
+from hearth.sfu.rtp import MAX_BURST_PACKETS
 from hearth.sfu.transport.aiortc_internals import SrtpSession, ffi, srtp_protect
 from hearth.sfu.transport.udp import SocketAddress
 
@@ -25,6 +30,8 @@ _TRAILER = 32
 
 _ALIGN = 16
 _MAX_STRIDE = 1536
+_MAX_PACKETS = MAX_TARGETS * MAX_BURST_PACKETS
+_UDP_SEGMENT = 103
 
 _ffi: Any = cffi.FFI()
 _ffi.cdef(
@@ -35,6 +42,7 @@ _ffi.cdef(
         void *msg_control; size_t msg_controllen; int msg_flags;
     };
     struct mmsghdr { struct msghdr msg_hdr; unsigned int msg_len; };
+    struct segment_cmsg { size_t len; int level; int type; uint16_t size; };
     int sendmmsg(int fd, struct mmsghdr *messages, unsigned int count, int flags);
     """
 )
@@ -83,11 +91,40 @@ class FanoutTarget(NamedTuple):
     destination: SockaddrBuffer
 
 
+def _supports_segmentation(descriptor: int) -> bool:
+    """Ask the kernel, because an old one would ignore the option and send one huge datagram."""
+    try:
+        with socket.fromfd(descriptor, socket.AF_INET, socket.SOCK_DGRAM) as sock:
+            sock.getsockopt(socket.IPPROTO_UDP, _UDP_SEGMENT)
+    except OSError:
+        return False
+    return HAS_SENDMMSG
+
+
+class BurstBuffer:
+    """Memory for several packets per viewer, `_MAX_STRIDE` bytes apart."""
+
+    def __init__(self) -> None:
+        self._arena: Any = ffi.new("char[]", _MAX_PACKETS * _MAX_STRIDE)
+        self._lengths: Any = ffi.new("int[]", _MAX_PACKETS)
+        self.bytes: Any = ffi.buffer(self._arena)
+        self.pointers = [self._arena + index * _MAX_STRIDE for index in range(_MAX_PACKETS)]
+        self.lengths = memoryview(ffi.buffer(self._lengths)).cast("i")
+        self.length_pointers = [self._lengths + index for index in range(_MAX_PACKETS)]
+        self.parts: Any = _ffi.new("struct iovec[]", [(pointer, 0) for pointer in self.pointers])
+        self.part_lengths = memoryview(_ffi.buffer(self.parts)).cast("L")[1::2]
+        length = _ffi.offsetof("struct segment_cmsg", "size") + 2
+        self.segment: Any = _ffi.new(
+            "struct segment_cmsg *", (length, socket.IPPROTO_UDP, _UDP_SEGMENT)
+        )
+
+
 class BatchSender:
     """The socket and buffers shared by all of a media server's fanouts."""
 
     def __init__(self, descriptor: int) -> None:
         self.descriptor = descriptor
+        self.burst = BurstBuffer() if _supports_segmentation(descriptor) else None
         self.sent = 0
         self.dropped = 0
         """Packets that the kernel rejected because its buffer was full."""
@@ -150,13 +187,73 @@ class Fanout:
         self._template_bytes = len(targets[0].template)
         self._tag_bytes = targets[0].srtp.tag_bytes
         self._contexts = [target.srtp.context for target in targets]
-        self._messages: Any = _ffi.new("struct mmsghdr[]", self._count)
-        for number, target in enumerate(targets):
-            header = self._messages[number].msg_hdr
+        self._messages = self._build_messages(sender.parts, 1)
+        self._burst = sender.burst
+        self._burst_plans: dict[int, tuple[list[Any], Any]] = {}
+        """Packets per viewer → the SRTP context of each packet, and the messages."""
+
+    def _build_messages(self, parts: Any, packets: int, segment: Any = None) -> Any:
+        messages = _ffi.new("struct mmsghdr[]", self._count)
+        for number, target in enumerate(self._targets):
+            header = messages[number].msg_hdr
             header.msg_name = target.destination.name
             header.msg_namelen = target.destination.size
-            header.msg_iov = sender.parts + number
-            header.msg_iovlen = 1
+            header.msg_iov = parts + number * packets
+            header.msg_iovlen = packets
+            if segment is not None:
+                header.msg_control, header.msg_controllen = segment, _ffi.sizeof(segment[0])
+        return messages
+
+    def send_burst(self, packets: Sequence[tuple[bytes, bytes]]) -> None:
+        """Send up to `MAX_BURST_PACKETS` heads and tails of one size. The last may be shorter."""
+        rest = self
+        if len(packets) > 1 and self._burst is not None:
+            done = self._send_segments(self._burst, packets)
+            if done == self._count:
+                return
+            # The route has a small MTU or no checksum offload, or libsrtp has rejected a packet.
+            self._burst = None
+            rest = Fanout(self._sender, self._targets[done:])
+        for head, tail in packets:
+            rest.send(head, tail)
+
+    def _send_segments(self, burst: BurstBuffer, packets: Sequence[tuple[bytes, bytes]]) -> int:
+        """Send each viewer one message that the kernel splits. Return how many viewers are done."""
+        sender, count, each = self._sender, self._count, len(packets)
+        if each not in self._burst_plans:
+            self._burst_plans[each] = (
+                [context for context in self._contexts for _ in range(each)],
+                self._build_messages(burst.parts, each, burst.segment),
+            )
+        contexts, messages = self._burst_plans[each]
+        start = 8 + self._template_bytes
+        lengths = [start + len(tail) for _, tail in packets]
+        if lengths[0] + _TRAILER > _MAX_STRIDE:
+            return 0
+        # Here a viewer's template is the separator, and everything between is shared.
+        pieces = [b""]
+        for head, tail in packets:
+            pieces[-1] += head
+            pieces.append(tail.ljust(_MAX_STRIDE - start, b"\0"))
+        size = each * _MAX_STRIDE
+        for number, template in enumerate(self._templates):
+            burst.bytes[number * size : (number + 1) * size] = template.join(pieces)
+        burst.lengths[: count * each] = array("i", lengths) * count
+        if any(map(srtp_protect, contexts, burst.pointers, burst.length_pointers)):
+            return 0
+        burst.part_lengths[: count * each] = array("L", burst.lengths[:each]) * count
+        burst.segment.size = burst.lengths[0]
+        done = 0
+        while done < count:
+            accepted = _sendmmsg(sender.descriptor, messages + done, count - done, _DONTWAIT)
+            if accepted <= 0:
+                if _ffi.errno not in (errno.EAGAIN, errno.ENOBUFS):
+                    return done
+                sender.dropped += (count - done) * each
+                break
+            sender.sent += accepted * each
+            done += accepted
+        return count
 
     def send(self, head: bytes, tail: bytes) -> int:
         """Send head + template + tail to every target; return how many packets were sent.

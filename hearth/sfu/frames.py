@@ -7,6 +7,8 @@ aiortc's packetizers would load FFmpeg.
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
+from msgspec import Struct
+
 from hearth.sfu.codecs import FU_A, PICTURE_ID_MODULUS, STAP_A, PayloadInfo
 from hearth.sfu.rtp import SEQUENCE_MODULUS
 
@@ -25,7 +27,7 @@ REPAIR_TIMEOUT_S = 0.5
 _START_CODE = b"\0\0\0\1"
 
 
-class CachedPacket(NamedTuple):
+class CachedPacket(Struct, frozen=True, gc=False):
     """A packet, renumbered for the room."""
 
     sequence: int

@@ -62,16 +62,17 @@ class ReceiveStats:
         self.highest += ahead
         return ahead > 0 or self.packets == 1
 
-    def due_nacks(self, now: float) -> list[int]:
-        """Return the sequence numbers to NACK now."""
+    def due_nacks(self, now: float, *, ends_frame: bool = False) -> list[int]:
+        """Return the sequence numbers to NACK now. After a frame, no packet follows soon."""
         self.has_new_gap = False
         if not self._missing:
             return []
+        threshold = 1 if ends_frame else _REORDER_THRESHOLD
         nacks: list[int] = []
         for number, (since, due, tries) in list(self._missing.items()):
             if tries >= _MAX_NACKS or now - since > _NACK_TIMEOUT_S:
                 del self._missing[number]
-            elif due <= now and (self.highest - number >= _REORDER_THRESHOLD or now - since > 0.02):
+            elif due <= now and (self.highest - number >= threshold or now - since > 0.02):
                 self._missing[number] = (since, now + _NACK_INTERVAL_S, tries + 1)
                 nacks.append(number % SEQUENCE_MODULUS)
             elif not tries:

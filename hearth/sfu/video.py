@@ -26,6 +26,7 @@ from hearth.sfu.keyframes import KeyframeThrottle, RecoveryBackoff
 from hearth.sfu.numbering import SequenceRewriter, choose_offset
 from hearth.sfu.reception import ReceiveStats
 from hearth.sfu.rtp import (
+    MAX_BURST_PACKETS,
     PACKET_OVERHEAD_BYTES,
     SEQUENCE_MODULUS,
     TIMESTAMP_MODULUS,
@@ -54,8 +55,14 @@ MAX_RETRANSMITS = 6
 MAX_REPAIR_SHARE, MAX_REPAIR_BURST = 0.5, 300
 """Retransmissions per packet sent to a viewer, and at once. They use everybody's upload."""
 
+_SPORADIC_PACKETS, _SPORADIC_LOSS = 2, 0.03
+"""Sporadic loss is repaired twice. That is cheap, and a lost repair would cost a round trip."""
+
 MAX_FRAME_RATE, _FRAME_BURST_S = 64, 1.0
 """The limit for frame slots, where each frame costs a socket write per viewer."""
+
+_MAX_BURST_DELAY_S = 0.004
+"""A frame's packets are collected until one arrives this long after the first, or the next tick."""
 
 _FRAME_TICKS = VIDEO_HZ // 30
 _MAX_PADDING_PACKETS = 200
@@ -179,7 +186,9 @@ class VideoLayer:
         self.waiting: list[VideoSlot] = []
         """Slots that change to this layer at its next keyframe."""
         self._fanouts: list[tuple[NumberOffsets, PacketLayout, Fanout]] = []
-        self._unbatched: list[tuple[Viewer, VideoSlot, PacketLayout]] = []
+        self._unbatched: list[tuple[Viewer, bytes, NumberOffsets, PacketLayout]] = []
+        self._burst: list[CachedPacket] = []
+        """Packets of one size that wait to be sent together."""
         self._frame_slots: list[FrameSlot] = []
         self._assembler: FrameAssembler | None = None
         """Shared by all frame slots, and None without any."""
@@ -220,7 +229,7 @@ class VideoLayer:
         self.packets += 1
         self.octets += len(payload)
         self.active_at = now
-        self.ring[sequence % HISTORY_SIZE] = CachedPacket(
+        cached = self.ring[sequence % HISTORY_SIZE] = CachedPacket(
             sequence, timestamp, packet.marker, payload, info, now
         )
         self._evict_old(now)
@@ -245,19 +254,21 @@ class VideoLayer:
                 if self._frame_slots:
                     self._assembler = FrameAssembler(self.codec, sequence)
             if self.changed:
+                self._send_burst(now)
                 self._build_fanouts()
-        sent_at = send_time(now)
-        for shift, layout, fanout in self._fanouts:
-            fanout.send(
-                *self._build(
-                    packet.marker, sequence, timestamp, payload, info, shift, layout, sent_at
-                )
-            )
-        for viewer, slot, layout in self._unbatched:
-            start, rest = self._build(
-                packet.marker, sequence, timestamp, payload, info, slot.shift, layout, sent_at
-            )
-            viewer.send(start + slot.template(slot.ssrc, VIDEO_TAIL) + rest)
+        burst = self._burst
+        size = len(burst[0].payload if burst else payload)
+        if len(payload) > size:
+            self._send_burst(now)
+        burst.append(cached)
+        if (
+            packet.marker
+            or len(payload) < size
+            or len(burst) == MAX_BURST_PACKETS
+            or now - burst[0].at >= _MAX_BURST_DELAY_S
+            or sequence != self.rewriter.last
+        ):
+            self._send_burst(now)
         if self._assembler is not None:
             self._send_frames(self._assembler, now)
 
@@ -273,6 +284,18 @@ class VideoLayer:
             ).keyframe
         ):
             self._throttle.on_packet(packet.timestamp, now)
+
+    def _send_burst(self, now: float) -> None:
+        """Send the waiting packets, to the viewers of the time when they arrived."""
+        if not self._burst:
+            return
+        burst, sent_at = self._burst.copy(), send_time(now)
+        self._burst.clear()
+        for shift, layout, fanout in self._fanouts:
+            fanout.send_burst(_build_packets(burst, shift, layout, sent_at))
+        for viewer, template, shift, layout in self._unbatched:
+            for start, rest in _build_packets(burst, shift, layout, sent_at):
+                viewer.send(start + template + rest)
 
     def _change_codec(self, codec: str) -> None:
         """Continue in another codec, without the viewers that can't decode it."""
@@ -310,32 +333,6 @@ class VideoLayer:
                 self.ring[self._oldest] = None
                 self.last_evicted = old.sequence
             self._oldest = (self._oldest + 1) % HISTORY_SIZE
-
-    def _build(
-        self,
-        marker: bool,
-        sequence: int,
-        timestamp: int,
-        payload: bytes,
-        info: PayloadInfo,
-        shift: NumberOffsets,
-        layout: PacketLayout,
-        sent_at: bytes,
-    ) -> tuple[bytes, bytes]:
-        """Return the first eight bytes of a packet, and everything after the template."""
-        if shift.picture or shift.level:
-            payload = renumber_vp8(payload, info, shift.picture, shift.level)
-        if layout.extension_id is not None:
-            payload = bytes((layout.extension_id << 4 | 2,)) + sent_at + payload
-        return (
-            pack_header(
-                marker,
-                layout.payload_type,
-                (sequence + shift.sequence) % SEQUENCE_MODULUS,
-                (timestamp + shift.timestamp) % TIMESTAMP_MODULUS,
-            ),
-            payload,
-        )
 
     # Viewers
 
@@ -416,7 +413,7 @@ class VideoLayer:
             if viewer.batched:
                 groups.setdefault((slot.shift, layout), []).append((viewer, target))
             else:
-                self._unbatched.append((viewer, slot, layout))
+                self._unbatched.append((viewer, target.template, slot.shift, layout))
         for (shift, layout), targets in groups.items():
             for fanout in targets[0][0].sender.build_fanouts([target for _, target in targets]):
                 self._fanouts.append((shift, layout, fanout))
@@ -455,6 +452,7 @@ class VideoLayer:
 
     def tick(self, now: float) -> None:
         """Request a keyframe if one is wanted and due, and measure the bitrate."""
+        self._send_burst(now)
         if self._throttle.is_due(now) and self.ssrc and self.track.send_keyframe_request(self.ssrc):
             self._throttle.on_request_sent(now)
         if self._assembler is not None:
@@ -479,12 +477,35 @@ class VideoLayer:
             self.keyframe = horizon
         for slot in self.live:
             first = (horizon + slot.shift.sequence) % SEQUENCE_MODULUS
+            slot.resent = {key: n for key, n in slot.resent.items() if not is_newer(first, key)}
             if is_newer(first, slot.spans[-1].first):
                 slot.spans = [LayerSpan(first, self, slot.shift)]
 
     def is_active(self, now: float) -> bool:
         """Return whether the layer is receiving packets."""
         return now - self.active_at < _ACTIVE_TIMEOUT_S
+
+
+def _build_packets(
+    packets: Sequence[CachedPacket], shift: NumberOffsets, layout: PacketLayout, sent_at: bytes
+) -> list[tuple[bytes, bytes]]:
+    """Return the first eight bytes of each packet, and everything after the template."""
+    sequence, timestamp, picture, level = shift
+    payload_type, extension_id, _, _ = layout
+    extension = b"" if extension_id is None else bytes((extension_id << 4 | 2,)) + sent_at
+    built: list[tuple[bytes, bytes]] = []
+    for packet in packets:
+        payload = packet.payload
+        if picture or level:
+            payload = renumber_vp8(payload, packet.peek, picture, level)
+        header = pack_header(
+            packet.marker,
+            payload_type,
+            (packet.sequence + sequence) % SEQUENCE_MODULUS,
+            (packet.timestamp + timestamp) % TIMESTAMP_MODULUS,
+        )
+        built.append((header, extension + payload))
+    return built
 
 
 class VideoTrack:
@@ -596,6 +617,7 @@ class VideoTrack:
         """Retransmit the packets that a viewer NACKs, if they are still buffered."""
         if slot.layer is None or slot.track is not self:
             return
+        is_sporadic = len(sequences) <= _SPORADIC_PACKETS and slot.loss[0] < _SPORADIC_LOSS
         for sequence in sequences:
             times = slot.resent.get(sequence, 0)
             span = next(
@@ -613,12 +635,12 @@ class VideoTrack:
                     # Only a keyframe lets the viewer continue.
                     span.layer.recover(slot, now)
                 continue
-            if not slot.admit_repair() or not self._upload.admit_repair(len(cached.payload), now):
-                continue
-            slot.resent[sequence] = times + 1
+            for _ in range(2 if is_sporadic and not times else 1):
+                if slot.admit_repair() and self._upload.admit_repair(len(cached.payload), now):
+                    times = slot.resent[sequence] = times + 1
+                    self._resend(slot, span, cached, rtx, now)
             while len(slot.resent) > HISTORY_SIZE:
                 del slot.resent[next(iter(slot.resent))]
-            self._resend(slot, span, cached, rtx, now)
 
     def pad(self, slot: VideoSlot, octets: float, now: float) -> float:
         """Resend recent packets as probe padding, newest first.

@@ -62,6 +62,7 @@ def test_viewers_follow_a_change_of_codec(frames: FramePolicy) -> None:
             assert stream.payloads == KEYFRAMES[codec]
             viewer.send_rtcp(rtcp.nack(1, ssrc, stream.sequences[:1]))
             await asyncio.sleep(0.1)
+            assert sum(each.packets for each in viewer.received.values()) == stream.packets + 2
             assert take_payload_types(viewer) == {PAYLOAD_TYPES[codec], PAYLOAD_TYPES[codec] + 1}
             assert fallback.video[-1].flags == KEYFRAME | H264 * (codec == "H264")
         assert fallback.video[-1].payload == H264_KEYFRAME + MAGIC_MARKER

@@ -1,7 +1,10 @@
 """Video between browsers without codecs: layers, numbers, repairs, keyframes, feedback."""
 
 import asyncio
+import socket
 from itertools import pairwise
+
+import pytest
 
 from hearth.core.voice.ports import MediaPermissions
 from hearth.sfu import rtcp
@@ -93,6 +96,23 @@ async def test_without_simulcast_there_is_one_layer(rig: SfuRig):
     _, camera, _, of_two = await pair(rig, ("",))
     await camera.until(lambda: len(shown(of_two).payloads) > 10)
     check_numbers(shown(of_two))
+
+
+@pytest.mark.parametrize("can_segment", [True, False])
+async def test_a_frame_of_mixed_packet_sizes_arrives_unchanged(rig: SfuRig, can_segment: bool):
+    _, camera, _, first = await pair(rig, ("",))
+    _, second = await rig.join(1, 13, microphone=False, audio_slots=0, video_slots=1)
+    await camera.until(lambda: last_layer(first) and last_layer(second))
+    if not can_segment:
+        with socket.fromfd(rig.sfu.udp.descriptor, socket.AF_INET, socket.SOCK_DGRAM) as sock:
+            sock.setsockopt(socket.SOL_SOCKET, 11, 1)  # SO_NO_CHECK makes Linux refuse it.
+    sizes = [20, *[1100] * 20, 1101, 1101, 1100, 1101, 7, 1370, 1370]
+    payloads = [b"\0" + bytes([number]) * size for number, size in enumerate(sizes)]
+    for payload in payloads:  # The packet that ends the frame is lost.
+        camera.browser.show("", payload, 0, marker=False)
+    for viewer in (first, second):
+        await until(lambda viewer=viewer: shown(viewer).payloads[-len(sizes) :] == payloads)
+        assert viewer.bad == 0
 
 
 async def test_a_lost_packet_is_sent_again_up_to_six_times(rig: SfuRig):

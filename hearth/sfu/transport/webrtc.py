@@ -386,10 +386,10 @@ class WebRtcTransport:
             forward = track.repair if source.is_rtx else track.forward
             forward(layer, packet, bytes(data[packet.start : packet.end]), now)
             if source.reception.has_new_gap:
-                self._send_nacks(source, now)
+                self._send_nacks(source, now, ends_frame=packet.marker)
 
-    def _send_nacks(self, source: RtpSource, now: float) -> None:
-        if missing := source.reception.due_nacks(now):
+    def _send_nacks(self, source: RtpSource, now: float, *, ends_frame: bool = False) -> None:
+        if missing := source.reception.due_nacks(now, ends_frame=ends_frame):
             self.send_rtcp(rtcp.nack(self.peer.ssrc, source.reception.ssrc, missing))
 
     def _within_limit(self, octets: int, now: float) -> bool:
