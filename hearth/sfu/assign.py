@@ -235,9 +235,9 @@ def select_layers(
 
 
 def _exceeds_link(track: VideoTrack, request: LayerRequest, ceiling: float) -> bool:
-    """Return whether no layer of a screen fits a link, and the sender won't adapt to it either."""
+    """Return whether a screen's only layer is too much for a link, and the sender won't adapt."""
     needed = min(request.bitrates[0], _SIMILAR_LINK * track.budget.available)
-    return request.screen and ceiling < needed
+    return request.screen and len(request.bitrates) == 1 and ceiling < needed
 
 
 def changed_demands(

@@ -89,7 +89,7 @@ class BandwidthEstimator:
         self.next_bitrate = 0.0
         """bits/s that the next better layer needs, or 0. Set by the caller."""
         self.is_limited = False
-        """Whether persistent congestion has confirmed the estimate. Otherwise it's a guess."""
+        """Whether persistent loss has confirmed the estimate. Otherwise it's a guess."""
         self._overloaded_at = float("-inf")
         self.probe: BandwidthProbe | None = None
         self.needs_update = False
@@ -155,7 +155,7 @@ class BandwidthEstimator:
     def on_backlog(self, now: float) -> None:
         """Record that video was dropped because a WebSocket has fallen behind."""
         if now >= self._ignore_until:
-            self._on_congestion(self.rate, 0.5, now)
+            self._on_congestion(self.rate, 0.5, 1.0, now)
             self.needs_update = True
 
     def update(self, now: float) -> float:
@@ -168,6 +168,7 @@ class BandwidthEstimator:
         )
         fell, self._remb_fell, self.needs_update = self._remb_fell, False, False
         sent = self.rate if self.probe is None else max(self.rate, self.probe.target)
+        tolerated = max(0.9 * sent, self.estimate if self.is_limited else 0.0)
         if self.probe is None:
             self._nack_rate += (self._nacks - elapsed * self._nack_rate) / 2
             self._nacks = 0
@@ -178,11 +179,11 @@ class BandwidthEstimator:
             self._back_off(self.estimate, now)
         elif loss > _LOSS_HIGH and not by_chance:
             delivered = 1 - (loss if loss > _LOSS_SEVERE else loss / 2)
-            self._on_congestion(sent, delivered, now)
-        elif remb is not None and fell and sent > MIN_BITRATE and remb < 0.9 * sent:
-            self._on_congestion(remb, 1.0, now)
+            self._on_congestion(sent, delivered, loss, now)
+        elif remb is not None and fell and self.rate and sent > MIN_BITRATE and remb < tolerated:
+            self._on_congestion(remb, 1.0, loss, now)
         elif self._queued >= 2:
-            self._on_congestion(sent, 0.85, now)
+            self._on_congestion(sent, 0.85, loss, now)
         elif self.probe is not None:
             if now >= self.probe.ends + _REPORT_LAG_S:
                 self.estimate = max(self.estimate, self.probe.target)
@@ -191,6 +192,9 @@ class BandwidthEstimator:
         elif now >= self._backoff_until:
             if loss < _LOSS_LOW or (self.is_limited and not self.next_bitrate):
                 grown = min(self.estimate * _GROWTH**elapsed, 1.5 * self.rate)
+                if self.is_limited and remb is not None:
+                    # A sender may be following, and only the browser sees the queue build up.
+                    grown = min(grown, remb)
                 self.estimate = min(MAX_BITRATE, max(self.estimate, grown, remb or 0.0))
             self._maybe_probe(now)
             has_room = not self.next_bitrate and self.estimate > _RECOVERED_HEADROOM * self.rate
@@ -246,10 +250,11 @@ class BandwidthEstimator:
             )
         self._previous_next_bitrate = self.next_bitrate
 
-    def _on_congestion(self, bitrate: float, share: float, now: float) -> None:
+    def _on_congestion(self, bitrate: float, share: float, loss: float, now: float) -> None:
         """Back off, because the link carries only this share of a bitrate."""
         if self.probe is None and self.rate:
-            self.is_limited |= now - self._overloaded_at < _PERSISTENT_S
+            # Delay alone proves nothing, because a viewer's busy CPU causes it too.
+            self.is_limited |= loss > _LOSS_LOW and now - self._overloaded_at < _PERSISTENT_S
             self._overloaded_at = now
             if self.is_limited and self.rate > self.estimate:
                 # Screens are sent above the estimate, which mustn't shrink again with each report.

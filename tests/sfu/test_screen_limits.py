@@ -74,7 +74,9 @@ async def test_a_paused_viewer_resumes_but_a_hiccup_pauses_nobody(call: Call) ->
     link.down.loss = 1
     await asyncio.sleep(0.7)
     link.down.loss = 0
-    for _ in range(5):
+    for second in range(8):
+        if second > 3:  # A busy CPU lowers the browser's estimate without any loss.
+            viewer.estimate = FULL / second
         await asyncio.sleep(1)
         assert screen.status(3).limit is None
     link.down.rate = 400e3
@@ -91,7 +93,8 @@ async def test_the_sender_adapts_to_its_only_viewer(call: Call) -> None:
     await screen.run(6)
     assert screen.sender.rates["f"] < link.down.rate
     assert screen.status(1).limit == screen.status(2).limit == "viewer_link"
-    assert viewer.longest_gap(call.sfu.now() - 2) < 0.2
+    await screen.run(9)  # It tries a higher bitrate meanwhile.
+    assert viewer.longest_gap(call.sfu.now() - 10) < 0.2
     await screen.watch(3)
     await call.until(lambda: screen.status(1).max_bitrate is None, 0.1)
 
