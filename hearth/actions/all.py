@@ -8,6 +8,13 @@ from hearth.core.operations import OPERATIONS
 
 ON_DEMAND = (
     "hearth.actions.imports.backfill",
+    "hearth.actions.imports.bridge.copier",
+    "hearth.actions.imports.bridge.inbound",
+    "hearth.actions.imports.bridge.link",
+    "hearth.actions.imports.bridge.outbound",
+    "hearth.actions.imports.bridge.poster",
+    "hearth.actions.imports.bridge.rules",
+    "hearth.actions.imports.bridge.service",
     "hearth.actions.imports.channel_importer",
     "hearth.actions.imports.convert_messages",
     "hearth.actions.imports.convert_structure",

@@ -34,6 +34,13 @@ from hearth.core.guilds.members import Departure, Member
 from hearth.core.guilds.models import Guild, Snapshot
 from hearth.core.guilds.partial import CommitMembers, keep_rows, next_summary
 from hearth.core.guilds.roles import Role
+from hearth.core.imports.bridge.models import (
+    BridgeChange,
+    BridgeConsent,
+    BridgedChannel,
+    BridgePair,
+    BridgeStream,
+)
 from hearth.core.imports.claims.models import (
     AuthorClaim,
     AuthorSweep,
@@ -192,6 +199,11 @@ Entity = (
     | ImportCursor
     | ImportedEntity
     | ImportedPage
+    | BridgedChannel
+    | BridgeStream
+    | BridgePair
+    | BridgeChange
+    | BridgeConsent
     | JoinSource
     | FormerName
     | MemberFlag

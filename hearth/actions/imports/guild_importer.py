@@ -15,6 +15,7 @@ from hearth.actions.imports.job import (
     can_own_guild,
     decrypt_bot_token,
     get_source_service,
+    locked_guild,
 )
 from hearth.actions.imports.throttle import ImportThrottle
 from hearth.core.guilds.channels import Channel, ChannelType
@@ -178,10 +179,17 @@ class GuildImporter:
                 await self.authors.import_bans(banned)
         return members
 
-    async def import_threads(self, throttle: ImportThrottle) -> list[ImportTarget]:
-        """Import new threads and forum posts. Return all imported ones."""
+    async def import_threads(
+        self, throttle: ImportThrottle, bridged: Container[int | None] = ()
+    ) -> list[ImportTarget]:
+        """Import new threads and forum posts. Return all imported ones that aren't bridged."""
         imported, targets = self._imported[ledger.THREAD], dict[int, ImportTarget]()
         async for page in self.source.iter_threads():
+            page = [
+                t
+                for t in page
+                if t.parent_id not in bridged or t.type == ChannelType.PRIVATE_THREAD
+            ]
             new = [thread for thread in page if thread.id not in imported]
             async for batch in throttle.batches(new, THREAD_COST):
                 build_change = await convert_structure.prepare_threads(
@@ -221,38 +229,30 @@ class GuildImporter:
 
     async def _commit(self, build_change: convert_structure.ChangeBuilder, kind: str) -> None:
         """Commit new objects atomically with their ledger entries."""
-        aggregate = await self.get_aggregate()
-        busy = aggregate.call_state
-        busy.calls += 1
-        try:
-            async with busy.lock:
-                if aggregate.snapshot is None:
-                    raise ImportSourceError("community_deleted")
-                change = build_change(aggregate.snapshot)
-                if not (change.save or change.beside):
-                    return
-                types = Counter(type(entity) for entity in change.save)
-                done = ImportCounts(threads=len(change.ids))
-                if kind == ledger.PART:
-                    done = ImportCounts(
-                        channels=sum(
-                            isinstance(entity, Channel)
-                            and entity.type != ChannelType.GUILD_CATEGORY
-                            for entity in change.save
-                        ),
-                        roles=types[Role],
-                        emojis=types[Emoji],
-                        stickers=types[Sticker],
-                    )
-                run = self.job.with_progress(done=done, repeated=self.collect_recurring_losses())
-                extra_changes = [
-                    *change.beside,
-                    *ledger.build_entries(aggregate.id, kind, change.ids),
-                    run,
-                ]
-                await self.runtime.commit(aggregate, change.save, [], change.events, extra_changes)
-                self.job.run = run
-                self._imported[kind].update(change.ids)
-        finally:
-            busy.calls -= 1
-            aggregate.release_if_idle()
+        async with locked_guild(self.runtime, self.foreign.id) as aggregate:
+            if aggregate.snapshot is None:
+                raise ImportSourceError("community_deleted")
+            change = build_change(aggregate.snapshot)
+            if not (change.save or change.beside):
+                return
+            types = Counter(type(entity) for entity in change.save)
+            done = ImportCounts(threads=len(change.ids))
+            if kind == ledger.PART:
+                done = ImportCounts(
+                    channels=sum(
+                        isinstance(entity, Channel) and entity.type != ChannelType.GUILD_CATEGORY
+                        for entity in change.save
+                    ),
+                    roles=types[Role],
+                    emojis=types[Emoji],
+                    stickers=types[Sticker],
+                )
+            run = self.job.with_progress(done=done, repeated=self.collect_recurring_losses())
+            extra_changes = [
+                *change.beside,
+                *ledger.build_entries(aggregate.id, kind, change.ids),
+                run,
+            ]
+            await self.runtime.commit(aggregate, change.save, [], change.events, extra_changes)
+            self.job.run = run
+            self._imported[kind].update(change.ids)

@@ -15,6 +15,7 @@ from hearth.core.imports.models import ImportCounts, ImportRun, SourceSpec
 from hearth.core.imports.ports import ImportSource, ImportSourceError
 from hearth.core.imports.progress import add_counts, merge_losses
 from hearth.core.users.auth.models import ACTIVE
+from hearth.runtime.aggregate import Aggregate
 from hearth.runtime.runtime import Runtime
 
 _KEY_PURPOSE = "import token"
@@ -56,12 +57,28 @@ async def closing_source(source: ImportSource) -> AsyncGenerator[ImportSource]:
         await source.close()
 
 
+@asynccontextmanager
+async def locked_guild(runtime: Runtime, guild_id: int) -> AsyncGenerator[Aggregate]:
+    """Hold the lock of a guild that this process leads."""
+    aggregate = await runtime.load_aggregate(guild_id)
+    state = aggregate.call_state
+    state.calls += 1
+    try:
+        async with state.lock:
+            yield aggregate
+    finally:
+        state.calls -= 1
+        aggregate.release_if_idle()
+
+
 class ImportJob:
     """Wraps a stored import. Only its task modifies it; operator actions stop that task first."""
 
     def __init__(self, runtime: Runtime, run: ImportRun) -> None:
         self.runtime = runtime
         self.run = run
+        self.round_lock = asyncio.Lock()
+        """Held during a round, so that the bridge takes a channel over between two."""
         self._save_lock = asyncio.Lock()
         self._saved_at = runtime.clock.now()
 
@@ -81,6 +98,23 @@ class ImportJob:
         if run.kind != "discord" and not self.runtime.partitions.coordinating.is_set():
             return await RemoteSource.open(self.runtime, spec)
         return await self.runtime.imports.open_source(spec)
+
+    async def load_cursors(self) -> dict[int, int]:
+        """Return the message ID after which each channel resumes.
+
+        Only bot imports reuse cursors from earlier runs, because exports may have gaps.
+        """
+        metadata, run = self.runtime.metadata, self.run
+        cursors: dict[int, int] = {}
+        for other in await metadata.list_import_runs():
+            if other.id == run.id or (
+                other.kind == run.kind == "discord" and other.guild_id == run.guild_id
+            ):
+                for cursor in await metadata.list_import_cursors(other.id):
+                    cursors[cursor.channel_id] = max(
+                        cursor.last_id, cursors.get(cursor.channel_id, 0)
+                    )
+        return cursors
 
     async def save(
         self,

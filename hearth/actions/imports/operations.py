@@ -175,6 +175,7 @@ async def apply_import_step(scope: GuildLeaderScope, body: ImportActionForm) -> 
             changed = await _apply_step(runtime, run, body)
             if any(other.state == ImportStatus.DONE for other in changed):
                 await postpone_expiry(runtime, scope.aggregate.id, "guild", [scope.aggregate.id])
+            await _close_bridges(runtime, changed)
             await runtime.write(changed)
             if all(
                 other.state != ImportStatus.STOPPED
@@ -186,6 +187,14 @@ async def apply_import_step(scope: GuildLeaderScope, body: ImportActionForm) -> 
                 if (stored := await runtime.metadata.get_import_run(other.id)) is not None:
                     start_import_task(runtime, stored)
     return await import_object(runtime, changed[0])
+
+
+async def _close_bridges(runtime: Runtime, runs: list[ImportRun]) -> None:
+    from hearth.actions.imports.bridge.service import close_bridge
+
+    for run in runs:
+        if run.token is None:
+            await close_bridge(runtime, run)
 
 
 async def _apply_step(runtime: Runtime, run: ImportRun, body: ImportActionForm) -> list[ImportRun]:

@@ -4,6 +4,12 @@ import asyncio
 from contextlib import suppress
 
 from hearth.actions.imports import ledger
+from hearth.actions.imports.bridge.service import (
+    cancel_tasks,
+    close_bridge,
+    finish_channels,
+    run_bridge,
+)
 from hearth.actions.imports.channel_importer import ChannelImporter
 from hearth.actions.imports.guild_importer import GuildImporter, ImportTarget
 from hearth.actions.imports.job import ImportJob, closing_source
@@ -26,11 +32,25 @@ TRANSIENT_ERRORS = frozenset(
 
 async def run_import(job: ImportJob) -> None:
     """Run one round, or repeat indefinitely in follow mode. Raises `ImportSourceError`."""
+    if not job.run.follow:
+        await finish_channels(job)
+        await _run_rounds(job)
+        return
+    tasks = [asyncio.create_task(work(job)) for work in (_run_rounds, run_bridge)]
+    try:
+        ended, _ = await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
+        ended.pop().result()
+    finally:
+        await cancel_tasks(tasks)
+
+
+async def _run_rounds(job: ImportJob) -> None:
     throttle, is_first = ImportThrottle(job.runtime), True
     async with closing_source(await job.open_source()) as source:
         while True:
             try:
-                await _sync_once(job, source, throttle, is_first=is_first)
+                async with job.round_lock:
+                    await _sync_once(job, source, throttle, is_first=is_first)
                 is_first = False
             except ConflictError as error:
                 # If the guild is deleted in the middle of a batch, its foreign keys fail first.
@@ -57,14 +77,16 @@ async def _sync_once(
     throttle.require_disk_space()
     await job.save(phase="structure")
     importer = await GuildImporter.open(job, source)
-    targets = await importer.import_structure()
+    rows = await job.runtime.metadata.list_bridged_channels(importer.foreign.id, job.run.id)
+    bridged = {row.id for row in rows if row.first_id}
+    targets = [each for each in await importer.import_structure() if each.id not in bridged]
     if job.run.state == ImportStatus.RUNNING:
         await job.save(phase="members")
         members = await importer.import_members(throttle)
         if not job.run.is_reimport:  # A later run cannot tell which members are new.
             await job.save(done=ImportCounts(members=max(members - job.run.done.members, 0)))
     await job.save(phase="threads")
-    targets += await importer.import_threads(throttle)
+    targets += await importer.import_threads(throttle, bridged)
     if is_first and not importer.is_new:
         await ledger.record_modified_messages(
             job.runtime, importer.foreign.id, {target.id for target in targets}
@@ -73,6 +95,8 @@ async def _sync_once(
     await _import_messages(importer, throttle, targets, revisit=is_first and job.run.is_reimport)
     await throttle.wait_until_indexed()
     follows = job.run.follow
+    if not follows:
+        await close_bridge(job.runtime, job.run)
     await job.save(
         repeated=importer.collect_recurring_losses(),
         state=(ImportStatus.FOLLOWING if follows else ImportStatus.DONE).value,
@@ -91,7 +115,7 @@ async def _import_messages(
     importer: GuildImporter, throttle: ImportThrottle, targets: list[ImportTarget], *, revisit: bool
 ) -> None:
     job = importer.job
-    cursors, pending = await _load_cursors(job), iter(targets)
+    cursors, pending = await job.load_cursors(), iter(targets)
 
     async def import_channels() -> None:
         for target in pending:
@@ -112,19 +136,3 @@ async def _import_messages(
     for outcome in outcomes:
         if isinstance(outcome, Exception):
             raise outcome
-
-
-async def _load_cursors(job: ImportJob) -> dict[int, int]:
-    """Return the message ID after which each channel resumes.
-
-    Bot imports reuse cursors from earlier runs. File imports cannot, because exports may have gaps.
-    """
-    metadata, run = job.runtime.metadata, job.run
-    cursors: dict[int, int] = {}
-    for other in await metadata.list_import_runs():
-        if other.id == run.id or (
-            other.kind == run.kind == "discord" and other.guild_id == run.guild_id
-        ):
-            for cursor in await metadata.list_import_cursors(other.id):
-                cursors[cursor.channel_id] = max(cursor.last_id, cursors.get(cursor.channel_id, 0))
-    return cursors

@@ -18,6 +18,7 @@ from hearth.actions.messages.copies import copy_files, with_content_of
 from hearth.actions.messages.files.attachments import delete_files
 from hearth.actions.messages.render import (
     decode_messages,
+    fetch_referenced,
     load_message_users,
     try_decode_message,
     try_fetch_message,
@@ -253,7 +254,8 @@ async def replace_message(
     """Replace a message and publish the update. Return False if it changed concurrently."""
     if after == before:
         return True
-    await load_message_users(runtime, [after])
+    (referenced,) = await fetch_referenced(runtime, [after])
+    await load_message_users(runtime, [after, referenced])
     await runtime.archived_threads.load(aggregate, after.channel_id)
     await runtime.log.preload(aggregate.id, [(before.channel_id, before.id)])
     if try_decode_message(runtime.log.get(before.channel_id, before.id)) != before:
@@ -264,6 +266,8 @@ async def replace_message(
     with suppress(EntryNotFoundError):
         entry = LogEntry(EntryKind.UPDATE, after.channel_id, after.id, encode_record(after))
         entry.uses_reserve = True
-        await runtime.append(aggregate, entry, *([MessageUpdate(after)] if is_shown else []))
+        await runtime.append(
+            aggregate, entry, *([MessageUpdate(after, referenced)] if is_shown else [])
+        )
     await delete_files(runtime, [f for f in before.attachments if f not in after.attachments])
     return True

@@ -20,6 +20,7 @@ from msgspec.structs import replace
 from hearth.actions.messages.archive import writes_in_public
 from hearth.actions.messages.automod import screen_message
 from hearth.actions.messages.automod_actions import ViolationLocation, executing_after
+from hearth.actions.messages.bridge import bridge_mark
 from hearth.actions.messages.components import require_bot_for_components
 from hearth.actions.messages.dm_access import open_dm_for_all
 from hearth.actions.messages.expressions.emoji_access import with_usable_emojis
@@ -262,7 +263,8 @@ async def _compose(
         scope.runtime.require_log_space()
     if (forwarded := _forward_reference(body)) is not None:
         forward = await compose_forward(scope, body, forwarded)
-        return replace(forward, public=writes_in_public(scope, body) or None), None
+        public = writes_in_public(scope, body) or None
+        return replace(forward, public=public, bridge=bridge_mark(scope, body)), None
 
     voice = validate_voice_message(scope, body)
     content = await with_usable_emojis(scope, strip_content(body.content))
@@ -316,6 +318,7 @@ async def _compose(
         via=via,
         poll=poll,
         public=writes_in_public(scope, body) or None,
+        bridge=bridge_mark(scope, body),
     )
     if previews:
         message = with_previews(message, previews)

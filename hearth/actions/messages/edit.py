@@ -14,6 +14,7 @@ from msgspec.structs import asdict, replace
 from hearth.actions.messages.archive import writes_in_public
 from hearth.actions.messages.automod import screen_message
 from hearth.actions.messages.automod_actions import ViolationLocation, executing_after
+from hearth.actions.messages.bridge import bridge_mark
 from hearth.actions.messages.components import require_bot_for_components
 from hearth.actions.messages.consumers.unread import catch_up
 from hearth.actions.messages.create import is_interactive, resolve_mentions, strip_content
@@ -47,6 +48,7 @@ from hearth.core.errors import (
     UNKNOWN_MESSAGE,
     ApiError,
 )
+from hearth.core.imports.bridge.models import OUTBOUND
 from hearth.core.messages.embeds import embedded_files, embeds_json
 from hearth.core.messages.events import MessageDelete, MessageUpdate
 from hearth.core.messages.files.attachments import Attachment
@@ -207,6 +209,8 @@ def _apply_edit(
         values["edited_at_ms"] = scope.runtime.wall_ms()
     if changes_content and not writes_in_public(scope, body):
         values["public"] = None
+    if changes_content and before.bridge == OUTBOUND:
+        values["bridge"] = bridge_mark(scope)
 
     after = keep_previews(before, replace(before, **values))
     if before.author_id == scope.caller.user_id:

@@ -13,6 +13,7 @@ from msgspec import UNSET, Struct
 from msgspec.structs import replace
 
 from hearth.actions.messages.archive import is_public, writes_in_public
+from hearth.actions.messages.bridge import was_bridged
 from hearth.actions.messages.create import write_message
 from hearth.actions.messages.expressions.stickers import resolve_stickers
 from hearth.actions.messages.files.attachments import (
@@ -352,6 +353,7 @@ async def post_scheduled(scope: MessageScope, body: ScheduledMessage) -> None:
         allowed_mentions=allowed,
         sticker_ids=[sticker.id for sticker in body.stickers] or UNSET,
         archive_consent=body.public,
+        bridge_consent=await was_bridged(scope, body.id),
     )
     started = runtime.make_id()
     try:

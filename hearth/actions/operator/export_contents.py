@@ -112,6 +112,10 @@ async def _collect_account_data(runtime: Runtime, user_id: int) -> dict[str, Any
                 device_object(row, sent.get(row.id)) for row in await metadata.list_devices(user_id)
             ],
             "archive_consents": await metadata.archive_consents(user_id),
+            "bridge_consents": [
+                {"guild_id": str(row.guild_id), "enabled": row.enabled}
+                for row in await metadata.list_bridge_consents(user_id)
+            ],
             "voice_remotes": await load_voice_remotes(runtime, user_id),
             "applications": [
                 await _collect_application(runtime, row)

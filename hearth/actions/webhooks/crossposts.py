@@ -6,6 +6,7 @@ from itertools import groupby
 from msgspec import Struct
 from msgspec.structs import replace
 
+from hearth.actions.messages.bridge import derive_bridge_changes
 from hearth.actions.messages.consumers.journal import consume_batch, run_consumer
 from hearth.actions.messages.copies import copy_files, with_content_of
 from hearth.actions.messages.copy_sync import follow_journal
@@ -86,7 +87,7 @@ async def derive(runtime: Runtime, rows: list[JournalRow]) -> tuple[list[Entity]
             for start in range(0, len(deliveries), DELIVERY_BATCH_SIZE):
                 await _deliver(runtime, deliveries[start : start + DELIVERY_BATCH_SIZE])
     await follow_journal(runtime, rows)
-    return [], []
+    return await derive_bridge_changes(runtime, rows), []
 
 
 # On a crash: a job repeats the step.

@@ -109,6 +109,13 @@ class Overwrite(Struct, frozen=True, gc=False):
     deny: int = 0
 
 
+class ChannelBridge(Struct, frozen=True, gc=False):
+    """The digest of a bridged channel's audience, and an ID from when it went live."""
+
+    audience: str
+    since_id: int
+
+
 @wire_name("Channel")
 class Channel(Struct, frozen=True, gc=False, kw_only=True):
     """A channel or thread. A DM has no guild (`hearth.core.messages.dms.models`).
@@ -167,6 +174,7 @@ class Channel(Struct, frozen=True, gc=False, kw_only=True):
     renamed_by: int | None = None
     """The user who last renamed a thread. The public archive needs their consent."""
     renamed_in_public: bool = False
+    bridge: ChannelBridge | None = None
 
     @property
     def is_thread(self) -> bool:
@@ -235,6 +243,8 @@ class ChannelObject(Struct, gc=False, kw_only=True):
     """`off` or `required`. Voice channels without the field encrypt calls when possible."""
     archive: ChannelArchiveObject | UnsetType = UNSET
     """Present if the channel is published on the web. Clients should tell writers."""
+    bridged: bool | UnsetType = UNSET
+    """True if messages here and in public threads also go to Discord."""
 
 
 def channel_object(
@@ -266,6 +276,8 @@ def channel_object(
         rendered.link_previews = False
     if channel.published:
         rendered.archive = ChannelArchiveObject(channel.publish_apps, bool(channel.archive_invite))
+    if channel.bridge is not None:
+        rendered.bridged = True
     if in_event:
         rendered.member_list_id = member_list_id(visibility_key(channel.overwrites))
     if kind != ChannelType.GUILD_VOICE:

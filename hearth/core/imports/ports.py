@@ -1,7 +1,7 @@
 """Interfaces for imports: sources, the import folder and Discord's API."""
 
 from collections.abc import AsyncIterator
-from typing import Protocol
+from typing import TYPE_CHECKING, Protocol
 
 from msgspec import Struct
 
@@ -18,6 +18,9 @@ from hearth.core.imports.foreign import (
 from hearth.core.imports.models import (
     SourceSpec,
 )
+
+if TYPE_CHECKING:
+    from hearth.core.imports.bridge.ports import BridgeClient
 
 # Sources
 
@@ -179,6 +182,14 @@ class ImportFolder(Protocol):
 # Discord's API
 
 
+class DiscordRejectedError(Exception):
+    """Discord permanently rejected one item, with a status such as 403 and an error code."""
+
+    def __init__(self, status: int, code: int = 0) -> None:
+        super().__init__(status, code)
+        self.status, self.code = status, code
+
+
 class BotGuild(Struct, kw_only=True):
     """A guild that a bot is in. `lacks` lists the missing permissions for a complete import."""
 
@@ -209,6 +220,10 @@ class DiscordClient(Protocol):
 
     def open_source(self, token: str, guild_id: int, address: str | None = None) -> ImportSource:
         """Return a guild as the source of an import. Nothing is requested yet."""
+        ...
+
+    def open_bridge(self, token: str, guild_id: int, address: str | None) -> "BridgeClient":
+        """Return a guild as the other side of a bridge. Nothing is requested yet."""
         ...
 
     async def describe_bot(self, token: str, address: str | None = None) -> BotReport:

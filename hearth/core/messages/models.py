@@ -23,6 +23,7 @@ from hearth.core.bots.interactions.message_metadata import (
 )
 from hearth.core.guilds.members import Member, PartialMemberObject, partial_member_json
 from hearth.core.ids import created_ms
+from hearth.core.imports.bridge.models import OUTBOUND
 from hearth.core.imports.claims.models import AuthorReassignment
 from hearth.core.messages.embeds import (
     MAX_EMBEDS,
@@ -205,6 +206,8 @@ class Message(Struct, frozen=True, gc=False, cache_hash=True, array_like=True, k
     moves: tuple[AuthorReassignment, ...] | None = None
     public: bool | None = None
     """True if it was written, and each time edited, while its channel was on the web."""
+    bridge: str | None = None
+    """Its direction across the bridge to Discord, or the reason why it didn't cross."""
 
     @property
     def by_webhook(self) -> bool:
@@ -288,6 +291,8 @@ class MessageObject(Struct, gc=False, kw_only=True):
     interaction: MessageInteractionObject | UnsetType = UNSET
     poll: PollObject | UnsetType = UNSET
     message_snapshots: list[SnapshotObject] | UnsetType = UNSET
+    bridge: str | UnsetType = UNSET
+    """`inbound` if it came from Discord. Any other value says why it isn't on Discord."""
 
 
 NO_EMBEDS = Raw(b"[]")
@@ -392,6 +397,8 @@ def message_object(
         rendered.poll = poll_object(message.poll)
     if message.forward is not None:
         _move_to_snapshot(rendered, message.forward)
+    if message.bridge is not None and message.bridge != OUTBOUND:
+        rendered.bridge = message.bridge
     if nonce is not None:
         rendered.nonce = nonce
     reference = message.reference
@@ -545,6 +552,8 @@ class MessageCreateForm(FieldsWithPoll, kw_only=True):
     shared_client_theme: Any = UNSET
     archive_consent: bool = True
     """False if the author saw no notice of a public archive, which then needs their opt-in."""
+    bridge_consent: bool = True
+    """False keeps the message from crossing a bridge to Discord."""
 
 
 class MessageEdit(MessageFields, kw_only=True):

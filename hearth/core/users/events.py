@@ -211,7 +211,7 @@ class UserNoteUpdate(UserEvent):
 @event("ARCHIVE_CONSENT_UPDATE", intent=USERS_ONLY_INTENT, to="user")
 @wire_name("ArchiveConsentUpdate")
 class ArchiveConsentUpdate(UserEvent):
-    """The user's choices for public archives changed. Clients fetch them again."""
+    """The user's choices for public archives or bridges changed. Clients fetch them again."""
 
     def data(self, context: EventContext) -> Any:
         return {}

@@ -35,7 +35,8 @@ TAGS = (
     Tag("Guild Scheduled Event", "Scheduled events, their recurrence and subscribers.",
         "/guilds/*/scheduled-events"),
     Tag("Guild Template", "Templates for new guilds.", "/guilds/templates /guilds/*/templates"),
-    Tag("Import and Export", "Guild exports, imported authors and their claims.",
+    Tag("Import and Export", "Guild exports, imported authors, their claims and the bridge.",
+        "/guilds/*/bridge /channels/*/bridge /users/@me/bridge-consents "
         "/guild-exports /guilds/*/export /guilds/*/claims /guilds/*/imported-authors"
         " /guilds/*/invitation /invites/*/greeting"),
     Tag("Integration", "The applications and bots installed in a guild.",

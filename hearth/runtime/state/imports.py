@@ -1,10 +1,13 @@
 """Per-process state for imports."""
 
 import asyncio
+from collections import defaultdict
 from collections.abc import AsyncIterator, Awaitable, Callable
+from math import inf
 
 from msgspec import Struct, field
 
+from hearth.core.imports.bridge.ports import BridgeClient
 from hearth.core.imports.models import SourceSpec
 from hearth.core.imports.ports import (
     DiscordClient,
@@ -29,6 +32,21 @@ class ServedSource(Struct):
     is_done: asyncio.Event = field(default_factory=asyncio.Event)
 
 
+class BridgeStatus:
+    """What a guild's running bridge shares with the owner's page. Its tables are by channel."""
+
+    def __init__(self) -> None:
+        self.wakeup = asyncio.Event()
+        self.client: BridgeClient | None = None
+        self.reasons = defaultdict[int, dict[str, str | None]](dict)
+        """Why each direction is retrying."""
+        self.missing: dict[int, int] = {}
+        """The permissions that the bot lacks."""
+        self.lag_ms: dict[int, int] = {}
+        self.writer_ids: set[int] = set()
+        self.counted_at = -inf
+
+
 class ImportsRuntime:
     """Running import tasks, and access to their sources."""
 
@@ -48,6 +66,7 @@ class ImportsRuntime:
         self.task_lock = asyncio.Lock()
         """Held while tasks are stopped and started. Take `lock` before it."""
         self.served: dict[int, ServedSource] = {}
+        self.bridges = defaultdict[int, BridgeStatus](BridgeStatus)
         self.has_indexer = False
         """Whether the search indexer is running, so imports can wait for it."""
         self.follow_interval_s = 300.0

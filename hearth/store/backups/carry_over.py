@@ -238,6 +238,27 @@ def unpublish_channels(restored: Path, *newer: str) -> list[str]:
     return [f"{text} {remedy}"]
 
 
+def pause_bridges(restored: Path) -> list[str]:
+    """Keep restored data from posting to Discord again. Return the operator's warning.
+
+    Queued messages may have crossed since the backup. Raises OSError.
+    """
+    try:
+        with closing(_open(f"{restored.absolute().as_uri()}?mode=rw")) as sql, sql:
+            if not _columns(sql, "bridged_channels"):
+                return []
+            sql.execute("UPDATE channels SET bridge = NULL WHERE bridge NOT NULL")
+            paused = sql.execute(
+                "UPDATE bridged_channels SET state = 'paused', reason = 'restored'"
+                " WHERE state IN ('starting', 'live')"
+            ).rowcount
+    except sqlite3.DatabaseError as error:
+        tolerate_corruption(error, "list of bridged channels")
+        return []
+    text = "The bridge to Discord is paused. Ask the community's owner to resume its channels."
+    return [text] if paused else []
+
+
 def carry_refresh_tokens(restored: Path, *newer: str) -> list[str]:
     """Make providers confirm their accounts again, and return a warning about that. Raises OSError.
 

@@ -79,6 +79,7 @@ CHOICES = (
     Choice("privacy and notification settings", "settings", _USER),
     Choice("privacy and notification settings", "notification_settings", _USER),
     Choice("public archive choices", "archive_consents", _MEMBER, "update insert"),
+    Choice("bridge choices", "bridge_consents", _MEMBER, "update insert"),
     Choice("display names and bios", "users", "id IN people", "update", "global_name"),
     Choice("display names and bios", "accounts", _USER, "update insert", "bio pronouns"),
     Choice(

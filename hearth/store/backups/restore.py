@@ -33,6 +33,7 @@ from hearth.store.backups.carry_over import (
     get_shared_key,
     immutable_uri,
     is_outdated,
+    pause_bridges,
     postpone_retention,
     readonly_uri,
     unpublish_channels,
@@ -205,6 +206,7 @@ def finalize_restore(
     record_gap(stage, made_at, *newer)
     choices += carry_refresh_tokens(stage / METADATA_FILE, *map(_metadata_uri, newer))
     retention = postpone_retention(stage / METADATA_FILE, *map(_metadata_uri, newer))
+    retention += pause_bridges(stage / METADATA_FILE)
     retention += unpublish_channels(stage / METADATA_FILE, *map(_metadata_uri, newer))
     if metadata is not None:
         load_into_postgres(stage / METADATA_FILE, stage / POSTGRES_ID_FILE, metadata)

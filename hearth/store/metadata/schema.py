@@ -25,6 +25,7 @@ from hearth.store.metadata.queries.attachments import ATTACHMENTS, UPLOADS
 from hearth.store.metadata.queries.audit_log import AUDIT_LOG
 from hearth.store.metadata.queries.automod import AUTOMOD_RULES
 from hearth.store.metadata.queries.bans import BAN_SWEEPS, BANS
+from hearth.store.metadata.queries.bridge import BRIDGE_TABLES
 from hearth.store.metadata.queries.channels import CHANNELS
 from hearth.store.metadata.queries.claims import AUTHOR_TABLES
 from hearth.store.metadata.queries.commands import COMMAND_PERMISSIONS, COMMANDS
@@ -137,6 +138,7 @@ TABLES: tuple[Table[Any], ...] = (
     *ERASURE_TABLES,
     RETENTION_RULES,
     *IMPORT_TABLES,
+    *BRIDGE_TABLES,
     *MEMBER_RECORD_TABLES,
     *AUTHOR_TABLES,
     INVITES,

@@ -18,6 +18,7 @@ from hearth.store.metadata.queries.assets import AssetQueries
 from hearth.store.metadata.queries.attachments import AttachmentQueries
 from hearth.store.metadata.queries.audit_log import AuditQueries
 from hearth.store.metadata.queries.bans import BanQueries
+from hearth.store.metadata.queries.bridge import BridgeQueries
 from hearth.store.metadata.queries.channels import ChannelQueries
 from hearth.store.metadata.queries.claims import ClaimQueries
 from hearth.store.metadata.queries.commands import CommandQueries
@@ -102,6 +103,7 @@ class SqlMetadataStore(
     ExportQueries,
     GuildQueries,
     ImportQueries,
+    BridgeQueries,
     InteractionQueries,
     InviteQueries,
     EmailQueries,

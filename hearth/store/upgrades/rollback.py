@@ -33,6 +33,7 @@ from hearth.store.backups.carry_over import (
     carry_deletions,
     carry_refresh_tokens,
     immutable_uri,
+    pause_bridges,
     postpone_retention,
     unpublish_channels,
 )
@@ -201,7 +202,7 @@ def _back_up_and_plan(
         choices = keep_choices(older, snapshot / MESSAGES_FILE, [newer], expects_newer=True)
         choices += carry_refresh_tokens(older, newer)
         retention = postpone_retention(older, newer) + unpublish_channels(older, newer)
-        retention = choices + retention
+        retention = choices + retention + pause_bridges(older)
         try:
             scratch = data / SCRATCH_DIR / METADATA_FILE
             changes = find_changes(snapshot, work_dir / "kept", upgrade.after, copier, scratch)

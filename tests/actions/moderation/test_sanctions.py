@@ -72,7 +72,7 @@ ACCOUNT_WIDE = names("""
     update_guild_application_command update_my_application update_my_profile update_my_user
     update_note update_notification_preferences update_notification_settings update_passkey
     update_presence update_proto_settings update_relationship update_scheduled_message
-    update_user_settings set_archive_consent
+    update_user_settings set_archive_consent set_bridge_consent
 """)
 """Operations on the caller's own account and applications. Only disabling stops them."""
 

@@ -19,7 +19,7 @@ from hearth.core.bots.request_log import RequestLog, RequestLogEntry
 from hearth.core.community.archive.models import ArchiveConsent
 from hearth.core.guilds.audit_log import AuditEntry
 from hearth.core.guilds.bans import Ban, BanSweep
-from hearth.core.guilds.channels import Channel, Overwrite
+from hearth.core.guilds.channels import Channel, ChannelBridge, Overwrite
 from hearth.core.guilds.invites import Invite
 from hearth.core.guilds.members import Departure, Member
 from hearth.core.guilds.models import Guild
@@ -192,6 +192,7 @@ channel = Channel(
     voice_encryption="required",
     published=True,
     publish_apps=True,
+    bridge=ChannelBridge("digest", 1 << 62),
     archive_invite="readers",
     renamed_by=ANN,
     renamed_in_public=True,

@@ -3,6 +3,13 @@
 from msgspec import Struct
 from msgspec.structs import replace
 
+from hearth.core.imports.bridge.models import (
+    BridgeChange,
+    BridgeConsent,
+    BridgedChannel,
+    BridgePair,
+    BridgeStream,
+)
 from hearth.core.imports.foreign import ImportLoss
 from hearth.core.imports.models import (
     ClosedChannel,
@@ -49,13 +56,57 @@ cursor = ImportCursor(import_id=841, channel_id=CHANNEL, last_id=1 << 62)
 thing = ImportedEntity(guild_id=GUILD, kind="part", id=CHANNEL)
 page = ImportedPage(channel_id=CHANNEL, first_id=1, last_id=1 << 62, ids=bytes(16))
 
-IMPORTS: list[Struct] = [page, thing, cursor, stopped_import]
+bridged = BridgedChannel(
+    id=CHANNEL,
+    guild_id=GUILD,
+    import_id=841,
+    state="paused",
+    reason="restored",
+    webhook_id=1 << 62,
+    webhook_token=b"\x00\xff",
+    local_audience="here",
+    remote_audience="there",
+    first_id=5,
+    resumed_id=6,
+    skipped_id=(1 << 63) - 1,
+    last_notice="Tschüs",
+)
+stream = BridgeStream(id=CHANNEL, channel_id=CHANNEL, remote_id=1 << 62, last_id=7)
+pair = BridgePair(
+    channel_id=CHANNEL,
+    id=8,
+    stream_id=CHANNEL,
+    remote_id=1 << 62,
+    after_id=9,
+    outbound=True,
+    version="0/",
+    removed=True,
+)
+change = BridgeChange(id=842, channel_id=CHANNEL, stream_id=CHANNEL, message_id=8)
+consent = BridgeConsent(guild_id=GUILD, user_id=ANN, enabled=True, changed_at_ms=1 << 41)
+
+IMPORTS: list[Struct] = [
+    page,
+    thing,
+    cursor,
+    stopped_import,
+    bridged,
+    stream,
+    pair,
+    change,
+    consent,
+]
 
 CHANGED_IMPORTS: list[Struct] = [
     replace(stopped_import, token=None, checked=None),
     replace(cursor, last_id=5),
     thing,
     replace(page, ids=bytes(8)),
+    replace(bridged, webhook_token=None),
+    replace(stream, last_id=8),
+    replace(pair, removed=False),
+    replace(change, message_id=9),
+    replace(consent, enabled=False),
 ]
 
 
@@ -66,4 +117,9 @@ async def stored_imports(directory: SqlMetadataStore) -> list[Struct | None]:
         *await directory.list_import_cursors(stopped_import.id),
         *await directory.list_imported_entities(GUILD),
         *await directory.list_imported_pages(CHANNEL, 0, 1 << 62),
+        *await directory.list_bridged_channels(GUILD, stopped_import.id),
+        *await directory.list_bridge_streams(CHANNEL),
+        await directory.get_bridge_pair(CHANNEL, pair.id),
+        await directory.next_bridge_change(CHANNEL),
+        *await directory.list_bridge_consents(ANN),
     ]

@@ -63,6 +63,7 @@ KEPT = {
         "UPDATE archive_consents SET choice = choice || '!'",
         f"INSERT INTO archive_consents SELECT id, {BOT}, 'none' FROM guilds",
     ],
+    "bridge choices": ["UPDATE bridge_consents SET enabled = 0"],
     "display names and bios": [
         "UPDATE users SET global_name = 'New' WHERE bot",
         "UPDATE accounts SET bio = ''",

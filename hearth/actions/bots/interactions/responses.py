@@ -18,6 +18,7 @@ from hearth.actions.bots.interactions.payloads import (
     is_installed,
 )
 from hearth.actions.messages.archive import writes_in_public
+from hearth.actions.messages.bridge import bridge_mark
 from hearth.actions.messages.create import compose_message, send_message
 from hearth.actions.messages.delete import remove_message
 from hearth.actions.messages.edit import compose_edit, send_edit
@@ -182,6 +183,7 @@ def compose_loading(scope: InteractionTokenScope, flags: int) -> Message:
         flags=MessageFlag.LOADING | flags & MessageFlag.EPHEMERAL,
         via=_build_via(scope),
         public=writes_in_public(scope) or None,
+        bridge=bridge_mark(scope),
     )
 
 

@@ -116,9 +116,11 @@ async def consume_batch(runtime: Runtime, name: str, derive: Derive) -> int:
     return processed
 
 
-async def drain(runtime: Runtime, name: str, derive: Derive) -> None:
+async def drain(
+    runtime: Runtime, name: str, derive: Derive, rounds: int = MAX_DRAIN_ROUNDS
+) -> None:
     """Process the journal to its end, including rows that the processing adds."""
-    for _ in range(MAX_DRAIN_ROUNDS):
+    for _ in range(rounds):
         processed, has_more = await _process_batch(runtime, name, derive)
         while has_more:
             _, has_more = await _process_batch(runtime, name, derive)

@@ -16,6 +16,7 @@ from hearth.actions.messages.consumers.journal import (
     run_consumer_loop,
 )
 from hearth.core.commits import Entity
+from hearth.core.imports.bridge.models import INBOUND
 from hearth.core.messages.log import EntryKind, JournalRow
 from hearth.core.messages.mentions import Mention
 from hearth.core.messages.models import USER_MESSAGE_TYPES, Message, MessageType
@@ -107,7 +108,8 @@ async def derive(runtime: Runtime, rows: list[JournalRow]) -> tuple[list[Entity]
             ) or await runtime.aggregate_id_of(channel_id)
             if aggregate_id is None:
                 continue
-            if key in created and message.via is None and message.type != MessageType.POLL_RESULT:
+            is_local = message.via is None and message.bridge != INBOUND
+            if key in created and is_local and message.type != MessageType.POLL_RESULT:
                 read[message.author_id, channel_id] = message.id
             targets = message.mentions + message.mention_roles
             is_written = message.type in USER_MESSAGE_TYPES

@@ -55,7 +55,7 @@ def restore_channel(step: UndoStep, effect: ChannelDeleted) -> None:
         if not _category_has_room(step, channel.parent_id):
             channel = replace(channel, parent_id=None)
         draft.deleted.put(id, None)
-        draft.channels.put(id, channel)
+        draft.channels.put(id, replace(channel, bridge=None))  # The owner must resume a bridge.
 
 
 async def delete_created_channel(step: UndoStep, effect: ChannelCreated) -> None:

@@ -3,17 +3,21 @@
 import asyncio
 import re
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping
+from contextlib import suppress
+from email.utils import parsedate_to_datetime
+from io import BytesIO
 from time import monotonic, time
 from typing import Any, Self, TypeVar, cast
 from urllib.parse import quote
 
 import msgspec
-from aiohttp import ClientError, ClientResponse, ClientSession, ClientTimeout
+from aiohttp import ClientError, ClientResponse, ClientSession, ClientTimeout, FormData
 from msgspec import Struct
 from yarl import URL
 
 from hearth import __version__
-from hearth.core.imports.ports import ImportSourceError
+from hearth.core.imports.bridge.ports import Files
+from hearth.core.imports.ports import DiscordRejectedError, ImportSourceError
 from hearth.core.retry import FailureKind, parse_retry_after
 from hearth.net.outbound.discord.errors import classify_discord_error, get_error_code
 from hearth.net.outbound.discord.rate_limits import DiscordRateLimiter, parse_non_negative
@@ -66,14 +70,6 @@ class DiscordHost(Struct, frozen=True, kw_only=True):
         return self.policy.create_session(headers={"User-Agent": USER_AGENT})
 
 
-class DiscordRejectedError(Exception):
-    """Discord permanently rejected one item, with a status such as 403 and an error code."""
-
-    def __init__(self, status: int, code: int = 0) -> None:
-        super().__init__(status, code)
-        self.status, self.code = status, code
-
-
 class IncompleteResponseError(Exception):
     """An attempt did not get a complete response."""
 
@@ -101,6 +97,8 @@ class DiscordApi:
         self.retry_policy = INTERACTIVE_RETRIES
         self.latency_s = 0.0
         """Moving average of the response time."""
+        self.clock_offset_s = 0.0
+        """How far the host's clock is ahead, if that is noticeable."""
         self._authorization = {"Authorization": f"Bot {token}"}
         self._session: ClientSession | None = None
         self._revoked = False
@@ -125,31 +123,35 @@ class DiscordApi:
 
     async def get_object(self, route: str, *parts: int | str, **query: int | str) -> JsonObject:
         """Return the object at a route. `parts` fill the route's `{}`."""
-        return as_object(await self._request("GET", route, parts, query, None))
+        return as_object(await self.request("GET", route, parts, query, None))
 
     async def get_list(self, route: str, *parts: int | str, **query: int | str) -> list[JsonObject]:
         """Return the list at a route."""
-        return as_objects(await self._request("GET", route, parts, query, None))
+        return as_objects(await self.request("GET", route, parts, query, None))
 
     async def post(self, route: str, *parts: int, body: JsonObject) -> JsonObject:
         """POST `body` and return the response. The request must be idempotent."""
-        return as_object(await self._request("POST", route, parts, {}, body))
+        return as_object(await self.request("POST", route, parts, {}, body))
 
-    async def _request(
+    async def request(
         self,
         method: str,
         route: str,
         parts: tuple[int | str, ...],
         query: Mapping[str, int | str],
         body: JsonObject | None,
+        files: Files = (),
+        *,
+        once: bool = False,
     ) -> Any:
+        """Return a request's JSON. With `once`, it isn't repeated if it may have taken effect."""
         path = route.format(*(quote(str(part), safe="") for part in parts))
         url = URL(f"{URL(self.site.url)}/api/v10{path}", encoded=True).with_query(query)
         bucket_key = f"{method} {route}", int(parts[0]) if parts else 0
-        delays, rate_limited = iter(self.retry_policy.delays_s), 0
+        delays, rate_limited = iter(() if once else self.retry_policy.delays_s), 0
         while rate_limited < MAX_RATE_LIMIT_RETRIES:
             try:
-                status, value = await self._attempt(method, url, body, *bucket_key)
+                status, value = await self._attempt(method, url, body, files, *bucket_key)
             except IncompleteResponseError:
                 await backoff_or_raise(
                     delays, ImportSourceError("source_unreachable", url.host or "")
@@ -162,7 +164,8 @@ class DiscordApi:
                 continue
             code = get_error_code(value)
             failure, reason = classify_discord_error(method, status, code)
-            if failure is FailureKind.ITEM:
+            # Here, 401 concerns a webhook's token. A proxy's 413 has no code.
+            if failure is FailureKind.ITEM or status == 401 or (files and status == 413):
                 raise DiscordRejectedError(status, code)
             stop = ImportSourceError(
                 reason, f"{url.host}: HTTP {status}" + f", code {code}" * bool(code)
@@ -173,14 +176,22 @@ class DiscordApi:
         raise ImportSourceError("rate_limited")
 
     async def _attempt(
-        self, method: str, url: URL, body: JsonObject | None, route: str, major_id: int
+        self,
+        method: str,
+        url: URL,
+        body: JsonObject | None,
+        files: Files,
+        route: str,
+        major_id: int,
     ) -> tuple[int, Any]:
+        uses_token = " /webhooks/" not in route
+        options = {"headers": self._authorization if uses_token else {}, **_encode(body, files)}
         async with self.rate_limiter.acquire(route, major_id, self.retry_policy.max_wait_s):
             if self._revoked:
                 raise ImportSourceError("token_refused")
             started_at = monotonic()
             response, value = await request_json(
-                self.session, method, url, self.retry_policy, headers=self._authorization, json=body
+                self.session, method, url, self.retry_policy, **options
             )
             elapsed_s = monotonic() - started_at
             self.latency_s += (elapsed_s - self.latency_s) * (0.1 if self.latency_s else 1)
@@ -188,12 +199,18 @@ class DiscordApi:
             self.rate_limiter.update(route, major_id, status, headers)
             if status == 429 or (status > 429 and "Retry-After" in headers):
                 self._apply_retry_after(route, major_id, headers, value)
-            self._revoked = self._revoked or status == 401
-        if status == 401:
+            self._revoked = self._revoked or (uses_token and status == 401)
+            self._read_clock(headers)
+        if uses_token and status == 401:
             raise ImportSourceError("token_refused")
-        if status < 300 and value is NO_JSON:
+        if status < 300 and value is NO_JSON and method not in ("PUT", "DELETE"):
             raise IncompleteResponseError
         return status, value
+
+    def _read_clock(self, headers: Mapping[str, str]) -> None:
+        with suppress(ValueError, OverflowError):
+            offset_s = parsedate_to_datetime(headers.get("Date", "")).timestamp() + 0.5 - time()
+            self.clock_offset_s = offset_s if abs(offset_s) > 2 else 0.0
 
     def _apply_retry_after(
         self, route: str, major_id: int, headers: Mapping[str, str], value: Any
@@ -204,6 +221,16 @@ class DiscordApi:
         seconds = parse_non_negative(body.get("retry_after")) or retry_after_s or 1.0
         is_global = body.get("global") is True or "X-RateLimit-Global" in headers
         self.rate_limiter.block(route, major_id, seconds, is_global=is_global)
+
+
+def _encode(body: JsonObject | None, files: Files) -> dict[str, Any]:
+    if not files:
+        return {"json": body}
+    form = FormData(quote_fields=False)
+    form.add_field("payload_json", msgspec.json.encode(body).decode())
+    for index, (name, content) in enumerate(files):
+        form.add_field(f"files[{index}]", BytesIO(content), filename=name)
+    return {"data": form}
 
 
 NO_JSON = object()

@@ -102,6 +102,10 @@ class DiscordParser:
             ),
         )
 
+    def parse_channel(self, raw: JsonObject) -> ForeignChannel:
+        """Return a channel."""
+        return parse_as(ForeignChannel, _merge_fields(raw))
+
     def parse_thread(self, raw: JsonObject) -> ForeignChannel:
         """Return a thread, without its members."""
         state = _merge_fields(raw.get("thread_metadata"))

@@ -24,6 +24,7 @@ from hearth.net.outbound.discord.api import (
     request_json,
 )
 from hearth.net.outbound.discord.bot import IMPORT_PERMISSIONS, fetch_bot
+from hearth.net.outbound.discord.bridge import DiscordBridge
 from hearth.net.outbound.discord.errors import classify_discord_error, get_error_code
 from hearth.net.outbound.discord.parsing import DISCORD_CDN_URL, DiscordParser, get_id, get_int
 from hearth.net.outbound.discord.rate_limits import DiscordRateLimiter
@@ -67,6 +68,9 @@ class DiscordService:
 
     def open_source(self, token: str, guild_id: int, address: str | None = None) -> DiscordSource:
         return DiscordSource(self._create_api(token, address), guild_id, self._retry_policy)
+
+    def open_bridge(self, token: str, guild_id: int, address: str | None) -> DiscordBridge:
+        return DiscordBridge(self._create_api(token, address), clean_token(token), guild_id)
 
     async def describe_bot(self, token: str, address: str | None = None) -> BotReport:
         async with self._create_api(token, address) as api:

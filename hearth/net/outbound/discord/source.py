@@ -70,6 +70,8 @@ class DiscordSource:
         self._parser = DiscordParser(api.site.files_url)
         self._guild: ForeignGuild | None = None
         self._member_count = 0
+        self.bot_id = self._application_id = 0
+        self._bot_roles: list[int] = []
         self._permissions: dict[int, int] = {}
         """The bot's permissions in each channel, and in the guild under the key 0."""
         self._unreadable: set[int] = set()
@@ -127,6 +129,7 @@ class DiscordSource:
             raise ImportSourceError("source_strange")
         self._member_count = get_int(data, "approximate_member_count")
         roles = self._parser.parse_member(member).roles
+        self.bot_id, self._application_id, self._bot_roles = bot.id, bot.application_id, roles
         self._permissions = {
             c.id: compute_source_permissions(guild, c, bot.id, roles) for c in guild.channels
         }
@@ -386,7 +389,9 @@ class DiscordSource:
             if not data.get("has_more") or len(times) == known:
                 return times
 
-    async def _parse_page(self, channel_id: int, page: list[JsonObject]) -> list[ForeignMessage]:
+    async def _parse_page(
+        self, channel_id: int, page: list[JsonObject], *, with_marks: bool = True
+    ) -> list[ForeignMessage]:
         """Return the messages of a page with the users who have reacted and voted."""
         if any(map(_is_blank, page)):  # The intent can be turned off during an import.
             (await fetch_bot(self._api)).require_intents()
@@ -397,8 +402,9 @@ class DiscordSource:
             except ImportSourceError:
                 self._losses["message_strange", self._names.get(channel_id, "")] += 1
                 continue
-            await self._add_reactors(channel_id, message, data)
-            await self._add_voters(channel_id, message)
+            if with_marks:
+                await self._add_reactors(channel_id, message, data)
+                await self._add_voters(channel_id, message)
             messages.append(message)
         return messages
 

@@ -116,6 +116,14 @@ export type BotStatusObject = { connected: boolean };
 
 export type BotTokenObject = { token: string };
 
+export type BridgeChannelObject = { id: string; name: string; type: number; state: string; reason: string | null; missing_permissions: Array<string>; queued: number; lag_ms: number | null };
+
+export type BridgeFinishForm = { notice?: string; force?: boolean };
+
+export type BridgeObject = { state: string; problem: ReasonObject | null; connected: boolean; invite_url: string | null; active_members: number; arrived_members: number; channels: Array<BridgeChannelObject> };
+
+export type BridgeToggle = { enabled: boolean };
+
 export type BulkAck = { channel_id: string | number; message_id: string | number; read_state_type?: number; read_at?: number | null };
 
 export type BulkAckPut = { read_states: Array<BulkAck> };
@@ -146,7 +154,7 @@ export type ChannelChoice = { id: string; name: string };
 
 export type ChannelCreate = { type?: 0 | 2 | 4 | 5 | 13 | 15 | 16 | null; position?: number | null; topic?: string | null; nsfw?: boolean | null; rate_limit_per_user?: number | null; bitrate?: number | null; user_limit?: number | null; parent_id?: string | number | null; permission_overwrites?: Array<OverwriteRequest> | null; rtc_region?: string | null; video_quality_mode?: 1 | 2 | null; default_auto_archive_duration?: 60 | 1440 | 4320 | 10080 | null; default_thread_rate_limit_per_user?: number | null; available_tags?: Array<TagRequest> | null; default_reaction_emoji?: EmojiChoice | null; default_sort_order?: 0 | 1 | null; default_forum_layout?: 0 | 1 | 2 | null; default_tag_setting?: "match_some" | "match_all" | null; link_previews?: boolean | null; voice_encryption?: "off" | "preferred" | "required" | null; name: string };
 
-export type ChannelObject = { id: string; type: number; guild_id: string; name: string; position: number; parent_id: string | null; permission_overwrites: Array<OverwriteObject>; nsfw: boolean; flags: number; topic?: string | null; last_message_id?: string | null; last_pin_timestamp?: string | null; rate_limit_per_user?: number; default_auto_archive_duration?: number; default_thread_rate_limit_per_user?: number; bitrate?: number; user_limit?: number; rtc_region?: string | null; video_quality_mode?: number; available_tags?: Array<TagObject>; default_reaction_emoji?: EmojiChoiceObject | null; default_sort_order?: number | null; default_tag_setting?: "match_some" | "match_all"; default_forum_layout?: number; member_list_id?: string; link_previews?: boolean; voice_encryption?: "off" | "required"; archive?: ChannelArchiveObject };
+export type ChannelObject = { id: string; type: number; guild_id: string; name: string; position: number; parent_id: string | null; permission_overwrites: Array<OverwriteObject>; nsfw: boolean; flags: number; topic?: string | null; last_message_id?: string | null; last_pin_timestamp?: string | null; rate_limit_per_user?: number; default_auto_archive_duration?: number; default_thread_rate_limit_per_user?: number; bitrate?: number; user_limit?: number; rtc_region?: string | null; video_quality_mode?: number; available_tags?: Array<TagObject>; default_reaction_emoji?: EmojiChoiceObject | null; default_sort_order?: number | null; default_tag_setting?: "match_some" | "match_all"; default_forum_layout?: number; member_list_id?: string; link_previews?: boolean; voice_encryption?: "off" | "required"; archive?: ChannelArchiveObject; bridged?: boolean };
 
 export type ChannelOfNew = { type?: 0 | 2 | 4 | 5 | 13 | 15 | 16 | null; position?: number | null; topic?: string | null; nsfw?: boolean | null; rate_limit_per_user?: number | null; bitrate?: number | null; user_limit?: number | null; parent_id?: string | number | null; permission_overwrites?: Array<OverwriteRequest> | null; rtc_region?: string | null; video_quality_mode?: 1 | 2 | null; default_auto_archive_duration?: 60 | 1440 | 4320 | 10080 | null; default_thread_rate_limit_per_user?: number | null; available_tags?: Array<TagRequest> | null; default_reaction_emoji?: EmojiChoice | null; default_sort_order?: 0 | 1 | null; default_forum_layout?: 0 | 1 | 2 | null; default_tag_setting?: "match_some" | "match_all" | null; link_previews?: boolean | null; voice_encryption?: "off" | "preferred" | "required" | null; name: string; id?: string | number | null; flags?: string | number | null };
 
@@ -338,7 +346,7 @@ export type FormerNameObject = { name: string; until: string };
 
 export type ForwardedObject = { type: number; content: string; timestamp: string; edited_timestamp: string | null; mentions: Array<UserObject>; mention_roles: Array<string>; embeds: Array<EmbedObject>; flags: number; attachments: Array<AttachmentObject>; components: unknown; sticker_items?: Array<StickerItemObject> };
 
-export type FoundMessageObject = { id: string; type: number; channel_id: string; author: UserObject; content: string; timestamp: string; edited_timestamp: string | null; tts: boolean; mention_everyone: boolean; mentions: Array<UserObject>; mention_roles: Array<string>; embeds: Array<EmbedObject>; flags: number; attachments: Array<AttachmentObject>; components: unknown; pinned: boolean; reactions?: Array<ReactionObject>; sticker_items?: Array<StickerItemObject>; nonce?: string | number; message_reference?: MessageReferenceObject; referenced_message?: MessageObject | null; guild_id?: string; member?: PartialMemberObject; channel_type?: number; thread?: ThreadObject; call?: CallRecordObject; webhook_id?: string; application_id?: string; interaction_metadata?: MetadataObject; interaction?: MessageInteractionObject; poll?: PollObject; message_snapshots?: Array<SnapshotObject>; hit: boolean };
+export type FoundMessageObject = { id: string; type: number; channel_id: string; author: UserObject; content: string; timestamp: string; edited_timestamp: string | null; tts: boolean; mention_everyone: boolean; mentions: Array<UserObject>; mention_roles: Array<string>; embeds: Array<EmbedObject>; flags: number; attachments: Array<AttachmentObject>; components: unknown; pinned: boolean; reactions?: Array<ReactionObject>; sticker_items?: Array<StickerItemObject>; nonce?: string | number; message_reference?: MessageReferenceObject; referenced_message?: MessageObject | null; guild_id?: string; member?: PartialMemberObject; channel_type?: number; thread?: ThreadObject; call?: CallRecordObject; webhook_id?: string; application_id?: string; interaction_metadata?: MetadataObject; interaction?: MessageInteractionObject; poll?: PollObject; message_snapshots?: Array<SnapshotObject>; bridge?: string; hit: boolean };
 
 export type FoundObject = { messages: Array<Array<FoundMessageObject>>; total_results: number; doing_deep_historical_index: boolean; threads: Array<ThreadObject>; members: Array<ThreadMemberObject> };
 
@@ -530,13 +538,13 @@ export type MessageAnswer = { data?: WebhookExecute | null; type: 4 };
 
 export type MessageCount = { count: number; capped: boolean };
 
-export type MessageCreate = { content?: string | null; embeds?: Array<Embed> | null; allowed_mentions?: AllowedMentions | null; flags?: string | number | null; attachments?: Array<AttachmentRequest> | null; components?: Array<ActionRow | Section | TextDisplay | MediaGallery | FileDisplay | Separator | Container> | null; sticker_ids?: Array<string | number> | null; poll?: PollCreate | null; nonce?: string | number | null; enforce_nonce?: boolean | null; tts?: boolean | null; message_reference?: ReferenceRequest | null; shared_client_theme?: unknown; archive_consent?: boolean };
+export type MessageCreate = { content?: string | null; embeds?: Array<Embed> | null; allowed_mentions?: AllowedMentions | null; flags?: string | number | null; attachments?: Array<AttachmentRequest> | null; components?: Array<ActionRow | Section | TextDisplay | MediaGallery | FileDisplay | Separator | Container> | null; sticker_ids?: Array<string | number> | null; poll?: PollCreate | null; nonce?: string | number | null; enforce_nonce?: boolean | null; tts?: boolean | null; message_reference?: ReferenceRequest | null; shared_client_theme?: unknown; archive_consent?: boolean; bridge_consent?: boolean };
 
 export type MessageEdit = { content?: string | null; embeds?: Array<Embed> | null; allowed_mentions?: AllowedMentions | null; flags?: string | number | null; attachments?: Array<AttachmentRequest> | null; components?: Array<ActionRow | Section | TextDisplay | MediaGallery | FileDisplay | Separator | Container> | null; sticker_ids?: Array<string | number> | null; archive_consent?: boolean };
 
 export type MessageInteractionObject = { id: string; type: number; name: string; user: UserObject };
 
-export type MessageObject = { id: string; type: number; channel_id: string; author: UserObject; content: string; timestamp: string; edited_timestamp: string | null; tts: boolean; mention_everyone: boolean; mentions: Array<UserObject>; mention_roles: Array<string>; embeds: Array<EmbedObject>; flags: number; attachments: Array<AttachmentObject>; components: unknown; pinned: boolean; reactions?: Array<ReactionObject>; sticker_items?: Array<StickerItemObject>; nonce?: string | number; message_reference?: MessageReferenceObject; referenced_message?: MessageObject | null; guild_id?: string; member?: PartialMemberObject; channel_type?: number; thread?: ThreadObject; call?: CallRecordObject; webhook_id?: string; application_id?: string; interaction_metadata?: MetadataObject; interaction?: MessageInteractionObject; poll?: PollObject; message_snapshots?: Array<SnapshotObject> };
+export type MessageObject = { id: string; type: number; channel_id: string; author: UserObject; content: string; timestamp: string; edited_timestamp: string | null; tts: boolean; mention_everyone: boolean; mentions: Array<UserObject>; mention_roles: Array<string>; embeds: Array<EmbedObject>; flags: number; attachments: Array<AttachmentObject>; components: unknown; pinned: boolean; reactions?: Array<ReactionObject>; sticker_items?: Array<StickerItemObject>; nonce?: string | number; message_reference?: MessageReferenceObject; referenced_message?: MessageObject | null; guild_id?: string; member?: PartialMemberObject; channel_type?: number; thread?: ThreadObject; call?: CallRecordObject; webhook_id?: string; application_id?: string; interaction_metadata?: MetadataObject; interaction?: MessageInteractionObject; poll?: PollObject; message_snapshots?: Array<SnapshotObject>; bridge?: string };
 
 export type MessageReferenceObject = { type: number; channel_id: string; message_id?: string; guild_id?: string };
 
@@ -727,6 +735,8 @@ export type RaidProtectionPatch = { enabled?: boolean; joins_per_minute?: number
 export type ReactionEmojiObject = { id: string | null; name: string | null; animated?: boolean };
 
 export type ReactionObject = { emoji: ReactionEmojiObject; count: number; count_details: CountDetailsObject; me: boolean; me_burst: boolean; burst_colors: Array<unknown> };
+
+export type ReasonObject = { reason: string; text: string; subject: string; count: number };
 
 export type RecentMessagesDelete = { user_id: string | number; seconds?: number };
 

@@ -1,0 +1,198 @@
+"""The owner picks channels, watches the move and finishes it. Members can opt out."""
+
+from msgspec.structs import replace
+
+from hearth.actions.imports import ledger
+from hearth.actions.imports.bridge.state import save_state, update_state
+from hearth.actions.imports.operations import import_object
+from hearth.actions.messages.bulk_delete import channels_active_since
+from hearth.actions.messages.render import decode_messages
+from hearth.core.errors import MISSING_PERMISSIONS, UNKNOWN_GUILD, ApiError, invalid_form
+from hearth.core.guilds.audit_log import AuditAction
+from hearth.core.guilds.channels import Channel
+from hearth.core.ids import MAX_ID, created_ms, first_id
+from hearth.core.imports.bridge.audience import BRIDGEABLE_TYPES
+from hearth.core.imports.bridge.forms import (
+    BridgeChannelObject,
+    BridgeFinishForm,
+    BridgeObject,
+    BridgeToggle,
+)
+from hearth.core.imports.bridge.models import LIVE, OFF, STARTING, BridgeConsent, BridgedChannel
+from hearth.core.imports.forms import ImportActionForm
+from hearth.core.imports.models import BUSY_STATES, ImportRun, ImportStatus
+from hearth.core.operations import OPERATIONS, SYSTEM, operation
+from hearth.core.patch import FieldChange
+from hearth.core.permissions import P, permission_names
+from hearth.core.users.events import ArchiveConsentUpdate
+from hearth.runtime.dispatch import dispatch
+from hearth.runtime.scopes import AuditDraft, ChannelScope, GuildScope, HumanScope
+
+ACTIVITY_WINDOW_MS, ACTIVITY_TTL_S = 30 * 86_400_000, 300.0
+
+ACTIVITY_PAGE_SIZE, MAX_ACTIVITY_PAGES = 200, 25
+"""Limits how far back each channel is searched for active members."""
+
+_CONSENT_PATH = "/users/@me/bridge-consents/{guild_id}"
+
+
+@operation("GET", "/guilds/{guild_id}/bridge", needs=P.ADMINISTRATOR, extension=True)
+async def get_bridge(scope: GuildScope) -> BridgeObject:
+    """Return the state of the bridge to Discord, and how many active members have arrived."""
+    runtime, (state, run, rows) = scope.runtime, await _load_bridge(scope)
+    client = run and runtime.imports.bridges[scope.guild.id].client
+    active, arrived = await _count_members(scope) if run else (0, 0)
+    channels = await _list_channels(scope) if run else []
+    return BridgeObject(
+        state=state,
+        problem=run and (await import_object(runtime, run)).problem,
+        connected=client is not None and client.is_connected,
+        invite_url=client.invite_url if client else None,
+        active_members=active,
+        arrived_members=arrived,
+        channels=[await _channel_object(scope, each, rows.get(each.id)) for each in channels],
+    )
+
+
+@operation(
+    "PUT", "/channels/{channel_id}/bridge", needs=P.ADMINISTRATOR, commits=True, extension=True
+)
+async def set_channel_bridge(scope: ChannelScope, body: BridgeToggle) -> None:
+    """Start, resume or stop bridging an imported channel. Only the guild's owner can do this."""
+    _require_owner(scope)
+    runtime, channel_id = scope.runtime, scope.channel.id
+    state, run, rows = await _load_bridge(scope)
+    is_imported = any(each.id == channel_id for each in await _list_channels(scope))
+    if not (run and is_imported and state in ("ready", "running", "stopped")):
+        text = "Only the text channels and forums of a followed import can be bridged."
+        raise invalid_form((("enabled",), "BRIDGE_UNAVAILABLE", text))
+    row = rows.get(channel_id) or BridgedChannel(
+        id=channel_id, guild_id=scope.guild.id, import_id=run.id, state=OFF
+    )
+    if row.state in ((STARTING, LIVE) if body.enabled else (OFF,)):
+        return
+    skipped_id = MAX_ID if row.first_id and not body.enabled else row.skipped_id
+    row = replace(row, state=STARTING if body.enabled else OFF, reason="", skipped_id=skipped_id)
+    changes = [FieldChange("bridged", not body.enabled, body.enabled)]
+    entry = scope.audit_entry(AuditDraft(AuditAction.CHANNEL_UPDATE, channel_id, changes))
+    await save_state(runtime, scope.aggregate, row, entry)
+    runtime.imports.bridges[scope.guild.id].wakeup.set()
+
+
+# On a crash: the callee makes the whole change.
+@operation("POST", "/guilds/{guild_id}/bridge/finish", needs=P.ADMINISTRATOR, extension=True)
+async def finish_bridge(scope: GuildScope, body: BridgeFinishForm) -> None:
+    """Post a last notice, remove the webhooks, finish the import and delete the bot's token.
+
+    Only the guild's owner can do this. The work continues in the background.
+    """
+    _require_owner(scope)
+    state, run, rows = await _load_bridge(scope)
+    if run is None or not rows:
+        text = "This community has no bridge to finish."
+        raise invalid_form((("notice",), "BRIDGE_UNAVAILABLE", text))
+    if state in ("finishing", "finished"):
+        return
+    for row in rows.values():
+        await update_state(scope.runtime, row, last_notice=body.notice.strip())
+    retries = state == "finish_failed" and not body.force
+    form = ImportActionForm(id=run.id, step="resume" if retries else "finish")
+    params = {"guild_id": scope.guild.id}
+    await dispatch(scope.runtime, OPERATIONS["apply_import_step"], SYSTEM, params, form)
+
+
+@operation("GET", _CONSENT_PATH, extension=True)
+async def get_bridge_consent(scope: HumanScope, guild_id: int) -> BridgeToggle:
+    """Return whether the caller's messages in a guild's bridged channels go to Discord."""
+    metadata, user_id = scope.runtime.metadata, scope.caller.user_id
+    if guild_id not in await metadata.user_guild_ids(user_id):
+        raise ApiError(UNKNOWN_GUILD)
+    choices = await metadata.list_bridge_consents(user_id)
+    return BridgeToggle(all(each.enabled for each in choices if each.guild_id == guild_id))
+
+
+@operation("PUT", _CONSENT_PATH, commits=True, extension=True)
+async def set_bridge_consent(scope: HumanScope, guild_id: int, body: BridgeToggle) -> None:
+    """Choose whether the caller's future messages go to Discord. Existing copies stay."""
+    runtime, user_id = scope.runtime, scope.caller.user_id
+    if body != await get_bridge_consent(scope, guild_id):
+        row = BridgeConsent(
+            guild_id=guild_id,
+            user_id=user_id,
+            enabled=body.enabled,
+            changed_at_ms=runtime.wall_ms(),
+        )
+        await runtime.commit(scope.aggregate, [], [], [ArchiveConsentUpdate(user_id)], [row])
+
+
+def _require_owner(scope: GuildScope) -> None:
+    if scope.caller.user_id != scope.guild.owner_id:
+        raise ApiError(MISSING_PERMISSIONS)
+
+
+async def _load_bridge(
+    scope: GuildScope,
+) -> tuple[str, ImportRun | None, dict[int, BridgedChannel]]:
+    """Return the state, import and channels of the guild's newest bridge."""
+    metadata, guild_id = scope.runtime.metadata, scope.guild.id
+    for run in reversed(await metadata.list_import_runs()):
+        if run.guild_id != guild_id or run.fetched_at_ms is None:
+            continue
+        rows = {row.id: row for row in await metadata.list_bridged_channels(guild_id, run.id)}
+        is_busy = run.state in BUSY_STATES
+        if run.token and run.follow:
+            return ("running" if rows else "ready") if is_busy else "stopped", run, rows
+        if rows:
+            state = "finishing" if is_busy else "finish_failed"
+            return "finished" if run.state == ImportStatus.DONE else state, run, rows
+    return "unavailable", None, {}
+
+
+async def _list_channels(scope: GuildScope) -> list[Channel]:
+    imported = (await ledger.load_imported_ids(scope.runtime, scope.guild.id))[ledger.PART]
+    channels = sorted(scope.snapshot.channels.values(), key=lambda each: (each.position, each.id))
+    return [each for each in channels if each.id in imported and each.type in BRIDGEABLE_TYPES]
+
+
+async def _channel_object(
+    scope: GuildScope, channel: Channel, row: BridgedChannel | None
+) -> BridgeChannelObject:
+    runtime, id = scope.runtime, channel.id
+    status = runtime.imports.bridges[scope.guild.id]
+    state = row.state if row and (row.first_id or row.state != OFF) else "one_way"
+    queued, oldest_id = await runtime.metadata.measure_bridge_queue(id) if row else (0, None)
+    reasons = status.reasons[id].values() if state in (STARTING, LIVE) else [row and row.reason]
+    waited_ms = oldest_id and max(runtime.wall_ms() - created_ms(oldest_id), 0)
+    return BridgeChannelObject(
+        id=str(id),
+        name=channel.name,
+        type=channel.type,
+        state=state,
+        reason=next(filter(None, reasons), None),
+        missing_permissions=permission_names(status.missing.get(id, 0)),
+        queued=queued,
+        lag_ms=waited_ms or status.lag_ms.get(id),
+    )
+
+
+async def _count_members(scope: GuildScope) -> tuple[int, int]:
+    """Count the people from Discord who wrote recently, and those of them who have joined."""
+    runtime, guild_id, now = scope.runtime, scope.guild.id, scope.runtime.clock.now()
+    status, oldest_id = (
+        runtime.imports.bridges[guild_id],
+        first_id(runtime.wall_ms() - ACTIVITY_WINDOW_MS),
+    )
+    if now > status.counted_at + ACTIVITY_TTL_S:
+        status.counted_at, writer_ids = now, set[int]()
+        for channel_id in await channels_active_since(scope, oldest_id):
+            before = None
+            for _ in range(MAX_ACTIVITY_PAGES):
+                await runtime.load.yield_if_due(low_priority=False)
+                records = await runtime.log.page(channel_id, ACTIVITY_PAGE_SIZE, before=before)
+                page = [each for each in decode_messages(records) if each.id >= oldest_id]
+                writer_ids.update(each.author_id for each in page)
+                if len(page) < ACTIVITY_PAGE_SIZE:
+                    break
+                before = page[-1].id
+        status.writer_ids = writer_ids
+    return await runtime.metadata.count_arrivals(guild_id, status.writer_ids)

@@ -1,0 +1,36 @@
+"""Changes a bridged channel's stored state together with what its members see."""
+
+from typing import Any
+
+from msgspec.structs import replace
+
+from hearth.actions.imports.job import locked_guild
+from hearth.core.guilds.audit_log import AuditEntry
+from hearth.core.guilds.channels import Channel, ChannelBridge
+from hearth.core.guilds.events import AuditLogEntryCreate, ChannelUpdate
+from hearth.core.imports.bridge.models import LIVE, BridgedChannel
+from hearth.runtime.aggregate import Aggregate
+from hearth.runtime.runtime import Runtime
+
+
+async def save_state(
+    runtime: Runtime, aggregate: Aggregate, row: BridgedChannel, *audit: AuditEntry
+) -> None:
+    """Store a channel's state. The caller holds the guild's lock."""
+    channel = aggregate.snapshot and aggregate.snapshot.channels.get(row.id)
+    changed: list[Channel] = []
+    if channel and (row.state == LIVE) != (channel.bridge is not None):
+        bridge = None if channel.bridge else ChannelBridge(row.local_audience, runtime.make_id())
+        changed.append(replace(channel, bridge=bridge))
+    events = [*map(ChannelUpdate, changed), *map(AuditLogEntryCreate, audit)]
+    await runtime.commit(aggregate, [*changed, *audit], [], events, [row])
+
+
+async def update_state(runtime: Runtime, row: BridgedChannel, **fields: Any) -> BridgedChannel:
+    """Change some fields. A change of state is dropped if another one came first."""
+    async with locked_guild(runtime, row.guild_id) as aggregate:
+        current = await runtime.metadata.get_bridged_channel(row.id) or row
+        if "state" not in fields or current.state == row.state:
+            current = replace(current, **fields)
+            await save_state(runtime, aggregate, current)
+    return current

@@ -1,0 +1,52 @@
+"""Request and response models for the bridge."""
+
+from typing import Annotated
+
+from msgspec import Meta, Struct
+
+from hearth.core.imports.forms import ReasonObject
+
+
+class BridgeToggle(Struct):
+    """Whether the messages of a channel, or of a user, cross the bridge."""
+
+    enabled: bool
+
+
+class BridgeFinishForm(Struct):
+    """The last notice for each Discord channel. `force` gives up after a failed attempt."""
+
+    notice: Annotated[str, Meta(max_length=2000)] = ""
+    force: bool = False
+
+
+class BridgeChannelObject(Struct, kw_only=True):
+    """An imported channel that can be bridged."""
+
+    id: str
+    name: str
+    type: int
+    state: str
+    """one_way, starting, live, paused, off or finished."""
+    reason: str | None
+    """Why the channel is paused, or why it is retrying."""
+    missing_permissions: list[str]
+    queued: int
+    lag_ms: int | None
+    """The age of the oldest queued change, or else the delay of the last message."""
+
+
+class BridgeObject(Struct, kw_only=True):
+    """A guild's bridge, and the progress of its move."""
+
+    state: str
+    """unavailable, ready, running, stopped, finishing, finish_failed or finished."""
+    problem: ReasonObject | None
+    connected: bool
+    """Whether Discord's gateway is connected. Otherwise, the bridge polls."""
+    invite_url: str | None
+    """A link that grants the bot the permissions that it needs."""
+    active_members: int
+    """Imported authors who wrote on either side in the last 30 days."""
+    arrived_members: int
+    channels: list[BridgeChannelObject]

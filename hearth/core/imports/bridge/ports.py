@@ -1,0 +1,117 @@
+"""The interface to the Discord side of a bridge."""
+
+from collections.abc import Callable, Sequence
+from typing import Any, NamedTuple, Protocol
+
+from hearth.core.imports.foreign import ForeignChannel, ForeignGuild, ForeignMessage
+from hearth.core.imports.ports import ImportSource
+from hearth.core.permissions import P
+
+REQUIRED_PERMISSIONS = P.VIEW_CHANNEL | P.READ_MESSAGE_HISTORY | P.MANAGE_WEBHOOKS
+BRIDGE_PERMISSIONS = (
+    REQUIRED_PERMISSIONS
+    | P.CREATE_PUBLIC_THREADS
+    | P.SEND_MESSAGES_IN_THREADS
+    | P.MANAGE_THREADS
+    | P.ADD_REACTIONS
+)
+
+UNKNOWN_CHANNEL, UNKNOWN_MESSAGE, TOO_MANY_WEBHOOKS = 10003, 10008, 30007
+WEBHOOK_GONE = 10015, 50027
+
+Files = Sequence[tuple[str, bytes]]
+
+
+class RemoteAccess(NamedTuple):
+    """A remote channel as it is now, and the bot's permissions in it."""
+
+    guild: ForeignGuild
+    channel: ForeignChannel
+    permissions: int
+
+
+class WebhookTarget(NamedTuple):
+    """A webhook, and the thread that it acts in."""
+
+    id: int
+    token: str
+    thread_id: int = 0
+
+
+class RemoteEvent(NamedTuple):
+    """A hint to read a channel or thread again. Without a channel, permissions may have changed."""
+
+    channel_id: int = 0
+    stream_id: int = 0
+    changed_ids: Sequence[int] = ()
+    webhook_id: int | None = None
+    """The webhook that posted a new message."""
+    has_gap: bool = False
+    """Whether any message may have changed without an event."""
+
+
+class BridgeClient(ImportSource, Protocol):
+    """One guild on Discord. Methods raise `ImportSourceError` or `DiscordRejectedError`."""
+
+    url: str
+    bot_id: int
+    invite_url: str | None
+    is_connected: bool
+
+    def current_id(self, offset_ms: int = 0) -> int:
+        """Return the ID that Discord would generate now, by its own clock."""
+        ...
+
+    async def listen(self, on_event: Callable[[RemoteEvent], None]) -> None:
+        """Stay connected to the gateway until canceled."""
+        ...
+
+    async def get_access(self, channel_id: int) -> RemoteAccess:
+        """Fetch a channel's current permissions."""
+        ...
+
+    async def get_permissions(self, access: RemoteAccess, user_id: int, roles: list[int]) -> int:
+        """Return a member's permissions, or those of `roles` if `user_id` is 0."""
+        ...
+
+    async def list_threads(self, channel_id: int, after: int) -> dict[int, int]:
+        """Return the last message ID of each public thread that has been open since an ID."""
+        ...
+
+    async def get_thread(self, thread_id: int) -> ForeignChannel:
+        """Fetch a thread."""
+        ...
+
+    async def start_thread(self, channel: ForeignChannel, name: str, message_id: int) -> int:
+        """Start a public thread, on a message unless that is 0. Safe to repeat."""
+        ...
+
+    async def read_page(self, stream_id: int, **query: int) -> list[ForeignMessage]:
+        """Return up to 100 messages `before` or `after` an ID, oldest first, without reactions."""
+        ...
+
+    async def read_message(self, stream_id: int, message_id: int) -> ForeignMessage | None:
+        """Return a message, or None if Discord says that it was deleted."""
+        ...
+
+    async def react(self, stream_id: int, message_id: int, emoji: str) -> None:
+        """Add a reaction, if the bot may."""
+        ...
+
+    async def open_webhook(self, channel_id: int) -> WebhookTarget:
+        """Return the bridge's webhook in a channel, and create it if there is none."""
+        ...
+
+    async def delete_webhook(self, target: WebhookTarget) -> None:
+        """Delete a webhook, unless it is gone."""
+        ...
+
+    async def post(self, target: WebhookTarget, body: dict[str, Any], files: Files) -> int:
+        """Post once, and return the ID. After `ImportSourceError`, the message may exist."""
+        ...
+
+    async def change(
+        self, target: WebhookTarget, message_id: int, body: dict[str, Any] | None, files: Files = ()
+    ) -> None:
+        """Edit a webhook's message, or delete it if `body` is None."""
+        ...

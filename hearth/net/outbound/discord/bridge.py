@@ -1,0 +1,232 @@
+"""The bridge's requests to Discord."""
+
+import asyncio
+from collections.abc import Callable
+from contextlib import suppress
+from functools import partial
+from math import inf
+from time import monotonic, time
+from typing import Any
+
+from hearth.core.guilds.channels import ChannelType
+from hearth.core.ids import created_ms, first_id
+from hearth.core.imports.bridge.payloads import BRIDGE_NAME
+from hearth.core.imports.bridge.ports import (
+    BRIDGE_PERMISSIONS,
+    UNKNOWN_MESSAGE,
+    WEBHOOK_GONE,
+    Files,
+    RemoteAccess,
+    RemoteEvent,
+    WebhookTarget,
+)
+from hearth.core.imports.foreign import ForeignChannel, ForeignMessage
+from hearth.core.imports.ports import DiscordRejectedError
+from hearth.core.imports.sanitize import as_timestamp_ms
+from hearth.core.permissions import P
+from hearth.net.outbound.discord.api import DiscordApi, DiscordRetryPolicy, JsonObject, as_object
+from hearth.net.outbound.discord.bot import IMPORT_PERMISSIONS, compute_source_permissions
+from hearth.net.outbound.discord.estimates import MESSAGES_ROUTE, PAGE_SIZE
+from hearth.net.outbound.discord.gateway import DISCONNECTED, GAP, DiscordGateway
+from hearth.net.outbound.discord.parsing import get_id, get_int, parse_as
+from hearth.net.outbound.discord.source import DiscordSource
+
+RETRIES = DiscordRetryPolicy(120.0, (0.1, 0.5), 900.0)
+"""Few retries, because the bridge checks permissions again before it repeats a step."""
+
+GUILD_TTL_S, DISCONNECTED_GUILD_TTL_S = 60.0, 1.0
+"""How long roles are cached, with and without the events that report their changes."""
+
+_THREAD_ARCHIVED, _THREAD_EXISTS = 50083, 160004
+_WEBHOOK_ROUTE = "/webhooks/{}/{}"
+_GAP_EVENTS = GAP, "GUILD_CREATE"
+_ACCESS_EVENTS = "GUILD_ROLE_", "GUILD_UPDATE", "GUILD_MEMBER_UPDATE", "GUILD_DELETE"
+
+
+class DiscordBridge(DiscordSource):
+    """Implements `BridgeClient`."""
+
+    def __init__(self, api: DiscordApi, token: str, guild_id: int) -> None:
+        super().__init__(api, guild_id, RETRIES)
+        api.retry_policy = RETRIES
+        self.url, self.is_connected = api.site.url, False
+        self.invite_url: str | None = None
+        self._token = token
+        self._guild_lock, self._guild_read_at, self._changed_at = asyncio.Lock(), -inf, -inf
+        self._parents: dict[int, int] = {}
+        """The channel that a channel or thread belongs to, or 0 for a private thread."""
+
+    def current_id(self, offset_ms: int = 0) -> int:
+        return first_id(int((time() + self._api.clock_offset_s) * 1000) + offset_ms)
+
+    async def listen(self, on_event: Callable[[RemoteEvent], None]) -> None:
+        await DiscordGateway(self._api, self._token, partial(self._translate, on_event)).run()
+
+    async def _translate(
+        self, on_event: Callable[[RemoteEvent], None], name: str, data: JsonObject
+    ) -> None:
+        if name in (DISCONNECTED, "READY", "RESUMED"):
+            self.is_connected = name != DISCONNECTED
+        elif name != GAP and (data.get("guild_id") or data.get("id")) != str(self._guild_id):
+            return
+        elif name.startswith((*_GAP_EVENTS, *_ACCESS_EVENTS)):
+            self._changed_at = monotonic()
+            on_event(RemoteEvent(has_gap=name in _GAP_EVENTS))
+        elif name in ("CHANNEL_UPDATE", "CHANNEL_DELETE"):
+            on_event(RemoteEvent(get_id(data)))
+        elif name == "THREAD_DELETE":
+            on_event(RemoteEvent(get_id(data, "parent_id"), get_id(data), has_gap=True))
+        elif name.startswith(("MESSAGE_CREATE", "MESSAGE_UPDATE", "MESSAGE_DELETE")):
+            stream_id = get_id(data, "channel_id")
+            if not (channel_id := await self._find_parent(stream_id)):
+                return
+            if name == "MESSAGE_CREATE":
+                on_event(
+                    RemoteEvent(channel_id, stream_id, (), get_int(data, "webhook_id") or None)
+                )
+            else:
+                ids = parse_as(list[int], data.get("ids") or [data.get("id")])
+                on_event(RemoteEvent(channel_id, stream_id, ids))
+
+    async def _find_parent(self, id: int) -> int:
+        if id in self._permissions:
+            return id
+        if id not in self._parents:
+            with suppress(DiscordRejectedError):
+                data = await self._api.get_object("/channels/{}", id)
+                is_private = data.get("type") == ChannelType.PRIVATE_THREAD
+                key = "parent_id" if "thread_metadata" in data else "id"
+                self._parents[id] = 0 if is_private else get_int(data, key)
+        return self._parents.get(id, 0)
+
+    async def get_access(self, channel_id: int) -> RemoteAccess:
+        async with self._guild_lock:
+            now, ttl_s = monotonic(), GUILD_TTL_S if self.is_connected else DISCONNECTED_GUILD_TTL_S
+            if self._guild_read_at <= max(self._changed_at, now - ttl_s):
+                await self.get_guild()
+                self._guild_read_at = now
+        self.invite_url = (
+            f"{self.url}/oauth2/authorize?client_id={self._application_id}&scope=bot"
+            f"&permissions={IMPORT_PERMISSIONS | BRIDGE_PERMISSIONS | P.SEND_MESSAGES}"
+        )
+        channel = self._parser.parse_channel(await self._api.get_object("/channels/{}", channel_id))
+        guild = await self._get_cached_guild()
+        bits = compute_source_permissions(guild, channel, self.bot_id, self._bot_roles)
+        return RemoteAccess(guild, channel, bits)
+
+    async def get_permissions(self, access: RemoteAccess, user_id: int, roles: list[int]) -> int:
+        if user_id:
+            try:
+                data = await self._api.get_object("/guilds/{}/members/{}", self._guild_id, user_id)
+            except DiscordRejectedError as denied:
+                if denied.status != 404:
+                    raise
+                return 0
+            until_ms = as_timestamp_ms(data.get("communication_disabled_until")) or 0
+            if until_ms > created_ms(self.current_id()):
+                return 0
+            roles = self._parser.parse_member(data).roles
+        return compute_source_permissions(access.guild, access.channel, user_id, roles)
+
+    async def list_threads(self, channel_id: int, after: int) -> dict[int, int]:
+        threads = await self._public_threads(channel_id)
+        self._listed_ms[channel_id, "public"] = created_ms(after)
+        self._unread.clear()
+        async for page in self._archived_threads(channel_id, "public"):
+            threads += (each for each in page if get_int(each, "last_message_id") > after)
+        return {get_id(each): get_int(each, "last_message_id") or get_id(each) for each in threads}
+
+    async def _public_threads(self, channel_id: int) -> list[JsonObject]:
+        return [
+            each
+            for each in await self._active_threads()
+            if get_int(each, "parent_id") == channel_id
+            and each.get("type") != ChannelType.PRIVATE_THREAD
+        ]
+
+    async def get_thread(self, thread_id: int) -> ForeignChannel:
+        return self._parser.parse_thread(await self._api.get_object("/channels/{}", thread_id))
+
+    async def start_thread(self, channel: ForeignChannel, name: str, message_id: int) -> int:
+        if message_id:
+            try:
+                route = f"{MESSAGES_ROUTE}/{{}}/threads"
+                return get_id(
+                    await self._api.post(route, channel.id, message_id, body={"name": name})
+                )
+            except DiscordRejectedError as denied:
+                if denied.code == _THREAD_EXISTS:
+                    return message_id
+                if denied.code != UNKNOWN_MESSAGE:
+                    raise
+        for each in await self._public_threads(channel.id):
+            is_ours = (get_int(each, "owner_id"), each.get("name")) == (self.bot_id, name)
+            if is_ours and not each.get("last_message_id"):
+                return get_id(each)
+        is_text = channel.type == ChannelType.GUILD_TEXT
+        kind = ChannelType.PUBLIC_THREAD if is_text else ChannelType.ANNOUNCEMENT_THREAD
+        body = {"name": name, "type": int(kind)}
+        return get_id(await self._create("/channels/{}/threads", channel.id, body))
+
+    async def _create(self, route: str, channel_id: int, body: JsonObject) -> JsonObject:
+        return as_object(await self._api.request("POST", route, (channel_id,), {}, body, once=True))
+
+    async def read_page(self, stream_id: int, **query: int) -> list[ForeignMessage]:
+        page = await self._api.get_list(MESSAGES_ROUTE, stream_id, limit=PAGE_SIZE, **query)
+        return await self._parse_page(stream_id, sorted(page, key=get_id), with_marks=False)
+
+    async def read_message(self, stream_id: int, message_id: int) -> ForeignMessage | None:
+        try:
+            data = await self._api.get_object(f"{MESSAGES_ROUTE}/{{}}", stream_id, message_id)
+        except DiscordRejectedError as denied:
+            if denied.code != UNKNOWN_MESSAGE:
+                raise
+            return None
+        for message in await self._parse_page(stream_id, [data], with_marks=False):
+            return message
+        raise DiscordRejectedError(422)
+
+    async def react(self, stream_id: int, message_id: int, emoji: str) -> None:
+        route = f"{MESSAGES_ROUTE}/{{}}/reactions/{{}}/@me"
+        with suppress(DiscordRejectedError):
+            await self._api.request("PUT", route, (stream_id, message_id, emoji), {}, None)
+
+    async def open_webhook(self, channel_id: int) -> WebhookTarget:
+        route = "/channels/{}/webhooks"
+        ours = (
+            each
+            for each in await self._api.get_list(route, channel_id)
+            if (get_int(each, "application_id"), each.get("name"))
+            == (self._application_id, BRIDGE_NAME)
+        )
+        webhook = next(ours, None) or await self._create(route, channel_id, {"name": BRIDGE_NAME})
+        return WebhookTarget(get_id(webhook), parse_as(str, webhook.get("token")))
+
+    async def delete_webhook(self, target: WebhookTarget) -> None:
+        try:
+            await self._api.request("DELETE", _WEBHOOK_ROUTE, target[:2], {}, None)
+        except DiscordRejectedError as denied:
+            if denied.code not in WEBHOOK_GONE:
+                raise
+
+    async def post(self, target: WebhookTarget, body: dict[str, Any], files: Files) -> int:
+        query = {"wait": "true", **_thread_query(target)}
+        sent = self._api.request("POST", _WEBHOOK_ROUTE, target[:2], query, body, files, once=True)
+        return get_id(as_object(await sent))
+
+    async def change(
+        self, target: WebhookTarget, message_id: int, body: dict[str, Any] | None, files: Files = ()
+    ) -> None:
+        method, route = "DELETE" if body is None else "PATCH", f"{_WEBHOOK_ROUTE}/messages/{{}}"
+        request, parts = self._api.request, (*target[:2], message_id)
+        try:
+            await request(method, route, parts, _thread_query(target), body, files)
+        except DiscordRejectedError as denied:
+            if denied.code != _THREAD_ARCHIVED:
+                raise
+            await request("PATCH", "/channels/{}", (target.thread_id,), {}, {"archived": False})
+            await request(method, route, parts, _thread_query(target), body, files)
+
+
+def _thread_query(target: WebhookTarget) -> dict[str, int]:
+    return {"thread_id": target.thread_id} if target.thread_id else {}
