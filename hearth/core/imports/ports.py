@@ -1,7 +1,7 @@
 """Interfaces for imports: sources, the import folder and Discord's API."""
 
 from collections.abc import AsyncIterator
-from typing import TYPE_CHECKING, Protocol
+from typing import NoReturn, Protocol
 
 from msgspec import Struct
 
@@ -18,9 +18,6 @@ from hearth.core.imports.foreign import (
 from hearth.core.imports.models import (
     SourceSpec,
 )
-
-if TYPE_CHECKING:
-    from hearth.core.imports.bridge.ports import BridgeClient
 
 # Sources
 
@@ -222,10 +219,6 @@ class DiscordClient(Protocol):
         """Return a guild as the source of an import. Nothing is requested yet."""
         ...
 
-    def open_bridge(self, token: str, guild_id: int, address: str | None) -> "BridgeClient":
-        """Return a guild as the other side of a bridge. Nothing is requested yet."""
-        ...
-
     async def describe_bot(self, token: str, address: str | None = None) -> BotReport:
         """Return the bot that a token belongs to."""
         ...
@@ -273,6 +266,6 @@ async def open_bot_source(discord: DiscordClient, spec: SourceSpec) -> ImportSou
     return discord.open_source(spec.token, guild_id, spec.address)
 
 
-def discord_unavailable() -> DiscordClient:
+def discord_unavailable(*_: object) -> NoReturn:
     """Raise, as the placeholder for processes that make no outbound requests."""
     raise ImportSourceError("source_unreachable")

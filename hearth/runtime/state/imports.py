@@ -33,7 +33,7 @@ class ServedSource(Struct):
 
 
 class BridgeStatus:
-    """What a guild's running bridge shares with the owner's page. Its tables are by channel."""
+    """The state of a guild's running bridge, for the owner's page. Its tables are by channel."""
 
     def __init__(self) -> None:
         self.wakeup = asyncio.Event()
@@ -55,6 +55,8 @@ class ImportsRuntime:
         """Return a source, which the caller closes. Raises `ImportSourceError`."""
         self.discord: Callable[[], DiscordClient] = discord_unavailable
         """Return a Discord API client for imports and claims."""
+        self.open_bridge: Callable[[str, int, str | None], BridgeClient] = discord_unavailable
+        """Return the other side of a bridge, given a token, a guild and an address."""
         self.files: ImportFolder | None = None
         """The exports on this machine's disk."""
         self.tasks: dict[int, asyncio.Task[None]] = {}

@@ -1,17 +1,20 @@
 """Provides the runtime with a client for Discord's API."""
 
 from functools import cache
+from typing import TYPE_CHECKING
 
 from hearth.config import Config
-from hearth.core.imports.ports import DiscordClient
 from hearth.runtime.runtime import Runtime
+
+if TYPE_CHECKING:
+    from hearth.net.outbound.discord.service import DiscordService
 
 
 def configure_discord(config: Config, runtime: Runtime) -> None:
     """Install the client that imports and claims use. It loads on first use."""
 
     @cache
-    def discord() -> DiscordClient:
+    def discord() -> "DiscordService":
         from hearth.net.outbound.discord.service import DiscordService
 
         return DiscordService(
@@ -23,3 +26,4 @@ def configure_discord(config: Config, runtime: Runtime) -> None:
         )
 
     runtime.imports.discord = discord
+    runtime.imports.open_bridge = lambda *arguments: discord().open_bridge(*arguments)

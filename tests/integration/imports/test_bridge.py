@@ -91,6 +91,9 @@ async def is_refused(who, message):
 async def test_both_sides_have_one_conversation_until_the_finish(it, member):
     early = await say(it.bob, it.text, "secret")
     assert (await it.status())["state"] == "ready"
+    due = (datetime.now(UTC) + timedelta(hours=1)).isoformat()
+    draft = {"channel_id": str(it.text), "content": "secret plan", "scheduled_at": due}
+    await call(it.bob, "POST", "/users/@me/scheduled-messages", draft)
     await it.claim()
     await it.bob.connect()
     await it.pick()
@@ -145,6 +148,9 @@ async def test_both_sides_have_one_conversation_until_the_finish(it, member):
         await find(it.mod, it.text, f"{label} on Hearth: <http")
     for label in ("Poll", "File"):
         await find(it.ann, it.text, f"{label} on Discord: <http")
+    with closing(sqlite3.connect(it.new.data / "metadata.db")) as sql, sql:
+        sql.execute("UPDATE scheduled_messages SET due_at_ms = 1000 * strftime('%s')")
+    await find(it.bob, it.text, "secret plan")
     status = await it.status()
     assert (status["active_members"], status["arrived_members"]) == (2, 1)
 
@@ -194,6 +200,9 @@ async def test_threads_and_posts_cross_but_private_ones_do_not_leak(it):
             await edit(other, reply, "t3")
             await shows(who, thread, "t", "t1 t3")
             assert await it.find_thread(other, name) == copy
+        await call(who, "PATCH", f"/channels/{thread}", {"locked": True})
+        late = await say(other, copy, "locked out")
+        await (is_refused(other, late) if other is it.mod else fails(other, late, "not_allowed"))
         await call(who, "DELETE", f"/channels/{thread}")
         await shows(other, copy, "t", "t3")
         assert private["id"] not in str(await got(other, f"{it.at}/threads/active"))
@@ -238,6 +247,11 @@ async def test_the_sanctions_of_both_sides_hold(it):
     await edit(it.bob, sent, "out-timeout")
     await fails(it.bob, sent, "not_allowed")
     await time_out(it, it.mod, it.eve, 0)
+    await call(it.eve, "DELETE", f"/users/@me/guilds/{it.guild}")
+    await say(it.bob, it.text, "I have left Discord")
+    await find(it.mod, it.text, "I have left Discord")
+    release = await it.bob.post(f"{it.at}/imported-authors/{it.eve.id}", {"step": "release"})
+    assert release.status == 403
     await call(it.mod, "PUT", f"{it.at}/bans/{it.eve.id}", {})
     await fails(it.bob, await say(it.bob, it.text, "out-banned"), "not_allowed")
     await shows(it.mod, it.text, "out", "")

@@ -101,13 +101,13 @@ async def test_a_kill_of_either_side_loses_nothing_and_doubles_nothing(it, nodes
     later = [await say(it.bob, it.text, f"out{n}") for n in range(4, 8)]
     await edit(it.bob, later[1], None)
     it.front.fail("execute_webhook", "error", "late_error")
-    it.old.start()
+    await asyncio.to_thread(it.old.start)
     await say(it.dan, it.text, "in-last")
     await find(it.mod, it.text, "out7")
     assert (await find(it.mod, it.text, "out-edited"))["id"] == copy["id"]
 
     # A request that timed out takes effect after its retry.
-    [hook] = await got(it.mod, f"/channels/{it.text}/webhooks")
+    [hook] = await got(it.bot, f"/channels/{it.text}/webhooks")
     await call(it.mod, "POST", f"/webhooks/{hook['id']}/{hook['token']}", {"content": "out7"})
     await it.finish()
     for who in (it.ann, it.mod):
@@ -150,10 +150,10 @@ async def test_a_restore_repeats_nothing_and_retention_leaves_discord_alone(it, 
 
     # Retention waits for the end of the import, and with it the bridge.
     it.new.admin_call("set_server_retention", {"message_days": 77, "file_days": None})
-    expire_everything()
+    await asyncio.to_thread(expire_everything)
     await it.finish()
     await shows(it.ann, it.text, "out", "out1 out2 out3")
-    expire_everything()
+    await asyncio.to_thread(expire_everything)
     await shows(it.ann, it.text, "", "")
     await shows(it.mod, it.text, "out", "out1 out2 out3")
     await shows(it.mod, it.text, "in", "in1")

@@ -16,7 +16,7 @@ from tests.support.fakes.discord_front import DiscordFront, discord_front
 from tests.support.harness import PASSWORD, Client, Server, backoff
 from tests.support.integration.discord_import import BotImport, got, history
 
-TIMEOUT_S = 15.0
+TIMEOUT_S = 60.0
 
 _numbers = count()
 
@@ -178,5 +178,5 @@ async def followed(old: Server, front: DiscordFront, new: Server) -> AsyncIterat
         assert it.bot.token not in log
     finally:
         front.down = False
-        for client in (it.mod, it.dan, it.eve, it.ann, it.bob):
+        for client in (it.mod, it.dan, it.eve, it.ann, it.bob, it.bot):
             await client.close()

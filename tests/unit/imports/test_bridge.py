@@ -75,8 +75,10 @@ def test_only_readers_change_an_audience():
         digest(everyone=0, role=VIEW),
         digest(everyone=VIEW | P.READ_MESSAGE_HISTORY),
         digest(overwrites=[(2, 0, VIEW)]),
+        digest(overwrites=[(2, 0, VIEW), (7, VIEW, 0)]),
         digest(overwrites=[(1, 0, VIEW), (7, VIEW, 0)]),
     ]
     assert len(set(different)) == len(different)
+    assert digest() == digest(overwrites=[(7, VIEW, 0)])
     assert digest(level=3) == digest(nsfw=True)
     assert digest() == digest(role=VIEW) == digest(overwrites=[(2, 0, P.SEND_MESSAGES)])

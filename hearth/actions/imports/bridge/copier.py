@@ -63,6 +63,7 @@ def remote_version(foreign: ForeignMessage) -> str:
     return f"{foreign.edited_timestamp}/{len(foreign.attachments)}/{is_loading}"
 
 
+# On a crash: docs/develop/side-effects.md lists the exception.
 class Copier:
     """Writes into one channel. Its methods raise `ApiError` if Hearth's rules refuse the text."""
 
@@ -123,7 +124,6 @@ class Copier:
         pair = BridgePair(channel_id=self._link.id, id=id, stream_id=stream.id)
         return replace(pair, remote_id=foreign.id, version=remote_version(foreign))
 
-    # On a crash: docs/develop/side-effects.md lists the exception.
     async def create_thread(self, thread: ForeignChannel, first: ForeignMessage) -> None:
         """Create a thread for its first message, or join it with one on the same message."""
         link, runtime = self._link, self._runtime

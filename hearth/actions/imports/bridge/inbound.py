@@ -4,6 +4,7 @@ Gateway events only say where to look. Live traffic and catching up take the sam
 """
 
 import asyncio
+import logging
 from collections.abc import Awaitable
 from contextlib import suppress
 
@@ -11,7 +12,7 @@ from msgspec.structs import replace
 
 from hearth.actions.imports import ledger
 from hearth.actions.imports.bridge.copier import Copier, remote_version
-from hearth.actions.imports.bridge.link import BlockedError, ChannelLink
+from hearth.actions.imports.bridge.link import CONTENT_ERRORS, BlockedError, ChannelLink
 from hearth.actions.messages.bulk_delete import delete_with_undo
 from hearth.actions.messages.render import try_fetch_message
 from hearth.core.errors import ApiError
@@ -27,6 +28,8 @@ from hearth.core.messages.models import USER_MESSAGE_TYPES, MessageType
 from hearth.core.operations import SYSTEM
 from hearth.core.permissions import P
 from hearth.runtime.scopes import GuildScope
+
+logger = logging.getLogger(__name__)
 
 REFUSED_EMOJI = "🚫"
 
@@ -124,8 +127,8 @@ class InboundReader:
                 return
             if await self._is_echo(stream, message):
                 continue
-            if exists and message.type in _COPIED_TYPES:
-                is_copied = await _is_accepted(self._copier.create(stream, message))
+            if message.type in _COPIED_TYPES:
+                is_copied = exists and await _is_accepted(self._copier.create(stream, message))
                 if not is_copied and access.permissions & P.ADD_REACTIONS:
                     await self._client.react(remote_id, message.id, REFUSED_EMOJI)
                 stream = await self._advance(stream, message.id)
@@ -257,5 +260,8 @@ async def _is_accepted(write: Awaitable[None]) -> bool:
     except ApiError as exc:
         if exc.error.status >= 429:
             raise
+        return False
+    except CONTENT_ERRORS:
+        logger.exception("bridge failed to copy a message")
         return False
     return True

@@ -1,4 +1,4 @@
-"""What both directions of a bridged channel share: its access checks and its ID mapping."""
+"""The access checks and the ID mapping that both directions of a bridged channel share."""
 
 import logging
 from typing import Any
@@ -31,6 +31,9 @@ logger = logging.getLogger(__name__)
 
 WEBHOOK_KEY_PURPOSE = "bridge webhook"
 
+CONTENT_ERRORS = ArithmeticError, AttributeError, LookupError, TypeError, ValueError
+"""Bugs that one message can trigger. A retry would block its channel forever."""
+
 
 class BlockedError(Exception):
     """A channel can't continue until its owner fixes something. The argument is the reason."""
@@ -56,7 +59,7 @@ class ChannelLink:
         self.row = await update_state(self.runtime, self.row, **fields)
 
     async def pause(self, reason: str) -> None:
-        """Stop until the owner resumes. What another audience reads meanwhile never crosses."""
+        """Stop until the owner resumes. Text for a changed audience never crosses."""
         if self.row.state == LIVE:
             logger.warning("bridge paused channel=%d reason=%s", self.id, reason)
             skipped_id = MAX_ID if reason.startswith("visibility") else self.row.skipped_id

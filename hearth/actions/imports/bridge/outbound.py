@@ -1,13 +1,14 @@
 """Makes Discord's copies match the local messages in a channel's queue."""
 
+import logging
 from collections.abc import Awaitable, Callable
 from functools import partial
 from typing import Any
 
 from msgspec.structs import replace
 
-from hearth.actions.imports.bridge.link import ChannelLink
-from hearth.actions.imports.bridge.poster import forum_fields, post_once
+from hearth.actions.imports.bridge.link import CONTENT_ERRORS, ChannelLink
+from hearth.actions.imports.bridge.poster import forum_fields, post_once, recover_post
 from hearth.actions.imports.bridge.rules import remote_permissions
 from hearth.actions.messages.bridge import has_consent
 from hearth.actions.messages.render import try_fetch_message
@@ -22,6 +23,8 @@ from hearth.core.messages.files.blobs import BlobNotFoundError
 from hearth.core.messages.models import Message, MessageFlag, MessageType, display_author
 from hearth.core.permissions import P
 from hearth.core.text.markdown_writer import escape
+
+logger = logging.getLogger(__name__)
 
 _INVALID_FORM = 50035
 _KEPT_FLAGS = MessageFlag.SUPPRESS_EMBEDS | MessageFlag.SUPPRESS_NOTIFICATIONS
@@ -59,6 +62,10 @@ async def sync_message(link: ChannelLink, stream_id: int, message_id: int) -> No
             reason = next(iter(withheld.args), reason)
         except DiscordRejectedError as denied:
             reason = "paused" if await _handle_lost_webhook(link, denied) else "rejected"
+        except CONTENT_ERRORS:
+            logger.exception("bridge failed to send a message id=%d", message_id)
+            await recover_post(link)
+            reason = "rejected"
     if reason:
         await link.report_failure(stream_id, message_id, reason)
     # An edit may retract something, so a copy that can't follow it is removed.
@@ -98,6 +105,10 @@ async def _deliver(
     stream = await link.find_stream(channel.id)
     if stream is None:
         stream = await _open_thread(link, access, channel, since_id, is_post=is_post)
+    elif channel.is_thread:
+        state = (await link.client.get_thread(stream.remote_id)).thread_metadata
+        if state and state.locked:
+            raise _WithheldError("not_allowed")
     body = await _build_body(link, access, stream, message, bits)
     if pair and stream:
         body["allowed_mentions"] = {"parse": []}

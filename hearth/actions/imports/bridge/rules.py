@@ -67,10 +67,10 @@ async def remote_permissions(
         *await metadata.list_user_claim_requests(user_id),
     ]
     authors = await metadata.get_authors(link.guild_id, [c.author_id for c in claims if c.proof])
+    roles = [*snapshot.members[user_id].roles] if user_id in snapshot.members else []
     for author in authors:
         remote_id = author.foreign_id
-        bits &= await link.client.get_permissions(access, remote_id, []) if remote_id else 0
+        bits &= await link.client.get_permissions(access, remote_id, roles) if remote_id else 0
     if not (authors or is_webhook or user_id == snapshot.required_guild.owner_id):
-        member = snapshot.members.get(user_id)
-        bits = await link.client.get_permissions(access, 0, [*member.roles] if member else [])
+        bits = await link.client.get_permissions(access, 0, roles)
     return bits if bits & P.VIEW_CHANNEL else 0

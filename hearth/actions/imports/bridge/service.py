@@ -28,6 +28,7 @@ from hearth.core.imports.bridge.ports import (
     REQUIRED_PERMISSIONS,
     TOO_MANY_WEBHOOKS,
     UNKNOWN_CHANNEL,
+    WEBHOOK_GONE,
     BridgeClient,
     RemoteEvent,
 )
@@ -48,8 +49,8 @@ MIN_RETRY_DELAY_S, CLEANUP_TIMEOUT_S = 0.5, 3.0
 ANNOUNCEMENT = (
     "This channel is now bridged to <{url}>. Messages, names and files from here are copied there,"
     " and so are edits and deletions. Names that end in “· Hearth” write from there. {emoji} marks"
-    " a message that didn't cross. To keep your messages out, or to have their copies deleted, ask"
-    " an administrator."
+    " a message that didn't cross. To keep your messages out, have their copies deleted or report"
+    " a problem, ask an administrator."
 )
 
 _REASONS = {TOO_MANY_WEBHOOKS: "too_many_webhooks", UNKNOWN_CHANNEL: "channel_deleted"}
@@ -177,9 +178,13 @@ class _ChannelWorker:
             while await self.read():
                 pass
             await self.write()
-            if link.row.last_notice and link.row.state != models.OFF:
+        try:
+            if link.row.last_notice and link.row.state != models.OFF and link.row.webhook_token:
                 channel = (await link.fetch_access()).channel
                 await post_notice(link, channel, models.LAST_NOTICE_ID, link.row.last_notice)
+        except DiscordRejectedError as denied:
+            if denied.code not in (UNKNOWN_CHANNEL, *WEBHOOK_GONE):
+                raise ImportSourceError("post_refused") from None
         await link.update(state=models.FINISHED, reason="")
         with suppress(DiscordRejectedError):
             await link.client.delete_webhook(link.webhook())
@@ -245,7 +250,7 @@ async def cancel_tasks(tasks: list[asyncio.Task[None]]) -> None:
 
 def _open_client(runtime: Runtime, run: ImportRun) -> BridgeClient:
     token = decrypt_bot_token(runtime, run) or "none"  # Webhooks work without one.
-    return runtime.imports.discord().open_bridge(token, run.guild_id or 0, run.address)
+    return runtime.imports.open_bridge(token, run.guild_id or 0, run.address)
 
 
 async def _create_worker(

@@ -138,7 +138,7 @@ async def steer_imported_author(
 
     `restore` grants the former roles, overwrites and private threads, and `link` creates a personal
     link. All steps require ADMINISTRATOR, but users can `decline`, `release` and `erase` their own
-    claims.
+    claims. While a channel is bridged, only administrators can `release`.
     """
     runtime, params = scope.runtime, {"guild_id": scope.guild.id, "author_id": author_id}
     if body.step != "link":
@@ -169,6 +169,8 @@ async def change_imported_author(
             "release",
             "erase",
         )
+        if body.step == "release" and any(each.bridge for each in scope.snapshot.channels.values()):
+            is_own = False  # The claim is what applies Discord's bans and timeouts to its user.
         if not is_own and not (body.step == "decline" and body.user_id == caller_id):
             scope.require(P.ADMINISTRATOR)
         author = await require_author(scope, author_id)

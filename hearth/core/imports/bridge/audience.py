@@ -57,7 +57,10 @@ def _readers(
     base = roles.get(guild_id, 0)
     everyone = _READ if base & P.ADMINISTRATOR else base & _READ & ~deny | allow
     grants = [(id, bits & _READ & ~deny & ~everyone, 0) for id, bits in roles.items()]
-    exceptions = [*grants, *((id, *rule) for id, rule in rules.items())]
+    granted = everyone  # Allowing these changes nothing, unless another overwrite denies them.
+    for _, denied in rules.values():
+        granted &= ~denied
+    exceptions = [*grants, *((id, bits & ~granted, denied) for id, (bits, denied) in rules.items())]
     return everyone, sorted(each for each in exceptions if any(each[1:]))
 
 

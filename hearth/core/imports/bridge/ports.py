@@ -14,6 +14,7 @@ BRIDGE_PERMISSIONS = (
     | P.SEND_MESSAGES_IN_THREADS
     | P.MANAGE_THREADS
     | P.ADD_REACTIONS
+    | P.BAN_MEMBERS
 )
 
 UNKNOWN_CHANNEL, UNKNOWN_MESSAGE, TOO_MANY_WEBHOOKS = 10003, 10008, 30007
@@ -71,7 +72,7 @@ class BridgeClient(ImportSource, Protocol):
         ...
 
     async def get_permissions(self, access: RemoteAccess, user_id: int, roles: list[int]) -> int:
-        """Return a member's permissions, or those of `roles` if `user_id` is 0."""
+        """Return a user's permissions. For 0, and for one who has left unbanned, use `roles`."""
         ...
 
     async def list_threads(self, channel_id: int, after: int) -> dict[int, int]:

@@ -21,7 +21,7 @@ from hearth.core.imports.bridge.ports import (
     WebhookTarget,
 )
 from hearth.core.imports.foreign import ForeignChannel, ForeignMessage
-from hearth.core.imports.ports import DiscordRejectedError
+from hearth.core.imports.ports import DiscordRejectedError, ImportSourceError
 from hearth.core.imports.sanitize import as_timestamp_ms
 from hearth.core.permissions import P
 from hearth.net.outbound.discord.api import DiscordApi, DiscordRetryPolicy, JsonObject, as_object
@@ -37,7 +37,7 @@ RETRIES = DiscordRetryPolicy(120.0, (0.1, 0.5), 900.0)
 GUILD_TTL_S, DISCONNECTED_GUILD_TTL_S = 60.0, 1.0
 """How long roles are cached, with and without the events that report their changes."""
 
-_THREAD_ARCHIVED, _THREAD_EXISTS = 50083, 160004
+_UNKNOWN_BAN, _THREAD_ARCHIVED, _THREAD_EXISTS = 10026, 50083, 160004
 _WEBHOOK_ROUTE = "/webhooks/{}/{}"
 _GAP_EVENTS = GAP, "GUILD_CREATE"
 _ACCESS_EVENTS = "GUILD_ROLE_", "GUILD_UPDATE", "GUILD_MEMBER_UPDATE", "GUILD_DELETE"
@@ -121,12 +121,25 @@ class DiscordBridge(DiscordSource):
             except DiscordRejectedError as denied:
                 if denied.status != 404:
                     raise
-                return 0
+                if await self._may_be_banned(access, user_id):
+                    return 0
+                return await self.get_permissions(access, 0, roles)
             until_ms = as_timestamp_ms(data.get("communication_disabled_until")) or 0
             if until_ms > created_ms(self.current_id()):
                 return 0
             roles = self._parser.parse_member(data).roles
         return compute_source_permissions(access.guild, access.channel, user_id, roles)
+
+    async def _may_be_banned(self, access: RemoteAccess, user_id: int) -> bool:
+        try:
+            if access.permissions & P.BAN_MEMBERS:
+                await self._api.get_object("/guilds/{}/bans/{}", self._guild_id, user_id)
+        except DiscordRejectedError as denied:
+            return denied.code != _UNKNOWN_BAN
+        except ImportSourceError as failure:
+            if failure.reason != "two_factor_required":
+                raise
+        return True
 
     async def list_threads(self, channel_id: int, after: int) -> dict[int, int]:
         threads = await self._public_threads(channel_id)

@@ -70,6 +70,7 @@ class DiscordService:
         return DiscordSource(self._create_api(token, address), guild_id, self._retry_policy)
 
     def open_bridge(self, token: str, guild_id: int, address: str | None) -> DiscordBridge:
+        """Return a guild as the other side of a bridge. Nothing is requested yet."""
         return DiscordBridge(self._create_api(token, address), clean_token(token), guild_id)
 
     async def describe_bot(self, token: str, address: str | None = None) -> BotReport:
