@@ -26,4 +26,4 @@ def configure_discord(config: Config, runtime: Runtime) -> None:
         )
 
     runtime.imports.discord = discord
-    runtime.imports.open_bridge = lambda *arguments: discord().open_bridge(*arguments)
+    runtime.imports.open_bridge = lambda token, id, url: discord().open_bridge(token, id, url)

@@ -285,9 +285,10 @@ OUTLASTS_ACCOUNTS = {
     "goes when its step has run": "outbox",
     "goes with its message": "attachments",
     "belongs to the community": "guilds roles emojis stickers sounds webhooks invites"
-    " invite_targets vanity_addresses welcomes automod_rules scheduled_events templates",
+    " invite_targets vanity_addresses welcomes automod_rules scheduled_events templates"
+    " bridged_channels",
     "belongs to the operator": "operator_log alerts imports origins",
-    "has no text of people": "imported_things objections retention_rules",
+    "has no text of people": "imported_things objections retention_rules bridge_pairs",
 }
 """Why a table with text needs no foreign key that deletes its rows with an account."""
 

@@ -28,7 +28,7 @@ DECIDED = {
     "written by staff": """
         create_guild_role update_guild_role update_guild create_guild_channel steer_invitation
         action_guild_join_request decide_report decide_appeal create_moderator_note
-        create_webhook update_webhook""",
+        create_webhook update_webhook finish_bridge""",
     "read by staff only": """
         submit_join_request claim_imported_author report_message report_member appeal_ban""",
     "bots, webhooks and direct messages are exempt": """

@@ -2,7 +2,7 @@
 
 import asyncio
 import json
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
+from collections.abc import AsyncGenerator, Awaitable, Callable, Generator
 from contextlib import asynccontextmanager, contextmanager
 from itertools import count
 from pathlib import Path
@@ -22,7 +22,7 @@ _numbers = count()
 
 
 @contextmanager
-def running_discord(folder: Path) -> Iterator[tuple[Server, DiscordFront]]:
+def running_discord(folder: Path) -> Generator[tuple[Server, DiscordFront]]:
     """Run the stand-in for Discord."""
     old = Server(folder / "discord").start()
     try:
@@ -167,7 +167,7 @@ class Bridge:
 
 
 @asynccontextmanager
-async def followed(old: Server, front: DiscordFront, new: Server) -> AsyncIterator[Bridge]:
+async def followed(old: Server, front: DiscordFront, new: Server) -> AsyncGenerator[Bridge]:
     """Yield a followed import whose channels aren't picked yet."""
     it = Bridge(old, front, new)
     try:

@@ -1114,9 +1114,9 @@ REST: dict[str, Row] = {
     "claim_imported_author": Row(in_guild(404, 404) | {"bot": 20001}, 0, {"step": "request"}),
     "get_bridge": Row(in_guild(200), P.ADMINISTRATOR),
     "set_channel_bridge": Row(
-        in_guild(50013) | {"owner": 50035}, P.ADMINISTRATOR, {"enabled": True}, a_channel
+        in_guild(50013) | {"owner": 400}, P.ADMINISTRATOR, {"enabled": True}, a_channel
     ),
-    "finish_bridge": Row(in_guild(50013) | {"owner": 50035}, P.ADMINISTRATOR, {}),
+    "finish_bridge": Row(in_guild(50013) | {"owner": 400}, P.ADMINISTRATOR, {}),
     "get_bridge_consent": Row(people(200) | {"stranger": 10004}),
     "set_bridge_consent": Row(people(204) | {"stranger": 10004}, body={"enabled": False}),
     "list_imported_authors": Row(in_guild(404), P.ADMINISTRATOR),

@@ -11,7 +11,9 @@ from hearth.actions.messages.consumers import search, unread
 from hearth.core.guilds.members import Member
 from hearth.core.guilds.models import Guild
 from hearth.core.guilds.roles import Role
+from hearth.core.imports.bridge.models import BridgedChannel
 from hearth.core.imports.foreign import ForeignChannel, ForeignMember, ForeignOverwrite, ForeignUser
+from hearth.core.imports.models import ImportedEntity, ImportRun
 from hearth.core.permissions import ALL_PERMISSIONS, DEFAULT_PERMISSIONS, P
 from hearth.core.users.auth.login_methods import SsoIdentity
 from hearth.core.users.models import User, hash_client_secret
@@ -212,6 +214,28 @@ async def harvest(tenant: Tenant) -> str:
     created = await tenant.call("create_harvest")
     await exports.made(tenant.app)
     return created["harvest_id"]
+
+
+@recipe
+async def bridge(tenant: Tenant, state: str = "paused", token: bytes | None = b"x") -> int:
+    leader, guild_id, id = tenant.app.leader, await tenant.id("guild"), await tenant.id("channel")
+    run = ImportRun(
+        id=leader.make_id(),
+        state=state,
+        kind="discord",
+        guild_id=guild_id,
+        token=token,
+        follow=True,
+        fetched_at_ms=1,
+    )
+    row = BridgedChannel(id=id, guild_id=guild_id, import_id=run.id, state="off")
+    await leader.write([run, row, ImportedEntity(guild_id=guild_id, kind="part", id=id)])
+    return run.id
+
+
+@recipe
+async def finished_bridge(tenant: Tenant) -> int:
+    return await bridge(tenant, "done", None)
 
 
 @recipe

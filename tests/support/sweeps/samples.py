@@ -242,6 +242,8 @@ add("put_onboarding_responses", {"onboarding_responses": ["{option}"]})
 add("submit_join_request", {"form_fields": [{"response": "x"}]}, by="applicant")
 add("delete_my_join_request", by="applicant", given="request")
 add("list_my_claims|list_imported_authors|greet_imported_author|steer_invitation", given="author")
+add("get_bridge|set_channel_bridge", given="bridge")
+add("finish_bridge", given="finished_bridge")
 add("claim_imported_author", {"author_id": "{author}"})
 add("steer_imported_author", {"step": "assign", "user_id": "{claimant}"})
 

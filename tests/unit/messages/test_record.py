@@ -116,6 +116,7 @@ WRITTEN = {
     "message-v1-forward.bin": FORWARDED,
     "message-v1-claimed.bin": CLAIMED,
     "message-v1-public.bin": structs.replace(PLAIN, public=True),
+    "message-v1-bridged.bin": structs.replace(PLAIN, bridge="inbound"),
     "message-v1-webhook-creator.bin": structs.replace(PLAIN, via=WebhookOrigin(3, creator_id=4)),
     "message-v1-interaction-private.bin": structs.replace(
         PLAIN, interaction=InteractionRecord(id=5, type=5, user_id=9, trigger=ASKED, private=True)
@@ -139,6 +140,7 @@ TODAY = {
     "message-v1-forward.bin",
     "message-v1-claimed.bin",
     "message-v1-public.bin",
+    "message-v1-bridged.bin",
 }
 
 

@@ -7,7 +7,12 @@ from hearth.actions.imports.bridge.state import save_state, update_state
 from hearth.actions.imports.operations import import_object
 from hearth.actions.messages.bulk_delete import channels_active_since
 from hearth.actions.messages.render import decode_messages
-from hearth.core.errors import MISSING_PERMISSIONS, UNKNOWN_GUILD, ApiError, invalid_form
+from hearth.core.errors import (
+    IMPORT_STEP_IMPOSSIBLE,
+    MISSING_PERMISSIONS,
+    UNKNOWN_GUILD,
+    ApiError,
+)
 from hearth.core.guilds.audit_log import AuditAction
 from hearth.core.guilds.channels import Channel
 from hearth.core.ids import MAX_ID, created_ms, first_id
@@ -64,8 +69,7 @@ async def set_channel_bridge(scope: ChannelScope, body: BridgeToggle) -> None:
     state, run, rows = await _load_bridge(scope)
     is_imported = any(each.id == channel_id for each in await _list_channels(scope))
     if not (run and is_imported and state in ("ready", "running", "stopped")):
-        text = "Only the text channels and forums of a followed import can be bridged."
-        raise invalid_form((("enabled",), "BRIDGE_UNAVAILABLE", text))
+        raise ApiError(IMPORT_STEP_IMPOSSIBLE)
     row = rows.get(channel_id) or BridgedChannel(
         id=channel_id, guild_id=scope.guild.id, import_id=run.id, state=OFF
     )
@@ -89,8 +93,7 @@ async def finish_bridge(scope: GuildScope, body: BridgeFinishForm) -> None:
     _require_owner(scope)
     state, run, rows = await _load_bridge(scope)
     if run is None or not rows:
-        text = "This community has no bridge to finish."
-        raise invalid_form((("notice",), "BRIDGE_UNAVAILABLE", text))
+        raise ApiError(IMPORT_STEP_IMPOSSIBLE)
     if state in ("finishing", "finished"):
         return
     for row in rows.values():

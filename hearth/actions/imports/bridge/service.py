@@ -191,6 +191,7 @@ class _ChannelWorker:
         await link.update(webhook_token=None)
 
 
+# On a crash: a job repeats the step.
 async def run_bridge(job: ImportJob) -> None:
     """Bridge the channels that the owner picks, until canceled."""
     runtime, guild_id = job.runtime, job.run.guild_id or 0
