@@ -13,7 +13,7 @@ import { openDialog } from "../shell/dialogs.ts";
 import { copyIdItem } from "../shell/copyId.ts";
 import { joinSections } from "../shell/sections.ts";
 import { imageItems } from "./media/imageItems.ts";
-import { quickReactionItems } from "./reactions/quickReactions.tsx";
+import { quickReactionItems } from "./reactions/quickReactionItems.tsx";
 import { actionsOf, hidesEmbeds, isEphemeral, isWrittenByPerson } from "./messageMenu.ts";
 
 function linkTo(message: Message, guildId: Id | undefined): string {

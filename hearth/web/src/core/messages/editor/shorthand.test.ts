@@ -1,7 +1,8 @@
 import { expect, test } from "vitest";
 import { GROUPS, withTone } from "../emoji/index.ts";
 import { parse, plain } from "../markup/markdown.ts";
-import { parseAction, parseMessage, substitute } from "./shorthand.ts";
+import { parseAction, parseMessage } from "./shorthand.ts";
+import { substitute } from "./substitute.ts";
 
 test.each([
   ["/shrug oh well", "oh well ¯\\_(ツ)_/¯"],

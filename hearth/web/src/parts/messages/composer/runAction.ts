@@ -1,7 +1,8 @@
 // Runs the composer's shorthand that sends no message: +:emoji:, s/old/new, /nick and /thread.
 import { nameAllEmoji } from "../../../actions/messages/emojiNames.ts";
 import { edit, getMessage, newest, react } from "../../../actions/messages/messages.ts";
-import { type ActionIntent, substitute } from "../../../core/messages/editor/shorthand.ts";
+import type { ActionIntent } from "../../../core/messages/editor/shorthand.ts";
+import { substitute } from "../../../core/messages/editor/substitute.ts";
 import { parse } from "../../../core/messages/markup/markdown.ts";
 import { type Channel, type Emoji, type Message } from "../../../core/api/types.ts";
 import { editor } from "../../../i18n/editor.ts";
