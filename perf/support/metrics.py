@@ -101,6 +101,8 @@ METRICS = {
     "relay.delay": MetricLabel(
         DELIVERY, "a bot posts through `hearth bot run`", "round trip / direct, without TLS", "×"
     ),
+    "bridge.outbound": MetricLabel(DELIVERY, "bridge to a local mock of Discord", "p95", "ms"),
+    "bridge.inbound": MetricLabel(DELIVERY, "bridge from a local mock of Discord", "p95", "ms"),
     "roles.all": MetricLabel(
         DELIVERY, "a role change for 3,000 users in 200 channels", "longest event loop stall", "ms"
     ),

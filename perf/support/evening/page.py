@@ -267,7 +267,8 @@ class Page:
         await self.request("POST", f"/channels/{self.channel}/typing")
 
     async def post(self, content: str, nonce: str) -> None:
-        body = {"content": content, "nonce": nonce, "enforce_nonce": True, "archive_consent": False}
+        body = {"content": content, "nonce": nonce, "enforce_nonce": True}
+        body |= {"archive_consent": False, "bridge_consent": False}
         await self._persist(POST_RETRY_S, "POST", f"/channels/{self.channel}/messages", body)
 
     async def react(self, emoji: str) -> None:

@@ -220,6 +220,7 @@ export const audit = texts("audit", {
     default_tag_setting: "Default tag filter",
     rtc_region: "Region",
     voice_encryption: "End-to-end encryption",
+    bridged: "Discord bridge",
     link_previews: "Link previews",
     bitrate: "Bitrate",
     user_limit: "User limit",

@@ -24,6 +24,7 @@ export const settings = texts("settings", {
   communityGroups: { general: "General", newcomers: "New members", expressions: "Emoji and sounds", apps: "Apps", sharing: "Sharing", data: "Data and ownership" },
   communityTabs: {
     imported: "Imported members",
+    bridge: "Discord bridge",
     transfer: "Transfer ownership",
     export: "Export",
     rules: "Rules",

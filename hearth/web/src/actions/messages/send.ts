@@ -6,7 +6,7 @@ import { makeNonce } from "../../core/api/snowflake.ts";
 import { type Id, type Message, MessageFlag } from "../../core/api/types.ts";
 import { serverNow } from "../../core/time/serverClock.ts";
 import { composer } from "../../i18n/composer.ts";
-import { channels } from "../../store/guilds/channels.ts";
+import { bridgedChannel, channels } from "../../store/guilds/channels.ts";
 import { setReplyingTo } from "../../store/messages/targets.ts";
 import { apply } from "../../store/index.ts";
 import { messages } from "../../store/messages/messages.ts";
@@ -41,7 +41,7 @@ export function send(channelId: Id, written: Written, attached = false): void {
   const files = attached ? uploadsIn(channelId) : [];
   const content = nameEmoji(written.content ?? "", channels[channelId]?.guild_id);
   const consent = written.consent ?? (attached ? draftConsent(channelId) : sawNotice(channelId));
-  enqueue({ ...written, content, consent, nonce, channel_id: channelId, at, uploading: files.length > 0 || undefined, inOrder: session.connection !== "ready" || undefined });
+  enqueue({ ...written, content, consent, bridged: bridgedChannel(channels[channelId])?.bridged, nonce, channel_id: channelId, at, uploading: files.length > 0 || undefined, inOrder: session.connection !== "ready" || undefined });
   // In one step: the message must not leave with the first file alone.
   batch(() => {
     for (const one of files) changeUpload(one.key, { nonce });
@@ -195,7 +195,7 @@ export function attachmentsOf(files: SentFile[]): Record<string, unknown>[] {
 }
 
 function form(one: Outgoing): Record<string, unknown> {
-  const body: Record<string, unknown> = { content: one.content, nonce: one.nonce, enforce_nonce: true, archive_consent: Boolean(one.consent) };
+  const body: Record<string, unknown> = { content: one.content, nonce: one.nonce, enforce_nonce: true, archive_consent: Boolean(one.consent), bridge_consent: Boolean(one.bridged) };
   if (one.stickers) body.sticker_ids = one.stickers.map((each) => each.id);
   if (one.files?.length) {
     body.attachments = attachmentsOf(one.files);

@@ -94,6 +94,8 @@ export interface Channel extends ThreadFields, Omit<ChannelSettings, keyof Threa
   last_message_id?: Id | null;
   last_pin_timestamp?: string | null;
   archive?: { apps: boolean; invite: boolean };
+  /** Whether its messages also go to Discord. */
+  bridged?: boolean;
   /** IDs of the other people in a DM or group. */
   recipient_ids?: Id[];
   owner_id?: Id;
@@ -289,6 +291,8 @@ export interface Message {
   id: Id;
   channel_id: Id;
   guild_id?: Id;
+  /** "inbound" if it was written on Discord, or else why it has no copy there. */
+  bridge?: string;
   type: number;
   author: User;
   content: string;

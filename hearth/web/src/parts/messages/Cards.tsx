@@ -188,7 +188,7 @@ function MessageCard(props: { channel: Channel; id: Id }): JSX.Element {
               face={<AuthorFace author={found().author} guildId={props.channel.guild_id} size={44} />}
               title={
                 <>
-                  <bdi>{name()}</bdi> <AppMark author={found().author} /> <span class={styles.where}>{nameOf(props.channel)}</span>
+                  <bdi>{name()}</bdi> <AppMark message={found()} /> <span class={styles.where}>{nameOf(props.channel)}</span>
                 </>
               }
               text={<MessagePreview message={found()} guildId={props.channel.guild_id} />}

@@ -20,7 +20,7 @@ import { longPress } from "../../ui/press.ts";
 import { reachedByKey } from "../../ui/reached.ts";
 import { Used } from "../bots/AnswerHosts.tsx";
 import { openDialog } from "../shell/dialogs.ts";
-import { AuthorFace } from "../users/Face.tsx";
+import { AuthorFace, originOf } from "../users/Face.tsx";
 import styles from "./Message.module.css";
 import { MessageBody } from "./MessageBody.tsx";
 import { isWrittenByPerson, runKey } from "./messageMenu.ts";
@@ -186,7 +186,7 @@ function Shown(all: { place: Place; id: string; message: Accessor<MessageObject>
         </button>{" "}
         {named() && memberRoleIcon(guildId, author().id)}
         {botMark}
-        {author().imported && <span class={styles.bot}>{words.imported}</span>}
+        {originOf(message()) && <span class={styles.bot}>{originOf(message())}</span>}
         <time class={styles.time} datetime={message().timestamp} title={over() ? full(at) : undefined}>
           {stamp(at, today())}
         </time>

@@ -37,6 +37,7 @@ const SOURCE_MESSAGE_DELETED = 1 << 3;
 const UnderMessage = lazy(() => import("../threads/UnderMessage.tsx"));
 const Poll = later(() => import("./polls/Poll.tsx"));
 const PollResult = later(() => import("./polls/Result.tsx"));
+const Undelivered = later(() => import("../imports/Undelivered.tsx"));
 const Forwarded = later(() => import("./copies/Forwarded.tsx"));
 
 interface Place {
@@ -140,8 +141,8 @@ function Text(props: Place): JSX.Element {
   const guildId = () => props.channel.guild_id;
   /** Whether there is more than text. One question for all kinds, because most messages have none. */
   const more = createMemo(() => {
-    const { edited_timestamp, attachments, sticker_items, embeds, components, content, poll, flags } = props.message;
-    return Boolean(poll || flags & MessageFlag.PUBLISHED || edited_timestamp || attachments?.length || sticker_items?.length || embeds?.length || components?.length || content.includes("://"));
+    const { edited_timestamp, attachments, sticker_items, embeds, components, content, poll, flags, bridge } = props.message;
+    return Boolean(bridge || poll || flags & MessageFlag.PUBLISHED || edited_timestamp || attachments?.length || sticker_items?.length || embeds?.length || components?.length || content.includes("://"));
   });
   /** Whether the bot lays the message out. It then shows only the files that it names, and changes at each press. */
   const laidOut = () => props.message.flags & MessageFlag.COMPONENTS_V2;
@@ -168,6 +169,9 @@ function Text(props: Place): JSX.Element {
           <Stickers list={props.message.sticker_items} />
           <Linked message={props.message} guildId={guildId()} />
           <ComponentsHost message={props.message} />
+          <Show when={props.message.bridge && props.message.author.id === myId()}>
+            <Undelivered message={props.message} />
+          </Show>
         </>
       ) : null}
     </>

@@ -21,7 +21,7 @@ export function ReplyBar(props: { message: Message; guildId?: string; onJump: (i
               <span class="unseen">{words.replyTo}</span>
               <AuthorFace author={found().author} guildId={props.guildId} size={18} />
               <bdi class={styles.by} data-user={isWebhook(found().author) ? undefined : found().author.id}>{name()}</bdi>
-              <AppMark author={found().author} />
+              <AppMark message={found()} />
               <span class="cut" dir="auto">
                 <MessagePreview message={found()} guildId={props.guildId} />
               </span>

@@ -112,7 +112,7 @@ export function MessageCard(
       <p class={styles.who} data-user={isWebhook(author()) ? undefined : author().id}>
         <AuthorFace author={author()} guildId={guildId()} size={24} />
         <b class="cut">{name()}</b>
-        <AppMark author={author()} />
+        <AppMark message={own.message} />
         <time class="soft small">{stamp(createdMs(own.message.id), today())}</time>
       </p>
       <Show when={!(own.inClosedDm ? sourceGate : isMessageGated)(own.message)} fallback={<p class="soft">{channels[own.message.channel_id] ? ageGate.hidden : "…"}</p>}>

@@ -61,7 +61,7 @@ function Starter(props: Props): JSX.Element {
             <b class="cut" data-user={isWebhook(first().author) ? undefined : first().author.id}>
               {authorName(guildId(), first().author)}
             </b>
-            <AppMark author={first().author} />
+            <AppMark message={first()} />
             <Show when={parentOf(props.channel)}>
               {(parent) => (
                 <a class="small cut" href={`${pathOf(parent())}/${first().id}${place().thread ? `/threads/${place().thread}` : ""}`} onClick={follow}>

@@ -1,7 +1,7 @@
 // The picture of a user, and of a DM or group.
 import { type JSX, Show } from "solid-js";
 import { groupIconUrl } from "../../core/api/cdn.ts";
-import { type Channel, ChannelType, isWebhook, type User } from "../../core/api/types.ts";
+import { type Channel, ChannelType, isWebhook, type Message, type User } from "../../core/api/types.ts";
 import { messages as words } from "../../i18n/messages.ts";
 import { channelName } from "../../store/guilds/channels.ts";
 import { authorName, nameIn } from "../../store/guilds/guilds.ts";
@@ -34,9 +34,14 @@ export function AuthorFace(props: { author: User; guildId?: string; size?: numbe
   );
 }
 
+type Authored = Pick<Message, "author" | "bridge">;
+
+/** Return the mark of a message that wasn't written on this server. */
+export const originOf = (message: Authored): string | false | undefined => (message.bridge === "inbound" ? "Discord" : message.author.imported && words.imported);
+
 /** Tells a webhook or an imported author from a member with the same name. */
-export function AppMark(props: { author: User }): JSX.Element {
-  return <>{(isWebhook(props.author) || props.author.imported) && <span class={styles.bot}>{props.author.imported ? words.imported : words.app}</span>}</>;
+export function AppMark(props: { message: Authored }): JSX.Element {
+  return <>{(isWebhook(props.message.author) || originOf(props.message)) && <span class={styles.bot}>{originOf(props.message) || words.app}</span>}</>;
 }
 
 export function PrivateFace(props: { channel: Channel; size: number; status?: boolean }): JSX.Element {

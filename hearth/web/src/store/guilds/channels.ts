@@ -150,6 +150,12 @@ export function publicChannel(channel: Channel | undefined): Channel | undefined
   return world && resolve(world, { user: { id: "" }, roles: [], communication_disabled_until: null }, channel as Channel, 0) & P.READ_MESSAGE_HISTORY ? root : undefined;
 }
 
+/** Return the channel whose bridge sends a channel's or public thread's messages to Discord. */
+export function bridgedChannel(channel: Channel | undefined): Channel | undefined {
+  const root = isThread(channel) ? channels[channel?.parent_id ?? ""] : channel;
+  return root?.bridged && channel?.type !== ChannelType.PRIVATE_THREAD ? root : undefined;
+}
+
 /** Return whether the person has a permission in a channel. */
 export function may(channel: Channel | undefined, permission: Permission): boolean {
   if (permission === "SEND_MESSAGES" && channel?.thread_metadata?.locked && !may(channel, "MANAGE_THREADS")) return false;
@@ -247,7 +253,7 @@ function checkForum(post: Pick<Channel, "id" | "parent_id">): void {
 
 export function noteChannel(d: Told): void {
   previousIds.delete(d.id);
-  setChannels(d.id, { archive: undefined, ...shown(d) });
+  setChannels(d.id, { archive: undefined, bridged: undefined, ...shown(d) });
 }
 
 /** How far the server's count of a thread's messages can be behind. */
@@ -341,7 +347,7 @@ export const reducers: Reducers = {
   },
   CHANNEL_UPDATE(d: Told) {
     // The store merges, and these fields are absent while they have their default.
-    setChannels(d.id, { archive: undefined, ...pickSettings(CHANNEL_SETTINGS, d), ...shown(d), last_message_id: mergeLast(d) });
+    setChannels(d.id, { archive: undefined, bridged: undefined, ...pickSettings(CHANNEL_SETTINGS, d), ...shown(d), last_message_id: mergeLast(d) });
   },
   THREAD_UPDATE(d: Channel) {
     if (!channels[d.id] || isArchived(channels[d.id]) !== isArchived(d)) checkForum(d);

@@ -36,6 +36,8 @@ export interface Outgoing {
   silent?: boolean;
   /** Whether its author saw the notice of a public archive while writing. */
   consent?: boolean;
+  /** Whether the composer said that it also goes to Discord. */
+  bridged?: boolean;
   /** Why it was not sent. The person then sends it again or discards it. */
   failed?: string;
 }

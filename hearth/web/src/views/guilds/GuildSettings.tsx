@@ -42,6 +42,7 @@ const Sounds = lazy(() => import("../voice/Sounds.tsx"));
 const WebhookList = lazy(() => import("../../parts/webhooks/WebhookList.tsx"));
 const OUTSIDE = new Map<string, Component<{ guildId: Id }>>([
   ["imported", lazy(() => import("../imports/Authors.tsx"))],
+  ["bridge", lazy(() => import("../imports/bridge/Bridge.tsx"))],
   ["discovery", lazy(() => import("../community/discovery/Listing.tsx"))],
   ["template", lazy(() => import("../community/discovery/OwnTemplate.tsx"))],
   ["export", lazy(() => import("../imports/GuildExport.tsx"))],

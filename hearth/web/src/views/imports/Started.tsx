@@ -4,6 +4,7 @@ import { previewUndo } from "../../actions/imports/imports.ts";
 import { byReason, type Import, roughly, type Step } from "../../core/imports/imports.ts";
 import { full, stamp } from "../../core/time/time.ts";
 import { imports as text } from "../../i18n/imports.ts";
+import { settings } from "../../i18n/settings.ts";
 import { allHidden, HiddenChannels, hiddenIn } from "../../parts/imports/HiddenChannels.tsx";
 import { mayIn } from "../../store/guilds/channels.ts";
 import { guilds } from "../../store/guilds/guilds.ts";
@@ -31,7 +32,7 @@ export function Started(props: Props): JSX.Element {
   return (
     <>
       <Progress {...props} />
-      <Show when={arrived() && props.one.guild_id}>{(id) => <Next guildId={id()} closed={props.one.check?.closed_channels.map((each) => each.id) ?? []} />}</Show>
+      <Show when={arrived() && props.one.guild_id}>{(id) => <Next guildId={id()} canBridge={props.one.state === "following"} closed={props.one.check?.closed_channels.map((each) => each.id) ?? []} />}</Show>
       <Show when={!props.one.state.startsWith("undo")}>
         <Part
           title={text.report.title}
@@ -123,7 +124,7 @@ function Progress(props: Props): JSX.Element {
 }
 
 /** `closed` has the channels whose access the source does not know. */
-function Next(props: { guildId: string; closed: string[] }): JSX.Element {
+function Next(props: { guildId: string; canBridge: boolean; closed: string[] }): JSX.Element {
   const manages = () => guilds[props.guildId] && mayIn(props.guildId, "ADMINISTRATOR");
   return (
     <Part title={text.next.title} intro={manages() ? text.next.intro : text.next.foreign}>
@@ -134,6 +135,11 @@ function Next(props: { guildId: string; closed: string[] }): JSX.Element {
         <Show when={manages()}>
           <Button kind={allHidden(props.guildId) ? "plain" : "primary"} icon="mail" onClick={() => navigate(`/settings/guild/${props.guildId}/imported`)}>
             {text.next.invite}
+          </Button>
+        </Show>
+        <Show when={manages() && props.canBridge}>
+          <Button icon="link" onClick={() => navigate(`/settings/guild/${props.guildId}/bridge`)}>
+            {settings.communityTabs.bridge}
           </Button>
         </Show>
         <Show when={guilds[props.guildId]}>{(guild) => <Button onClick={() => navigate(`/channels/${props.guildId}`)}>{text.next.open({ name: guild().name })}</Button>}</Show>

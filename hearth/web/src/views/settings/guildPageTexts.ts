@@ -1,5 +1,6 @@
 // The catalogs behind each page of the community settings, so that a search finds a setting in every language.
 import { automod } from "../../i18n/automod.ts";
+import { bridge } from "../../i18n/bridge.ts";
 import { cases } from "../../i18n/cases.ts";
 import { community } from "../../i18n/community.ts";
 import { communitySettings } from "../../i18n/communitySettings.ts";
@@ -37,6 +38,7 @@ export const GUILD_PAGE_TEXTS: Record<keyof typeof settings.communityTabs, unkno
   undo: keywords.undo,
   audit: keywords.audit,
   imported: keywords.imported,
+  bridge: [bridge.intro, bridge.finishTitle],
   rules: welcoming.rules,
   onboarding: welcoming.onboarding,
   welcome: welcoming.greeting,

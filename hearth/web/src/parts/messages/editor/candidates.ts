@@ -8,7 +8,7 @@ import { emojiTag } from "../../../core/messages/emoji/names.ts";
 import type { Id } from "../../../core/api/types.ts";
 import { composer } from "../../../i18n/composer.ts";
 import { editor } from "../../../i18n/editor.ts";
-import { allowedEmojis, canRead, channelName, channels, emojiGuilds, isSuggestible, isVoice, may } from "../../../store/guilds/channels.ts";
+import { allowedEmojis, bridgedChannel, canRead, channelName, channels, emojiGuilds, isSuggestible, isVoice, may } from "../../../store/guilds/channels.ts";
 import { nameIn } from "../../../store/guilds/guilds.ts";
 import { messages, stretches } from "../../../store/messages/messages.ts";
 import { skinTone } from "../../../store/shell/prefs.ts";
@@ -46,11 +46,14 @@ function mentions(scope: Scope, offerSilent: boolean): Candidate[] {
   // A message that arrives must not reorder the open list.
   const authors = untrack(() => stretches[scope.channel?.id ?? ""]?.ids.map((id) => messages[id]?.author.id) ?? []);
   const readers = mentionableUsers(scope).filter((userId) => !isDeleted(users[userId]) && (!scope.channel || canRead(scope.channel, userId)));
-  const candidates = readers.map((userId): Candidate => {
+  // People who are still on Discord aren't members, but a mention reaches them through the bridge.
+  const remote = bridgedChannel(scope.channel) ? [...new Set(authors)].flatMap((id) => (id && users[id]?.imported ? id : [])) : [];
+  const candidates = [...readers, ...remote].map((userId): Candidate => {
     const label = nameIn(scope.guildId, userId);
-    const note = users[userId]?.username ?? label;
+    const username = users[userId]?.username ?? label;
     const priority = userId === myId() ? 0 : authors.lastIndexOf(userId) + 1;
-    return { wire: `<@${userId}>`, label, note, names: [label, note, userName(users[userId])], userId, priority };
+    const note = users[userId]?.imported ? `Discord · ${username}` : username;
+    return { wire: `<@${userId}>`, label, note, names: [label, username, userName(users[userId])], userId, priority };
   });
   for (const { id, name } of mentionableRoles(scope)) {
     candidates.push({ wire: `<@&${id}>`, label: `@${name}`, names: [name], note: composer.notes.role, priority: -1 });

@@ -9,7 +9,12 @@ import { hasReacted, QuickEmoji, reactionLabel } from "./quickReactions.tsx";
 const MENU_REACTIONS = 5;
 
 /** Return the row of reactions at the top of a message's menu. */
-export function quickReactionItems(message: Message, channel: Channel, toggle: (emoji: Emoji) => void, pick: () => void): MenuItem[] {
+export function quickReactionItems(
+  message: Message,
+  channel: Channel,
+  toggle: (emoji: Emoji) => void,
+  pick: () => void,
+): MenuItem[] {
   const frequent = frequentReactions(channel, MENU_REACTIONS).map((emoji) => ({
     tile: true,
     text: reactionLabel(emoji),

@@ -45,7 +45,7 @@ export function Post(props: { post: Channel; forum: Channel; gallery: boolean })
         <Show when={first()}>
           {(one) => (
             <p class={styles.preview}>
-              <bdi>{authorName(guildId, one().author)}</bdi> <AppMark author={one().author} /> <MessagePreview message={one()} guildId={guildId} />
+              <bdi>{authorName(guildId, one().author)}</bdi> <AppMark message={one()} /> <MessagePreview message={one()} guildId={guildId} />
             </p>
           )}
         </Show>

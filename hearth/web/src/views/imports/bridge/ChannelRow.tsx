@@ -1,0 +1,74 @@
+// A channel of the bridge: its state, its lag, and what the owner can do about it.
+import { createUniqueId, type JSX, Show } from "solid-js";
+import { setChannelBridge } from "../../../actions/imports/bridge.ts";
+import type { BridgeChannelObject } from "../../../core/api/schema.ts";
+import { roughly } from "../../../core/imports/imports.ts";
+import { bridge as text } from "../../../i18n/bridge.ts";
+import { language } from "../../../i18n/index.ts";
+import { permissions } from "../../../i18n/permissions.ts";
+import { confirm } from "../../../parts/shell/dialogs.ts";
+import { Button } from "../../../ui/Button.tsx";
+import { Buttons, Tag } from "../../console/pieces.tsx";
+import styles from "./ChannelRow.module.css";
+
+const states: Partial<Record<string, string>> = text.states;
+const reasons: Partial<Record<string, string>> = text.reasons;
+const permissionNames: Partial<Record<string, string>> = permissions.names;
+
+function formatLag(lagMs: number): string {
+  if (lagMs >= 60_000) return roughly(lagMs / 1000);
+  return (Math.ceil(lagMs / 100) / 10).toLocaleString(language, { style: "unit", unit: "second" });
+}
+
+export function ChannelRow(props: {
+  channel: BridgeChannelObject;
+  canEdit: boolean;
+  onChange: () => Promise<void>;
+}): JSX.Element {
+  const nameId = createUniqueId();
+  const state = () => (props.channel.state === "finished" ? "off" : props.channel.state);
+  const isPicked = () => state() !== "one_way" && state() !== "off";
+  const missing = () => props.channel.missing_permissions.map((name) => permissionNames[name] ?? name).join(", ");
+  const confirmChange = (enabled: boolean) => {
+    const { channel, onChange } = props;
+    confirm({
+      title: (enabled ? text.connectTitle : text.disconnectTitle)({ channel: `#${channel.name}` }),
+      text: enabled ? text.connectText : text.disconnectText,
+      action: enabled ? text.connect : text.disconnect,
+      harmless: enabled,
+      run: () => setChannelBridge(channel.id, enabled).then(onChange),
+    });
+  };
+  return (
+    <li class={styles.row}>
+      <div>
+        <b id={nameId}>
+          #<bdi>{props.channel.name}</bdi>
+        </b>
+        <p class={`soft small ${styles.facts}`}>
+          <Tag tone={props.channel.reason ? "warn" : state() === "live" ? "ok" : undefined}>{states[state()]}</Tag>
+          <Show when={state() === "live" && props.channel.lag_ms}>
+            {(lagMs) => <span>{text.lag({ time: formatLag(lagMs()) })}</span>}
+          </Show>
+          <Show when={props.channel.queued}>{(count) => <span>{text.queued({ count: count() })}</span>}</Show>
+        </p>
+      </div>
+      <Show when={props.canEdit}>
+        <Buttons>
+          <Show when={state() === "paused" && props.channel.reason !== "channel_deleted"}>
+            <Button kind="primary" aria-describedby={nameId} onClick={() => confirmChange(true)}>
+              {text.resume}
+            </Button>
+          </Show>
+          <Button aria-describedby={nameId} onClick={() => confirmChange(!isPicked())}>
+            {isPicked() ? text.disconnect : text.connect}
+          </Button>
+        </Buttons>
+      </Show>
+      <Show when={reasons[props.channel.reason ?? ""]}>{(reason) => <p class="small">{reason()}</p>}</Show>
+      <Show when={missing()}>
+        <p class="small">{text.missing({ permissions: missing() })}</p>
+      </Show>
+    </li>
+  );
+}
