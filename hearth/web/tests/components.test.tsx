@@ -7,6 +7,7 @@ import AddGuild from "../src/parts/guilds/AddGuild.tsx";
 import { Embeds } from "../src/parts/messages/embeds/Embeds.tsx";
 import { Markdown } from "../src/parts/messages/markup/Markdown.tsx";
 import { CommandForm } from "../src/parts/bots/commands/CommandForm.tsx";
+import { LimitNotice, PausedNotice } from "../src/parts/voice/room/StreamDetails.tsx";
 import type { Entry } from "../src/core/bots/commands.ts";
 import { setCommandDraft } from "../src/store/bots/commands.ts";
 import Console from "../src/views/console/Console.tsx";
@@ -101,4 +102,14 @@ test("the console's menu counts the alerts", () => {
   const link = screen.getByRole("link", { name: "Overview" });
   receive("SERVER_ALERTS_UPDATE", { alerts: [{ key: "disk", text: "", remedy: "", since: "2027" }] });
   expect([link.textContent, link.getAttribute("aria-description")]).toEqual(["Overview 1", "1 alert"]);
+});
+
+test.each([
+  [{ limit: "sender_cpu" }, true, "Limited by your CPU"],
+  [{ limit: "sender_upload" }, false, "Limited by the streamer's upload speed"],
+  [{ limit: "server_upload" }, true, "Limited by the server's upload speed"],
+  [{ limit: "viewer_link", paused: true }, false, "Video paused Limited by your connection"],
+] as const)("a stream explains %o", (details, isOwn, notice) => {
+  render(() => [<PausedNotice details={details} />, <LimitNotice details={details} isOwn={isOwn} />]);
+  expect(screen.getByRole("status").textContent.trim()).toBe(notice);
 });

@@ -113,6 +113,7 @@ class Callers:
         """Share Chromium's screen, and wait until Firefox shows it."""
         await self._page.evaluate(SCREEN_JS)
         await self._page.get_by_role("button", name="Share your screen").click()
+        await self._page.get_by_role("menuitem", name="Text").click()
         started = time.monotonic()
         await self._tab.until(WATCH_JS, within=60)
         progress(f"  first picture after {time.monotonic() - started:.0f} s")

@@ -55,7 +55,7 @@ async def test_one_click_watches_a_stream_that_follows_the_viewer(
     bob = await Speaker.come(browser, server, "bob", 0, reduced_motion="reduce", bypass_csp=True)
     page, inspector = bob.page, Inspector()
     await ann.join("General")
-    await ann.page.get_by_role("button", name="Share your screen").click()
+    await ann.share_screen()
     await ann.page.get_by_role("link", name="general", exact=True).click()
     await page.get_by_role("button", name="Watch ann's live stream").click()
     large = page.locator("li[data-large]")
@@ -135,7 +135,7 @@ async def test_volume_quality_and_reloads_on_a_phone(
     # A stream is silent until it is watched, and has its own volume.
     await ann.page.keyboard.press("Control+Shift+M")
     await ann.page.evaluate(SOUNDING_SCREEN, SCREEN_HZ)
-    await ann.page.get_by_role("button", name="Share your screen").click()
+    await ann.share_screen()
     await bob.hears(SCREEN_HZ)
     await bob.until("peaks().length === 0")
     await page.get_by_role("button", name="Watch ann's live stream").click()
@@ -173,7 +173,7 @@ async def test_volume_quality_and_reloads_on_a_phone(
     await owner.patch(f"/channels/{channel_id}", {"bitrate": 96_000, "video_quality_mode": 2})
     await ann.until(f"{SENDERS}[0].getParameters().encodings[0].maxBitrate === 96000")
     await ann.until(f"{SENDERS}[1].getParameters().degradationPreference === 'maintain-resolution'")
-    for path in (["Resolution", "480p"], ["Frame rate", "15 FPS"], ["Smoother video"]):
+    for path in (["Game"], ["Resolution", "480p"], ["Frame rate", "15 FPS"]):
         await ann.page.get_by_role("button", name="Stream quality").click()
         for label in path:
             await ann.page.get_by_role("menu").get_by_text(label, exact=True).click()

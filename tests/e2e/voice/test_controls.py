@@ -14,7 +14,7 @@ from playwright.async_api import Browser
 from tests.support.call_walk import steps
 from tests.support.call_walk.caller import Caller, page_script, start_call
 from tests.support.e2e.calls import NO_MEDIA_PORT
-from tests.support.e2e.firefox import FIREFOX, Firefox, log_in
+from tests.support.e2e.firefox import FIREFOX, LOW_CPU_SETTINGS, Firefox, log_in
 from tests.support.harness import Client, Server
 from tests.support.requirements import missing
 from tests.support.sizes import SOAK, seeds, size
@@ -33,7 +33,7 @@ MEDIA: list[Step] = [
     steps.switch_speaker,
     steps.switch_camera,
     steps.switch_window,
-    steps.switch_quality,
+    steps.switch_codec,
 ]
 INTERFACE: list[Step] = [
     steps.side_panel,
@@ -47,7 +47,7 @@ INTERFACE: list[Step] = [
 NOT_PRESSED = {
     "Retry microphone|No microphone: try again": "test_failures.py",
     r"\d+ viewers?: .*": "only lists people",
-    ".*: show details": "only shows statistics",
+    ".*: show details|Stream details": "only shows statistics",
     "Copy privacy code": "only copies text",
     "Voice settings": "only opens the settings",
     "Stream volume|Resolution.*|Frame rate.*": "test_call_view.py",
@@ -108,6 +108,7 @@ async def test_controls_on_both_transports(
         await Caller.open(browser, server, name, *([NO_MEDIA_PORT] if name in on_websocket else []))
         for name in ("ann", "bob")
     ]
+    ann.shares_game = True
     await start_call(ann, bob)
     await walk(seed, [ann, bob], MEDIA + INTERFACE)
     known = "|".join({*NOT_PRESSED, *ann.pressed, *bob.pressed})
@@ -140,7 +141,7 @@ async def test_video_controls_in_a_direct_call(
     ann = await Caller.open(browser, server, "ann", ALLOW_DIRECT, show_dm)
     bob = await Caller.open(browser, server, "bob", ALLOW_DIRECT, show_dm)
     await start_call(ann, bob, private=True)
-    await walk(seed, [ann, bob], [*VIDEO, steps.mute], until=PLAYS_DIRECTLY)
+    await walk(seed, [ann, bob], [*VIDEO, steps.mute, steps.switch_codec], until=PLAYS_DIRECTLY)
 
 
 async def test_video_controls_in_firefox(
@@ -148,7 +149,7 @@ async def test_video_controls_in_firefox(
 ):
     if FIREFOX is None:
         missing("Firefox")
-    async with Firefox.start(tmp_path / "profile") as firefox:
+    async with Firefox.start(tmp_path / "profile", **LOW_CPU_SETTINGS) as firefox:
         tab = await log_in(firefox, server, "ann", page_script())
         await tab.resize(900, 560)
         ann = Caller("ann", tab.run, tab.faults)

@@ -243,7 +243,7 @@ async def test_a_direct_call_switches_to_the_server_without_gaps(
     await bob.page.get_by_role("button", name="Turn on camera").click()
     await is_seen(ann, direct, many=1)
     await bob.page.evaluate(SOUNDING_SCREEN, SCREEN_HZ)
-    await bob.page.get_by_role("button", name="Share your screen").click()
+    await bob.share_screen()
     await ann.page.get_by_role("button", name="Watch").click()
     await is_seen(ann, direct, many=2)
     await ann.until(f"by({SCREEN_HZ}) > 0")

@@ -168,7 +168,7 @@ async def test_a_shared_screen_is_sent_only_to_users_who_watch(
     )
     await bob.page.set_viewport_size({"width": width, "height": 800})
     await ann.join("Kitchen")
-    await ann.page.get_by_role("button", name="Share your screen").click()
+    await ann.share_screen()
     if width < 768:
         await bob.page.get_by_role("button", name="Channels and communities").click()
     tree = bob.page.get_by_role("navigation", name="Channels")
@@ -192,6 +192,10 @@ async def test_a_shared_screen_is_sent_only_to_users_who_watch(
     await expect(shown.get_by_role("button", name="viewer: bob")).to_be_visible()
     for place in (room, shown):
         await expect(place.get_by_text(re.compile(r"\d+ × \d+, \d+ fps, \w+ "))).to_have_count(1)
+    await room.get_by_role("button", name="Stream details").press("Enter")
+    await expect(room.get_by_role("dialog", name="Stream details")).to_contain_text("Packet loss")
+    await eye.look(bob.page, "stream details")
+    await bob.page.keyboard.press("Escape")
     # A separate window shows the screen on every page.
     apart = room.get_by_role("button", name="Pop out")
     await room.locator("video").hover(force=True)
@@ -332,7 +336,7 @@ async def test_voice_reconnects_after_disconnects_and_restarts(
     assert await ann.connections() == 1
     assert await shared_code(ann, bob) == code
     await ann.page.get_by_role("button", name="Turn on camera").click()
-    await bob.page.get_by_role("button", name="Share your screen").click()
+    await bob.share_screen()
     seen = ann.page.get_by_role("region", name="Call in Kitchen")
     await seen.get_by_role("button", name="Watch").click()
     for item in (ann, bob):

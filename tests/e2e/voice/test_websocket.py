@@ -111,7 +111,7 @@ async def test_a_call_falls_back_to_a_websocket_and_returns_to_webrtc(
     await bob.until("tones().length === 0")
     await expect(bob.voice("General", "ann")).not_to_have_attribute("data-speaking", "true")
 
-    await ann.page.get_by_role("button", name="Share your screen").click()
+    await ann.share_screen()
     await bob.page.get_by_role("button", name="Watch ann's live stream").click()
     await bob.until(SHOWS_MOTION)
 
@@ -177,7 +177,7 @@ async def test_call_controls_work_on_a_websocket(server: Server, browser: Browse
     await expect(bob.voice("General", "ann")).not_to_have_attribute("data-speaking", "true")
 
     await ann.page.evaluate(SOUNDING_SCREEN, SCREEN_HZ)
-    await ann.page.get_by_role("button", name="Share your screen").click()
+    await ann.share_screen()
     await bob.page.get_by_role("button", name="Watch ann's live stream").click()
     await bob.hears(SCREEN_HZ)
     await bob.until("window.codec === 'vp8'")

@@ -10,12 +10,12 @@ from typing import Any
 from playwright.async_api import Browser
 
 from tests.support.e2e.browser import WebUser
-from tests.support.e2e.calls import MEDIA
+from tests.support.e2e.calls import MEDIA, NO_MEDIA_PORT
 from tests.support.harness import Server
 
 TIMEOUT_S = 60.0
 POLL_INTERVAL_S = 0.12
-TONES = {"ann": (440, 730, 1610), "bob": (1010, 1190, 1870)}
+TONES = {"ann": (440, 730, 1610), "bob": (1010, 1190, 1870), "cat": (2110, 2330, 2570)}
 """The frequencies of each caller's two microphones and screen."""
 
 
@@ -44,6 +44,8 @@ class Caller:
         """The ID of the video, or 0 while it's off."""
         self.joined = self.muted = self.deafened = self.watching = self.stream_muted = False
         self.shares_audio = True
+        self.shares_game = False
+        self.game_codec = "H264"
         self.sessions = 1
         self.keeps_watching = False
         """Whether to press Watch if it appears. The client resumes some streams by itself."""
@@ -59,7 +61,10 @@ class Caller:
             f"({page_script(*extras)})()",
             viewport={"width": 900, "height": 560},
         )
-        return cls(name, user.page.evaluate, user.faults)
+        caller = cls(name, user.page.evaluate, user.faults)
+        if NO_MEDIA_PORT in extras:
+            caller.game_codec = "VP8"
+        return caller
 
     async def press(self, *labels: str) -> None:
         """Click controls, each as soon as it exists. Labels are regular expressions."""
@@ -75,6 +80,19 @@ class Caller:
         except TimeoutError:
             found = await self.run("() => [probe.observe(), probe.controls()]")
             raise AssertionError(f"{self.name}: never {function}; {found}") from None
+
+    async def sees_screen(self, sender: "Caller", codec: str) -> None:
+        """Wait until a caller's screen moves in this codec."""
+        frames, found = set[int](), None
+        try:
+            async with asyncio.timeout(TIMEOUT_S):
+                while len(frames) < 3:
+                    await asyncio.sleep(POLL_INTERVAL_S)
+                    found = await self.run(f"() => probe.watched({sender.screen})")
+                    if found and found[0] == codec:
+                        frames.add(found[1])
+        except TimeoutError:
+            raise AssertionError(f"{self.name} sees {found}, not moving {codec}") from None
 
     def _click(self, label: str) -> str:
         self.pressed.add(label)

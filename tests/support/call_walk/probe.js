@@ -81,6 +81,40 @@
     },
   });
 
+  // Chromium's software H.264 stands in for a GPU, which on Windows and macOS has only this profile.
+  navigator.mediaCapabilities.encodingInfo = async ({ video }) => ({
+    supported: true,
+    powerEfficient: navigator.userAgent.includes("Chrome/") && video.contentType.includes("42001f"),
+  });
+
+  // The WebSocket fallback draws decoded frames on a canvas, which thereby learns their codec.
+  window.VideoDecoder = class extends VideoDecoder {
+    constructor({ output, error }) {
+      super({ output: (frame) => output(Object.assign(frame, { codec: this.codec })), error });
+    }
+    configure(config) {
+      this.codec = config.codec === "vp8" ? "VP8" : "H264";
+      super.configure(config);
+    }
+  };
+  const { drawImage } = CanvasRenderingContext2D.prototype;
+  CanvasRenderingContext2D.prototype.drawImage = function (image, ...position) {
+    this.canvas.codec = image.codec;
+    drawImage.call(this, image, ...position);
+  };
+
+  /** Return the watched screen's codec and frame counter, if it shows this ID. */
+  probe.watched = async (id) => {
+    const video = document.querySelector("li[data-kind=screen][data-ssrc] video");
+    if (!video) return null;
+    const [track] = video.srcObject.getTracks();
+    const receiver = connections.flatMap((pc) => pc.getReceivers()).find((candidate) => candidate.track === track);
+    const stats = (await receiver?.getStats()) ?? new Map();
+    const inbound = [...stats.values()].find(({ type }) => type === "inbound-rtp");
+    const [shown, frame] = scan(video);
+    return shown === id ? [stats.get(inbound?.codecId)?.mimeType.slice(6) ?? track.canvas?.codec, frame] : null;
+  };
+
   /** Click a control, or return false if it isn't there. `next` describes the media that devices deliver from now on. */
   probe.press = (pattern, next) => {
     probe.next = next;

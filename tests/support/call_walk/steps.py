@@ -2,6 +2,8 @@
 
 from tests.support.call_walk.caller import Caller
 
+GAME, TEXT = "Game.*", "Text.*"
+
 
 async def mute(me: Caller) -> None:
     me.muted, me.deafened = not (me.muted or me.deafened), False
@@ -23,6 +25,8 @@ async def screen(me: Caller, label: str = "") -> None:
     me.shares_audio = True
     me.other.watching = bool(me.screen) and me.other.keeps_watching
     await me.press(label or ("Share your screen" if me.screen else "Stop sharing"))
+    if me.screen:
+        await me.press(GAME if me.shares_game else TEXT)
 
 
 async def watched_screen(me: Caller) -> None:
@@ -118,9 +122,13 @@ async def switch_window(me: Caller) -> None:
     await me.press("Stream quality", "Change window")
 
 
-async def switch_quality(me: Caller) -> None:
+async def switch_codec(me: Caller) -> None:
+    """Alternate between Game and Text."""
     await _ensure_watching(me.other)
-    await me.press("Stream quality", "Smoother video|Better text readability")
+    me.shares_game = not me.shares_game
+    await me.press("Stream quality", GAME if me.shares_game else TEXT)
+    await me.check()
+    await me.other.sees_screen(me, me.game_codec if me.shares_game else "VP8")
 
 
 async def end_captures(me: Caller) -> None:

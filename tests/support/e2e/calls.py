@@ -186,6 +186,11 @@ class Speaker(WebUser):
         await self.page.get_by_role("button", name="Disconnect").last.click()
         await expect(self.page.locator("[data-voice]")).to_have_count(0)
 
+    async def share_screen(self) -> None:
+        """Share the screen as text."""
+        await self.page.get_by_role("button", name="Share your screen").click()
+        await self.page.get_by_role("menuitem", name="Text").click()
+
     async def is_in(self) -> None:
         """Wait until media is connected. The first call also starts the media server."""
         state = self.page.locator("[data-voice]")

@@ -37,6 +37,15 @@ _SETTINGS = {
     # The server runs on this machine.
     "media.peerconnection.ice.loopback": True,
 }
+LOW_CPU_SETTINGS: dict[str, Any] = {
+    "layout.frame_rate": 15,
+    "ui.prefersReducedMotion": 1,
+    "dom.ipc.processPrelaunch.enabled": False,
+    "browser.newtab.preload": False,
+    # The worker would download the whole client for each tab.
+    "dom.serviceWorkers.enabled": False,
+}
+"""Settings that are unlike a user's, so benchmarks avoid them."""
 _KEYS = {"Enter": "\ue007", "Tab": "\ue004", "Escape": "\ue00c", "Control": "\ue009"}
 _KEYS |= {"Shift": "\ue008", "Alt": "\ue00a", "ArrowUp": "\ue013", "ArrowDown": "\ue015"}
 _KEYS |= {"F6": "\ue036"}

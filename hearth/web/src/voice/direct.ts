@@ -1,11 +1,13 @@
 // The direct connection to the other person of a private call. It exists beside the one to the server (docs/develop/design/voice.md).
 import { SCREEN_AUDIO_BITRATE } from "../core/voice/quality.ts";
-import { type Carried, Counting } from "./counting.ts";
+import { Counting } from "./counting.ts";
 import type { Encryption } from "./dave/encryption.ts";
 import { EVERY_MS, Handover, type Output } from "./handover.ts";
 import { DIRECT } from "./hearing.ts";
 import type { Counted } from "./quality.ts";
-import { askForStereo } from "./sdp.ts";
+import { encodeScreen, type ScreenEncoding } from "./screen/encoding.ts";
+import { askForStereo, preferPayloadType } from "./sdp.ts";
+import type { VideoSample } from "./videoSampler.ts";
 
 /** The content of a direct connection, in the order of its sections. */
 const KINDS = ["microphone", "sound", "camera", "screen"] as const;
@@ -38,8 +40,7 @@ export interface DirectListener {
   tracks(): Record<Kind, MediaStreamTrack | null>;
   /** Return the SSRCs of the person's own video, and whether the other person wants it. */
   mine(): Partial<Record<Pictured, { ssrc: number; wanted: boolean }>>;
-  /** Return the maximum bits per second of the person's screen. */
-  screenBitrate(): number;
+  screenEncoding(): ScreenEncoding;
   /** Return the SSRCs of the other person's video. */
   theirs(): Partial<Record<Pictured, number>>;
   /** A track for the other person's sound exists. It must stay silent until `hear`. */
@@ -112,8 +113,10 @@ export class Direct {
   told(word: Told): void {
     if (word.type === "flows") this.run(this.handover.told(word.sound, word.streams));
     else if (word.type === "end") this.end();
-    else if (word.type === "candidates") void this.attempt(() => this.reach(word.candidates.map(({ candidate, mid }) => ({ candidate, sdpMid: mid }))));
-    else if (word.type === "description" && (word.kind === "answer") === this.offers) void this.attempt(() => this.take(word.kind, word.sdp));
+    else if (word.type === "candidates")
+      void this.attempt(() => this.reach(word.candidates.map(({ candidate, mid }) => ({ candidate, sdpMid: mid }))));
+    else if (word.type === "description" && (word.kind === "answer") === this.offers)
+      void this.attempt(() => this.take(word.kind, word.sdp));
   }
 
   /** Return to the server's connection. */
@@ -129,7 +132,10 @@ export class Direct {
   /** Return whether the server sends sound again, and as many sounds as arrive directly. */
   private isServed(): boolean {
     const isNew = (mark: number | undefined, before: number | undefined) => mark !== undefined && mark !== before;
-    const [here, there] = this.marks().map((now, side) => now.filter((mark, i) => isNew(mark, this.last[side]?.[i])).length) as [number, number];
+    const [here, there] = this.marks().map((now, side) => now.filter((mark, i) => isNew(mark, this.last[side]?.[i])).length) as [
+      number,
+      number,
+    ];
     // Just after the end, nothing has arrived on either way.
     return there > 0 && there >= here;
   }
@@ -141,21 +147,26 @@ export class Direct {
 
   /** Return the other person's video if it arrives directly. */
   picture(ssrc: number): MediaStream | null {
-    const kind = this.looks.includes(ssrc) ? (["camera", "screen"] as const).find((one) => this.listener.theirs()[one] === ssrc) : undefined;
+    const kind = this.looks.includes(ssrc)
+      ? (["camera", "screen"] as const).find((one) => this.listener.theirs()[one] === ssrc)
+      : undefined;
     const section = kind && this.ours[KINDS.indexOf(kind)];
     return section ? new MediaStream([section.receiver.track]) : null;
   }
 
   /** Return the quality and the video by SSRC, or null while nothing is carried. */
-  async count(now: number): Promise<{ counted: Counted; figures: Record<number, string> } | null> {
+  async count(now: number): Promise<{ counted: Counted; figures: Record<number, VideoSample> } | null> {
     if (!this.handover.carries) return null;
-    const { counted, pictures } = this.counting.read(await this.pc.getStats(), now);
+    const { counted, pictures } = this.counting.read(await this.pc.getStats(), this.ours, now);
     const [mine, theirs] = [this.listener.mine(), this.listener.theirs()];
-    const named = (one: Carried): number | undefined => {
+    const named = (one: VideoSample): number | undefined => {
       const kind = (["camera", "screen"] as const).find((each) => this.ours[KINDS.indexOf(each)]?.mid === one.mid);
-      return kind && (one.sent ? mine[kind]?.ssrc : theirs[kind]);
+      return kind && (one.sent ? mine[kind]?.ssrc : this.looks.find((ssrc) => ssrc === theirs[kind]));
     };
-    return { counted, figures: Object.fromEntries(pictures.flatMap((one) => (named(one) === undefined ? [] : [[named(one), one.words]]))) };
+    return {
+      counted,
+      figures: Object.fromEntries(pictures.flatMap((one) => (named(one) === undefined ? [] : [[named(one), one]]))),
+    };
   }
 
   private say(word: Word): void {
@@ -165,6 +176,8 @@ export class Direct {
   /** Addresses inside a description are ignored, because they arrive in messages of their own. */
   private async take(type: "offer" | "answer", sdp: string): Promise<void> {
     if (this.pc.signalingState !== (this.offers ? "have-local-offer" : "stable") || this.pc.remoteDescription) return;
+    // Some browsers can't leave their first codec without another offer, so it must be the one that always works.
+    sdp = preferPayloadType(sdp, String(KINDS.indexOf("screen")), Number(/^a=rtpmap:(\d+) VP8\//m.exec(sdp)?.[1]));
     await this.pc.setRemoteDescription({ type, sdp: sdp.replace(/^a=candidate:.*\r?\n/gm, "") });
     if (!this.offers) {
       this.pc.getTransceivers().forEach((one) => this.prepare(one));
@@ -191,7 +204,8 @@ export class Direct {
   /** Use the sections that both sides have agreed on. */
   private begun(): void {
     const all = this.pc.getTransceivers();
-    if (all.map((one) => one.receiver.track.kind).join() !== KINDS.map((kind) => (isSound(kind) ? "audio" : "video")).join()) throw new Error("unexpected sections");
+    if (all.map((one) => one.receiver.track.kind).join() !== KINDS.map((kind) => (isSound(kind) ? "audio" : "video")).join())
+      throw new Error("unexpected sections");
     this.ours = all;
     KINDS.forEach((kind, i) => isSound(kind) && this.listener.heard(DIRECT + kind, (all[i] as RTCRtpTransceiver).receiver.track));
     void this.look();
@@ -256,10 +270,12 @@ export class Direct {
     for (const [i, kind] of KINDS.entries()) {
       const sender = (this.ours[i] as RTCRtpTransceiver).sender;
       if (sender.track !== tracks[kind]) await sender.replaceTrack(tracks[kind]);
-      if (kind === "microphone") continue;
+      if (kind === "screen" && sender.track)
+        await encodeScreen(sender, this.listener.screenEncoding(), mine.screen?.wanted ?? false);
+      if (kind === "microphone" || kind === "screen") continue;
       const now = sender.getParameters();
       const wanted = kind === "sound" || (mine[kind]?.wanted ?? false);
-      const bitrate = { screen: this.listener.screenBitrate(), camera: CAMERA_BITS, sound: SCREEN_AUDIO_BITRATE }[kind];
+      const bitrate = { camera: CAMERA_BITS, sound: SCREEN_AUDIO_BITRATE }[kind];
       if (!now.encodings.some((each) => (each.active ?? true) !== wanted || each.maxBitrate !== bitrate)) continue;
       now.encodings.forEach((each) => {
         each.active = wanted;
@@ -302,7 +318,9 @@ export class Direct {
         case "look": {
           const before = this.looks;
           this.looks = output.streams;
-          this.listener.changed([...before, ...output.streams].filter((ssrc) => before.includes(ssrc) !== output.streams.includes(ssrc)));
+          this.listener.changed(
+            [...before, ...output.streams].filter((ssrc) => before.includes(ssrc) !== output.streams.includes(ssrc)),
+          );
           break;
         }
         case "hold":

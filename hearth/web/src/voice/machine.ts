@@ -1,4 +1,5 @@
 // The client's side of the voice gateway (version 8), as a pure state machine.
+import type { Limit, SenderLimit } from "../core/voice/videoDetails.ts";
 import type { Wire } from "../gateway/driver.ts";
 import { Line } from "../gateway/line.ts";
 import { callEncryption } from "../i18n/callEncryption.ts";
@@ -27,6 +28,7 @@ export type Output =
   | { do: "direct"; word: Told }
   /** The best quality that anyone wants of each of our streams, in percent. Others are not wanted. */
   | { do: "wanted"; streams: Record<number, number> }
+  | { do: "status"; streams: StreamStatus[] }
   /** The token is used up: ask the main gateway for another one. */
   | { do: "renew" }
   /** The server removed or moved the person. The main gateway says why. */
@@ -63,6 +65,23 @@ export interface Stream {
   interrupted?: boolean;
 }
 
+/** The server's view of a video that we send or receive (docs/develop/voice.md). */
+export interface StreamStatus {
+  ssrc: number;
+  /** The codecs that all viewers of our stream decode. */
+  codecs?: string[];
+  limit?: Limit | null;
+  paused?: boolean;
+  max_bitrate?: number | null;
+  limited_viewers?: number;
+}
+
+/** The codecs that we decode, and what limits our streams, by SSRC. */
+export interface StreamFeedback {
+  codecs: string[];
+  limits: Record<number, SenderLimit>;
+}
+
 /** A track that we send over the WebSocket. */
 export interface PublishedTrack {
   id: number;
@@ -86,8 +105,22 @@ export interface Identity {
 }
 
 export const OP = {
-  IDENTIFY: 0, SELECT: 1, READY: 2, HEARTBEAT: 3, SESSION: 4, SPEAKING: 5, ACK: 6, RESUME: 7, HELLO: 8,
-  RESUMED: 9, VIDEO: 12, LEFT: 13, WANTS: 15, DIRECT: 100, ATTACH_VIDEO: 101,
+  IDENTIFY: 0,
+  SELECT: 1,
+  READY: 2,
+  HEARTBEAT: 3,
+  SESSION: 4,
+  SPEAKING: 5,
+  ACK: 6,
+  RESUME: 7,
+  HELLO: 8,
+  RESUMED: 9,
+  VIDEO: 12,
+  LEFT: 13,
+  WANTS: 15,
+  DIRECT: 100,
+  ATTACH_VIDEO: 101,
+  STREAM_STATUS: 103,
 };
 export const LONGEST_WAIT_MS = 5_000;
 export const HELLO_MS = 8_000;
@@ -176,7 +209,13 @@ export class Machine {
         this.line.acknowledged();
         return [];
       case OP.SPEAKING: {
-        const { user_id, speaking, mid, screen, ssrc } = d as { ssrc?: number; user_id: string | null; speaking?: number; mid?: string | null; screen?: boolean };
+        const { user_id, speaking, mid, screen, ssrc } = d as {
+          ssrc?: number;
+          user_id: string | null;
+          speaking?: number;
+          mid?: string | null;
+          screen?: boolean;
+        };
         return [{ do: "speaking", userId: user_id ?? "", flags: speaking ?? 0, mid: mid ?? null, screen, ssrc }];
       }
       case OP.VIDEO: {
@@ -185,7 +224,13 @@ export class Machine {
           one.mid ? [{ do: "mapped", userId: user_id ?? "", ssrc: one.ssrc, mid: one.mid }] : [],
         );
         if (user_id === null || audio_ssrc === undefined) return carried;
-        const shown = streams.map((one): Stream => ({ type: one.type === "screen" ? "screen" : "video", ssrc: one.ssrc, active: one.active ?? true, ...(one.watchers ? { watchers: one.watchers } : {}), ...(one.interrupted ? { interrupted: true } : {}) }));
+        const shown = streams.map((one): Stream => ({
+          type: one.type === "screen" ? "screen" : "video",
+          ssrc: one.ssrc,
+          active: one.active ?? true,
+          ...(one.watchers ? { watchers: one.watchers } : {}),
+          ...(one.interrupted ? { interrupted: true } : {}),
+        }));
         return [{ do: "streams", userId: user_id, streams: shown }, ...carried];
       }
       case OP.LEFT:
@@ -194,6 +239,8 @@ export class Machine {
         return [{ do: "direct", word: d as Told }];
       case OP.WANTS:
         return [{ do: "wanted", streams: numbersOf(d as Record<string, unknown>) }];
+      case OP.STREAM_STATUS:
+        return [{ do: "status", streams: (d as { streams?: StreamStatus[] }).streams ?? [] }];
       default:
         return [];
     }
@@ -232,7 +279,9 @@ export class Machine {
   offer(sdp: string, connectionId: string, now: number): Output[] {
     this.rev += 1;
     this.answerBy = now + ANSWER_MS;
-    return [this.send(OP.SELECT, { protocol: "webrtc", type: "offer", rev: this.rev, data: sdp, rtc_connection_id: connectionId })];
+    return [
+      this.send(OP.SELECT, { protocol: "webrtc", type: "offer", rev: this.rev, data: sdp, rtc_connection_id: connectionId }),
+    ];
   }
 
   /** Send and receive media over the WebSocket. This replaces a WebRTC connection, and a later offer replaces this. */
@@ -253,9 +302,9 @@ export class Machine {
   }
 
   /** Say which video is on the page, by SSRC and pixels. No other cameras are sent. */
-  want(pixels: Record<string, number>): Output[] {
+  want(pixels: Record<string, number>, feedback?: StreamFeedback): Output[] {
     const wanted = Object.fromEntries(Object.keys(pixels).map((ssrc) => [ssrc, 100]));
-    return [this.send(OP.WANTS, { any: 0, ...wanted, pixelCounts: pixels })];
+    return [this.send(OP.WANTS, { any: 0, ...wanted, pixelCounts: pixels, ...feedback })];
   }
 
   /** Send a message about the direct connection. */
@@ -283,7 +332,11 @@ export class Machine {
     this.introduced = true;
     if (this.ready) return { do: "send", op: OP.RESUME, d: { server_id, session_id, token, seq_ack: this.seq } };
     this.identified = true;
-    return { do: "send", op: OP.IDENTIFY, d: { ...this.identity, video: true, streams: [], max_dave_protocol_version: this.daveVersion, dave_json: true } };
+    return {
+      do: "send",
+      op: OP.IDENTIFY,
+      d: { ...this.identity, video: true, streams: [], max_dave_protocol_version: this.daveVersion, dave_json: true },
+    };
   }
 
   private send(op: number, d: unknown): Output {
@@ -314,5 +367,7 @@ export class Machine {
 
 /** Return the entries whose names are SSRCs. */
 function numbersOf(d: Record<string, unknown>): Record<number, number> {
-  return Object.fromEntries(Object.entries(d).filter((pair): pair is [string, number] => /^\d+$/.test(pair[0]) && typeof pair[1] === "number"));
+  return Object.fromEntries(
+    Object.entries(d).filter((pair): pair is [string, number] => /^\d+$/.test(pair[0]) && typeof pair[1] === "number"),
+  );
 }

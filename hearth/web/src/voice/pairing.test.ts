@@ -25,7 +25,7 @@ const listener: Omit<DirectListener, "failed"> = {
   tracks: () => ({ microphone: null, sound: null, camera: null, screen: null }),
   mine: () => ({}),
   theirs: () => ({}),
-  screenBitrate: () => 4_000_000,
+  screenEncoding: () => ({ isGame: false, maxBitrate: 4_000_000, profiles: [], smallLayer: false }),
   served: () => [],
   heard() {},
   hear() {},
@@ -96,7 +96,10 @@ test("it ends with the socket, with the setting, and with the other", () => {
 test("what fails is tried again, each time after twice as long", async () => {
   const pairing = new Pairing(listener);
   pairing.want(true, true);
-  for (const [id, wait] of [[1, 5_000], [2, 10_000]] as const) {
+  for (const [id, wait] of [
+    [1, 5_000],
+    [2, 10_000],
+  ] as const) {
     said.length = 0;
     pairing.told(begin(id));
     pairing.told(offer(id));

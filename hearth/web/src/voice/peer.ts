@@ -1,9 +1,11 @@
 // The WebRTC connection to the media server: what is sent, what is received, and its statistics.
 import type { Encoders, EncoderSettings } from "../core/voice/quality.ts";
-import { type Carried, Counting } from "./counting.ts";
+import { Counting } from "./counting.ts";
 import type { Encryption } from "./dave/encryption.ts";
 import type { Counted } from "./quality.ts";
-import { askForStereo, receivesOnly, setDirection } from "./sdp.ts";
+import { encodeScreen, type ScreenEncoding, screenLayers } from "./screen/encoding.ts";
+import { askForStereo, keepPaused, preferPayloadType, receivesOnly, setDirection } from "./sdp.ts";
+import type { VideoSample } from "./videoSampler.ts";
 
 export interface PeerListener {
   /** Send this offer. The answer goes to `answer`. */
@@ -42,6 +44,9 @@ export class Peer {
   private cameraOff = false;
   private screen: RTCRtpTransceiver | null = null;
   private screenSound: RTCRtpTransceiver | null = null;
+  private screenEncoding: ScreenEncoding | null = null;
+  /** Set while the screen uses H.264 in a browser that changes codecs only by negotiation. */
+  private screenPayloadType: number | undefined;
   private pending: string | null = null;
   private dirty = false;
   private needsRestart = false;
@@ -106,6 +111,8 @@ export class Peer {
   async answer(sdp: string): Promise<void> {
     if (!this.pending || this.pc.signalingState !== "have-local-offer") return;
     this.pending = "";
+    if (this.screen) sdp = keepPaused(sdp, this.screen.mid, this.screen.sender.getParameters().encodings);
+    if (this.screen && this.screenPayloadType) sdp = preferPayloadType(sdp, this.screen.mid, this.screenPayloadType);
     try {
       await this.pc.setRemoteDescription({ type: "answer", sdp: setDirection(sdp, this.camera.mid, "recvonly") });
     } finally {
@@ -136,7 +143,10 @@ export class Peer {
 
   /** Change what is sent, and offer it. Changes queue up, because turning off would overtake turning on. */
   private switchMedia(apply: () => Promise<void>): Promise<void> {
-    this.switching = this.switching.then(apply).then(() => this.negotiate()).catch(() => this.listener.failed());
+    this.switching = this.switching
+      .then(apply)
+      .then(() => this.negotiate())
+      .catch(() => this.listener.failed());
     return this.switching;
   }
 
@@ -148,7 +158,7 @@ export class Peer {
     const picture = media?.getVideoTracks()[0] ?? null;
     const sound = media?.getAudioTracks()[0] ?? null;
     if (!this.screen && picture) {
-      this.screen = this.addTransceiver(picture, { direction: "sendonly" });
+      this.screen = this.addTransceiver(picture, { direction: "sendonly", sendEncodings: screenLayers() });
     } else await this.change(this.screen, picture);
     if (!this.screenSound && sound) {
       this.screenSound = this.addTransceiver(sound, { direction: "sendonly" });
@@ -159,8 +169,12 @@ export class Peer {
   /** Return what the video sections of the last offer send. */
   shown(): { type: "video" | "screen"; mid: string; active: boolean }[] {
     const found: { type: "video" | "screen"; mid: string; active: boolean }[] = [];
-    for (const [type, one] of [["video", this.camera], ["screen", this.screen]] as const) {
-      if (one?.mid) found.push({ type, mid: one.mid, active: one === this.camera ? !this.cameraOff : one.direction === "sendonly" });
+    for (const [type, one] of [
+      ["video", this.camera],
+      ["screen", this.screen],
+    ] as const) {
+      if (one?.mid)
+        found.push({ type, mid: one.mid, active: one === this.camera ? !this.cameraOff : one.direction === "sendonly" });
     }
     return found;
   }
@@ -174,17 +188,26 @@ export class Peer {
 
   /** Apply bitrates. This needs no new offer. */
   configure(encoders: Encoders): void {
-    for (const source of ["microphone", "camera", "screen", "screenSound"] as const) {
+    for (const source of ["microphone", "camera", "screenSound"] as const) {
       const apply = () => configureSender(this[source]?.sender, encoders[source]);
       // If the browser refuses a setting, the call continues with the previous one.
       this.obeying = this.obeying.then(apply, apply).catch(() => {});
     }
   }
 
+  configureScreen(encoding: ScreenEncoding): void {
+    this.screenEncoding = encoding;
+    // The next statistics bring another attempt.
+    if (this.screen?.sender.track) this.obey(this.screen).catch(() => {});
+  }
+
   /** Offer more sections if more people can be heard or seen. */
   async fit(audio: number, video: number): Promise<void> {
     let more = false;
-    for (const [kind, count] of [["audio", audio], ["video", video]] as const) {
+    for (const [kind, count] of [
+      ["audio", audio],
+      ["video", video],
+    ] as const) {
       const wanted = Math.min(count, MOST[kind]);
       if (this.slots[kind].length >= wanted) continue;
       this.add(kind, Math.min(BATCH, MOST[kind] - this.slots[kind].length));
@@ -221,8 +244,8 @@ export class Peer {
   }
 
   /** Return the statistics since the last call, and all video. */
-  async count(now: number): Promise<{ counted: Counted; pictures: Carried[] }> {
-    return this.counting.read(await this.pc.getStats(), now);
+  async count(now: number): Promise<{ counted: Counted; pictures: VideoSample[] }> {
+    return this.counting.read(await this.pc.getStats(), this.screen ? [this.screen] : [], now);
   }
 
   /** Send nothing in these sections, and no sound, because the direct connection carries it. */
@@ -265,21 +288,32 @@ export class Peer {
 
   /** Apply changes one after the other: browsers reject parameters that are out of date. */
   private obey(one: RTCRtpTransceiver): Promise<void> {
-    this.obeying = this.obeying.catch(() => {}).then(async () => {
-      if (one.receiver.track.kind === "audio") {
-        // Firefox sends sound even if its encoding is not active.
-        const track = this.held.has(one.mid ?? "") ? null : (this.sounds.get(one) ?? null);
-        if (one.sender.track !== track) await one.sender.replaceTrack(track);
-        return;
-      }
-      const wanted = this.held.has(one.mid ?? "") ? 0 : (this.wanted.get(one.mid ?? "") ?? 100);
-      const now = one.sender.getParameters();
-      const layers = layersFor(wanted, now.encodings.length);
-      if (now.encodings.every((each, i) => (each.active ?? true) === i < layers)) return;
-      now.encodings.forEach((each, i) => (each.active = i < layers));
-      await one.sender.setParameters(now);
-    });
+    this.obeying = this.obeying
+      .catch(() => {})
+      .then(async () => {
+        if (one.receiver.track.kind === "audio") {
+          // Firefox sends sound even if its encoding is not active.
+          const track = this.held.has(one.mid ?? "") ? null : (this.sounds.get(one) ?? null);
+          if (one.sender.track !== track) await one.sender.replaceTrack(track);
+          return;
+        }
+        const wanted = this.held.has(one.mid ?? "") ? 0 : (this.wanted.get(one.mid ?? "") ?? 100);
+        if (one === this.screen) return this.encodeScreen(one.sender, wanted > 0);
+        const now = one.sender.getParameters();
+        const layers = layersFor(wanted, now.encodings.length);
+        if (now.encodings.every((each, i) => (each.active ?? true) === i < layers)) return;
+        now.encodings.forEach((each, i) => (each.active = i < layers));
+        await one.sender.setParameters(now);
+      });
     return this.obeying;
+  }
+
+  private async encodeScreen(sender: RTCRtpSender, active: boolean): Promise<void> {
+    if (!this.screenEncoding) return;
+    const payloadType = await encodeScreen(sender, this.screenEncoding, active);
+    if (payloadType === this.screenPayloadType) return;
+    this.screenPayloadType = payloadType;
+    void this.negotiate();
   }
 
   private add(kind: Kind, count: number): void {
@@ -287,7 +321,10 @@ export class Peer {
   }
 }
 
-async function configureSender(sender: RTCRtpSender | undefined, { maxBitrate, degradationPreference }: EncoderSettings): Promise<void> {
+async function configureSender(
+  sender: RTCRtpSender | undefined,
+  { maxBitrate, degradationPreference }: EncoderSettings,
+): Promise<void> {
   if (!sender) return;
   const parameters = sender.getParameters();
   const largest = parameters.encodings.at(-1);

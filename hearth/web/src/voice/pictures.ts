@@ -1,7 +1,7 @@
 // The video of a room by SSRC: who shows it, and which sections of the offer carry it.
-import type { Carried } from "./counting.ts";
 import type { Pictured } from "./direct.ts";
 import type { Stream } from "./machine.ts";
+import type { VideoSample } from "./videoSampler.ts";
 
 export const KIND = { video: "camera", screen: "screen" } as const;
 
@@ -27,11 +27,19 @@ export class Pictures {
 
   /** Return what somebody shows, by type. */
   of(userId: string): Partial<Record<Pictured, number>> {
-    return Object.fromEntries((this.shows.get(userId) ?? []).filter((one) => one.active).map((one) => [KIND[one.type], one.ssrc]));
+    return Object.fromEntries(
+      (this.shows.get(userId) ?? []).filter((one) => one.active).map((one) => [KIND[one.type], one.ssrc]),
+    );
+  }
+
+  isScreen(ssrc: number): boolean {
+    return [...this.shows.values()].flat().some((stream) => stream.ssrc === ssrc && stream.type === "screen");
   }
 
   /** Return the SSRCs of our own video, and whether anyone wants it. */
-  mine(shown: { type: "video" | "screen"; mid: string; active: boolean }[]): Partial<Record<Pictured, { ssrc: number; wanted: boolean }>> {
+  mine(
+    shown: { type: "video" | "screen"; mid: string; active: boolean }[],
+  ): Partial<Record<Pictured, { ssrc: number; wanted: boolean }>> {
     const found: Partial<Record<Pictured, { ssrc: number; wanted: boolean }>> = {};
     for (const { type, mid, active } of shown) {
       const ssrc = this.nameOf(mid);
@@ -40,12 +48,12 @@ export class Pictures {
     return found;
   }
 
-  /** Return the descriptions of all video by SSRC. */
-  figures(pictures: Carried[]): Record<number, string> {
-    const found: Record<number, string> = {};
-    for (const { mid, words } of pictures) {
-      const ssrc = this.carried.get(mid) ?? this.nameOf(mid);
-      if (ssrc !== undefined) found[ssrc] = words;
+  /** Return the statistics of all video by SSRC. */
+  figures(pictures: VideoSample[]): Record<number, VideoSample> {
+    const found: Record<number, VideoSample> = {};
+    for (const sample of pictures) {
+      const ssrc = sample.sent ? this.nameOf(sample.mid) : this.carried.get(sample.mid);
+      if (ssrc !== undefined) found[ssrc] = sample;
     }
     return found;
   }

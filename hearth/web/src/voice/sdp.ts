@@ -18,8 +18,31 @@ export const receivesOnly = (section: string): boolean => /^a=recvonly\r?$/m.tes
 
 /** Return a description in which one section has another direction. */
 export function setDirection(sdp: string, mid: string | null, direction: RTCRtpTransceiverDirection): string {
+  return editSection(sdp, mid, (section) => section.replace(/^a=(sendonly|recvonly|inactive)/m, `a=${direction}`));
+}
+
+/** Return an answer that lists a payload type first in one section, so that the browser sends it. */
+export function preferPayloadType(sdp: string, mid: string | null, payloadType: number): string {
+  const reorder = (_: string, start: string, types: string) =>
+    start +
+    types
+      .split(" ")
+      .toSorted((a, b) => Number(Number(b) === payloadType) - Number(Number(a) === payloadType))
+      .join(" ");
+  return editSection(sdp, mid, (section) => section.replace(/^(m=video \S+ \S+ )(.*)/, reorder));
+}
+
+/** Return an answer that keeps one section's inactive layers paused (RFC 8853). Chromium would restart them. */
+export function keepPaused(sdp: string, mid: string | null, layers: RTCRtpEncodingParameters[]): string {
+  const mark = (rid: string) => (layers.some((layer) => layer.rid === rid && !layer.active) ? `~${rid}` : rid);
+  return editSection(sdp, mid, (section) =>
+    section.replace(/(?<=^a=simulcast:recv ).*/m, (rids) => rids.split(";").map(mark).join(";")),
+  );
+}
+
+function editSection(sdp: string, mid: string | null, edit: (section: string) => string): string {
   return sdp
     .split(/(?=^m=)/m)
-    .map((section) => (section.includes(`\na=mid:${mid}\r`) ? section.replace(/^a=(sendonly|recvonly|inactive)/m, `a=${direction}`) : section))
+    .map((section) => (section.includes(`\na=mid:${mid}\r`) ? edit(section) : section))
     .join("");
 }

@@ -1,5 +1,6 @@
 // One stay in one voice channel: signalling, media, microphone and playback together.
 import type { Encoders } from "../core/voice/quality.ts";
+import type { VideoDetails } from "../core/voice/videoDetails.ts";
 import { Driver, type Wire } from "../gateway/driver.ts";
 import type { Connection } from "../gateway/socket.ts";
 import { Spare } from "../gateway/spare.ts";
@@ -20,6 +21,7 @@ import { Pictures } from "./pictures.ts";
 import { enterCallMode } from "./playback/callMode.ts";
 import { resumeAudio } from "./playback/resume.ts";
 import { judge, type Quality } from "./quality.ts";
+import { StreamMonitor } from "./screen/monitor.ts";
 import { Speaking } from "./speaking.ts";
 import { Watchdog, WATCHDOG_INTERVAL_MS } from "./watchdog.ts";
 import type { SocketTransport } from "./websocket/transport.ts";
@@ -35,7 +37,9 @@ export interface TalkListener {
   streams(userId: string, streams: Stream[]): void;
   picture(ssrc: number, media: MediaStream | null): void;
   left(userId: string): void;
-  quality(quality: Quality, figures: Record<number, string>): void;
+  quality(quality: Quality): void;
+  /** The details of all video, by SSRC. */
+  figures(figures: Record<number, VideoDetails>): void;
   /** The microphone failed, or works again for null. */
   microphone(failure: Failure | null): void;
   /** Whether the browser's noise suppression replaces the strong one, which does not work here. */
@@ -77,6 +81,8 @@ export interface Wishes {
   /** The volumes of watched screens by user. Other screens are silent. */
   streamVolumes: Record<string, number>;
   encoders: Encoders;
+  /** Whether a shared screen is a game. Otherwise it is text. */
+  sharesGame: boolean;
   /** Whether a direct connection is allowed, which shows each person the other's IP address. */
   direct: boolean;
   /** The channel's mode. On a stage it's always "off". */
@@ -130,8 +136,10 @@ export class Talk {
     send: (op, d) => this.driver.run(this.machine.exchangeKeys(op, d)),
     status: (status) => this.listener.encryption(status),
     frame: (event) => this.socket?.transformed(event),
-    crashed: (repeatedly) => (repeatedly ? this.fail({ ...callEncryption.crashed, again: true }) : this.driver.run(this.machine.abandon())),
-    unavailable: () => (this.wishes.encryption === "required" ? this.fail(ENCRYPTION_REQUIRED) : this.driver.run(this.machine.abandon())),
+    crashed: (repeatedly) =>
+      repeatedly ? this.fail({ ...callEncryption.crashed, again: true }) : this.driver.run(this.machine.abandon()),
+    unavailable: () =>
+      this.wishes.encryption === "required" ? this.fail(ENCRYPTION_REQUIRED) : this.driver.run(this.machine.abandon()),
     resync: () => this.resync(),
   });
   private readonly mlsLibrary: "started" | "failed" | "skipped";
@@ -151,6 +159,12 @@ export class Talk {
   private wanting: ReturnType<typeof setTimeout> | undefined;
   private pixels: Record<string, number> = {};
   private readonly pictures = new Pictures();
+  private readonly monitor = new StreamMonitor({
+    ownScreen: () => this.pictures.of(this.me).screen,
+    isScreen: (ssrc) => this.pictures.isScreen(ssrc),
+    changed: () => this.adaptStreams(),
+  });
+  private sentFeedback = "";
   private readonly pairing: Pairing;
   /** Media that the other person gets directly, so that the server does not need it. */
   private held: { sound: boolean; streams: number[] } = { sound: false, streams: [] };
@@ -184,7 +198,10 @@ export class Talk {
     this.listener = listener;
     this.wishes = wishes;
     this.shows = { camera: shows.camera, screen: shows.screen };
-    this.hearing = new Hearing((id, screen) => (screen ? (this.wishes.streamVolumes[id] ?? 0) : (this.wishes.volumes[id] ?? 100)) * (this.wishes.outputVolume / 100));
+    this.hearing = new Hearing(
+      (id, screen) =>
+        (screen ? (this.wishes.streamVolumes[id] ?? 0) : (this.wishes.volumes[id] ?? 100)) * (this.wishes.outputVolume / 100),
+    );
     this.hearing.adjust(wishes.deafened);
     this.hearing.useSpeaker(wishes.speaker);
     this.pairing = this.pair();
@@ -202,7 +219,10 @@ export class Talk {
       plain: (on) => listener.plain(on),
     });
     if (wishes.encryption === "off") this.mlsLibrary = "skipped";
-    else this.mlsLibrary = this.encryption.start(this.me, identity.channel_id, wishes.encryption === "required") ? "started" : "failed";
+    else
+      this.mlsLibrary = this.encryption.start(this.me, identity.channel_id, wishes.encryption === "required")
+        ? "started"
+        : "failed";
     // Connecting can fail at once, and the caller must have this object by then.
     queueMicrotask(() => this.connect());
   }
@@ -214,6 +234,7 @@ export class Talk {
     this.hearing.useSpeaker(wishes.speaker);
     this.speaking.wish(wishes);
     if (this.answered) this.transport?.configure(wishes.encoders);
+    this.configureScreen();
     this.allow();
     this.enforceEncryption();
   }
@@ -224,7 +245,7 @@ export class Talk {
     clearTimeout(this.wanting);
     this.wanting = setTimeout(() => {
       void this.peer?.fit(0, Object.keys(pixels).length);
-      if (this.machine.state === "ready") this.driver.run(this.machine.want(this.pixels));
+      this.sendWants(true);
     }, WANT_MS);
   }
 
@@ -241,6 +262,7 @@ export class Talk {
   /** Send a camera or a screen, or stop. */
   async show(what: keyof Shows, media: MediaStream | null): Promise<void> {
     this.shows[what] = media;
+    this.configureScreen();
     await (what === "camera" ? this.transport?.showCamera(media) : this.transport?.showScreen(media));
   }
 
@@ -330,7 +352,8 @@ export class Talk {
     if (this.socket) this.dropTransport();
     const peer: Peer = new Peer(this.iceServers, this.encryption, {
       offer: (sdp) => {
-        if (peer === this.peer && this.machine.state === "ready") this.driver.run(this.machine.offer(sdp, peer.id, performance.now()));
+        if (peer === this.peer && this.machine.state === "ready")
+          this.driver.run(this.machine.offer(sdp, peer.id, performance.now()));
       },
       state: (state) => peer === this.peer && this.media(state),
       failed: () => this.negotiationFailed(peer),
@@ -351,7 +374,8 @@ export class Talk {
           ...this.endpoint,
           encryption: this.encryption,
           send: (data) => this.driver.sendBinary(data),
-          select: (tracks) => this.machine.state === "ready" && this.driver.run(this.machine.selectWebSocket(tracks, performance.now())),
+          select: (tracks) =>
+            this.machine.state === "ready" && this.driver.run(this.machine.selectWebSocket(tracks, performance.now())),
           heard: (mid, source) => this.hearing.add(mid, source),
         }),
       )
@@ -412,6 +436,7 @@ export class Talk {
     if (!this.answered) this.speaking.disturbed();
     this.answered = true;
     this.transport?.configure(this.wishes.encoders);
+    this.configureScreen();
     this.announce();
   }
 
@@ -441,7 +466,10 @@ export class Talk {
   private awaitRoute(ms = ROUTE_MS, failure = NO_ROUTE): void {
     clearTimeout(this.route);
     // If the whole server is away, the route to its media is not to blame.
-    this.route = setTimeout(() => (this.machine.state === "ready" ? void this.fallBackOrFail(failure) : this.awaitRoute(ms, failure)), ms);
+    this.route = setTimeout(
+      () => (this.machine.state === "ready" ? void this.fallBackOrFail(failure) : this.awaitRoute(ms, failure)),
+      ms,
+    );
     if (failure !== NO_ROUTE || !supportsFallback()) return;
     this.fallback.connecting();
     setTimeout(() => this.flows || void loadSocketTransport().catch(() => {}), PRELOAD_MS);
@@ -488,7 +516,29 @@ export class Talk {
     this.roundTripMs = found.counted.roundTripMs ?? this.roundTripMs;
     const direct = await this.pairing.direct?.count(performance.now());
     if (this.over) return;
-    this.listener.quality(judge(direct?.counted ?? found.counted, Boolean(direct)), { ...this.pictures.figures(found.pictures), ...direct?.figures });
+    this.listener.quality(judge(direct?.counted ?? found.counted, Boolean(direct)));
+    this.monitor.update(this.pictures.figures(found.pictures), direct?.figures ?? {}, performance.now());
+  }
+
+  private configureScreen(): void {
+    this.monitor.share(this.shows.screen, this.wishes.sharesGame);
+    this.transport?.configureScreen(this.monitor.own.encoding(this.wishes.encoders.screen.maxBitrate, "server"));
+  }
+
+  private adaptStreams(): void {
+    if (this.over) return;
+    this.configureScreen();
+    if (this.answered) this.sendWants(false);
+    this.listener.figures(this.monitor.details());
+  }
+
+  /** Unless forced, send them only if the feedback has changed. */
+  private sendWants(force: boolean): void {
+    // With WebRTC, the server also checks the offer's codecs.
+    const feedback = this.monitor.feedback(this.socket?.decodesH264 ?? true);
+    if (this.machine.state !== "ready" || (!force && JSON.stringify(feedback) === this.sentFeedback)) return;
+    this.sentFeedback = JSON.stringify(feedback);
+    this.driver.run(this.machine.want(this.pixels, feedback));
   }
 
   /** Send more video at once, and less after a while. */
@@ -497,7 +547,11 @@ export class Talk {
     this.pictures.demands = demands;
     clearTimeout(this.lowering);
     this.lowering = setTimeout(() => this.limit(this.pictures.demands), LOWER_MS);
-    this.limit(Object.fromEntries(Object.entries(demands).map(([ssrc, percent]) => [ssrc, Math.max(percent, before[Number(ssrc)] ?? 100)])));
+    this.limit(
+      Object.fromEntries(
+        Object.entries(demands).map(([ssrc, percent]) => [ssrc, Math.max(percent, before[Number(ssrc)] ?? 100)]),
+      ),
+    );
   }
 
   private limit(demands: Record<number, number>): void {
@@ -547,10 +601,15 @@ export class Talk {
       tracks: () => {
         const { camera, screen } = this.shows;
         const picture = (media: MediaStream | null) => media?.getVideoTracks()[0] ?? null;
-        return { microphone: this.speaking.track, sound: screen?.getAudioTracks()[0] ?? null, camera: picture(camera), screen: picture(screen) };
+        return {
+          microphone: this.speaking.track,
+          sound: screen?.getAudioTracks()[0] ?? null,
+          camera: picture(camera),
+          screen: picture(screen),
+        };
       },
       mine: () => this.pictures.mine(this.peer?.shown() ?? []),
-      screenBitrate: () => this.wishes.encoders.screen.maxBitrate,
+      screenEncoding: () => this.monitor.own.encoding(this.wishes.encoders.screen.maxBitrate, "direct"),
       theirs: () => this.pictures.of(other()),
       heard: (name, track) => {
         this.hearing.assign(name, other(), name === `${DIRECT}sound`);
@@ -611,11 +670,15 @@ export class Talk {
           this.socket?.assignAudio(output.mid, output.ssrc, output.userId);
           this.peer?.assign(output.mid, output.userId);
         }
-        if (output.userId && output.userId !== this.me && !this.pairing.hears(output.userId)) this.listener.speaking(output.userId, (output.flags & 1) !== 0);
+        if (output.userId && output.userId !== this.me && !this.pairing.hears(output.userId))
+          this.listener.speaking(output.userId, (output.flags & 1) !== 0);
         return;
       case "streams":
         if (this.pictures.are(output.userId, output.streams, output.userId === this.me)) this.hold();
+        this.configureScreen();
         return this.listener.streams(output.userId, output.streams);
+      case "status":
+        return this.monitor.setStatuses(output.streams);
       case "wanted":
         return this.demanded(output.streams);
       case "mapped":

@@ -55,7 +55,8 @@ function fail(failure: Failure): void {
   room.roomEnded();
   store.ownIs({ quality: null });
   // If the whole server is away, voice is not to blame: it returns together with the server.
-  if ((failure === NO_ANSWER || failure === NO_ROUTE) && (session.connection !== "ready" || !navigator.onLine)) return store.ownIs({ phase: "asking" });
+  if ((failure === NO_ANSWER || failure === NO_ROUTE) && (session.connection !== "ready" || !navigator.onLine))
+    return store.ownIs({ phase: "asking" });
   hide();
   room.setPopped(null);
   ask(null, store.own.guildId);
@@ -104,7 +105,15 @@ export function join(channel: Channel): void {
   if (phase !== "none" && was !== guildId) leave();
   renewals = 0;
   sessionId = "";
-  store.ownIs({ again: false, removedByModerator: false, channelId: channel.id, guildId, selfMute: device.muted(), selfDeaf: device.deafened(), deafMic: null });
+  store.ownIs({
+    again: false,
+    removedByModerator: false,
+    channelId: channel.id,
+    guildId,
+    selfMute: device.muted(),
+    selfDeaf: device.deafened(),
+    deafMic: null,
+  });
   begin();
 }
 
@@ -177,7 +186,11 @@ function syncFlags(): void {
 }
 
 /** Mute, deafen, move or disconnect another person. */
-export async function moderateVoice(guildId: Id, userId: Id, change: { mute?: boolean; deaf?: boolean; channel_id?: Id | null }): Promise<void> {
+export async function moderateVoice(
+  guildId: Id,
+  userId: Id,
+  change: { mute?: boolean; deaf?: boolean; channel_id?: Id | null },
+): Promise<void> {
   await request("PATCH", `/guilds/${guildId}/members/${userId}`, { body: change });
 }
 
@@ -208,10 +221,8 @@ const listener = (): TalkListener => ({
   streams: room.streamsAre,
   picture: room.pictureIs,
   left: room.hasLeft,
-  quality(quality, figures) {
-    store.ownIs({ quality });
-    room.setFigures(figures);
-  },
+  quality: (quality) => store.ownIs({ quality }),
+  figures: room.setFigures,
   microphone(failure) {
     const { text: cause, way } = MICROPHONE_SUSPENDED;
     if (store.own.deafMic?.text === cause) room.setNotice(`${cause} ${way}`);
@@ -243,8 +254,16 @@ async function connect(server: store.Server): Promise<void> {
   if (!Talk) return fail(NO_ANSWER);
   const mine = store.myVoice();
   if (mine && differs(mine)) ask(voice.channel_id, guildId);
-  const identity = { server_id: server.home, channel_id: voice.channel_id, user_id: myId(), session_id: voice.session_id, token: server.token };
-  replaceTalk(new Talk(`${location.origin.replace(/^http/, "ws")}/voice?v=8`, identity, wishes(), store.own, listener(), connection));
+  const identity = {
+    server_id: server.home,
+    channel_id: voice.channel_id,
+    user_id: myId(),
+    session_id: voice.session_id,
+    token: server.token,
+  };
+  replaceTalk(
+    new Talk(`${location.origin.replace(/^http/, "ws")}/voice?v=8`, identity, wishes(), store.own, listener(), connection),
+  );
   reportListed();
 }
 
@@ -260,8 +279,16 @@ function reportListed(): void {
 createRoot(() => {
   createEffect(on(store.server, (server) => server && void connect(server)));
   // The main gateway has a new session, and the voice state ended with the old one.
-  createEffect(on(store.renewed, () => store.own.phase !== "none" && store.own.phase !== "failed" && reconnect(), { defer: true }));
-  createEffect(on(() => session.connection, (state) => state === "ready" && store.own.phase === "asking" && reconnect(), { defer: true }));
+  createEffect(
+    on(store.renewed, () => store.own.phase !== "none" && store.own.phase !== "failed" && reconnect(), { defer: true }),
+  );
+  createEffect(
+    on(
+      () => session.connection,
+      (state) => state === "ready" && store.own.phase === "asking" && reconnect(),
+      { defer: true },
+    ),
+  );
   createEffect(() => {
     if (session.phase === "out") leave();
   });
@@ -272,9 +299,18 @@ createRoot(() => {
   createEffect(reportListed);
   // The voice state has ended, or belongs to another tab now.
   createEffect(
-    on(() => store.myVoice()?.session_id, (current) => {
-      if (sessionId && current !== sessionId && !["none", "asking", "failed"].includes(store.own.phase) && session.connection === "ready") awaitCause();
-    }),
+    on(
+      () => store.myVoice()?.session_id,
+      (current) => {
+        if (
+          sessionId &&
+          current !== sessionId &&
+          !["none", "asking", "failed"].includes(store.own.phase) &&
+          session.connection === "ready"
+        )
+          awaitCause();
+      },
+    ),
   );
   // A request that was lost with its socket or rate limited would leave the user muted on the server.
   const unconfirmedFlags = createMemo(() => {
@@ -296,7 +332,12 @@ createRoot(() => {
     on(
       () => {
         const channel = store.own.phase === "connected" ? store.myChannel() : undefined;
-        return channel ? store.speakersIn(channel).map((one) => one.user_id).filter((id) => id !== myId()) : null;
+        return channel
+          ? store
+              .speakersIn(channel)
+              .map((one) => one.user_id)
+              .filter((id) => id !== myId())
+          : null;
       },
       (now, before) => {
         if (!now || !before) return;

@@ -25,10 +25,12 @@ export function replaceTalk(next: Talk | null): Talk | null {
   return before;
 }
 
-export const encryptionMode = (channel?: Channel): string => (channel && isStage(channel) ? "off" : (channel?.voice_encryption ?? "preferred"));
+export const encryptionMode = (channel?: Channel): string =>
+  channel && isStage(channel) ? "off" : (channel?.voice_encryption ?? "preferred");
 
 /** Return whether the user has chosen push to talk, or their channel requires it. */
-export const usesPushToTalk = (): boolean => device.mode() === "push" || (myChannel() !== undefined && !may(myChannel(), "USE_VAD"));
+export const usesPushToTalk = (): boolean =>
+  device.mode() === "push" || (myChannel() !== undefined && !may(myChannel(), "USE_VAD"));
 
 /** Return how the person wants to speak and hear now. */
 export function wishes(): Wishes {
@@ -48,6 +50,7 @@ export function wishes(): Wishes {
     volumes: device.volumes(),
     streamVolumes: Object.fromEntries(watchedUsers().map((userId) => [userId, device.streamVolumeOf(userId)])),
     encoders: encodersFor(channel, device.streamQuality()),
+    sharesGame: device.streamQuality().contentHint === "motion",
     direct: device.direct() && channel !== undefined && isPrivate(channel),
     channelId: own.channelId,
     encryption: encryptionMode(channel),
@@ -62,7 +65,10 @@ export function holdRemotely(until: number): void {
 }
 
 export function playSound(which: Sound): void {
-  if (device.sounds()) import("../../voice/sounds.ts").then(({ play }) => play(which, device.speaker(), device.outputVolume() / 100)).catch(() => {});
+  if (device.sounds())
+    import("../../voice/sounds.ts")
+      .then(({ play }) => play(which, device.speaker(), device.outputVolume() / 100))
+      .catch(() => {});
 }
 
 /** Tell the main gateway the person's channel, and whether they are muted, deafened or on camera. */

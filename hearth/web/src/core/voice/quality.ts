@@ -8,6 +8,8 @@ export const FRAME_RATES = [15, 30, 60] as const;
 export interface StreamQuality {
   height: (typeof RESOLUTIONS)[number];
   frameRate: (typeof FRAME_RATES)[number];
+  /** Whether the user chose the frame rate, which then outlasts choosing Game or Text again. */
+  isCustomRate?: boolean;
   /** The encoder's priority if bandwidth or CPU runs short: the frame rate, or the resolution. */
   contentHint: "motion" | "detail";
 }

@@ -19,6 +19,11 @@ const SELECTION = {
   cameras: [prefs.camera, prefs.setCamera],
 } as const;
 
+const PRESETS = [
+  { name: "game", contentHint: "motion", frameRate: 60 },
+  { name: "text", contentHint: "detail", frameRate: 30 },
+] as const;
+
 function deviceItems(kind: keyof Devices, available: Devices): MenuItem[] {
   const [selected, select] = SELECTION[kind];
   const usesDefault = !available[kind].some(({ id }) => id === selected());
@@ -35,8 +40,19 @@ function qualityItem<Key extends keyof StreamQuality>(key: Key, value: StreamQua
   return {
     text: label,
     checked: prefs.streamQuality()[key] === value,
-    run: () => void attempt(() => changeStreamQuality({ [key]: value })),
+    run: () => void attempt(() => changeStreamQuality({ [key]: value, ...(key === "frameRate" && { isCustomRate: true }) })),
   };
+}
+
+function presetItems(startsSharing: boolean): MenuItem[] {
+  return PRESETS.map(({ name, ...quality }) => {
+    const { contentHint, frameRate, isCustomRate } = prefs.streamQuality();
+    const isCurrent = contentHint === quality.contentHint;
+    // Older versions stored no flag, and 30 FPS by default.
+    const keepsRate = isCurrent && (isCustomRate ?? frameRate !== 30);
+    const choose = () => Promise.all([keepsRate || changeStreamQuality({ ...quality, isCustomRate: false }), startsSharing && setScreenOn(true)]);
+    return { text: text.stream[name], note: text.stream.notes[name], checked: startsSharing ? undefined : isCurrent, run: () => void attempt(choose) };
+  });
 }
 
 const resolutionLabel = (height: number | null) =>
@@ -44,8 +60,7 @@ const resolutionLabel = (height: number | null) =>
 
 function streamItems(): MenuItem[] {
   const items: MenuItem[] = [
-    qualityItem("contentHint", "motion", text.stream.motion),
-    qualityItem("contentHint", "detail", text.stream.detail),
+    ...presetItems(false),
     {
       text: text.stream.resolution,
       note: resolutionLabel(prefs.streamQuality().height),
@@ -66,6 +81,7 @@ function streamItems(): MenuItem[] {
 }
 
 function menuItems(kind: CallMenuKind, available: Devices): MenuItem[] {
+  if (kind === "share") return presetItems(true);
   if (kind === "stream") return streamItems();
   const settings: MenuItem = { text: text.settings, icon: "gear", apart: true, run: () => navigate("/settings/voice") };
   if (kind !== "all") return [...deviceItems(kind, available), settings];

@@ -23,7 +23,8 @@ interface SplitButtonProps {
   label: string;
   state?: "live" | "off";
   disabled?: boolean;
-  onClick: () => void;
+  opensMenu?: boolean;
+  onClick: (button: Element) => void;
 }
 
 function SplitButton(props: SplitButtonProps): JSX.Element {
@@ -36,7 +37,8 @@ function SplitButton(props: SplitButtonProps): JSX.Element {
         label={props.label}
         tip="above"
         disabled={props.disabled}
-        onClick={() => props.onClick()}
+        aria-haspopup={props.opensMenu ? "menu" : undefined}
+        onClick={(event) => props.onClick(event.currentTarget)}
       />
       <Show when={!narrow()}>
         <IconButton
@@ -55,6 +57,7 @@ function SplitButton(props: SplitButtonProps): JSX.Element {
 
 function SpeakerControls(props: { channel: Channel }): JSX.Element {
   const allowed = (permission: "SPEAK" | "STREAM") => isPrivate(props.channel) || may(props.channel, permission);
+  const shareMenu = createCallMenu("share");
   const muted = () => own.selfMute || own.selfDeaf;
   const unavailable = () => own.deafMic !== null && !muted();
   const muteLabel = () => (muted() ? voice.unmute : voice.mute);
@@ -85,8 +88,10 @@ function SpeakerControls(props: { channel: Channel }): JSX.Element {
           icon="screen"
           label={own.screen ? room.screen.off : room.screen.on}
           state={own.screen ? "live" : undefined}
-          onClick={() => void attempt(() => setScreenOn(!own.screen))}
+          opensMenu={!own.screen}
+          onClick={(button) => (own.screen ? void attempt(() => setScreenOn(false)) : shareMenu.open(button))}
         />
+        <shareMenu.Host />
       </Show>
     </>
   );

@@ -8,9 +8,10 @@ import { nameIn } from "../../store/guilds/guilds.ts";
 import { remembered } from "../../store/shell/kept.ts";
 import { myId } from "../../store/users/session.ts";
 import { myChannel, own, speakersIn } from "../../store/voice/voice.ts";
-import { isSpeaking, popped, room, spotlight, watched } from "../../store/voice/voiceRoom.ts";
+import { figures, isSpeaking, popped, room, spotlight, watched } from "../../store/voice/voiceRoom.ts";
 import { IconButton } from "../../ui/Button.tsx";
 import { canPopOut } from "./room/popOut.ts";
+import { PausedNotice } from "./room/StreamDetails.tsx";
 import { Picture } from "./room/Tile.tsx";
 import { type Tile, tilesOf } from "./room/tiles.ts";
 import { roomInSight } from "./VoiceNotes.tsx";
@@ -81,6 +82,7 @@ function Frame(props: { channel: Channel; tile: Tile; onClose: () => void }): JS
       <Show when={room.pictures[ssrc()]}>
         {(media) => <Picture media={media()} mirrored={false} />}
       </Show>
+      <PausedNotice details={figures()[ssrc()]} />
       <button type="button" class={styles.surface} aria-label={text.open({ name: name() })} {...drag.handlers} />
       <span class={`cut ${styles.name}`}>{name()}</span>
       <div class={styles.tools}>

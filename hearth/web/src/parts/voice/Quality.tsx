@@ -1,11 +1,9 @@
 // The quality of the voice connection: bars, and a panel with details and advice.
-import { createEffect, createUniqueId, For, type JSX, on, Show } from "solid-js";
+import { createUniqueId, For, type JSX, Show } from "solid-js";
 import { voiceQuality } from "../../i18n/voiceQuality.ts";
 import { callStatus } from "../../store/voice/status.ts";
 import { own } from "../../store/voice/voice.ts";
-import { encryption } from "../../store/voice/voiceRoom.ts";
-import { boxOf } from "../../ui/beside.ts";
-import { putBeside } from "../../ui/placement.ts";
+import { DetailsPanel } from "./DetailsPanel.tsx";
 import { EncryptionDetails, EncryptionLock } from "./Encryption.tsx";
 import styles from "./Quality.module.css";
 
@@ -28,23 +26,29 @@ export function Bars(): JSX.Element {
 export function Quality(props: { class?: string; words?: boolean }): JSX.Element {
   const id = createUniqueId();
   let button!: HTMLButtonElement;
-  let panel!: HTMLDivElement;
-  const place = () => putBeside(panel, boxOf(button), "above");
   const state = () => (callStatus() === "connected" && own.quality?.words) || text.unknown;
   const rows = (): [name: string, value: string, word: string][] => {
     const now = own.quality;
     if (!now) return [];
     return [
-      [text.roundTrip, now.roundTripMs === null ? text.notYet : text.ms({ number: now.roundTripMs }), now.roundTripMs === null ? "" : text.grade[now.grades.roundTripMs]],
+      [
+        text.roundTrip,
+        now.roundTripMs === null ? text.notYet : text.ms({ number: now.roundTripMs }),
+        now.roundTripMs === null ? "" : text.grade[now.grades.roundTripMs],
+      ],
       [text.lost, text.percent({ number: now.lossPercent }), text.grade[now.grades.lossPercent]],
       [text.unevenness, text.ms({ number: now.jitterMs }), text.grade[now.grades.jitterMs]],
     ];
   };
-  // The panel grows and shrinks with its content.
-  createEffect(on(() => [rows(), own.quality?.way, own.quality?.fallbackReason, encryption()], () => panel.matches(":popover-open") && place(), { defer: true }));
   return (
     <>
-      <button ref={button} type="button" class={`${styles.button} ${props.class ?? ""}`} popovertarget={id} aria-haspopup="dialog">
+      <button
+        ref={button}
+        type="button"
+        class={`${styles.button} ${props.class ?? ""}`}
+        popovertarget={id}
+        aria-haspopup="dialog"
+      >
         <Bars />
         <EncryptionLock />
         <Show when={props.words}>
@@ -52,21 +56,7 @@ export function Quality(props: { class?: string; words?: boolean }): JSX.Element
         </Show>
         <span class="unseen">{text.open({ state: state() })}</span>
       </button>
-      {/* The browser closes the panel on Escape or a click elsewhere, and returns the focus. */}
-      <div
-        ref={panel}
-        id={id}
-        popover="auto"
-        role="dialog"
-        aria-label={text.label}
-        tabindex="-1"
-        class={styles.panel}
-        onToggle={(event) => {
-          if ((event as ToggleEvent).newState !== "open") return;
-          place();
-          panel.focus();
-        }}
-      >
+      <DetailsPanel id={id} button={button} label={text.label} side="above">
         <p class={styles.words} data-grade={grade()}>
           <Bars /> {own.quality?.words ?? text.measuring}
         </p>
@@ -96,7 +86,7 @@ export function Quality(props: { class?: string; words?: boolean }): JSX.Element
         </dl>
         <Show when={own.quality?.fallbackReason}>{(reason) => <p>{text.fallback[reason()]}</p>}</Show>
         <EncryptionDetails />
-      </div>
+      </DetailsPanel>
     </>
   );
 }

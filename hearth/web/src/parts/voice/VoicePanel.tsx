@@ -22,6 +22,7 @@ import styles from "./VoicePanel.module.css";
 export default function VoicePanel(): JSX.Element {
   const cameraMenu = createCallMenu("cameras");
   const streamMenu = createCallMenu("stream");
+  const shareMenu = createCallMenu("share");
   const where = () => {
     const channel = myChannel();
     if (!channel) return text.deletedChannel;
@@ -30,7 +31,8 @@ export default function VoicePanel(): JSX.Element {
   };
   const href = () => `/channels/${own.guildId ?? "@me"}/${own.channelId}`;
   const direct = () => own.phase === "connected" && (own.quality?.direct ?? false);
-  const state = () => (callStatus() === "connected" ? (own.quality?.grade ?? "good") : own.phase === "failed" ? "failed" : "wait");
+  const state = () =>
+    callStatus() === "connected" ? (own.quality?.grade ?? "good") : own.phase === "failed" ? "failed" : "wait";
   const shows = () => {
     const channel = myChannel();
     return channel !== undefined && (isPrivate(channel) || may(channel, "STREAM")) && !(isStage(channel) && silenced());
@@ -38,28 +40,57 @@ export default function VoicePanel(): JSX.Element {
   return (
     <section class={styles.panel} aria-label={text.region}>
       <div class={styles.top} data-state={state()}>
-        <Show when={own.phase === "connected"} fallback={<Icon name={own.phase === "failed" ? "warning" : "signal"} size={18} class={styles.sign} />}>
+        <Show
+          when={own.phase === "connected"}
+          fallback={<Icon name={own.phase === "failed" ? "warning" : "signal"} size={18} class={styles.sign} />}
+        >
           <Quality class={styles.quality} />
         </Show>
         <div class={styles.words}>
           <p class={`cut ${styles.state}`} role="status" data-voice={callStatus()} data-direct={direct() || undefined}>
             {stayWords()}
           </p>
-          <a class={`cut ${styles.where}`} href={href()} onClick={(event) => { follow(event); uncoverCall(); }}>
+          <a
+            class={`cut ${styles.where}`}
+            href={href()}
+            onClick={(event) => {
+              follow(event);
+              uncoverCall();
+            }}
+          >
             {where()}
           </a>
         </div>
-        <IconButton icon="hangUp" label={own.phase === "failed" ? text.close : text.disconnect} tip="above" class={styles.leave} onClick={leave} />
+        <IconButton
+          icon="hangUp"
+          label={own.phase === "failed" ? text.close : text.disconnect}
+          tip="above"
+          class={styles.leave}
+          onClick={leave}
+        />
       </div>
       <Show when={!roomInSight()}>
         <VoiceNotes />
       </Show>
       <Show when={own.phase === "connected" && shows()}>
         <div class={styles.tools}>
-          <Button {...cameraMenu.handlers} icon={own.camera ? "camera" : "cameraOff"} aria-pressed={own.camera !== null} class={own.camera ? styles.on : undefined} onClick={() => void attempt(() => setCameraOn(!own.camera))}>
+          <Button
+            {...cameraMenu.handlers}
+            icon={own.camera ? "camera" : "cameraOff"}
+            aria-pressed={own.camera !== null}
+            class={own.camera ? styles.on : undefined}
+            onClick={() => void attempt(() => setCameraOn(!own.camera))}
+          >
             {text.camera}
           </Button>
-          <Button {...streamMenu.handlers} icon="screen" aria-pressed={own.screen !== null} class={own.screen ? styles.on : undefined} onClick={() => void attempt(() => setScreenOn(!own.screen))}>
+          <Button
+            {...streamMenu.handlers}
+            icon="screen"
+            aria-pressed={own.screen !== null}
+            class={own.screen ? styles.on : undefined}
+            aria-haspopup={own.screen ? undefined : "menu"}
+            onClick={(event) => (own.screen ? void attempt(() => setScreenOn(false)) : shareMenu.open(event.currentTarget))}
+          >
             {text.screen}
           </Button>
         </div>
@@ -69,6 +100,7 @@ export default function VoicePanel(): JSX.Element {
       </Show>
       <cameraMenu.Host />
       <streamMenu.Host />
+      <shareMenu.Host />
     </section>
   );
 }

@@ -6,7 +6,7 @@ import { longPress } from "../../ui/press.ts";
 
 const CallMenu = lazy(() => import("./CallMenu.tsx"));
 
-export type CallMenuKind = "inputs" | "outputs" | "cameras" | "stream" | "all";
+export type CallMenuKind = "inputs" | "outputs" | "cameras" | "share" | "stream" | "all";
 
 type ButtonEvent<E> = E & { currentTarget: Element };
 

@@ -2,6 +2,7 @@
 import { createSignal } from "solid-js";
 import { createStore, produce, reconcile } from "solid-js/store";
 import type { Id } from "../../core/api/types.ts";
+import type { VideoDetails } from "../../core/voice/videoDetails.ts";
 import type { EncryptionStatus } from "../../voice/dave/protocol.ts";
 import type { Stream } from "../../voice/machine.ts";
 
@@ -57,8 +58,8 @@ export interface Popped {
 
 export const [popped, setPopped] = createSignal<Popped | null>(null);
 
-/** Size and bitrate of each video as text, by SSRC. */
-export const [figures, setFigures] = createSignal<Record<number, string>>({});
+/** The statistics and limit of each video, by SSRC. */
+export const [figures, setFigures] = createSignal<Record<number, VideoDetails>>({});
 
 /** Whether somebody speaks now, in the person's own room. */
 export function isSpeaking(userId: Id): boolean {
@@ -136,7 +137,11 @@ function hasStreams(userId: Id, streams: Stream[]): void {
 
 export function pictureIs(ssrc: number, media: MediaStream | null): void {
   if (media) setRoom("pictures", ssrc, media);
-  else setRoom("pictures", produce((all) => void delete all[ssrc]));
+  else
+    setRoom(
+      "pictures",
+      produce((all) => void delete all[ssrc]),
+    );
 }
 
 /** Note that somebody's voice connection ended. The main gateway says whether they are still in the channel. */

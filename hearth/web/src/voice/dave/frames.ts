@@ -9,6 +9,8 @@ const MARKER = 0xfa;
 /** An empty tag and nonce, the trailer's length, and the marker. */
 const EMPTY_TRAILER = [0, 0, 0, 0, 0, 0, 0, 0, 0, 12, MARKER, MARKER];
 const VP8_KEYFRAME_HEADER_BYTES = 10;
+/** A start code, and as much of a delta frame's slice header as depacketizers read. */
+const H264_EMPTY_SLICE = [0, 0, 0, 1, 0x41, 0xe0];
 
 /** Identify a video frame's codec. Not every browser reports the MIME type. */
 export function videoCodec(frame: Bytes, mimeType?: string): number {
@@ -33,6 +35,7 @@ export function isSilence(frame: Bytes): boolean {
  */
 export function placeholder(frame: Bytes, codec: number): Bytes | null {
   if (codec === CODEC.OPUS) return Uint8Array.from(SILENCE);
+  if (codec === CODEC.H264) return Uint8Array.of(...H264_EMPTY_SLICE, ...EMPTY_TRAILER);
   if (codec !== CODEC.VP8) return null;
   const isKeyframe = ((frame[0] ?? 1) & 1) === 0;
   return Uint8Array.of(...frame.subarray(0, isKeyframe ? VP8_KEYFRAME_HEADER_BYTES : 1), ...EMPTY_TRAILER);

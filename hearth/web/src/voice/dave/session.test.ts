@@ -145,7 +145,8 @@ test("no content is sent without a key", () => {
   for (const session of [new Session(davey, "1", "5", () => {}), new Member("1", []).session, dissolved.session]) {
     expect(session.encrypt(CODEC.OPUS, SPEECH)).toEqual(SILENCE);
     expect(session.encrypt(CODEC.VP8, SPEECH)?.lastIndexOf(7)).toBe(0);
-    expect(session.encrypt(CODEC.H264, SPEECH)).toBeNull();
+    expect(session.encrypt(CODEC.H264, SPEECH)?.includes(7)).toBe(false);
+    expect(session.encrypt(CODEC.VP9, SPEECH)).toBeNull();
     expect(session.decrypt("2", false, SPEECH, 0)).toBeNull();
   }
 });

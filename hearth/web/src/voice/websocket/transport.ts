@@ -1,19 +1,20 @@
 // Media over WebSocket, for calls that WebRTC can't connect. It stands in for `Peer`, and loads on demand.
 import type { Encoders } from "../../core/voice/quality.ts";
 import { Driver } from "../../gateway/driver.ts";
-import type { Carried } from "../counting.ts";
 import type { Encryption } from "../dave/encryption.ts";
 import type { FrameEvent } from "../dave/protocol.ts";
 import type { Identity, Payload, PublishedTrack } from "../machine.ts";
 import { keepPlaying } from "../playback/resume.ts";
 import type { Counted } from "../quality.ts";
+import type { ScreenEncoding } from "../screen/encoding.ts";
 import { microphoneContext } from "../suppressor.ts";
+import type { VideoSample } from "../videoSampler.ts";
 import { AudioReceiver, AudioSender, OPUS } from "./audio.ts";
 // oxlint-disable-next-line import/default -- Vite generates this export.
 import workletUrl from "./audio.worklet.ts?worker&url";
 import { type Frame, type FrameSink, TYPE } from "./frames.ts";
 import { Lane } from "./lane.ts";
-import { CAMERA, SCREEN, VideoReceiver, VideoSender } from "./video.ts";
+import { CAMERA, canDecodeH264, GAME, SCREEN, VideoReceiver, VideoSender } from "./video.ts";
 import { type Output, VideoSocket } from "./videoSocket.ts";
 
 /** The call's main socket and its playback. */
@@ -36,6 +37,8 @@ const DEAD_MS = 5_000;
 const TICK_MS = 50;
 
 export class SocketTransport {
+  /** Assumed until the browser answers, so that audio needn't wait for the GPU. */
+  decodesH264 = true;
   private readonly context: AudioContext;
   private readonly host: SocketHost;
   private readonly releaseContext: () => void;
@@ -72,6 +75,7 @@ export class SocketTransport {
     });
     this.videoDriver.onBinary = (data) => this.receiveVideo(data);
     this.timer = setInterval(() => this.tick(), TICK_MS);
+    void canDecodeH264().then((supported) => (this.decodesH264 = supported));
   }
 
   /** Returns null if the browser can't encode Opus. */
@@ -124,6 +128,12 @@ export class SocketTransport {
   configure(encoders: Encoders): void {
     this.senders.audio.setBitrate(encoders.microphone.maxBitrate);
     this.senders.screen_audio.setBitrate(encoders.screenSound.maxBitrate);
+  }
+
+  /** This transport always sends one layer of VP8. */
+  configureScreen({ isGame, maxBitrate }: ScreenEncoding): void {
+    const profile = isGame ? GAME : SCREEN;
+    this.senders.screen.setProfile({ ...profile, bitrate: Math.min(profile.bitrate, maxBitrate) });
   }
 
   /** Pause a video that nobody wants. There is only one layer. */
@@ -199,8 +209,8 @@ export class SocketTransport {
     return String(this.audioPackets);
   }
 
-  /** Return the statistics since the last call, and all received video. */
-  count(now: number): { counted: Counted; pictures: Carried[] } {
+  /** Return the statistics since the last call, with the screen and all received video. */
+  count(now: number): { counted: Counted; pictures: VideoSample[] } {
     const stats = [...this.audioReceivers.values()].map((receiver) => receiver.takeStats());
     const lost = stats.reduce((sum, slot) => sum + slot.lost, 0);
     const expected = stats.reduce((sum, slot) => sum + slot.received, lost);
@@ -212,7 +222,7 @@ export class SocketTransport {
         // The buffers report the peak-to-peak spread, and WebRTC the deviation.
         jitterMs: Math.round(Math.max(0, ...stats.map(({ jitterMs }) => jitterMs)) / 2),
       },
-      pictures: [...this.videoReceivers.values()].map(({ mid, receiver }) => ({ mid, sent: false, words: receiver.describe(now) })),
+      pictures: [...this.videoReceivers.values()].map(({ mid, receiver }) => receiver.sample(mid, now)).concat(this.senders.screen.sample(now)),
     };
   }
 
@@ -231,7 +241,10 @@ export class SocketTransport {
 
   private receiveVideo(data: ArrayBuffer): void {
     const frame = this.videoLane.receive(data, performance.now());
-    if (frame?.type === TYPE.VIDEO && this.videoReceivers.has(frame.source)) this.host.encryption.decrypt(frame);
+    if (frame?.type === TYPE.VIDEO && this.videoReceivers.has(frame.source)) {
+      this.videoReceivers.get(frame.source)?.receiver.count(frame);
+      this.host.encryption.decrypt(frame);
+    }
     if (frame?.type !== TYPE.KEYFRAME_REQUEST) return;
     for (const sender of this.videoSenders) if (sender.id === frame.source) sender.needsKeyframe = true;
   }

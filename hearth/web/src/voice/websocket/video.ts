@@ -1,5 +1,5 @@
 // Encodes and decodes video with WebCodecs. A codec closes itself on an error, and the next keyframe replaces it.
-import { describeVideo } from "../counting.ts";
+import type { VideoSample } from "../videoSampler.ts";
 import { type Frame, type FrameSink, payloadOf, TYPE, VIDEO_FLAG } from "./frames.ts";
 
 interface Profile {
@@ -10,6 +10,7 @@ interface Profile {
 
 export const CAMERA: Profile = { pixels: 640 * 360, frameRate: 15, bitrate: 450_000 };
 export const SCREEN: Profile = { pixels: 1600 * 900, frameRate: 10, bitrate: 1_200_000 };
+export const GAME: Profile = { pixels: 960 * 540, frameRate: 30, bitrate: 1_200_000 };
 
 const MIN_BITRATE = 100_000;
 /** A small first keyframe crosses a narrow link quickly. The bitrate then doubles until the link is full. */
@@ -21,6 +22,23 @@ const MAX_DECODE_QUEUE = 15;
 const KEYFRAME_RETRY_MS = 1_000;
 const CODECS = { VP8: "vp8", H264: "avc1.42e034" };
 
+export const canDecodeH264 = (): Promise<boolean> =>
+  VideoDecoder.isConfigSupported({ codec: CODECS.H264 }).then(({ supported }) => supported === true, () => false);
+
+class Counters {
+  frames = 0;
+  bytes = 0;
+  hasFrames = false;
+  /** Frames that weren't encoded, by cause. */
+  readonly skipped = { sender_cpu: 0, sender_upload: 0 };
+  private readonly since = performance.now();
+
+  rates(now: number): { frameRate: number; kbits: number } {
+    const elapsedMs = Math.max(1, now - this.since);
+    return { frameRate: (this.frames * 1000) / elapsedMs, kbits: (this.bytes * 8) / elapsedMs };
+  }
+}
+
 /** Samples a track through a video element, because Firefox has no MediaStreamTrackProcessor. */
 export class VideoSender {
   track: MediaStreamTrack | null = null;
@@ -28,7 +46,7 @@ export class VideoSender {
   wanted = true;
   needsKeyframe = true;
   readonly id: number;
-  private readonly profile: Profile;
+  private profile: Profile;
   private readonly lane: FrameSink;
   private readonly element = document.createElement("video");
   private readonly canvas = new OffscreenCanvas(2, 2);
@@ -41,6 +59,7 @@ export class VideoSender {
   private nextFrameAt = 0;
   private adaptAt = 0;
   private skippedFrames = 0;
+  private counters = new Counters();
 
   constructor(id: number, profile: Profile, lane: FrameSink) {
     this.id = id;
@@ -58,14 +77,37 @@ export class VideoSender {
     if (track) this.element.play().catch(() => {});
   }
 
+  setProfile(profile: Profile): void {
+    if (profile.pixels !== this.profile.pixels) {
+      this.maxPixels = profile.pixels;
+      this.closeEncoder();
+    }
+    this.profile = profile;
+  }
+
   /** Encode a frame if one is due. Skipping a frame before it's encoded doesn't cost a keyframe. */
   tick(now: number, congested: boolean): void {
     if (!this.track || !this.wanted || now < this.nextFrameAt || this.element.readyState < HTMLMediaElement.HAVE_CURRENT_DATA) return;
     const intervalMs = 1000 / this.profile.frameRate;
     this.nextFrameAt = Math.max(this.nextFrameAt + intervalMs, now + intervalMs / 2);
     this.adaptBitrate(now);
-    if (congested) this.skippedFrames += 1;
-    else if ((this.encoder?.encodeQueueSize ?? 0) < 2) this.encode(now);
+    if (congested) {
+      this.skippedFrames += 1;
+      this.counters.skipped.sender_upload += 1;
+    } else if ((this.encoder?.encodeQueueSize ?? 0) < 2) this.encode(now);
+    else this.counters.skipped.sender_cpu += 1;
+  }
+
+  /** Return the statistics since the last call, or none while nothing is sent. */
+  sample(now: number): VideoSample[] {
+    const { counters } = this;
+    const { width, height } = this.canvas;
+    this.counters = new Counters();
+    if (!this.track || !this.wanted) return [];
+    // Once the bitrate has adapted to a narrow link, few frames are skipped.
+    const hasBackedOff = this.growth < 2 && this.bitrate < this.profile.bitrate / 2;
+    const limit = hasBackedOff ? "sender_upload" : (["sender_upload", "sender_cpu"] as const).find((cause) => counters.skipped[cause] > counters.frames / 3);
+    return [{ ...counters.rates(now), mid: String(this.id), sent: true, width, height, codec: "VP8", implementation: "WebCodecs", stalled: false, limit }];
   }
 
   close(): void {
@@ -114,6 +156,8 @@ export class VideoSender {
       return this.closeEncoder();
     }
     this.sequence += 1;
+    this.counters.frames += 1;
+    this.counters.bytes += chunk.byteLength;
     const flags = chunk.type === "key" ? VIDEO_FLAG.KEYFRAME : 0;
     const timestamp = Math.round(chunk.timestamp * 0.09);
     this.lane.send({ type: TYPE.VIDEO, flags, source: this.id, sequence: this.sequence, timestamp, payload: payloadOf(chunk) }, performance.now());
@@ -134,13 +178,20 @@ export class VideoReceiver {
   private decoder: VideoDecoder | null = null;
   private codec: keyof typeof CODECS = "VP8";
   private requestedAt = -Infinity;
-  private stats = { frames: 0, bytes: 0, since: performance.now() };
+  private counters = new Counters();
+  private size = { width: 0, height: 0 };
 
   constructor(requestKeyframe: () => void) {
     this.requestKeyframe = requestKeyframe;
   }
 
+  /** Count a frame before decryption, so that one that fails there also reveals a stall. */
+  count({ payload }: Frame): void {
+    this.counters.bytes += payload.length;
+  }
+
   receive({ flags, timestamp, payload }: Frame): void {
+    this.counters.hasFrames = true;
     const isKeyframe = (flags & VIDEO_FLAG.KEYFRAME) !== 0;
     const codec = flags & VIDEO_FLAG.H264 ? "H264" : "VP8";
     if (this.decoder?.state === "configured" && (codec !== this.codec || this.decoder.decodeQueueSize > MAX_DECODE_QUEUE)) this.decoder.close();
@@ -150,7 +201,6 @@ export class VideoReceiver {
       this.decoder = new VideoDecoder({ output: (frame) => this.draw(frame), error: () => {} });
       this.decoder.configure({ codec: CODECS[codec], optimizeForLatency: true });
     }
-    this.stats.bytes += payload.length;
     try {
       this.decoder.decode(new EncodedVideoChunk({ type: isKeyframe ? "key" : "delta", timestamp: Math.round(timestamp / 0.09), data: payload }));
     } catch {
@@ -166,11 +216,12 @@ export class VideoReceiver {
     this.requestKeyframe();
   }
 
-  /** Describe the video since the last call, or return "" if none was decoded. */
-  describe(now: number): string {
-    const { frames, bytes, since } = this.stats;
-    this.stats = { frames: 0, bytes: 0, since: now };
-    return frames ? describeVideo(this.canvas.width, this.canvas.height, (frames * 1000) / (now - since), this.codec, (bytes * 8) / (now - since)) : "";
+  /** Return the statistics since the last call. */
+  sample(mid: string, now: number): VideoSample {
+    const rates = this.counters.rates(now);
+    const { hasFrames } = this.counters;
+    this.counters = new Counters();
+    return { ...rates, ...this.size, hasFrames, mid, sent: false, codec: this.codec, implementation: "WebCodecs", stalled: rates.kbits > 0 && !rates.frameRate };
   }
 
   close(): void {
@@ -183,7 +234,8 @@ export class VideoReceiver {
     if (width !== this.canvas.width || height !== this.canvas.height) Object.assign(this.canvas, { width, height });
     // After a stall, only the newest frames are worth drawing.
     if ((this.decoder?.decodeQueueSize ?? 0) < 3) this.context?.drawImage(frame, 0, 0);
-    this.stats.frames += 1;
+    this.size = { width, height };
+    this.counters.frames += 1;
     frame.close();
   }
 }

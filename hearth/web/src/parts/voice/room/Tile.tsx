@@ -19,6 +19,7 @@ import { showProfile } from "../../users/profile.ts";
 import { isDeaf, isMuted, voiceWords } from "../Voices.tsx";
 import { canPopOut } from "./popOut.ts";
 import styles from "./Room.module.css";
+import { LimitNotice, PausedNotice, StreamDetails, summarize } from "./StreamDetails.tsx";
 import { isUnwatched, type Tile as OneTile } from "./tiles.ts";
 
 const text = words.tile;
@@ -29,7 +30,11 @@ export function Tile(props: { tile: OneTile; home: Id; guildId?: Id; focused: bo
   const voice = () => voiceOf(props.home, props.tile.userId);
   const media = () => props.tile.media ?? (props.tile.ssrc === undefined ? null : (room.pictures[props.tile.ssrc] ?? null));
   const waits = () => isUnwatched(props.tile, watched());
-  const stream = () => (room.streams[props.tile.userId] ?? []).find((one) => one.active && one.type === props.tile.kind && (mine() || one.ssrc === props.tile.ssrc));
+  const stream = () =>
+    (room.streams[props.tile.userId] ?? []).find(
+      (one) => one.active && one.type === props.tile.kind && (mine() || one.ssrc === props.tile.ssrc),
+    );
+  const details = () => (waits() ? undefined : figures()[stream()?.ssrc ?? 0]);
   const watchers = () => stream()?.watchers ?? [];
   const toggleSpotlight = () => {
     setSpotlight(props.focused ? null : props.tile.key);
@@ -40,11 +45,23 @@ export function Tile(props: { tile: OneTile; home: Id; guildId?: Id; focused: bo
   let element!: HTMLLIElement;
   const label = () => {
     const state = voice();
-    const what = props.tile.kind === "screen" ? text.screen({ name: name() }) : `${mine() ? text.you({ name: name() }) : name()}${state ? voiceWords(state) : ""}`;
+    const what =
+      props.tile.kind === "screen"
+        ? text.screen({ name: name() })
+        : `${mine() ? text.you({ name: name() }) : name()}${state ? voiceWords(state) : ""}`;
     return props.focused ? text.shrink({ what }) : text.enlarge({ what });
   };
   return (
-    <li ref={element} class={styles.tile} data-large={props.focused || undefined} data-kind={props.tile.kind} data-small={props.small || undefined} data-ssrc={waits() ? undefined : props.tile.ssrc} data-speaking={(props.tile.kind !== "screen" && isSpeaking(props.tile.userId)) || undefined} style={{ "--hue": hueOf(props.tile.userId) }}>
+    <li
+      ref={element}
+      class={styles.tile}
+      data-large={props.focused || undefined}
+      data-kind={props.tile.kind}
+      data-small={props.small || undefined}
+      data-ssrc={waits() ? undefined : props.tile.ssrc}
+      data-speaking={(props.tile.kind !== "screen" && isSpeaking(props.tile.userId)) || undefined}
+      style={{ "--hue": hueOf(props.tile.userId) }}
+    >
       <Switch>
         <Match when={waits()}>
           <div class={styles.waits}>
@@ -57,7 +74,9 @@ export function Tile(props: { tile: OneTile; home: Id; guildId?: Id; focused: bo
             </Button>
           </div>
         </Match>
-        <Match when={media()}>{(stream) => <Picture media={stream()} mirrored={mine() && props.tile.kind === "video" && !facesAway(stream())} />}</Match>
+        <Match when={media()}>
+          {(stream) => <Picture media={stream()} mirrored={mine() && props.tile.kind === "video" && !facesAway(stream())} />}
+        </Match>
         <Match when={props.tile.kind === "screen"}>
           <p class={styles.waits} role="status">
             {text.waiting}
@@ -69,28 +88,82 @@ export function Tile(props: { tile: OneTile; home: Id; guildId?: Id; focused: bo
           </span>
         </Match>
       </Switch>
-      <button type="button" class={styles.enlarge} data-user={props.tile.userId} aria-label={label()} data-enlarges={props.tile.key} onClick={toggleSpotlight} />
+      <PausedNotice details={details()} />
+      <Show when={props.tile.kind === "screen" && !props.small}>
+        <LimitNotice details={details()} isOwn={mine()} />
+      </Show>
+      <button
+        type="button"
+        class={styles.enlarge}
+        data-user={props.tile.userId}
+        aria-label={label()}
+        data-enlarges={props.tile.key}
+        onClick={toggleSpotlight}
+      />
       <span class={styles.plate} data-quiet={(waits() && !props.small) || undefined}>
-        <Show when={props.tile.kind === "screen"} fallback={
-          <Show when={voice()}>{(state) => <Show when={isDeaf(state()) || isMuted(state())}><Icon name={isDeaf(state()) ? "earsOff" : "micOff"} size={14} /></Show>}</Show>
-        }>
+        <Show
+          when={props.tile.kind === "screen"}
+          fallback={
+            <Show when={voice()}>
+              {(state) => (
+                <Show when={isDeaf(state()) || isMuted(state())}>
+                  <Icon name={isDeaf(state()) ? "earsOff" : "micOff"} size={14} />
+                </Show>
+              )}
+            </Show>
+          }
+        >
           <Icon name="screen" size={14} />
         </Show>
-        <span class="cut">{props.tile.kind === "screen" ? (mine() ? text.ownScreen : text.screen({ name: name() })) : mine() ? text.you({ name: name() }) : name()}</span>
-        <Show when={!props.small && stream() && figures()[stream()?.ssrc as number]}>
-          {(words) => <span class={`cut ${styles.figures}`}>{words()}</span>}
+        <span class="cut">
+          {props.tile.kind === "screen"
+            ? mine()
+              ? text.ownScreen
+              : text.screen({ name: name() })
+            : mine()
+              ? text.you({ name: name() })
+              : name()}
+        </span>
+        <Show when={!props.small && !details()?.paused && details()?.stats}>
+          {(stats) => <span class={`cut ${styles.figures}`}>{summarize(stats())}</span>}
         </Show>
       </span>
       <Show when={watchers().length && !props.small}>
-        <button type="button" class={styles.watchers} aria-haspopup="menu" aria-label={text.watchers({ count: watchers().length, names: watchers().map(nameOf).join(", ") })} data-tip={watchers().map(nameOf).join(", ")} onClick={(event) => setMenu(below(event.currentTarget))}>
+        <button
+          type="button"
+          class={styles.watchers}
+          aria-haspopup="menu"
+          aria-label={text.watchers({ count: watchers().length, names: watchers().map(nameOf).join(", ") })}
+          data-tip={watchers().map(nameOf).join(", ")}
+          onClick={(event) => setMenu(below(event.currentTarget))}
+        >
           <Icon name="eye" size={16} /> {watchers().length}
         </button>
       </Show>
-      <Show when={menu()}>{(at) => <Menu label={text.watching} at={at()} items={watchers().map((id) => ({ text: nameOf(id), icon: "user" as const, run: () => showProfile(id, props.guildId, element) }))} onClose={() => setMenu(null)} />}</Show>
+      <Show when={menu()}>
+        {(at) => (
+          <Menu
+            label={text.watching}
+            at={at()}
+            items={watchers().map((id) => ({
+              text: nameOf(id),
+              icon: "user" as const,
+              run: () => showProfile(id, props.guildId, element),
+            }))}
+            onClose={() => setMenu(null)}
+          />
+        )}
+      </Show>
+      <Show when={mine() && props.tile.kind === "screen" && !props.small}>
+        <span class={styles.tools}>
+          <StreamDetails details={details()} isOwn />
+        </span>
+      </Show>
       <Show when={props.tile.ssrc !== undefined && !waits() && media()}>
         <span class={styles.tools}>
           <Show when={props.tile.kind === "screen" && !props.small}>
             <StreamVolume userId={props.tile.userId} class={styles.volume} />
+            <StreamDetails details={details()} />
           </Show>
           <Show when={canPopOut() && !props.small}>
             <PopOutButton tile={props.tile} activeClass={styles.on} />
