@@ -4,7 +4,7 @@ import { request } from "../../api/client.ts";
 import type { MessageIntent } from "../../core/messages/editor/shorthand.ts";
 import type { ThreadMember } from "../../core/threads/threads.ts";
 import { type Channel, ChannelType, type Id, type Member, type Message, MessageFlag } from "../../core/api/types.ts";
-import { channels, noteThreads } from "../../store/guilds/channels.ts";
+import { bridgedChannel, channels, noteThreads } from "../../store/guilds/channels.ts";
 import { noteMember } from "../../store/guilds/guilds.ts";
 import { apply } from "../../store/index.ts";
 import { leaving } from "../../store/shell/place.ts";
@@ -38,7 +38,7 @@ export async function startThread(parent: Channel, name: string, invitable?: boo
 export async function createPost(forum: Channel, name: string, text: MessageIntent, tags: Id[], consent: boolean): Promise<Channel> {
   const files = uploadsIn(forum.id);
   const content = await resolveNames(text.content, forum.id);
-  const message = { content, flags: text.silent ? MessageFlag.SILENT : 0, attachments: attachmentsOf(files.map(sent)), archive_consent: consent };
+  const message = { content, flags: text.silent ? MessageFlag.SILENT : 0, attachments: attachmentsOf(files.map(sent)), archive_consent: consent, bridge_consent: Boolean(bridgedChannel(forum)) };
   const { message: _, ...made } = await request<Channel & { message: Message }>("POST", `/channels/${forum.id}/threads`, {
     body: { name, message, applied_tags: tags },
     // A wait in slow mode can take hours. The form shows the reason instead.
