@@ -105,7 +105,8 @@ async def pack(gateway: Gateway, voice: list[SavedVoiceStates], cache: SharedCac
     clock, active_at = gateway.runtime.clock, gateway.runtime.activity.active_at
     now = clock.now()
     idle_s = {user_id: now - at for user_id, at in active_at.items()}
-    callers = _encrypt(key, msgspec.json.encode(gateway.caller_addresses))
+    addresses = gateway.caller_addresses  # Without any, the successor needn't load the cipher.
+    callers = _encrypt(key, msgspec.json.encode(addresses)) if addresses else b""
     data = SessionFile(FORMAT, clock.wall(), payloads, sessions, voice, idle_s, callers)
     content = msgspec.msgpack.encode(data)
     if cache is not None:
