@@ -158,6 +158,12 @@ def assign_video(
             connect(free.pop(0), track)
 
 
+def watched_screens(slots: Sequence[VideoSlot]) -> list[VideoTrack]:
+    """Return the screens that a viewer would get in full if the server's upload allowed it."""
+    tracks = [slot.track for slot in slots if slot.limit not in ("viewer_link", "codec")]
+    return [track for track in tracks if isinstance(track, VideoTrack) and track.kind == "screen"]
+
+
 def update_screen_budgets(
     viewers: Mapping[Subscriber, Sequence[VideoSlot]],
     video: Sequence[VideoTrack],
@@ -167,7 +173,8 @@ def update_screen_budgets(
     """Fit each screen to its best viewer. The server can send `allowance` bits/s to each."""
     best: dict[VideoTrack, tuple[float, bool]] = {}
     for viewer, slots in viewers.items():
-        tracks = [slot.track for slot in slots if isinstance(slot.track, VideoTrack)]
+        usable = [slot for slot in slots if slot.viewer.ready and slot.limit != "codec"]
+        tracks = [slot.track for slot in usable if isinstance(slot.track, VideoTrack)]
         screens = [track for track in tracks if track.kind == "screen"]
         cameras = sum(track.layers[0].bitrate for track in tracks if track.kind != "screen")
         total = min(viewer.bandwidth.ceiling, allowance)
@@ -199,7 +206,7 @@ def select_layers(
         request = _layer_request(viewer, track, slot, layers)
         if not layers:
             slot.limit = "codec"
-        elif _exceeds_link(track, request, bandwidth.ceiling):
+        elif viewer.video_report.shows_status and _exceeds_link(track, request, bandwidth.ceiling):
             slot.limit = "viewer_link"
             too_large.append(request)
         else:
@@ -219,6 +226,7 @@ def select_layers(
     budget = min(max(bandwidth.estimate, full_screens_budget(requests)), bandwidth.ceiling)
     chosen = allocate(requests, budget, cap)
     within_cap = ideal if cap == math.inf else allocate(requests, math.inf, cap)
+    bandwidth.can_pad = any(slot.layer and not isinstance(slot, FrameSlot) for slot in slots)
     paused = {request.ssrc: -1 for request in too_large}
     next_bitrate = next_upgrade_bitrate(requests + too_large, chosen | paused)
     bandwidth.next_bitrate = next_bitrate if next_bitrate <= cap or too_large else 0.0

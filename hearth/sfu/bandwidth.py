@@ -66,6 +66,12 @@ _PADDING_STEPS = (0.2, 0.4, 0.7, 1.0)
 _PERSISTENT_S = 4.0
 """Congestion that repeats within this time is the link's limit, and not just a hiccup."""
 
+_PERSISTENT_BACKLOG_S = 20.0
+"""The same for a WebSocket, whose backlog must drain and build up again in between."""
+
+_TRIAL_BACKOFF_S = (10.0, 60.0, 240.0)
+"""Without padding, only the video itself can test a limited link, and a failure disrupts audio."""
+
 _RECOVERED_S, _RECOVERED_HEADROOM = 15.0, 1.4
 """A link is no longer limited after this long without congestion, if it has room to spare."""
 
@@ -90,6 +96,10 @@ class BandwidthEstimator:
         """bits/s that the next better layer needs, or 0. Set by the caller."""
         self.is_limited = False
         """Whether persistent loss has confirmed the estimate. Otherwise it's a guess."""
+        self.can_pad = True
+        """Whether a probe would send anything. Set by the caller."""
+        self._is_on_trial = False
+        self._failed_trials = 0
         self._overloaded_at = float("-inf")
         self.probe: BandwidthProbe | None = None
         self.needs_update = False
@@ -155,6 +165,7 @@ class BandwidthEstimator:
     def on_backlog(self, now: float) -> None:
         """Record that video was dropped because a WebSocket has fallen behind."""
         if now >= self._ignore_until:
+            self.is_limited |= now - self._overloaded_at < _PERSISTENT_BACKLOG_S
             self._on_congestion(self.rate, 0.5, 1.0, now)
             self.needs_update = True
 
@@ -189,6 +200,11 @@ class BandwidthEstimator:
                 self.estimate = max(self.estimate, self.probe.target)
                 self.probe = None
                 self._nacks = 0
+        elif self.is_limited and not self.can_pad and self.next_bitrate:
+            wait_s = _TRIAL_BACKOFF_S[min(self._failed_trials, len(_TRIAL_BACKOFF_S) - 1)]
+            if now - self._overloaded_at > wait_s:
+                self.estimate = max(self.estimate, _MARGIN * self.next_bitrate)
+                self._is_on_trial, self._congested_at = True, now
         elif now >= self._backoff_until:
             if loss < _LOSS_LOW or (self.is_limited and not self.next_bitrate):
                 grown = min(self.estimate * _GROWTH**elapsed, 1.5 * self.rate)
@@ -199,7 +215,7 @@ class BandwidthEstimator:
             self._maybe_probe(now)
             has_room = not self.next_bitrate and self.estimate > _RECOVERED_HEADROOM * self.rate
             if has_room and now - self._congested_at > _RECOVERED_S:
-                self.is_limited = False
+                self.is_limited, self._is_on_trial, self._failed_trials = False, False, 0
         if now - self._congested_at > _BACKOFF_RESET_S:
             self._congestion_count = 0
         return self.estimate
@@ -252,10 +268,12 @@ class BandwidthEstimator:
 
     def _on_congestion(self, bitrate: float, share: float, loss: float, now: float) -> None:
         """Back off, because the link carries only this share of a bitrate."""
-        if self.probe is None and self.rate:
+        if self.probe is None and (self.rate or self._is_on_trial):
             # Delay alone proves nothing, because a viewer's busy CPU causes it too.
             self.is_limited |= loss > _LOSS_LOW and now - self._overloaded_at < _PERSISTENT_S
             self._overloaded_at = now
+            self._failed_trials += self._is_on_trial
+            self._is_on_trial = False
             if self.is_limited and self.rate > self.estimate:
                 # Screens are sent above the estimate, which mustn't shrink again with each report.
                 self.estimate = bitrate

@@ -23,12 +23,12 @@ class RecoveryBackoff:
         self.due_at = -inf
         self._interval_s = MIN_INTERVAL_S
 
-    def on_request(self, now: float) -> None:
+    def on_request(self, now: float, max_interval_s: float = MAX_RECOVERY_INTERVAL_S) -> None:
         """Record that the viewer has caused a keyframe."""
         if now - self.due_at > max(RECOVERY_RESET_S, self._interval_s):
             self._interval_s = MIN_INTERVAL_S
         self.due_at = now + self._interval_s
-        self._interval_s = min(2 * self._interval_s, MAX_RECOVERY_INTERVAL_S)
+        self._interval_s = min(2 * self._interval_s, max_interval_s)
 
 
 class KeyframeThrottle:

@@ -25,6 +25,7 @@ from hearth.sfu.assign import (
     changed_demands,
     select_layers,
     update_screen_budgets,
+    watched_screens,
 )
 from hearth.sfu.audio import AudioTrack, BotTransport
 from hearth.sfu.bandwidth import BandwidthEstimator
@@ -163,9 +164,9 @@ class Room:
             video_slots[viewer] = [slot for slot in slots if isinstance(slot, VideoSlot)]
             assign_audio(viewer, audio_slots, audio, self.connect)
             assign_video(viewer, video_slots[viewer], video, self.connect)
-            watches = any(slot.track.kind == "screen" for slot in video_slots[viewer] if slot.track)
-            audience_changed |= watches != viewer.watches_screen
-            viewer.watches_screen = watches
+            screens = watched_screens(video_slots[viewer])
+            audience_changed |= len(screens) != len(viewer.screen_bitrates)
+            viewer.screen_bitrates = [track.layers[-1].peak_bitrate for track in screens]
         if audience_changed:
             self.sfu.share_upload()
         update_screen_budgets(video_slots, video, self.sfu.screen_allowance, now)
@@ -280,7 +281,8 @@ class Peer:
         """bits/s of video that it would get without any limit."""
         self.min_bitrate = 0.0
         """bits/s that it needs to see its most important stream."""
-        self.watches_screen = False
+        self.screen_bitrates: list[float] = []
+        """The recent peak of each screen that its link can take in full."""
         self.is_capped = False
         """Whether it gets less video because of the operator's limits."""
         self.video_report = VideoReport()

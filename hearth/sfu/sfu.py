@@ -39,6 +39,9 @@ MAX_ACTIVE_SPEAKERS = 8
 _PAYLOAD_SHARE = 0.9
 """The part of the upload limit that is left after packet headers and retransmissions."""
 
+_SCREEN_GROWTH = 0.6
+"""A screen's bitrate follows its allowance, so it is taken to want this much more."""
+
 _STUN_TIMEOUT_S = 1.0
 """How long the first browser waits for the public address."""
 
@@ -58,7 +61,7 @@ class Sfu:
         """Maximum bits/s of video to one viewer."""
         self.upload = UploadPacer()
         self.screen_allowance = math.inf
-        """The bits/s for each viewer of a screen, if all of them take as much as they can."""
+        """The bits/s that each viewer of a screen can get."""
         self.tcp_port = 0
         """The TCP port that also accepts media, or 0."""
         self.name = ""
@@ -217,12 +220,14 @@ class Sfu:
             most = min(peer.bandwidth.ceiling, self.viewer_bits)
             ideal = min(peer.ideal_bitrate, most)
             demands.append(UploadDemand(min(peer.min_bitrate, most), ideal, not peer.cap))
-            # A screen's bitrate follows the allowance, so it can't tell how much is wanted.
-            greedy.append(most if peer.watches_screen else ideal)
+            screens = sum(peer.screen_bitrates)
+            greedy.append(min(most, max(ideal, screens) + _SCREEN_GROWTH * screens))
         shares = divide_upload(demands, capacity)
         for peer, demand, share in zip(peers, demands, shares, strict=True):
             peer.cap = share if share < demand.ideal - 1 else self.viewer_bits
-        level = max(fair_shares(greedy, capacity)) if sum(greedy) > capacity else capacity
+        spare = max(0.0, capacity - sum(greedy))
+        watchers = sum(bool(peer.screen_bitrates) for peer in peers)
+        level = max(fair_shares(greedy, capacity), default=0.0) + spare / max(1, watchers)
         self.screen_allowance = min(level, self.viewer_bits)
 
     def _tick(self) -> None:

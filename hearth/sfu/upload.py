@@ -6,7 +6,8 @@ wait behind it. Video therefore waits here, where audio passes it.
 
 import asyncio
 import math
-from collections import deque
+from heapq import heappop, heappush
+from itertools import count
 from typing import NamedTuple
 
 from hearth.sfu.rtp import PACKET_OVERHEAD_BYTES, RtpPacket
@@ -22,29 +23,42 @@ _MIN_TIMER_S = 0.004
 
 
 class _QueuedPacket(NamedTuple):
+    turn: int
+    number: int
     track: VideoTrack
     layer: VideoLayer
     packet: RtpPacket
     payload: bytes
     queued_at: float
-    size: int
+    begins_keyframe: bool
 
 
 class UploadPacer:
-    """Delays published video so that all of its copies together stay within `bitrate`."""
+    """Delays published video so that all of its copies together stay within `bitrate`.
+
+    Tracks take turns by size (fair queuing), so that one's keyframe doesn't freeze the others.
+    """
 
     def __init__(self) -> None:
         self.bitrate = math.inf
-        self._queue: deque[_QueuedPacket] = deque()
-        self._queued_bytes = 0
+        self._queue: list[_QueuedPacket] = []
+        self._numbers = count()
+        self._turn = 0
+        self._last_turns: dict[VideoTrack, int] = {}
         self._free_at = -math.inf
         self._timer: asyncio.TimerHandle | None = None
 
     def add(self, layer: VideoLayer, packet: RtpPacket, payload: bytes, now: float) -> None:
         """Deliver a packet to the layer's viewers as soon as the limit allows."""
-        size = _upload_bytes(layer, payload)
-        self._queue.append(_QueuedPacket(layer.track, layer, packet, payload, now, size))
-        self._queued_bytes += size
+        track, is_key = layer.track, layer.begins_keyframe(packet, payload)
+        layer.queued_keyframes += is_key
+        size = _upload_bytes(payload, len(layer.live) + len(layer.waiting))
+        turn = self._last_turns.get(track, self._turn) + max(1, size)
+        self._last_turns[track] = turn
+        queued = _QueuedPacket(
+            turn, next(self._numbers), track, layer, packet, payload, now, is_key
+        )
+        heappush(self._queue, queued)
         if self._timer is None:
             self._drain(now)
 
@@ -65,6 +79,7 @@ class UploadPacer:
         if self._timer is not None:
             self._timer.cancel()
         self._queue.clear()
+        self._last_turns.clear()
 
     def _charge(self, size: int, now: float) -> None:
         self._free_at = max(self._free_at, now - MAX_BURST_S) + size * 8 / self.bitrate
@@ -76,18 +91,21 @@ class UploadPacer:
     def _drain(self, now: float) -> None:
         queue = self._queue
         while queue and (self._free_at <= now or now - queue[0].queued_at > MAX_KEYFRAME_DELAY_S):
-            track, layer, packet, payload, queued_at, size = queue.popleft()
-            self._queued_bytes -= size
+            self._turn, _, track, layer, packet, payload, queued_at, is_key = heappop(queue)
+            layer.queued_keyframes -= is_key
+            backlog_bytes = self._last_turns[track] - self._turn
+            if not backlog_bytes:
+                del self._last_turns[track]
             delay_s = now - queued_at
-            is_behind = min(delay_s, self._queued_bytes * 8 / self.bitrate) > MAX_BACKLOG_S
+            is_behind = min(delay_s, backlog_bytes * 8 / self.bitrate) > MAX_BACKLOG_S
             if delay_s > MAX_KEYFRAME_DELAY_S or (is_behind and not layer.is_in_keyframe(packet)):
                 layer.skip_to_keyframe(now)
             track.deliver(layer, packet, payload, now)
-            self._charge(_upload_bytes(layer, payload), now)
+            self._charge(_upload_bytes(payload, len(layer.live)), now)
         if queue:
             wait_s = min(max(self._free_at - now, _MIN_TIMER_S), MAX_BACKLOG_S)
             self._timer = asyncio.get_running_loop().call_later(wait_s, self._on_timer)
 
 
-def _upload_bytes(layer: VideoLayer, payload: bytes) -> int:
-    return (len(payload) + PACKET_OVERHEAD_BYTES) * len(layer.live)
+def _upload_bytes(payload: bytes, viewers: int) -> int:
+    return (len(payload) + PACKET_OVERHEAD_BYTES) * viewers

@@ -22,7 +22,12 @@ from hearth.sfu.codecs import (
 )
 from hearth.sfu.frame_policy import EncryptedVideoGate
 from hearth.sfu.frames import CachedPacket, FrameAssembler, VideoFrame
-from hearth.sfu.keyframes import KeyframeThrottle, RecoveryBackoff
+from hearth.sfu.keyframes import (
+    MAX_INTERVAL_S,
+    MAX_RECOVERY_INTERVAL_S,
+    KeyframeThrottle,
+    RecoveryBackoff,
+)
 from hearth.sfu.numbering import SequenceRewriter, choose_offset
 from hearth.sfu.reception import ReceiveStats
 from hearth.sfu.rtp import (
@@ -196,6 +201,10 @@ class VideoLayer:
         self.keyframe = 0
         """The sequence number at which the newest keyframe begins."""
         self._throttle = KeyframeThrottle()
+        self._recovering: set[VideoSlot] = set()
+        """Slots whose keyframe request waits for their backoff."""
+        self.queued_keyframes = 0
+        """How many keyframes wait for the upload limit. None is requested meanwhile."""
         self._newest_start = 0
         self._last_picture = 0
         self._last_level = 0
@@ -246,6 +255,7 @@ class VideoLayer:
                 self._throttle.on_packet(packet.timestamp, now)
             if info.keyframe:
                 self._throttle.wanted = False
+                self._recovering.clear()
                 self.keyframe = sequence
                 self.height = info.height or self.height
                 for slot in self.waiting:
@@ -278,10 +288,7 @@ class VideoLayer:
             for each, data in admitted:
                 self.forward(each, data, now)
         elif payload and (
-            packet.timestamp == self._throttle.timestamp
-            or PAYLOAD_PARSERS[self.track.codecs.get(packet.payload_type, self.codec)](
-                payload
-            ).keyframe
+            packet.timestamp == self._throttle.timestamp or self.begins_keyframe(packet, payload)
         ):
             self._throttle.on_packet(packet.timestamp, now)
 
@@ -376,6 +383,7 @@ class VideoLayer:
     def detach(self, slot: VideoSlot) -> None:
         """Stop sending this layer to a slot, and save the numbering for the next layer."""
         self.live.remove(slot)
+        self._recovering.discard(slot)
         if isinstance(slot, FrameSlot):
             self._frame_slots.remove(slot)
             if not self._frame_slots:
@@ -436,10 +444,17 @@ class VideoLayer:
         """Request a keyframe for a WebRTC viewer, but rarely if others would pay for it."""
         if len(self.track.slots) == 1:
             self.on_picture_loss(now)
-        elif (
-            now >= slot.recovery.due_at and not self._throttle.wanted and self.on_picture_loss(now)
-        ):
-            slot.recovery.on_request(now)
+        elif now < slot.recovery.due_at:
+            self._recovering.add(slot)
+        elif not self._throttle.wanted and self.on_picture_loss(now):
+            # A camera's keyframes are small.
+            is_screen = self.track.kind == "screen"
+            slot.recovery.on_request(now, MAX_RECOVERY_INTERVAL_S if is_screen else MAX_INTERVAL_S)
+
+    def begins_keyframe(self, packet: RtpPacket, payload: bytes) -> bool:
+        """Return whether a packet that isn't forwarded yet begins a keyframe."""
+        codec = self.track.codecs.get(packet.payload_type, self.codec)
+        return PAYLOAD_PARSERS[codec](payload).keyframe
 
     def is_in_keyframe(self, packet: RtpPacket) -> bool:
         """Return whether a packet continues the newest keyframe."""
@@ -453,7 +468,11 @@ class VideoLayer:
     def tick(self, now: float) -> None:
         """Request a keyframe if one is wanted and due, and measure the bitrate."""
         self._send_burst(now)
-        if self._throttle.is_due(now) and self.ssrc and self.track.send_keyframe_request(self.ssrc):
+        if slot := next((each for each in self._recovering if now >= each.recovery.due_at), None):
+            self._recovering.remove(slot)
+            self.recover(slot, now)
+        is_due = self._throttle.is_due(now) and not self.queued_keyframes
+        if is_due and self.ssrc and self.track.send_keyframe_request(self.ssrc):
             self._throttle.on_request_sent(now)
         if self._assembler is not None:
             self._send_frames(self._assembler, now)

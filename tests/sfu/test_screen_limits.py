@@ -1,9 +1,11 @@
 """A shared screen on poor links and under the operator's limit, on a virtual clock."""
 
 import asyncio
+from itertools import groupby
 
-from hearth.core.voice.streams import StreamStatus
+from hearth.core.voice.streams import StreamStatus, VideoReport
 from hearth.sfu import rtcp
+from hearth.sfu.bandwidth import BandwidthEstimator
 from hearth.sfu.upload import MAX_BURST_S
 from hearth.sfu.video import MAX_REPAIR_BURST
 from tests.support.sfu.call import Call, virtual
@@ -34,6 +36,7 @@ class Screen:
     async def watch(self, user_id: int) -> tuple[VideoReceiver, LossyRelay]:
         peer, viewer, relay = await self.call.watches(user_id)
         peer.set_subscriptions(0, {self.ssrc: 100}, {self.ssrc: 160 * 90})
+        peer.set_video_report(VideoReport(shows_status=True))
         return viewer, relay
 
     def status(self, user_id: int) -> StreamStatus:
@@ -83,6 +86,49 @@ async def test_a_paused_viewer_resumes_but_a_hiccup_pauses_nobody(call: Call) ->
     await call.until(lambda: screen.status(3).paused, 6)
     link.down.rate = 0
     await call.until(lambda: not screen.status(3).paused and viewer.layer, 30)
+
+
+def test_trials_back_off_even_if_they_fail_before_a_bitrate_is_measured() -> None:
+    link = BandwidthEstimator()
+    link.is_limited, link.can_pad = True, False
+    trials: list[int] = []
+    for now in range(400):
+        link.next_bitrate = 8e6 if link.estimate < 8e6 else 0
+        if trials and now == trials[-1] + 2:
+            link.on_loss(1, 0.9, 100 * now)
+        if link.update(now) > link.next_bitrate > 0:
+            trials.append(now)
+    assert trials == [0, 63, 306]
+
+
+@virtual
+async def test_a_slow_websocket_viewer_is_told_and_rarely_retried(call: Call) -> None:
+    sender, good, slow = (Caller(call, user_id) for user_id in (1, 2, 3))
+    screen = sender.peer.streams[1]
+    sender.peer.label_streams({screen.mid: "screen"})
+    for viewer in (good, slow):
+        viewer.peer.set_subscriptions(0, {screen.ssrc: 100}, {})
+        viewer.peer.set_video_report(VideoReport(shows_status=True))
+    slow.bytes_per_s = 37_000
+    paused: list[bool] = []
+    for _ in range(90):
+        await sender.stream(20)
+        paused.append(call.told.status[3][0].paused)
+    first_s, second_s = [len([*run]) for is_paused, run in groupby(paused) if is_paused][:2]
+    assert first_s < 15 < 30 < second_s
+
+
+@virtual
+async def test_viewers_of_a_still_screen_leave_the_upload_to_others(call: Call) -> None:
+    call.sfu.upload.bitrate = 2 * FULL
+    screen, presenter = Screen(call), Caller(call, 9)
+    slides = presenter.peer.streams[1]
+    presenter.peer.label_streams({slides.mid: "screen"})
+    for user_id in range(10, 15):
+        Caller(call, user_id).peer.set_subscriptions(0, {slides.ssrc: 100}, {})
+    await presenter.stream(1)
+    await screen.start(1)
+    assert (screen.status(1).max_bitrate or 0) > FULL
 
 
 @virtual
@@ -158,9 +204,11 @@ async def test_viewers_that_fit_keep_a_sender_that_does_not_adapt(call: Call) ->
 @virtual
 async def test_audio_passes_a_keyframe_that_fills_the_upload(call: Call) -> None:
     call.sfu.upload.bitrate = limit = 4e6
-    sender = Caller(call, 1)
+    sender, camera = Caller(call, 1), Caller(call, 9)
     viewers = [(await call.come(2 + number, video_slots=1))[1] for number in range(3)]
+    camera.peer.set_subscriptions(0, {}, {})
     await sender.stream(60)
+    await camera.stream(2)
     for viewer in viewers:
         viewer.received.clear()
     sender.wants_keyframe = True
@@ -168,3 +216,7 @@ async def test_audio_passes_a_keyframe_that_fills_the_upload(call: Call) -> None
     payloads = [p for each in viewers for stream in each.received.values() for p in stream.payloads]
     assert payloads.count(b"sound") == 4 * len(viewers)
     assert 0.15 * limit < 8 * sum(map(len, payloads)) < (0.2 + MAX_BURST_S) * limit
+    sender.video.clear()
+    await camera.stream(1)
+    assert sender.video, "other video passes it too"
+    assert call.sfu.upload.is_backlogged

@@ -18,6 +18,8 @@ class VideoReport(Struct, frozen=True):
     """The codecs that it can decode."""
     limits: dict[int, SenderLimit] = {}
     """The limits of its own streams, by SSRC."""
+    shows_status: bool = False
+    """Whether it knows opcode 103. To other clients, a paused stream would just look frozen."""
 
 
 class StreamStatus(Struct, frozen=True):

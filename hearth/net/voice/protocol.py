@@ -381,4 +381,5 @@ def _parse_video_report(d: dict[str, Any]) -> VideoReport:
     return VideoReport(
         tuple(codec for codec in VIDEO_CODECS if codec in codecs),
         {ssrc: name for ssrc, name in limits.items() if name in known and 0 <= ssrc < 1 << 32},
+        shows_status="codecs" in d,
     )

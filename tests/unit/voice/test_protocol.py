@@ -83,7 +83,9 @@ def test_client_messages_are_parsed() -> None:
     assert say(talk, 15, wants) == MediaSinkWants(0, {7: 100}, {7: 921600})
     limits = {"7": "sender_cpu", "8": "newer", "9": None, "-1": "sender_cpu"}
     wants |= {"codecs": ["AV1", "VP8"], "limits": limits}
-    assert say(talk, 15, wants).report == VideoReport(("VP8",), {7: "sender_cpu"})
+    assert say(talk, 15, wants).report == VideoReport(
+        ("VP8",), {7: "sender_cpu"}, shows_status=True
+    )
     assert say(talk, 100, {"type": "allow", "on": True}) == AllowSignal(True)
     long = "v" * MAX_SDP_BYTES
     described = {"type": "description", "id": 1, "kind": "offer", "sdp": long}
