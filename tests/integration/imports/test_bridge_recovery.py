@@ -83,10 +83,14 @@ async def test_a_kill_of_either_side_loses_nothing_and_doubles_nothing(it, nodes
     if survivors := [node for node in nodes if node is not victim]:
         it.ann.server = it.bob.server = await leader_of(survivors, it.guild)
         await eventually(lambda: it.ann.get(f"{it.at}/bridge"), lambda reply: reply.status == 200)
-    else:  # It dies again while it catches up.
+    else:  # It dies again while it catches up, with copies that its cursor doesn't cover yet.
         victim.start()
         await find(it.ann, it.text, "in5")
         victim.kill()
+        with closing(sqlite3.connect(victim.data / "metadata.db")) as sql, sql:
+            rewound = [int(theirs[0]["id"]), it.text]
+            sql.execute("UPDATE bridge_streams SET last_id = ? WHERE id = ?", rewound)
+            sql.execute("UPDATE import_cursors SET last_id = ? WHERE channel_id = ?", rewound)
         victim.start()
     inbound = " ".join(["in-edited", "in2", *backlog])
     await shows(it.ann, it.text, "in", inbound)
