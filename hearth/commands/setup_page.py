@@ -1,10 +1,10 @@
-"""`hearth serve` on a new server: offers the setup page and prints its link."""
+"""`hearth serve` on a new server: offers the setup page and prints its code."""
 
 import os
 import signal
 from collections.abc import Callable
+from contextlib import suppress
 from functools import partial
-from urllib.parse import urlsplit
 
 import click
 from msgspec.structs import replace
@@ -13,7 +13,7 @@ from hearth.config import Config
 from hearth.config.derived import SETUP_CHOICE_FILE, ConfigValues, is_network_unconfigured
 from hearth.store.data_directory import has_data
 from hearth.util.addresses import LOOPBACK
-from hearth.util.hosts import format_host_port, is_private
+from hearth.util.hosts import format_host_port
 
 SETUP_PENDING_FILE = "setup.pending"
 """Marker file that exists from the first start with a setup page until the first account."""
@@ -46,7 +46,6 @@ def serve_with_setup(
     from hearth.commands.workers import get_worker_count, serve_with_workers
     from hearth.server.run import run, serve
     from hearth.server.shutdown import StopSignal
-    from hearth.server.tls.setup_choices import container_host_address
     from hearth.server.tls.setup_page import SetupPage
     from hearth.server.upgrades.restart import continue_after_stop
     from hearth.server.workers.supervisor import EXIT_RESTART, Worker
@@ -59,14 +58,8 @@ def serve_with_setup(
         async def main() -> None:
             stops.append(stop := StopSignal(worker))
             closed = (lambda: None) if worker is None else worker.signal_ready
-            behind_nat = container_host_address(config) is not None
-            print_link = partial(_print_setup_link, behind_nat=behind_nat)
-            setup = SetupPage(
-                config,
-                config.server.data / SETUP_PENDING_FILE,
-                print_link if first else None,
-                closed,
-            )
+            pending = config.server.data / SETUP_PENDING_FILE
+            setup = SetupPage(config, pending, _print_instructions, closed, keeps_code=not first)
             await serve(config, ready, claim, worker, stop=stop, setup=setup)
 
         run(main)
@@ -97,22 +90,7 @@ def _settings_for_setup(config: Config) -> Config:
     return replace(config, http=replace(config.http, listen=loopback))
 
 
-def _print_setup_link(page: str, claim: str, *, behind_nat: bool) -> None:
-    """Print the link to the setup page, and the same code as a claim link."""
-    lines = ["", "Set up your server with this link. It is valid for a day:", "", f"    {page}", ""]
-    host = urlsplit(page).hostname or LOOPBACK
-    if behind_nat:
-        lines.append(f"If it does not open, replace {host} with another of the host's addresses.")
-    elif host != LOOPBACK:
-        lines.append("It also works from another device.")
-        if is_private(host):
-            lines[-1] += f" From another network, replace {host} with the public address."
-    else:
-        lines.append(
-            "It works on this machine only. For other devices, connect this machine to their"
-            " network and restart, or set setup.host to its address."
-        )
-    if urlsplit(claim).hostname == LOOPBACK and not behind_nat:
-        lines.append(f"To try Hearth on this machine only, create your account here: {claim}")
-    # The link is a secret. Keep it out of stdout, which scripts read, and out of the logger.
-    click.echo("\n".join([*lines, ""]), err=True)
+def _print_instructions(text: str) -> None:
+    # The code is a secret. Keep it out of stdout, which scripts read, and out of the logger.
+    with suppress(OSError):  # The terminal can be gone when a code is replaced.
+        click.echo(text, err=True)

@@ -2,8 +2,9 @@
 
 from pathlib import Path
 from typing import Any
+from urllib.parse import urlsplit
 
-from hearth.config.sections import ServerConfig, TlsConfig
+from hearth.config.sections import Config, ServerConfig, TlsConfig
 from hearth.util.addresses import LOOPBACK, wildcard_host
 from hearth.util.containers import container_networks
 from hearth.util.hosts import format_host_port, format_origin, is_private
@@ -42,12 +43,29 @@ def merge_setup_choice(values: ConfigValues, chosen: ConfigValues) -> None:
     if "certificate" in values["tls"]:
         chosen["tls"] = {}
     if "names" in values["tls"]:
-        # They replace the whole choice, which may be a proxy or another issuer.
-        return
+        # They replace the choice, which may be a proxy or another issuer.
+        chosen = _keep_shared_port(chosen, values["tls"]["names"])
     if not values["setup"].get("host") and (networks := container_networks()):
         _adapt_to_container(chosen, networks)
+    host, tls = urlsplit(values["http"].get("public_url") or "").hostname, chosen.get("tls", {})
+    if host and tls.get("issuer") == "own" and is_private(host):
+        # One setting is enough to move a server within its home network.
+        tls["names"] = (host, *tls.get("names", ()))
     for section, table in chosen.items():
         values[section] = table | values[section]
+
+
+def _keep_shared_port(chosen: ConfigValues, names: tuple[str, ...]) -> ConfigValues:
+    """Return the part of a choice that outlasts its names: a container's only published port."""
+    http, redirect = chosen.get("http", {}), chosen.get("tls", {}).get("redirect", ())
+    if not names or not any(address in redirect for address in http.get("listen", ())):
+        return {}
+    port = urlsplit(str(http.get("public_url", ""))).port if is_private(names[0]) else None
+    return {
+        "http": http | {"public_url": format_origin("https", names[0], port or 443)},
+        "tls": {"redirect": redirect},
+        "voice": chosen.get("voice", {}),
+    }
 
 
 def _adapt_to_container(chosen: ConfigValues, networks: list[str]) -> None:
@@ -61,6 +79,12 @@ def _adapt_to_container(chosen: ConfigValues, networks: list[str]) -> None:
             table[key] = tuple(entry.replace(f"{LOOPBACK}:", "0.0.0.0:") for entry in table[key])
     if LOOPBACK in http.get("trusted_proxies", ()):
         http["trusted_proxies"] = (*http["trusted_proxies"], *networks)
+
+
+def get_shared_addresses(config: Config) -> set[str]:
+    """Return the addresses that take both HTTPS and plain HTTP."""
+    both = set[str](config.tls.redirect).intersection(config.http.listen)
+    return {address for address in both if not address.endswith(":0")}
 
 
 def check_tls_names(values: ConfigValues) -> str | None:

@@ -207,9 +207,10 @@ class TlsConfig(Struct, frozen=True, kw_only=True):
     """
 
     redirect: tuple[RedirectAddress, ...] = ()
-    """Plain HTTP addresses to use with `names`. They serve ACME challenges and the help page for
-    home networks, and redirect everything else to HTTPS. By default, Hearth tries port 80 wherever
-    it listens on port 443. An empty list turns this off.
+    """Plain HTTP addresses to use with `names`. They serve ACME challenges, `/healthz` and the
+    help page for home networks, and redirect everything else to HTTPS. An address that is also in
+    `listen` takes both protocols. By default, Hearth tries port 80 wherever it listens on port 443.
+    An empty list turns this off.
     """
 
     certificate: FilePath | None = None
@@ -269,7 +270,7 @@ class SetupConfig(Struct, frozen=True, kw_only=True):
 
     port: SetupPort = 8080
     """The setup page's port. Until you make a choice, and behind a proxy, the server also listens
-    on this port on 127.0.0.1.
+    on this port on 127.0.0.1. In a container, it becomes the port for HTTPS and media too.
     """
 
     https_port: SetupPort = 443

@@ -385,10 +385,15 @@ class Listener:
                 await asyncio.sleep(_HELLO_POLL_INTERVAL_S)
         return default
 
+    async def _skips_tls(self, sock: socket.socket) -> bool:
+        """Return whether a connection is plain HTTP on a shared port, or self-encrypted media."""
+        if self._name[1] in self._http.shared_ports and (await self._peek(sock))[:1].isalpha():
+            return True
+        return self._http.media is not None and is_media(await self._peek(sock))
+
     async def _handshake(self, sock: socket.socket, key: str) -> None:
         try:
-            if self._http.media is not None and is_media(await self._peek(sock)):
-                # Media has its own encryption.
+            if await self._skips_tls(sock):
                 await self._loop.connect_accepted_socket(self._http.accept, sock)
                 return
             await self._wait_for_turn(sock, key)

@@ -9,12 +9,14 @@ from typing import TypeVar
 from msgspec import Struct
 
 from hearth.config import Config
+from hearth.config.derived import get_shared_addresses
 from hearth.core.operations import Principal
 from hearth.net.gateway.connection import Gateway
 from hearth.net.listeners import Listener, bind_sockets, inherited_sockets
 from hearth.net.proxies import TrustedProxies, is_local
 from hearth.net.rest.app import HttpApp, http_logger
 from hearth.net.rest.http_server import ConnectionLimiter, HttpServer
+from hearth.net.rest.https_redirect import SharedPortApp
 from hearth.net.tls.certificate import ServerCertificate
 from hearth.net.tls.challenges import ChallengeResponder
 from hearth.runtime.runtime import Runtime
@@ -24,6 +26,7 @@ from hearth.server.jobs import (
 )
 from hearth.server.tls.https import create_trust_page
 from hearth.server.workers.supervisor import Worker
+from hearth.util.hosts import split_host_port
 from hearth.util.metrics import Metrics
 from hearth.util.tasks import BackgroundTasks
 
@@ -79,8 +82,10 @@ def create_http_server(
         workers=1 if worker is None else worker.pool_size,
     )
     rest.trust = create_trust_page(config)
+    shared_ports = {split_host_port(address)[1] for address in get_shared_addresses(config)}
+    app = SharedPortApp(rest, ChallengeResponder(config.server.data)) if shared_ports else rest
     server = HttpServer(
-        rest.handle,
+        app.handle,
         limiter=ConnectionLimiter(http.connections_per_address, unlimited, requests),
         head_timeout_s=http.head_timeout_s,
         body_rate_bytes=http.body_rate_bytes,
@@ -88,7 +93,7 @@ def create_http_server(
         max_line_size=MAX_REQUEST_LINE_BYTES,
         logger=http_logger,
     )
-    server.upgrade = rest.upgrade
+    server.upgrade, server.shared_ports = app.upgrade, shared_ports
     return rest, server
 
 

@@ -134,7 +134,7 @@ class _Server:
         services = self._services = LeaderServices(runtime, metrics, worker)
         self._config, self._gateway = services.config, services.gateway
         self._app, self._http = services.app, services.http
-        self._app.setup = None if setup is None else setup.handle
+        self._app.setup = setup
         self._data_dir = self._config.server.data
         self._has_running_workers = worker is not None and worker.running_peers > 0
 

@@ -41,6 +41,11 @@ def container_networks() -> list[str]:
     ]
 
 
+def interface_addresses() -> list[str]:
+    """Return the IPv4 address of each interface but loopback."""
+    return [str(address.ip) for _, address in _list_interfaces()]
+
+
 def _list_interfaces() -> list[tuple[str, IPv4Interface]]:
     """Return the driver and IPv4 address of each interface but loopback."""
     interfaces: list[tuple[str, IPv4Interface]] = []

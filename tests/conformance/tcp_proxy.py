@@ -7,7 +7,8 @@ from typing import Self
 class TcpProxy:
     """Listens on a port of its own, and forwards each connection to the server's port."""
 
-    def __init__(self, port: int) -> None:
+    def __init__(self, port: int, host: str = "127.0.0.1") -> None:
+        self._host = host
         self.far = port
         self.near = 0
         self.accepted = 0
@@ -19,10 +20,10 @@ class TcpProxy:
     @property
     def url(self) -> str:
         """The server's URL through the proxy."""
-        return f"http://127.0.0.1:{self.near}"
+        return f"http://{self._host}:{self.near}"
 
     async def __aenter__(self) -> Self:
-        self._listener = await asyncio.start_server(self._carry, "127.0.0.1", 0)
+        self._listener = await asyncio.start_server(self._carry, self._host, 0)
         self.near = self._listener.sockets[0].getsockname()[1]
         return self
 
@@ -56,7 +57,7 @@ class TcpProxy:
         ends = self._carrying[task] = [writer]
         try:
             await self._whole.wait()
-            far_reader, far_writer = await asyncio.open_connection("127.0.0.1", self.far)
+            far_reader, far_writer = await asyncio.open_connection(self._host, self.far)
             ends.append(far_writer)
             await asyncio.gather(self._copy(reader, far_writer), self._copy(far_reader, writer))
         except OSError:

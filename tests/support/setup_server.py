@@ -31,6 +31,11 @@ def setup_links(printed: str) -> list[str]:
     return re.findall(r"http://\S+/setup#[\w-]+", printed)
 
 
+def setup_codes(printed: str) -> list[str]:
+    """Return the setup codes in what a server has printed to standard error."""
+    return re.findall(r"Setup code: ([\w-]+)", printed)
+
+
 class SetupServer(Server):
     """A server that is started without `--listen`. `host` stands for its address in the network."""
 
@@ -70,9 +75,9 @@ class SetupServer(Server):
         ):
             return ApiResponse(reply.status, reply.headers, await reply.text())
 
-    async def choose(self, way: str, host: str) -> dict[str, Any]:
+    async def choose(self, way: str, host: str, **more: Any) -> dict[str, Any]:
         """Choose a setup method. Return its state once the server has succeeded or failed."""
-        response = await self.ask(way=way, host=host)
+        response = await self.ask(way=way, host=host, **more)
         assert response.status == 200, response.body
 
         async def is_done() -> bool:

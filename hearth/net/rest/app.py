@@ -6,7 +6,7 @@ import logging
 import re
 from collections.abc import Awaitable, Callable, Mapping
 from functools import cached_property, partial
-from typing import Any
+from typing import Any, Protocol
 
 from aiohttp import StreamReader, web
 from aiohttp.abc import AbstractStreamWriter
@@ -103,6 +103,18 @@ ROLES = ("gateway", "rest", "voice", "jobs")
 """The roles of nodes, which `/readyz?role=` accepts."""
 
 
+class SetupHandler(Protocol):
+    """The back end of a new server's setup page."""
+
+    async def handle(self, request: web.BaseRequest) -> web.Response:
+        """Answer a request of the page."""
+        ...
+
+    async def locate_code(self) -> str | None:
+        """Return where the operator finds the code, or None once the setup has ended."""
+        ...
+
+
 class HttpApp:
     """One process's HTTP application.
 
@@ -143,7 +155,7 @@ class HttpApp:
         self._report = report
         self._unready = unready
         self.trust = TrustPage()
-        self.setup: Callable[[web.BaseRequest], Awaitable[web.Response]] | None = None
+        self.setup: SetupHandler | None = None
         """Handles the setup page until a new server is set up."""
         bucket = None if runtime.files.presigner is None else runtime.files.presigner.origin
         self._static = StaticRoutes(DIST if has_clients else None, bucket=bucket)
@@ -247,7 +259,7 @@ class HttpApp:
                 data = self.runtime.settings.data
                 return await asyncio.to_thread(companion.respond, path, data), "file"
             if path == SETUP_PATH and request.method == "POST" and self.setup is not None:
-                return await self.setup(request), "setup"
+                return await self.setup.handle(request), "setup"
             if path == SHARE_PATH and request.method == "POST":
                 return web.Response(status=303, headers={"Location": "/"}), "share"
             if request.method in ("GET", "HEAD"):
@@ -295,6 +307,8 @@ class HttpApp:
             texts = get_translations(request.headers.get("Accept-Language", ""))
             address = rate_limit_key(self.client_ip(request))
             edit = (await load_preview(self.runtime, invite[1], address, texts)).add_to
+        elif self.setup and path in ("/", SETUP_PATH) and (log := await self.setup.locate_code()):
+            edit = partial(_mark_for_setup, log)
         return self._static.respond(
             path, request.headers, settings.direct_gifs, settings.identity, edit
         )
@@ -468,6 +482,11 @@ _ARCHIVE_PATHS = "/archive", "/sitemap", "/robots.txt"
 
 _PROXY_HEADERS = (FORWARDED_FOR, "Forwarded", "Via", "X-Real-IP")
 """Headers that proxies add to requests."""
+
+
+def _mark_for_setup(log: str, page: str) -> str:
+    """Make the web client ask for the setup code, which is in `log`."""
+    return page.replace("</head>", f'<meta name="setup" content="{log}"></head>', 1)
 
 
 def _redact_path(path: str) -> str:

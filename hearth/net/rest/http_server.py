@@ -10,7 +10,7 @@ import asyncio
 import logging
 import select
 from collections import Counter
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Collection, Iterable
 from functools import partial
 from typing import Any, cast
 
@@ -116,6 +116,8 @@ class HttpServer(web.Server):
         """Creates the protocol for a media connection, given a close callback."""
         self.upgrade: Callable[[asyncio.Transport, bytes], bool] | None = None
         """Tries to upgrade a connection to WebSocket directly, four times faster than aiohttp."""
+        self.shared_ports: Collection[int] = ()
+        """The TLS ports that also accept plain HTTP, which the handler has to tell apart."""
         self.new_connections: dict[_ProtocolSniffer, None] = {}
         """The connections that have sent nothing yet."""
 

@@ -15,7 +15,7 @@ from aiohttp import web
 from msgspec import Struct
 
 from hearth.config import Config
-from hearth.config.derived import ISSUED_CERT_FILE
+from hearth.config.derived import ISSUED_CERT_FILE, get_shared_addresses
 from hearth.core.cluster.nodes import NodeAddress
 from hearth.core.ports.errors import DatabaseUnavailableError
 from hearth.net.proxies import TrustedProxies
@@ -85,7 +85,8 @@ class NodeTls:
         await self._try_fetch()
         self._tasks.start(self._poll(), name="certificate")
         for address in self._config.tls.redirect:
-            await self.ports.open(address)
+            if address not in get_shared_addresses(self._config):
+                await self.ports.open(address)
 
     async def take_over(self) -> None:
         """Get the previous coordinator's last files. Without them, an order would be repeated."""
@@ -198,4 +199,6 @@ class NodeTls:
 
     async def _handle_plain_http(self, request: web.BaseRequest) -> web.Response:
         response = handle_acme_challenge(request, self._challenges)
+        if response is None and request.path == "/healthz":
+            return web.Response(body=b'{"status":"ok"}', content_type="application/json")
         return redirect_to_https(request, self._origin) if response is None else response

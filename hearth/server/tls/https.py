@@ -2,9 +2,11 @@
 
 import asyncio
 from typing import TYPE_CHECKING
+from urllib.parse import urlsplit
 
 from hearth.actions.operator.alerts import clear_alert, raise_alert
 from hearth.config import Config
+from hearth.config.derived import get_shared_addresses
 from hearth.net.rest.app import HttpApp, http_logger
 from hearth.net.rest.http_server import HttpServer
 from hearth.net.rest.https_redirect import PlainHttpApp
@@ -77,7 +79,8 @@ class HttpsManager:
         if node is None:
             self._challenges.withdraw()
             for address in config.tls.redirect:
-                await self.ports.open(address)
+                if address not in get_shared_addresses(config):
+                    await self.ports.open(address)
         has_http = bool((node or self).ports.listeners)
         issuer = (
             LocalIssuer(config)
@@ -112,6 +115,8 @@ def create_trust_page(config: Config) -> TrustPage:
     if not tls.uses_local_ca:
         return TrustPage()
     ports = [int(address.rpartition(":")[2]) for address in tls.redirect]
+    if ports and tls.redirect[0] in get_shared_addresses(config):
+        ports = [urlsplit(origin).port or 443]  # It may be published under another number.
     base = format_origin("http", tls.names[0], ports[0]) if ports else origin
     return TrustPage(config.server.data / CA_FILE, base + TRUST_PATH, origin)
 

@@ -1,15 +1,15 @@
-"""The setup page's back end, which serves only the holder of the claim link.
+"""The setup page's back end, which serves only the holder of the setup code.
 
 Other machines can reach only this page, on a separate port. A choice is saved as settings, and the
-server then reopens with them. The port closes once the first account exists.
+server then reopens with them. The page stays until the first account exists, so a wrong choice can
+be corrected.
 """
 
 import asyncio
 import logging
 from collections.abc import Callable, Sequence
-from contextlib import suppress
 from pathlib import Path
-from typing import Annotated, Literal
+from typing import Annotated, Literal, get_args
 
 import msgspec
 from aiohttp import web
@@ -22,27 +22,39 @@ from hearth.core.errors import ApiError
 from hearth.core.operator.proxy_config import identify_proxy, render_proxy_configs
 from hearth.core.operator.reachability import Diagnosis, diagnose, is_wan_address
 from hearth.net.listeners import Listener
-from hearth.net.rest.app import SETUP_PATH, HttpApp
+from hearth.net.proxies import normalize_ip
+from hearth.net.rest.app import HttpApp
 from hearth.net.tls.renewal import FAILURE_FILE
 from hearth.server.network.facts import gather_facts
 from hearth.server.tls.https import HttpsManager
 from hearth.server.tls.setup_choices import (
     InvalidChoiceError,
+    Proposal,
     SetupMode,
     SetupPlanner,
-    container_host_address,
     infer_choice,
     store_choice,
 )
+from hearth.server.tls.setup_code import (
+    container_host_address,
+    detect_log_location,
+    format_instructions,
+    generate_setup_code,
+    is_containerized,
+)
+from hearth.server.tls.setup_visit import SetupProxy, Visit, read_visit
 from hearth.util.addresses import LOOPBACK, local_ipv4
-from hearth.util.containers import container_networks
-from hearth.util.hosts import format_host_port, format_origin, is_private
+from hearth.util.containers import container_networks, interface_addresses
+from hearth.util.hosts import format_host_port, is_private, split_host_port
 from hearth.util.network_status import NETWORK_STATUS_FILE, NetworkStatus, read_network_status
 
 logger = logging.getLogger(__name__)
 
 POLL_INTERVAL_S = 1.0
 """How often to check whether setup is complete."""
+
+CODE_RETRY_DELAY_S = 60.0
+"""Delay after a new code could not be stored."""
 
 
 class SetupRequest(Struct):
@@ -55,6 +67,10 @@ class SetupRequest(Struct):
     check: bool = False
     """Whether to diagnose the current choice, optionally with the router's WAN address."""
     router_address: Annotated[str, Meta(max_length=100)] = ""
+    origin: Annotated[str, Meta(max_length=300)] = ""
+    """The page's origin, from which the server proposes its addresses."""
+    voice_addresses: Annotated[list[str], Meta(max_length=20)] = []
+    voice_port: Annotated[int, Meta(ge=1, le=65535)] | None = None
 
 
 class BlockedPort(Struct):
@@ -101,24 +117,36 @@ class SetupState(Struct):
     network: NetworkCheck | None = None
     container: bool = False
     """Whether the server is behind a container's published ports."""
+    shared_port: int | None = None
+    """The published number of the page's port, if HTTPS will use that port too."""
+    proxy: SetupProxy | None = None
+    suggested: SetupMode | None = None
+    proposals: dict[SetupMode, Proposal] = {}
+    fixed: list[str] = []
+    """The form's settings that the config file or the environment controls."""
+    voice_port: int = 0
+    """The advertised UDP port of the current choice."""
 
 
 class SetupPage:
     """The setup page during one run of the server.
 
-    The file `pending` is deleted at the end of the setup. `print_link` prints a new link, if that
-    is wanted. `on_close` is called when the page has closed.
+    The file `pending` is deleted at the end of the setup. `announce` prints the text with a new
+    code, and `on_close` is called when the page has closed. A run after a choice `keeps_code`.
     """
 
     def __init__(
         self,
         config: Config,
         pending: Path,
-        print_link: Callable[[str, str], None] | None,
+        announce: Callable[[str], None],
         on_close: Callable[[], None],
+        *,
+        keeps_code: bool,
     ) -> None:
-        self._config, self._pending, self._print_link = config, pending, print_link
-        self._on_close = on_close
+        self._config, self._pending, self._announce = config, pending, announce
+        self._on_close, self._keeps_code = on_close, keeps_code
+        self._retry_code_at = 0.0
         self._address = str(config.setup.host or local_ipv4())
         self._host_address = container_host_address(config)
         self._is_published = not config.setup.host and bool(container_networks())
@@ -147,19 +175,33 @@ class SetupPage:
             for candidate in (*listeners, *https.ports.listeners)
             if candidate.address
         }
-        self._choices = SetupPlanner(self._config, {port, *(candidate for _, candidate in taken)})
+        self._own_ports = {port, *(candidate for _, candidate in taken)}
         self._opened.set()
         reached: list[str] = []
-        for host in dict.fromkeys((self._address, LOOPBACK)):
+        # A panel's proxy can be on another of the container's networks than the default route.
+        others = interface_addresses() if is_containerized(self._config) else []
+        for host in dict.fromkeys((self._address, *others, LOOPBACK)):
             has_it = any((candidate, port) in taken for candidate in (host, "::", "0.0.0.0"))  # noqa: S104
             if has_it or await https.setup_ports.open(format_host_port(host, port)):
                 reached.append(host)
-        if self._print_link is not None and reached:
-            with suppress(ApiError):  # The disk is full, which the server reports by itself.
-                link = await create_one_time_link(self._runtime, "claim")
-                page = format_origin("http", self._host_address or reached[0], port) + SETUP_PATH
-                self._print_link(f"{page}#{link.partition('=')[2]}", link)
+        self._link_host = next(iter(reached), LOOPBACK)
+        if not self._keeps_code:
+            await self._issue_code()
         self._runtime.tasks.start(self._close_at_end(), name="setup")
+
+    async def _issue_code(self) -> None:
+        code = generate_setup_code()
+        try:
+            await create_one_time_link(self._runtime, "claim", code=code)
+        except ApiError:  # The disk is full, which the server reports by itself.
+            self._retry_code_at = self._runtime.clock.now() + CODE_RETRY_DELAY_S
+        else:
+            self._announce(format_instructions(self._config, code, self._link_host))
+
+    async def locate_code(self) -> str | None:
+        """Return where the operator finds the code, or None once the setup has ended."""
+        await self._opened.wait()
+        return None if await self._has_ended() else detect_log_location()
 
     async def _has_ended(self) -> bool:
         """Return whether someone has an account. No later start then offers the page."""
@@ -169,12 +211,16 @@ class SetupPage:
         return True
 
     async def _close_at_end(self) -> None:
-        """Close the page when it has no use: after the first account, or without a valid link."""
+        """Replace each expired code, and close the page after the first account."""
         runtime = self._runtime
-        while not await self._has_ended():
+        while True:
+            # In this order, a code that the first account has just used isn't replaced.
             links = await runtime.metadata.one_time_links("claim")
-            if all(link.expires_at_ms <= runtime.wall_ms() for link in links):
+            if await self._has_ended():
                 break
+            has_expired = all(link.expires_at_ms <= runtime.wall_ms() for link in links)
+            if has_expired and runtime.clock.now() >= self._retry_code_at:
+                await self._issue_code()
             await asyncio.sleep(POLL_INTERVAL_S)
         self._rest.setup = None
         await self._https.setup_ports.close()
@@ -196,15 +242,18 @@ class SetupPage:
             return _json_response(403, {"problem": "link"})
         if form.router_address and not is_wan_address(form.router_address):
             return _json_response(400, {"problem": "router"})
+        visit = _read_visit(request, form.origin)
+        planner = SetupPlanner(self._config, self._own_ports, visit)
         if form.way is not None and self._next is None:
             try:
-                self._choose(form.way, form.host, port_mapping=form.port_mapping)
+                self._choose(planner, form.way, form)
             except InvalidChoiceError as invalid:
                 return _json_response(400, {"problem": str(invalid)})
             except OSError as error:
                 logger.error("could not save setup choice reason=%s", error)
                 return _json_response(507, {"problem": "disk"})
-        state = await self._state()
+        state = await self._state(planner)
+        state.proxy = visit and visit.proxy
         if form.check:
             state.network = await self._check_network(state, form.router_address)
         return _json_response(200, state)
@@ -223,20 +272,25 @@ class SetupPage:
     def _read_network_status(self) -> NetworkStatus:
         return read_network_status(self._config.server.data / NETWORK_STATUS_FILE)
 
-    def _choose(self, mode: SetupMode, host: str, *, port_mapping: bool) -> None:
-        values = self._choices.build_values(mode, host)
-        if port_mapping and mode not in ("home", "tunnel", "local") and not self._is_published:
+    def _choose(self, planner: SetupPlanner, mode: SetupMode, form: SetupRequest) -> None:
+        values = planner.build_values(mode, form.host, form.voice_addresses, form.voice_port)
+        if form.port_mapping and mode not in ("home", "tunnel", "local") and not self._is_published:
             values["network"] = {"port_mapping": True}
         store_choice(self._config, values)
         # A new choice need not wait for the pause after a failure.
         (self._config.server.data / FAILURE_FILE).unlink(missing_ok=True)
-        self._next = SetupChoice(mode, host, "waiting")
+        self._next = SetupChoice(mode, form.host, "waiting")
         logger.info("setup chosen mode=%s", mode)
         self._reopen()
 
-    async def _state(self) -> SetupState:
-        chosen = self._next or self._current_choice()
-        detected = None if self._next else await asyncio.to_thread(self._choices.check_port)
+    async def _state(self, planner: SetupPlanner) -> SetupState:
+        chosen = self._next or self._current_choice(planner.published_port)
+        detected, proposals = None, dict[SetupMode, Proposal]()
+        if self._next is None:  # Otherwise, a test of a port could keep the next run from it.
+            detected = None if planner.shares_port else await asyncio.to_thread(planner.check_port)
+            proposals = await asyncio.to_thread(
+                lambda: {mode: planner.propose(mode) for mode in get_args(SetupMode)}
+            )
         blocked = detected and BlockedPort(*detected, identify_proxy(detected.program))
         port = self._config.setup.port
         address = self._host_address or self._address
@@ -250,18 +304,22 @@ class SetupPage:
             mapping,
             problems,
             container=self._is_published,
+            shared_port=planner.published_port if planner.shares_port else None,
+            suggested=planner.suggest_mode(),
+            proposals=proposals,
+            voice_port=self._config.voice.public_port
+            or split_host_port(self._config.voice.udp or self._config.http.listen[0])[1],
+            fixed=sorted(self._config.source.names & {"voice.addresses", "voice.public_port"}),
         )
 
-    def _current_choice(self) -> SetupChoice | None:
+    def _current_choice(self, port: int) -> SetupChoice | None:
         choice, renewer = infer_choice(self._config), self._https.renewer
         if choice is None:
             return None
         mode, host = choice
         url = self._rest.trust.url or f"{self._config.http.public_url}/welcome"
         if renewer is None:
-            return SetupChoice(
-                mode, host, "ready", url, lines=render_proxy_configs(host, self._config.setup.port)
-            )
+            return SetupChoice(mode, host, "ready", url, lines=render_proxy_configs(host, port))
         if renewer.is_valid:
             return SetupChoice(mode, host, "ready", url)
         if (failure := renewer.failure) is not None:
@@ -269,6 +327,13 @@ class SetupPage:
                 return SetupChoice(mode, host, "unverified", reason=failure.text)
             return SetupChoice(mode, host, "failed", reason=f"{failure.text} {failure.remedy}")
         return SetupChoice(mode, host, "waiting")
+
+
+def _read_visit(request: web.BaseRequest, origin: str) -> Visit | None:
+    peer, local = normalize_ip(request.remote), request.get_extra_info("sockname")
+    if not peer or not local:
+        return None
+    return read_visit(origin, peer, local[1], request.headers, has_tls=request.secure)
 
 
 def _json_response(status: int, value: object) -> web.Response:

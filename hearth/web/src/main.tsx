@@ -159,6 +159,7 @@ function start(): void {
   keepScrollPositions();
   const safe = withoutSecret(path());
   if (safe) navigate(safe, { replace: true });
+  if (path() === "/" && !hash() && document.querySelector("meta[name=setup]")) navigate("/setup", { replace: true });
   applyPrefs();
   const loadTypefaceAndTips = () => Promise.all([import("./ui/typeface.ts"), import("./ui/tips.ts")]);
   createRoot((dispose) =>

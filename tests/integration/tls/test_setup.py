@@ -3,8 +3,10 @@
 import asyncio
 import plistlib
 import socket
+import sqlite3
 import ssl
 from collections.abc import Iterator
+from contextlib import closing
 from pathlib import Path
 
 import aiohttp
@@ -17,6 +19,13 @@ from tests.support.setup_server import SetupServer, setup_links
 
 OUTSIDE = "127.0.0.2"
 """Stands for the address that other machines can reach."""
+
+UPGRADE = {
+    "Connection": "Upgrade",
+    "Upgrade": "websocket",
+    "Sec-WebSocket-Version": "13",
+    "Sec-WebSocket-Key": "A" * 22 + "==",
+}
 
 
 @pytest.fixture
@@ -42,7 +51,12 @@ async def test_other_machines_reach_only_the_page_and_need_the_link(new: SetupSe
     for wrong in ("", code[:-1], "ä"):
         assert (await new.ask(code=wrong, way="home", host=OUTSIDE)).body == {"problem": "link"}
     async with aiohttp.ClientSession(f"http://{OUTSIDE}:{new.port}") as http:
-        for path in ("/", "/api/v10/gateway", "/gateway", "/metrics", "/login", "/trust"):
+        for method in ("GET", "HEAD"):
+            for path in ("/", "/healthz"):
+                async with http.request(method, path, headers={"Host": "probe"}) as reply:
+                    assert (reply.status, reply.history) == (200, ())
+                    assert code not in await reply.text()
+        for path in ("/api/v10/gateway", "/gateway", "/metrics", "/login", "/trust"):
             async with http.get(path) as reply:
                 assert reply.status == 404
         body = {"username": "ann", "password": PASSWORD, "claim": code}
@@ -69,6 +83,13 @@ async def test_other_machines_reach_only_the_page_and_need_the_link(new: SetupSe
     new.kill()
     new.start()
     assert (await new.ask(code=code)).status == 403
+    assert (await new.ask()).status == 200
+
+    # An expired code is replaced, so that the page and the health check stay up.
+    expired = new.link
+    with closing(sqlite3.connect(new.data / "metadata.db", timeout=30)) as database, database:
+        database.execute("UPDATE links SET expires_at_ms = 1")
+    await wait_until(lambda: new.link != expired)
     assert (await new.ask()).status == 200
 
     # The first account ends it for good.
@@ -150,16 +171,28 @@ async def test_other_workers_start_when_the_setup_has_ended(new: SetupServer) ->
     new.env["HEARTH_SERVER_WORKERS"] = "2"
     assert new.start().ready == f"ready http://127.0.0.1:{new.port}"
     assert (await new.choose("proxy", "chat.example.org"))["state"] == "ready"
-    assert (await new.choose("home", OUTSIDE))["state"] == "ready"
+    # The port is published under another number, so it takes HTTPS too. A typo can be corrected.
+    for host in ("127.0.0.3", OUTSIDE):
+        chosen = await new.choose("home", host, origin=f"http://{OUTSIDE}:81")
+        assert (chosen["state"], chosen["url"]) == ("ready", f"http://{host}:81/trust")
     assert len(setup_links(new.log.read_text())) == 1
     assert "ready worker=1" not in new.log.read_text()
     new.create_user("ann")
     await wait_until(lambda: "ready worker=1" in new.log.read_text())
-    assert not is_open(new.setup_port)
+    assert not is_open(new.https_port)
     trust = ssl.create_default_context(cafile=new.data / CA_FILE)
     for _ in range(8):  # Each connection can reach another worker.
-        async with (
-            aiohttp.ClientSession() as http,
-            http.get(f"https://{OUTSIDE}:{new.https_port}/readyz", ssl=trust) as reply,
-        ):
-            assert reply.status == 200
+        async with aiohttp.ClientSession(headers={"X-Forwarded-Host": "forged.test"}) as http:
+            async with http.get(
+                f"https://{OUTSIDE}:{new.port}/api/v10/gateway", ssl=trust
+            ) as reply:
+                assert await reply.json() == {"url": f"wss://{OUTSIDE}:81/gateway"}
+            for path, headers, status, location in (
+                ("/gateway?v=10", UPGRADE, 302, f"https://{OUTSIDE}:81/gateway?v=10"),
+                ("/api/v10/gateway", {}, 302, f"https://{OUTSIDE}:81/api/v10/gateway"),
+                ("/healthz", {}, 200, None),
+                ("/", {}, 302, "/trust"),
+            ):
+                url = f"http://{OUTSIDE}:{new.port}{path}"
+                async with http.get(url, headers=headers, allow_redirects=False) as reply:
+                    assert (reply.status, reply.headers.get("Location")) == (status, location)

@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+import re
 import shutil
 import subprocess
 from collections.abc import AsyncIterator
@@ -46,6 +47,43 @@ async def visit(browser: Browser, link: str, **context: Any) -> WebUser:
     return reader
 
 
+async def enter_code(browser: Browser, url: str, code: str, **context: Any) -> WebUser:
+    """Open a new server's address, and enter its setup code."""
+    owner = await visit(browser, url, **context)
+    await owner.page.get_by_role("textbox", name="Setup code").fill(code)
+    await owner.page.get_by_role("button", name="Continue").click()
+    return owner
+
+
+async def accept_proposal(owner: WebUser, voice_port: int | None = None) -> None:
+    """Confirm the proposed home network or proxy, and continue to the form for the account."""
+    page = owner.page
+    is_home = await page.get_by_role("radio", name="A home network").is_checked()
+    if voice_port is not None:
+        await page.get_by_role("textbox", name="Voice port").fill(str(voice_port))
+    await page.get_by_role("button", name=re.compile("Create certificate|Use this proxy")).click()
+    await page.get_by_role("button", name="Continue at").click()
+    if is_home:
+        await page.get_by_role("button", name="Continue securely").click()
+    await expect(page.get_by_role("heading")).to_have_text("Create your account")
+
+
+async def expect_call_test(owner: WebUser, result: str) -> None:
+    """Wait for the call test's result. A silent route takes six seconds."""
+    test = owner.page.get_by_role("region", name="Call test")
+    await expect(test).to_have_attribute("data-result", result, timeout=30_000)
+
+
+async def join(browser: Browser, invite: str, name: str, **context: Any) -> WebUser:
+    """Create an account with an invite link, on a new device."""
+    guest = await visit(browser, invite, **context)
+    if "/trust#" in invite:
+        await guest.page.get_by_role("button", name="Continue securely").click()
+    await guest.log_in(name)
+    await guest.connected()
+    return guest
+
+
 async def choose_domain(owner: WebUser) -> None:
     """Get a certificate on the setup page, and continue at the new address."""
     page = owner.page
@@ -56,11 +94,11 @@ async def choose_domain(owner: WebUser) -> None:
 
 
 async def create_community(
-    owner: WebUser, name: str, icon: Path | None = None, udp: int = 0
+    owner: WebUser, name: str, icon: Path | None = None, call_test: str = ""
 ) -> str:
     """Create a community after the first account, and open it. Return the link of its invite.
 
-    `udp` is the port for calls that the last page must name.
+    `call_test` is the result that the last page must show.
     """
     page = owner.page
     await expect(page.get_by_role("heading", name="Create your community")).to_be_visible()
@@ -76,8 +114,8 @@ async def create_community(
         await expect(page.get_by_role("note")).to_contain_text("only works on this computer")
     else:
         await expect(page.get_by_alt_text("QR code")).not_to_have_js_property("naturalWidth", 0)
-    if udp:
-        await expect(page.get_by_text(f"For the best calls, open UDP port {udp}")).to_be_visible()
+    if call_test:
+        await expect_call_test(owner, call_test)
     await page.get_by_role("button", name=f"Open {name}").click()
     await owner.connected()
     return invite
@@ -91,9 +129,7 @@ async def set_up_and_chat(browser: Browser, link: str) -> tuple[WebUser, WebUser
     owner = await visit(browser, link)
     await choose_domain(owner)
     await owner.log_in("olga")
-    guest = await visit(browser, await create_community(owner, "Clay and Fire"))
-    await guest.log_in("gus")
-    await guest.connected()
+    guest = await join(browser, await create_community(owner, "Clay and Fire"), "gus")
     for speaker, listener, text in ((owner, guest, "Welcome!"), (guest, owner, "Glad to be here")):
         await speaker.say(text)
         await expect(listener.page.get_by_text(text, exact=True)).to_be_visible()

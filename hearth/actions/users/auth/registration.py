@@ -113,13 +113,14 @@ async def create_one_time_link(
     *,
     seconds: int = LINK_TTL_S,
     creator_id: int = 0,
+    code: str = "",
 ) -> str:
     """Create a link and return its URL. Older links of the same kind and user become invalid.
 
     A claim link replaces all earlier ones. Its user is the operator who made it in the console.
-    For a reset link, that operator is `creator_id`.
+    For a reset link, that operator is `creator_id`. The default `code` is a long random one.
     """
-    code = secrets.token_urlsafe(24)
+    code = code or secrets.token_urlsafe(24)
     now = runtime.wall_ms()
     link = OneTimeLink(
         hash=_hash_code(code), kind=kind, user_id=user_id, expires_at_ms=now + seconds * 1000
@@ -219,8 +220,13 @@ async def register(scope: PublicScope, body: RegisterForm) -> NewAccountObject:
     """Create an account with an invite or claim link, or without one if registration is open."""
     runtime = scope.runtime
     code = body.invite or None
-    await throttle_by_ip(scope)
-    link = await require_claim_link(runtime, body.claim) if body.claim else None
+    link = None
+    try:
+        link = await require_claim_link(runtime, body.claim) if body.claim else None
+    finally:
+        # Behind a proxy or a published port, strangers can share the operator's address.
+        if link is None:
+            await throttle_by_ip(scope)
     is_local = link is None or link.user_id is not None
     if is_local:
         require_local_logins(runtime)

@@ -8,7 +8,7 @@ const TIMEOUT_MS = 10_000;
 /** Return the state of the setup after an optional choice, or the reason why there is none. */
 export async function askSetup(body: object): Promise<SetupState | Problem> {
   try {
-    const reply = await fetch("/setup", { method: "POST", body: JSON.stringify(body), signal: AbortSignal.timeout(TIMEOUT_MS) });
+    const reply = await fetch("/setup", { method: "POST", body: JSON.stringify({ ...body, origin: location.origin }), signal: AbortSignal.timeout(TIMEOUT_MS) });
     if (reply.ok) return (await reply.json()) as SetupState;
     // After the setup, the server no longer knows this path.
     const said = (await reply.json().catch(() => ({}))) as { problem?: Problem };

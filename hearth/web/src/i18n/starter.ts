@@ -72,7 +72,4 @@ export const welcome = texts("welcome", {
   link: "Invite link",
   copy: "Copy link",
   open: "Open {community}",
-  voice: "Calls work best with an open UDP port. {link}",
-  voiceAt: "For the best calls, open UDP port {ports}. {link}",
-  voiceLink: "Test your connection",
 });

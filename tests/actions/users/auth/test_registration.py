@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from hearth.actions.users.auth.registration import LINK_TTL_S
+from hearth.actions.users.auth.registration import FREE_ACCOUNTS_PER_IP, LINK_TTL_S
 from hearth.core.errors import (
     INVALID_FORM,
     INVALID_LINK,
@@ -115,6 +115,20 @@ async def test_two_simultaneous_registrations_cannot_share_a_username(app: AppHa
 
 
 # Links
+
+
+async def test_wrong_codes_from_the_same_address_do_not_block_the_right_one(
+    app: AppHarness,
+) -> None:
+    app.entry.settings.scale = 1
+    body, statuses = {"username": "dan", "password": PASSWORD, "claim": "wrong"}, set[int]()
+    for _ in range(FREE_ACCOUNTS_PER_IP + 2):
+        with pytest.raises(ApiError) as caught:
+            await call_with_token(app, None, "register", body, address="172.18.0.1")
+        statuses.add(caught.value.error.status)
+    assert 429 in statuses
+    body["claim"] = await create_link_code(app.entry, "claim")
+    await call_with_token(app, None, "register", body, address="172.18.0.1")
 
 
 async def test_a_claim_link_creates_one_owner(app: AppHarness) -> None:

@@ -1,6 +1,7 @@
 // Tests the connection to voice, also without an account.
 import { request } from "../../api/client.ts";
 import { Refusal } from "../../core/api/refusal.ts";
+import type { TestedRoute } from "../../core/console/callTest.ts";
 import { voiceCheck as text } from "../../i18n/voiceSettings.ts";
 import { obstacle, supportsFallback } from "../../voice/features.ts";
 import { type Relayed, type Route, tryRelay, tryRoute } from "../../voice/check.ts";
@@ -12,6 +13,7 @@ export interface Way {
   ports: number[];
   shut: number[];
   ms: number | null;
+  tried: TestedRoute[];
 }
 
 export type Ways = { udp: Way; tcp: Way; relays: Relayed[] };
@@ -42,7 +44,7 @@ export async function tryVoice(): Promise<Ways> {
     const portsOf = (some: Route[]) => [...new Set(some.map((one) => one.port))];
     // One working way per process is enough. Each process has its own username.
     const shut = portsOf(routes.filter((one) => !answered.some((other) => other.ufrag === one.ufrag)));
-    return { ports: portsOf(routes), shut, ms: routes.length && !shut.length ? Math.min(...answered.map((one) => one.ms as number)) : null };
+    return { tried, ports: portsOf(routes), shut, ms: routes.length && !shut.length ? Math.min(...answered.map((one) => one.ms as number)) : null };
   };
   // A relay reaches a machine, whatever the port, so the ways of one process are enough.
   const far = told.routes.filter((one) => one.protocol === "udp" && one.ufrag === told.routes[0]?.ufrag);

@@ -24,6 +24,25 @@ export interface NetworkCheck {
   router_address: string;
 }
 
+/** The form's initial values for one way. */
+export interface Proposal {
+  host: string;
+  port: number;
+  voice_addresses: string[];
+  /** Whether the typed host goes before `voice_addresses`. */
+  voice_follows_host: boolean;
+  voice_port: number;
+}
+
+/** The values that the operator confirms. */
+export interface SetupForm {
+  way: Way;
+  host: string;
+  port_mapping: boolean;
+  voice_addresses?: string[];
+  voice_port?: number;
+}
+
 export interface SetupState {
   /** The main address of the server's machine. */
   address: string;
@@ -37,9 +56,20 @@ export interface SetupState {
   network: NetworkCheck | null;
   /** Whether the server is behind a container's published ports. */
   container: boolean;
+  /** The published number of the page's port, if HTTPS will use that port too. */
+  shared_port: number | null;
+  /** The reverse proxy through which this browser came. */
+  proxy: { address: string; forwards_clients: boolean } | null;
+  suggested: Way | null;
+  /** Empty while a choice is being applied. */
+  proposals: Record<Way, Proposal>;
+  /** The settings that the config file or the environment controls. */
+  fixed: string[];
+  /** The advertised UDP port of the current choice. */
+  voice_port: number;
 }
 
-export type Problem = "link" | "request" | "silent" | "disk" | "port" | "private" | "router" | Exclude<Way, "local">;
+export type Problem = "link" | "request" | "silent" | "disk" | "port" | "private" | "router" | "voice_address" | "voice_port" | Exclude<Way, "local">;
 
 /** The authority of a server in a home network. `url` is its help page. */
 export interface Authority {

@@ -3,7 +3,6 @@
 import { createSignal, type JSX, onCleanup, Show } from "solid-js";
 import { createBackgroundResource } from "../../ui/loading/resource.ts";
 import { firstInvite } from "../../actions/guilds/firstSteps.ts";
-import { voicePorts } from "../../actions/console/setup.ts";
 import { reasonOf } from "../../core/api/refusal.ts";
 import type { Guild } from "../../core/api/types.ts";
 import { common } from "../../i18n/common.ts";
@@ -17,6 +16,7 @@ import { copy } from "../../ui/clipboard.ts";
 import { TextField } from "../../ui/Field.tsx";
 import { loaded } from "../../ui/loaded.ts";
 import { hash, navigate } from "../../ui/router.ts";
+import { CallTest } from "../console/setup/CallTest.tsx";
 import styles from "../console/setup/Setup.module.css";
 import { Page } from "../console/setup/SetupParts.tsx";
 import { Create } from "./starter/Create.tsx";
@@ -59,8 +59,6 @@ function Missing(): JSX.Element {
 
 function Invite(props: { guild: Guild; settingUp: boolean }): JSX.Element {
   const [invite, { refetch }] = createBackgroundResource(() => props.guild.system_channel_id, firstInvite);
-  const [ports] = createBackgroundResource(() => props.settingUp, voicePorts);
-  const check = () => <a href="/voice-check" target="_blank">{text.voiceLink}</a>;
   return (
     <Page step={props.settingUp ? 3 : undefined} title={text.invite} intro={isLocalLink(loaded(invite)?.link) ? text.inviteLocally : text.inviteIntro}>
       <Show when={!invite.error} fallback={[<p class="bad" role="alert">{reasonOf(invite.error)}</p>, <Button onClick={() => void refetch()}>{text.again}</Button>]}>
@@ -79,12 +77,12 @@ function Invite(props: { guild: Guild; settingUp: boolean }): JSX.Element {
           )}
         </Show>
       </Show>
+      <Show when={props.settingUp}>
+        <CallTest linksToSettings />
+      </Show>
       <Button kind="primary" wide class={styles.long} onClick={() => navigate(`/channels/${props.guild.id}`, { replace: true })}>
         {text.open({ community: props.guild.name })}
       </Button>
-      <Show when={loaded(ports)}>
-        {(found) => <p class={styles.foot}>{found().length ? text.voiceAt({ ports: found().join(", "), link: check() }) : text.voice({ link: check() })}</p>}
-      </Show>
     </Page>
   );
 }

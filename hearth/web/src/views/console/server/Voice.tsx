@@ -1,9 +1,11 @@
 // Voice: the calls and media processes of now, the voice check, and the settings.
-import { type JSX, Show } from "solid-js";
+import { createSignal, type JSX, Show } from "solid-js";
 import { bytes } from "../../../core/time/duration.ts";
 import { consoleFrame } from "../../../i18n/console.ts";
 import { consoleServer } from "../../../i18n/consoleServer.ts";
-import { Loaded, Page, Part, Table } from "../pieces.tsx";
+import { Button } from "../../../ui/Button.tsx";
+import { Buttons, Loaded, Page, Part, Table } from "../pieces.tsx";
+import { CallTest } from "../setup/CallTest.tsx";
 import { createSettings, SettingsForm } from "./SettingsForm.tsx";
 import { createServer } from "./state.ts";
 import { RestartNotice, TaskButton, TaskResult } from "./tasks.tsx";
@@ -14,6 +16,7 @@ const { figures } = consoleServer.overview;
 export default function Voice(): JSX.Element {
   const server = createServer();
   const settings = createSettings(server.reload);
+  const [isTesting, setTesting] = createSignal(false);
   return (
     <Page title={consoleFrame.names.voice}>
       <Loaded call={server}>
@@ -49,19 +52,19 @@ export default function Voice(): JSX.Element {
               </Part>
             </Show>
             <Part title={text.check} intro={text.checkIntro} actions={<TaskButton server={server} name="voice">{text.run}</TaskButton>}>
-              <p>
-                <a href="/voice-check" target="_blank" rel="noopener">
-                  {text.browser}
-                </a>
-              </p>
+              <Show when={!isTesting()} fallback={<CallTest takesFocus />}>
+                <Buttons>
+                  <Button onClick={() => setTesting(true)}>{text.browser}</Button>
+                </Buttons>
+              </Show>
               <TaskResult server={server} names={["voice"]} verdict />
             </Part>
             <Loaded call={settings}>
               {() => (
                 <>
-                  <SettingsForm settings={settings} title={text.limits} names={["voice.upload_kbps", "voice.viewer_kbps", "voice.p2p", "voice.guests_check"]} />
+                  <SettingsForm settings={settings} title={text.network} names={["voice.addresses", "voice.stun", "voice.public_port", "voice.public_tcp_port", "voice.turn", "voice.turn_secret"]} />
                   <RestartNotice server={server} />
-                  <SettingsForm settings={settings} title={text.network} names={["voice.addresses", "voice.public_port", "voice.public_tcp_port", "voice.stun", "voice.turn", "voice.turn_secret"]} />
+                  <SettingsForm settings={settings} title={text.limits} names={["voice.upload_kbps", "voice.viewer_kbps", "voice.p2p", "voice.guests_check"]} />
                 </>
               )}
             </Loaded>

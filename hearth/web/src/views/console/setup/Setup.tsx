@@ -2,12 +2,16 @@
 import { createEffect, createSignal, For, type JSX, Match, onCleanup, Show, Switch } from "solid-js";
 import { chooseWay, setupState } from "../../../actions/console/setup.ts";
 import type { Chosen, Problem, SetupState, Way } from "../../../core/console/setup.ts";
+import { publicUrl, voiceAddresses } from "../../../core/console/setupAddresses.ts";
+import { splitTokens } from "../../../core/text/lists.ts";
+import { plainNumber } from "../../../core/text/numbers.ts";
 import { setup as text } from "../../../i18n/setup.ts";
 import { Button } from "../../../ui/Button.tsx";
 import { copy } from "../../../ui/clipboard.ts";
 import { Choice, Switch as Toggle, TextField } from "../../../ui/Field.tsx";
 import { hash } from "../../../ui/router.ts";
 import styles from "./Setup.module.css";
+import { SetupCode } from "./SetupCode.tsx";
 import { ConnectionCheck } from "./SetupNetwork.tsx";
 import { Cards, Note, Page } from "./SetupParts.tsx";
 
@@ -29,7 +33,7 @@ export default function Setup(): JSX.Element {
     if (typeof said === "string" ? said === "silent" : said.chosen?.state === "waiting") timer = window.setTimeout(look, LOOK_MS);
   };
   const look = () => void setupState(hash()).then(show);
-  createEffect(look);
+  createEffect(() => hash() && look());
   onCleanup(() => clearTimeout(timer));
   // A local trial has nothing more to say, except in a container. After Back, the page stays and offers other ways.
   const [submitted, setSubmitted] = createSignal(false);
@@ -44,8 +48,8 @@ export default function Setup(): JSX.Element {
   };
   return (
     <Switch fallback={<Page title={text.title} intro={lost() ? text.problems.silent : text.loading} />}>
-      <Match when={lost() && lost() !== "silent"}>
-        <Page title={text.invalid} intro={text.problems.link} />
+      <Match when={!hash() || (lost() && lost() !== "silent")}>
+        <SetupCode />
       </Match>
       <Match when={!changing() && state()?.chosen}>
         {(now) => <Progress chosen={now()} state={state() as SetupState} onBack={() => setChanging(true)} />}
@@ -56,20 +60,17 @@ export default function Setup(): JSX.Element {
 }
 
 function Ways(props: { state: SetupState; onChosen: (state: SetupState) => void; onBlocked: () => void }): JSX.Element {
-  const { chosen, blocked, address } = props.state;
-  const opened = location.hostname;
-  const isAddress = /^[\d.]+$/.test(opened);
-  const [way, setWay] = createSignal<Way>(chosen?.way ?? (blocked?.reason === "taken" ? "proxy" : "domain"));
-  const [hosts, setHosts] = createSignal<Record<Way, string>>({
-    domain: "",
-    proxy: "",
-    tunnel: "",
-    local: "",
-    // Behind a router, only the browser knows the public address.
-    address: !props.state.private ? address : isAddress && opened !== address && !opened.startsWith("127.") ? opened : "",
-    home: props.state.private ? address : "",
-    ...(chosen && { [chosen.way]: chosen.host }),
-  });
+  const { chosen, blocked, proposals, proxy, suggested, shared_port, fixed } = props.state;
+  const [way, setWay] = createSignal<Way>(chosen?.way ?? suggested ?? (blocked?.reason === "taken" ? "proxy" : "domain"));
+  const [hosts, setHosts] = createSignal<Partial<Record<Way, string>>>(chosen ? { [chosen.way]: chosen.host } : {});
+  const host = () => hosts()[way()] ?? proposals[way()].host;
+  // The voice fields follow the proposal until the operator edits them.
+  const [typedVoice, setTypedVoice] = createSignal<string>();
+  const [typedPort, setTypedPort] = createSignal<string>();
+  const voice = () => typedVoice() ?? voiceAddresses(host(), proposals[way()]).join(", ");
+  const voicePort = () => typedPort() ?? String(proposals[way()].voice_port);
+  const usedProxy = () => (way() === "proxy" || way() === "tunnel") && proxy;
+  const isPublic = () => way() === "domain" || way() === "address";
   const [problem, setProblem] = createSignal<Problem>();
   const [busy, setBusy] = createSignal(false);
   const [portMapping, setPortMapping] = createSignal(props.state.port_mapping);
@@ -79,8 +80,13 @@ function Ways(props: { state: SetupState; onChosen: (state: SetupState) => void;
     return selected !== "local" && text.ways[selected];
   };
   const submit = async () => {
+    const port = Number(plainNumber(voicePort()));
+    if (hostField() && !(Number.isInteger(port) && port >= 1 && port <= 65535)) return void setProblem("voice_port");
+    const needsVoice = props.state.container && hostField() && host() && proposals[way()].voice_follows_host;
+    if (needsVoice && !voice().trim()) return void setProblem("voice_address");
+    const media = hostField() && { voice_addresses: splitTokens(voice()), voice_port: port };
     setBusy(true);
-    const said = await chooseWay(hash(), way(), hosts()[way()], canMapPorts() && portMapping());
+    const said = await chooseWay(hash(), { way: way(), host: host(), port_mapping: canMapPorts() && portMapping(), ...media });
     setBusy(false);
     if (said === "port") props.onBlocked();
     if (typeof said === "string") setProblem(said);
@@ -88,7 +94,7 @@ function Ways(props: { state: SetupState; onChosen: (state: SetupState) => void;
   };
   return (
     <Page step={1} title={text.title} intro={text.intro} onSubmit={() => void submit()}>
-      <Show when={props.state.blocked}>{(found) => <Blocked blocked={found()} />}</Show>
+      <Show when={!usedProxy() && props.state.blocked}>{(found) => <Blocked blocked={found()} />}</Show>
       <Cards
         label={text.question}
         value={way()}
@@ -102,15 +108,46 @@ function Ways(props: { state: SetupState; onChosen: (state: SetupState) => void;
         {(labels) => (
           <TextField
             label={labels().field}
-            hint={labels().hint}
+            hint={shared_port && isPublic() ? text.sharedPortHint({ port: String(shared_port) }) : labels().hint}
             placeholder={labels().example}
-            error={problem() && text.problems[problem() as Problem]}
+            error={problem()?.startsWith("voice_") ? undefined : problem() && text.problems[problem() as Problem]}
             autocapitalize="none"
             spellcheck={false}
             maxlength="253"
-            value={hosts()[way()]}
+            value={host()}
             onInput={(event) => setHosts({ ...hosts(), [way()]: event.currentTarget.value })}
           />
+        )}
+      </Show>
+      <Show when={hostField()}>
+        <div class={styles.voice}>
+          <TextField
+            label={text.voiceFields.address}
+            hint={fixed.includes("voice.addresses") ? text.voiceFields.fixed : text.voiceFields.addressHint}
+            error={problem() === "voice_address" ? text.problems.voice_address : undefined}
+            disabled={fixed.includes("voice.addresses")}
+            autocapitalize="none"
+            spellcheck={false}
+            value={voice()}
+            onInput={(event) => setTypedVoice(event.currentTarget.value)}
+          />
+          <TextField
+            label={text.voiceFields.port}
+            hint={fixed.includes("voice.public_port") ? text.voiceFields.fixed : text.voiceFields.portHint}
+            error={problem() === "voice_port" ? text.problems.voice_port : undefined}
+            disabled={fixed.includes("voice.public_port")}
+            inputMode="numeric"
+            value={voicePort()}
+            onInput={(event) => setTypedPort(event.currentTarget.value)}
+          />
+        </div>
+        <Show when={publicUrl(host(), proposals[way()])}>{(url) => <p>{text.publicUrl({ url: <b>{url().origin}</b> })}</p>}</Show>
+      </Show>
+      <Show when={usedProxy()}>
+        {(found) => (
+          <Show when={found().forwards_clients} fallback={<Note>{text.detectedProxy.anonymous}</Note>}>
+            <p class="soft small">{text.detectedProxy.trusted({ address: found().address })}</p>
+          </Show>
         )}
       </Show>
       <Show when={!hostField() && problem()}>{(found) => <Note>{text.problems[found()]}</Note>}</Show>
@@ -118,12 +155,12 @@ function Ways(props: { state: SetupState; onChosen: (state: SetupState) => void;
         <Toggle label={text.network.mapping} hint={text.network.mappingHint} checked={portMapping()} onChange={setPortMapping} />
       </Show>
       <Button type="submit" kind="primary" wide busy={busy()}>
-        {text.ways[way()].action}
+        {proxy && way() === "proxy" ? text.detectedProxy.action : text.ways[way()].action}
       </Button>
       <Show when={way() === "local"}>
         <p class={styles.foot}>{text.readyLocallyIntro}</p>
       </Show>
-      <Show when={way() === "domain" || way() === "address"}>
+      <Show when={isPublic()}>
         <p class={styles.foot}>{text.terms}</p>
       </Show>
     </Page>
@@ -145,9 +182,12 @@ function Blocked(props: { blocked: NonNullable<SetupState["blocked"]> }): JSX.El
 function Progress(props: { chosen: Chosen; state: SetupState; onBack: () => void }): JSX.Element {
   const host = () => ({ host: props.chosen.host });
   const Back = () => (
-    <Button kind="quiet" onClick={props.onBack}>
-      {text.back}
-    </Button>
+    <>
+      <Button kind="quiet" onClick={props.onBack}>
+        {text.back}
+      </Button>
+      <p class={styles.foot}>{text.wrongAddress}</p>
+    </>
   );
   const Continue = () => (
     <Button kind="primary" wide onClick={() => openClaimPage(props.chosen)}>
@@ -156,13 +196,13 @@ function Progress(props: { chosen: Chosen; state: SetupState; onBack: () => void
   );
   const PublishedPort = () => (
     <Show when={props.state.container}>
-      <Note>{text.publishedPort({ port: String(props.state.port), setting: <code>{text.bindLoopback}</code> })}</Note>
+      <Note>{text.plainPort({ port: String(props.state.port) })}</Note>
     </Show>
   );
   const RouterProblems = () => <For each={props.state.router_problems}>{(reason) => <Note>{text.network.mappingFailed({ reason })}</Note>}</For>;
-  const Router = (forward: { port: string }) => (
-    <Show when={props.state.private && (!props.state.port_mapping || props.state.router_problems.length > 0)}>
-      <Note>{text.behindRouter({ port: forward.port, setting: <code>{text.addresses}</code> })}</Note>
+  const Router = () => (
+    <Show when={props.state.private && !props.state.container && (!props.state.port_mapping || props.state.router_problems.length > 0)}>
+      <Note>{text.forwardVoice({ port: String(props.state.voice_port) })}</Note>
     </Show>
   );
   return (
@@ -185,21 +225,32 @@ function Progress(props: { chosen: Chosen; state: SetupState; onBack: () => void
           </Button>
         </Page>
       </Match>
+      <Match when={props.chosen.way === "proxy" && props.state.proxy}>
+        <Page step={1} title={text.detectedProxy.ready} intro={text.detectedProxy.readyIntro}>
+          <Show when={location.protocol === "http:"}>
+            <Note>{text.detectedProxy.plain}</Note>
+          </Show>
+          <PublishedPort />
+          <RouterProblems />
+          <Continue />
+          <Back />
+        </Page>
+      </Match>
       <Match when={props.chosen.way === "proxy"}>
         <Page step={1} title={text.proxy} intro={text.proxyIntro}>
           <Lines lines={props.chosen.lines} first={props.state.blocked?.proxy} />
           <PublishedPort />
           <ConnectionCheck>
-            <p class="soft small">{text.voicePort({ port: String(props.state.port) })}</p>
+            <p class="soft small">{text.voicePort({ port: String(props.state.voice_port) })}</p>
             <RouterProblems />
-            <Router port={String(props.state.port)} />
+            <Router />
           </ConnectionCheck>
           <Continue />
           <Back />
         </Page>
       </Match>
       <Match when={props.chosen.way === "tunnel"}>
-        <Page step={1} title={text.network.tunnelTitle} intro={text.network.tunnelIntro({ ...host(), target: `http://127.0.0.1:${props.state.port}` })}>
+        <Page step={1} title={text.network.tunnelTitle} intro={text.network.tunnelIntro({ ...host(), target: `http://127.0.0.1:${props.state.shared_port ?? props.state.port}` })}>
           <Note>{text.network.tunnelLimits}</Note>
           <PublishedPort />
           <ConnectionCheck />
@@ -218,7 +269,7 @@ function Progress(props: { chosen: Chosen; state: SetupState; onBack: () => void
         <Page step={1} title={text.ready} intro={props.chosen.way === "home" ? text.readyAtHome : text.readyIntro}>
           <RouterProblems />
           <Show when={props.chosen.way === "domain"}>
-            <Router port={new URL(props.chosen.url).port || "443"} />
+            <Router />
           </Show>
           <Continue />
           <Back />

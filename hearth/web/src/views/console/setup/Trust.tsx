@@ -25,6 +25,8 @@ function Steps(props: { authority: Authority }): JSX.Element {
   const claims = () => hash().startsWith("claim=");
   const invited = () => hash().startsWith("invite=");
   const next = () => props.authority.origin + (claims() ? "/welcome" : "/") + (hash() && `#${hash()}`);
+  // If one port takes both protocols, whatever address led here also leads to the app.
+  const hasMoved = () => props.authority.url.startsWith(`${props.authority.origin.replace("https:", "http:")}/`) && location.port && location.host !== new URL(props.authority.url).host;
   return (
     <Page step={claims() ? 1 : undefined} title={invited() ? text.invited : text.title} intro={invited() ? text.invitedIntro : text.intro}>
       <div class={styles.devices}>
@@ -49,6 +51,9 @@ function Steps(props: { authority: Authority }): JSX.Element {
         {text.action}
       </Button>
       <p class={styles.foot}>{text.warns}</p>
+      <Show when={hasMoved() && !hash()}>
+        <p class={styles.foot}>{text.moved({ link: <a href={`https://${location.host}/`}>{location.host}</a> })}</p>
+      </Show>
       <div class={styles.share}>
         <img src="/qr/trust.svg" alt={text.qr} />
         <div class="small">
