@@ -26,6 +26,7 @@ DESTINATION_SETTINGS = _qualify(
 )
 TURN_SETTINGS = _qualify("voice", "turn turn_secret")
 MEDIA_ADDRESS_SETTINGS = _qualify("voice", "addresses public_port public_tcp_port")
+"""These describe the machine, so a restore or rollback in the console leaves them unchanged."""
 GIF_SETTINGS = _qualify("gifs", "provider client_key api_key")
 
 RESTART_REQUIRED = (

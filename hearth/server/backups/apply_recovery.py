@@ -11,6 +11,7 @@ from msgspec.structs import replace
 
 from hearth import __version__
 from hearth.config import Config
+from hearth.config.stored_settings import MEDIA_ADDRESS_SETTINGS
 from hearth.core.backups.manifest import KEY_FILE, METADATA_FILE
 from hearth.server.backups.schedule import BACKUP_STATE_FILE
 from hearth.server.operator.subcommands import build_command
@@ -104,13 +105,13 @@ def _finish_rollback(data: Path, plan: RecoveryPlan) -> None:
 
 
 def _carry_over(data: Path, plan: RecoveryPlan) -> RecoveryPlan:
-    """Copy the newer operator log and backup settings into the rolled-back data.
+    """Copy the newer operator log, backup settings and voice addresses into the rolled-back data.
 
     Return the plan, updated with what could not be carried over.
     """
 
     def carry_settings(newer: str, older: Path) -> bool:
-        carry_backup_settings(newer, older, (data / KEY_FILE).read_bytes())
+        carry_backup_settings(newer, older, (data / KEY_FILE).read_bytes(), MEDIA_ADDRESS_SETTINGS)
         return True
 
     has_log, has_settings = (

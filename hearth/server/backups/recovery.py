@@ -19,6 +19,7 @@ from hearth.config import Config
 from hearth.config.sections import BackupsConfig, StorageConfig
 from hearth.config.stored_settings import (
     DESTINATION_SETTINGS,
+    MEDIA_ADDRESS_SETTINGS,
     apply_stored,
     get_locked_settings,
     get_setting,
@@ -288,7 +289,7 @@ class RecoveryManager:
             raise StorageOpenError("This backup is not ready. Fetch it again.")
         if _preserved_settings(config) != self._preserved:
             raise StorageOpenError(
-                "The backup or certificate settings have changed. Fetch it again."
+                "The backup, certificate or voice settings have changed. Fetch it again."
             )
         await asyncio.to_thread(_require_restorable, config)
         replaced_name = await asyncio.to_thread(swap.unused_name, data, entry.at_ms / 1000)
@@ -379,11 +380,10 @@ def _revived_by_rollback(data: Path) -> RevivedData:
 
 
 def _preserved_settings(config: Config) -> dict[str, Any]:
-    """Return the console's settings for the certificate, and for backups if they have a
-    destination.
-    """
-    sections = ("tls.",) if config.backups.place is None else ("tls.", "backups.")
-    return {k: get_setting(config, k) for k in config.source.stored if k.startswith(sections)}
+    """Return the console's settings for addresses, and for backups if they have a destination."""
+    kept = ("tls.", *MEDIA_ADDRESS_SETTINGS, *(["backups."] if config.backups.place else []))
+    values = {k: get_setting(config, k) for k in config.source.stored if k.startswith(kept)}
+    return msgspec.to_builtins(values, enc_hook=str)
 
 
 def _resolve_destination(config: Config, given: dict[str, Any]) -> BackupsConfig:

@@ -16,7 +16,7 @@ from pathlib import Path
 
 import msgspec
 
-from hearth.config.stored_settings import DESTINATION_SETTINGS
+from hearth.config.stored_settings import DESTINATION_SETTINGS, MEDIA_ADDRESS_SETTINGS
 from hearth.core.backups.manifest import BLOBS_DIR, KEY_FILE, METADATA_FILE
 from hearth.core.backups.retention import BackupRecord
 from hearth.core.encryption import NONCE_BYTES
@@ -174,7 +174,8 @@ async def _preserve_settings(
     operators += sorted(account.username for account in await runtime.metadata.users(ids))
     key, row = runtime.settings.key, await runtime.metadata.stored_settings()
     stored = (None if row is None else decrypt_settings(key, row.content)) or {}
-    dropped = ("tls.", *DESTINATION_SETTINGS) if request.place else ("tls.", "backups.")
+    backups = DESTINATION_SETTINGS if request.place else ("backups.",)
+    dropped = ("tls.", *MEDIA_ADDRESS_SETTINGS, *backups)
     values = {k: v for k, v in stored.items() if not k.startswith(dropped)} | request.staying
     if request.place:
         values["backups.public_keys"] = stored.get("backups.public_keys") or public_keys

@@ -417,10 +417,10 @@ def carry_operator_log(newer: str, older: Path) -> bool:
     return True
 
 
-def carry_backup_settings(newer: str, older: Path, key: bytes) -> None:
-    """Give `older` the console's settings of backups from `newer`. Raises OSError.
+def carry_backup_settings(newer: str, older: Path, key: bytes, also: tuple[str, ...] = ()) -> None:
+    """Give `older` the console's backup settings from `newer`, and those named in `also`.
 
-    Every version that has the table ignores the settings that it does not know.
+    Every version that has the table ignores the settings that it does not know. Raises OSError.
     """
     uri = f"{older.absolute().as_uri()}?mode=rw"
     try:
@@ -433,8 +433,9 @@ def carry_backup_settings(newer: str, older: Path, key: bytes) -> None:
                 raise OSError("The backup settings are damaged.")
             if current is None or not _columns(old, "stored_settings"):
                 return
-            values = {k: v for k, v in (earlier or {}).items() if not k.startswith("backups.")}
-            values |= {k: v for k, v in current.items() if k.startswith("backups.")}
+            kept = ("backups.", *also)
+            values = {k: v for k, v in (earlier or {}).items() if not k.startswith(kept)}
+            values |= {k: v for k, v in current.items() if k.startswith(kept)}
             schema = _select(old, "_sqlite_migrations", "name FROM _sqlite_migrations")
             nonce, legacy = secrets.token_bytes(NONCE_BYTES), (AEAD_MIGRATION,) not in schema
             row = revision + 1, encrypt_settings(key, values, nonce, legacy=legacy)

@@ -200,6 +200,7 @@ async def test_a_backup_replaces_the_data_of_a_running_server(
     copy = shutil.copytree(tmp_path / "place", tmp_path / "copy")
     archived, keys = files_in(copy), [server.admin_call("create_backup_key")["public_key"]]
     later = {"backups.keep_months": 99, "backups.public_keys": keys}
+    later |= {"voice.addresses": ["127.0.0.3:81"]}
     change_settings(server, {"server.name": "Later", **later})
     assert await step(server, "prepare", **first, place={"backups.place": str(copy)}) == ""
     prepared = server.admin_call("show_server")["machine"]["recovery"]["prepared"]
@@ -321,11 +322,12 @@ async def test_a_server_from_the_setup_page_restores_from_a_bucket(
     place |= {"backups.s3_key_id": bucket.key_id, "backups.s3_secret": bucket.secret}
     lost = start("lost")
     await earlier_versions.populate(lost)
+    change_settings(lost, {"voice.public_port": 81})
     first = await back_up(lost, place)
     assert lost.stop() == 0
     server = start("new", SetupServer, host="127.0.0.2", HEARTH_SERVER_WORKERS=workers)
     assert isinstance(server, SetupServer)
-    assert (await server.choose("home", "127.0.0.2"))["state"] == "ready"
+    assert (await server.choose("home", "127.0.0.2", voice_port=82))["state"] == "ready"
     server.create_user("newcomer", "a long password")
     await wait_until(lambda: "setup page closed" in server.log.read_text())
     certificates = files_in(server.data / "tls")
@@ -334,6 +336,7 @@ async def test_a_server_from_the_setup_page_restores_from_a_bucket(
     await run_restarting_step(server, "restore", **confirmation(server))
     assert "ann" in people(server.data)
     assert files_in(server.data / "tls") == certificates
+    assert server.admin_call("show_server_settings")["settings"]["voice.public_port"]["value"] == 82
     assert not any(bucket.secret in entry for entry in logged(server))
     assert await run_task(server, "take_over") == []
 
@@ -402,7 +405,7 @@ async def test_the_console_rolls_an_upgrade_back(
         change_settings(server, {"backups.keep_days": None, "backups.keep_weeks": 99})
         server.create_user("bob")
         server.admin_call("delete_user", {"user": "cat"})
-        change_settings(server, {"server.name": "Later"})
+        change_settings(server, {"server.name": "Later", "voice.public_port": 81})
         updates = server.admin_call("show_server")["machine"]["updates"]
         assert (updates["can_roll_back"], updates["rollback_version"]) == (True, __version__)
         assert "Confirm it again" in await step(server, "rollback", version="0.0.1")
@@ -421,7 +424,7 @@ async def test_the_console_rolls_an_upgrade_back(
         assert await history(server, lived) == [*TEXTS, *FILES]
         assert ("bob" in people(machine.data)) == (not migration)
         shown = server.admin_call("show_server_settings")["settings"]
-        wanted = {"backups.keep_days": 7, "backups.keep_weeks": 99}
+        wanted = {"backups.keep_days": 7, "backups.keep_weeks": 99, "voice.public_port": 81}
         wanted |= {"server.name": "Early" if migration else "Later"}
         assert {name: shown[name]["value"] for name in wanted} == wanted
         assert logged(server)[0] == "Roll the last upgrade back"
