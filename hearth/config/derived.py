@@ -4,6 +4,7 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import urlsplit
 
+from hearth.config.container_proxy import list_proxy_ranges
 from hearth.config.sections import Config, ServerConfig, TlsConfig
 from hearth.util.addresses import LOOPBACK, wildcard_host
 from hearth.util.containers import container_networks
@@ -46,7 +47,8 @@ def merge_setup_choice(values: ConfigValues, chosen: ConfigValues) -> None:
         # They replace the choice, which may be a proxy or another issuer.
         chosen = _keep_shared_port(chosen, values["tls"]["names"])
     if not values["setup"].get("host") and (networks := container_networks()):
-        _adapt_to_container(chosen, networks)
+        setup = chosen.get("setup", {}) | values["setup"]
+        _adapt_to_container(chosen, list_proxy_ranges(setup.get("proxy_network"), networks))
     host, tls = urlsplit(values["http"].get("public_url") or "").hostname, chosen.get("tls", {})
     if host and tls.get("issuer") == "own" and is_private(host):
         # One setting is enough to move a server within its home network.
@@ -68,7 +70,7 @@ def _keep_shared_port(chosen: ConfigValues, names: tuple[str, ...]) -> ConfigVal
     }
 
 
-def _adapt_to_container(chosen: ConfigValues, networks: list[str]) -> None:
+def _adapt_to_container(chosen: ConfigValues, proxies: list[str]) -> None:
     """Extend loopback to the container's host, because a published port never reaches loopback.
 
     This happens at every start: subnets change, and backups move in and out of containers.
@@ -78,7 +80,7 @@ def _adapt_to_container(chosen: ConfigValues, networks: list[str]) -> None:
         if key in table:
             table[key] = tuple(entry.replace(f"{LOOPBACK}:", "0.0.0.0:") for entry in table[key])
     if LOOPBACK in http.get("trusted_proxies", ()):
-        http["trusted_proxies"] = (*http["trusted_proxies"], *networks)
+        http["trusted_proxies"] = (*http["trusted_proxies"], *proxies)
 
 
 def get_shared_addresses(config: Config) -> set[str]:

@@ -53,6 +53,7 @@ from hearth.config.values import (
     PostgresUrl,
     PrivateHosts,
     ProviderName,
+    ProxyNetwork,
     PublicEndpoint,
     PublicPort,
     RecheckSeconds,
@@ -278,6 +279,11 @@ class SetupConfig(Struct, frozen=True, kw_only=True):
 
     http_port: SetupPort = 80
     """The port that redirects to HTTPS."""
+
+    proxy_network: ProxyNetwork | None = None
+    """Where a container's [proxy](../install/setup.md#trust-a-proxy) runs: on the host, or in
+    another container on this network. The page sets it, and `http.trusted_proxies` overrides it.
+    """
 
 
 class MetricsConfig(Struct, frozen=True, kw_only=True):

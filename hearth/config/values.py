@@ -543,4 +543,13 @@ RootFile = Annotated[Path, Meta(description="a file path", examples=["/etc/heart
 
 SetupHost = Annotated[Ip, Meta(description="an IP address", examples=["192.168.1.5"])]
 
+ProxyNetwork = Annotated[
+    str,
+    Meta(
+        pattern=r"^(host|[0-9]{1,3}(\.[0-9]{1,3}){3}/[0-9]{1,2})$",
+        description="host, or a network such as 172.18.0.0/16",
+        examples=["host"],
+    ),
+]
+
 SetupPort = Annotated[int, Meta(ge=1, le=65535, description="a number from 1 to 65535")]

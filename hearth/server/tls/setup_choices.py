@@ -2,13 +2,13 @@
 
 import json
 from collections.abc import Collection, Sequence
-from ipaddress import ip_address, ip_network
 from typing import Literal
 from urllib.parse import urlsplit
 
 from msgspec import Struct
 
 from hearth.config import Config
+from hearth.config.container_proxy import locate_proxy
 from hearth.config.derived import SETUP_CHOICE_FILE, ConfigValues
 from hearth.config.load import ConfigError, parse_option
 from hearth.config.sections import LETS_ENCRYPT
@@ -70,6 +70,8 @@ class SetupPlanner:
         self._bind_host = config.setup.host or wildcard_host()
         self._proxy = visit and visit.proxy
         self._is_container = is_containerized(config)
+        networks = container_networks() if self._is_container else []
+        self.proxy_network = locate_proxy(self._proxy.address, networks) if self._proxy else None
         self.published_port = port = config.setup.port
         """The number under which browsers reach the setup page's port."""
         if visit and not visit.proxy and visit.local_port == port:
@@ -189,26 +191,22 @@ class SetupPlanner:
         return values
 
     def _proxy_values(self, mode: SetupMode) -> ConfigValues:
-        # In a container, loopback stands for its networks, where a proxy's address can change.
+        # In a container, loopback stands for the ranges from `list_proxy_ranges`.
         host, trusted, proxy = LOOPBACK, [LOOPBACK, "::1"], self._proxy
-        if proxy and not self._is_on_this_machine(proxy.address):
+        if proxy and not self.proxy_network and proxy.address not in _THIS_MACHINE:
             host, trusted = self._bind_host, [proxy.address]
         if proxy and not proxy.forwards_clients:
             trusted = []
         port = self._setup.port
-        tunnel: ConfigValues = {"network": {"tunnel": True}} if mode == "tunnel" else {}
+        values: ConfigValues = {"network": {"tunnel": True}} if mode == "tunnel" else {}
+        if self.proxy_network:
+            values["setup"] = {"proxy_network": self.proxy_network}
         listen = [format_host_port(host, port)]
-        return tunnel | {
+        return values | {
             "http": {"listen": listen, "trusted_proxies": trusted},
             # Media cannot pass through an HTTP proxy.
             "voice": {"udp": format_host_port(self._bind_host, port)},
         }
-
-    def _is_on_this_machine(self, peer: str) -> bool:
-        networks = container_networks() if self._is_container else []
-        return peer in _THIS_MACHINE or any(
-            ip_address(peer) in ip_network(network) for network in networks
-        )
 
     def _https_values(self, mode: SetupMode, host: str) -> ConfigValues:
         setup, is_home = self._setup, mode == "home"

@@ -7,7 +7,7 @@ from typing import Literal
 from hearth.config import Config
 from hearth.config.values import MediaAddress
 from hearth.util.addresses import LOOPBACK
-from hearth.util.containers import in_container
+from hearth.util.containers import container_networks, in_container
 from hearth.util.hosts import format_origin, is_private
 
 LogLocation = Literal["container", "journal", "terminal"]
@@ -46,34 +46,38 @@ def container_host_address(config: Config) -> str | None:
 
 
 def format_instructions(config: Config, code: str, host: str) -> str:
-    """Return the startup text. `host` is this machine's address, on which the page listens."""
-    port, notes = config.setup.port, list[str]()
+    """Return the startup text. `host` is this machine's address, on which the page listens.
+
+    Scripts read the links, so each one is a working URL at the end of its line.
+    """
+    port, voice = config.setup.port, config.voice
     origin = format_origin("http", host, port)
-    if is_containerized(config):
-        origin, voice = "http://HOST:PORT", config.voice
-        if "voice.addresses" in config.source.names and (outer := container_host_address(config)):
-            origin = format_origin(
-                "http", outer, voice.public_tcp_port or voice.public_port or port
-            )
-        notes += [
-            f"The link needs the host's address, and the port that is published for {port}.",
-            "On a NAS or a hosting panel, use its Open button or your domain instead.",
-        ]
+    claim = f"{format_origin('http', LOOPBACK, port)}/#claim={code}"
+    has_claim = config.http.public_url is None
+    if "voice.addresses" in config.source.names and (outer := container_host_address(config)):
+        origin = format_origin("http", outer, voice.public_tcp_port or voice.public_port or port)
+        note = "If it does not open, use another of the host's addresses, and the published port."
+        has_claim = False
+    elif is_containerized(config) and container_networks():
+        return (
+            f"\nSetup code: {code}\n\n"
+            "Open Hearth in a browser, and enter this code within a day. Use the Open button of\n"
+            f"your NAS or panel, or the host's address and the port published for {port}.\n\n"
+            f"Only for scripts inside the container:\n    {origin}/setup#{code}\n"
+        ) + (f"    {claim}\n" if has_claim else "")
+    elif host == LOOPBACK:
+        note = (
+            "It works on this machine only. For other devices, connect this machine to their"
+            " network and restart, or set setup.host to its address."
+        )
     else:
-        if host == LOOPBACK:
-            notes.append(
-                "It works on this machine only. For other devices, connect this machine to their"
-                " network and restart, or set setup.host to its address."
-            )
-        else:
-            notes.append("It also works from another device.")
-            if is_private(host):
-                notes[-1] += f" From another network, replace {host} with the public address."
-        if config.http.public_url is None:
-            claim = f"{format_origin('http', LOOPBACK, port)}/#claim={code}"
-            notes.append(f"To try Hearth on this machine only, create your account here: {claim}")
+        note = "It also works from another device."
+        if is_private(host):
+            note += f" From another network, replace {host} with the public address."
+    if has_claim:
+        note += f"\nTo try Hearth on this machine only, create your account here: {claim}"
     return (
         f"\nSetup code: {code}\n\n"
-        "Open Hearth in a browser and enter this code within a day, or use this link:\n\n"
-        f"    {origin}/setup#{code}\n\n" + "".join(f"{note}\n" for note in notes)
+        "Set up your server with this link. It is valid for a day:\n\n"
+        f"    {origin}/setup#{code}\n\n{note}\n"
     )

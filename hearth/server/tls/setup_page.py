@@ -126,6 +126,8 @@ class SetupState(Struct):
     """The form's settings that the config file or the environment controls."""
     voice_port: int = 0
     """The advertised UDP port of the current choice."""
+    proxy_network: str | None = None
+    """The value that `setup.proxy_network` gets if the operator confirms `proxy`."""
 
 
 class SetupPage:
@@ -307,6 +309,7 @@ class SetupPage:
             shared_port=planner.published_port if planner.shares_port else None,
             suggested=planner.suggest_mode(),
             proposals=proposals,
+            proxy_network=planner.proxy_network,
             voice_port=self._config.voice.public_port
             or split_host_port(self._config.voice.udp or self._config.http.listen[0])[1],
             fixed=sorted(self._config.source.names & {"voice.addresses", "voice.public_port"}),

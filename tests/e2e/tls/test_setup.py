@@ -7,6 +7,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 import pytest
+import pytest_asyncio
 from PIL import Image
 from playwright.async_api import Browser, Error, expect
 
@@ -89,7 +90,7 @@ async def test_a_taken_port_leads_to_the_config_for_a_proxy(
         await expect(page.get_by_role("heading")).to_have_text("Create your account")
 
 
-@pytest.fixture
+@pytest_asyncio.fixture(loop_scope="session")
 async def nas(tmp_path: Path) -> AsyncIterator[tuple[SetupServer, TcpProxy]]:
     """A server whose TCP port is published under another number, unlike its UDP port."""
     with started(SetupServer(tmp_path / "data", host="127.0.0.2")) as server:
@@ -105,6 +106,8 @@ async def test_devices_on_the_local_network_learn_to_trust_the_server(
     [code] = setup_codes(server.log.read_text())
     page = (await enter_code(browser, published.url, code.lower().replace("-", " "))).page
     await expect(page.get_by_text(f"People will open Hearth at {origin}")).to_be_visible()
+    # Without a port in the entry, a server outside a container also offers its bound port.
+    await page.get_by_role("textbox", name="Voice address").fill(f"127.0.0.2:{published.near}")
     await page.get_by_role("button", name="Create certificate").click()
     await page.get_by_role("button", name="Continue at 127.0.0.2").click()
     async with page.expect_download() as coming:
@@ -139,6 +142,7 @@ async def test_devices_on_the_local_network_learn_to_trust_the_server(
         assert owner.faults + guest.faults == []
 
         await page.goto(f"{origin}/console/voice")
+        await page.get_by_label("Voice addresses").fill("127.0.0.2")
         await page.get_by_label("Voice port (UDP)").fill(str(server.port))
         await page.keyboard.press("Enter")
         await prove(page)

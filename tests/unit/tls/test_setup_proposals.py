@@ -6,7 +6,8 @@ from pathlib import Path
 import pytest
 
 from hearth.commands.config import load_config
-from hearth.config import Config, derived
+from hearth.config import Config, container_proxy, derived
+from hearth.net.proxies import TrustedProxies
 from hearth.server.tls import setup_choices, setup_code
 from hearth.server.tls.https import create_trust_page
 from hearth.server.tls.setup_choices import (
@@ -16,8 +17,11 @@ from hearth.server.tls.setup_choices import (
     store_choice,
 )
 from hearth.server.tls.setup_visit import read_visit
+from tests.support.setup_server import setup_links
 
 NAS, INNER, BRIDGE = "192.168.1.5", "172.18.0.2", "172.18.0.0/16"
+HOST, NEIGHBORS = {"172.18.0.1", "10.89.0.1", INNER}, {"172.18.0.3", "172.18.9.9"}
+PEERS = {*HOST, *NEIGHBORS, "10.89.0.7", "192.168.1.9", "192.168.1.10"}
 DOMAIN = "chat.example.org"
 FORWARDED = {"X-Forwarded-For": "203.0.113.9"}
 
@@ -28,8 +32,9 @@ def container(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     monkeypatch.setenv("HEARTH_SERVER_DATA", str(tmp_path))
     monkeypatch.setattr(setup_choices, "local_ipv4", lambda: INNER)
     monkeypatch.setattr(setup_choices, "wildcard_host", lambda: "::")
-    for module in (setup_choices, derived):
-        monkeypatch.setattr(module, "container_networks", lambda: [BRIDGE])
+    monkeypatch.setattr(container_proxy, "interface_addresses", lambda: [INNER])
+    for module in (setup_choices, setup_code, derived):
+        monkeypatch.setattr(module, "container_networks", lambda: ["10.89.0.0/24", BRIDGE])
 
 
 def opened_at(origin: str, peer: str = "172.18.0.1", **headers: str) -> SetupPlanner:
@@ -44,6 +49,10 @@ def confirm(planner: SetupPlanner, mode: SetupMode, host: str = "") -> Config:
     )
     store_choice(load_config(None, None), values)
     return load_config(None, None)
+
+
+def trusted_peers(config: Config) -> set[str]:
+    return set(filter(TrustedProxies(config.http.trusted_proxies).trusts, PEERS))
 
 
 @pytest.mark.parametrize(
@@ -95,17 +104,32 @@ def test_scripts_and_ssh_tunnels_get_the_usual_ports(monkeypatch: pytest.MonkeyP
 @pytest.mark.parametrize(
     ("peer", "headers", "trusted"),
     [
-        ("172.18.0.9", FORWARDED, ("127.0.0.1", "::1", BRIDGE)),
-        ("192.168.1.9", FORWARDED, ("192.168.1.9",)),
-        ("172.18.0.9", {}, ()),
+        ("172.18.0.3", FORWARDED, NEIGHBORS),
+        ("172.18.0.1", FORWARDED, HOST),
+        (INNER, FORWARDED, HOST),
+        ("192.168.1.9", FORWARDED, {"192.168.1.9"}),
+        ("fd00::9", FORWARDED, set[str]()),
+        ("172.18.0.3", {}, set[str]()),
     ],
 )
 def test_only_a_confirmed_proxy_is_trusted(
-    peer: str, headers: dict[str, str], trusted: tuple[str, ...]
+    peer: str, headers: dict[str, str], trusted: set[str]
 ) -> None:
     planner = opened_at(f"https://{DOMAIN}", peer, **headers)
-    assert confirm(planner, "proxy").http.trusted_proxies == trusted
+    assert trusted_peers(confirm(planner, "proxy")) == trusted
     assert confirm(planner, "home", NAS).http.trusted_proxies == ()
+
+
+def test_an_unseen_proxy_can_be_on_any_of_the_networks() -> None:
+    config = confirm(opened_at(""), "proxy", DOMAIN)
+    assert trusted_peers(config) == {*HOST, *NEIGHBORS, "10.89.0.7"}
+
+
+def test_trust_follows_a_recreated_network(monkeypatch: pytest.MonkeyPatch) -> None:
+    confirm(opened_at(f"https://{DOMAIN}", "10.89.0.7", **FORWARDED), "proxy")
+    for networks, trusted in (([BRIDGE], NEIGHBORS), ([INNER], set[str]())):
+        monkeypatch.setattr(derived, "container_networks", networks.copy)
+        assert trusted_peers(load_config(None, None)) == trusted
 
 
 def test_a_domain_that_carries_no_media_is_no_voice_address() -> None:
@@ -138,10 +162,13 @@ def test_invalid_addresses_are_refused(typed: str) -> None:
         opened_at("").build_values("home", typed)
 
 
-def test_a_container_prints_none_of_its_own_addresses() -> None:
+@pytest.mark.parametrize("networks", [[BRIDGE], []])
+def test_scripts_find_working_links(monkeypatch: pytest.MonkeyPatch, networks: list[str]) -> None:
+    monkeypatch.setattr(setup_code, "container_networks", networks.copy)
     text = setup_code.format_instructions(load_config(None, None), "CODE", INNER)
-    assert "http://HOST:PORT/setup#CODE" in text
-    assert not any(claim in text for claim in (INNER, "127.0.0.1", ":8080", "another device"))
+    assert setup_links(text) == [f"http://{INNER}:8080/setup#CODE"]
+    assert " http://127.0.0.1:8080/#claim=CODE\n" in text
+    assert ("another device" in text) == (not networks)
 
 
 def test_the_journal_is_named_only_if_it_gets_the_output(monkeypatch: pytest.MonkeyPatch) -> None:

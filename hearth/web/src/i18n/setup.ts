@@ -31,6 +31,9 @@ export const setup = texts("setup", {
   detectedProxy: {
     action: "Use this proxy",
     trusted: "You came through a proxy at {address}. Hearth will trust it to report visitors' IP addresses.",
+    onHost: "Your proxy connects through the container's host. Hearth will trust all connections from the host to report visitors' IP addresses.",
+    inContainer: "Your proxy's address can change, so Hearth will trust all other containers in {network} to report visitors' IP addresses.",
+    unseen: "Hearth will trust the host and all containers on its networks to report visitors' IP addresses. To trust fewer, open this page through your proxy.",
     anonymous: "Your proxy doesn't send X-Forwarded-For, so all visitors would share one rate limit. Turn that header on, and reload this page.",
     plain: "Turn on HTTPS for this domain in your proxy or panel before you continue.",
     ready: "Your address is saved",

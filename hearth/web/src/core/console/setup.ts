@@ -60,6 +60,8 @@ export interface SetupState {
   shared_port: number | null;
   /** The reverse proxy through which this browser came. */
   proxy: { address: string; forwards_clients: boolean } | null;
+  /** In a container, where that proxy runs: "host", or the network of its own container. */
+  proxy_network: string | null;
   suggested: Way | null;
   /** Empty while a choice is being applied. */
   proposals: Record<Way, Proposal>;

@@ -13,7 +13,7 @@ test.each([
   "hearth-1  | Setup code: 7KQM-20HD- 9RT1-W4NC",
   `{"log":"Setup code: ${CODE}\\n","stream":"stderr"}`,
   `Setup code: AAAA-BBBB-CCCC-DDDD ready Setup code: ${CODE} Open Hearth`,
-  `http://HOST:PORT/setup#${CODE}`,
+  `http://172.18.0.2:8080/setup#${CODE}`,
 ])("the code is found in %j", (input) => {
   expect(parseSetupCode(input)).toBe(CODE);
 });

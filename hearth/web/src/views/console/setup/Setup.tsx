@@ -69,7 +69,7 @@ function Ways(props: { state: SetupState; onChosen: (state: SetupState) => void;
   const [typedPort, setTypedPort] = createSignal<string>();
   const voice = () => typedVoice() ?? voiceAddresses(host(), proposals[way()]).join(", ");
   const voicePort = () => typedPort() ?? String(proposals[way()].voice_port);
-  const usedProxy = () => (way() === "proxy" || way() === "tunnel") && proxy;
+  const isProxied = () => way() === "proxy" || way() === "tunnel";
   const isPublic = () => way() === "domain" || way() === "address";
   const [problem, setProblem] = createSignal<Problem>();
   const [busy, setBusy] = createSignal(false);
@@ -94,7 +94,7 @@ function Ways(props: { state: SetupState; onChosen: (state: SetupState) => void;
   };
   return (
     <Page step={1} title={text.title} intro={text.intro} onSubmit={() => void submit()}>
-      <Show when={!usedProxy() && props.state.blocked}>{(found) => <Blocked blocked={found()} />}</Show>
+      <Show when={!(isProxied() && proxy) && props.state.blocked}>{(found) => <Blocked blocked={found()} />}</Show>
       <Cards
         label={text.question}
         value={way()}
@@ -143,12 +143,8 @@ function Ways(props: { state: SetupState; onChosen: (state: SetupState) => void;
         </div>
         <Show when={publicUrl(host(), proposals[way()])}>{(url) => <p>{text.publicUrl({ url: <b>{url().origin}</b> })}</p>}</Show>
       </Show>
-      <Show when={usedProxy()}>
-        {(found) => (
-          <Show when={found().forwards_clients} fallback={<Note>{text.detectedProxy.anonymous}</Note>}>
-            <p class="soft small">{text.detectedProxy.trusted({ address: found().address })}</p>
-          </Show>
-        )}
+      <Show when={isProxied()}>
+        <ProxyTrust state={props.state} />
       </Show>
       <Show when={!hostField() && problem()}>{(found) => <Note>{text.problems[found()]}</Note>}</Show>
       <Show when={canMapPorts()}>
@@ -165,6 +161,15 @@ function Ways(props: { state: SetupState; onChosen: (state: SetupState) => void;
       </Show>
     </Page>
   );
+}
+
+/** Says whose forwarded headers the server will trust. */
+function ProxyTrust(props: { state: SetupState }): JSX.Element {
+  const { proxy, proxy_network: network, container } = props.state;
+  const { anonymous, trusted, onHost, inContainer, unseen } = text.detectedProxy;
+  if (!proxy) return container && <p class="soft small">{unseen}</p>;
+  if (!proxy.forwards_clients) return <Note>{anonymous}</Note>;
+  return <p class="soft small">{network === "host" ? onHost : network ? inContainer({ network }) : trusted({ address: proxy.address })}</p>;
 }
 
 function Blocked(props: { blocked: NonNullable<SetupState["blocked"]> }): JSX.Element {
