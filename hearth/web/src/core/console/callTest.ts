@@ -23,16 +23,17 @@ function list(routes: TestedRoute[]): string {
 }
 
 export function diagnoseCall(routes: TestedRoute[]): CallDiagnosis {
-  // A server offers loopback for browsers on its own machine, so its silence says nothing.
-  const udp = routes.filter((route) => route.protocol === "udp" && (route.ms !== null || !isLoopback(route)));
+  const isReached = ({ host }: TestedRoute) => routes.some((other) => other.host === host && other.ms !== null);
+  // A server offers loopback for browsers on its own machine, so total silence there says nothing.
+  const udp = routes.filter((route) => route.protocol === "udp" && (isReached(route) || !isLoopback(route)));
   if (!udp.length) return { cause: "noAddress", addresses: "" };
   const answered = udp.filter((route) => route.ms !== null);
   const closed = udp.filter((route) => !answered.some((other) => other.ufrag === route.ufrag));
   if (closed.length) {
-    const reached = closed.filter(({ host }) => routes.some((other) => other.host === host && other.ms !== null));
+    const reached = closed.filter(isReached);
     return reached.length ? { cause: "udpBlocked", addresses: list(reached) } : { cause: "unreachable", addresses: list(closed) };
   }
   // Many browsers have no IPv6.
-  const silent = udp.filter((route) => route.ms === null && !route.host.includes(":"));
+  const silent = udp.filter((route) => route.ms === null && !isLoopback(route) && !route.host.includes(":"));
   return silent.length ? { cause: "partial", addresses: list(silent) } : { cause: "ok", addresses: list(answered) };
 }
