@@ -52,6 +52,7 @@ def test_the_command_line_overrides_environment_and_file(tmp_path: Path):
 
 
 TEXTS = {
+    "proxy_network": "172.18.0.0/16",
     "icon": "/etc/hearth/icon.png",
     "icon_data": "data:image/png;base64,AAAA",
     **dict.fromkeys(("privacy_url", "terms_url", "legal_notice_url"), "https://example.org/legal"),
