@@ -32,3 +32,7 @@ def main() -> None:
     context = click.get_current_context()
     context.meta["umask"] = previous = os.umask(0o077)
     context.call_on_close(lambda: os.umask(previous))
+    if os.environ.get("PUID") or os.environ.get("PGID"):
+        from hearth.commands.image_user import switch_user
+
+        switch_user(warn=context.invoked_subcommand == "serve")

@@ -1,10 +1,10 @@
-# In this directory, with the IP address at which users reach this host:
+# Builds Hearth from this clone, and runs it. In this directory:
 #
-#     echo HEARTH_VOICE_ADDRESSES=203.0.113.7 >> .env
 #     docker compose up --detach --wait
-#     docker compose logs    # shows the setup link
+#     docker compose logs    # shows the setup code
 #
 # docs/install/docker.md covers reverse proxies, backups and upgrades.
+# release/registry.py derives the Compose file of a release from this one.
 name: hearth
 
 services:
@@ -13,23 +13,18 @@ services:
       context: ..
       dockerfile: packaging/Dockerfile
     restart: unless-stopped
-    env_file:
-      - path: .env
-        required: false
-    environment:
-      # Behind Docker's NAT, Hearth only sees the container's address, which clients cannot reach.
-      HEARTH_VOICE_ADDRESSES: ${HEARTH_VOICE_ADDRESSES:?set it in .env to the IP address at which users reach this host}
-    # Hearth advertises its own port numbers, so both sides of each mapping must match.
+    env_file: [{ path: .env, required: false }]
+    # Without a value, the setup page and the console choose the addresses.
+    environment: [HEARTH_VOICE_ADDRESSES]
     ports:
-      - "80:80/tcp" # ACME challenges and the redirect to HTTPS
-      - "443:443/tcp" # HTTPS, and voice for clients that cannot use UDP
-      - "443:443/udp" # voice and video
-      # Plain HTTP for the setup page, and then for a proxy, a tunnel or a trial. It is IPv4-only,
-      # because Docker can make IPv6 clients look like a trusted proxy on this host.
-      - "${HTTP_BIND:-0.0.0.0}:8080:8080/tcp"
-      - "8080:8080/udp" # voice and video with a proxy, a tunnel or a trial
-    volumes:
-      - data:/data
+      # This port is IPv4-only, because Docker can make IPv6 clients look like a trusted proxy.
+      - "${HTTP_BIND-0.0.0.0}:8080:8080/tcp" # setup, then a home network, proxy or tunnel
+      - "8080:8080/udp" # voice and video
+      - "80:80/tcp" # These three serve HTTPS at its usual ports. Remove them with a proxy.
+      - "443:443/tcp"
+      - "443:443/udp"
+    volumes: ["data:/data"]
+    # Podman ignores the health check of an OCI image.
     healthcheck:
       test: ["CMD", "/usr/bin/hearth", "health"]
       interval: 30s
@@ -42,14 +37,9 @@ services:
     stop_grace_period: 300s
     cap_drop: [ALL]
     security_opt: ["no-new-privileges:true"]
-    sysctls:
-      # Lets a non-root user bind ports 80 and 443. Podman does not allow that by default.
-      net.ipv4.ip_unprivileged_port_start: 80
-    logging:
-      driver: json-file
-      options:
-        max-size: 10m
-        max-file: "5"
+    # Lets a non-root user bind ports 80 and 443. Podman does not allow that by default.
+    sysctls: { net.ipv4.ip_unprivileged_port_start: 80 }
+    logging: { driver: json-file, options: { max-size: 10m, max-file: "5" } }
 
 volumes:
   data:

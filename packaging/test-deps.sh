@@ -64,12 +64,16 @@ find_missing() {
     want postgresql /usr/lib/postgresql/*/bin/initdb initdb
     want redis-server valkey-server redis-server
     [ "$tier" = slow ] || return 0
+    want aardvark-dns /usr/lib/podman/aardvark-dns
     want age age
     want apache2-bin apache2
     want buildah buildah
     want caddy caddy
+    want catatonit catatonit
     want chromium "${HEARTH_TEST_CHROMIUM:-/usr/bin/chromium}" "$browsers"/chromium-*/*/chrome
+    want conmon conmon
     want coturn turnserver
+    want crun crun
     want dbus-x11 dbus-launch
     want debian-archive-keyring /usr/share/keyrings/debian-archive-keyring.gpg
     want firefox-esr firefox-esr
@@ -77,12 +81,14 @@ find_missing() {
     want git git
     want haproxy haproxy
     want iproute2 ip
+    want iptables iptables
     want libc6-dev /usr/include/stdio.h
     want libnss3-tools certutil
     want libopus0 /usr/lib/*/libopus.so.0
     want minisign minisign
     want miniupnpd-nftables miniupnpd # Only the program: the package miniupnpd has the service.
     want mmdebstrap mmdebstrap
+    want netavark /usr/lib/podman/netavark
     want nftables nft
     want nginx-light nginx
     want openbox openbox
@@ -178,6 +184,13 @@ jars() { mvn -q -B -f "$root/$1" dependency:copy-dependencies -DoutputDirectory=
 
 conda() { cd .. && rmdir "$folder" && micromamba create -q -y -p "$folder" -c conda-forge "$1"; }
 
+# Installing these packages would enable services, one of them a registry that is open to everyone.
+# Podman needs the same libraries as Buildah.
+unpack() {
+    apt-get -q download "$@" || { can_use_apt && apt_get update && apt-get -q download "$@"; } || return
+    for file in ./*.deb; do dpkg-deb --extract "$file" . && rm "$file" || return; done
+}
+
 # Debian's Pebble lacks profiles and renewal windows.
 # With the companion's build options, Go compiles its standard library once for both.
 pebble() {
@@ -199,6 +212,8 @@ provide cassandra-5.0.5 jars packaging/cassandra.xml
 js=tests/conformance/js
 [ "$js/node_modules/.package-lock.json" -nt "$js/package-lock.json" ] ||
     (cd "$js" && attempt discord.js npm ci) || rm -rf "$js/node_modules"
+provide compose-5.5.1 conda docker-compose=5.5.1
+provide podman unpack podman docker-registry
 provide keycloak-26.7.3 keycloak 26.7.3
 provide pebble-2.10.3 pebble
 attempt "the companion's Go modules" go -C "$root/packaging/companion" mod download

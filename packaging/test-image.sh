@@ -4,7 +4,7 @@
 # With TESTS_REUSE_IMAGE set, it keeps the image of an earlier call.
 set -eu
 cd "$(dirname "$0")/.."
-image=$PWD/.cache/dockerfile.oci.tar
+image=$PWD/.cache/dockerfile.tar
 base=${XDG_CACHE_HOME:-$HOME/.cache}/hearth/bookworm.tar
 mkdir -p "${image%/*}" "${base%/*}"
 [ -z "${TESTS_REUSE_IMAGE:-}" ] || [ ! -e "$image" ] || exit 0
@@ -20,7 +20,12 @@ fi
 
 storage=$(mktemp -d)
 trap 'rm -rf "$storage"' EXIT
-buildah() { command buildah --storage-driver=vfs --root="$storage" --runroot="$storage/run" "$@"; }
+# vfs copies every layer, but overlay works only on some file systems.
+case $(stat --file-system --format=%T "$storage") in
+ext* | xfs | btrfs) driver=$(grep -ow overlay /proc/filesystems || echo vfs) ;;
+*) driver=vfs ;;
+esac
+buildah() { unshare --mount buildah --storage-driver="$driver" --root="$storage" --runroot="$storage/run" "$@"; }
 
 container=$(buildah from scratch)
 buildah add --quiet "$container" "$base"
@@ -29,5 +34,5 @@ buildah config --env SSL_CERT_FILE=$bundle --env NODE_EXTRA_CA_CERTS=$bundle "$c
 buildah commit --quiet --rm "$container" docker.io/library/debian:bookworm-slim >/dev/null
 buildah build --pull-never --format=docker --isolation=chroot --tag hearth \
     --file packaging/Dockerfile . >"$storage/log" 2>&1 || { tail -n 30 "$storage/log" && exit 1; }
-buildah push --quiet hearth "oci-archive:$storage/image"
+buildah push --quiet hearth "docker-archive:$storage/image:dockerfile"
 mv "$storage/image" "$image"

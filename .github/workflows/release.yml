@@ -44,6 +44,7 @@ jobs:
       - name: Build and sign the packages
         env:
           RELEASE_URL: ${{ vars.RELEASE_URL || format('{0}/{1}/releases/latest/download/SHA256SUMS', github.server_url, github.repository) }}
+          RELEASE_IMAGE: ghcr.io/${{ github.repository }}
           MAINTAINER: ${{ vars.MAINTAINER }}
           MINISIGN_SECRET_KEY: ${{ secrets.MINISIGN_SECRET_KEY }}
         run: |

@@ -50,16 +50,16 @@ jobs:
     defaults:
       run:
         working-directory: packaging
-    env:
-      HEARTH_VOICE_ADDRESSES: 127.0.0.1
     steps:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
       - name: Build the image and wait until it is healthy
         run: docker compose up --detach --wait
-      - name: Open the setup link from the log
-        run: curl --fail --silent --show-error "$(docker compose logs | grep -o 'http://.*/setup#.*')"
+      - name: Open the setup page, and find its code in the log
+        run: |
+          curl --fail --silent --show-error --header 'Accept: text/html' http://127.0.0.1:8080/
+          docker compose logs | grep 'Setup code'
       - name: Check that data outlives the container
         run: |
           openssl rand -hex 16 | docker compose exec -T hearth hearth admin user create smoke --password-stdin

@@ -79,13 +79,15 @@ def require_data(config: Config) -> None:
 def report_errors(config: Config) -> Generator[None]:
     """Turn storage and listener errors into a one-line message, and exit."""
     # Most commands ask a running server and need none of these modules.
+    from hearth.commands.image_hints import explain_container_errors
     from hearth.core.ports.errors import StorageFullError, StorageOpenError
     from hearth.net.listeners import NoInheritedSocketError
     from hearth.net.tls.certificate import CertificateError
     from hearth.store.lock import AlreadyRunningError
 
     try:
-        yield
+        with explain_container_errors(config):
+            yield
     except (
         AlreadyRunningError,
         CertificateError,

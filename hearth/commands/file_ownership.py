@@ -26,9 +26,9 @@ def preserve_ownership(data: Path, source: Path | None = None) -> Generator[None
     if os.geteuid() != ROOT_UID:
         yield
         return
-    uid, gid = _get_owner(data)
+    uid, gid = get_owner(data)
     if uid == ROOT_UID and source is not None and not data.exists():
-        uid, gid = _get_owner(source)
+        uid, gid = get_owner(source)
     started_ns = time.time_ns() - _MTIME_TOLERANCE_NS
     try:
         yield
@@ -36,21 +36,23 @@ def preserve_ownership(data: Path, source: Path | None = None) -> Generator[None
         if uid != ROOT_UID and data.exists():
             folder = os.open(data, os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC)
             try:
-                _chown_tree(folder, uid, gid, started_ns)
+                with suppress(PermissionError):  # A container's root may lack the capability.
+                    _chown_tree(folder, uid, gid, started_ns)
             finally:
                 os.close(folder)
 
 
 def owner_name(path: Path) -> str:
     """Return the name of the user who owns `path`, or the nearest directory above it."""
-    uid, _ = _get_owner(path)
+    uid, _ = get_owner(path)
     try:
         return pwd.getpwuid(uid).pw_name
     except KeyError:
         return f"the user {uid}"
 
 
-def _get_owner(path: Path) -> tuple[int, int]:
+def get_owner(path: Path) -> tuple[int, int]:
+    """Return the user and group IDs of `path`, or of the nearest directory above it."""
     for ancestor in (path.absolute(), *path.absolute().parents):
         with suppress(OSError):
             status = ancestor.stat()

@@ -17,6 +17,7 @@ import click
 
 from hearth.commands.config import load_config, load_explicit_values, report_errors
 from hearth.commands.file_ownership import preserve_ownership
+from hearth.commands.image_hints import find_container_problems
 from hearth.commands.setup_page import serve_with_setup, should_offer_setup
 from hearth.config import Config
 from hearth.config.file_permissions import find_permission_problems
@@ -52,7 +53,7 @@ def serve(config: Path | None, data: str | None, listen: tuple[str, ...]) -> Non
     options = _Options(config, data, ",".join(listen) or None)
     settings = load_config(*options)
     logs.setup(settings.log.level)
-    for warning in settings.source.warnings:
+    for warning in (*settings.source.warnings, *find_container_problems(settings)):
         logger.warning("%s", warning)
     for problem, remedy in find_permission_problems(settings):
         logger.warning("%s %s", problem, remedy)

@@ -10,13 +10,20 @@ from ipaddress import IPv4Interface
 
 from hearth.util.hosts import is_private
 
-_MARKER_FILES = ("/.dockerenv", "/run/.containerenv")
+IMAGE_MARKER_FILE = "/etc/hearth-image"
+
+_MARKER_FILES = ("/.dockerenv", "/run/.containerenv", IMAGE_MARKER_FILE)
 
 _CONTAINER_DRIVERS = ("veth", "tun", "macvlan", "ipvlan", "")
 """A host has other interfaces too: a network card, or at least Docker's bridge."""
 
 _SIOCGIFADDR, _SIOCGIFNETMASK, _SIOCETHTOOL = 0x8915, 0x891B, 0x8946
 _ETHTOOL_GDRVINFO = struct.pack("I192x", 3)
+
+
+def in_image() -> bool:
+    """Return whether this is Hearth's own image, rather than, say, a development container."""
+    return os.path.exists(IMAGE_MARKER_FILE)
 
 
 def in_container() -> bool:

@@ -6,12 +6,25 @@ import shutil
 import sys
 import tempfile
 from collections.abc import Callable, Iterator
+from dataclasses import replace
 from pathlib import Path
 
 import click
 
 from hearth import __version__
-from release import companion, deb, debian, executable, image, sbom, signing, targets, tree, wheels
+from release import (
+    companion,
+    deb,
+    debian,
+    executable,
+    image,
+    registry,
+    sbom,
+    signing,
+    targets,
+    tree,
+    wheels,
+)
 from release.base import (
     ARCHITECTURES,
     ROOT,
@@ -61,6 +74,15 @@ def build_companion(out: Path, platform: tuple[str, ...]) -> None:
 
 
 @main.command()
+@click.argument("name")
+@click.option("--dist", type=click.Path(file_okay=False, path_type=Path), default=ROOT / "dist")
+@click.option("--latest", is_flag=True, help="Also move the tag `latest` to this version.")
+def push(name: str, dist: Path, latest: bool) -> None:
+    """Push the built images to NAME, such as ghcr.io/OWNER/hearth."""
+    registry.push(registry.parse_name(name), __version__, dist, latest=latest)
+
+
+@main.command()
 @click.option(
     "--arch", multiple=True, type=click.Choice([*ARCHITECTURES]), help="Default: all possible."
 )
@@ -68,7 +90,11 @@ def build_companion(out: Path, platform: tuple[str, ...]) -> None:
 @click.option("--key", type=click.Path(path_type=Path), help="Secret key of minisign.")
 @click.option("--out", type=click.Path(file_okay=False, path_type=Path), default=ROOT / "dist")
 @click.option("--release-url", envvar="RELEASE_URL", default="", help="Page for update checks.")
+@click.option("--release-image", envvar="RELEASE_IMAGE", default="", help="Image for compose.yaml.")
 @click.option("--fast", is_flag=True, help="Compress quickly. The files become larger.")
+@click.option(
+    "--fast-form", multiple=True, type=click.Choice([*FORMATS]), help="--fast for one form."
+)
 @click.option("--offline", is_flag=True, help="Use the downloads that are here, pinned or not.")
 @click.option("--or-newest", is_flag=True, help="Replace versions that Debian no longer offers.")
 @click.option("--no-companion", is_flag=True, help="Leave out the push-to-talk companion.")
@@ -78,7 +104,9 @@ def build(
     key: Path | None,
     out: Path,
     release_url: str,
+    release_image: str,
     fast: bool,
+    fast_form: tuple[str, ...],
     offline: bool,
     or_newest: bool,
     no_companion: bool,
@@ -92,6 +120,7 @@ def build(
         raise BuildError(f"There is no file {key}. SIGNING_KEY must name a key from `minisign -G`.")
     if release_url and not re.fullmatch(r"https://[\w.-]+(:\d+)?(/\S*)?", release_url):
         raise BuildError("RELEASE_URL must begin with https:// and a host name.")
+    release_image = release_image and registry.parse_name(release_image)
     if not (ROOT / "hearth/web/dist/index.html").exists():
         raise BuildError("The web client is not built. Run `make setup`, and read its messages.")
     if not offline:
@@ -135,8 +164,10 @@ def build(
             shutil.copy(this.tree / "share/sbom.cdx.json", new / f"{this.stem}.cdx.json")
             shutil.copy(this.tree / "share/licenses.txt", new / f"{this.stem}.licenses.txt")
             for chosen in form or FORMATS:
-                FORMATS[chosen](this, new)
+                FORMATS[chosen](replace(this, fast=fast or chosen in fast_form), new)
             shutil.rmtree(this.work)
+        if release_image:
+            registry.write_compose_files(release_image, __version__, new)
         signing.write_hashes([*new.iterdir()], new / "SHA256SUMS")
         if key:
             signing.sign(sorted({*new.iterdir()} - {public_key}), key, __version__)
@@ -188,6 +219,7 @@ def _commit_timestamp() -> int:
 def _publish(new: Path, out: Path) -> None:
     """Replace the previous build, so that no old file or signature lies beside the new ones."""
     remove(out, f"hearth-{__version__}[-.]*", "hearth-companion*", "SHA256SUMS*", "release.pub")
+    remove(out, "compose.yaml*", "compose.proxy.yaml*")
     for file in sorted(new.iterdir()):
         if file.suffix != ".minisig":
             print(f"{file.stat().st_size / 1e6:7.1f} MB  {os.path.relpath(out / file.name)}")

@@ -7,13 +7,14 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
+from hearth.util.containers import IMAGE_MARKER_FILE
 from release import archives
 from release.base import INSTALL_DIR, Build
 
 _MEDIA_TYPE = "application/vnd.oci.image"
 _UID = 1000
 _PORTS = "80/tcp", "443/tcp", "443/udp", "8080/tcp", "8080/udp"
-"""Behind a proxy, calls use UDP port 8080."""
+"""Port 8080 is enough. The others serve HTTPS at its usual numbers."""
 
 
 def write(build: Build, out: Path) -> Path:
@@ -36,7 +37,7 @@ def write(build: Build, out: Path) -> Path:
     config = add("config.v1+json", _json(image_config(build, _digest(files))))
     content = {"mediaType": f"{_MEDIA_TYPE}.manifest.v1+json", "config": config, "layers": [layer]}
     manifest = add("manifest.v1+json", _json({"schemaVersion": 2, **content}))
-    tag = build.version.replace("+", "-")
+    tag = version_tag(build.version)
     manifest["platform"] = {"architecture": build.architecture.name, "os": "linux"}
     manifest["annotations"] = {
         "io.containerd.image.name": f"docker.io/library/hearth:{tag}",
@@ -57,10 +58,17 @@ def write(build: Build, out: Path) -> Path:
     return path
 
 
+def version_tag(version: str) -> str:
+    """Return a version as an image tag, which cannot contain a plus sign."""
+    return version.replace("+", "-")
+
+
 def _build_layer(build: Build) -> bytes:
     buffer = io.BytesIO()
     with archives.open_tar(build, buffer) as layer:
-        layer.folder("data", 0o700, _UID)
+        # A new volume copies this mode, and must suit any --user. Hearth's files in it are private.
+        layer.folder("data", 0o777, _UID)
+        layer.file(IMAGE_MARKER_FILE.removeprefix("/"), "")
         layer.file("etc/group", f"root:x:0:\nhearth:x:{_UID}:\n")
         layer.file("etc/nsswitch.conf", "hosts: files dns\n")
         layer.file("etc/passwd", f"root:x:0:0::/:\nhearth:x:{_UID}:{_UID}::/data:\n")

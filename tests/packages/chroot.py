@@ -14,8 +14,13 @@ from hearth import __version__
 from tests.support.harness import Server, _kill_leaked
 from tests.support.paths import ROOT
 from tests.support.requirements import can_chown, probe, require_program
+from tests.support.sizes import FULL_MATRIX
 
-RELEASE_URL = "--release-url", "https://example.org/SHA256SUMS"
+IMAGE = "127.0.0.1:5000/owner/hearth"
+"""The image's name in the registry of the container host."""
+FAST_FORMS = () if FULL_MATRIX else ("--fast-form=deb", "--fast-form=image")
+"""Only the executable has a size limit."""
+RELEASE_OPTIONS = "--release-url=https://example.org/SHA256SUMS", f"--release-image={IMAGE}"
 NATIVE = {"x86_64": "amd64", "aarch64": "arm64"}.get(os.uname().machine, "")
 PACKAGES = "lib/python3.11/site-packages"
 
@@ -50,6 +55,7 @@ class Release:
         reported = output(
             *(sys.executable, "-m", "release", "build", "--offline", "--out", folder, *options),
             "--no-companion",  # Cross-compiling takes minutes. See test_companion.py.
+            *FAST_FORMS,
             cwd=source,
             env=os.environ | {"PYTHONPATH": f"{source}/packaging"},
         )

@@ -1,12 +1,20 @@
-"""Fixtures of the tests of packages: one signed build for this machine's architecture."""
+"""Fixtures of the tests of packages: one build for each architecture, and a container host."""
 
 import shutil
+import sys
 from collections.abc import Iterator
+from contextlib import ExitStack, closing
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
 
-from tests.packages.chroot import NATIVE, RELEASE_URL, Release, output, require_programs
+from hearth import __version__
+from tests.packages.chroot import IMAGE, NATIVE, RELEASE_OPTIONS, Release, output, require_programs
+from tests.support.packages.engine import Engine
+from tests.support.packages.formats import EMULATED_FORMS, executable, image
+from tests.support.packages.home import Home, enter_network
+from tests.support.paths import ROOT
 
 
 @pytest.fixture(scope="session")
@@ -22,7 +30,18 @@ def keys(tmp_path_factory: pytest.TempPathFactory) -> Path:
 def release(tmp_path_factory: pytest.TempPathFactory, keys: Path) -> Iterator[Release]:
     """Build all files for this architecture."""
     folder = tmp_path_factory.mktemp("release")
-    yield Release.build(folder, *RELEASE_URL, "--arch", NATIVE, "--key", keys / "secret")
+    yield Release.build(folder, *RELEASE_OPTIONS, "--arch", NATIVE, "--key", keys / "secret")
+    shutil.rmtree(folder)
+
+
+@pytest.fixture(scope="session")
+def cross_built(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Release]:
+    """Build the other architecture, without a key."""
+    require_programs("aarch64-linux-gnu-gcc", "x86_64-linux-gnu-gcc")
+    folder = tmp_path_factory.mktemp("cross")
+    other = "arm64" if NATIVE == "amd64" else "amd64"
+    forms = [f"--form={form.__name__}" for form in {executable, image, *EMULATED_FORMS}]
+    yield replace(Release.build(folder, "--arch", other, *forms), architecture=other)
     shutil.rmtree(folder)
 
 
@@ -42,6 +61,47 @@ def place(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
     folder = tmp_path_factory.mktemp("p")  # The path of a Unix socket has at most 107 bytes.
     yield folder
     shutil.rmtree(folder)
+
+
+@pytest.fixture(scope="session")
+def shared_engine(tmp_path_factory: pytest.TempPathFactory, release: Release) -> Iterator[Engine]:
+    """Start a container host, and load the release's image."""
+    with closing(Engine(tmp_path_factory.mktemp("e"))) as engine:
+        engine.podman("load", "--input", release.file(".oci.tar"))
+        engine.podman("tag", f"hearth:{__version__}", IMAGE, f"{IMAGE}:{__version__}")
+        yield engine
+
+
+@pytest.fixture(scope="session")
+def home(shared_engine: Engine) -> Iterator[Home]:
+    """Connect the container host to a home network."""
+    with ExitStack() as stack:
+        yield Home(shared_engine, stack)
+
+
+@pytest.fixture(scope="session")
+def published(
+    tmp_path_factory: pytest.TempPathFactory,
+    shared_engine: Engine,
+    release: Release,
+    cross_built: Release,
+) -> None:
+    """Push both images to the host's registry, as the workflow does."""
+    dist = tmp_path_factory.mktemp("dist")
+    for archive in release.file(".oci.tar"), cross_built.file(".oci.tar"):
+        (dist / archive.name).symlink_to(archive)
+    push = "-m", "release", "push", IMAGE.title(), "--latest", "--dist", dist
+    output(*shared_engine.enter(), f"PYTHONPATH={ROOT}/packaging", sys.executable, *push)
+
+
+@pytest.fixture
+def engine(shared_engine: Engine, home: Home, place: Path) -> Iterator[Engine]:
+    """Return the host without containers. The test runs in its network, and commands in `place`."""
+    previous, shared_engine.directory = shared_engine.directory, place
+    with enter_network(Path(f"/proc/{shared_engine.pid}")):
+        yield shared_engine
+    shared_engine.directory = previous
+    shared_engine.reset()
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:

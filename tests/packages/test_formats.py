@@ -10,10 +10,10 @@ import pytest
 
 from hearth import __version__
 from tests.packages.chroot import Chroot, ChrootServer, Release, output, require_programs
-from tests.support.packages.formats import deb, dpkg, executable, image, use
+from tests.support.packages.formats import deb, dpkg, executable, use
 
 
-@pytest.mark.parametrize("install", [executable, deb, image])
+@pytest.mark.parametrize("install", [executable, deb])
 async def test_a_package_works_in_an_empty_root(
     release: Release, tree: Path, place: Path, install: Callable[[Release, Chroot], ChrootServer]
 ) -> None:

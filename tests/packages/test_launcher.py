@@ -13,6 +13,7 @@ import pytest
 from hearth import __version__
 from tests.packages.chroot import Release, output
 from tests.support.requirements import probe
+from tests.support.sizes import sample
 
 VERSION = f"hearth, version {__version__}\n"
 
@@ -120,9 +121,9 @@ def test_starts_at_once_share_one_tree_and_remove_old_ones(
 def test_kills_never_leave_half_a_tree(release: Release, tree: Path, place: Path) -> None:
     chance, env = random.Random(16), {"HEARTH_UNPACKED": str(place)}
     place.chmod(0o700)
-    for _ in range(20):
+    for delay_s in sample(sorted(chance.uniform(0, 1.5) for _ in range(20)), extra=4):
         with subprocess.Popen([release.file()], env=env, stderr=subprocess.DEVNULL) as process:
-            time.sleep(chance.uniform(0, 1.5))
+            time.sleep(delay_s)
             process.kill()
         if (place / tree.name).exists():
             output("diff", "--recursive", "--brief", tree, place / tree.name)

@@ -1,32 +1,38 @@
 """The release as `make dist` builds it: both architectures, sizes, and the same bytes twice."""
 
 import filecmp
+import json
 import shutil
-from collections.abc import Callable, Iterator
-from dataclasses import replace
+from collections.abc import Callable
 from pathlib import Path
 
 import pytest
 
+from hearth import __version__
 from tests.packages.chroot import (
+    IMAGE,
     NATIVE,
     PACKAGES,
-    RELEASE_URL,
+    RELEASE_OPTIONS,
     Chroot,
     ChrootServer,
     Release,
     output,
-    require_programs,
 )
-from tests.support.packages.formats import FORMS, LOAD_EVERYTHING, deb, executable, image, use
+from tests.support.packages.engine import Engine
+from tests.support.packages.formats import (
+    EMULATED_FORMS,
+    FORMS,
+    LOAD_EVERYTHING,
+    deb,
+    use,
+)
 from tests.support.paths import ROOT
 from tests.support.sizes import pick
 
-EMULATED_FORMS = pick(FORMS, "emulator")
-
 
 def copy_sources(source: Path) -> None:
-    """Copy the checkout with other paths, times and modes, and rebuild the web client there."""
+    """Copy the checkout with other paths, times and modes."""
     names = output("git", "ls-files", "--cached", "--others", "--exclude-standard", cwd=ROOT)
     for name in names.splitlines():
         (source / name).parent.mkdir(parents=True, exist_ok=True)
@@ -36,19 +42,9 @@ def copy_sources(source: Path) -> None:
         f"gitdir: {output('git', 'rev-parse', '--absolute-git-dir', cwd=ROOT)}"
     )
     (source / ".cache").symlink_to(ROOT / ".cache")
-    output("cp", "--archive", ROOT / "hearth/web/node_modules", source / "hearth/web")
-    output(ROOT / ".venv/bin/python", source / "packaging/build_web.py", "build")
-
-
-@pytest.fixture(scope="module")
-def cross_built(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Release]:
-    """Build the other architecture, without a key."""
-    require_programs("aarch64-linux-gnu-gcc", "x86_64-linux-gnu-gcc")
-    folder = tmp_path_factory.mktemp("cross")
-    other = "arm64" if NATIVE == "amd64" else "amd64"
-    forms = [f"--form={form.__name__}" for form in {executable, *EMULATED_FORMS}]
-    yield replace(Release.build(folder, "--arch", other, *forms), architecture=other)
-    shutil.rmtree(folder)
+    # test_dockerfile.py compares a second build of the web client.
+    (source / "hearth/web/node_modules").symlink_to(ROOT / "hearth/web/node_modules")
+    output("cp", "--recursive", ROOT / "hearth/web/dist", source / "hearth/web")
 
 
 def assert_small(release: Release, tree: Path) -> None:
@@ -87,13 +83,26 @@ def test_a_build_without_a_key_says_so(cross_built: Release) -> None:
 
 def test_a_build_has_only_the_requested_forms(cross_built: Release) -> None:
     assert cross_built.file(".deb").exists() == (deb in EMULATED_FORMS)
-    assert cross_built.file(".oci.tar").exists() == (image in EMULATED_FORMS)
+    assert not (cross_built.folder / "compose.yaml").exists()
+
+
+def test_the_registry_has_the_images_of_both_architectures(
+    engine: Engine, published: None, release: Release, cross_built: Release
+) -> None:
+    index = json.loads(engine.shell(f"skopeo inspect --raw docker://{IMAGE}:{__version__}"))
+    pushed = {image["platform"]["architecture"]: image["digest"] for image in index["manifests"]}
+    for build in release, cross_built:
+        assert pushed.pop(build.architecture) in output(
+            "tar", "-xOf", build.file(".oci.tar"), "index.json"
+        )
+    assert not pushed
 
 
 def test_another_folder_builds_the_same_bytes(release: Release, keys: Path, place: Path) -> None:
     copy_sources(source := place / "source")
-    options = *RELEASE_URL, "--arch", NATIVE, "--key", keys / "secret"
-    rebuilt = Release.build(place / "dist", *options, source=source)
-    names = sorted(file.name for file in release.folder.glob("hearth*"))
-    assert release.file().name in names
+    options = *RELEASE_OPTIONS, "--arch", NATIVE, "--key", keys / "secret"
+    forms = [f"--form={form.__name__}" for form in pick(FORMS, "rebuild")]
+    rebuilt = Release.build(place / "dist", *options, *forms, source=source)
+    names = sorted(file.name for file in rebuilt.folder.glob("hearth*"))
+    assert {release.file(ending).name for ending in ("", ".deb", ".oci.tar")} & {*names}
     assert filecmp.cmpfiles(release.folder, rebuilt.folder, names, shallow=False) == (names, [], [])

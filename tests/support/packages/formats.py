@@ -8,11 +8,12 @@ from pathlib import Path
 import aiohttp
 
 from tests.packages.chroot import Chroot, ChrootServer, Release, output, require_programs
-from tests.support.harness import PASSWORD, reserve_port
+from tests.support.harness import PASSWORD, Server, reserve_port
 from tests.support.integration.attachments import sent
 from tests.support.integration.guilds import GuildEnv
 from tests.support.integration.voice import browser_hears, connect_peer, open_voice_guild
 from tests.support.samples.images import decode_image, photograph
+from tests.support.sizes import pick
 
 LOAD_EVERYTHING = """
 import importlib, pathlib, ssl, sys, zoneinfo
@@ -63,7 +64,7 @@ def deb(release: Release, root: Chroot) -> ChrootServer:
 
 
 def image(release: Release, root: Chroot) -> ChrootServer:
-    """Let skopeo read the image, and take command, user and variables from the image."""
+    """Unpack the image for the emulator, and take command, user and variables from it."""
     require_programs("skopeo")
     archive, copy = release.file(".oci.tar"), root.folder.with_name("image")
     output("skopeo", "--insecure-policy", "copy", f"oci-archive:{archive}", f"dir:{copy}")
@@ -80,6 +81,7 @@ def image(release: Release, root: Chroot) -> ChrootServer:
 
 
 FORMS = (executable, deb, image)
+EMULATED_FORMS = pick(FORMS, "emulator")
 
 
 def _run_relayed_bot(server: ChrootServer) -> str:
@@ -95,10 +97,21 @@ async def use(server: ChrootServer, *, with_relay: bool = False) -> None:
         "HEARTH_HTTP_LISTEN": f"127.0.0.1:{reserve_port()}",
         "HEARTH_PREVIEWS_ENABLED": "false",
     }
-    guild_env = GuildEnv(server.start(), PASSWORD)
+    server.start()
     try:
         if with_relay:
             assert "wss://gateway.discord.gg" in _run_relayed_bot(server)
+        await use_native_code(server)
+    finally:
+        status = server.stop()
+    assert status == 0
+    assert "Traceback" not in server.log.read_text()
+
+
+async def use_native_code(server: Server) -> None:
+    """Hash a password, make a thumbnail, and send audio from a bot to a WebRTC client."""
+    guild_env = GuildEnv(server, PASSWORD)
+    try:
         async with aiohttp.ClientSession() as http, open_voice_guild(guild_env) as talk:
             async with http.get(server.url) as page:
                 assert 'type="module"' in await page.text()
@@ -112,6 +125,3 @@ async def use(server: ChrootServer, *, with_relay: bool = False) -> None:
     finally:
         for client in guild_env.clients:
             await client.close()
-        status = server.stop()
-    assert status == 0
-    assert "Traceback" not in server.log.read_text()

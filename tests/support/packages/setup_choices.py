@@ -1,8 +1,4 @@
-"""Tries every choice of the setup page on an installation, in isolated network namespaces.
-
-No container engine runs. Like Docker's proxy, the test reaches a published port by connecting from
-the host to the container's own address.
-"""
+"""Tries every choice of the setup page on an installation, in an isolated network."""
 
 import asyncio
 import json
@@ -21,7 +17,6 @@ from typing import Any, get_args
 from urllib.parse import urlsplit
 
 import pytest
-import yaml
 
 from hearth.core.voice.ports import MediaRoute
 from hearth.net.rest.trust_page import CA_FILE
@@ -30,14 +25,18 @@ from hearth.sfu.transport.probe import build_check, is_response_to
 from tests.packages.chroot import ChrootServer
 from tests.support.cluster.namespaces import NetworkNamespace, can_create_namespaces
 from tests.support.harness import PASSWORD, poll_until, wait_until
-from tests.support.paths import ROOT
+from tests.support.packages.engine import Container, Engine
+from tests.support.packages.guide import code_blocks, start_commands
+from tests.support.packages.home import socket_in
 from tests.support.requirements import probe, require_program, unsupported
 from tests.support.services.pebble import Pebble, run_pebble
-from tests.support.services.router import VISITOR, configure
-from tests.support.setup_server import setup_links
+from tests.support.services.router import HOME, VISITOR, configure
+from tests.support.setup_server import setup_codes
 
-LOOPBACK, LAN, CONTAINER = "127.0.0.1", "192.168.77.2", "172.18.0.2"
+LOOPBACK, LAN = "127.0.0.1", HOME
 DOMAIN = "chat.example.org"
+
+_ALLOW_LOW_PORTS = "echo 80 >/proc/sys/net/ipv4/ip_unprivileged_port_start"
 
 CHOICES = [
     # The choice, what the operator enters, and where browsers or the proxy then connect.
@@ -51,40 +50,20 @@ CHOICES = [
 ]
 
 
-class Machine:
-    """A host in a LAN. `network` is that of Hearth's container: `bridge`, `host` or none."""
+def _new_socket(protocol: str) -> socket.socket:
+    return socket.socket(type=socket.SOCK_DGRAM if protocol == "udp" else socket.SOCK_STREAM)
 
-    def __init__(self, network: str, stack: AsyncExitStack) -> None:
-        ip = require_program("ip")
-        if not can_create_namespaces():
-            unsupported("network namespaces")
-        self.host = self.inside = host = stack.enter_context(closing(NetworkNamespace()))
-        probe("bridges", *host.enter(), ip, "link", "add", "lan", "type", "bridge")
-        configure(
-            host, f"addr add {LAN}/24 dev lan", "link set lan up", "route add default dev lan"
-        )
-        if network == "bridge":
-            self.inside = stack.enter_context(closing(NetworkNamespace(host)))
-            link = f"link add docker0 type veth peer name eth0 netns {self.inside.pid}"
-            probe("virtual Ethernet", *host.enter(), ip, *link.split())
-            configure(host, "addr add 172.18.0.1/16 dev docker0", "link set docker0 up")
-            configure(self.inside, f"addr add {CONTAINER}/16 dev eth0", "link set eth0 up")
-            configure(self.inside, "route add default via 172.18.0.1")
-        allow = "echo 80 >/proc/sys/net/ipv4/ip_unprivileged_port_start"
-        probe("network settings", *self.inside.enter(), "sh", "-c", allow)
-        compose = yaml.safe_load((ROOT / "packaging/compose.yaml").read_text())
-        self._published = [
-            port.rpartition(":")[2] for port in compose["services"]["hearth"]["ports"]
-        ]
+
+class Machine:
+    """A machine in the isolated network. `new_socket` makes a `tcp` or `udp` socket on it."""
+
+    def __init__(self, new_socket: Callable[[str], socket.socket] = _new_socket) -> None:
+        self._new_socket = new_socket
         self.trust = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
 
     def connect(self, protocol: str, address: str, port: int) -> socket.socket:
-        """Connect to one of the host's addresses."""
-        assert address in (LOOPBACK, LAN)
-        if self.inside is not self.host:
-            assert f"{port}/{protocol}" in self._published
-            address = CONTAINER
-        with self.host.socket(protocol) as sock:
+        """Connect to an address of the isolated network."""
+        with self._new_socket(protocol) as sock:
             sock.settimeout(60)
             sock.connect((address, port))
             return sock.dup()
@@ -105,55 +84,95 @@ class Machine:
         return text if text.startswith("<") else json.loads(text)
 
 
-async def try_every_choice(server: ChrootServer | None, network: str, folder: Path) -> None:
+async def try_on_host(server: ChrootServer | None, folder: Path) -> None:
     """Make each choice in turn, then finish the setup and restart. None runs the source tree."""
-    assert {choice for choice, *_ in CHOICES} == {*get_args(SetupMode)}
+    if not can_create_namespaces():
+        unsupported("network namespaces")
     async with AsyncExitStack() as stack:
-        machine = Machine(network, stack)
+        host = stack.enter_context(closing(NetworkNamespace()))
+        probe(
+            "bridges", *host.enter(), require_program("ip"), "link", "add", "lan", "type", "bridge"
+        )
+        configure(
+            host, f"addr add {LAN}/24 dev lan", "link set lan up", "route add default dev lan"
+        )
+        probe("network settings", *host.enter(), "sh", "-c", _ALLOW_LOW_PORTS)
+        machine = Machine(host.socket)
         pebble = stack.enter_context(run_pebble(folder / "pebble"))
-        await _connect_ca(machine, pebble, stack)
-        env = pebble.env
-        if network:
-            env |= {"container": "docker", "HEARTH_VOICE_ADDRESSES": LAN}
+        await connect_ca(pebble, host.socket("tcp"), machine, LAN, stack)
         if server is None:
             data = folder / "data"
             command = [sys.executable, "-m", "hearth", "serve", "--data", str(data)]
         else:
             shutil.copy(pebble.own_root, server.root.folder / "pebble.pem")
-            server.root.variables |= env | {"HEARTH_TLS_ACME_ROOT": "/pebble.pem"}
+            server.root.variables |= pebble.env | {"HEARTH_TLS_ACME_ROOT": "/pebble.pem"}
             data, command = server.data, server.root.command(*server.command)
-        command, log = [*machine.inside.enter(), *command], folder / "server.log"
-        machine.trust.load_verify_locations(pebble.root)
-
-        async with _serve(command, env, log):
-            await wait_until(lambda: setup_links(log.read_text()))
-            page, _, code = setup_links(log.read_text())[0].partition("#")
-            for choice, entered, origin in CHOICES:
-                state = await _choose(machine, page, code, choice, entered)
-                assert (state["chosen"]["way"], state["chosen"]["state"]) == (choice, "ready"), (
-                    state
-                )
-                assert state["container"] == (network == "bridge")
-                if choice == "home":
-                    machine.trust.load_verify_locations(data / CA_FILE)
-                    help_page = state["chosen"]["url"].replace("localhost", LOOPBACK)
-                    assert machine.request(f"{help_page}/facts")["fingerprint"]
-                _visit(machine, origin, state["chosen"]["host"])
-            api = f"{origin}/api/v10"
-            account = {"username": "ann", "password": PASSWORD, "claim": code}
-            machine.request(f"{api}/auth/register", account)
+        command, log = [*host.enter(), *command], folder / "server.log"
+        async with _serve(command, pebble.env, log):
+            await wait_until(lambda: setup_codes(log.read_text()))
+            await _make_every_choice(machine, log.read_text(), data, is_bridged=False)
             await wait_until(lambda: "setup page closed" in log.read_text())
-        async with _serve(command, env, log):
-            _visit(machine, origin, DOMAIN)
-            # Visitors from the internet get no private routes, so the tunnel must be trusted.
-            forwarded = {"X-Forwarded-For": VISITOR}
-            assert machine.request(f"{api}/voice/check", {}, **forwarded)["routes"] == []
-            if network != "bridge":
-                with pytest.raises(ConnectionRefusedError):
-                    machine.connect("tcp", LAN, 8080)
+        async with _serve(command, pebble.env, log):
+            _check_tunnel(machine)
 
 
-async def _choose(machine: Machine, page: str, code: str, choice: str, host: str) -> Any:
+async def try_with_compose(engine: Engine, *, is_bridged: bool) -> None:
+    """Do the same with the Compose project in the engine's directory."""
+    machine = Machine()
+    async with AsyncExitStack() as stack:
+        pebble = stack.enter_context(run_pebble(engine.directory / "pebble"))
+        (engine.directory / ".env").write_text(f"HEARTH_VOICE_ADDRESSES={LAN}\n")
+        use_ca(engine, pebble)
+        engine.shell(f"{_ALLOW_LOW_PORTS}\n{start_commands()}")
+        server = Container(engine)
+        await connect_ca(pebble, socket_in(server) if is_bridged else None, machine, LAN, stack)
+        log = server.wait_for("Setup code")
+        await _make_every_choice(machine, log, server.data, is_bridged=is_bridged)
+        server.wait_for("setup page closed")
+    assert server.stop() == 0
+    engine.shell(code_blocks("Through a tunnel")[0])
+    Container(engine)
+    _check_tunnel(machine)
+
+
+def use_ca(engine: Engine, pebble: Pebble) -> None:
+    """Replace Let's Encrypt in `.env`, and give Pebble's certificate to every new container."""
+    engine.shell(f"""
+        install -D -m 644 {pebble.own_root} /run/pebble/root.pem
+        echo /run/pebble:/run/pebble >/etc/containers/mounts.conf
+        echo HEARTH_TLS_ACME_DIRECTORY={pebble.directory} >>.env
+        echo HEARTH_TLS_ACME_ROOT=/run/pebble/root.pem >>.env
+    """)
+
+
+async def _make_every_choice(machine: Machine, log: str, data: Path, *, is_bridged: bool) -> None:
+    assert {choice for choice, *_ in CHOICES} == {*get_args(SetupMode)}
+    page, code = f"http://{LAN}:8080/setup", setup_codes(log)[0]
+    for choice, entered, origin in CHOICES:
+        state = await choose(machine, page, code, choice, entered)
+        assert (state["chosen"]["way"], state["chosen"]["state"]) == (choice, "ready"), state
+        assert state["container"] == is_bridged
+        if choice == "home":
+            machine.trust.load_verify_locations(data / CA_FILE)
+            help_page = state["chosen"]["url"].replace("localhost", LOOPBACK)
+            assert machine.request(f"{help_page}/facts")["fingerprint"]
+        visit(machine, origin, state["chosen"]["host"])
+    account = {"username": "ann", "password": PASSWORD, "claim": code}
+    machine.request(f"{origin}/api/v10/auth/register", account)
+
+
+def _check_tunnel(machine: Machine) -> None:
+    """Check the last choice after a restart."""
+    origin = CHOICES[-1][2]
+    visit(machine, origin, DOMAIN)
+    # Visitors from the internet get no private routes, so the tunnel must be trusted.
+    forwarded = {"X-Forwarded-For": VISITOR}
+    assert machine.request(f"{origin}/api/v10/voice/check", {}, **forwarded)["routes"] == []
+    with pytest.raises(ConnectionRefusedError):
+        machine.connect("tcp", LAN, 8080)
+
+
+async def choose(machine: Machine, page: str, code: str, choice: str, host: str) -> Any:
     state = machine.request(page, {"code": code, "way": choice, "host": host})
 
     async def is_applied() -> bool:
@@ -165,7 +184,7 @@ async def _choose(machine: Machine, page: str, code: str, choice: str, host: str
     return state
 
 
-def _visit(machine: Machine, origin: str, name: str) -> None:
+def visit(machine: Machine, origin: str, name: str) -> None:
     """Reach the API, and the media port that the server advertises."""
     assert urlsplit(machine.request(f"{origin}/api/v10/gateway", name=name)["url"]).hostname == name
     check = machine.request(f"{origin}/api/v10/voice/check", {}, name)
@@ -194,17 +213,21 @@ async def _serve(command: list[str], env: dict[str, str], log: Path) -> AsyncIte
     assert "Traceback" not in await asyncio.to_thread(log.read_text)
 
 
-async def _connect_ca(machine: Machine, pebble: Pebble, stack: AsyncExitStack) -> None:
-    """Relay the server's orders to Pebble, and Pebble's challenges to the host's public ports."""
+async def connect_ca(
+    pebble: Pebble, orders: socket.socket | None, outside: Machine, host: str, stack: AsyncExitStack
+) -> None:
+    """Relay Pebble's challenges from `outside` to the public ports of `host`.
+
+    `orders` is a socket of the server's network, unless Pebble runs in the same one.
+    """
+    outside.trust.load_verify_locations(pebble.root)
     for listener, port, connect in (
-        (
-            machine.inside.socket("tcp"),
-            pebble.port,
-            partial(socket.create_connection, (LOOPBACK, pebble.port)),
-        ),
-        (socket.socket(), pebble.https_port, partial(machine.connect, "tcp", LAN, 443)),
-        (socket.socket(), pebble.http_port, partial(machine.connect, "tcp", LAN, 80)),
+        (orders, pebble.port, partial(socket.create_connection, (LOOPBACK, pebble.port))),
+        (socket.socket(), pebble.https_port, partial(outside.connect, "tcp", host, 443)),
+        (socket.socket(), pebble.http_port, partial(outside.connect, "tcp", host, 80)),
     ):
+        if listener is None:
+            continue
         listener.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         listener.bind((LOOPBACK, port))
         stack.callback((await asyncio.start_server(partial(_relay, connect), sock=listener)).close)

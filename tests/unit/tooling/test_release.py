@@ -85,8 +85,23 @@ def test_compose_publishes_the_default_ports(service: dict[str, Any]) -> None:
     tcp = {f"{port}:{port}/tcp" for port in (setup.http_port, setup.https_port, setup.port)}
     udp = {f"{port}:{port}/udp" for port in (setup.https_port, setup.port)}
     assert {port.rpartition("}:")[2] for port in service["ports"]} == tcp | udp
-    command = (ROOT / "docs/install/docker.md").read_text().partition("docker run --detach")[2]
-    assert {*re.findall(r"-p (?:[\d.]+:)?(\d+:\d+/\w+)", command.partition("```")[0])} == tcp | udp
+
+
+@pytest.mark.parametrize(("version", "tag"), [("1.2.0", "latest"), ("1.3.0rc1+x", "1.3.0rc1-x")])
+def test_the_compose_file_of_a_release_only_replaces_the_build(
+    service: dict[str, Any], tmp_path: Path, version: str, tag: str
+) -> None:
+    registry = import_module("release.registry")
+    registry.write_compose_files(registry.parse_name("ghcr.io/Ann/My_Chat"), version, tmp_path)
+    released = yaml.safe_load((tmp_path / "compose.yaml").read_text())["services"]["hearth"]
+    del service["build"]
+    assert released == service | {"image": f"ghcr.io/ann/my_chat:${{IMAGE_TAG:-{tag}}}"}
+
+
+@pytest.mark.parametrize("name", ["hearth", "ghcr.io/a/b:1.0", "https://ghcr.io/a/b", "ghcr.io/a/"])
+def test_an_image_name_has_a_registry_and_no_tag(name: str) -> None:
+    with pytest.raises(import_module("release.base").BuildError, match="REGISTRY/OWNER/NAME"):
+        import_module("release.registry").parse_name(name)
 
 
 def test_compose_waits_for_a_shutdown_as_long_as_systemd(service: dict[str, Any]) -> None:
@@ -94,9 +109,7 @@ def test_compose_waits_for_a_shutdown_as_long_as_systemd(service: dict[str, Any]
     assert f"\nTimeoutStopSec={seconds}\n" in (PACKAGING / "hearth.service").read_text()
 
 
-@pytest.mark.parametrize(
-    "path", ["packaging/compose.yaml", "docs/install/docker.md", ".github/workflows/test.yml"]
-)
+@pytest.mark.parametrize("path", ["packaging/compose.yaml", "docs/install/docker.md"])
 def test_environment_variables_are_settings(path: str) -> None:
     settings = {
         env_var_name(name, key)
@@ -104,7 +117,7 @@ def test_environment_variables_are_settings(path: str) -> None:
         for key in section.__struct_fields__
     }
     used = set(re.findall(r"HEARTH_\w+", (ROOT / path).read_text()))
-    used -= {"HEARTH_SECTION_KEY", "HEARTH_FULL_MATRIX"}
+    used -= {"HEARTH_SECTION_KEY"}
     assert used
     assert used <= settings
 
@@ -114,6 +127,8 @@ def test_the_workflow_releases_every_architecture_with_an_update_url() -> None:
     (step,) = (step for step in jobs["build"]["steps"] if "make dist" in step.get("run", ""))
     assert f"ARCH='{' '.join(import_module('release.base').ARCHITECTURES)}'" in step["run"]
     assert "github.repository" in step["env"]["RELEASE_URL"]
+    push = yaml.safe_load((ROOT / ".github/workflows/publish.yml").read_text())["jobs"]["push"]
+    assert push["steps"][-1]["env"]["RELEASE_IMAGE"] == step["env"]["RELEASE_IMAGE"]
 
 
 @pytest.mark.parametrize("available", [[], ["amd64"], ["arm64"], ["amd64", "arm64"]])
