@@ -212,6 +212,7 @@ export const consoleServer = texts("consoleServer", {
     process: "Process",
     main: "Main process",
     port: "UDP port",
+    video: "Video (kbit/s)",
     restarts: "Restarts",
     check: "Voice check",
     checkIntro: "The server tests its ports, addresses and relays. It can't see a firewall in front of it, so also test from another network.",

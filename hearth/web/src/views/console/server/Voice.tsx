@@ -44,6 +44,7 @@ export default function Voice(): JSX.Element {
                     { title: text.process, cell: (one) => (one.process === "main" ? text.main : one.process) },
                     { title: text.port, number: true, cell: (one) => one.port },
                     { title: text.people, number: true, cell: (one) => one.peers },
+                    { title: text.video, number: true, cell: (one) => Math.round((one.video_bitrate ?? 0) / 1000) },
                     { title: figures.lag, number: true, cell: (one) => `${Math.round(one.lag_s * 1000)} ms` },
                     { title: figures.memory, number: true, cell: (one) => bytes(one.resident_bytes) },
                     { title: text.restarts, number: true, cell: (one) => one.restarts },
