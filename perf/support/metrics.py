@@ -125,6 +125,24 @@ METRICS = {
     "room30.janus": MetricLabel(VOICE, "30 users talking", "CPU per packet / Janus", "×"),
     "room30.us": MetricLabel(VOICE, "30 users talking", "CPU per packet", "µs"),
     "viewers50.janus": MetricLabel(VOICE, "one video to 50 viewers", "CPU per packet / Janus", "×"),
+    "stream.janus": MetricLabel(VOICE, "8 Mbit/s stream to 10 viewers", "CPU / Janus", "×"),
+    "stream.cpu": MetricLabel(VOICE, "8 Mbit/s stream to 10 viewers", "CPU", "% of a core"),
+    "stream.loss": MetricLabel(
+        VOICE, "stream, viewers with 40 ms and 1% loss", "frames within 100 ms, worst viewer", "%"
+    ),
+    "stream.loss_both": MetricLabel(
+        VOICE, "stream, sender on such a link too", "frames within 100 ms, worst viewer", "%"
+    ),
+    "stream.poor_link": MetricLabel(
+        VOICE, "stream, before / while a viewer has 1 Mbit/s", "the others' frame rate", "FPS"
+    ),
+    "stream.join": MetricLabel(VOICE, "stream, slowest of 10 joins", "first picture", "s"),
+    "stream.audio": MetricLabel(
+        VOICE, "stream on a full uplink, with a limit", "audio lost or late", "%"
+    ),
+    "stream.audio_unlimited": MetricLabel(
+        VOICE, "stream on a full uplink, without a limit", "audio lost or late", "%"
+    ),
     "restart.browser": MetricLabel(
         VOICE, "clean restart, 10,000 online: WebRTC / WebSocket", "silence in Chromium", "s"
     ),

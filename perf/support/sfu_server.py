@@ -16,7 +16,7 @@ import msgspec
 import uvloop
 
 from hearth.core.voice.ports import MediaKind, MediaPeer, MediaPermissions
-from hearth.core.voice.streams import StreamStatus
+from hearth.core.voice.streams import StreamStatus, VideoReport
 from hearth.sfu.sfu import Sfu
 from hearth.util.memory import collect_and_freeze, tune_gc
 
@@ -55,6 +55,7 @@ def run_command(sfu: Sfu, request: dict[str, Any]) -> object:
         peer.label_streams({screen.mid: "screen"})
     elif request["command"] == "watch":
         peer.set_subscriptions(0, {screen.ssrc: 100}, {})
+        peer.set_video_report(VideoReport(shows_status=True))
     return {"streams": msgspec.to_builtins(peer.stream_status)}
 
 

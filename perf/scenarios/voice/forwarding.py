@@ -75,6 +75,12 @@ class HearthSfu:
     async def open(self) -> None:
         pass
 
+    def ask(self, **request: object) -> dict[str, Any]:
+        """Send one of the commands of perf/support/sfu_server.py, and return the reply."""
+        assert self.server.child.stdin is not None
+        self.server.child.stdin.write(json.dumps(request) + "\n")
+        return json.loads(self.server.line(30))
+
     async def join(
         self,
         peer: TestPeer,
@@ -84,10 +90,8 @@ class HearthSfu:
     ) -> TestPeer:
         """Connect one user. `lead` adds the address to the answer."""
         self.users += 1
-        assert self.server.child.stdin is not None
-        request = {"room": room, "user": self.users, "offer": peer.offer(), "frames": frames}
-        self.server.child.stdin.write(json.dumps(request) + "\n")
-        peer.answered(lead(json.loads(self.server.line(30))["answer"]))
+        reply = self.ask(room=room, user=self.users, offer=peer.offer(), frames=frames)
+        peer.answered(lead(reply["answer"]))
         await asyncio.wait_for(peer.connected.wait(), 30)
         return peer
 
@@ -125,7 +129,8 @@ def disabled_plugins(names: str) -> str:
 class Janus:
     """Debian's Janus with its VideoRoom, controlled by WebSocket."""
 
-    def __init__(self, stack: ExitStack) -> None:
+    def __init__(self, stack: ExitStack, codec: str = "vp8") -> None:
+        self.codec = codec
         port = free_port()
         config = BUILD / "janus"
         shutil.rmtree(config, ignore_errors=True)
@@ -177,7 +182,7 @@ transports: {{
                 "room": 1,
                 "publishers": 100,
                 "audiocodec": "opus",
-                "videocodec": "vp8",
+                "videocodec": self.codec,
                 "bitrate": 0,
                 "notify_joining": False,
             },
@@ -227,8 +232,8 @@ transports: {{
         await asyncio.wait_for(peer.connected.wait(), 30)
         return joined["plugindata"]["data"]["id"]
 
-    async def subscribe(self, feeds: list[int]) -> TestPeer:
-        peer = TestPeer(keep=False, host=self.host, microphone=False, audio_slots=0)
+    async def subscribe(self, feeds: list[int], peer: TestPeer | None = None) -> TestPeer:
+        peer = peer or TestPeer(keep=False, host=self.host, microphone=False, audio_slots=0)
         peer.setup = "active"
         handle = await self.attach()
         reported = await self.plugin(
