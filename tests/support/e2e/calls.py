@@ -51,8 +51,6 @@ MEDIA = """hertz => {
     target.isEffect = true;
     return connect.call(this, target);
   };
-  // Each running context costs a few percent of a core.
-  window.sharedAudio = () => window.ears ??= new AudioContext();
   // Pages without https have none.
   const devices = navigator.mediaDevices ?? {};
   // The CPU generates, encodes and draws every frame. A test of sizes sets a larger `videoSize`.
@@ -65,7 +63,7 @@ MEDIA = """hertz => {
   devices.getUserMedia = async (wanted) => {
     if (!wanted.audio) return real(cheap(wanted, 8));
     if (!hertz) throw new DOMException('no', 'NotAllowedError');
-    const context = sharedAudio();
+    const context = new AudioContext();
     const tone = new OscillatorNode(context, { frequency: hertz });
     const out = context.createMediaStreamDestination();
     window.loud = new GainNode(context);
@@ -77,27 +75,16 @@ MEDIA = """hertz => {
     .flatMap((one) => one.getReceivers().map(({ track }) => track))
     .filter(({ kind }) => kind === 'audio');
   const listening = new Map();
-  // Most slots stay empty, and each analyzed track is resampled all the time.
-  const listen = () => {
-    const receivers = connections.flatMap((connection) => connection.getReceivers());
-    for (const track of audioTracks().filter((track) => !listening.has(track))) {
-      const receiver = receivers.find((receiver) => receiver.track === track);
-      if (receiver?.getSynchronizationSources().length === 0) continue;
-      const analyser = new AnalyserNode(ears, { fftSize: 16384, smoothingTimeConstant: 0 });
-      ears.createMediaStreamSource(new MediaStream([track])).connect(analyser);
-      listening.set(track, analyser);
-    }
-  };
-  let timer;
   window.tones = () => {
-    sharedAudio();
-    listen();
-    // A check for silence must also notice a track that has started since the last call.
-    timer ??= setInterval(listen, 200);
+    window.ears ??= new AudioContext();
     const found = [];
     for (const track of audioTracks()) {
+      if (!listening.has(track)) {
+        const analyser = new AnalyserNode(ears, { fftSize: 16384, smoothingTimeConstant: 0 });
+        ears.createMediaStreamSource(new MediaStream([track])).connect(analyser);
+        listening.set(track, analyser);
+      }
       const analyser = listening.get(track);
-      if (!analyser) continue;
       const bins = new Float32Array(analyser.frequencyBinCount);
       analyser.getFloatFrequencyData(bins);
       let best = 0;
@@ -279,7 +266,7 @@ async def rooms(server: Server, clients: Callable[[str], Client]) -> AsyncIterat
 
 
 PEAKS = """() => {
-  const context = sharedAudio();
+  const context = new AudioContext();
   const analysers = new Map();
   const peak = ({ srcObject, volume }) => {
     if (!analysers.has(srcObject)) {
@@ -330,7 +317,7 @@ SOUNDING_SCREEN = """hertz => {
   const silent = devices.getDisplayMedia;
   devices.getDisplayMedia = async (wanted) => {
     const screen = await silent(window.screenOptions = wanted);
-    const context = sharedAudio();
+    const context = new AudioContext();
     const tone = new OscillatorNode(context, { frequency: hertz });
     const out = context.createMediaStreamDestination();
     tone.connect(new ChannelMergerNode(context, { numberOfInputs: 2 })).connect(out);
