@@ -113,6 +113,16 @@ test("the page names each obstacle, and offers its fix", async () => {
   expect(screen.getByRole("link").getAttribute("href")).toBe("/authorize");
 });
 
+test("channels of one name show their category, in the sidebar's order", async () => {
+  receive("CHANNEL_CREATE", channel(M1, { type: 4, name: "Games" }));
+  receive("CHANNEL_CREATE", channel(NEW, { parent_id: M1 }));
+  const channels = [NEW, TEXT].map((id) => ({ id, name: "chat", state: "live", missing_permissions: [] }));
+  reply = { state: "running", active_members: 0, arrived_members: 0, channels };
+  render(() => <Bridge guildId={GUILD} />);
+  const rows = await screen.findAllByRole("listitem", {}, { timeout: 30_000 });
+  expect(rows.map((row) => row.textContent.includes("Games"))).toEqual([false, true]);
+});
+
 test("after a failure, the owner can finish without Discord", async () => {
   receive("GUILD_UPDATE", { id: GUILD, owner_id: ann.id });
   reply = { state: "finish_failed", active_members: 0, arrived_members: 0, channels: [] };

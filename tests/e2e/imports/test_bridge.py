@@ -28,7 +28,7 @@ async def test_an_owner_connects_a_channel_and_finishes(move: Bridge, browser: B
     settings = f"/settings/guild/{move.guild}/bridge"
     ann = await WebUser.open(browser, server, move.ann.name, path=settings)
     page, dialog = ann.page, ann.page.get_by_role("dialog")
-    await page.locator("li", has_text="#general").get_by_role("button", name="Connect").click()
+    await page.locator("li", has_text="general").get_by_role("button", name="Connect").click()
     await dialog.get_by_role("button", name="Connect").click()
     await expect(page.get_by_text("Live", exact=True)).to_be_visible()
     assert await violations(page, AXE.read_text()) == []

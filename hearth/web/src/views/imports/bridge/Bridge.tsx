@@ -8,6 +8,7 @@ import { bridge as text } from "../../../i18n/bridge.ts";
 import { claims } from "../../../i18n/claims.ts";
 import { settings } from "../../../i18n/settings.ts";
 import styles from "../../../parts/imports/claims.module.css";
+import { channelTree } from "../../../store/guilds/channels.ts";
 import { guilds } from "../../../store/guilds/guilds.ts";
 import { myId } from "../../../store/users/session.ts";
 import { Button } from "../../../ui/Button.tsx";
@@ -56,7 +57,7 @@ export default function Bridge(props: { guildId: Id }): JSX.Element {
               <Arrivals guildId={props.guildId} bridge={bridge()} />
             </Show>
             <Show when={isIn("ready", "running", "stopped")}>
-              <Channels bridge={bridge()} canEdit={isOwner()} onChange={call.reload} />
+              <Channels guildId={props.guildId} bridge={bridge()} canEdit={isOwner()} onChange={call.reload} />
             </Show>
             <Show when={isOwner() && isIn("running", "stopped", "finishing", "finish_failed")}>
               <Finish guildId={props.guildId} state={bridge().state} onChange={call.reload} />
@@ -87,10 +88,13 @@ function Arrivals(props: { guildId: Id; bridge: BridgeObject }): JSX.Element {
   );
 }
 
-function Channels(props: { bridge: BridgeObject; canEdit: boolean; onChange: () => Promise<void> }): JSX.Element {
+function Channels(props: { guildId: Id; bridge: BridgeObject; canEdit: boolean; onChange: () => Promise<void> }): JSX.Element {
   // Rows must outlive a poll, or their buttons would lose the focus.
   const [rows, setRows] = createStore<BridgeChannelObject[]>([]);
-  createComputed(() => setRows(reconcile(props.bridge.channels)));
+  createComputed(() => {
+    const order = channelTree(props.guildId).flatMap((branch) => branch.channels.map(({ id }) => id));
+    setRows(reconcile(props.bridge.channels.toSorted((a, b) => order.indexOf(a.id) - order.indexOf(b.id))));
+  });
   return (
     <section class={styles.stack}>
       <h2>{text.channels}</h2>

@@ -6,8 +6,11 @@ import { roughly } from "../../../core/imports/imports.ts";
 import { bridge as text } from "../../../i18n/bridge.ts";
 import { language } from "../../../i18n/index.ts";
 import { permissions } from "../../../i18n/permissions.ts";
+import { titleIcon } from "../../../parts/guilds/channels/ChannelTree.tsx";
 import { confirm } from "../../../parts/shell/dialogs.ts";
+import { channels } from "../../../store/guilds/channels.ts";
 import { Button } from "../../../ui/Button.tsx";
+import { Icon } from "../../../ui/Icon.tsx";
 import { Buttons, Tag } from "../../console/pieces.tsx";
 import styles from "./ChannelRow.module.css";
 
@@ -27,6 +30,7 @@ export function ChannelRow(props: {
 }): JSX.Element {
   const nameId = createUniqueId();
   const state = () => (props.channel.state === "finished" ? "off" : props.channel.state);
+  const stored = () => channels[props.channel.id];
   const isPicked = () => state() !== "one_way" && state() !== "off";
   const missing = () => props.channel.missing_permissions.map((name) => permissionNames[name] ?? name).join(", ");
   const confirmChange = (enabled: boolean) => {
@@ -34,7 +38,7 @@ export function ChannelRow(props: {
     confirm({
       title: (enabled ? text.connectTitle : text.disconnectTitle)({ channel: `#${channel.name}` }),
       text: enabled ? text.connectText : text.disconnectText,
-      action: enabled ? text.connect : text.disconnect,
+      action: enabled ? (state() === "paused" ? text.resume : text.connect) : text.disconnect,
       harmless: enabled,
       run: () => setChannelBridge(channel.id, enabled).then(onChange),
     });
@@ -42,9 +46,15 @@ export function ChannelRow(props: {
   return (
     <li class={styles.row}>
       <div>
-        <b id={nameId}>
-          #<bdi>{props.channel.name}</bdi>
-        </b>
+        <p id={nameId} class={styles.name}>
+          <Show when={stored()}>{(channel) => <Icon name={titleIcon(channel())} size={16} />}</Show>
+          <span>
+            <b>
+              <bdi>{props.channel.name}</bdi>
+            </b>{" "}
+            <bdi class="soft small">{channels[stored()?.parent_id ?? ""]?.name}</bdi>
+          </span>
+        </p>
         <p class={`soft small ${styles.facts}`}>
           <Tag tone={props.channel.reason ? "warn" : state() === "live" ? "ok" : undefined}>{states[state()]}</Tag>
           <Show when={state() === "live" && props.channel.lag_ms}>
