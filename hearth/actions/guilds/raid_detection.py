@@ -142,14 +142,16 @@ async def _alert_moderators(scope: GuildScope, joins: int) -> None:
     await post_alert(scope, text, roles)
 
 
-async def post_alert(scope: GuildScope, text: str, roles: tuple[int, ...] = ()) -> None:
-    """Post a safety alert that mentions the owner and these roles."""
+async def post_alert(
+    scope: GuildScope, text: str, roles: tuple[int, ...] = (), channel_id: int | None = None
+) -> None:
+    """Post a safety alert that mentions the owner and these roles, preferably in `channel_id`."""
     guild = scope.guild
     names = " ".join([f"<@{guild.owner_id}>", *(f"<@&{role_id}>" for role_id in roles[:50])])
     channel_ids = guild.safety_alerts_channel_id, guild.public_updates_channel_id
     await post_notice(
         scope,
-        (*channel_ids, guild.system_channel_id),
+        (channel_id, *channel_ids, guild.system_channel_id),
         Message(
             id=scope.runtime.make_id(),
             channel_id=0,

@@ -119,6 +119,7 @@ async def test_both_sides_have_one_conversation_until_the_finish(it, member):
     assert {user.id for user in sent.mentions} == {it.dan.id, member.user.id}
     assert f"/{question.id}\n" in sent.content
     assert await sent.attachments[0].read() == b"order"
+    assert sent.attachments[0].title == "résumé.txt"
 
     await sent.reply("coming")
     reply = await find(it.ann, it.text, "coming")
@@ -139,14 +140,18 @@ async def test_both_sides_have_one_conversation_until_the_finish(it, member):
     await say(it.dan, it.text, "", poll=POLL)
     await say(it.dan, it.text, "", bytes(100_001))
     await say(it.bob, it.text, "", poll=POLL)
-    await find(it.mod, it.text, "Poll on Hearth: <http")
+    await find(it.mod, it.text, "Tea?\n-# Poll on Hearth: <http")
+    team = await call(it.ann, "POST", f"{it.at}/roles", {"name": "Team"})
+    local = await call(it.ann, "POST", f"{it.at}/channels", {"name": "secret"})
+    await say(it.ann, it.text, f"<@&{team['id']}> <#{it.forum}> <#{local['id']}>")
+    await find(it.mod, it.text, f"@Team <#{it.forum}> <http")
     it.front.fail("execute_webhook", DiscordApiError(413, 0, "Too large"))
     await say(it.bob, it.text, "", b"large")
     forward = {"type": 1, "channel_id": str(it.text), "message_id": early["id"]}
     await say(it.bob, it.text, "", message_reference=forward)
     for label in ("File", "Forwarded message"):
         await find(it.mod, it.text, f"{label} on Hearth: <http")
-    for label in ("Poll", "File"):
+    for label in ("Tea?\n-# Poll", "File"):
         await find(it.ann, it.text, f"{label} on Discord: <http")
     with closing(sqlite3.connect(it.new.data / "metadata.db")) as sql, sql:
         sql.execute("UPDATE scheduled_messages SET due_at_ms = 1000 * strftime('%s')")
@@ -200,6 +205,8 @@ async def test_threads_and_posts_cross_but_private_ones_do_not_leak(it):
             await edit(other, reply, "t3")
             await shows(who, thread, "t", "t1 t3")
             assert await it.find_thread(other, name) == copy
+        await say(who, it.text, f"see <#{thread}>")
+        await find(other, it.text, f"see <#{copy}>")
         await call(who, "PATCH", f"/channels/{thread}", {"locked": True})
         late = await say(other, copy, "locked out")
         await (is_refused(other, late) if other is it.mod else fails(other, late, "not_allowed"))
@@ -300,6 +307,9 @@ async def test_a_changed_audience_pauses_and_leaks_nothing(it, side):
         await it.reach(state="live")
     await say(owner, it.text, "x-open")
     await shows(other, it.text, "x-", "x-doomed x-open")
+    alerts = await got(it.ann, "/users/@me/mentions")
+    assert str(alerts).count(f"bridge is paused in <#{it.text}>") == 2
+    assert "is paused" not in str(await history(it.mod, it.text))
     await it.pick(state="off")
     await say(owner, it.text, "x-off")
     await edit(owner, doomed, None)

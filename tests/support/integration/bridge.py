@@ -45,8 +45,8 @@ async def say(who: Client, channel: int | str, text: str, file: bytes = b"", **m
     path, body = f"/channels/{channel}/messages", {"content": text, **more}
     if not file:
         return await call(who, "POST", path, body)
-    form = aiohttp.FormData({"payload_json": json.dumps(body)})
-    form.add_field("files[0]", file, filename="notes.txt")
+    form = aiohttp.FormData({"payload_json": json.dumps(body)}, quote_fields=False)
+    form.add_field("files[0]", file, filename="résumé.txt")
     return await call(who, "POST", path, data=form)
 
 

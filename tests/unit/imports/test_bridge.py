@@ -52,8 +52,15 @@ def test_files_share_one_budget():
 
 
 def test_only_known_users_and_emojis_keep_their_markup():
-    text = translate_text(message("<@1> <@!2> <:old:3> <a:new:4>"), {1: "<@9>"}, {3})
-    assert text == "<@9> @unknown <:old:3> :new:"
+    text = translate_text(
+        message("<@1> <@!2> <:old:3> <a:new:4>"), {"<@1>": "<@9>", "<@2>": "@Bo"}, {3}
+    )
+    assert text == "<@9> @Bo <:old:3> :new:"
+
+
+@pytest.mark.parametrize("code", ["`<@1>`", "``a ` <@1>``", "```\n<@1> <:a:4>\n```", r"\<@1>"])
+def test_code_crosses_unchanged(code):
+    assert translate_text(message(f"{code} <@1>"), {"<@1>": "@Bo"}, ()) == f"{code} @Bo"
 
 
 def digest(everyone=VIEW, role=0, overwrites=(), nsfw=False, level=0):

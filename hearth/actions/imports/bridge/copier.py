@@ -29,6 +29,7 @@ from hearth.core.errors import MISSING_PERMISSIONS, ApiError
 from hearth.core.guilds.channels import FORUM_TYPES
 from hearth.core.ids import created_ms
 from hearth.core.imports.bridge.models import INBOUND, OUTBOUND, BridgePair, BridgeStream
+from hearth.core.imports.bridge.payloads import add_poll_question, replace_mentions
 from hearth.core.imports.foreign import (
     ForeignChannel,
     ForeignMessage,
@@ -36,6 +37,7 @@ from hearth.core.imports.foreign import (
     ForeignUser,
 )
 from hearth.core.imports.messages import is_webhook_message
+from hearth.core.imports.sanitize import as_dict, as_text
 from hearth.core.messages.files.assets import Asset
 from hearth.core.messages.models import (
     CONTENT_FLAGS,
@@ -184,8 +186,11 @@ class Copier:
             replied_id = await link.find_counterpart(stream.id, reference.message_id, remote=True)
             replied = await try_fetch_message(runtime, stream.id, replied_id)
             reference = replace(reference, channel_id=stream.id, message_id=replied_id)
+        threads = await link.map_thread_mentions(foreign.content, remote=True)
+        question = as_text(as_dict(as_dict(foreign.poll).get("question")).get("text"))
         portable = replace(
             foreign,
+            content=add_poll_question(replace_mentions(foreign.content, threads), question),
             id=id or runtime.make_id(),
             flags=foreign.flags & ~MessageFlag.CROSSPOSTED,
             message_reference=reference,

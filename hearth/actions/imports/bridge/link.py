@@ -1,10 +1,12 @@
 """The access checks and the ID mapping that both directions of a bridged channel share."""
 
+import asyncio
 import logging
 from typing import Any
 
 from msgspec.structs import replace
 
+from hearth.actions.guilds.raid_detection import post_alert
 from hearth.actions.imports import ledger
 from hearth.actions.imports.bridge.state import update_state
 from hearth.actions.messages.copy_sync import replace_message
@@ -13,9 +15,11 @@ from hearth.core.commits import Entity
 from hearth.core.encryption import unseal
 from hearth.core.guilds.channels import Channel
 from hearth.core.guilds.models import Snapshot
+from hearth.core.i18n.negotiation import get_translations
 from hearth.core.ids import MAX_ID
 from hearth.core.imports.bridge.audience import bridged_since, remote_audience
 from hearth.core.imports.bridge.models import LIVE, PAUSED, BridgedChannel, BridgePair, BridgeStream
+from hearth.core.imports.bridge.payloads import mentioned_ids
 from hearth.core.imports.bridge.ports import (
     BRIDGE_PERMISSIONS,
     UNKNOWN_CHANNEL,
@@ -24,12 +28,17 @@ from hearth.core.imports.bridge.ports import (
     WebhookTarget,
 )
 from hearth.core.imports.ports import DiscordRejectedError, ImportSourceError
+from hearth.core.operations import SYSTEM
 from hearth.core.permissions import P
 from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import GuildScope
 
 logger = logging.getLogger(__name__)
 
 WEBHOOK_KEY_PURPOSE = "bridge webhook"
+
+MAX_THREAD_LOOKUPS = 20
+"""Limits the queries for the mentions in one message."""
 
 CONTENT_ERRORS = ArithmeticError, AttributeError, LookupError, TypeError, ValueError
 """Bugs that one message can trigger. A retry would block its channel forever."""
@@ -46,6 +55,7 @@ class ChannelLink:
         self.runtime, self.client, self.row = runtime, client, row
         self.id, self.guild_id = row.id, row.guild_id
         self.status = runtime.imports.bridges[row.guild_id]
+        self._pause_lock = asyncio.Lock()
         self.imported_parts: set[int] = set()
         self.imported_cursors: dict[int, int] = {}
         """How far the import has read the channel and each imported thread."""
@@ -60,10 +70,21 @@ class ChannelLink:
 
     async def pause(self, reason: str) -> None:
         """Stop until the owner resumes. Text for a changed audience never crosses."""
-        if self.row.state == LIVE:
+        async with self._pause_lock:  # Both directions can notice the same change.
+            if self.row.state != LIVE:
+                return
             logger.warning("bridge paused channel=%d reason=%s", self.id, reason)
             skipped_id = MAX_ID if reason.startswith("visibility") else self.row.skipped_id
             await self.update(state=PAUSED, reason=reason, skipped_id=skipped_id)
+            if self.row.reason == reason and reason != "channel_deleted":
+                await self._announce_pause()
+
+    async def _announce_pause(self) -> None:
+        aggregate = await self.runtime.load_aggregate(self.guild_id)
+        scope = GuildScope(self.runtime, aggregate, SYSTEM, {})
+        scope.authorize()
+        text = get_translations(scope.guild.preferred_locale).bridge_paused
+        await post_alert(scope, text.format(channel=f"<#{self.id}>"), channel_id=self.id)
 
     async def load_snapshot(self) -> Snapshot:
         """Return the guild's current snapshot."""
@@ -144,6 +165,16 @@ class ChannelLink:
         return stream and replace(
             stream, last_id=max(stream.last_id, self.imported_cursors.get(stream.id, 0))
         )
+
+    async def map_thread_mentions(self, text: str, *, remote: bool = False) -> dict[str, str]:
+        """Return the other side's mention for each mentioned thread of any bridged channel."""
+        metadata, mentions = self.runtime.metadata, dict[str, str]()
+        if ids := [id for id in mentioned_ids(text, "#") if id not in self.imported_parts]:
+            for row in await metadata.list_bridged_channels(self.guild_id, self.row.import_id):
+                for id in ids[:MAX_THREAD_LOOKUPS]:
+                    if stream := await metadata.get_bridge_stream(row.id, id, remote=remote):
+                        mentions[f"<#{id}>"] = f"<#{stream.id if remote else stream.remote_id}>"
+        return mentions
 
     def thread_rows(self, id: int, remote_id: int) -> list[Entity]:
         """Return the rows that join two threads, and keep later imports from copying them."""

@@ -14,7 +14,7 @@ from hearth.actions.messages.bridge import has_consent
 from hearth.actions.messages.render import try_fetch_message
 from hearth.core.community.archive.rules import contributor_ids
 from hearth.core.guilds.channels import FORUM_TYPES, Channel
-from hearth.core.ids import MAX_ID, created_ms
+from hearth.core.ids import created_ms
 from hearth.core.imports.bridge import payloads
 from hearth.core.imports.bridge.models import OUTBOUND, BridgePair, BridgeStream
 from hearth.core.imports.bridge.ports import WEBHOOK_GONE, Files, RemoteAccess
@@ -158,22 +158,23 @@ async def _build_body(
 ) -> dict[str, Any]:
     """Ping only unclaimed authors. Hearth has already notified everybody else."""
     runtime = link.runtime
-    named = {id for id in map(int, payloads.USER_MENTION.findall(message.text)) if id <= MAX_ID}
+    named = set(payloads.mentioned_ids(message.text, "@"))
     user_ids = {*named, *message.mentions}
     await runtime.load_users(user_ids)
     authors = await runtime.metadata.get_authors(link.guild_id, user_ids) if user_ids else []
     remote_ids = {author.id: author.foreign_id for author in authors if author.foreign_id}
     mentions = {
-        user.id: "@" + escape(user.global_name or user.imported_name or user.username)
+        f"<@{user.id}>": "@" + escape(user.global_name or user.imported_name or user.username)
         for user in map(runtime.user, user_ids)
-    } | {id: f"<@{remote_id}>" for id, remote_id in remote_ids.items()}
+    } | {f"<@{id}>": f"<@{remote_id}>" for id, remote_id in remote_ids.items()}
+    mentions |= await _map_roles_and_channels(link, access, message.text)
     text = payloads.translate_text(message, mentions, {each.id for each in access.guild.emojis})
     if stream and message.reference and message.type == MessageType.REPLY:
         # A quote would reveal text that didn't cross, and keep text that is deleted later.
         target = "a message on Hearth"
         if id := await link.find_counterpart(stream.id, message.reference.message_id):
             target = f"{link.client.url}/channels/{link.guild_id}/{stream.remote_id}/{id}"
-        pings = "".join(f"{mentions[id]} " for id in remote_ids.keys() - named)
+        pings = "".join(f"<@{remote_ids[id]}> " for id in remote_ids.keys() - named)
         text = f"-# Reply to {pings}{target}\n{text}"
     pinged = [str(remote_ids[id]) for id in message.mentions if id in remote_ids]
     return {
@@ -181,6 +182,20 @@ async def _build_body(
         "embeds": payloads.select_embeds(message) if bits & P.EMBED_LINKS else [],
         "allowed_mentions": {"parse": [], "users": pinged[:100]},
     }
+
+
+async def _map_roles_and_channels(
+    link: ChannelLink, access: RemoteAccess, text: str
+) -> dict[str, str]:
+    """Replace those that Discord lacks. A channel becomes a link, as its name may be private."""
+    snapshot, mentions = await link.load_snapshot(), dict[str, str]()
+    for id in payloads.mentioned_ids(text, "@&"):
+        if id in snapshot.roles and all(role.id != id for role in access.guild.roles):
+            mentions[f"<@&{id}>"] = "@" + escape(snapshot.roles[id].name)
+    for id in payloads.mentioned_ids(text, "#"):
+        if id in snapshot.channels and id not in link.imported_parts:
+            mentions[f"<#{id}>"] = f"<{link.runtime.settings.origin}/channels/{link.guild_id}/{id}>"
+    return mentions | await link.map_thread_mentions(text)
 
 
 async def _build_author(link: ChannelLink, message: Message) -> dict[str, Any]:
@@ -210,7 +225,12 @@ async def _send(
     while True:
         content = payloads.format_content(message, body["content"], files, url)
         attachments = [
-            {"id": str(index), "filename": file.filename, "description": file.description}
+            {
+                "id": str(index),
+                "filename": file.filename,
+                "title": file.title,
+                "description": file.description,
+            }
             for index, file in enumerate(files)
         ]
         try:

@@ -7,9 +7,11 @@ from typing import Any
 
 import msgspec
 
+from hearth.core.ids import MAX_ID
 from hearth.core.messages.files.attachments import MAX_ATTACHMENTS, Attachment
 from hearth.core.messages.models import Message, MessageFlag
 from hearth.core.messages.previews.embeds import uploaded_files
+from hearth.core.text.markdown_writer import escape
 from hearth.core.text.unicode import truncate
 
 MAX_CONTENT_LENGTH, MAX_NAME_LENGTH = 2000, 80
@@ -19,9 +21,9 @@ MAX_UPLOAD_BYTES = 10_000_000
 
 BRIDGE_NAME = "Hearth bridge"
 
-USER_MENTION = re.compile(r"<@!?([0-9]{1,19})>")
-
-_EMOJI = re.compile(r"<a?(:\w{1,32}:)([0-9]{1,19})>")
+_CODE = r"(?s:```.+?```|``.+?``|`[^`]+`|\\.)"
+_MENTION = re.compile(_CODE + r"|<(@&|@|#)!?([0-9]{1,19})>")
+_EMOJI = re.compile(_CODE + r"|<a?(:\w{1,32}:)([0-9]{1,19})>")
 _RESERVED_WORD = re.compile(r"(d(?=iscord)|c(?=lyde))", re.IGNORECASE)
 _EMBED_TEXTS = "title", "description", "url", "color", "fields"
 
@@ -57,11 +59,31 @@ def select_embeds(message: Message) -> list[dict[str, Any]]:
     ]
 
 
-def translate_text(message: Message, mentions: Mapping[int, str], emojis: Container[object]) -> str:
+def mentioned_ids(text: str, sigil: str) -> list[int]:
+    """Return the users (`@`), roles (`@&`) or channels (`#`) that are mentioned outside code."""
+    ids = (int(id) for found, id in _MENTION.findall(text) if found == sigil)
+    return [id for id in dict.fromkeys(ids) if id <= MAX_ID]
+
+
+def replace_mentions(text: str, mentions: Mapping[str, str]) -> str:
+    """Replace mentions such as `<@1>`, except in code."""
+    return _MENTION.sub(lambda found: mentions.get(f"<{found[1]}{found[2]}>", found[0]), text)
+
+
+def add_poll_question(text: str, question: str) -> str:
+    """Append a poll's question, so that readers know what its link leads to."""
+    return f"{text}\n{escape(question)}".strip() if question else text
+
+
+def translate_text(message: Message, mentions: Mapping[str, str], emojis: Container[object]) -> str:
     """Rewrite what Discord couldn't resolve. A forward's text belongs to another channel."""
-    text = "" if message.forward else message.text
-    text = USER_MENTION.sub(lambda found: mentions.get(int(found[1]), "@unknown"), text)
-    return _EMOJI.sub(lambda found: found[0] if int(found[2]) in emojis else found[1], text)
+    if message.forward:
+        return ""
+    text = _EMOJI.sub(
+        lambda found: found[1] if found[1] and int(found[2]) not in emojis else found[0],
+        replace_mentions(message.text, mentions),
+    )
+    return add_poll_question(text, message.poll.question if message.poll else "")
 
 
 def format_content(message: Message, text: str, files: Sequence[Attachment], url: str) -> str:
