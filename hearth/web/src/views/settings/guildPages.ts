@@ -26,7 +26,7 @@ export function guildPages(guildId: Id): [heading: string, pages: PageLink[]][] 
   const page = (tab: keyof typeof names, icon: IconName, needs?: Permission): PageLink[] => (!needs || mayIn(guildId, needs) ? [{ tab, name: names[tab], icon }] : []);
   const managed = (tab: keyof typeof names, icon: IconName) => page(tab, icon, "MANAGE_GUILD");
   const owned = (tab: keyof typeof names, icon: IconName) => (guilds[guildId]?.owner_id === myId() ? page(tab, icon) : []);
-  const imported = guilds[guildId]?.features?.includes("IMPORTED") ? [...page("imported", "archive", "ADMINISTRATOR"), ...page("bridge", "link", "ADMINISTRATOR")] : [];
+  const imported = guilds[guildId]?.features?.includes("IMPORTED") ? [...page("imported", "archive", "ADMINISTRATOR"), ...page("bridge", "chat", "ADMINISTRATOR")] : [];
   const groups: [string, PageLink[][]][] = [
     [headings.general, [page("overview", "home"), page("roles", "role"), managed("invites", "mail")]],
     [headings.expressions, [page("emoji", "smile"), page("stickers", "sticker"), page("soundboard", "note")]],
