@@ -15,6 +15,7 @@ from tests.support.packages.engine import Engine
 from tests.support.packages.formats import EMULATED_FORMS, executable, image
 from tests.support.packages.home import Home, enter_network
 from tests.support.paths import ROOT
+from tests.support.sizes import FULL_MATRIX
 
 
 @pytest.fixture(scope="session")
@@ -41,7 +42,8 @@ def cross_built(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Release]:
     folder = tmp_path_factory.mktemp("cross")
     other = "arm64" if NATIVE == "amd64" else "amd64"
     forms = [f"--form={form.__name__}" for form in {executable, image, *EMULATED_FORMS}]
-    yield replace(Release.build(folder, "--arch", other, *forms), architecture=other)
+    fast = () if FULL_MATRIX else ("--fast",)
+    yield replace(Release.build(folder, "--arch", other, *forms, *fast), architecture=other)
     shutil.rmtree(folder)
 
 

@@ -28,7 +28,7 @@ from tests.support.packages.formats import (
     use,
 )
 from tests.support.paths import ROOT
-from tests.support.sizes import pick
+from tests.support.sizes import FULL_MATRIX, pick
 
 
 def copy_sources(source: Path) -> None:
@@ -48,7 +48,8 @@ def copy_sources(source: Path) -> None:
 
 
 def assert_small(release: Release, tree: Path) -> None:
-    assert release.file().stat().st_size <= 60e6
+    if FULL_MATRIX or release.architecture == NATIVE:  # Otherwise, it is compressed quickly.
+        assert release.file().stat().st_size <= 60e6
     assert sum(path.stat().st_size for path in tree.rglob("*") if path.is_file()) <= 180e6
 
 
