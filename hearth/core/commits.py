@@ -38,6 +38,7 @@ from hearth.core.imports.bridge.models import (
     BridgeChange,
     BridgeConsent,
     BridgedChannel,
+    BridgeMember,
     BridgePair,
     BridgeStream,
 )
@@ -204,6 +205,7 @@ Entity = (
     | BridgePair
     | BridgeChange
     | BridgeConsent
+    | BridgeMember
     | JoinSource
     | FormerName
     | MemberFlag

@@ -77,10 +77,30 @@ class ImportJob:
     def __init__(self, runtime: Runtime, run: ImportRun) -> None:
         self.runtime = runtime
         self.run = run
-        self.round_lock = asyncio.Lock()
-        """Held during a round, so that the bridge takes a channel over between two."""
+        self.round_due = asyncio.Event()
+        self._rounds, self._is_synced = asyncio.Condition(), False
         self._save_lock = asyncio.Lock()
         self._saved_at = runtime.clock.now()
+
+    @asynccontextmanager
+    async def running_round(self) -> AsyncGenerator[None]:
+        """Run a round in the block, and tell `after_round` how it went."""
+        async with self._rounds:
+            self.round_due.clear()
+            self._rounds.notify_all()  # The waiters continue when the lock is free.
+            self._is_synced = False
+            yield
+            self._is_synced = True
+
+    @asynccontextmanager
+    async def after_round(self) -> AsyncGenerator[None]:
+        """Wait for a whole new round, and hold back the next. Raises `ImportSourceError`."""
+        async with self._rounds:
+            self.round_due.set()
+            await self._rounds.wait()
+            if not self._is_synced:
+                raise ImportSourceError("source_unreachable")
+            yield
 
     async def open_source(self) -> ImportSource:
         """Return the import's source, which the caller closes. Raises `ImportSourceError`."""

@@ -49,7 +49,7 @@ async def _run_rounds(job: ImportJob) -> None:
     async with closing_source(await job.open_source()) as source:
         while True:
             try:
-                async with job.round_lock:
+                async with job.running_round():
                     await _sync_once(job, source, throttle, is_first=is_first)
                 is_first = False
             except ConflictError as error:
@@ -66,7 +66,9 @@ async def _run_rounds(job: ImportJob) -> None:
                 await job.save(phase="", reason=failure.reason)
             if not job.run.follow:
                 return
-            await asyncio.sleep(job.runtime.imports.follow_interval_s)
+            with suppress(TimeoutError):
+                async with asyncio.timeout(job.runtime.imports.follow_interval_s):
+                    await job.round_due.wait()
 
 
 # On a crash: a job repeats the step.

@@ -80,6 +80,13 @@ CHOICES = (
     Choice("privacy and notification settings", "notification_settings", _USER),
     Choice("public archive choices", "archive_consents", _MEMBER, "update insert"),
     Choice("bridge choices", "bridge_consents", _MEMBER, "update insert"),
+    Choice(
+        "bridge choices",
+        "bridged_channels",
+        "id IN shared_channels AND id IN (SELECT b.id FROM newer.bridged_channels b"
+        " JOIN main.imports i ON i.id = b.import_id WHERE i.fetched_at_ms NOT NULL)",
+        "update insert",
+    ),
     Choice("display names and bios", "users", "id IN people", "update", "global_name"),
     Choice("display names and bios", "accounts", _USER, "update insert", "bio pronouns"),
     Choice(

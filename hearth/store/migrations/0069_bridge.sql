@@ -45,6 +45,7 @@ CREATE TABLE bridge_pairs (
 
 CREATE INDEX bridge_pairs_remote ON bridge_pairs (channel_id, remote_id);
 CREATE INDEX bridge_pairs_stream ON bridge_pairs (stream_id);
+CREATE INDEX bridge_pairs_undeleted ON bridge_pairs (channel_id, id) WHERE version = 'undeleted';
 
 CREATE TABLE bridge_changes (
     id ID PRIMARY KEY,
@@ -65,3 +66,13 @@ CREATE TABLE bridge_consents (
 ) STRICT;
 
 CREATE INDEX bridge_consents_user ON bridge_consents (user_id);
+
+CREATE TABLE bridge_members (
+    id ID PRIMARY KEY
+        REFERENCES imported_authors (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
+    roles TEXT NOT NULL,
+    timeout_until_ms ID NOT NULL
+) STRICT;
+
+-- The bridge adds a page for each message, and mostly looks up recent ones.
+CREATE INDEX imported_pages_last ON imported_pages (channel_id, last_id);

@@ -3,6 +3,7 @@
 from msgspec import Struct
 from msgspec.structs import replace
 
+from hearth.core.imports.bridge.models import BridgeMember
 from hearth.core.imports.claims.models import (
     AuthorClaim,
     AuthorSweep,
@@ -58,8 +59,20 @@ secret = ClaimSecret(
 )
 sweep = AuthorSweep(id=91, author_id=CY, guild_id=GUILD, user_id=ANN)
 objection = Objection(mark="cd34", state=1)
+on_discord = BridgeMember(id=CY, roles=(1 << 62,), timeout_until_ms=1 << 41)
 
-AUTHORS: list[Struct] = [user, origin, author, access, claim, request, secret, sweep, objection]
+AUTHORS: list[Struct] = [
+    user,
+    origin,
+    author,
+    access,
+    claim,
+    request,
+    secret,
+    sweep,
+    on_discord,
+    objection,
+]
 CHANGED_AUTHORS: list[Struct] = [
     replace(origin, bot_token=None),
     replace(author, foreign_id=None),
@@ -68,6 +81,7 @@ CHANGED_AUTHORS: list[Struct] = [
     replace(request, proof=None),
     replace(secret, guesses=4),
     sweep,
+    replace(on_discord, roles=()),
     replace(objection, state=2),
 ]
 
@@ -84,5 +98,6 @@ async def stored_authors(directory: SqlMetadataStore) -> list[Struct | None]:
         *await directory.list_claim_requests(GUILD, 10),
         *await directory.list_claim_secrets(CY),
         *await directory.list_author_sweeps(),
+        await directory.get_bridge_member(CY),
         *[Objection(mark=mark, state=state) for mark, state in objections.items()],
     ]

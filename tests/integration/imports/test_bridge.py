@@ -125,8 +125,10 @@ async def test_both_sides_have_one_conversation_until_the_finish(it, member):
     reply = await find(it.ann, it.text, "coming")
     assert reply["referenced_message"]["id"] == answer["id"]
     assert [user["id"] for user in reply["mentions"]] == [str(it.ann.id)]
+    it.front.serves_files = False
     await question.edit(content=f"<@{it.eve.id}> coffee?")
     edited = await find(it.ann, it.text, "coffee?")
+    it.front.serves_files = True
     assert await download(edited["attachments"][0]["url"]) == b"menu"
     mentions = await got(it.bob, "/users/@me/mentions")
     assert [each["id"] for each in mentions] == [answer["id"], copy["id"]]
@@ -185,6 +187,9 @@ async def test_threads_and_posts_cross_but_private_ones_do_not_leak(it):
     await it.pick()
     await it.pick(it.forum)
     await fails(it.bob, await say(it.bob, earlier, "secret"), "no_thread")
+    withheld = await say(it.bob, it.text, "secret", bridge_consent=False)
+    await it.start_thread(it.ann, "secret quote", "hm", withheld)
+    await it.find_thread(it.mod, "Thread from Hearth")
     it.front.fail("create_thread", "dropped")
     for who, other in ((it.ann, it.mod), (it.mod, it.ann)):
         private = await call(who, "POST", f"/channels/{it.text}/threads", {"name": "secret"})
@@ -209,7 +214,7 @@ async def test_threads_and_posts_cross_but_private_ones_do_not_leak(it):
         await find(other, it.text, f"see <#{copy}>")
         await call(who, "PATCH", f"/channels/{thread}", {"locked": True})
         late = await say(other, copy, "locked out")
-        await (is_refused(other, late) if other is it.mod else fails(other, late, "not_allowed"))
+        await (is_refused(other, late) if other is it.mod else fails(other, late, "rejected"))
         await call(who, "DELETE", f"/channels/{thread}")
         await shows(other, copy, "t", "t3")
         assert private["id"] not in str(await got(other, f"{it.at}/threads/active"))
@@ -238,6 +243,11 @@ async def test_the_sanctions_of_both_sides_hold(it):
     await time_out(it, it.ann, it.bob, 1)
     await is_refused(it.eve, await say(it.eve, it.text, "in-timeout"))
     await time_out(it, it.ann, it.bob, 0)
+    for target, kind in ((it.bob.id, 1), (it.guild, 0)):
+        overwrite = f"/channels/{it.text}/permissions/{target}"
+        await call(it.ann, "PUT", overwrite, {"type": kind, "deny": str(P.SEND_MESSAGES)})
+        await is_refused(it.eve, await say(it.eve, it.text, "in-muted"))
+        await call(it.ann, "DELETE", overwrite)
     await say(it.eve, it.text, "in2")
     assert (await find(it.ann, it.text, "in2"))["author"]["id"] == str(it.bob.id)
     hook = await call(it.mod, "POST", f"/channels/{it.text}/webhooks", {"name": it.ann.name})
@@ -247,20 +257,33 @@ async def test_the_sanctions_of_both_sides_hold(it):
 
     it.front.fail("execute_webhook", DiscordApiError(400, 200000, "Blocked"))
     await fails(it.bob, await say(it.bob, it.text, "out-blocked"), "rejected")
-    it.front.fail("execute_webhook", "limited", DiscordApiError(400, 50035, "Invalid name"))
+    it.front.fail("execute_webhook", DiscordApiError(403, 60003, "Two factor is required"))
+    await fails(it.bob, await say(it.bob, it.text, "out-stuck"), "rejected")
+    it.front.fail("execute_webhook", "limited", DiscordApiError(400, 0, "Invalid name"))
     sent = await say(it.bob, it.text, "out1")
     assert (await find(it.mod, it.text, "out1"))["author"]["username"].startswith("Member (")
     await time_out(it, it.mod, it.eve, 1)
     await edit(it.bob, sent, "out-timeout")
-    await fails(it.bob, sent, "not_allowed")
+    await fails(it.bob, sent, "rejected")
+    await call(it.eve, "DELETE", f"/users/@me/guilds/{it.guild}")
+    await fails(it.bob, await say(it.bob, it.text, "out-evading"), "rejected")
+    it.old.join(it.guild, it.eve.name)
     await time_out(it, it.mod, it.eve, 0)
+    await say(it.bob, it.text, "I am back")
+    await find(it.mod, it.text, "I am back")
     await call(it.eve, "DELETE", f"/users/@me/guilds/{it.guild}")
     await say(it.bob, it.text, "I have left Discord")
     await find(it.mod, it.text, "I have left Discord")
-    release = await it.bob.post(f"{it.at}/imported-authors/{it.eve.id}", {"step": "release"})
-    assert release.status == 403
+    claim = f"{it.at}/imported-authors/{it.eve.id}"
+    for channel in (it.text, it.forum):
+        await it.pick(channel, "off")
+    assert (await it.bob.post(claim, {"step": "release"})).status == 403
+    await it.pick()
+    await call(it.bob, "POST", claim, {"step": "erase"})
+    await say(it.bob, it.text, "I have erased my past")
+    await find(it.mod, it.text, "I have erased my past")
     await call(it.mod, "PUT", f"{it.at}/bans/{it.eve.id}", {})
-    await fails(it.bob, await say(it.bob, it.text, "out-banned"), "not_allowed")
+    await fails(it.bob, await say(it.bob, it.text, "out-banned"), "rejected")
     await shows(it.mod, it.text, "out", "")
 
 
@@ -281,7 +304,7 @@ async def test_nothing_leaks_from_a_member_who_opted_out_or_may_not_write(it):
     await shows(it.mod, it.text, "out", "out1 out2")
     lockdown = {"type": 0, "deny": str(P.SEND_MESSAGES)}
     await call(it.mod, "PUT", f"/channels/{it.text}/permissions/{it.guild}", lockdown)
-    await fails(it.bob, await say(it.bob, it.text, "out3"), "not_allowed")
+    await fails(it.bob, await say(it.bob, it.text, "out3"), "rejected")
 
 
 @pytest.mark.parametrize("side", ["here", "there"])
@@ -294,9 +317,13 @@ async def test_a_changed_audience_pauses_and_leaks_nothing(it, side):
         {"id": str(it.guild), "type": 0, "deny": str(P.VIEW_CHANNEL)},
         {"id": str((it.bob if side == "here" else it.bot).id), "type": 1, "allow": "1024"},
     ]
+    it.front.down = True
+    it.front.disconnect()
+    unread = await say(it.dan, it.text, "unread")
     for change in ({"nsfw": True}, {"permission_overwrites": hidden}):
         await call(owner, "PATCH", f"/channels/{it.text}", change)
         await say(owner, it.text, "x-secret")
+        it.front.down = False
         await it.reach(state="paused", reason=f"visibility_{side}")
         assert "bridged" not in await got(it.ann, f"/channels/{it.text}")
         await it.pick(state="starting", reason="audience_differs")
@@ -305,16 +332,21 @@ async def test_a_changed_audience_pauses_and_leaks_nothing(it, side):
             owner, "PATCH", f"/channels/{it.text}", {"nsfw": False, "permission_overwrites": []}
         )
         await it.reach(state="live")
+    await is_refused(it.dan, unread)
+    notices = str(await history(it.mod, it.text))
+    assert (notices.count("Hearth is paused"), notices.count("has resumed")) == (2, 2)
     await say(owner, it.text, "x-open")
     await shows(other, it.text, "x-", "x-doomed x-open")
     alerts = await got(it.ann, "/users/@me/mentions")
     assert str(alerts).count(f"bridge is paused in <#{it.text}>") == 2
-    assert "is paused" not in str(await history(it.mod, it.text))
+    assert "is paused in" not in str(await history(it.mod, it.text))
     await it.pick(state="off")
     await say(owner, it.text, "x-off")
+    await edit(it.mod, await find(it.mod, it.text, "old-dan"), None)
     await edit(owner, doomed, None)
     await shows(other, it.text, "x-", "x-open")
     await it.run.step("finish", "done")
+    await shows(it.ann, it.text, "old", "old-dan old-eve")
     await shows(other, it.text, "x-", "x-open")
     assert await got(it.mod, f"{it.at}/webhooks") == []
     assert str(await history(it.mod, it.text)).count("is now bridged") == 1
@@ -325,9 +357,22 @@ async def test_the_owner_sees_what_is_missing_and_can_finish_without_discord(it)
     await call(it.mod, "PUT", overwrite, {"type": 1, "deny": str(P.MANAGE_WEBHOOKS)})
     shown = await it.pick(state="starting", reason="missing_permissions")
     assert shown["missing_permissions"] == ["MANAGE_WEBHOOKS"]
+    unimported = await say(it.dan, it.text, "history")
     it.front.fail("create_webhook", "dropped")
     await call(it.mod, "DELETE", overwrite)
     await it.reach(state="live")
+    assert "bridge" not in await got(it.ann, path_of(unimported))
+
+    regret = await say(it.bob, it.text, "regret")
+    await find(it.mod, it.text, "regret")
+    it.front.fail("delete_webhook_message", *[DiscordApiError(403, 50013, "Denied")] * 100)
+    await edit(it.bob, regret, None)
+    await it.reach(undeleted=1, queued=0)
+    it.front.recover()
+    await call(it.mod, "PUT", overwrite, {"type": 1, "allow": str(P.MANAGE_THREADS)})
+    await it.reach(undeleted=0)
+    await shows(it.mod, it.text, "regret", "")
+
     [webhook] = await got(it.mod, f"{it.at}/webhooks")
     await call(it.mod, "DELETE", f"/webhooks/{webhook['id']}")
     await fails(it.bob, await say(it.bob, it.text, "lost"), "paused")
@@ -341,6 +386,12 @@ async def test_the_owner_sees_what_is_missing_and_can_finish_without_discord(it)
     await edit(it.dan, await find(it.dan, it.text, "old-dan"), "old-edited")
     await shows(it.ann, it.text, "old", "old-edited old-eve")
     assert it.front.identifies == identifies
+    with closing(sqlite3.connect(it.new.data / "metadata.db")) as sql, sql:
+        sql.execute(
+            "UPDATE bridge_streams SET last_id = last_id + (1 << 42) WHERE id = ?", [it.text]
+        )
+    await say(it.dan, it.text, "below the cursor")
+    await find(it.ann, it.text, "below the cursor")
 
     it.front.down = True
     waiting = await say(it.bob, it.text, "waiting")

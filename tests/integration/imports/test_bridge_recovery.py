@@ -7,6 +7,7 @@ from contextlib import closing
 import pytest
 
 from tests.support.cluster.nodes import cluster, leader_of, wait_balanced
+from tests.support.fakes.discord_api import DiscordApiError
 from tests.support.harness import Server
 from tests.support.integration.backups import made
 from tests.support.integration.bridge import (
@@ -110,11 +111,25 @@ async def test_a_kill_of_either_side_loses_nothing_and_doubles_nothing(it, nodes
     await find(it.mod, it.text, "out7")
     assert (await find(it.mod, it.text, "out-edited"))["id"] == copy["id"]
 
+    # A new post doesn't wait for the end of a purge.
+    purged = [(await say(it.bob, it.text, f"spam{n}"))["id"] for n in range(2)]
+    await find(it.mod, it.text, "spam1")
+    await it.reach(queued=0)
+    it.front.down = True
+    await call(it.ann, "POST", f"/channels/{it.text}/messages/bulk-delete", {"messages": purged})
+    await say(it.bob, it.text, "urgent")
+    await eventually(it.reach, lambda channel: channel["queued"] >= 3)
+    it.front.fail("delete_webhook_message", DiscordApiError(403, 50013, "No"), *["error"] * 999)
+    it.front.down = False
+    await find(it.mod, it.text, "urgent")
+    it.front.recover()
+
     # A request that timed out takes effect after its retry.
     [hook] = await got(it.bot, f"/channels/{it.text}/webhooks")
     await call(it.mod, "POST", f"/webhooks/{hook['id']}/{hook['token']}", {"content": "out7"})
     await it.finish()
     for who in (it.ann, it.mod):
+        await shows(who, it.text, "spam", "")
         await shows(who, it.text, "out", "out1 out2 out-edited out3 out4 out6 out7")
         await shows(who, it.text, "in", f"{inbound} in-last")
 
@@ -129,6 +144,8 @@ async def test_a_restore_repeats_nothing_and_retention_leaves_discord_alone(it, 
     await find(it.mod, it.text, "out2")
     await say(it.dan, it.text, "in1")
     await find(it.ann, it.text, "in1")
+    await it.start_thread(it.bob, "Lost", "question", it.text)
+    await say(it.dan, await it.find_thread(it.dan, "Lost"), "answer")
     it.new.stop()
 
     it.new.data = tmp_path / "restored"
@@ -142,6 +159,7 @@ async def test_a_restore_repeats_nothing_and_retention_leaves_discord_alone(it, 
     await say(it.bob, it.text, "out3")
     await shows(it.mod, it.text, "out", "out1 out2 out3")
     await shows(it.ann, it.text, "in", "in1")
+    await find(it.ann, await it.find_thread(it.ann, "Lost"), "answer")
     assert (it.front.identifies, (await it.status())["connected"]) == (identifies, False)
     it.front.sessions_left = 1000
 

@@ -44,6 +44,7 @@ class DiscordFront:
         """Requests per webhook in a window."""
         self.retry_after_s = 0.3
         """The wait that the fault `limited` demands."""
+        self.serves_files = True
         self.sessions_left = 1000
         self.identifies = self.resumes = 0
         self.requests: Counter[str] = Counter()
@@ -68,6 +69,10 @@ class DiscordFront:
     def fail(self, operation: str, *faults: Fault) -> None:
         """Queue one fault for each of the next requests of an operation."""
         self._faults[operation].extend(faults)
+
+    def recover(self) -> None:
+        """Drop the queued faults."""
+        self._faults.clear()
 
     def expire_links(self) -> None:
         """Expire all attachment URLs issued so far."""
@@ -163,7 +168,8 @@ class DiscordFront:
         self.requests["file"] += 1
         if "Authorization" in request.headers:
             self.violations.append("the file host got a token")
-        if "/attachments/" in request.path and request.query.get("signed") != self._signature:
+        is_valid = self.serves_files and request.query.get("signed") == self._signature
+        if "/attachments/" in request.path and not is_valid:
             return web.Response(status=404, text="This content is no longer available.")
         return await self._forward(request, "/cdn" + _LINK_SIGNATURE.sub("", request.raw_path))
 

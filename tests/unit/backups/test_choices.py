@@ -63,7 +63,10 @@ KEPT = {
         "UPDATE archive_consents SET choice = choice || '!'",
         f"INSERT INTO archive_consents SELECT id, {BOT}, 'none' FROM guilds",
     ],
-    "bridge choices": ["UPDATE bridge_consents SET enabled = 0"],
+    "bridge choices": [
+        "UPDATE bridge_consents SET enabled = 0",
+        "UPDATE bridged_channels SET state = 'off', skipped_id = 99",
+    ],
     "display names and bios": [
         "UPDATE users SET global_name = 'New' WHERE bot",
         "UPDATE accounts SET bio = ''",

@@ -63,15 +63,24 @@ def test_code_crosses_unchanged(code):
     assert translate_text(message(f"{code} <@1>"), {"<@1>": "@Bo"}, ()) == f"{code} @Bo"
 
 
-def digest(everyone=VIEW, role=0, overwrites=(), nsfw=False, level=0):
+def audience(everyone=VIEW, role=0, overwrites=(), nsfw=False, level=0):
     roles = [ForeignRole(id=1, permissions=everyone), ForeignRole(id=2, permissions=role)]
     rules = [
         ForeignOverwrite(id=id, type=0, allow=allow, deny=deny) for id, allow, deny in overwrites
     ]
     channel = ForeignChannel(id=3, type=0, nsfw=nsfw, permission_overwrites=rules)
-    return remote_audience(
-        ForeignGuild(id=1, name="", roles=roles, nsfw_level=level), channel
-    ).digest
+    return remote_audience(ForeignGuild(id=1, name="", roles=roles, nsfw_level=level), channel)
+
+
+def digest(**fields):
+    return audience(**fields).digest
+
+
+def test_private_channels_resemble_each_other_if_their_shared_roles_do():
+    staff = audience(overwrites=[(1, 0, VIEW), (2, VIEW, 0)])
+    assert staff.resembles(audience(everyone=0, role=VIEW, overwrites=[(7, VIEW, 0)]))
+    assert not staff.resembles(audience(role=VIEW, overwrites=[(1, 0, VIEW)]))
+    assert not staff.resembles(audience())
 
 
 def test_only_readers_change_an_audience():

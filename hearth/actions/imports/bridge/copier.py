@@ -103,7 +103,7 @@ class Copier:
     async def edit(self, stream: BridgeStream, before: Message, foreign: ForeignMessage) -> None:
         """Apply an edit to a copy."""
         runtime, scope = self._runtime, await self._admit(stream.id, foreign)
-        draft = await self._convert(scope, stream, foreign, before.id)
+        draft = await self._convert(scope, stream, foreign, before)
         await screen_message(scope, draft, before)
         async with self._authors.apply_claims([draft]) as messages:
             for message in messages:
@@ -137,7 +137,10 @@ class Copier:
             await runtime.write(link.thread_rows(id, thread.id))
             return
         if first.id != thread.id:
-            first = ForeignMessage(id=0, author=ForeignUser(id=thread.owner_id or first.author.id))
+            owner = ForeignUser(id=thread.owner_id or first.author.id)
+            first = ForeignMessage(
+                id=0, author=first.author if first.author.id == owner.id else owner
+            )
         scope = await self._admit(link.id, first)
         await screen_texts(scope, scope.channel, thread.name)
         is_post = scope.channel.type in FORUM_TYPES
@@ -178,7 +181,11 @@ class Copier:
         return await admit_author(self._link, channel_id, author_id)
 
     async def _convert(
-        self, scope: ChannelScope, stream: BridgeStream, foreign: ForeignMessage, id: int = 0
+        self,
+        scope: ChannelScope,
+        stream: BridgeStream,
+        foreign: ForeignMessage,
+        before: Message = _BLANK,
     ) -> Message:
         link, runtime, reference = self._link, self._runtime, foreign.message_reference
         replied = None
@@ -191,7 +198,7 @@ class Copier:
         portable = replace(
             foreign,
             content=add_poll_question(replace_mentions(foreign.content, threads), question),
-            id=id or runtime.make_id(),
+            id=before.id or runtime.make_id(),
             flags=foreign.flags & ~MessageFlag.CROSSPOSTED,
             message_reference=reference,
             mention_everyone=False,
@@ -214,6 +221,15 @@ class Copier:
         if assets := [row for row in page.rows if isinstance(row, Asset)]:
             await runtime.write(assets)
         message = runtime.link_signer().strip_expired(page.messages[0])
+        if len(message.attachments) < len(foreign.attachments):  # A second download can fail.
+            listed = {key for f in foreign.attachments for key in (f.id, (f.filename, f.size))}
+            kept = (
+                file
+                for file in before.attachments
+                if listed & {file.id, (file.filename, file.size)}
+                and all(file.blob != other.blob for other in message.attachments)
+            )
+            message = replace(message, attachments=(*message.attachments, *kept))
         omitted = {
             "Poll": foreign.poll,
             "Forwarded message": foreign.message_snapshots,

@@ -5,6 +5,7 @@ Gateway events only say where to look. Live traffic and catching up take the sam
 
 import asyncio
 import logging
+from collections import defaultdict, deque
 from collections.abc import Awaitable
 from contextlib import suppress
 
@@ -18,9 +19,9 @@ from hearth.actions.messages.render import try_fetch_message
 from hearth.core.errors import ApiError
 from hearth.core.guilds.channels import FORUM_TYPES, ChannelType
 from hearth.core.ids import MAX_ID, created_ms, first_id
-from hearth.core.imports.bridge.models import OUTBOUND, BridgeStream
+from hearth.core.imports.bridge.models import OFF, OUTBOUND, BridgeStream
 from hearth.core.imports.bridge.ports import UNKNOWN_CHANNEL, RemoteEvent
-from hearth.core.imports.foreign import ForeignMessage
+from hearth.core.imports.foreign import ForeignChannel, ForeignMessage
 from hearth.core.imports.models import ImportCursor
 from hearth.core.imports.ports import DiscordRejectedError
 from hearth.core.imports.sanitize import as_timestamp_ms
@@ -34,7 +35,7 @@ logger = logging.getLogger(__name__)
 REFUSED_EMOJI = "🚫"
 
 COMPARED_HISTORY_MS = 7 * 86_400_000
-"""After a gap, messages are compared back to this long before the import."""
+"""After a gap, messages are compared back to this long before the last one that was read."""
 
 MIN_FULL_PAGE = 50
 """A page of this length may be followed by more. Unreadable messages shorten a full one."""
@@ -47,10 +48,13 @@ class InboundReader:
 
     def __init__(self, link: ChannelLink, copier: Copier) -> None:
         self._link, self._copier, self._client = link, copier, link.client
-        self._floor_id = first_id(created_ms(link.row.import_id) - COMPARED_HISTORY_MS)
-        self._listed_id = self._floor_id
+        self._start_id = first_id(created_ms(link.row.import_id) - COMPARED_HISTORY_MS)
+        self._listed_id = self._floor_id = self._start_id
         self._needs_scan = self._has_gap = True
         self._unread: set[int] = set()
+        self._announced = defaultdict[int, set[int]](set)
+        """Each stream's new messages. A slow one can appear below the cursor."""
+        self._recent = deque[int](maxlen=1000)
         self._changed: set[tuple[int, int]] = set()
         self._uncompared: dict[int, int] = {}
         """The ID below which each stream has yet to be compared."""
@@ -65,6 +69,7 @@ class InboundReader:
             self._changed.update((event.stream_id, id) for id in event.changed_ids)
         elif event.webhook_id != self._link.row.webhook_id:
             self._unread.add(event.stream_id)
+            self._announced[event.stream_id].add(event.new_id)
 
     async def step(self) -> bool:
         """Read what is new, then a little of what may have changed. Return whether more is due."""
@@ -75,7 +80,10 @@ class InboundReader:
                 await self._scan(has_gap=gap)
             gap, unread, self._unread = False, sorted(self._unread), set()
             for remote_id in unread:
-                await _ignoring_deleted(self._read_new(remote_id))
+                announced = {*self._announced[remote_id]}
+                await _ignoring_deleted(self._read_new(remote_id, announced))
+                if later := self._announced.pop(remote_id) - announced:
+                    self._announced[remote_id] = later
             for remote_id, message_id in changed:
                 if stream := await self._link.find_stream(remote_id, remote=True):
                     with suppress(DiscordRejectedError):
@@ -83,7 +91,8 @@ class InboundReader:
             if self._uncompared:
                 await self._compare_page(next(iter(self._uncompared)))
         except BaseException:
-            self._listed_id = self._floor_id
+            self._listed_id = self._start_id
+            self._unread.update(self._announced)
             self.notify(RemoteEvent(has_gap=gap))
             self._changed.update(changed)
             raise
@@ -91,31 +100,61 @@ class InboundReader:
 
     async def _scan(self, *, has_gap: bool) -> None:
         """Find the streams with new messages, including threads that are archived by now."""
-        link, remote_ids = self._link, list[int]()
+        link, newest = self._link, dict[int, int]()
         if access := await link.verify():
             listed_id = self._client.current_id(-60_000)
-            newest = await self._client.list_threads(link.id, self._listed_id)
-            if access.channel.type not in FORUM_TYPES:
-                newest = {link.id: MAX_ID} | newest
+            newest = await self._list_streams(access.channel, self._listed_id)
             for remote_id, last_id in newest.items():
                 stream = await link.find_stream(remote_id, remote=True)
                 if last_id > max(stream.last_id if stream else 0, link.row.skipped_id):
                     self._unread.add(remote_id)
-            self._listed_id, remote_ids = listed_id, [*newest]
+            self._listed_id = listed_id
         else:
-            self._listed_id = self._floor_id
+            self._listed_id = self._start_id
         if has_gap:
             streams = await link.runtime.metadata.list_bridge_streams(link.id)
-            remote_ids += (stream.remote_id for stream in reversed(streams))
-            self._uncompared |= dict.fromkeys(remote_ids, MAX_ID)
+            read = {stream.remote_id: max(stream.last_id, stream.remote_id) for stream in streams}
+            if not self._uncompared:
+                last_ms = created_ms(max([link.row.import_id, *read.values()]))
+                self._floor_id = first_id(last_ms - COMPARED_HISTORY_MS)
+            for remote_id, last_id in (read | newest).items():
+                if last_id > self._floor_id:
+                    self._uncompared[remote_id] = MAX_ID
 
-    async def _read_new(self, remote_id: int) -> None:
+    async def _list_streams(self, channel: ForeignChannel, after: int) -> dict[int, int]:
+        threads = await self._client.list_threads(channel.id, after)
+        return threads if channel.type in FORUM_TYPES else {channel.id: MAX_ID} | threads
+
+    async def refuse_backlog(self, channel: ForeignChannel) -> None:
+        """Mark the unread messages that a pause keeps from ever crossing."""
+        link, client, end_id = self._link, self._client, self._client.current_id()
+        for remote_id, last_id in (await self._list_streams(channel, link.row.resumed_id)).items():
+            stream = await link.find_stream(remote_id, remote=True)
+            after = max(stream.last_id if stream else 0, link.row.resumed_id)
+            while after < min(last_id, end_id) and (
+                page := await client.read_page(remote_id, after=after)
+            ):
+                for message in filter(self._is_from_member, page):
+                    if not await link.find_pair(message.id, remote=True):
+                        await client.react(remote_id, message.id, REFUSED_EMOJI)
+                after = page[-1].id
+
+    def _is_from_member(self, message: ForeignMessage) -> bool:
+        is_ours = message.author.id in (self._client.bot_id, self._link.row.webhook_id)
+        return message.type in USER_MESSAGE_TYPES and not is_ours
+
+    async def _read_new(self, remote_id: int, announced: set[int]) -> None:
         link = self._link
         if not (since_id := await link.verify_local()):
             return
         stream = await link.find_stream(remote_id, remote=True)
         after = max(stream.last_id if stream else 0, link.row.skipped_id)
         page = await self._client.read_page(remote_id, after=after)
+        for id in sorted(announced.difference(self._recent), reverse=True):
+            is_late = link.row.skipped_id < id <= after
+            if stream and is_late and not await link.find_counterpart(stream.id, id, remote=True):
+                with suppress(DiscordRejectedError):
+                    page[:0] = filter(None, [await self._client.read_message(remote_id, id)])
         if not page or not (access := await link.verify()):
             return
         if (stream := stream or await self._open_thread(remote_id, page[0])) is None:
@@ -131,7 +170,8 @@ class InboundReader:
                 is_copied = exists and await _is_accepted(self._copier.create(stream, message))
                 if not is_copied and access.permissions & P.ADD_REACTIONS:
                     await self._client.react(remote_id, message.id, REFUSED_EMOJI)
-                stream = await self._advance(stream, message.id)
+                stream = await self._advance(stream, max(message.id, stream.last_id))
+                self._recent.append(message.id)
         if stream.last_id < page[-1].id:
             await self._advance(stream, page[-1].id)
         if len(page) >= MIN_FULL_PAGE:
@@ -167,13 +207,18 @@ class InboundReader:
         link, thread = self._link, await self._client.get_thread(remote_id)
         if thread.type == ChannelType.PRIVATE_THREAD or thread.parent_id != link.id:
             return None
-        if link.id in self._unread:  # The thread may start from a message that is yet to cross.
-            self._unread.add(remote_id)
-        elif first.webhook_id == link.row.webhook_id:
+        parent = await link.find_stream(link.id)
+        if link.id in self._unread and parent and parent.last_id < remote_id:
+            self._unread.add(remote_id)  # The thread may start from a message that is yet to cross.
+            return None
+        if first.webhook_id == link.row.webhook_id or thread.owner_id == self._client.bot_id:
             await self._await_pair(first.id)
-        elif thread.owner_id != self._client.bot_id and not await _is_accepted(
-            self._copier.create_thread(thread, first)
-        ):
+            page = await self._client.read_page(remote_id)
+            reply = next(filter(self._is_from_member, page), None)
+            if (stream := await link.find_stream(remote_id, remote=True)) or reply is None:
+                return stream
+            thread, first = replace(thread, owner_id=None), reply  # A restore has lost our thread.
+        if not await _is_accepted(self._copier.create_thread(thread, first)):
             await link.runtime.write(link.thread_rows(link.runtime.make_id(), remote_id))
             await self._client.react(remote_id, first.id, REFUSED_EMOJI)
         return await link.find_stream(remote_id, remote=True)
@@ -221,7 +266,7 @@ class InboundReader:
             return
         id = pair.id if pair else await link.find_counterpart(stream.id, remote_id, remote=True)
         local = await try_fetch_message(runtime, stream.id, id)
-        if local is None or (pair and pair.removed):
+        if local is None or (pair.removed if pair else link.row.state == OFF):
             return
         if foreign is None and not is_gone:
             foreign = await self._client.read_message(stream.remote_id, remote_id)

@@ -56,6 +56,8 @@ class ChannelLink:
         self.id, self.guild_id = row.id, row.guild_id
         self.status = runtime.imports.bridges[row.guild_id]
         self._pause_lock = asyncio.Lock()
+        self.failing_since: dict[int, float] = {}
+        """When each message began to fail although Discord responds."""
         self.imported_parts: set[int] = set()
         self.imported_cursors: dict[int, int] = {}
         """How far the import has read the channel and each imported thread."""

@@ -174,6 +174,7 @@ async def _channel_object(
         reason=next(filter(None, reasons), None),
         missing_permissions=permission_names(status.missing.get(id, 0)),
         queued=queued,
+        undeleted=len(await runtime.metadata.list_undeleted_pairs(id)) if row else 0,
         lag_ms=waited_ms or status.lag_ms.get(id),
     )
 

@@ -2,6 +2,7 @@
 
 import logging
 from collections.abc import Awaitable, Callable
+from contextlib import suppress
 from functools import partial
 from typing import Any
 
@@ -16,15 +17,30 @@ from hearth.core.community.archive.rules import contributor_ids
 from hearth.core.guilds.channels import FORUM_TYPES, Channel
 from hearth.core.ids import created_ms
 from hearth.core.imports.bridge import payloads
-from hearth.core.imports.bridge.models import OUTBOUND, BridgePair, BridgeStream
-from hearth.core.imports.bridge.ports import WEBHOOK_GONE, Files, RemoteAccess
-from hearth.core.imports.ports import DiscordRejectedError
+from hearth.core.imports.bridge.models import (
+    OUTBOUND,
+    UNDELETED,
+    BridgeChange,
+    BridgePair,
+    BridgeStream,
+)
+from hearth.core.imports.bridge.ports import (
+    UNKNOWN_CHANNEL,
+    UNKNOWN_MESSAGE,
+    WEBHOOK_GONE,
+    Files,
+    RemoteAccess,
+)
+from hearth.core.imports.ports import DiscordRejectedError, ImportSourceError
 from hearth.core.messages.files.blobs import BlobNotFoundError
 from hearth.core.messages.models import Message, MessageFlag, MessageType, display_author
 from hearth.core.permissions import P
 from hearth.core.text.markdown_writer import escape
 
 logger = logging.getLogger(__name__)
+
+UPLOAD_RETRY_S, MESSAGE_RETRY_S = 120.0, 300.0
+"""How long one message may block its channel while Discord responds: with files, and at all."""
 
 _INVALID_FORM = 50035
 _KEPT_FLAGS = MessageFlag.SUPPRESS_EMBEDS | MessageFlag.SUPPRESS_NOTIFICATIONS
@@ -37,13 +53,36 @@ class _WithheldError(Exception):
 async def send_queued(link: ChannelLink) -> bool:
     """Work through the changes that are queued now. Return whether more have arrived."""
     runtime, end_id = link.runtime, link.runtime.make_id()
-    while change := await runtime.metadata.next_bridge_change(link.id):
+
+    async def send(change: BridgeChange) -> None:
         await runtime.load.yield_if_due()
         await sync_message(link, change.stream_id, change.message_id)
         await runtime.write([], [change])
-        if change.message_id > end_id:
+        link.failing_since.pop(change.message_id, None)
+
+    while oldest := await runtime.metadata.next_bridge_change(link.id):
+        await send(oldest)
+        if oldest.message_id > end_id:
             return True
+        if post := await runtime.metadata.next_bridge_post(link.id):  # A purge mustn't starve it.
+            await send(post)
     return False
+
+
+async def queue_orphans(link: ChannelLink) -> bool:
+    """Queue the copies that should be gone, and return whether there are any."""
+    runtime, metadata = link.runtime, link.runtime.metadata
+    pairs = await metadata.list_orphaned_pairs(link.id)
+    pairs += await metadata.list_undeleted_pairs(link.id)
+    changes = [
+        BridgeChange(
+            id=runtime.make_id(), channel_id=link.id, stream_id=pair.stream_id, message_id=pair.id
+        )
+        for pair in set(pairs)
+    ]
+    if changes:
+        await runtime.write(changes)
+    return bool(changes)
 
 
 async def sync_message(link: ChannelLink, stream_id: int, message_id: int) -> None:
@@ -62,19 +101,48 @@ async def sync_message(link: ChannelLink, stream_id: int, message_id: int) -> No
             reason = next(iter(withheld.args), reason)
         except DiscordRejectedError as denied:
             reason = "paused" if await _handle_lost_webhook(link, denied) else "rejected"
-        except CONTENT_ERRORS:
-            logger.exception("bridge failed to send a message id=%d", message_id)
+        except (ImportSourceError, *CONTENT_ERRORS) as error:
+            if not isinstance(error, ImportSourceError):
+                logger.exception("bridge failed to send a message id=%d", message_id)
+            elif await _should_retry(link, message_id, error):
+                raise
             await recover_post(link)
+            if pair is None and await link.find_pair(message_id):
+                return
             reason = "rejected"
     if reason:
         await link.report_failure(stream_id, message_id, reason)
     # An edit may retract something, so a copy that can't follow it is removed.
     if pair and not pair.removed and (stream := await link.find_stream(stream_id)):
-        try:
-            await link.client.change(link.webhook(stream.remote_id), pair.remote_id, None)
-        except DiscordRejectedError as denied:
-            await _handle_lost_webhook(link, denied)
-        await link.runtime.write([replace(pair, removed=True)])
+        is_gone = await _delete_copy(link, stream, pair)
+        version = "" if is_gone else UNDELETED
+        await link.runtime.write([replace(pair, removed=is_gone, version=version)])
+
+
+async def _delete_copy(link: ChannelLink, stream: BridgeStream, pair: BridgePair) -> bool:
+    """Return whether a copy is gone now, or forever out of reach."""
+    try:
+        await link.client.change(link.webhook(stream.remote_id), pair.remote_id, None)
+    except DiscordRejectedError as denied:
+        is_lost = await _handle_lost_webhook(link, denied)
+        return is_lost or denied.code in (UNKNOWN_MESSAGE, UNKNOWN_CHANNEL)
+    except ImportSourceError as failure:
+        if pair.version != UNDELETED and await _should_retry(link, pair.id, failure):
+            raise
+        return False
+    return True
+
+
+async def _should_retry(link: ChannelLink, message_id: int, failure: ImportSourceError) -> bool:
+    """Return whether to keep a channel waiting for a message. An outage raises, however long."""
+    now = link.runtime.clock.now()
+    since = link.failing_since.pop(message_id, now)
+    if failure.reason == "rate_limited":
+        return True
+    with suppress(DiscordRejectedError):
+        await link.fetch_access()
+    link.failing_since[message_id] = since
+    return failure.reason != "two_factor_required" and now - since < MESSAGE_RETRY_S
 
 
 async def _handle_lost_webhook(link: ChannelLink, denied: DiscordRejectedError) -> bool:
@@ -98,17 +166,23 @@ async def _deliver(
     if not (access and since_id) or (pair is None and message.id < since_id):
         raise _WithheldError("paused")
     bits = await remote_permissions(link, access, message.author_id, is_webhook=message.by_webhook)
+    if message.interaction:  # A command can repeat its user's words.
+        bits &= await remote_permissions(link, access, message.interaction.user_id)
+    now = link.runtime.clock.now()
+    if now - link.failing_since.get(message.id, now) > UPLOAD_RETRY_S:
+        bits &= ~P.ATTACH_FILES
     is_post = message.id == channel.id
     needs = P.SEND_MESSAGES_IN_THREADS if channel.is_thread and not is_post else P.SEND_MESSAGES
     if not bits & needs:
-        raise _WithheldError("not_allowed")
+        # Any reader can fetch the reason, so it names no sanction.
+        raise _WithheldError("rejected")
     stream = await link.find_stream(channel.id)
     if stream is None:
         stream = await _open_thread(link, access, channel, since_id, is_post=is_post)
     elif channel.is_thread:
         state = (await link.client.get_thread(stream.remote_id)).thread_metadata
         if state and state.locked:
-            raise _WithheldError("not_allowed")
+            raise _WithheldError("rejected")
     body = await _build_body(link, access, stream, message, bits)
     if pair and stream:
         body["allowed_mentions"] = {"parse": []}
@@ -142,7 +216,11 @@ async def _open_thread(
     if access.channel.type in FORUM_TYPES or not bits & P.CREATE_PUBLIC_THREADS:
         raise _WithheldError("no_thread")
     source_id = await link.find_counterpart(link.id, thread.id)
-    remote_id = await link.client.start_thread(access.channel, thread.name, source_id)
+    counts = await link.runtime.metadata.thread_counts([thread.id])
+    # A title often quotes the message that the thread starts from.
+    is_withheld = not source_id and any(count.starter_id for count in counts)
+    name = "Thread from Hearth" if is_withheld else thread.name
+    remote_id = await link.client.start_thread(access.channel, name, source_id)
     if (taken := await link.find_stream(remote_id, remote=True)) and taken.id != thread.id:
         raise _WithheldError("no_thread")
     await link.runtime.write(link.thread_rows(thread.id, remote_id))
@@ -242,9 +320,10 @@ async def _send(
         except BlobNotFoundError:
             files = []
         except DiscordRejectedError as denied:
-            if denied.code == _INVALID_FORM and body | plain != body:
+            is_invalid = denied.status == 400 and denied.code in (0, _INVALID_FORM)
+            if is_invalid and body | plain != body:
                 body = body | plain
-            elif files and (denied.status == 413 or denied.code == _INVALID_FORM):
+            elif files and (denied.status == 413 or is_invalid):
                 files = []
             else:
                 raise

@@ -1,12 +1,20 @@
 """Applies each side's sanctions, and the members' own choices, to what crosses the bridge."""
 
+from collections.abc import Sequence
+
+from msgspec.structs import replace
+
 from hearth.actions.imports.bridge.link import ChannelLink
 from hearth.actions.messages.automod import find_profile_violation, with_hold
 from hearth.core.errors import MISSING_PERMISSIONS, UNKNOWN_CHANNEL, ApiError
 from hearth.core.guilds.members import Hold, Member
+from hearth.core.ids import created_ms
+from hearth.core.imports.authors import author_hashes
+from hearth.core.imports.bridge.models import BridgeMember
 from hearth.core.imports.bridge.ports import RemoteAccess
+from hearth.core.imports.claims.models import ImportedAuthor
 from hearth.core.operations import Principal
-from hearth.core.permissions import ALL_PERMISSIONS, P
+from hearth.core.permissions import ALL_PERMISSIONS, P, has_permission
 from hearth.runtime.scopes import ChannelScope
 
 
@@ -49,9 +57,32 @@ async def admit_author(link: ChannelLink, channel_id: int, author_id: int) -> In
         or (timeout_ms or 0) > runtime.wall_ms()
         or await metadata.bans_for_users(guild_id, [author_id, user_id])
         or await runtime.sanctions.is_suspended(user_id)
+        or await _is_muted(link, scope, member, author_id)
     ):
         raise ApiError(MISSING_PERMISSIONS)
     return scope
+
+
+async def _is_muted(link: ChannelLink, scope: InboundScope, member: Member, author_id: int) -> bool:
+    """Return whether Hearth denies what an author's roles allow on Discord.
+
+    Hearth can't mirror other ways to post there, such as a personal overwrite or a webhook.
+    """
+    snapshot, channel = scope.snapshot, scope.channel
+
+    def may_post(roles: Sequence[int]) -> bool:
+        merged = replace(member, roles=(*member.roles, *roles), holds=0)
+        return has_permission(snapshot, merged, channel, P.SEND_MESSAGES, link.runtime.wall_ms())
+
+    author = next(iter(await link.runtime.metadata.get_authors(link.guild_id, [author_id])), None)
+    if may_post(author.roles if author else ()):
+        return False
+    remote = author and author.foreign_id and await link.client.get_member(author.foreign_id)
+    roles = [id for id in remote.roles if id in snapshot.roles] if remote else []
+    if may_post(roles):
+        return False
+    needs = P.VIEW_CHANNEL | (P.SEND_MESSAGES_IN_THREADS if channel.is_thread else P.SEND_MESSAGES)
+    return link.client.get_permissions(await link.fetch_access(), 0, roles) & needs == needs
 
 
 async def remote_permissions(
@@ -69,8 +100,29 @@ async def remote_permissions(
     authors = await metadata.get_authors(link.guild_id, [c.author_id for c in claims if c.proof])
     roles = [*snapshot.members[user_id].roles] if user_id in snapshot.members else []
     for author in authors:
-        remote_id = author.foreign_id
-        bits &= await link.client.get_permissions(access, remote_id, roles) if remote_id else 0
+        bits &= await _author_permissions(link, access, author, roles)
     if not (authors or is_webhook or user_id == snapshot.required_guild.owner_id):
-        bits = await link.client.get_permissions(access, 0, roles)
+        bits = link.client.get_permissions(access, 0, roles)
     return bits if bits & P.VIEW_CHANNEL else 0
+
+
+async def _author_permissions(
+    link: ChannelLink, access: RemoteAccess, author: ImportedAuthor, local_roles: list[int]
+) -> int:
+    runtime, client = link.runtime, link.client
+    remote_id = author.foreign_id or author.id
+    if author.foreign_id is None:  # It was erased. The local ID is the same, unless that was taken.
+        origin = await runtime.metadata.get_import_origin(link.guild_id)
+        if not origin or author.mark not in author_hashes(runtime.settings.key, origin, remote_id):
+            return 0
+    seen = await runtime.metadata.get_bridge_member(author.id) or BridgeMember(id=author.id)
+    if member := await client.get_member(remote_id):
+        if (member := replace(member, id=author.id)) != seen:
+            await runtime.write([member])
+        bits = client.get_permissions(access, remote_id, member.roles)
+    elif await client.may_be_banned(access, remote_id):
+        return 0
+    else:  # After leaving, the former roles can only deny.
+        member, bits = seen, client.get_permissions(access, 0, local_roles)
+        bits &= client.get_permissions(access, remote_id, [*local_roles, *seen.roles])
+    return 0 if member.timeout_until_ms > created_ms(client.current_id()) else bits

@@ -13,7 +13,7 @@ from hearth.actions.imports.authors import AuthorImporter
 from hearth.actions.imports.bridge.copier import Copier
 from hearth.actions.imports.bridge.inbound import REFUSED_EMOJI, InboundReader
 from hearth.actions.imports.bridge.link import WEBHOOK_KEY_PURPOSE, BlockedError, ChannelLink
-from hearth.actions.imports.bridge.outbound import send_queued, sync_message
+from hearth.actions.imports.bridge.outbound import queue_orphans, send_queued
 from hearth.actions.imports.bridge.poster import post_notice, recover_post
 from hearth.actions.imports.job import ImportJob, decrypt_bot_token, get_source_service
 from hearth.actions.messages.consumers.journal import drain
@@ -32,6 +32,7 @@ from hearth.core.imports.bridge.ports import (
     BridgeClient,
     RemoteEvent,
 )
+from hearth.core.imports.foreign import ForeignChannel
 from hearth.core.imports.models import ImportRun
 from hearth.core.imports.ports import DiscordRejectedError, ImportSourceError
 from hearth.core.messages.events import MessageCreate, MessageDelete, MessageDeleteBulk
@@ -53,6 +54,9 @@ ANNOUNCEMENT = (
     " a problem, ask an administrator."
 )
 
+PAUSE_NOTICE = "The bridge to Hearth is paused. Messages from here don't cross until it resumes."
+RESUME_NOTICE = "The bridge to Hearth has resumed. Messages from the pause didn't cross."
+
 _REASONS = {TOO_MANY_WEBHOOKS: "too_many_webhooks", UNKNOWN_CHANNEL: "channel_deleted"}
 
 
@@ -64,14 +68,15 @@ class _ChannelWorker:
         self._reader = InboundReader(link, Copier(link, authors))
         self.readable, self.writable = asyncio.Event(), asyncio.Event()
         self.may_have_orphans = True
-        self._scanned_at = -inf
+        self._scanned_at, self._notice_id = -inf, 0
 
     def notify(self, event: RemoteEvent) -> None:
-        """Wake the reader, and retry a start that waits for permissions."""
+        """Wake the reader, and retry a start or a deletion that waits for permissions."""
         if self.link.row.first_id:
             self._reader.notify(event)
             self.readable.set()
         if not event.stream_id:
+            self.may_have_orphans = True
             self.writable.set()
 
     async def repeat(self, step: Callable[[], Awaitable[bool]], wakeup: asyncio.Event) -> None:
@@ -86,7 +91,9 @@ class _ChannelWorker:
                 reason = str(blocked)
             except DiscordRejectedError as denied:
                 reason = _REASONS.get(denied.code, "missing_permissions")
-            except (ImportSourceError, ApiError, StorageFullError):
+            except ImportSourceError as failure:
+                reason = "unreachable" if failure.reason == "source_unreachable" else failure.reason
+            except (ApiError, StorageFullError):
                 reason = "unreachable"
             except Exception:
                 logger.exception("bridge failed channel=%d", link.id)
@@ -105,7 +112,7 @@ class _ChannelWorker:
         link, now = self.link, self.link.runtime.clock.now()
         interval_s = SCAN_INTERVAL_S if link.client.is_connected else POLL_INTERVAL_S
         if now >= self._scanned_at + interval_s:
-            self._scanned_at = now
+            self._scanned_at, self.may_have_orphans = now, True
             self._reader.notify(RemoteEvent())
         return await self._reader.step()
 
@@ -114,19 +121,29 @@ class _ChannelWorker:
         link, runtime = self.link, self.link.runtime
         await link.verify_local()
         await recover_post(link)
-        await drain(runtime, crossposts.NAME, crossposts.derive, rounds=1)
+        with suppress(Exception):  # It serves other guilds too. Its own job logs and retries.
+            await drain(runtime, crossposts.NAME, crossposts.derive, rounds=1)
         has_more = await send_queued(link)
         if self.may_have_orphans and await link.load_channel(link.id):
             self.may_have_orphans = False
-            try:
-                for pair in await runtime.metadata.list_orphaned_pairs(link.id):
-                    await sync_message(link, pair.stream_id, pair.id)
-            except BaseException:
-                self.may_have_orphans = True
-                raise
+            has_more |= await queue_orphans(link)
+        if link.row.skipped_id == MAX_ID and link.row.resumed_id:
+            await self._post_pause_notice()
         if link.row.state == models.STARTING and self._job.run.follow:
             await self._start()
         return has_more
+
+    async def _post_pause_notice(self) -> None:
+        """Tell Discord's members, once, which of their messages will never cross."""
+        link, id = self.link, self.link.row.pause_notice_id
+        if id != self._notice_id and not await link.find_pair(id):
+            channel = ForeignChannel(id=link.id, type=0)  # The webhook outlasts the bot's access.
+            with suppress(DiscordRejectedError):
+                channel = (await link.fetch_access()).channel
+                await self._reader.refuse_backlog(channel)
+            with suppress(DiscordRejectedError):
+                await post_notice(link, channel, id, PAUSE_NOTICE)
+        self._notice_id = id
 
     async def load_imported(self) -> None:
         """Read where the import left off."""
@@ -135,12 +152,13 @@ class _ChannelWorker:
         link.imported_parts = imported[ledger.PART]
         link.imported_cursors = {i: cursors.get(i, 0) for i in (link.id, *imported[ledger.THREAD])}
 
-    async def _start(self) -> None:
+    async def _prepare(self) -> tuple[ForeignChannel, tuple[str, str]]:
+        """Check both sides and open the webhook. Return the channel and the audiences' digests."""
         link, runtime = self.link, self.link.runtime
         access, snapshot = await link.fetch_access(), await link.load_snapshot()
         if link.id not in snapshot.channels:
             await link.update(state=models.PAUSED, reason="channel_deleted")
-            return
+            raise BlockedError("channel_deleted")
         if REQUIRED_PERMISSIONS & ~access.permissions:
             raise BlockedError("missing_permissions")
         here = local_audience(snapshot, snapshot.channels[link.id])
@@ -150,21 +168,33 @@ class _ChannelWorker:
         webhook = await link.client.open_webhook(link.id)
         sealed = runtime.seal(WEBHOOK_KEY_PURPOSE, webhook.token.encode())
         await link.update(webhook_id=webhook.id, webhook_token=sealed)
+        return access.channel, (here.digest, there.digest)
+
+    async def _start(self) -> None:
+        link, runtime = self.link, self.link.runtime
+        channel, digests = await self._prepare()
         if not link.row.first_id:
-            async with self._job.round_lock:
-                await self.load_imported()
-                await link.update(first_id=runtime.make_id())
-        if (row := link.row).state != models.STARTING:
+            link.status.reasons[link.id].clear()
+            # Any history that the import hasn't read would arrive as new messages.
+            async with self._job.after_round():
+                channel, digests = await self._prepare()
+                if link.row.state == models.STARTING:
+                    await self.load_imported()
+                    await link.update(first_id=runtime.make_id())
+        if (row := link.row).state != models.STARTING or not row.first_id:
             return
         text = ANNOUNCEMENT.format(url=runtime.settings.origin, emoji=REFUSED_EMOJI)
-        await post_notice(link, access.channel, models.ANNOUNCEMENT_ID, text)
-        now_id, digests = link.client.current_id(), (row.local_audience, row.remote_audience)
-        skips = row.skipped_id == MAX_ID or digests not in (("", ""), (here.digest, there.digest))
+        await post_notice(link, channel, models.ANNOUNCEMENT_ID, text)
+        before = row.local_audience, row.remote_audience
+        skips = row.skipped_id == MAX_ID or before not in (("", ""), digests)
+        if skips and row.resumed_id:
+            await post_notice(link, channel, row.pause_notice_id + 1, RESUME_NOTICE)
+        now_id = link.client.current_id()
         link.row = row  # The change is dropped if the owner has turned the channel off since.
         await link.update(
             state=models.LIVE,
-            local_audience=here.digest,
-            remote_audience=there.digest,
+            local_audience=digests[0],
+            remote_audience=digests[1],
             resumed_id=now_id,
             skipped_id=now_id if skips else row.skipped_id,
         )
@@ -176,7 +206,7 @@ class _ChannelWorker:
         with suppress(DiscordRejectedError, BlockedError):
             await self.write()
             while await self.read():
-                pass
+                await self.write()
             await self.write()
         try:
             if link.row.last_notice and link.row.state != models.OFF and link.row.webhook_token:
@@ -272,8 +302,12 @@ async def finish_channels(job: ImportJob) -> None:
     if rows := await runtime.metadata.list_bridged_channels(run.guild_id or 0, run.id):
         client = _open_client(runtime, run)
         try:
-            for row in rows:
-                await (await _create_worker(job, client, row)).finish()
+            workers = [await _create_worker(job, client, row) for row in rows]
+            for failure in await asyncio.gather(
+                *(worker.finish() for worker in workers), return_exceptions=True
+            ):
+                if failure:
+                    raise failure
         finally:
             await client.close()
 

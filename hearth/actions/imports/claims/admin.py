@@ -138,7 +138,7 @@ async def steer_imported_author(
 
     `restore` grants the former roles, overwrites and private threads, and `link` creates a personal
     link. All steps require ADMINISTRATOR, but users can `decline`, `release` and `erase` their own
-    claims. While a channel is bridged, only administrators can `release`.
+    claims. Until a bridge is finished, only administrators can `release`, or `decline` a proof.
     """
     runtime, params = scope.runtime, {"guild_id": scope.guild.id, "author_id": author_id}
     if body.step != "link":
@@ -165,13 +165,18 @@ async def change_imported_author(
     runtime, caller_id = scope.runtime, scope.caller.user_id
     async with runtime.claims.lock:
         claims = await runtime.metadata.get_claims(scope.guild.id, [author_id])
-        is_own = any(claim.user_id == caller_id for claim in claims) and body.step in (
-            "release",
-            "erase",
-        )
-        if body.step == "release" and any(each.bridge for each in scope.snapshot.channels.values()):
-            is_own = False  # The claim is what applies Discord's bans and timeouts to its user.
-        if not is_own and not (body.step == "decline" and body.user_id == caller_id):
+        requests = await runtime.metadata.list_author_claim_requests(author_id)
+        matches = [request for request in requests if request.user_id == body.user_id]
+        if body.step == "decline":
+            is_own, drops_proof = body.user_id == caller_id, any(each.proof for each in matches)
+        else:
+            is_claimant = any(claim.user_id == caller_id for claim in claims)
+            is_own = is_claimant and body.step in ("release", "erase")
+            drops_proof = body.step == "release"
+        # The proof is what applies Discord's bans and timeouts to its user.
+        if not is_own or (
+            drops_proof and await runtime.metadata.find_bridged_channels([*scope.snapshot.channels])
+        ):
             scope.require(P.ADMINISTRATOR)
         author = await require_author(scope, author_id)
         match body.step:
@@ -181,8 +186,7 @@ async def change_imported_author(
                 await _require_request(scope, author, member.user_id)
                 await assign_claim(scope, author, member.user_id, ADMINISTRATOR_PROOF)
             case "decline":
-                requests = await runtime.metadata.list_author_claim_requests(author_id)
-                if matches := [request for request in requests if request.user_id == body.user_id]:
+                if matches:
                     await scope.commit(delete=matches, events=[ClaimRequestsUpdate()])
             case "release":
                 await release_claim(scope, author, await _require_claim(scope, author))

@@ -1,12 +1,13 @@
 """Describes who can read a channel, so that the bridge notices any change."""
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable
 from hashlib import sha256
 from typing import NamedTuple
 
 from hearth.core.guilds.channels import FORUM_TYPES, Channel, ChannelType, Overwrite
 from hearth.core.guilds.models import Snapshot
-from hearth.core.imports.foreign import ForeignChannel, ForeignGuild, ForeignOverwrite
+from hearth.core.guilds.roles import Role
+from hearth.core.imports.foreign import ForeignChannel, ForeignGuild, ForeignOverwrite, ForeignRole
 from hearth.core.permissions import P
 
 BRIDGEABLE_TYPES = FORUM_TYPES | {ChannelType.GUILD_TEXT, ChannelType.GUILD_ANNOUNCEMENT}
@@ -20,38 +21,45 @@ class Audience(NamedTuple):
 
     everyone: int
     exceptions: list[tuple[int, int, int]]
+    viewers: dict[int, bool]
+    """Whether each ordinary role can view the channel."""
     is_adult: bool
     is_published: bool
 
     @property
     def digest(self) -> str:
         """A value that changes with the audience."""
-        return sha256(repr(tuple(self)).encode()).hexdigest()[:32]
+        facts = self.everyone, self.exceptions, self.is_adult, self.is_published
+        return sha256(repr(facts).encode()).hexdigest()[:32]
 
     def resembles(self, other: "Audience") -> bool:
-        """Return whether both are open or both are private, with the same age restriction."""
-        differs = (self.everyone ^ other.everyone) & P.VIEW_CHANNEL
-        return not differs and self.is_adult == other.is_adult
+        """Return whether both are open, or private to the same shared roles, for the same ages."""
+        if (self.everyone ^ other.everyone) & P.VIEW_CHANNEL or self.is_adult != other.is_adult:
+            return False
+        has_same_roles = all(other.viewers.get(id, can) == can for id, can in self.viewers.items())
+        return has_same_roles or bool(self.everyone & P.VIEW_CHANNEL)
 
 
 def local_audience(snapshot: Snapshot, channel: Channel) -> Audience:
     """Return the audience of a channel in Hearth."""
     guild = snapshot.required_guild
-    roles = {role.id: role.permissions for role in snapshot.roles.values()}
+    readers = _readers(guild.id, snapshot.roles.values(), channel.overwrites)
     is_adult = channel.nsfw or guild.nsfw_level in _ADULT_GUILD_LEVELS
-    return Audience(*_readers(guild.id, roles, channel.overwrites), is_adult, channel.published)
+    return Audience(*readers, is_adult, channel.published)
 
 
 def remote_audience(guild: ForeignGuild, channel: ForeignChannel) -> Audience:
     """Return the audience of a channel on Discord."""
-    roles = {role.id: role.permissions for role in guild.roles}
-    readers = _readers(guild.id, roles, channel.permission_overwrites or ())
+    readers = _readers(guild.id, guild.roles, channel.permission_overwrites or ())
     return Audience(*readers, channel.nsfw or guild.nsfw_level in _ADULT_GUILD_LEVELS, False)
 
 
 def _readers(
-    guild_id: int, roles: Mapping[int, int], overwrites: Iterable[Overwrite | ForeignOverwrite]
-) -> tuple[int, list[tuple[int, int, int]]]:
+    guild_id: int,
+    all_roles: Collection[Role | ForeignRole],
+    overwrites: Iterable[Overwrite | ForeignOverwrite],
+) -> tuple[int, list[tuple[int, int, int]], dict[int, bool]]:
+    roles = {role.id: role.permissions for role in all_roles}
     rules = {each.id: (each.allow & _READ, each.deny & _READ) for each in overwrites}
     allow, deny = rules.pop(guild_id, (0, 0))
     base = roles.get(guild_id, 0)
@@ -61,7 +69,13 @@ def _readers(
     for _, denied in rules.values():
         granted &= ~denied
     exceptions = [*grants, *((id, bits & ~granted, denied) for id, (bits, denied) in rules.items())]
-    return everyone, sorted(each for each in exceptions if any(each[1:]))
+    viewers: dict[int, bool] = {}
+    for role in all_roles:
+        if not (role.managed or role.permissions & P.ADMINISTRATOR):
+            allowed, denied = rules.get(role.id, (0, 0))
+            bits = (everyone | role.permissions & ~deny) & ~denied | allowed
+            viewers[role.id] = bool(bits & P.VIEW_CHANNEL)
+    return everyone, sorted(each for each in exceptions if any(each[1:])), viewers
 
 
 def bridged_since(snapshot: Snapshot, channel: Channel | None) -> int | None:

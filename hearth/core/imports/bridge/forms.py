@@ -32,6 +32,8 @@ class BridgeChannelObject(Struct, kw_only=True):
     """Why the channel is paused, or why it is retrying."""
     missing_permissions: list[str]
     queued: int
+    undeleted: int
+    """The number of copies that Discord has refused to delete so far."""
     lag_ms: int | None
     """The age of the oldest queued change, or else the delay of the last message."""
 

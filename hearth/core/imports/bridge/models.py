@@ -2,6 +2,7 @@
 
 from msgspec import Struct
 
+from hearth.core.ids import created_ms
 from hearth.core.wire_names import wire_name
 
 STARTING, LIVE, PAUSED, OFF, FINISHED = "starting", "live", "paused", "off", "finished"
@@ -11,6 +12,9 @@ INBOUND, OUTBOUND = "inbound", "outbound"
 
 ANNOUNCEMENT_ID, LAST_NOTICE_ID = 1, 2
 """The local IDs of the bridge's own posts, which have no local message."""
+
+UNDELETED = "undeleted"
+"""The version of a copy that Discord has refused to delete."""
 
 
 @wire_name("BridgedChannel")
@@ -34,6 +38,11 @@ class BridgedChannel(Struct, frozen=True, gc=False, kw_only=True):
     skipped_id: int = 0
     """Remote messages up to this ID never cross."""
     last_notice: str = ""
+
+    @property
+    def pause_notice_id(self) -> int:
+        """The local ID of this pause's notice, below any message's. The next one ends the pause."""
+        return 2 * created_ms(self.resumed_id)
 
 
 @wire_name("BridgeStream")
@@ -70,6 +79,15 @@ class BridgeChange(Struct, frozen=True, gc=False, kw_only=True):
     channel_id: int
     stream_id: int
     message_id: int
+
+
+@wire_name("BridgeMember")
+class BridgeMember(Struct, frozen=True, gc=False, kw_only=True):
+    """An imported author as last seen on Discord, so that leaving it lifts no timeout or mute."""
+
+    id: int
+    roles: tuple[int, ...] = ()
+    timeout_until_ms: int = 0
 
 
 @wire_name("BridgeConsent")

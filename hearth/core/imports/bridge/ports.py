@@ -3,6 +3,7 @@
 from collections.abc import Callable, Sequence
 from typing import Any, NamedTuple, Protocol
 
+from hearth.core.imports.bridge.models import BridgeMember
 from hearth.core.imports.foreign import ForeignChannel, ForeignGuild, ForeignMessage
 from hearth.core.imports.ports import ImportSource
 from hearth.core.permissions import P
@@ -49,6 +50,7 @@ class RemoteEvent(NamedTuple):
     """The webhook that posted a new message."""
     has_gap: bool = False
     """Whether any message may have changed without an event."""
+    new_id: int = 0
 
 
 class BridgeClient(ImportSource, Protocol):
@@ -71,8 +73,16 @@ class BridgeClient(ImportSource, Protocol):
         """Fetch a channel's current permissions."""
         ...
 
-    async def get_permissions(self, access: RemoteAccess, user_id: int, roles: list[int]) -> int:
-        """Return a user's permissions. For 0, and for one who has left unbanned, use `roles`."""
+    def get_permissions(self, access: RemoteAccess, user_id: int, roles: Sequence[int]) -> int:
+        """Return the permissions of a user with these roles, or for 0, of the roles alone."""
+        ...
+
+    async def get_member(self, user_id: int) -> BridgeMember | None:
+        """Fetch a member, unless they have left."""
+        ...
+
+    async def may_be_banned(self, access: RemoteAccess, user_id: int) -> bool:
+        """Return False only if Discord says that a user isn't banned."""
         ...
 
     async def list_threads(self, channel_id: int, after: int) -> dict[int, int]:

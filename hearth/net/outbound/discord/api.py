@@ -164,8 +164,9 @@ class DiscordApi:
                 continue
             code = get_error_code(value)
             failure, reason = classify_discord_error(method, status, code)
-            # Here, 401 concerns a webhook's token. A proxy's 413 has no code.
-            if failure is FailureKind.ITEM or status == 401 or (files and status == 413):
+            # Here, 401 concerns a webhook's token. Its 400 and a proxy's 413 can lack a code.
+            is_bad_post = route.startswith("/webhooks/") and status in (400, 413) and not code
+            if failure is FailureKind.ITEM or status == 401 or is_bad_post:
                 raise DiscordRejectedError(status, code)
             stop = ImportSourceError(
                 reason, f"{url.host}: HTTP {status}" + f", code {code}" * bool(code)

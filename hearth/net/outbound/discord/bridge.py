@@ -1,7 +1,7 @@
 """The bridge's requests to Discord."""
 
 import asyncio
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from functools import partial
 from math import inf
@@ -10,6 +10,7 @@ from typing import Any
 
 from hearth.core.guilds.channels import ChannelType
 from hearth.core.ids import created_ms, first_id
+from hearth.core.imports.bridge.models import BridgeMember
 from hearth.core.imports.bridge.payloads import BRIDGE_NAME
 from hearth.core.imports.bridge.ports import (
     BRIDGE_PERMISSIONS,
@@ -81,9 +82,8 @@ class DiscordBridge(DiscordSource):
             if not (channel_id := await self._find_parent(stream_id)):
                 return
             if name == "MESSAGE_CREATE":
-                on_event(
-                    RemoteEvent(channel_id, stream_id, (), get_int(data, "webhook_id") or None)
-                )
+                hook_id = get_int(data, "webhook_id") or None
+                on_event(RemoteEvent(channel_id, stream_id, (), hook_id, new_id=get_id(data)))
             else:
                 ids = parse_as(list[int], data.get("ids") or [data.get("id")])
                 on_event(RemoteEvent(channel_id, stream_id, ids))
@@ -114,23 +114,21 @@ class DiscordBridge(DiscordSource):
         bits = compute_source_permissions(guild, channel, self.bot_id, self._bot_roles)
         return RemoteAccess(guild, channel, bits)
 
-    async def get_permissions(self, access: RemoteAccess, user_id: int, roles: list[int]) -> int:
-        if user_id:
-            try:
-                data = await self._api.get_object("/guilds/{}/members/{}", self._guild_id, user_id)
-            except DiscordRejectedError as denied:
-                if denied.status != 404:
-                    raise
-                if await self._may_be_banned(access, user_id):
-                    return 0
-                return await self.get_permissions(access, 0, roles)
-            until_ms = as_timestamp_ms(data.get("communication_disabled_until")) or 0
-            if until_ms > created_ms(self.current_id()):
-                return 0
-            roles = self._parser.parse_member(data).roles
-        return compute_source_permissions(access.guild, access.channel, user_id, roles)
+    def get_permissions(self, access: RemoteAccess, user_id: int, roles: Sequence[int]) -> int:
+        return compute_source_permissions(access.guild, access.channel, user_id, [*roles])
 
-    async def _may_be_banned(self, access: RemoteAccess, user_id: int) -> bool:
+    async def get_member(self, user_id: int) -> BridgeMember | None:
+        try:
+            data = await self._api.get_object("/guilds/{}/members/{}", self._guild_id, user_id)
+        except DiscordRejectedError as denied:
+            if denied.status != 404:
+                raise
+            return None
+        until_ms = as_timestamp_ms(data.get("communication_disabled_until")) or 0
+        roles = tuple(self._parser.parse_member(data).roles)
+        return BridgeMember(id=user_id, roles=roles, timeout_until_ms=until_ms)
+
+    async def may_be_banned(self, access: RemoteAccess, user_id: int) -> bool:
         try:
             if access.permissions & P.BAN_MEMBERS:
                 await self._api.get_object("/guilds/{}/bans/{}", self._guild_id, user_id)

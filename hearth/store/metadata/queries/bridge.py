@@ -4,9 +4,11 @@ from collections.abc import Collection
 
 from hearth.core.imports.bridge.models import (
     FINISHED,
+    UNDELETED,
     BridgeChange,
     BridgeConsent,
     BridgedChannel,
+    BridgeMember,
     BridgePair,
     BridgeStream,
 )
@@ -21,8 +23,9 @@ STREAMS = Table(BridgeStream, "bridge_streams", parents=_OF_CHANNEL, monotonic="
 PAIRS = Table(BridgePair, "bridge_pairs", ["channel_id", "id"], parents=_OF_CHANNEL)
 CHANGES = Table(BridgeChange, "bridge_changes", ids=["id"], parents=_OF_CHANNEL)
 CONSENTS = Table(BridgeConsent, "bridge_consents", ["guild_id", "user_id"], parents=_OF_GUILD)
+MEMBERS = Table(BridgeMember, "bridge_members", parents=[("imported_authors", "id")])
 
-BRIDGE_TABLES = (CHANNELS, STREAMS, PAIRS, CHANGES, CONSENTS)
+BRIDGE_TABLES = (CHANNELS, STREAMS, PAIRS, CHANGES, CONSENTS, MEMBERS)
 
 
 class BridgeQueries(BaseQueries):
@@ -79,9 +82,27 @@ class BridgeQueries(BaseQueries):
         )
         return await self._many(PAIRS, clause, channel_id)
 
+    async def list_undeleted_pairs(self, channel_id: int) -> list[BridgePair]:
+        """Return the copies that Discord has refused to delete."""
+        clause = f"WHERE channel_id = ? AND version = '{UNDELETED}' ORDER BY id"
+        return await self._many(PAIRS, clause, channel_id)
+
     async def next_bridge_change(self, channel_id: int) -> BridgeChange | None:
         """Return a queued change of a channel's oldest message."""
         return await self._one(CHANGES, "channel_id = ? ORDER BY message_id LIMIT 1", channel_id)
+
+    async def next_bridge_post(self, channel_id: int) -> BridgeChange | None:
+        """Return a queued change of the oldest message after the last one that was posted."""
+        where = (
+            "channel_id = ? AND message_id > (SELECT p.id FROM bridge_pairs p"
+            " WHERE p.channel_id = ? AND p.outbound = 1 ORDER BY p.id DESC LIMIT 1)"
+            " ORDER BY message_id LIMIT 1"
+        )
+        return await self._one(CHANGES, where, channel_id, channel_id)
+
+    async def get_bridge_member(self, author_id: int) -> BridgeMember | None:
+        """Return how an author was last seen on Discord."""
+        return await self._one(MEMBERS, "id = ?", author_id)
 
     async def measure_bridge_queue(self, channel_id: int) -> tuple[int, int | None]:
         """Return the number of a channel's queued changes, and the ID of the oldest."""

@@ -54,7 +54,7 @@ class ImportQueries(BaseQueries):
         self, channel_id: int, first: int, last: int
     ) -> list[ImportedPage]:
         """Return a channel's ledger pages that overlap a range of message IDs."""
-        clause = "WHERE channel_id = ? AND first_id <= ? AND last_id >= ? ORDER BY first_id"
+        clause = "WHERE channel_id = ? AND first_id <= ? AND last_id >= ? ORDER BY last_id"
         return await self._few(IMPORTED_PAGES, clause, channel_id, last, first)
 
     async def get_last_imported_id(self, channel_id: int) -> int:

@@ -116,7 +116,7 @@ export type BotStatusObject = { connected: boolean };
 
 export type BotTokenObject = { token: string };
 
-export type BridgeChannelObject = { id: string; name: string; type: number; state: string; reason: string | null; missing_permissions: Array<string>; queued: number; lag_ms: number | null };
+export type BridgeChannelObject = { id: string; name: string; type: number; state: string; reason: string | null; missing_permissions: Array<string>; queued: number; undeleted: number; lag_ms: number | null };
 
 export type BridgeFinishForm = { notice?: string; force?: boolean };
 
