@@ -117,7 +117,7 @@ def _ignore_signals(*, defer: bool = False) -> None:
     numbers = {RESTART_SIGNAL, RECOVERY_SIGNAL, *(() if _HAS_TERMINAL else [signal.SIGHUP])}
     for number in numbers - blocked:
         if defer and number != RECOVERY_SIGNAL:
-            signal.signal(number, lambda *_: _restart_deferred.set())
+            signal.signal(number, lambda _number, _frame: _restart_deferred.set())
         else:
             signal.signal(number, signal.SIG_IGN)
 
