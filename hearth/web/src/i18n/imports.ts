@@ -172,7 +172,7 @@ export const imports = texts("imports", {
     token: "New bot token",
     finish: "Finish import",
     finishQuestion: "Finish the import of {name}?",
-    finishFollowing: "The latest messages will be imported, then syncing will stop.",
+    finishFollowing: "The latest messages will be imported, then syncing will stop. This also ends a Discord bridge.",
     end: "Stop import",
     finishEarly: "Everything imported so far is kept. You can import the rest later.",
     again: "Run again",

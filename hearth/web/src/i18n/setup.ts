@@ -60,7 +60,7 @@ export const setup = texts("setup", {
     },
     home: {
       title: "A home network",
-      about: "No internet required. Each device installs a certificate once.",
+      about: "Only devices on this network can join. Each installs a certificate once.",
       field: "Local address",
       example: "192.168.1.5",
       hint: "Reserve a static IP address for this machine in your router.",
@@ -84,7 +84,7 @@ export const setup = texts("setup", {
     },
     local: {
       title: "Just try it on this computer",
-      about: "No domain or certificate. You can go public later.",
+      about: "Works only in a browser on the server itself. You can go public later.",
       action: "Try Hearth",
     },
   },
