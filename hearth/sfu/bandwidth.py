@@ -40,6 +40,9 @@ _REMB_TTL_S = 3.0
 _MAX_QUEUE_DELAY_S = 0.2
 """This much delay above the minimum indicates queuing, and thus congestion."""
 
+_MAX_DELAY_SPIKE_S = 1.5
+"""Wi-Fi and busy CPUs cause delays this brief so often that a limited link would never recover."""
+
 _MIN_RTT_TTL_S = 30.0
 """How long the fastest round trip is remembered. The route may change."""
 
@@ -121,6 +124,7 @@ class BandwidthEstimator:
         """`next_bitrate` at the last update. New streams have erratic bitrates."""
         self._queued = 0
         """Consecutive reports that indicate queuing."""
+        self._queued_since = 0.0
         self._updated_at: float | None = None
         self._backoff_until = float("-inf")
         self._ignore_until = float("-inf")
@@ -155,6 +159,8 @@ class BandwidthEstimator:
         self._rtts = [(rtt, at) for rtt, at in self._rtts[-40:] if now - at < _MIN_RTT_TTL_S]
         self._rtts.append((seconds, now))
         fastest = min(rtt for rtt, _ in self._rtts)
+        if not self._queued:
+            self._queued_since = now
         self._queued = self._queued + 1 if seconds - fastest > _MAX_QUEUE_DELAY_S else 0
 
     def on_nack(self, packets: int) -> None:
@@ -193,7 +199,7 @@ class BandwidthEstimator:
             self._on_congestion(sent, delivered, loss, now)
         elif remb is not None and fell and self.rate and sent > MIN_BITRATE and remb < tolerated:
             self._on_congestion(remb, 1.0, loss, now)
-        elif self._queued >= 2:
+        elif self._is_queuing:
             self._on_congestion(sent, 0.85, loss, now)
         elif self.probe is not None:
             if now >= self.probe.ends + _REPORT_LAG_S:
@@ -241,6 +247,11 @@ class BandwidthEstimator:
     @property
     def _has_too_many_nacks(self) -> bool:
         return self.probe is not None and self._nacks > self._nack_limit
+
+    @property
+    def _is_queuing(self) -> bool:
+        tolerated_s = _MAX_DELAY_SPIKE_S if self.is_limited and self.probe is None else 0.0
+        return self._queued >= 2 and self._rtts[-1][1] - self._queued_since >= tolerated_s
 
     def _losses(self, now: float) -> tuple[float, bool]:
         """Return the recent loss rate, and whether chance explains it."""

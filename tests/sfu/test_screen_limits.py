@@ -3,6 +3,8 @@
 import asyncio
 from itertools import groupby
 
+import pytest
+
 from hearth.core.voice.streams import StreamStatus, VideoReport
 from hearth.sfu import rtcp
 from hearth.sfu.bandwidth import BandwidthEstimator
@@ -99,6 +101,19 @@ def test_trials_back_off_even_if_they_fail_before_a_bitrate_is_measured() -> Non
         if link.update(now) > link.next_bitrate > 0:
             trials.append(now)
     assert trials == [0, 63, 306]
+
+
+@pytest.mark.parametrize(("delayed_s", "recovers"), [(1, True), (2, True), (10, False)])
+def test_only_a_lasting_delay_keeps_a_link_limited(delayed_s: int, recovers: bool) -> None:
+    link = BandwidthEstimator()
+    link.is_limited, link.estimate = True, 500e3
+    link.on_rtt(0.04, 0)
+    for now in range(1, 60 if recovers else 15):
+        link.rate, link.next_bitrate = (500e3, 6e6) if link.ceiling < 6e6 else (5e6, 0)
+        for _stream in ("audio", "video"):
+            link.on_rtt(0.4 if now % 15 < delayed_s else 0.04, now)
+        link.update(now)
+    assert not link.is_limited if recovers else link.ceiling < 500e3
 
 
 @virtual
