@@ -105,11 +105,13 @@ test("the page names each obstacle, and offers its fix", async () => {
   const channels = [
     { id: "1", name: "a", state: "live", reason: "unreachable", missing_permissions: [], queued: 4, lag_ms: 7_200_000 },
     { id: "2", name: "b", state: "paused", reason: "webhook_deleted", missing_permissions: ["MANAGE_WEBHOOKS"] },
+    { id: "3", name: "c", state: "live", reason: "token_refused", missing_permissions: [], undeleted: 3 },
   ];
   reply = { state: "running", invite_url: "/authorize", active_members: 8, arrived_members: 2, channels };
   const { container } = render(() => <Bridge guildId={GUILD} />);
   await eventually(() => screen.getByRole("button", { name: "Resume" }));
   expect(container.textContent).toMatch(/no live.*2 of 8.*Lag: 2 hours.*Waiting: 4.*deleted its webhook.*Manage webhooks/);
+  expect(container.textContent).toMatch(/failing.*token.*refuses to delete: 3/);
   expect(screen.getByRole("link").getAttribute("href")).toBe("/authorize");
 });
 

@@ -18,6 +18,9 @@ const states: Partial<Record<string, string>> = text.states;
 const reasons: Partial<Record<string, string>> = text.reasons;
 const permissionNames: Partial<Record<string, string>> = permissions.names;
 
+const explain = (reason: string): string | undefined =>
+  reasons[reason] ?? (reason && reason !== "missing_permissions" ? text.failing({ reason }) : undefined);
+
 function formatLag(lagMs: number): string {
   if (lagMs >= 60_000) return roughly(lagMs / 1000);
   return (Math.ceil(lagMs / 100) / 10).toLocaleString(language, { style: "unit", unit: "second" });
@@ -75,7 +78,8 @@ export function ChannelRow(props: {
           </Button>
         </Buttons>
       </Show>
-      <Show when={reasons[props.channel.reason ?? ""]}>{(reason) => <p class="small">{reason()}</p>}</Show>
+      <Show when={explain(props.channel.reason ?? "")}>{(reason) => <p class="small">{reason()}</p>}</Show>
+      <Show when={props.channel.undeleted}>{(count) => <p class="small">{text.undeleted({ count: count() })}</p>}</Show>
       <Show when={missing()}>
         <p class="small">{text.missing({ permissions: missing() })}</p>
       </Show>
