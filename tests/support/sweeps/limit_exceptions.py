@@ -23,6 +23,7 @@ UNTRIED = {
     r"runtime.overload .*": "It limits load, not input. The overload tests reach it.",
     r"community.archive.links .*": "No API request reaches it. The archive's own tests do.",
     r"imports.bridge.* (MAX_ACTIVITY_PAGES|MIN_FULL_PAGE)": "It bounds a scan, not input.",
+    r"imports.bridge.link .* MAX_THREAD_LOOKUPS": "It bounds queries, and rejects nothing.",
     r".* MAX_CLOCK_RATE": "It is a speed, which the expiry clock's own tests check.",
     r".* (MAX_DEFERRED_ROWS|MIN_SNAPSHOT_DOCUMENTS)": "It only schedules indexing.",
     r".* MAX_NAME_INPUT_LENGTH": "It cuts input that is invalid at any such length.",
