@@ -244,7 +244,9 @@ async def test_a_direct_call_switches_to_the_server_without_gaps(
     await is_seen(ann, direct, many=1)
     await bob.page.evaluate(SOUNDING_SCREEN, SCREEN_HZ)
     await bob.share_screen()
-    await ann.page.get_by_role("button", name="Watch").click()
+    await expect(bob.page.get_by_role("button", name="Stop sharing")).to_be_visible()
+    # A busy machine renegotiates slowly, because both connections share WebRTC's threads.
+    await ann.page.get_by_role("button", name="Watch").click(timeout=2000 * WAIT_S)
     await is_seen(ann, direct, many=2)
     await ann.until(f"by({SCREEN_HZ}) > 0")
     await is_direct(ann, bob)
