@@ -48,15 +48,17 @@ async function setParameters(
 
 /** Configure a sender. If the browser can't switch to H.264 this way, return the payload type to negotiate instead. */
 export async function encodeScreen(sender: RTCRtpSender, encoding: ScreenEncoding, active: boolean): Promise<number | undefined> {
-  const { codecs = [] } = sender.getParameters() as Partial<RTCRtpSendParameters>;
+  // Direct calls poll this, and each `getParameters` blocks the page until WebRTC's threads respond.
+  const { codecs = [], encodings = [] } = sender.getParameters() as Partial<RTCRtpSendParameters>;
   const h264 = findH264(codecs, encoding.profiles);
   const codec = h264 ?? codecs.find(({ mimeType }) => mimeType === "video/VP8");
-  const layers = (): Layer[] => sender.getParameters().encodings;
-  const state = () => JSON.stringify([encoding, active, codec, layers()]);
+  let layers: Layer[] = encodings;
+  const state = () => JSON.stringify([encoding, active, codec, layers]);
   if (applied.get(sender) !== state()) {
     // A rejected codec mustn't leave the stream paused.
     await setParameters(sender, encoding, active, codec).catch(() => setParameters(sender, encoding, active));
+    layers = sender.getParameters().encodings;
     applied.set(sender, state());
   }
-  return layers()[0]?.codec ? undefined : h264?.payloadType;
+  return layers[0]?.codec ? undefined : h264?.payloadType;
 }
