@@ -100,6 +100,8 @@ function RowContent(props: { item: MenuItem }): JSX.Element {
       ) : (
         <Show when={icon()}>{(name) => <Icon name={name()} size={18} />}</Show>
       )}
+      {/* A note stays in its column, with or without the check mark. */}
+      {props.item.note && props.item.checked === false && !props.item.toggle && !icon() && <svg width="18" height="18" aria-hidden="true" />}
       {props.item.items && <Icon name="chevron" size={18} class={styles.onward} />}
     </>
   );
