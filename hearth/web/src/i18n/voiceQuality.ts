@@ -71,6 +71,7 @@ export const voiceQuality = texts("voiceQuality", {
       unavailable: "Your browser reports no hardware encoder for H.264.",
       viewer: "Hardware encoding is off because a viewer can't play H.264.",
       failed: "The hardware encoder failed. The stream will try it again later.",
+      connection: "Hardware encoding isn't available on this connection.",
     },
   },
   video: "{width} × {height}, {frames} fps, {codec} {rate}",

@@ -4,7 +4,7 @@ export type SenderLimit = "sender_cpu" | "sender_upload";
 export type Limit = SenderLimit | "server_upload" | "viewer_link" | "codec";
 
 /** Why a game stream isn't in hardware H.264. */
-export type SoftwareReason = "unavailable" | "viewer" | "failed";
+export type SoftwareReason = "unavailable" | "viewer" | "failed" | "connection";
 
 /** Rates cover the last two seconds. Optional fields depend on the browser and the transport. */
 export interface VideoStats {

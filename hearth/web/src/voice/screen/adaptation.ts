@@ -27,6 +27,8 @@ export class ScreenAdaptation {
   private smallLayerUntil = 0;
   private keepsVp8 = false;
   private vp8Until = 0;
+  /** Consecutive samples in VP8 despite asking for H.264, as on the WebSocket or without a negotiated profile. */
+  private refusedSamples = 0;
 
   /** Forget failures and limits. While the share continues, slow viewers keep their layer. */
   restart(isGame: boolean, isSharing: boolean): void {
@@ -47,6 +49,7 @@ export class ScreenAdaptation {
     // Chromium silently replaces a failed hardware encoder with OpenH264, which uses only one core.
     const isSoftware = sample?.codec === "H264" && sample.isHardware === false && height > MIN_HARDWARE_HEIGHT;
     this.hardware.record(this.usesHardware && (isSoftware || (stalled && !this.smallLayer)), now);
+    this.refusedSamples = this.usesHardware && sample?.codec === "VP8" ? this.refusedSamples + 1 : 0;
 
     if (this.viewerNeedsVp8) this.vp8Until = now + LINGER_MS;
     this.keepsVp8 = now < this.vp8Until;
@@ -73,7 +76,8 @@ export class ScreenAdaptation {
 
   /** Add what only the sender knows to the server's view of the stream. */
   describe(details: VideoDetails): VideoDetails {
-    return { ...details, limit: this.limit ?? details.limit, softwareReason: this.softwareReason };
+    const softwareReason = this.softwareReason ?? (this.refusedSamples >= LIMIT_SAMPLES ? "connection" : undefined);
+    return { ...details, limit: this.limit ?? details.limit, softwareReason };
   }
 
   /** Each share starts in VP8, since only a server that sends a status follows a change of codec. */

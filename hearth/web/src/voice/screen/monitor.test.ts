@@ -60,6 +60,14 @@ test("a browser that rejects the query stays on VP8", async () => {
   expect([encoding().profiles, monitor.details()[OWN]?.softwareReason]).toEqual([[], "unavailable"]);
 });
 
+test("the sender learns that its connection keeps a game in VP8", () => {
+  const reasons = ["VP8", "VP8", "VP8", "H264"].map((codec) => {
+    play(2, { codec });
+    return monitor.details()[OWN]?.softwareReason;
+  });
+  expect(reasons).toEqual([undefined, undefined, "connection", undefined]);
+});
+
 test.each([{ stalled: true }, { isHardware: false }])("an encoder with %o is retried after growing pauses", (fault) => {
   for (const pause of [30, 120, 480, 480]) {
     play(4, fault);
