@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+import time
 from collections.abc import Awaitable, Callable
 from itertools import count
 from pathlib import Path
@@ -15,6 +16,8 @@ from tests.support.harness import Server
 
 TIMEOUT_S = 60.0
 POLL_INTERVAL_S = 0.12
+MAX_FRAME_GAP_S = 2.5
+"""A broken stream still shows the keyframes that a browser requests every three seconds."""
 TONES = {"ann": (440, 730, 1610), "bob": (1010, 1190, 1870), "cat": (2110, 2330, 2570)}
 """The frequencies of each caller's two microphones and screen."""
 
@@ -82,15 +85,18 @@ class Caller:
             raise AssertionError(f"{self.name}: never {function}; {found}") from None
 
     async def sees_screen(self, sender: "Caller", codec: str) -> None:
-        """Wait until a caller's screen moves in this codec."""
-        frames, found = set[int](), None
+        """Wait until a caller's screen moves in this codec, without freezing in between."""
+        frames, found, moved_at = set[int](), None, 0.0
         try:
             async with asyncio.timeout(TIMEOUT_S):
-                while len(frames) < 3:
+                while len(frames) < 4:
                     await asyncio.sleep(POLL_INTERVAL_S)
                     found = await self.run(f"() => probe.watched({sender.screen})")
-                    if found and found[0] == codec:
+                    if found and found[0] == codec and found[1] not in frames:
+                        if time.monotonic() - moved_at > MAX_FRAME_GAP_S:
+                            frames.clear()
                         frames.add(found[1])
+                        moved_at = time.monotonic()
         except TimeoutError:
             raise AssertionError(f"{self.name} sees {found}, not moving {codec}") from None
 
