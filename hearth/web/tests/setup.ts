@@ -22,6 +22,7 @@ afterAll(() => {
 });
 vi.resetModules();
 if (typeof document !== "undefined") {
+  document.body.replaceChildren();
   history.replaceState(null, "", "/");
   localStorage.clear();
   sessionStorage.clear();
