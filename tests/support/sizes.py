@@ -24,9 +24,19 @@ def size(short: int, full: int) -> int:
     return full if SOAK else short
 
 
-def seeds(few: int, many: int) -> range:
-    """Return the seeds of a test: a few for each run, and many for `make soak`."""
-    return range(size(few, many))
+def seeds(few: int, many: int) -> list[int]:
+    """Return the seeds of a test: a few for each run, and many for `make soak`.
+
+    `HEARTH_SEEDS=7,100-149` selects other seeds. A range includes both ends.
+    """
+    selection = os.environ.get("HEARTH_SEEDS")
+    if not selection:
+        return list(range(size(few, many)))
+    selected: list[int] = []
+    for part in selection.split(","):
+        first, _, last = part.partition("-")
+        selected.extend(range(int(first), int(last or first) + 1))
+    return selected
 
 
 def sample(values: Iterable[T], extra: int = 1) -> list[T]:

@@ -21,8 +21,7 @@ from tests.support.sizes import SOAK, seeds, size
 
 Step = Callable[[Caller], Awaitable[None]]
 
-SEEDS = [int(os.environ["HEARTH_SEED"])] if "HEARTH_SEED" in os.environ else seeds(1, 5)
-pytestmark = [pytest.mark.timeout(600), pytest.mark.parametrize("seed", SEEDS)]
+pytestmark = [pytest.mark.timeout(600), pytest.mark.parametrize("seed", seeds(1, 5))]
 
 VIDEO: list[Step] = [steps.camera, steps.watched_screen]
 TOGGLES: list[Step] = [*VIDEO, steps.mute, steps.deafen, steps.watch, steps.mute_stream]
@@ -73,7 +72,7 @@ async def walk(seed: int, callers: list[Caller], controls: Sequence[Step], until
     """
     rng = random.Random(seed)
     test = os.environ["PYTEST_CURRENT_TEST"].rpartition(" ")[0]
-    print(f"Reproduce with: HEARTH_SEED={seed} HEARTH_SOAK={size(0, 1)} .venv/bin/pytest '{test}'")
+    print(f"Reproduce with: HEARTH_SEEDS={seed} HEARTH_SOAK={size(0, 1)} .venv/bin/pytest '{test}'")
 
     async def take(actors: list[Caller], *sequence: Step) -> None:
         print([actor.name for actor in actors], *(step.__name__ for step in sequence))
