@@ -1,14 +1,17 @@
 # All tools live in .venv. The stamp files in it record what is installed.
 .DEFAULT_GOAL := help
-.PHONY: help setup setup-dev serve demo demo-cluster quick test test-slow format check bench tables translations docs dist wheel soak chaos mutate lock lock-debian
+.PHONY: help setup setup-dev serve demo demo-cluster quick test test-slow test-rotation format check bench tables translations docs dist wheel soak chaos mutate lock lock-debian
 
 PYTHON ?=
 ARGS ?=
 # Some systems have these names in their environment. Only the command line sets them.
 ARCH :=
+DEADLINE :=
 FORM :=
+ROTATION :=
 SHARD :=
 SUBJECT :=
+TURN :=
 # EXTRA_VENV=NAME uses a second environment, .venv/NAME, to test with another PYTHON.
 VENV := .venv$(EXTRA_VENV:%=/%)
 BIN := $(VENV)/bin
@@ -29,6 +32,7 @@ help:
 	@echo ""
 	@echo "make demo-cluster  start the demo on three nodes, with PostgreSQL, Cassandra, Valkey and S3"
 	@echo "make test-slow  run the slow tests; a selection: SUBJECT='voice cluster'"
+	@echo "make test-rotation  run one turn of the tests' further variants; another: TURN=3"
 	@echo "make quick   run tests of any tier, installing no programs: ARGS='tests/unit/server/test_config.py'"
 	@echo "make format  format the Python code"
 	@echo "make check   check format, lint, style and types"
@@ -89,7 +93,10 @@ test-slow: $(DEV) $(WEB)
 	@packaging/test-deps.sh slow
 	@$(if $(findstring packages,$(or $(SUBJECT)$(ARGS),packages)),packaging/test-image.sh || true)
 	@$(BIN)/pytest -q --tier=slow --retry-alone $(SUBJECT:%=--subject=%) $(SHARD:%=--shard=%) \
-		$(or $(ARGS),-n 4)
+		$(ROTATION) $(or $(ARGS),-n 4)
+
+test-rotation:
+	@$(MAKE) --no-print-directory test-slow ROTATION='--rotation $(TURN:%=--turn=%) $(DEADLINE:%=--deadline=%)'
 
 quick: $(DEV)
 	@$(BIN)/pytest -q $(or $(ARGS),--tier=fast tests/unit tests/actions --ignore=tests/unit/tooling/test_web_client.py)

@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.support.deadline import OUT_OF_TIME
 from tests.support.requirements import UNSUPPORTED
 from tests.support.retry_policy import has_captured_traceback, logged_traceback, reason_not_to_retry
 from tests.support.tiers import TIERS
@@ -57,7 +58,7 @@ def pytest_make_collect_report(collector: pytest.Collector) -> Generator[None, R
 def _enforce_programs(config: pytest.Config, report: Report) -> Report:
     if config.option.require_programs and report.skipped and not hasattr(report, "wasxfail"):
         reason = _skip_reason(report)
-        if not reason.startswith(UNSUPPORTED):
+        if not reason.startswith((UNSUPPORTED, OUT_OF_TIME)):
             report.outcome, report.longrepr = "failed", f"This test may not be skipped: {reason}"
     return report
 

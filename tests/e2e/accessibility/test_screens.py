@@ -15,7 +15,7 @@ from tests.support.e2e.browser import WebUser, wait_for_history, wait_indexed
 from tests.support.e2e.phone import open_tab
 from tests.support.harness import PASSWORD, Client, Server
 from tests.support.samples.images import animation, data_uri
-from tests.support.sizes import pick
+from tests.support.variants import variants
 
 WIDTHS = {"wide": (1440, "dark"), "middle": (1024, "light"), "narrow": (390, "light")}
 
@@ -80,7 +80,7 @@ class Visit:
 @pytest_asyncio.fixture(
     scope="module",
     loop_scope="session",
-    params=pick(["wide", "narrow"], "screens"),
+    params=variants("wide", "narrow"),
 )
 async def visit(
     request: pytest.FixtureRequest,

@@ -15,7 +15,7 @@ from tests.support.e2e.browser import WebUser, visitor, wait_for_history, wait_i
 from tests.support.e2e.phone import open_tab
 from tests.support.harness import Client, Server
 from tests.support.samples.images import still
-from tests.support.sizes import pick
+from tests.support.variants import variants
 
 Bots = Callable[[str], Awaitable["Ponger"]]
 
@@ -69,7 +69,7 @@ async def _moderate(page: Page, name: str, action: str, reason: str) -> None:
     await expect(_profile_of(page, name)).to_have_count(0)
 
 
-@pytest.mark.parametrize("width", pick([1440, 390], "full scenario"))
+@pytest.mark.parametrize("width", variants(1440, 390))
 async def test_a_new_server_becomes_a_community_with_a_bot(
     server: Server, browser: Browser, clients: Callable[[str], Client], bots: Bots, width: int
 ) -> None:

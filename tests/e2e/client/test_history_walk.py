@@ -21,7 +21,8 @@ from tests.support.e2e.messages import guild_and_channel
 from tests.support.e2e.phone import PHONE
 from tests.support.harness import Client, Server, poll_until
 from tests.support.paths import ROOT
-from tests.support.sizes import pick, seeds, size
+from tests.support.sizes import seeds, size
+from tests.support.variants import variants
 
 PROBE = (ROOT / "tests/support/e2e/history_probe.js").read_text()
 SCREENS: dict[str, Any] = {"phone": PHONE, "desktop": {"viewport": {"width": 1440, "height": 600}}}
@@ -144,7 +145,7 @@ class Walker:
         assert _is_same(view, now), f"{step} after {self.log}\nwanted {view}\nshown  {now}"
 
 
-@pytest.mark.parametrize("screen", pick(SCREENS, "history walk"))
+@pytest.mark.parametrize("screen", variants("desktop", "phone"))
 @pytest.mark.parametrize("seed", seeds(1, 6))
 async def test_back_forward_and_reload_return_to_the_same_view(
     server: Server, browser: Browser, clients: Callable[[str], Client], screen: str, seed: int

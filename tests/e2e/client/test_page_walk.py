@@ -16,7 +16,8 @@ from tests.support.e2e.browser import TIMEOUT_MS, WebUser
 from tests.support.harness import Server
 from tests.support.page_walk.steps import DM, FORUM, GROUP, VOICE, Walk
 from tests.support.paths import ROOT
-from tests.support.sizes import pick, seeds, size
+from tests.support.sizes import seeds, size
+from tests.support.variants import variants
 
 PROBE = (ROOT / "tests/support/page_walk/probe.js").read_text()
 WRONG_CLOCK = "{ const now = Date.now; Date.now = () => now() + 26 * 3600e3; }"
@@ -72,9 +73,7 @@ async def differences(live: Page, fresh: Page, panel: str, *, ordered: bool) -> 
             return "\n".join(unified_diff(a, b, "open", "reloaded", n=2, lineterm=""))
 
 
-@pytest.mark.parametrize(
-    "is_large", pick([False, True], "page walk"), ids={False: "small", True: "large"}.get
-)
+@pytest.mark.parametrize("is_large", variants(False, True), ids={False: "small", True: "large"}.get)
 @pytest.mark.parametrize("seed", seeds(1, 12))
 async def test_an_open_page_equals_a_reloaded_one(
     server: Server, browser: Browser, clients, seed, is_large

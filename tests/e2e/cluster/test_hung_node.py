@@ -17,7 +17,7 @@ from tests.support.e2e.calls import Speaker, shared_code
 from tests.support.harness import PASSWORD, poll_until
 from tests.support.services.proxies import Proxy, ProxyCommand, haproxy, nginx
 from tests.support.services.s3 import S3Server
-from tests.support.sizes import pick
+from tests.support.variants import variants
 
 pytestmark = [
     pytest.mark.timeout(400),
@@ -105,7 +105,7 @@ async def in_call(
     await ann.close()
 
 
-@pytest.mark.parametrize("recipe", pick([haproxy, nginx], "hung node"))
+@pytest.mark.parametrize("recipe", variants(nginx, haproxy))
 async def test_the_call_goes_on_before_the_proxy_notices(
     browser: Browser, nodes: list[Node], recipe: ProxyCommand
 ) -> None:
@@ -121,7 +121,7 @@ async def test_the_call_goes_on_before_the_proxy_notices(
 
 @pytest.mark.parametrize(
     "roles",
-    pick([pytest.param((), id="voice"), pytest.param(("rest,gateway",), id="no voice")], "stall"),
+    variants(pytest.param((), id="voice"), pytest.param(("rest,gateway",), id="no voice")),
 )
 async def test_a_stall_of_another_node_costs_neither_call_nor_session(
     browser: Browser, nodes: list[Node]

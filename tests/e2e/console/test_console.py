@@ -15,7 +15,7 @@ from tests.support.e2e.browser import WebUser, wait_for_history
 from tests.support.e2e.console_data import LONG_NAME, seed_console
 from tests.support.e2e.setup_page import visit
 from tests.support.harness import PASSWORD, Client, Server
-from tests.support.sizes import pick
+from tests.support.variants import variants
 
 TOO_WIDE = "main => main.scrollWidth > main.clientWidth"
 
@@ -131,7 +131,7 @@ async def enter(
 
 
 @pytest.mark.parametrize(
-    ("width", "scheme"), pick([(390, "light"), (1024, "light"), (1440, "dark")], "console pages")
+    ("width", "scheme"), variants((1440, "dark"), (390, "light"), (1024, "light"))
 )
 async def test_every_page_opens_by_keyboard_without_a_violation(
     browser: Browser, server: Server, clients: Callable[[str], Client], width: int, scheme: str
@@ -142,9 +142,7 @@ async def test_every_page_opens_by_keyboard_without_a_violation(
     assert tour.faults + ann.faults == []
 
 
-@pytest.mark.parametrize(
-    ("width", "scheme"), pick([(390, "dark"), (1440, "light")], "console users")
-)
+@pytest.mark.parametrize(("width", "scheme"), variants((1440, "light"), (390, "dark")))
 async def test_an_operator_manages_users_and_communities(
     browser: Browser, server: Server, clients: Callable[[str], Client], width: int, scheme: str
 ) -> None:
@@ -246,9 +244,7 @@ async def test_an_operator_manages_users_and_communities(
     assert tour.faults + [fault for fault in ann.faults if "status of 40" not in fault] == []
 
 
-@pytest.mark.parametrize(
-    ("width", "scheme"), pick([(390, "dark"), (1024, "light")], "console links")
-)
+@pytest.mark.parametrize(("width", "scheme"), variants((1024, "light"), (390, "dark")))
 async def test_operator_links_obstacles_bots_and_private_messages(
     browser: Browser, server: Server, clients: Callable[[str], Client], width: int, scheme: str
 ) -> None:

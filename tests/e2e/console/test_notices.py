@@ -8,6 +8,7 @@ import pytest
 from playwright.async_api import Browser, expect
 
 from hearth.store.backups.swap import LAST_RESULT_FILE, RecoveryPlan, save_plan
+from tests.support.e2e.accessibility import axe_widths
 from tests.support.e2e.browser import WebUser
 from tests.support.e2e.console import console, prove
 from tests.support.e2e.restore import Owner
@@ -26,12 +27,13 @@ from tests.support.samples.dce_export import (
 )
 
 
+@axe_widths
 async def test_a_spent_operator_link_says_so_when_it_opens(
-    server: Server, browser: Browser
+    server: Server, browser: Browser, axe_width: int
 ) -> None:
     old, new = (server.admin_call("create_claim_link")["link"] for _ in "ab")
     page = (await visit(browser, old)).page
-    owner = Owner(page)
+    owner = Owner(page, axe_width)
     await owner.sees("This link no longer works")
     await owner.sees("hearth admin claim")
     await expect(page.get_by_label("Username")).to_be_hidden()
@@ -42,7 +44,7 @@ async def test_a_spent_operator_link_says_so_when_it_opens(
     await page.keyboard.press("Enter")
     await page.wait_for_url(lambda url: "claim" not in url)
 
-    late = Owner((await visit(browser, new.replace("/#", "/console#"))).page)
+    late = Owner((await visit(browser, new.replace("/#", "/console#"))).page, axe_width)
     await late.sees("ask an operator for a new link")
     await late.look("spent-link")
     await late.press("Log in")
@@ -50,8 +52,9 @@ async def test_a_spent_operator_link_says_so_when_it_opens(
     assert owner.inspector.faults == late.inspector.faults == []
 
 
+@axe_widths
 async def test_the_counts_of_an_import_say_whom_they_count(
-    server: Server, browser: Browser, tmp_path: Path
+    server: Server, browser: Browser, tmp_path: Path, axe_width: int
 ) -> None:
     reported = [
         message(id_at(0), user(1, "ida"), "Hello", mentions=[user(3, "gone")]),
@@ -60,7 +63,7 @@ async def test_the_counts_of_an_import_say_whom_they_count(
     ]
     write_channel(tmp_path / "old/general.json", channel(CATEGORY_ID + 1, "general"), reported)
     page = await console(browser, server, "imports/new/dce")
-    owner = Owner(page)
+    owner = Owner(page, axe_width)
     await page.get_by_label("Choose a folder").set_input_files(tmp_path / "old")
     await prove(page)
     await page.get_by_role("radio", name="All members").check()
@@ -83,8 +86,9 @@ async def test_the_counts_of_an_import_say_whom_they_count(
         ("backups_missing", "Check that the disk is mounted, then"),
     ],
 )
+@axe_widths
 async def test_each_take_over_has_a_button_and_no_command(
-    server: Server, browser: Browser, tmp_path: Path, doubt: str, words: str
+    server: Server, browser: Browser, tmp_path: Path, doubt: str, words: str, axe_width: int
 ) -> None:
     await back_up(server, place := tmp_path / "place")
     file = place / "backups/owner.json"
@@ -103,7 +107,7 @@ async def test_each_take_over_has_a_button_and_no_command(
     assert [alert["take_over"] for alert in server.admin_call("list_alerts")["alerts"]] == [doubt]
     server.admin_call("add_operator", {"user": "ann"})
     page = (await WebUser.open(browser, server, "ann")).page
-    owner = Owner(page)
+    owner = Owner(page, axe_width)
     for path in ("/", "/console/backups", "/console/overview"):
         if path != "/":
             await page.goto(server.url + path)

@@ -7,6 +7,7 @@ from shutil import copytree
 import pytest
 from playwright.async_api import Browser, Locator, expect
 
+from tests.support.e2e.accessibility import axe_widths
 from tests.support.e2e.console import TASK_MS, console
 from tests.support.e2e.keyboard import _WATCHER, MAX_STOPS, Walker
 from tests.support.e2e.restore import Owner
@@ -45,8 +46,9 @@ async def typist_at(browser: Browser, server: Server, path: str) -> Typist:
     return Typist(page)
 
 
+@axe_widths
 async def test_a_failed_check_shows_its_steps(
-    browser: Browser, seeded_data: Path, tmp_path: Path
+    browser: Browser, seeded_data: Path, tmp_path: Path, axe_width: int
 ) -> None:
     with provider() as club:
         settings = club.settings(name="Club")
@@ -55,7 +57,8 @@ async def test_a_failed_check_shows_its_steps(
     try:
         server.admin_call("start_task", {"name": "doctor"})
         ann = await typist_at(browser, server, "checks")
-        owner, failed = Owner(ann.page), ann.page.get_by_role("listitem").filter(has_text="sso.")
+        owner = Owner(ann.page, axe_width)
+        failed = ann.page.get_by_role("listitem").filter(has_text="sso.")
         local = ann.page.get_by_role("listitem").filter(has_text="only this machine can reach")
         await local.get_by_role("button", name="Show steps").click(timeout=TASK_MS)
         await owner.sees("--listen 0.0.0.0:8080")

@@ -8,6 +8,7 @@ from playwright.async_api import Browser, Route, expect
 
 from hearth import __version__
 from hearth.store.backups.age import generate_private_key
+from tests.support.e2e.accessibility import axe_widths
 from tests.support.e2e.browser import WebUser
 from tests.support.e2e.console import TASK_MS, console, prove
 from tests.support.e2e.restore import Owner
@@ -17,8 +18,9 @@ from tests.support.integration.rollback import good
 from tests.support.integration.self_upgrade import MIGRATION, Machine
 
 
+@axe_widths
 async def test_an_owner_restores_a_lost_server(
-    server: Server, browser: Browser, tmp_path: Path
+    server: Server, browser: Browser, tmp_path: Path, axe_width: int
 ) -> None:
     first = await back_up(server, tmp_path / "place")
     (file := tmp_path / "hearth-backups.key").write_text(f"# A comment\n{first['key']}\n")
@@ -28,7 +30,7 @@ async def test_an_owner_restores_a_lost_server(
         new.create_user("newcomer", PASSWORD)
         new.admin_call("add_operator", {"user": "newcomer"})
         page = (await WebUser.open(browser, new, "newcomer")).page
-        owner = Owner(page)
+        owner = Owner(page, axe_width)
         await page.goto(f"{new.url}/console/certificate")
         await owner.sees("docs/install/https.md")
         await owner.look("certificate")
@@ -116,13 +118,16 @@ async def test_an_owner_restores_a_lost_server(
         assert await asyncio.to_thread(new.stop) == 0
 
 
-async def test_an_owner_rolls_an_upgrade_back(browser: Browser, tmp_path: Path) -> None:
+@axe_widths
+async def test_an_owner_rolls_an_upgrade_back(
+    browser: Browser, tmp_path: Path, axe_width: int
+) -> None:
     (tmp_path / "machine").mkdir()
     machine = Machine(tmp_path / "machine")
     server = await asyncio.to_thread(machine.serve, Server(machine.data))
     try:
         server.create_user("ann", PASSWORD)
-        owner = Owner(await console(browser, server, "updates"))
+        owner = Owner(await console(browser, server, "updates"), axe_width)
         file = machine.release("9.0.0", MIGRATION)
         good(await asyncio.to_thread(machine.run, "upgrade", file))
         await owner.sees("You can roll back to the version")

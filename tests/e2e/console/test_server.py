@@ -10,7 +10,7 @@ from pathlib import Path
 from playwright.async_api import Browser, expect
 
 from hearth.core.operator.statistics import SLOT_COUNTS
-from tests.support.e2e.accessibility import Inspector
+from tests.support.e2e.accessibility import Inspector, axe_widths
 from tests.support.e2e.browser import TIMEOUT_MS
 from tests.support.e2e.console import IMAGES, TASK_MS, console, prove
 from tests.support.harness import Server
@@ -48,13 +48,14 @@ def give_history(server: Server) -> None:
                 sql.execute("REPLACE INTO figures VALUES (?,?,?,?,?,?,?,?,?,?,?)", row)
 
 
+@axe_widths
 async def test_an_owner_sets_up_backups_and_restarts(
-    server: Server, browser: Browser, tmp_path: Path
+    server: Server, browser: Browser, tmp_path: Path, axe_width: int
 ) -> None:
     assert await asyncio.to_thread(server.stop) == 0
     give_history(server)
     await asyncio.to_thread(server.start)
-    page, inspector = await console(browser, server, "overview"), Inspector()
+    page, inspector = await console(browser, server, "overview"), Inspector(axe_width)
 
     async def look(name: str) -> None:
         windows = (390, 2200, "dark"), (1024, 1500, "light"), (1440, 1500, "dark")

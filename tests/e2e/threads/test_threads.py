@@ -3,10 +3,9 @@
 from collections.abc import Awaitable, Callable
 from typing import Any
 
-import pytest
 from playwright.async_api import Browser, Page, expect
 
-from tests.support.e2e.accessibility import Inspector
+from tests.support.e2e.accessibility import Inspector, axe_widths
 from tests.support.e2e.browser import WebUser, wait_for_history, wait_indexed
 from tests.support.e2e.phone import open_tab
 from tests.support.e2e.scenarios import scenario
@@ -158,12 +157,11 @@ async def test_threads_and_a_forum_are_used(
     await walk(server, browser, clients, pass_by)
 
 
-# This walk always runs in a cluster, whichever variants the commit selects for the scenarios.
-@pytest.mark.parametrize("server", ["cluster"], indirect=True)
+@axe_widths
 async def test_the_screens_are_accessible_at_each_width(
-    server: Server, browser: Browser, clients: Callable[[str], Client]
+    server: Server, browser: Browser, clients: Callable[[str], Client], axe_width: int
 ) -> None:
-    inspector = Inspector()
+    inspector = Inspector(axe_width)
 
     async def look(page: Page, where: str) -> None:
         windows = (390, 800, "light"), (1024, 800, "light"), (1440, 800, "dark")

@@ -16,7 +16,7 @@ from tests.support.e2e.calls import NO_MEDIA_PORT, PRIVACY_CODE
 from tests.support.e2e.firefox import FIREFOX, LOW_CPU_SETTINGS, Firefox, log_in
 from tests.support.harness import PASSWORD, Client, Server
 from tests.support.requirements import missing
-from tests.support.sizes import FULL_MATRIX
+from tests.support.variants import variants
 
 FIREFOX_CODEC = """() =>
   /H264/.test(connections.at(-1).remoteDescription.sdp) ? 'H264' : 'VP8'"""
@@ -73,7 +73,7 @@ def tile_says(text: str) -> str:
 
 
 @pytest.mark.timeout(600)
-@pytest.mark.parametrize("server", ["single", *(["cluster"] if FULL_MATRIX else [])], indirect=True)
+@pytest.mark.parametrize("server", variants("single", "cluster"), indirect=True)
 async def test_chromium_streams_to_chromium_and_firefox(
     server: Server, browser: Browser, clients: Callable[[str], Client], tmp_path: Path
 ):

@@ -19,7 +19,7 @@ from tests.support.e2e.calls import (
     shared_code,
 )
 from tests.support.harness import Client, Server
-from tests.support.sizes import pick
+from tests.support.variants import variants
 
 __all__ = ["rooms"]
 
@@ -151,7 +151,7 @@ async def test_push_to_talk_and_volume_per_user(
     assert ann.faults == bob.faults == []
 
 
-@pytest.mark.parametrize(("width", "scheme"), pick([(1440, "light"), (390, "dark")], "screen"))
+@pytest.mark.parametrize(("width", "scheme"), variants((1440, "light"), (390, "dark")))
 async def test_a_shared_screen_is_sent_only_to_users_who_watch(
     server: Server, browser: Browser, rooms: tuple[str, str], width: int, scheme: str
 ) -> None:

@@ -2,16 +2,22 @@
 
 from typing import Any, Literal
 
+import pytest
 from playwright.async_api import Page
 
 from hearth.net.rest.static import DIST
 from tests.support.e2e.browser import wait_for_history, wait_for_paint
-from tests.support.sizes import pick
+from tests.support.variants import variants
 
 Window = tuple[int, int, Literal["dark", "light"]]
 """A width, a height and a color scheme."""
 
 AXE = DIST.parent / "node_modules" / "axe-core" / "axe.min.js"
+
+DESKTOP_WIDTH = 1440
+
+axe_widths = pytest.mark.parametrize("axe_width", variants(DESKTOP_WIDTH, 390, 1024))
+"""Parametrizes a test that calls `look_in_windows`. Running axe in each window takes too long."""
 
 
 async def violations(page: Page, axe: str) -> list[str]:
@@ -42,7 +48,8 @@ is rejected.
 class Inspector:
     """Checks screens, and collects their faults."""
 
-    def __init__(self) -> None:
+    def __init__(self, axe_width: int = DESKTOP_WIDTH) -> None:
+        self.axe_width = axe_width
         self.faults: list[str] = []
         self.axe = AXE.read_text()
 
@@ -57,17 +64,17 @@ class Inspector:
     async def look_in_windows(
         self, page: Page, where: str, *windows: Window, screenshots: str | None = None
     ) -> None:
-        """Check that the screen fits each window, and run axe in the one that the commit selects.
+        """Check that the screen fits each window, and run axe in the one that has `axe_width`.
 
         The page stays in the last window. `screenshots` is a directory.
         """
-        for window in windows:
-            width, height, scheme = window
+        assert self.axe_width in [width for width, _, _ in windows]
+        for width, height, scheme in windows:
             await page.set_viewport_size({"width": width, "height": height})
             await page.emulate_media(color_scheme=scheme, reduced_motion="reduce")
             await wait_for_paint(page)
             await wait_for_history(page)
-            check = self.look if window in pick(windows, where) else self._check_width
+            check = self.look if width == self.axe_width else self._check_width
             await check(page, f"{where} at {width}")
             if screenshots:
                 await page.screenshot(path=f"{screenshots}/{where}-{width}.png")

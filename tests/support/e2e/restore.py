@@ -2,15 +2,16 @@
 
 from playwright.async_api import Page, expect
 
-from tests.support.e2e.accessibility import Inspector
+from tests.support.e2e.accessibility import DESKTOP_WIDTH, Inspector
 from tests.support.e2e.console import IMAGES, TASK_MS
 
 
 class Owner:
     """Uses a page of the console, and inspects it."""
 
-    def __init__(self, page: Page) -> None:
-        self.page, self.inspector = page, Inspector()
+    def __init__(self, page: Page, axe_width: int = DESKTOP_WIDTH) -> None:
+        self.page = page
+        self.inspector = Inspector(axe_width)
 
     async def look(self, name: str) -> None:
         windows = (390, 1200, "dark"), (1024, 1200, "light"), (1440, 1200, "light")

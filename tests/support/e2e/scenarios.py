@@ -1,4 +1,4 @@
-"""Runs a scenario with several input devices and deployments, of which the commit selects one."""
+"""Runs a scenario with several input devices and deployments."""
 
 from collections.abc import Callable, Iterator
 from pathlib import Path
@@ -9,17 +9,21 @@ import pytest
 from tests.support.cluster.outages import three_nodes
 from tests.support.harness import PASSWORD, Server
 from tests.support.services.s3 import S3Server
-from tests.support.sizes import pick
+from tests.support.variants import variants
 
-VARIANTS = [("mouse", "cluster"), ("keyboard", "standalone"), ("touch", "standalone")]
+VARIANTS = variants(
+    ("mouse", "standalone"),
+    ("keyboard", "standalone"),
+    ("touch", "standalone"),
+    ("mouse", "cluster"),
+)
 """Parameters of the `input_device` and `server` fixtures."""
 
 
 def scenario(test: Callable[..., Any]) -> Callable[..., Any]:
-    """Parametrize a test with one variant, or with all if `HEARTH_FULL_MATRIX=1`."""
-    variants = pick(VARIANTS, test.__name__)
+    """Run a test by mouse on one process, and with the other variants in their turns."""
     test = pytest.mark.usefixtures("input_device")(test)
-    return pytest.mark.parametrize(("input_device", "server"), variants, indirect=True)(test)
+    return pytest.mark.parametrize(("input_device", "server"), VARIANTS, indirect=True)(test)
 
 
 def cluster_server(folder: Path, s3: S3Server) -> Iterator[Server]:

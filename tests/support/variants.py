@@ -1,0 +1,23 @@
+"""Declares which parameters of a test run on every commit, and which take turns."""
+
+from typing import Any
+
+import pytest
+from _pytest.mark import ParameterSet
+
+
+def variants(default: Any, *further: Any) -> list[Any]:
+    """Return a test's parameters: the setup that most users have, then those that rotate."""
+    return [default, *map(rotating, further)]
+
+
+def rotating(value: Any) -> ParameterSet:
+    """Mark one parameter as a further variant.
+
+    A tuple holds the values of several arguments. To pass it as one, wrap it in `pytest.param`.
+    """
+    if isinstance(value, ParameterSet):
+        return pytest.param(*value.values, id=value.id, marks=[*value.marks, pytest.mark.rotates])
+    if isinstance(value, tuple):
+        return pytest.param(*value, marks=pytest.mark.rotates)
+    return pytest.param(value, marks=pytest.mark.rotates)
