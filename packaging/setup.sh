@@ -24,7 +24,11 @@ system_cas=/etc/ssl/certs/ca-certificates.crt
 [ -n "$cert" ] || [ ! -s $system_cas ] || cert=$system_cas
 [ -z "$cert" ] || export SSL_CERT_FILE="$cert"
 
-install() { "$uv" pip install --quiet --python "$python" "$@"; }
+install() {
+    "$uv" pip install --quiet --python "$python" "$@" && return
+    packaging/venv.sh explain "$venv"
+    return 1
+}
 case "${1:-run}" in
 run)
     echo "setup: installing Hearth into $venv" >&2

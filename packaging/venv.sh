@@ -2,11 +2,12 @@
 # Provides the virtual environment, with pip, or says why Hearth can't run here.
 # `venv.sh create DIR` keeps an environment that still works, unless PYTHON names another Python.
 # `venv.sh check DIR` changes nothing, and succeeds if `create` would keep the environment.
+# `venv.sh explain DIR` follows a failed installation, and prints a remedy if Python is too new.
 set -eu
 action=$1 venv=$2
 
 # The lock files have wheels for these versions.
-OLDEST=3.11 NEWEST=3.14
+OLDEST=3.11 NEWEST=3.15
 
 fail() {
     printf 'setup: %s\n' "$@" >&2
@@ -25,6 +26,14 @@ versions() { seq -f 3.%g "${NEWEST#3.}" -1 "${OLDEST#3.}"; }
 
 is_supported() { describe "$1" | grep -qxF "$(versions | sed 's/^/Python /')"; }
 
+# A newer Python often works, so it gets an attempt.
+is_newer() {
+    minor=$(describe "$1" | sed -n 's/^Python 3\.//p')
+    [ "${minor:-0}" -gt "${NEWEST#3.}" ]
+}
+
+is_usable() { is_supported "$1" || is_newer "$1"; }
+
 has_ensurepip() { "$1" -c 'import ensurepip' 2>/dev/null; }
 
 # interpreter PYTHON: prints the program behind any links, shims and virtual environments.
@@ -32,7 +41,7 @@ interpreter() { "$1" -c 'import os, sys; print(os.path.realpath(sys._base_execut
 
 # After a system upgrade, bin/python is gone or is a version that doesn't see the packages.
 is_current() {
-    is_supported "$venv/bin/python" && "$venv/bin/python" -c 'import pip' &&
+    is_usable "$venv/bin/python" && "$venv/bin/python" -c 'import pip' &&
         { [ -z "${PYTHON:-}" ] || [ "$(interpreter "$PYTHON")" = "$(interpreter "$venv/bin/python")" ]; }
 } 2>/dev/null
 
@@ -44,6 +53,7 @@ find_python() {
             is_supported "$candidate" && "$condition" "$candidate" && echo "$candidate" && return
         done
     done
+    is_newer /usr/bin/python3 && echo /usr/bin/python3 && return
     echo python3
 }
 
@@ -74,6 +84,14 @@ MINGW* | MSYS* | CYGWIN* | Windows*)
 *) fail "Hearth needs Linux, and this is $system." "Run it in a Linux virtual machine." ;;
 esac
 
+install_newest="run 'uv python install $NEWEST' and then 'make serve PYTHON=python$NEWEST'."
+no_python="Docker needs no Python: see docs/install/docker.md."
+if [ "$action" = explain ]; then
+    is_newer "$venv/bin/python" || exit 0
+    fail "The installation failed, probably because a package doesn't support $(describe "$venv/bin/python") yet." \
+        "To use a supported version, $install_newest" "$no_python"
+fi
+
 if is_current; then exit 0; fi
 [ "$action" = create ] || exit 1
 
@@ -81,11 +99,14 @@ python=${PYTHON:-$(find_python)}
 if [ -z "${PYTHON:-}" ] && ! command -v "$python" >/dev/null; then
     apt_install python3-venv || true
 fi
-is_supported "$python" || fail \
+is_usable "$python" || fail \
     "Hearth needs the standard build of Python $OLDEST to $NEWEST, but $python is $(describe "$python" || echo missing)." \
     "Debian 12, Ubuntu 24.04 and later have one: sudo apt-get install python3 python3-venv" \
-    "Elsewhere, or without root, run 'uv python install $NEWEST' and then 'make serve PYTHON=python$NEWEST'." \
-    "Docker needs no Python: see docs/install/docker.md."
+    "Elsewhere, or without root, $install_newest" "$no_python"
+if is_newer "$python"; then
+    echo "setup: warning: Hearth is tested on Python $OLDEST to $NEWEST. Trying $(describe "$python") anyway." >&2
+    echo "setup: If Hearth doesn't work, $install_newest" >&2
+fi
 
 python=$(interpreter "$python")
 name=$(describe "$python")

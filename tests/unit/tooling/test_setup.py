@@ -62,7 +62,7 @@ def test_other_systems_are_told_what_works(checkout, target, kernel, name, remed
     [
         ("sys.version_info = 3, 1", "Python 3.1."),
         ("sys.version_info = 3, 10", "Python 3.10."),
-        ("sys.version_info = 3, 15", "Python 3.15."),
+        ("sys.version_info = 3, 99; sys.abiflags = 't'", "free-threaded Python 3.99."),
         ("sys.abiflags = 't'", "free-threaded Python"),
         ("platform.python_implementation = lambda: 'PyPy'", "PyPy"),
         ("sys.exit(127)", "missing"),
@@ -72,20 +72,45 @@ def test_an_unsupported_python_changes_nothing(checkout, installed, patch, name)
     python = patched_python(checkout, f"sys._base_executable = 'other'; {patch}")
     done = checkout.run("make", "serve", f"PYTHON={python}")
     assert done.returncode != 0
-    assert f"Python 3.11 to 3.14, but {python} is {name}" in done.stderr
-    assert "make serve PYTHON=python3.14" in done.stderr
+    assert f"Python 3.11 to 3.15, but {python} is {name}" in done.stderr
+    assert "make serve PYTHON=python3.15" in done.stderr
     assert not reinstalls(checkout)
 
 
-@pytest.mark.parametrize("minor", range(11, 15))
-def test_another_supported_python_replaces_the_environment(checkout, installed, minor):
+@pytest.mark.parametrize("minor", range(11, 17))
+def test_a_supported_or_newer_python_replaces_the_environment(checkout, installed, minor):
     base = checkout.fake("base", f"echo Python 3.{minor}")
     python = patched_python(
         checkout, f"sys._base_executable = '{base}'; sys.version_info = 3, {minor}"
     )
     assert reinstalls(checkout, f"PYTHON={python}")
-    assert checkout.run("packaging/venv.sh", "create", ".venv", PYTHON=str(python)).returncode == 0
+    done = checkout.run("packaging/venv.sh", "create", ".venv", PYTHON=str(python))
+    assert done.returncode == 0
+    assert (f"Trying Python 3.{minor} anyway" in done.stderr) == (minor > 15)
     assert checkout.calls("base")[-1] == "-m venv --clear .venv"
+
+
+@pytest.mark.parametrize(("other", "chosen"), [("3.12", "python3.12"), ("3.10", "python3")])
+def test_a_newer_python_is_the_last_choice(checkout: Checkout, other: str, chosen: str) -> None:
+    script = (checkout.root / "packaging/venv.sh").read_text()
+    checkout.fake("venv.sh", script.replace("/usr/bin/python3", "python3"))
+    versions = {f"python3.{minor}": "0" for minor in range(11, 16)}
+    versions |= {"python3": "3.99", f"python{other}": other}
+    for name, version in versions.items():
+        answers = f'*realpath*) echo "$0" ;; *platform*) echo Python {version} ;;'
+        checkout.fake(f"bin/{name}", f'case "$2" in {answers} esac')
+    assert checkout.run("./venv.sh", "create", ".venv").returncode == 0
+    assert checkout.calls(f"bin/{chosen}")[-1] == "-m venv --clear .venv"
+
+
+@pytest.mark.parametrize("minor", [15, 16])
+def test_a_failed_attempt_on_a_newer_python_has_a_remedy(checkout: Checkout, minor: int) -> None:
+    checkout.fake(".venv/bin/python", f"echo Python 3.{minor}")
+    checkout.fake(".venv/bin/uv", "exit 1")
+    done = checkout.run("make", "serve")
+    assert done.returncode != 0
+    assert len(checkout.calls(".venv/bin/uv")) == 1
+    assert ("make serve PYTHON=python3.15" in done.stderr) == (minor > 15)
 
 
 def test_the_same_python_by_another_name_keeps_the_environment(checkout, installed):
