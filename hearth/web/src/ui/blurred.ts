@@ -1,5 +1,5 @@
 // The blurred preview of a picture, as an address that CSS can show.
-import { blurOf } from "../core/messages/media/thumbhash.ts";
+import { thumbHashToDataURL } from "thumbhash";
 
 const made = new Map<string, string | undefined>();
 /** Maximum previews in memory. */
@@ -15,13 +15,7 @@ export function blurred(hash: string | undefined): string | undefined {
 
 function drawn(hash: string): string | undefined {
   try {
-    const blur = blurOf(Uint8Array.from(atob(hash), (char) => char.charCodeAt(0)));
-    if (!blur) return undefined;
-    const canvas = document.createElement("canvas");
-    canvas.width = blur.width;
-    canvas.height = blur.height;
-    canvas.getContext("2d")?.putImageData(new ImageData(blur.pixels, blur.width, blur.height), 0, 0);
-    return canvas.toDataURL();
+    return thumbHashToDataURL(Uint8Array.from(atob(hash), (char) => char.charCodeAt(0)));
   } catch {
     // Not base64.
     return undefined;
