@@ -1,4 +1,4 @@
-"""The operator's own proxy: its environment variables, and the SOCKS5 handshake (RFC 1928)."""
+"""The operator's own proxy: its environment variables, and connections through SOCKS5."""
 
 import asyncio
 import ipaddress
@@ -7,14 +7,14 @@ import socket
 import urllib.request
 from contextlib import suppress
 
+from python_socks import ProxyError, ProxyType
+from python_socks.async_.asyncio import Proxy
 from yarl import URL
 
 from hearth.util.hosts import is_in_domain, loopback_address, parse_ip
 
 SOCKS_SCHEMES = "socks", "socks5", "socks5h"
 SOCKS_PORT = 1080
-
-_NO_AUTHENTICATION, _PASSWORD_AUTHENTICATION = b"\x00", b"\x02"
 
 
 class ProxySettingError(ValueError):
@@ -60,64 +60,35 @@ def _is_exempt(target: URL, exception: str) -> bool:
         return False
 
 
+class _Credential(str):
+    """A username or password that python-socks sends even if it is empty or isn't ASCII."""
+
+    def __bool__(self) -> bool:
+        return True
+
+    def __len__(self) -> int:
+        return len(self.encode())
+
+    def encode(self, encoding: str = "utf-8", errors: str = "strict") -> bytes:
+        return super().encode("utf-8", errors)
+
+
 async def connect_socks(proxy: URL, target: URL) -> socket.socket:
     """Return a socket to `target` through a SOCKS5 proxy, which resolves the hostname."""
     loop = asyncio.get_running_loop()
     port = proxy.port or SOCKS_PORT
+    username = _Credential(proxy.user) if proxy.user else None
+    password = _Credential(proxy.password or "")
     failure = OSError("the SOCKS proxy has no address")
-    for family, *_, address in await loop.getaddrinfo(proxy.host, port, type=socket.SOCK_STREAM):
-        sock = socket.socket(family)
+    # The library would try only one address, but "localhost" often has two.
+    for *_, address in await loop.getaddrinfo(proxy.host, port, type=socket.SOCK_STREAM):
+        client = Proxy(ProxyType.SOCKS5, str(address[0]), port, username, password, rdns=True)
         try:
-            sock.setblocking(False)
-            await loop.sock_connect(sock, address)
-            await _negotiate(sock, proxy, target)
-        except BaseException as error:
-            sock.close()
-            if not isinstance(error, OSError):
-                raise
+            return await client.connect(target.raw_host or "", target.port or 0)
+        except OSError as error:
             failure = error
-        else:
-            return sock
+        except ProxyError as error:
+            failure = OSError(0, f"the SOCKS handshake failed ({error})")
+        except ValueError:
+            failure = OSError(0, "the hostname, username or password is too long for SOCKS")
     raise failure
-
-
-async def _negotiate(sock: socket.socket, proxy: URL, target: URL) -> None:
-    loop = asyncio.get_running_loop()
-
-    async def exchange(request: bytes, response_bytes: int) -> bytes:
-        await loop.sock_sendall(sock, request)
-        response = b""
-        while len(response) < response_bytes:
-            if not (data := await loop.sock_recv(sock, response_bytes - len(response))):
-                raise _socks_error("closed the connection")
-            response += data
-        return response
-
-    methods = _NO_AUTHENTICATION + (_PASSWORD_AUTHENTICATION if proxy.user else b"")
-    method = (await exchange(b"\x05" + _with_length(methods), 2))[1:]
-    if method not in methods:
-        raise _socks_error("needs other credentials")
-    if method == _PASSWORD_AUTHENTICATION:
-        fields = (_with_length((text or "").encode()) for text in (proxy.user, proxy.password))
-        if (await exchange(b"\x01" + b"".join(fields), 2))[1]:
-            raise _socks_error("rejected the password")
-    if address := parse_ip(host := target.raw_host or ""):
-        destination = (b"\x01" if address.version == 4 else b"\x04") + address.packed
-    else:
-        destination = b"\x03" + _with_length(host.encode())
-    response = await exchange(b"\x05\x01\x00" + destination + (target.port or 0).to_bytes(2), 4)
-    if response[1]:
-        raise _socks_error(f"could not connect (code {response[1]})")
-    # The proxy's own address and port precede the tunneled data.
-    address_bytes = {1: 4, 4: 16}.get(response[3]) or (await exchange(b"", 1))[0]
-    await exchange(b"", address_bytes + 2)
-
-
-def _with_length(field: bytes) -> bytes:
-    if len(field) > 255:
-        raise _socks_error("takes at most 255 bytes for a hostname, username or password")
-    return bytes([len(field)]) + field
-
-
-def _socks_error(reason: str) -> OSError:
-    return OSError(0, f"the SOCKS proxy {reason}")

@@ -2,7 +2,6 @@
 
 import asyncio
 import base64
-import hashlib
 import json
 import time
 from collections.abc import Mapping, Sequence
@@ -13,7 +12,6 @@ import aiohttp
 import msgspec
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
-from cryptography.hazmat.primitives.asymmetric import ec, utils
 from msgspec import Struct
 
 from hearth.core.retry import parse_retry_after
@@ -138,12 +136,11 @@ class AcmeClient:
     def __init__(
         self, http: aiohttp.ClientSession, directory: str, key: x509_util.PrivateKey
     ) -> None:
-        self._http, self._url, self._key = http, directory, key
-        point = key.public_key().public_numbers()
-        x, y = _base64(point.x.to_bytes(32)), _base64(point.y.to_bytes(32))
-        # The thumbprint needs these keys in this order (RFC 7638).
-        self._jwk = {"crv": "P-256", "kty": "EC", "x": x, "y": y}
-        self._thumbprint = _base64(hashlib.sha256(_json(self._jwk)).digest())
+        from joserfc.jwk import ECKey  # The import is slow, and a local CA doesn't need it.
+
+        self._http = http
+        self._url = directory
+        self._key = ECKey.import_key(key)
         self._cached_directory: _Directory | None = None
         self._account: str | None = None
         self._nonce: str | None = None
@@ -227,7 +224,7 @@ class AcmeClient:
         )
         if challenge is None:
             raise ChallengeError(f"it does not offer {kind}")
-        key_authorization = f"{challenge.token}.{self._thumbprint}"
+        key_authorization = f"{challenge.token}.{self._key.thumbprint()}"
         pending = AcmeChallenge(
             kind, authorization.identifier.value, challenge.token, key_authorization
         )
@@ -271,14 +268,18 @@ class AcmeClient:
         raise AcmeError("it refuses its own nonces")
 
     def _sign(self, url: str, payload: object | None) -> bytes:
-        signer = {"jwk": self._jwk} if self._account is None else {"kid": self._account}
-        head = _base64(_json({"alg": "ES256", "nonce": self._nonce, "url": url, **signer}))
+        from joserfc import jws
+
+        header: dict[str, object] = {"alg": "ES256", "nonce": self._nonce, "url": url}
         self._nonce = None
-        body = "" if payload is None else _base64(_json(payload))
-        signature = self._key.sign(f"{head}.{body}".encode(), ec.ECDSA(hashes.SHA256()))
-        r, s = utils.decode_dss_signature(signature)
-        proof = _base64(r.to_bytes(32) + s.to_bytes(32))
-        return _json({"protected": head, "payload": body, "signature": proof})
+        if self._account is None:
+            header["jwk"] = self._key.as_dict(private=False)
+        else:
+            header["kid"] = self._account
+        body = b"" if payload is None else _json(payload)
+        # The library doesn't know ACME's headers, "nonce" and "url".
+        registry = jws.JWSRegistry(strict_check_header=False)
+        return _json(jws.serialize_json({"protected": header}, body, self._key, registry=registry))
 
     async def _send(self, method: str, url: str, data: bytes | None = None) -> _Response:
         if not url.startswith("https://"):

@@ -19,6 +19,7 @@ from hearth.net.bot_relay.upstream import Upstream
 Launch = Callable[[], Awaitable[dict[str, str]]]
 
 TARGET = URL("https://api.example.test")
+SOCKS_LOGINS = b"\x01\x03ann\x04P@ss", b"\x01\x03ann\x05P\xc3\xa4ss", b"\x01\x03ann\x00"
 RESPONSE = b"HTTP/1.1 204 No Content\r\nConnection: close\r\n\r\n"
 
 
@@ -107,7 +108,7 @@ async def socks(env: dict[str, str]) -> AsyncIterator[list[bytes]]:
         with closing(writer):
             await reader.read(100)
             writer.write(b"\x05\x02")
-            if await reader.read(100) != b"\x01\x03ann\x04P@ss":
+            if await reader.read(100) not in SOCKS_LOGINS:
                 return writer.write(b"\x01\x01")
             writer.write(b"\x01\x00")
             destinations.append((await reader.read(100))[3:])
@@ -131,13 +132,24 @@ async def test_other_hosts_are_reached_through_socks(socks: list[bytes], launch:
     assert socks == [b"\x03\x06a.test\x01\xbb"]
 
 
-async def test_the_server_is_reached_through_socks(socks: list[bytes]) -> None:
+@pytest.mark.parametrize("password", ["P@ss", "Päss", None])
+async def test_the_server_is_reached_through_socks(
+    socks: list[bytes], env: dict[str, str], password: str | None
+) -> None:
+    env["ALL_PROXY"] = str(URL(env["ALL_PROXY"]).with_password(password))
     upstream = Upstream(URL("http://chat.test"), b"")
     async with upstream.session as session, session.get(upstream.origin) as response:
         assert response.status == 204
     assert socks == [b"\x03\x09chat.test\x00\x50"]
 
 
-async def test_a_wrong_socks_password_is_named(socks: list[bytes], env: dict[str, str]) -> None:
-    with pytest.raises(OSError, match="rejected the password"):
-        await connect_socks(URL(env["ALL_PROXY"]).with_password("wrong"), TARGET)
+@pytest.mark.parametrize(
+    ("password", "reason"),
+    [("wrong", "password authentication failure"), ("x" * 256, "too long")],
+    ids=["wrong", "long"],
+)
+async def test_a_wrong_socks_password_is_named(
+    socks: list[bytes], env: dict[str, str], password: str, reason: str
+) -> None:
+    with pytest.raises(OSError, match=reason):
+        await connect_socks(URL(env["ALL_PROXY"]).with_password(password), TARGET)

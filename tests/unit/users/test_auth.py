@@ -179,3 +179,7 @@ def test_the_client_is_read_from_its_headers(
     encoded = base64.b64encode(properties.encode()).decode()
     assert identify_client(agent, encoded) == client
     assert identify_client(agent, "!" * 10_000) == identify_client(agent, "")
+
+
+def test_the_shortest_totp_secret_works() -> None:
+    assert verify_code(b"1234567890", "593356", 1000 * PERIOD_S) == 1000

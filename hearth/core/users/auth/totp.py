@@ -5,7 +5,6 @@ These are the defaults of every authenticator app.
 
 import base64
 import binascii
-import hashlib
 import hmac
 
 PERIOD_S = 30
@@ -25,10 +24,13 @@ def parse_secret(text: str) -> bytes | None:
 
 def code_at(secret: bytes, step: int, digits: int = DIGITS) -> str:
     """Return the code of a time step (RFC 4226, 5.3)."""
-    digest = hmac.digest(secret, step.to_bytes(8, "big"), hashlib.sha1)
-    offset = digest[-1] & 0x0F
-    number = int.from_bytes(digest[offset : offset + 4], "big") & 0x7FFFFFFF
-    return str(number % 10**digits).zfill(digits)
+    # Many servers never check a code, and these imports are slow.
+    from cryptography.hazmat.primitives.hashes import SHA1
+    from cryptography.hazmat.primitives.twofactor.hotp import HOTP
+
+    # Clients may choose 80-bit secrets, which the library rejects by default.
+    generator = HOTP(secret, digits, SHA1(), enforce_key_length=False)  # noqa: S303
+    return generator.generate(step).decode()
 
 
 def verify_code(secret: bytes, code: str, wall: float, after: int = 0) -> int | None:

@@ -1,7 +1,6 @@
 """Firebase Cloud Messaging (HTTP v1), for Android apps that register an FCM token."""
 
 import asyncio
-import base64
 from collections.abc import Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -229,8 +228,7 @@ def _interpret_response(response: PushServiceResponse) -> DeliveryResult:
 
 def _sign_assertion(account: ServiceAccount, wall: int) -> str:
     """Return the signed JWT assertion for requesting an access token (RFC 7523)."""
-    from cryptography.hazmat.primitives.asymmetric.padding import PKCS1v15
-    from cryptography.hazmat.primitives.hashes import SHA256
+    from joserfc import jwk, jwt  # Few servers need it, and the import is slow.
 
     claims = {
         "iss": account.client_email,
@@ -239,11 +237,8 @@ def _sign_assertion(account: ServiceAccount, wall: int) -> str:
         "iat": wall,
         "exp": wall + ASSERTION_TTL_S,
     }
-    signing_input = b".".join(
-        _base64(encode(part)) for part in ({"alg": "RS256", "typ": "JWT"}, claims)
-    )
-    signature = _load_private_key(account).sign(signing_input, PKCS1v15(), SHA256())
-    return (signing_input + b"." + _base64(signature)).decode()
+    key = jwk.RSAKey.import_key(_load_private_key(account))
+    return jwt.encode({"alg": "RS256"}, claims, key)
 
 
 def _load_private_key(account: ServiceAccount) -> "RSAPrivateKey":
@@ -254,7 +249,3 @@ def _load_private_key(account: ServiceAccount) -> "RSAPrivateKey":
     if not isinstance(key, RSAPrivateKey):
         raise ValueError("the private key is not an RSA key")
     return key
-
-
-def _base64(data: bytes) -> bytes:
-    return base64.urlsafe_b64encode(data).rstrip(b"=")
