@@ -93,9 +93,12 @@ async def _unread_states(
     guilds, dm_ids = ([aggregate], []) if scope.snapshot.guild else ([], channel_ids)
     read_states = await build_read_states(runtime, caller_id, user_state, guilds, dm_ids)
     by_id = {int(state.id): state for state in read_states}
+    # The scope's snapshot has the thread counters from before `catch_up`.
+    current = aggregate.snapshot or scope.snapshot
 
     def render(channel_id: int) -> UnreadStateObject:
-        state, thread = by_id.get(channel_id), scope.snapshot.threads.get(channel_id)
+        state = by_id.get(channel_id)
+        thread = current.thread(channel_id) or scope.snapshot.thread(channel_id)
         last_id = aggregate.last_id(channel_id) or (thread.count.last_id if thread else None)
         return UnreadStateObject(
             id=str(channel_id),

@@ -96,6 +96,17 @@ async def test_counters_leave_out_the_first_message_and_survive_archiving(app: A
     assert (counts, result["last_message_id"]) == ([1, 2, 3], str(last))
 
 
+@pytest.mark.parametrize("is_archived", [False, True])
+async def test_the_unread_state_counts_the_newest_reply(app: AppHarness, is_archived: bool) -> None:
+    thread = int((await app.call("create_thread", BOB, {"name": "Tea"}, channel_id=TEXT))["id"])
+    reply = await send_message(app, BOB, thread)
+    if is_archived:
+        await archive_and_evict(app, thread)
+    app.leader.mentions.is_dirty = True
+    state = await app.call("get_unread_state", BOB, channel_id=thread)
+    assert (state["message_count"], state["last_message_id"]) == (1, str(reply))
+
+
 async def test_a_private_thread_is_for_its_members_and_moderators(app: AppHarness) -> None:
     thread = await start_thread(app, kind=PRIVATE)
     for archived in (False, True):
