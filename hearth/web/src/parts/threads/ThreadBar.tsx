@@ -1,10 +1,9 @@
 // The line below the header of a thread: its state or tags, the next step, and its menu.
 import { createSignal, type JSX, Match, Show, Switch } from "solid-js";
+import { createLoadedName } from "../../actions/users/loadedName.ts";
 import { isArchived } from "../../core/threads/threads.ts";
 import type { Channel } from "../../core/api/types.ts";
 import { threads as text } from "../../i18n/threads.ts";
-import { nameIn } from "../../store/guilds/guilds.ts";
-import { users } from "../../store/users/users.ts";
 import { Button, IconButton } from "../../ui/Button.tsx";
 import { below, Menu, type Spot } from "../../ui/Menu.tsx";
 import { AppliedTags } from "./forum/Tags.tsx";
@@ -15,13 +14,15 @@ import styles from "./threads.module.css";
 export default function ThreadBar(props: { thread: Channel }): JSX.Element {
   const [spot, setSpot] = createSignal<Spot | null>(null);
   const words = () => wordsFor(props.thread);
+  const ownerName = createLoadedName(() => props.thread.guild_id, () => props.thread.owner_id);
   const note = () => {
     const { thread } = props;
     if (isLocked(thread)) return words().locked;
     if (isArchived(thread)) return words().archived;
     if (!thread.member) return words().notJoined;
     if (isSecret(thread)) return text.privateHint;
-    return users[thread.owner_id ?? ""] && text.startedBy({ name: nameIn(thread.guild_id, thread.owner_id as string) });
+    const name = ownerName();
+    return name && text.startedBy({ name });
   };
   return (
     <div class={styles.bar}>

@@ -30,10 +30,13 @@ type Told = Channel & { recipients?: User[] };
 const [channels, setChannels] = createStore<Record<Id, Channel>>({});
 export { channels };
 
+/** The server's order of recipients varies, and an unnamed group's title must not. */
+const sortRecipients = (ids: Id[]): Id[] => [...new Set(ids)].sort(compare);
+
 function shown(d: Told, guildId?: Id): Channel {
   const { recipients, ...rest } = d;
   const channel: Channel = guildId ? { ...rest, guild_id: guildId } : rest;
-  if (recipients) channel.recipient_ids = recipients.map((user) => user.id);
+  if (recipients) channel.recipient_ids = sortRecipients(recipients.map((user) => user.id));
   return channel;
 }
 
@@ -368,7 +371,7 @@ export const reducers: Reducers = {
   THREAD_DELETE: remove,
   CHANNEL_RECIPIENT_ADD(d: { channel_id: Id; user: User }) {
     if (channels[d.channel_id]) {
-      setChannels(d.channel_id, "recipient_ids", (ids) => [...new Set([...(ids ?? []), d.user.id])]);
+      setChannels(d.channel_id, "recipient_ids", (ids) => sortRecipients([...(ids ?? []), d.user.id]));
     }
   },
   CHANNEL_RECIPIENT_REMOVE(d: { channel_id: Id; user: User }) {

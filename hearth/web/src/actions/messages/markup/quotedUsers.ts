@@ -21,6 +21,11 @@ async function loadUser(id: Id): Promise<void> {
 /** Load the unknown users that a text mentions, one at a time. */
 export function loadQuotedUsers(text: string): Promise<void> {
   const ids = [...new Set(text.match(/(?<=<@!?)\d{1,19}(?=>)/g))].slice(0, MAX_USERS_PER_TEXT);
+  return loadUsers(ids);
+}
+
+/** Load those of these users who are unknown. */
+export function loadUsers(ids: Id[]): Promise<void> {
   for (const id of ids) {
     if (users[id] || requested.has(id)) continue;
     requested.add(id);

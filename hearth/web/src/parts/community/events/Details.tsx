@@ -3,6 +3,7 @@ import { createSignal, For, Index, type JSX, onMount, Show } from "solid-js";
 import { createResource } from "../../../ui/loading/resource.ts";
 import { Portal } from "solid-js/web";
 import { attendDate, changeDate, listAttendees, listDates } from "../../../actions/community/planned.ts";
+import { createLoadedName } from "../../../actions/users/loadedName.ts";
 import { type Occurrence, type Planned, Status } from "../../../core/community/planned.ts";
 import { fieldTime } from "../../../core/time/fields.ts";
 import { dialogs } from "../../../i18n/dialogs.ts";
@@ -26,6 +27,7 @@ const text = events.dates;
 /** `loads` changes whenever the event was loaded again. */
 export function Details(props: { event: Planned; loads: number; reload: () => Promise<void> }): JSX.Element {
   const { event } = props;
+  const creatorName = createLoadedName(() => event.guild_id, () => event.creator_id);
   const [people] = createResource(() => props.loads, () => listAttendees(event));
   const [dates] = createResource(() => props.loads, async () => (event.recurrence_rule ? listDates(event) : []));
   const [menu, setMenu] = createSignal<{ at: Spot; date: Occurrence } | null>(null);
@@ -48,7 +50,7 @@ export function Details(props: { event: Planned; loads: number; reload: () => Pr
   return (
     <>
       <section ref={first} class={styles.part}>
-        <Show when={event.creator_id}>{(id) => <p class="soft small">{events.by({ name: nameIn(event.guild_id, id()) })}</p>}</Show>
+        <Show when={creatorName()}>{(name) => <p class="soft small">{events.by({ name: name() })}</p>}</Show>
         <h3>{events.people}</h3>
         <ul class={styles.people}>
           <For each={loaded(people)} fallback={<li class="soft"><LoadError of={people}>{people.loading ? "…" : events.nobody}</LoadError></li>}>
