@@ -26,10 +26,13 @@ OUTAGES = [None, "resume", None, "identify", None]
 
 SEEMS_LARGE = """{
   const parse = JSON.parse;
-  const grow = (_, v) => v?.member_count && v.voice_states ? { ...v, member_count: 999 } : v;
+  const grow = (_, v) => v?.member_count && v.voice_states ? { ...v, member_count: 260 } : v;
   JSON.parse = (text, reviver = grow) => parse(text, reviver);
 }"""
-"""Makes the page set a focus. A guild that is really large also withholds nicknames and roles."""
+"""Makes the page set a focus. A guild that is really large also withholds nicknames and roles.
+
+The count is just above the client's threshold, because recounts wait longer with each member.
+"""
 
 VISIT_ONLY = re.compile(r"|new|.*new messages? since.*|Mark as read|.*(seconds? ago|now)", re.I)
 """Lines that depend on when the user arrived."""
@@ -63,8 +66,10 @@ async def open_panel(page: Page, name: str) -> None:
 async def differences(live: Page, fresh: Page, panel: str, *, ordered: bool) -> str:
     """Wait until two pages agree. Return a diff if they never do."""
     deadline = asyncio.get_running_loop().time() + TIMEOUT_MS / 1000
+    interval_s = 0.5
     while True:
-        await asyncio.sleep(0.5)
+        await asyncio.sleep(interval_s)
+        interval_s *= 1.3
         await asyncio.gather(open_panel(live, panel), open_panel(fresh, panel))
         a, b = await asyncio.gather(shown(live), shown(fresh))
         if a == b or (not ordered and Counter(a) == Counter(b)):

@@ -35,6 +35,10 @@ window.walk = {
   },
 };
 
+// The walk reads only text and layout, and painting its tall viewport is expensive.
+document.adoptedStyleSheets = [new CSSStyleSheet()];
+document.adoptedStyleSheets[0].replaceSync("body, dialog { opacity: 0 !important }");
+
 window.WebSocket = class extends WebSocket {
   constructor(url) {
     super(url);
