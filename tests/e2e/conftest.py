@@ -10,7 +10,7 @@ import pytest_asyncio
 from playwright.async_api import Browser, async_playwright
 
 from hearth.net.rest.static import DIST
-from tests.support.e2e import chunks, hidden_views
+from tests.support.e2e import chunks
 from tests.support.e2e.browser import CHROMIUM, HEADLESS_SHELL, LOW_CPU_ARGS
 from tests.support.e2e.input_devices import replace_mouse
 from tests.support.harness import PASSWORD, Client, Server
@@ -116,7 +116,7 @@ async def browser(launch: Launch, request: pytest.FixtureRequest) -> AsyncIterat
 @pytest.fixture
 def chunk_downloads(browser: Browser, monkeypatch: pytest.MonkeyPatch) -> None:
     """Make pages download the client's lazy chunks, as they do outside of tests."""
-    monkeypatch.setattr(browser, "new_context", partial(hidden_views.new_context, browser))
+    monkeypatch.setattr(browser, "new_context", partial(Browser.new_context, browser))
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:

@@ -1,8 +1,10 @@
 // @vitest-environment happy-dom
 // A hidden timeline does nothing, and a revisited one equals a freshly opened one.
+import { globSync, readFileSync } from "node:fs";
 import { cleanup, fireEvent, render, screen } from "@solidjs/testing-library";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { timelines } from "../src/parts/messages/timeline/controls.ts";
+import { focusNextRegion } from "../src/parts/shell/keyboard/focus.ts";
 import { channels } from "../src/store/guilds/channels.ts";
 import { noteGap, stretches, view } from "../src/store/messages/messages.ts";
 import { draft } from "../src/store/messages/outbox.ts";
@@ -117,6 +119,47 @@ test("only the shown conversation has fields", async () => {
   setEditing(TEXT, M1);
   await vi.dynamicImportSettled();
   expect(document.querySelectorAll("textarea")).toHaveLength(1);
+});
+
+test("F6 stops at the messages of the shown timeline", async () => {
+  const [other = ""] = addChannels(1);
+  await go(other);
+  focusNextRegion("[data-region]", 1);
+  expect(document.activeElement?.closest("[data-timeline]")?.getAttribute("data-timeline")).toBe(other);
+});
+
+/** Return the selectors with which the client searches the whole page directly, as literals or constants. */
+function pageWideSelectors(): string[] {
+  const files = globSync(`${import.meta.dirname}/../src/**/*.{ts,tsx}`).filter((file) => !file.includes(".test."));
+  return files.flatMap((file) => {
+    const source = readFileSync(file, "utf8");
+    const queries = source.matchAll(/\b(?:document|body|main|shell)\.querySelector(?:All)?(?:<\w+>)?\((?:(["'])(.+?)\1|(\w+))/g);
+    return [...queries].flatMap(
+      ([, , literal, name]) => literal ?? new RegExp(`const ${name} = "(.+)";`).exec(source)?.[1] ?? [],
+    );
+  });
+}
+
+test("no search of the whole page finds a part of a hidden timeline", async () => {
+  const content = `# Title\n<#${TEXT}> https://example.org\n- item\n\`\`\`\ncode\n\`\`\``;
+  receive("MESSAGE_CREATE", message(M3, { content }));
+  await settle();
+  await go(GROUP);
+  const findsHidden = (selector: string) =>
+    [...document.querySelectorAll(selector)].some((element) => element.closest("[data-hidden-view]"));
+  const selectors = pageWideSelectors();
+  expect(selectors).toContain("[data-composer]");
+  expect(["article", "a[href]", "button"].every(findsHidden)).toBe(true);
+  expect(selectors.filter(findsHidden), "Use queryShown for these selectors").toEqual([]);
+});
+
+test("a hidden timeline shares no ID with a second view of its channel", async () => {
+  await go(GROUP);
+  render(() => <Conversations channel={channels[TEXT]} />);
+  await settle();
+  expect(document.querySelectorAll(`[data-key="${M1}"]`)).toHaveLength(2);
+  const ids = [...document.querySelectorAll("[id]")].map((element) => element.id);
+  expect(ids).toEqual([...new Set(ids)]);
 });
 
 const denying = (bit: number) =>

@@ -243,7 +243,7 @@ async def test_typing_continues_in_every_kind_of_conversation(
             await expect(focused, f"{shortcut} from {start}").to_be_visible()
     await page.evaluate(NAVIGATE, clips)
     # Another tab gets the draft with its reply target, and sending clears both here.
-    await page.locator("article").press("r")
+    await page.get_by_role("article").press("r")
     await keys.type("soon")
     other = await page.context.new_page()
     await other.goto(page.url)

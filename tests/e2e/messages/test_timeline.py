@@ -164,7 +164,6 @@ async def test_a_channel_opens_at_the_first_unread_message(
     await expect(page.locator(f'[data-key="{ids[101]}"]')).not_to_be_in_viewport()
     seen = (await _seen(page))[1]
     before = await _top(page, seen)
-    await page.evaluate("window.keepsHiddenViews = true")
     await page.get_by_role("link", name="other", exact=True).click()
     await expect(page.get_by_role("heading", name="Welcome to #other")).to_be_visible()
     assert await page.evaluate(REACHABLE_JS) == [False] * 3

@@ -15,7 +15,6 @@ import pytest
 from playwright.async_api import Browser, BrowserContext, Error, Worker
 
 from hearth.net.rest.static import DIST
-from tests.support.e2e import hidden_views
 
 SKIP_PRECACHE_JS = """(names) => {
   const paths = new Set(names.map((name) => `/assets/${name}`));
@@ -54,4 +53,4 @@ async def inline(context: BrowserContext) -> BrowserContext:
 
 async def new_context(browser: Browser, **options: Any) -> BrowserContext:
     """Return a context with the chunks."""
-    return await inline(await hidden_views.new_context(browser, **options))
+    return await inline(await Browser.new_context(browser, **options))

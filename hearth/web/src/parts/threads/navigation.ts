@@ -2,6 +2,7 @@
 import type { Channel } from "../../core/api/types.ts";
 import { place, setPanel } from "../../store/shell/place.ts";
 import { tight, touch } from "../../ui/media.ts";
+import { queryShown } from "../../ui/queryShown.ts";
 import { navigate } from "../../ui/router.ts";
 import { focusComposer } from "../messages/composer/active.ts";
 
@@ -24,6 +25,6 @@ export function closeThread(): void {
   const { guild, channel, thread } = place();
   navigate(`/channels/${guild}/${channel}`);
   // A forum has no composer, so the post's link gets the focus back.
-  document.querySelector<HTMLElement>(`main a[href$="/${thread}"]:not([data-hidden-view] *)`)?.focus({ preventScroll: true });
+  queryShown(document, `main a[href$="/${thread}"]`)?.focus({ preventScroll: true });
   if (!touch()) focusComposer();
 }

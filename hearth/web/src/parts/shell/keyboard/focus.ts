@@ -10,6 +10,7 @@ import { touch } from "../../../ui/media.ts";
 import { own } from "../../../store/voice/voice.ts";
 import { pushKey } from "../../../store/voice/voiceDevice.ts";
 import { isRestored } from "../../../ui/history/entries.ts";
+import { queryAllShown, queryShown } from "../../../ui/queryShown.ts";
 
 export const FIELDS = "input, textarea, select, [contenteditable]";
 const FORUM_FIELD = "[data-fills] input:not([type=file])";
@@ -33,12 +34,12 @@ export function printableTalkKey(): string | undefined {
 }
 
 const visible = (parent: ParentNode, selector: string) =>
-  [...parent.querySelectorAll<HTMLElement>(selector)].filter((element) => element.getClientRects().length);
+  queryAllShown(parent, selector).filter((element) => element.getClientRects().length);
 
 /** Focus the first element that accepts the focus, trying the selectors in order. */
 function focusFirst(parent: ParentNode, selectors: string[]): boolean {
   return selectors.some((selector) => {
-    const element = parent.querySelector<HTMLElement>(selector);
+    const element = queryShown(parent, selector);
     element?.focus();
     return element === document.activeElement;
   });
@@ -56,7 +57,7 @@ export function focusNextRegion(selector: string, step: 1 | -1): void {
 function bufferTyping(main: HTMLElement, selector: string, deliver: (text: string) => void): void {
   const field = Object.assign(document.createElement("input"), { className: "unseen", ariaLabel: common.loading });
   const observer = new MutationObserver(() => {
-    if (!main.querySelector(selector)) return;
+    if (!queryShown(main, selector)) return;
     finish();
     focusConversation();
   });
@@ -88,14 +89,14 @@ export function focusConversation(typed = ""): void {
   };
   // Forums and voice chats load on demand.
   const content = inForum ? FORUM_FIELD : chatting() && "[data-timeline]";
-  if (content && !isAgeGated(id) && !main.querySelector(content)) {
+  if (content && !isAgeGated(id) && !queryShown(main, content)) {
     return bufferTyping(main, content, (text) => deliver(typed + text));
   }
   deliver(typed);
   if (inForum ? focusFirst(main, [FORUM_FIELD]) : !printableTalkKey() && focusFirst(main, ["[data-edit]", "[data-composer]"]))
     return;
   // Never a button: the next space would join a call, or confirm the user's age.
-  const heading = main.querySelector<HTMLElement>(channels[id] && isAgeGated(id) ? "[data-fills] h2" : "h1");
+  const heading = queryShown(main, channels[id] && isAgeGated(id) ? "[data-fills] h2" : "h1");
   if (!heading) return;
   heading.tabIndex = -1;
   heading.style.outline = "none";
