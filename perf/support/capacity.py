@@ -1,4 +1,4 @@
-"""Derives the manual's example of ten million people online from the recorded costs.
+"""Derives CAPACITY.md's example of ten million people online from the recorded costs.
 
 The constants here and the population of `evening` are assumptions. Only `INPUTS` are measured.
 """

@@ -15,10 +15,13 @@ Results = dict[str, dict[str, Any]]
 
 PAGE = PERF / "RESULTS.md"
 TEMPLATE = PERF / "support/report_template.md"
-MANUAL = [ROOT / "README.md", *sorted(ROOT.glob("docs/**/*.md"))]
+MANUAL = [ROOT / "README.md", PERF / "CAPACITY.md", *sorted(ROOT.glob("docs/**/*.md"))]
 
 FIGURE = re.compile(r"<!-- figure (\S+) -->.*?<!-- /figure -->", re.DOTALL)
-"""A generated part of a page. It names a metric's key, or the table `headlines` or `capacity`."""
+"""A generated part of a page. 
+
+It names a metric's key, the table `headlines` or `capacity`, or the `cpus` of the page's figures.
+"""
 
 UNMEASURED = "(not measured)"
 
@@ -41,6 +44,8 @@ def fill_figures(text: str, results: Results) -> str:
 
     def fill(match: re.Match[str]) -> str:
         key = match[1]
+        if key == "cpus":
+            return f"<!-- figure cpus -->{_cpu_models(text, results)}<!-- /figure -->"
         table = {"headlines": _headlines, "capacity": capacity.render}.get(key)
         value = f"\n\n{table(results)}\n\n" if table else _figure(key, results)
         return f"<!-- figure {key} -->{value}<!-- /figure -->"
@@ -71,6 +76,15 @@ def _figure(key: str, results: Results) -> str:
         return UNMEASURED
     value = re.sub(r" \(.*?\)|;.*", "", results[key]["result"])
     return re.sub(r" (?=[×%])", "", f"{value} {METRICS[key].unit}")
+
+
+def _cpu_models(page: str, results: Results) -> str:
+    """Return the CPUs on which a page's figures were measured."""
+    models: set[str] = set()
+    for key in results.keys() & FIGURE.findall(page):
+        cpu = results[key]["machine"].partition(",")[0]
+        models.add(re.sub(r"^\d+ × |\((R|TM)\)| Processor| @.*", "", cpu))
+    return " and ".join(sorted(models))
 
 
 def _headlines(results: Results) -> str:

@@ -91,7 +91,8 @@ class Side:
             await crowd.settle()
             await asyncio.sleep(CAUSE_TAIL_S)
             background_ms = causes.get("background", 0) * (time.monotonic() - start)
-            return (self.server.cpu_ns() - cpu_ns) / 1e6 - background_ms
+            # The background varies by more than a cheap action costs.
+            return max(0.0, (self.server.cpu_ns() - cpu_ns) / 1e6 - background_ms)
 
         async def replay(marks: list[tuple[float, Callable[[], None]]]) -> None:
             start = time.monotonic()

@@ -26,6 +26,15 @@ def test_figures_in_prose_follow_the_results() -> None:
         report.fill_figures(text.replace("rss", "typo"), results)
 
 
+def test_a_page_names_the_cpus_of_its_own_figures() -> None:
+    text = "Uses <!-- figure rss --><!-- /figure --> on <!-- figure cpus --><!-- /figure -->."
+    results = {
+        "rss": {"result": "1", "machine": "2 × Intel(R) Xeon(R) Processor @ 2.00GHz, Linux 7"},
+        "latency": {"result": "1", "machine": "2 × AMD EPYC, Linux 7"},
+    }
+    assert "cpus -->Intel Xeon<!--" in report.fill_figures(text, results)
+
+
 @pytest.mark.slow
 def test_every_figure_has_one_benchmark() -> None:
     run.load_scenarios()
