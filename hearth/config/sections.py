@@ -334,7 +334,7 @@ class RegistrationConfig(Struct, frozen=True, kw_only=True):
     """
 
     sso_only: Boolean = False
-    """Whether [single sign-on](../operate/authentication.md#require-single-sign-on) is the only way
+    """Whether [single sign-on](../operate/sso.md#require-single-sign-on) is the only way
     to register and log in. Links and tokens from `hearth admin` still work.
     """
 
@@ -882,7 +882,7 @@ class ClusterConfig(Struct, frozen=True, kw_only=True):
 
 
 class SsoConfig(Struct, frozen=True, kw_only=True):
-    """An OIDC provider for [single sign-on](../operate/authentication.md#single-sign-on).
+    """An OIDC provider for [single sign-on](../operate/sso.md).
 
     Each provider has a section of its own. Replace `ID` with up to 32 lowercase letters and digits.
     `hearth doctor sso` checks the providers, and prints the redirect address that each one needs.
@@ -914,7 +914,7 @@ class SsoConfig(Struct, frozen=True, kw_only=True):
     """The group that users must be in to log in through this provider, and to keep their access."""
 
     groups: GroupGrants | None = None
-    """The [communities and roles](../operate/authentication.md#map-groups-to-roles) that each group
+    """The [communities and roles](../operate/sso.md#map-groups-to-roles) that each group
     grants. The environment variable takes an inline TOML table.
     """
 

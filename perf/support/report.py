@@ -18,7 +18,7 @@ TEMPLATE = PERF / "support/report_template.md"
 MANUAL = [ROOT / "README.md", PERF / "CAPACITY.md", *sorted(ROOT.glob("docs/**/*.md"))]
 
 FIGURE = re.compile(r"<!-- figure (\S+) -->.*?<!-- /figure -->", re.DOTALL)
-"""A generated part of a page. 
+"""A generated part of a page.
 
 It names a metric's key, the table `headlines` or `capacity`, or the `cpus` of the page's figures.
 """

@@ -68,7 +68,7 @@ async def test_a_failed_check_shows_its_steps(
         first = server.admin_call("show_server")["tasks"]["doctor"]["started_at"]
         await owner.look("failed-check")
         await ann.press("Enter")
-        await owner.sees("docs/operate/authentication.md#single-sign-on")
+        await owner.sees("docs/operate/sso.md")
         await owner.look("steps")
         await ann.choose("Check again")
         await ann.enter("Password", PASSWORD)

@@ -93,7 +93,7 @@ const OF_CHECK: Record<string, Remedy[]> = {
   cluster: [steps("cluster", "scale/cluster-operations.md#failover")],
   files: [steps("files", "scale/object-storage.md#outages")],
   gifs: [steps("gifs", "operate/link-previews.md#gif-search")],
-  sso: [steps("sso", "operate/authentication.md#single-sign-on")],
+  sso: [steps("sso", "operate/sso.md")],
 };
 
 /** Return the buttons of an alert. That of a newer server leads to the checks. */
