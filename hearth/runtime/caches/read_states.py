@@ -71,6 +71,12 @@ class ReadStateBuffer:
         if self._flush_task is None or self._flush_task.done():
             self._flush_task = self._tasks.start(self._flush_later(), name="read-marks")
 
+    def advance_unwritten(self, user_id: int, channel_id: int, message_id: int) -> None:
+        """Follow a position that bypasses this buffer, so that no earlier rewind overwrites it."""
+        key = user_id, channel_id
+        if key in self._rewinds or key in self._in_flight:
+            self.set(user_id, channel_id, message_id)
+
     def discard(self, user_id: int, channel_id: int) -> None:
         """Drop a pending read state."""
         self._pending.pop((user_id, channel_id), None)

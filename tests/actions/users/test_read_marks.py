@@ -85,3 +85,14 @@ async def test_own_messages_are_never_unread(app: AppHarness):
         assert (await app.call("get_unread_state", ANN, channel_id=channel_id))[
             "mention_count"
         ] == 1
+
+
+@pytest.mark.parametrize("is_flushed", [False, True])
+async def test_posting_after_mark_unread_reads_the_channel(app: AppHarness, is_flushed: bool):
+    await app.call("ack_message", BOB, {"manual": True}, channel_id=TEXT, message_id=5)
+    if is_flushed:
+        await app.flush_read_states()
+    sent = await app.call("create_message", BOB, {"content": "Hi"}, channel_id=TEXT)
+    await app.run_job(unread.step)
+    await app.flush_read_states()
+    assert await stored(app) == {TEXT: int(sent["id"])}

@@ -135,6 +135,7 @@ async def derive(runtime: Runtime, rows: list[JournalRow]) -> tuple[list[Entity]
     for (user_id, channel_id), message_id in read.items():
         user = runtime.cached_account(user_id)
         if user is not None and not user.bot:
+            runtime.read_states.advance_unwritten(user_id, channel_id, message_id)
             save.append(
                 ReadState(user_id=user_id, channel_id=channel_id, last_message_id=message_id)
             )
