@@ -37,12 +37,19 @@ export function catalogs(): Plugin {
   return {
     name: "catalogs",
     apply: "build",
-    renderChunk(_, chunk) {
-      if (chunk.name !== "base") return;
+    // If Rolldown sees any top-level await, it emits a stub file for every `import()`. This one is in the main bundle,
+    // which all chunks wait for anyway, so it's disguised as a call until the chunks are decided.
+    transform: {
+      filter: { id: join(TEXTS, "index.ts") },
+      handler: (code) => code.replace("await loadFirstPart(", "__await(loadFirstPart)("),
+    },
+    renderChunk(code, chunk) {
+      if (!chunk.isEntry) return undefined;
       const modules = chunk.moduleIds.filter((id) => id.startsWith(TEXTS)).map((id) => readFileSync(id, "utf8"));
       const files = splitCatalogs(modules.join().match(/(?<=\btexts\(\s*")[\w.]+/g) ?? []);
       version = createHash("sha256").update(files.join()).digest("hex").slice(0, 8);
       for (const [name, source] of files) this.emitFile({ type: "asset", fileName: `assets/${name}-${version}.json`, source });
+      return code.replace("__await(", "await (");
     },
     transformIndexHtml: {
       order: "post",

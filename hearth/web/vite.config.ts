@@ -1,15 +1,15 @@
 // Builds dist/: hashed chunks, each with its .br and .gz beside it, for hearth/net/rest/static.py.
 import { createHash } from "node:crypto";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
-import { basename, join } from "node:path";
+import { join } from "node:path";
 import { brotliCompressSync, constants, gzipSync } from "node:zlib";
 import { build, type Plugin } from "vite";
 import solid from "vite-plugin-solid";
 import { defineConfig } from "vitest/config";
 import { PHONE_QUERY } from "./src/ui/layout/breakpoints.ts";
 import { catalogs, LANGUAGES } from "./vite.catalogs.ts";
+import { areaChunks } from "./vite.chunks.ts";
 import { classNames, inlineClasses } from "./vite.classNames.ts";
-import { leanSolid, plainExports } from "./vite.shrink.ts";
 
 /** What the browser gets is compressed once, here. */
 function precompressed(): Plugin {
@@ -56,7 +56,7 @@ function rnnoise(): Plugin {
 }
 
 /** Files that the client can do without while there is no server. */
-const LATER = /\.(wasm|txt)$|^assets\/(prism|dave\.worker)-|^assets\/inter-(?!latin-wght)/;
+const LATER = /\.(wasm|txt)$|^assets\/(prism|dave\.worker|twemoji)-|^assets\/inter-(?!latin-wght)|^icon-(?!192)/;
 
 const TRANSLATION = new RegExp(`^/assets/(${LANGUAGES.join("|")})-`);
 const CONSTANTS = { LANGUAGES: JSON.stringify(["en", ...LANGUAGES]) };
@@ -141,49 +141,6 @@ function worker(): Plugin {
   };
 }
 
-interface Graph {
-  getModuleInfo(id: string): { importedIds: string[] } | null;
-}
-
-const reached = new Set<string>();
-
-/**
- * Return "base" for the modules that main.tsx imports statically.
- *
- * Without this, modules that two pages share get chunks of their own: 55 requests before the first message.
- */
-function chunkOf(id: string, graph: Graph): string | null {
-  if (!reached.size) {
-    reached.add(join(import.meta.dirname, "src/main.tsx"));
-    for (const module of reached) for (const next of graph.getModuleInfo(module)?.importedIds ?? []) reached.add(next);
-  }
-  return reached.has(id) ? "base" : null;
-}
-
-/** Route every `import()` through src/api/chunks.ts, and start each lazy chunk with the list of its dependencies. */
-function chunkLoader(): Plugin {
-  return {
-    name: "chunk-loader",
-    // The loader replaces Vite's, whose failed preloads would be cached like failed imports.
-    transform: { filter: { id: /vite\/preload-helper/ }, handler: () => "export const __vitePreload = (load) => load();" },
-    generateBundle: {
-      order: "post",
-      handler(_, bundle) {
-        const chunks = new Map(Object.values(bundle).flatMap((file) => (file.type === "chunk" ? [[basename(file.fileName), file]] : [])));
-        for (const chunk of chunks.values()) {
-          chunk.code = chunk.code.replace(/\bimport\(["`]\.\/([\w.-]+\.js)["`]\)/g, 'importChunk("$1")');
-          // V8 then compiles the whole chunk in the background as it arrives, instead of each function at its first call.
-          if (chunk.name === "base") chunk.code = `//# allFunctionsCalledOnLoad\n${chunk.code}`;
-          const needed = new Set(chunk.imports);
-          for (const file of needed) for (const next of chunks.get(basename(file))?.imports ?? []) needed.add(next);
-          const names = [...needed].map((file) => basename(file)).filter((name) => chunks.get(name)?.name !== "base");
-          if (names.length) chunk.code = `// needs ${names.join(" ")}\n${chunk.code}`;
-        }
-      },
-    },
-  };
-}
-
 /** Expands `@media (--phone)`, which browsers do not support yet. */
 const phoneMedia = {
   postcssPlugin: "phone-media",
@@ -198,7 +155,7 @@ export default defineConfig({
   define: CONSTANTS,
   json: { namedExports: false },
   css: { postcss: { plugins: [phoneMedia] } },
-  plugins: [solid({ babel: inlineClasses }), leanSolid, classNames(), early(), precompressed(), rnnoise(), catalogs(), plainExports, chunkLoader(), worker()],
+  plugins: [solid({ babel: inlineClasses }), classNames(), early(), precompressed(), rnnoise(), catalogs(), areaChunks(), worker()],
   worker: {
     format: "es",
     // Only the highlighter's worker has chunks. The prefix keeps them out of the precache.
@@ -206,11 +163,9 @@ export default defineConfig({
   },
   build: {
     target: "es2024",
-    modulePreload: false,
     assetsInlineLimit: 0,
     cssCodeSplit: false,
     reportCompressedSize: false,
-    rolldownOptions: { output: { codeSplitting: { includeDependenciesRecursively: false, groups: [{ name: chunkOf }] } } },
   },
   server: {
     proxy: {

@@ -1,7 +1,6 @@
 """Fixtures for browser tests: one shared browser, and a server with two users for each test."""
 
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
-from functools import partial
 from pathlib import Path
 from shutil import copytree, which
 
@@ -10,7 +9,6 @@ import pytest_asyncio
 from playwright.async_api import Browser, async_playwright
 
 from hearth.net.rest.static import DIST
-from tests.support.e2e import chunks
 from tests.support.e2e.browser import CHROMIUM, HEADLESS_SHELL, LOW_CPU_ARGS
 from tests.support.e2e.input_devices import replace_mouse
 from tests.support.harness import PASSWORD, Client, Server
@@ -89,7 +87,6 @@ async def launch() -> AsyncIterator[Launch]:
                 running[program] = await playwright.chromium.launch(
                     executable_path=program, args=LOW_CPU_ARGS
                 )
-                running[program].new_context = partial(chunks.new_context, running[program])
             return running[program]
 
         yield launched
@@ -111,12 +108,6 @@ async def browser(launch: Launch, request: pytest.FixtureRequest) -> AsyncIterat
     yield shared
     for context in shared.contexts:
         await context.close()
-
-
-@pytest.fixture
-def chunk_downloads(browser: Browser, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Make pages download the client's lazy chunks, as they do outside of tests."""
-    monkeypatch.setattr(browser, "new_context", partial(Browser.new_context, browser))
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:

@@ -58,7 +58,7 @@ def _violations(path: Path, text: str, all_sources: str) -> Iterator[str]:
     if not text.startswith("// "):
         yield "has no opening comment"
     may_connect = layer in ("api", "gateway", "voice", "worker")
-    may_connect |= path.match("i18n/loading/parts.ts")  # `api` itself waits for the texts.
+    may_connect |= path.match("i18n/loading/assets.ts")  # `api` itself waits for the texts.
     if not may_connect and re.search(r"\bfetch\(|new WebSocket", text):
         yield f"{layer} uses the network"
     is_screen = layer == "views"

@@ -23,6 +23,8 @@ import { keepScrollPositions } from "./ui/history/scroll.ts";
 import { whenStyled } from "./ui/loading/stylesheet.ts";
 import { hash, navigate, path } from "./ui/router.ts";
 import { guardImeKeys } from "./ui/text/ime.ts";
+import { showTips } from "./ui/tips.ts";
+import { declareTypeface } from "./ui/typeface.ts";
 import { say, Toasts } from "./ui/toast.tsx";
 import { unlockEffectsOnGesture } from "./actions/voice/autoplay.ts";
 import "./ui/tokens.css";
@@ -161,12 +163,12 @@ function start(): void {
   if (safe) navigate(safe, { replace: true });
   if (path() === "/" && !hash() && document.querySelector("meta[name=setup]")) navigate("/setup", { replace: true });
   applyPrefs();
-  const loadTypefaceAndTips = () => Promise.all([import("./ui/typeface.ts"), import("./ui/tips.ts")]);
   createRoot((dispose) =>
     createEffect(() => {
       // The first channel gets the bandwidth, unless the service worker already has the font.
       if (!painted() && session.phase !== "out" && !navigator.serviceWorker?.controller) return;
-      loadTypefaceAndTips().catch(() => createRoot(() => whenSettled(loadTypefaceAndTips)));
+      declareTypeface();
+      showTips();
       dispose();
     }),
   );

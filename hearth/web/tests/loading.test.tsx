@@ -3,17 +3,17 @@
 import { cleanup, render } from "@solidjs/testing-library";
 import { Suspense } from "solid-js";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { downloadChunk } from "../src/api/chunks.ts";
+import { importChunk } from "../src/api/chunks.ts";
 import { Refusal } from "../src/core/api/refusal.ts";
 import { Placeholder } from "../src/parts/shell/LoadStatus.tsx";
 import { createLoadReporter, failures, unreportedFailures } from "../src/ui/loading/failures.ts";
 import { KeyBuffer } from "../src/ui/loading/KeyBuffer.ts";
-import { lazy } from "../src/ui/loading/lazy.ts";
+import { lazy, pendingComponents } from "../src/ui/loading/lazy.ts";
 import { LoadError } from "../src/ui/loading/LoadError.tsx";
 import { createBackgroundResource, createResource } from "../src/ui/loading/resource.ts";
 
 const failure = (status: number) => new Refusal(status, 0, "No luck.");
-const script = (code: string) => new Response(code, { headers: { "Content-Type": "text/javascript" } });
+const script = (code: BodyInit) => new Response(code, { headers: { "Content-Type": "text/javascript" } });
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => {
@@ -30,12 +30,48 @@ test.each([
 ])("only the failed dependency of a chunk is downloaded again: %s", async (name, fail, status) => {
   const fetch = vi
     .spyOn(globalThis, "fetch")
-    .mockResolvedValueOnce(script(`// needs ${name}.js\n`))
+    .mockResolvedValueOnce(script(""))
     .mockImplementationOnce(fail)
     .mockResolvedValue(script(""));
-  await expect(downloadChunk(`page-${name}.js`)).rejects.toMatchObject({ status });
-  await downloadChunk(`page-${name}.js`);
+  const runImport = vi.fn(() => Promise.resolve("module"));
+  const files = [`assets/page-${name}.js`, `assets/${name}.js`];
+  await expect(importChunk(runImport, files)).rejects.toMatchObject({ status });
+  expect(runImport).not.toHaveBeenCalled();
+  expect(await importChunk(runImport, files)).toBe("module");
   expect(fetch.mock.calls.map(([url]) => url)).toEqual([`/assets/page-${name}.js`, `/assets/${name}.js`, `/assets/${name}.js`]);
+});
+
+test.each([
+  ["finishes on a slow link", 20_000, "module"],
+  ["fails on a silent link", 40_000, "failed"],
+])("a chunk's download %s", async (name, gapMs, outcome) => {
+  vi.spyOn(globalThis, "fetch").mockImplementation((_, options) => {
+    const body = new ReadableStream({
+      start(stream) {
+        const timers = [1, 2, 3].map((part) => setTimeout(() => stream.enqueue(new Uint8Array(1)), part * gapMs));
+        timers.push(setTimeout(() => stream.close(), 4 * gapMs));
+        options?.signal?.addEventListener("abort", () => {
+          timers.forEach(clearTimeout);
+          stream.error(options.signal?.reason);
+        });
+      },
+    });
+    return Promise.resolve(script(body));
+  });
+  const result = importChunk(() => Promise.resolve("module"), [name]).catch(() => "failed");
+  await vi.advanceTimersByTimeAsync(5 * gapMs);
+  expect(await result).toBe(outcome);
+});
+
+test.each([
+  [true, 1],
+  [false, 0],
+])("only a part that the user asked for gets a spinner: %s", (isActive, pending) => {
+  vi.stubGlobal("navigator", { userActivation: { isActive } });
+  const Part = lazy(() => new Promise<{ default: () => null }>(() => {}));
+  render(() => <Part />);
+  vi.unstubAllGlobals();
+  expect(pendingComponents()).toBe(pending);
 });
 
 test.each([

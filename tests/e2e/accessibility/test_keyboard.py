@@ -3,7 +3,6 @@
 import asyncio
 from collections.abc import Callable
 
-import pytest
 from playwright.async_api import Browser, Locator, Page, Route, expect
 
 from tests.support.e2e.browser import WebUser, wait_indexed
@@ -151,7 +150,6 @@ async def _switch(page: Page, query: str, message: str = "") -> None:
     await page.keyboard.type(f"{query}\n{message}")
 
 
-@pytest.mark.usefixtures("chunk_downloads")
 async def test_typing_continues_in_every_kind_of_conversation(
     server: Server, browser: Browser, clients: Callable[[str], Client]
 ) -> None:
@@ -189,10 +187,9 @@ async def test_typing_continues_in_every_kind_of_conversation(
         "plans": "threads/active",
         "raku": f"{ids['ideas']}/threads/search*",
         "ann": "users/@me/channels",
-        "ideas": "Forum-*.js",
-        "lounge": "VoiceChannel-*.js",
+        "lounge": "calls-*.js",
     }
-    for name in (*requests, "podium", "news", "clips"):
+    for name in (*requests, "ideas", "podium", "news", "clips"):
         held: asyncio.Queue[Route] = asyncio.Queue()
         if name in requests:
             await page.route(f"**/{requests[name]}", held.put, times=1)

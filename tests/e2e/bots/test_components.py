@@ -5,7 +5,6 @@ from collections.abc import AsyncIterator, Callable
 from dataclasses import dataclass
 from typing import Any
 
-import pytest
 import pytest_asyncio
 from playwright.async_api import Browser, Page, Route, expect
 
@@ -109,7 +108,6 @@ async def waiter(server: Server, clients: Callable[[str], Client]) -> AsyncItera
     await bot.close()
 
 
-@pytest.mark.usefixtures("chunk_downloads")
 async def test_a_member_uses_components_and_modals(
     server: Server, browser: Browser, waiter: InteractionBot
 ) -> None:
@@ -132,7 +130,7 @@ async def open_without_a_jump(page: Page, url: str) -> None:
         await go.wait()
         await route.continue_()
 
-    await page.route("**/assets/Components-*.js", later)
+    await page.route("**/assets/bots-*.js", later)
     await page.goto(url, wait_until="commit")
     message = page.get_by_role("article").filter(has_text="Hungry?")
     height = "row => row.offsetHeight"

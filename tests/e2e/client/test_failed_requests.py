@@ -1,10 +1,8 @@
 """Failed requests and races never lose the user's position or draft."""
 
 import asyncio
-import re
 from collections.abc import Callable
 
-import pytest
 from playwright.async_api import Browser, Route, expect
 
 from tests.support.e2e.browser import TIMEOUT_MS, WebUser
@@ -102,13 +100,12 @@ async def test_nothing_typed_or_chosen_is_lost(
     assert ann.faults == []
 
 
-@pytest.mark.usefixtures("chunk_downloads")
 async def test_failed_code_is_reported_and_retried(server: Server, browser: Browser) -> None:
     ann = await WebUser.open(browser, server, "ann")
     page = ann.page
     failure = page.get_by_text("Couldn't load part of this page.")
     # Keys that are typed before the quick switcher has loaded still reach it.
-    await page.route("**/assets/Switcher-*", _lose)
+    await page.route("**/assets/chat-*", _lose)
     await page.reload()
     await ann.connected()
     await page.evaluate("window.original = true")
@@ -116,16 +113,16 @@ async def test_failed_code_is_reported_and_retried(server: Server, browser: Brow
     await page.keyboard.type("#general\nhi")
     await page.unroute_all()
     await expect(page.locator("[data-composer]")).to_have_value("hi")
-    # A dialog has no place of its own, so the status bar reports it.
-    await page.route("**/assets/SetStatus-*", _lose)
+    # The dialog's chunk arrives, but its dependency doesn't. The status bar reports that.
+    await page.route("**/assets/shared-occasional-*", _lose)
     await page.get_by_role("region", name="You").get_by_role("button").first.click()
     await page.get_by_role("menuitem", name="Set custom status").click()
     await expect(failure).to_be_visible()
     await page.unroute_all()
     await expect(page.get_by_role("dialog", name="Custom status")).to_be_visible()
     await page.keyboard.press("Escape")
-    # The page's own chunk arrives, but its dependencies don't.
-    await page.route(re.compile(r"/assets/(?!Settings-)"), _lose)
+    # A page reports it in its own place.
+    await page.route("**/assets/settings-*", _lose)
     await page.get_by_role("button", name="Settings", exact=True).click()
     await expect(page.get_by_role("button", name="Try again")).to_be_visible()
     await page.unroute_all()

@@ -14,7 +14,6 @@ import pytest
 from playwright.async_api import Browser, BrowserContext, Error, Page, expect
 
 from hearth.actions.users.auth.sessions import session_id_hash
-from tests.support.e2e import chunks
 from tests.support.e2e.browser import CHROMIUM, CHROMIUM_ARGS, WebUser
 from tests.support.e2e.offline import KEPT, READY
 from tests.support.harness import PASSWORD, Client, Server, poll_until
@@ -123,7 +122,6 @@ async def test_the_copy_follows_retention_rules(
     await asyncio.to_thread(server.start)
 
 
-@pytest.mark.usefixtures("chunk_downloads")
 async def test_the_last_channels_are_readable_without_a_server(
     server: Server, browser: Browser, clients: Clients
 ) -> None:
@@ -391,10 +389,9 @@ async def test_unsent_messages_survive_a_restart_of_the_browser(
     place = f"{server.url}/channels/{guild}/{general}"
 
     async def launch() -> BrowserContext:
-        context = await browser.browser_type.launch_persistent_context(
+        return await browser.browser_type.launch_persistent_context(
             tmp_path / "profile", executable_path=CHROMIUM, args=CHROMIUM_ARGS
         )
-        return await chunks.inline(context)
 
     first = await launch()
     reader = WebUser(await first.new_page())

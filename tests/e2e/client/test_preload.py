@@ -4,14 +4,11 @@ import asyncio
 import json
 from collections.abc import Callable
 
-import pytest
 from playwright.async_api import Browser, Page, Route, WebSocket, expect
 
 from tests.support.e2e.browser import SENT_MESSAGES, WebUser
 from tests.support.gateway_frames import FrameDecoder
 from tests.support.harness import Client, Server, poll_until
-
-pytestmark = pytest.mark.usefixtures("chunk_downloads")
 
 
 async def channel_of(ann: Client) -> tuple[str, str]:

@@ -54,7 +54,7 @@ async def _is_new(page: Page, new: bool) -> None:
 
 OFFER_LOADED = """async () => {
   const names = performance.getEntriesByType("resource").map((one) => one.name);
-  const script = names.find((name) => name.includes("/assets/Hints-") && name.endsWith(".js"));
+  const script = names.find((name) => name.includes("/assets/chat-") && name.endsWith(".js"));
   if (!script) return false;
   await import(script);
   return [...document.querySelectorAll("link[rel=stylesheet]")].every((link) => link.sheet);
@@ -77,7 +77,6 @@ IS_BACK = (
 
 
 @pytest.mark.parametrize("workers", ["allow", "block"])
-@pytest.mark.usefixtures("chunk_downloads")
 async def test_an_update_keeps_everything_typed(
     server: Server, browser: Browser, clients: Callable[[str], Client], tmp_path: Path, workers: str
 ) -> None:
@@ -114,10 +113,11 @@ async def test_an_update_keeps_everything_typed(
     # The offer waits for the upload.
     await expect(page.get_by_text("Hearth was updated")).to_be_visible(timeout=RENEWED_MS)
     await _is_new(page, False)
-    # Without a service worker, this page cannot load the emojis any more.
-    await page.get_by_role(
-        "button", name="Reload" if workers == "allow" else "Insert emoji"
-    ).click()
+    if workers == "allow":
+        await page.get_by_role("button", name="Reload").click()
+    else:
+        # Without a service worker, this page cannot load the dialogs any more.
+        await page.get_by_role("button", name="Add a community").click()
     await _is_new(page, True)
     await reader.connected()
 

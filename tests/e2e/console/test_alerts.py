@@ -5,7 +5,6 @@ import os
 import sqlite3
 from contextlib import closing
 
-import pytest
 from playwright.async_api import Browser, expect
 
 from tests.support.e2e.accessibility import Inspector
@@ -14,8 +13,6 @@ from tests.support.harness import Server
 
 IMAGES = os.environ.get("HEARTH_PICTURES")
 """A directory for images of the banner, to judge its look."""
-
-LOADED = "performance.getEntriesByType('resource').some((one) => /ServerAlerts/.test(one.name))"
 
 
 async def _restart(server: Server, text: str) -> None:
@@ -27,7 +24,6 @@ async def _restart(server: Server, text: str) -> None:
     await asyncio.to_thread(server.start)
 
 
-@pytest.mark.usefixtures("chunk_downloads")
 async def test_operators_see_alerts_and_can_put_them_away(server: Server, browser: Browser) -> None:
     await _restart(server, "The <b>oven</b> is cold.")
     ann = await WebUser.open(browser, server, "ann")
@@ -35,12 +31,11 @@ async def test_operators_see_alerts_and_can_put_them_away(server: Server, browse
     await ann.go("Den")
     banner = page.get_by_role("region", name="Server alert")
     hide = banner.get_by_role("button", name="Hide until this changes")
-    assert not await page.evaluate(LOADED)
+    await expect(banner).to_have_count(0)
 
     server.admin_call("add_operator", {"user": "ann"})
     await expect(banner).to_contain_text("1 of 2", timeout=TIMEOUT_MS)
     await expect(banner.locator("code")).to_have_text("hearth admin stats")
-    assert await page.evaluate(LOADED)
     inspector = Inspector()
     extra = [(1440, "dark"), (1440, "light"), (1024, "light"), (390, "light")] if IMAGES else []
     for width, scheme in (*extra, (390, "dark")):

@@ -113,7 +113,6 @@ async def test_expired_urls_are_renewed(server: Server, browser: Browser, client
     await expect(ann.page.get_by_alt_text("old.png")).to_have_js_property("naturalWidth", 40)
 
 
-@pytest.mark.usefixtures("chunk_downloads")
 async def test_twenty_photos_load_under_five_megabytes(
     server: Server, browser: Browser, clients: Clients
 ) -> None:

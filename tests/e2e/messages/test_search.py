@@ -4,7 +4,6 @@ import asyncio
 import re
 from collections.abc import Callable
 
-import pytest
 from playwright.async_api import Browser, Route, expect
 
 from tests.support.e2e.browser import WebUser, wait_indexed
@@ -105,7 +104,6 @@ async def test_messages_are_found_by_keyboard(
     assert reader.faults == []
 
 
-@pytest.mark.usefixtures("chunk_downloads")
 async def test_a_search_typed_while_the_panel_loads(
     server: Server, browser: Browser, clients: Clients
 ) -> None:
@@ -119,7 +117,7 @@ async def test_a_search_typed_while_the_panel_loads(
         await loads.wait()
         await route.continue_()
 
-    await page.route(re.compile(r"/assets/Search-.*\.js$"), hold)
+    await page.route(re.compile(r"/assets/panels-.*\.js$"), hold)
     await page.goto(f"{server.url}/channels/{guild}/{general}")
     await expect(page.locator("[data-key]").last).to_be_visible()
     await keys.press("Control+f")

@@ -223,7 +223,6 @@ async def test_drawers_messages_and_photos_follow_the_finger(
     text = page.get_by_role("article").get_by_text("quack")
     tree = page.get_by_role("navigation", name="Channels")
 
-    await finger.wait_for_gestures()
     await text.tap(trial=True)
     await finger.drag(text, right=80)
     await expect(tree).to_be_visible()

@@ -4,7 +4,6 @@ import re
 from collections.abc import Callable
 from functools import partial
 
-import pytest
 from playwright.async_api import Browser, Request, expect
 
 from tests.support.e2e.accessibility import Inspector
@@ -77,7 +76,6 @@ async def test_links_create_accounts_and_set_passwords(
     assert owner.faults == guest.faults == bob.faults == []
 
 
-@pytest.mark.usefixtures("chunk_downloads")
 async def test_two_users_chat(server: Server, browser: Browser) -> None:
     ann, bob = await ann_and_bob(browser, server)
     members = ann.page.get_by_role("complementary", name="Members")
@@ -358,7 +356,6 @@ async def test_back_and_swipes_move_panes(server: Server, browser: Browser) -> N
     there = page.url
     finger = Finger(await page.context.new_cdp_session(page))
     members = page.get_by_role("complementary", name="Members")
-    await finger.wait_for_gestures()
     await finger.sideways(60, 400, 200)
     await expect(tree).to_be_visible()
     await wait_for_history(page)

@@ -52,17 +52,6 @@ class Finger:
         event = {"type": kind, "touchPoints": points, "timestamp": time_s or time.time()}
         await self._devtools.send("Input.dispatchTouchEvent", event)
 
-    async def wait_for_gestures(self) -> None:
-        """Wait for the main window's swipe handlers, which load after the first paint."""
-        script = """(async () => {
-          const pause = () => new Promise((done) => setTimeout(done, 20));
-          const chunk = () => performance.getEntries().find(({ name }) => /\\/swipes-/.test(name));
-          while (!chunk()) await pause();
-          await importChunk(chunk().name.split("/").pop());
-          await pause();
-        })()"""
-        await self._devtools.send("Runtime.evaluate", {"expression": script, "awaitPromise": True})
-
     async def down(self, on: Locator) -> None:
         """Touch the middle of an element."""
         await self._tell("touchStart", *await _middle(on))

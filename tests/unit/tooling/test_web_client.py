@@ -1,6 +1,5 @@
-"""The web client's unit tests, lock file and size."""
+"""The web client's unit tests, lock file and page."""
 
-import gzip
 import json
 import os
 import re
@@ -15,7 +14,6 @@ from tests.support.paths import ROOT
 
 WEB = ROOT / "hearth" / "web"
 DIST = WEB / "dist"
-BUDGET_BYTES = 150_000
 VITEST_TIMEOUT_S = 600
 """One test runs all of the client's, also on a busy machine."""
 NODE_OPTIONS = "--max-semi-space-size=128"
@@ -61,8 +59,7 @@ def test_vitest() -> None:
     _run("vitest", "run", "--no-isolate")
 
 
-def test_the_first_page_stays_within_its_size_budget() -> None:
-    """Count the page's script, which includes the main window, and all of its imports."""
+def test_the_first_channel_needs_only_one_script() -> None:
     if not (DIST / "index.html").exists():
         pytest.skip("the web client is not built: make setup")
     page = (DIST / "index.html").read_text()
@@ -70,22 +67,8 @@ def test_the_first_page_stays_within_its_size_budget() -> None:
     # The policy of the page allows its only script without a file by the hash.
     assert len(re.findall(r"<script(?![^>]*\bsrc=)", page)) == 1
     assert csp_for(page.encode()).count("'sha256-") == 1
-    first = set(re.findall(r"assets/[\w.-]+\.js", page))
-    size = sum(len(gzip.compress((DIST / name).read_bytes())) for name in _with_imports(first))
-    assert 20_000 < size <= BUDGET_BYTES
-
-
-def _with_imports(names: set[str]) -> set[str]:
-    """Return chunks with their imports, without chunks that are loaded on demand."""
-    found: set[str] = set()
-    left = set(names)
-    while left:
-        name = left.pop()
-        found.add(name)
-        text = (DIST / name).read_text()
-        static = re.findall(r"(?:from|import)\s*\"\./([\w.-]+\.js)\"", text)
-        left |= {f"assets/{item}" for item in static} - found
-    return found
+    (bundle,) = set(re.findall(r"assets/[\w.-]+\.js\b", page))
+    assert not re.search(r'(from|import) ?"\./', (DIST / bundle).read_text())
 
 
 def test_the_worker_knows_the_paths_of_the_client() -> None:

@@ -71,10 +71,8 @@ OPAQUE = [
     ("api/picture.ts", "GET {}"),
     ("api/upload.ts", UNKNOWN),
     # The client's own files, and requests that the service worker passes on.
-    ("api/chunks.ts", "GET /assets/{}"),
     ("gateway/bootstrap.ts", "GET {}"),
-    ("i18n/loading/parts.ts", "GET /assets/{}-first-{}.json"),
-    ("i18n/loading/parts.ts", "GET /assets/{}-rest-{}.json"),
+    ("i18n/loading/assets.ts", "GET /assets/{}"),
     ("voice/playback/clip.ts", "GET {}"),
     ("voice/dave/loader.ts", "GET {}"),
     ("voice/suppressor.ts", "GET {}"),

@@ -1,5 +1,5 @@
 // Requests to the API. They carry the token, wait when the server says so, and throw refusals as errors.
-import type { Blocked } from "../core/moderation/blocked.ts";
+import { type Blocked, blockedWords } from "../core/moderation/blocked.ts";
 import { deviceId } from "../core/shell/device.ts";
 import { Refusal } from "../core/api/refusal.ts";
 import { fieldWords, wordsOf } from "../core/api/refusals.ts";
@@ -120,7 +120,7 @@ export async function request<T = unknown>(method: string, path: string, options
     }
     if (reply.status === 401 && sent && sent === token) voided();
     const why = (data as { automod?: Blocked } | null)?.automod;
-    if (why) refusal.message = await import("../core/moderation/blocked.ts").then((loaded) => loaded.blockedWords(why), () => refusal.message);
+    if (why) refusal.message = blockedWords(why);
     throw refusal;
   }
 }

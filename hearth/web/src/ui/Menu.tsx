@@ -1,14 +1,10 @@
 // A menu: a pop-up at a button or at the pointer, and a bottom sheet on touch screens.
-import { type JSX, onCleanup, Suspense } from "solid-js";
+import { type JSX, onCleanup } from "solid-js";
 import { type Box, boxOf, pointBox } from "./beside.ts";
 import type { IconName } from "./Icon.tsx";
 import styles from "./Menu.module.css";
 import type { MenuProps } from "./menus/MenuList.tsx";
-import { lazy } from "./loading/lazy.ts";
-import { KeyBuffer } from "./loading/KeyBuffer.ts";
-
-const MenuBody = lazy(() => import("./menus/MenuBody.tsx"));
-export const preloadMenus = MenuBody.preload;
+import MenuBody from "./menus/MenuBody.tsx";
 
 export interface MenuItem {
   text: string;
@@ -87,9 +83,7 @@ export function Menu(props: MenuProps & { at: Spot }): JSX.Element {
         event.stopPropagation();
       }}
     >
-      <Suspense fallback={<KeyBuffer target="[data-menu]" onCancel={props.onClose} />}>
-        <MenuBody {...props} />
-      </Suspense>
+      <MenuBody {...props} />
     </div>
   );
 }

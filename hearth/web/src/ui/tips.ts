@@ -4,7 +4,7 @@ import { reachedByKey } from "./reached.ts";
 const AFTER_MS = 350;
 
 /** Show the `data-tip` of elements from now on. */
-function showTips(): void {
+export function showTips(): void {
   if (!("popover" in HTMLElement.prototype)) return;
   const bubble = document.createElement("div");
   bubble.className = "tip";
@@ -59,5 +59,3 @@ function showTips(): void {
   document.addEventListener("keydown", hide, true);
   document.addEventListener("scroll", hide, { capture: true, passive: true });
 }
-
-showTips();

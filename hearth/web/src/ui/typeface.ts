@@ -15,11 +15,13 @@ const SUBSETS = {
   latin: "U+20-FF, U+131, U+152-153, U+2BB-2BC, U+300-30A, U+327, U+2013-2026, U+2039-203A, U+20AC, U+2191, U+2193, U+2212",
 };
 
-// The browser downloads a subset when the page first shows one of its characters.
-for (const [subset, unicodeRange] of Object.entries(SUBSETS)) {
-  for (const [file, url] of Object.entries(FILES)) {
-    if (!file.includes(`-${subset}-wght-`)) continue;
-    const style = file.includes("italic") ? "italic" : "normal";
-    document.fonts.add(new FontFace("inter-bundled", `url(${url})`, { style, unicodeRange, weight: "100 900", display: "swap" }));
+/** Declare the typeface. The browser downloads a subset when the page first shows one of its characters. */
+export function declareTypeface(): void {
+  for (const [subset, unicodeRange] of Object.entries(SUBSETS)) {
+    for (const [file, url] of Object.entries(FILES)) {
+      if (!file.includes(`-${subset}-wght-`)) continue;
+      const style = file.includes("italic") ? "italic" : "normal";
+      document.fonts.add(new FontFace("inter-bundled", `url(${url})`, { style, unicodeRange, weight: "100 900", display: "swap" }));
+    }
   }
 }

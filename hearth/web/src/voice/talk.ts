@@ -24,7 +24,7 @@ import { judge, type Quality } from "./quality.ts";
 import { StreamMonitor } from "./screen/monitor.ts";
 import { Speaking } from "./speaking.ts";
 import { Watchdog, WATCHDOG_INTERVAL_MS } from "./watchdog.ts";
-import type { SocketTransport } from "./websocket/transport.ts";
+import { SocketTransport } from "./websocket/transport.ts";
 
 export interface TalkListener {
   phase(phase: "connecting" | "connected" | "waiting"): void;
@@ -101,16 +101,12 @@ const PULSE_MS = 100;
 /** How long unwanted video is still sent, until a viewer's smaller version has started. */
 const LOWER_MS = 1_000;
 const MOST_RESTARTS = 3;
-/** The fallback starts loading if WebRTC takes longer than this. */
-const PRELOAD_MS = 300;
 /** A negotiation that fails again within this time would fail on every new connection. */
 const MIN_REBUILD_INTERVAL_MS = 30_000;
 let rebuiltAt = -Infinity;
 /** A call that the server has interrupted returns on the WebSocket if it was there this recently. Waiting for WebRTC again would add silence. */
 const KEEP_FALLBACK_MS = 30_000;
 let lastFallback: { reason: FallbackReason; at: number } | null = null;
-
-const loadSocketTransport = () => import("./websocket/transport.ts");
 
 export class Talk {
   private readonly machine: Machine;
@@ -368,18 +364,14 @@ export class Talk {
   private async useWebSocket(): Promise<boolean> {
     const { peer } = this;
     const hadPath = peer?.hasPath;
-    const socket = await loadSocketTransport()
-      .then(({ SocketTransport }) =>
-        SocketTransport.create({
-          ...this.endpoint,
-          encryption: this.encryption,
-          send: (data) => this.driver.sendBinary(data),
-          select: (tracks) =>
-            this.machine.state === "ready" && this.driver.run(this.machine.selectWebSocket(tracks, performance.now())),
-          heard: (mid, source) => this.hearing.add(mid, source),
-        }),
-      )
-      .catch(() => null);
+    const socket = await SocketTransport.create({
+      ...this.endpoint,
+      encryption: this.encryption,
+      send: (data) => this.driver.sendBinary(data),
+      select: (tracks) =>
+        this.machine.state === "ready" && this.driver.run(this.machine.selectWebSocket(tracks, performance.now())),
+      heard: (mid, source) => this.hearing.add(mid, source),
+    }).catch(() => null);
     if (this.over || this.flows || peer !== this.peer || (peer?.hasPath && !hadPath)) {
       socket?.close();
       return true;
@@ -472,7 +464,6 @@ export class Talk {
     );
     if (failure !== NO_ROUTE || !supportsFallback()) return;
     this.fallback.connecting();
-    setTimeout(() => this.flows || void loadSocketTransport().catch(() => {}), PRELOAD_MS);
   }
 
   private async fallBackOrFail(failure: Failure): Promise<void> {

@@ -14,6 +14,7 @@ import { session } from "../../store/users/session.ts";
 import { around } from "../messages/messages.ts";
 import { loadChannelRules } from "../moderation/retention/rules.ts";
 import { afterCrowd } from "../users/session.ts";
+import { findThreads } from "../threads/threads.ts";
 
 /** A forum and each of its posts count as one. Each costs at most two requests. */
 const MAX_CONVERSATIONS = 10;
@@ -30,7 +31,6 @@ const isAllowed = (channel: Channel) => may(channel, "READ_MESSAGE_HISTORY") && 
 const savesData = () => (navigator as { connection?: { saveData?: boolean } }).connection?.saveData;
 
 async function loadNewPosts(forum: Channel): Promise<Channel[]> {
-  const { findThreads } = await import("../threads/threads.ts");
   const { threads } = await findThreads(forum.id, { sort_by: "last_message_time" }, 0);
   return threads.filter((post) => isNewIn(forum, post.id)).slice(0, MAX_POSTS_PER_FORUM);
 }

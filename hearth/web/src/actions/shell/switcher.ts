@@ -11,6 +11,7 @@ import { recentChannels } from "../../store/shell/prefs.ts";
 import { session } from "../../store/users/session.ts";
 import { searchMembers } from "../messages/editor/mentions.ts";
 import type { FoundThreads } from "../threads/threads.ts";
+import { findThreads } from "../threads/threads.ts";
 
 /** The API searches the archive of one channel at a time. */
 const MAX_ARCHIVE_SEARCHES = 8;
@@ -52,6 +53,5 @@ export async function loadArchivedThreads(name: string): Promise<void> {
       (channel) => (hasThreads(channel) || isForum(channel)) && may(channel, "READ_MESSAGE_HISTORY") && !isAgeGated(channel.id),
     )
     .slice(0, MAX_ARCHIVE_SEARCHES);
-  const { findThreads } = await import("../threads/threads.ts");
   await Promise.all(parents.map(({ id }) => findThreads(id, { name, archived: true, sort_by: "archive_time" }, 0)));
 }

@@ -20,6 +20,8 @@ import { flushMarks, reconcileMarks, resetMarks } from "../notifications/readMar
 import { startRecounts } from "../notifications/recount.ts";
 import { flush } from "../messages/send.ts";
 import "./strangers.ts";
+import { dropFiles } from "../../store/messages/files.ts";
+import { dropShared } from "../../core/messages/shared.ts";
 
 export let connection: Connection | null = null;
 
@@ -136,8 +138,8 @@ async function forgetEnded(): Promise<void> {
 /** Delete drafts, unsent messages and files, and all settings that do not belong to the device. */
 async function clean(): Promise<void> {
   forget(...DEVICE, ...VOICE_DEVICE, ...ALERT_DEVICE);
-  await (await import("../../store/messages/files.ts")).dropFiles(() => true);
-  await (await import("../../core/messages/shared.ts")).dropShared();
+  await dropFiles(() => true);
+  await dropShared();
 }
 
 function end(reason: string): void {

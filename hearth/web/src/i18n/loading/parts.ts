@@ -1,8 +1,7 @@
 // Downloads the parts of a translation, which vite.catalogs.ts builds.
 import type { Catalog } from "../translator.ts";
+import { fetchAsset } from "./assets.ts";
 import { language } from "./language.ts";
-
-const TIMEOUT_MS = 30_000;
 
 export interface Part {
   catalog: Catalog;
@@ -28,8 +27,7 @@ export async function fetchPart(part: "first" | "rest"): Promise<Part | undefine
   }
   const version = document.querySelector<HTMLMetaElement>("meta[name=catalogs]")?.content;
   try {
-    const response = await fetch(`/assets/${language}-${part}-${version}.json`, { signal: AbortSignal.timeout(TIMEOUT_MS) });
-    if (response.status === 404) dispatchEvent(new Event("hearth:missing-chunk"));
+    const response = await fetchAsset(`${language}-${part}-${version}.json`);
     return response.ok ? ((await response.json()) as Part) : undefined;
   } catch {
     return undefined;

@@ -12,10 +12,5 @@ export function later<Props extends Record<string, unknown>>(load: () => Promise
   );
 }
 
-const marks = () => import("./answers/Marks.tsx");
-
-export const Used = later(async () => ({ default: (await marks()).Used }));
-export const Thinking = later(async () => ({ default: (await marks()).Thinking }));
-export const OnlyYou = later(async () => ({ default: (await marks()).OnlyYou }));
 export const AutomodAlert = later(() => import("../moderation/automod/Alert.tsx"));
 export const Invocations = later(() => import("./answers/Invocations.tsx"));

@@ -1,5 +1,5 @@
 // A message of the timeline: its author, its content, and the ways to act on it.
-import { type Accessor, createMemo, createSignal, createUniqueId, type JSX, Suspense, untrack } from "solid-js";
+import { type Accessor, createMemo, createSignal, createUniqueId, type JSX, untrack } from "solid-js";
 import { createdMs } from "../../core/api/snowflake.ts";
 import { clockTime, full, stamp } from "../../core/time/time.ts";
 import { type Channel, isWebhook, type Message as MessageObject, MessageFlag } from "../../core/api/types.ts";
@@ -13,12 +13,10 @@ import { standsOut } from "../../store/notifications/reads.ts";
 import { today } from "../../store/time/clock.ts";
 import { Icon } from "../../ui/Icon.tsx";
 import { moveInside } from "../../ui/inside.ts";
-import { KeyBuffer } from "../../ui/loading/KeyBuffer.ts";
-import { lazy } from "../../ui/loading/lazy.ts";
-import { atPointer, below, preloadMenus, type Spot } from "../../ui/Menu.tsx";
+import { atPointer, below, type Spot } from "../../ui/Menu.tsx";
 import { longPress } from "../../ui/press.ts";
 import { reachedByKey } from "../../ui/reached.ts";
-import { Used } from "../bots/AnswerHosts.tsx";
+import { Used } from "../bots/answers/Marks.tsx";
 import { openDialog } from "../shell/dialogs.ts";
 import { AuthorFace, originOf } from "../users/Face.tsx";
 import styles from "./Message.module.css";
@@ -30,8 +28,7 @@ import { ReplyBar } from "./ReplyBar.tsx";
 import { memberRoleIcon } from "../guilds/roles/RoleIcon.tsx";
 import { systemSign } from "./system.ts";
 import { leave, menuIsAt, reach } from "./toolbar.ts";
-
-export const ContextMenu = lazy(async () => (await Promise.all([import("./ContextMenu.tsx"), preloadMenus()]))[0]);
+import ContextMenu from "./ContextMenu.tsx";
 
 interface Place {
   channel: Channel;
@@ -197,9 +194,7 @@ function Shown(all: { place: Place; id: string; message: Accessor<MessageObject>
         <MessageTools message={message()} channel={props.channel} onMore={(button) => open(below(button, true))} open={menu() !== null} />
       ) : null}
       {menu() ? (
-        <Suspense fallback={<KeyBuffer target="[data-menu]" onCancel={() => open(null)} />}>
-          <ContextMenu at={menu() as Spot} message={message()} channel={props.channel} row={article} pressed={target} onClose={() => open(null)} />
-        </Suspense>
+        <ContextMenu at={menu() as Spot} message={message()} channel={props.channel} row={article} pressed={target} onClose={() => open(null)} />
       ) : null}
     </article>
   );

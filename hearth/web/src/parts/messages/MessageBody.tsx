@@ -12,11 +12,11 @@ import { isBlocked } from "../../store/users/relationships.ts";
 import { today } from "../../store/time/clock.ts";
 import { Button } from "../../ui/Button.tsx";
 import { useShown } from "../../ui/keepAlive.tsx";
-import { AutomodAlert, later, OnlyYou, Thinking } from "../bots/AnswerHosts.tsx";
+import { AutomodAlert, later } from "../bots/AnswerHosts.tsx";
 import { Attachments } from "./media/Attachments.tsx";
 import { ComponentsHost } from "../bots/ComponentsHost.tsx";
 import { focusComposer } from "./composer/active.ts";
-import { EditedFiles, MessageEditor } from "./editor/MessageEditor.tsx";
+import { MessageEditor } from "./editor/MessageEditor.tsx";
 import { Linked } from "./Linked.tsx";
 import { Markdown } from "./markup/Markdown.tsx";
 import styles from "./Message.module.css";
@@ -30,7 +30,8 @@ import { isCopy, sourceGate } from "../../store/moderation/ageGate.ts";
 import { GatedQuote } from "../moderation/GatedQuote.tsx";
 import { directProvider } from "../../store/messages/gifs/consent.ts";
 import { myId } from "../../store/users/session.ts";
-import { whenSettled } from "../../store/shell/settled.ts";
+import { OnlyYou, Thinking } from "../bots/answers/Marks.tsx";
+import Forwarded from "./copies/Forwarded.tsx";
 
 const SOURCE_MESSAGE_DELETED = 1 << 3;
 
@@ -38,7 +39,6 @@ const UnderMessage = lazy(() => import("../threads/UnderMessage.tsx"));
 const Poll = later(() => import("./polls/Poll.tsx"));
 const PollResult = later(() => import("./polls/Result.tsx"));
 const Undelivered = later(() => import("../imports/Undelivered.tsx"));
-const Forwarded = later(() => import("./copies/Forwarded.tsx"));
 
 interface Place {
   id: string;
@@ -64,8 +64,6 @@ export function MessageBody(props: Place & { elementId?: string }): JSX.Element 
     if (props.message.flags & MessageFlag.LOADING) return "thinking";
     return written ? "text" : "system";
   });
-  // The buttons that remove a file must appear together with the editor.
-  if (props.message.attachments?.length && props.message.author.id === myId()) whenSettled(EditedFiles.preload);
   const edited = () => {
     // Saving takes a moment. A person who has moved on keeps their next edit and the focus.
     if (editing(channelId) !== id) return;

@@ -1,52 +1,46 @@
-// Renders the open dialog. Each dialog is loaded when it is first opened.
-import { type JSX, Match, Show, Suspense, Switch } from "solid-js";
+// Renders the open dialog. Those for moderators and for calls are in the chunks of their areas.
+import { type JSX, Match, Suspense, Switch } from "solid-js";
 import { lazy } from "../../ui/loading/lazy.ts";
 import { channels } from "../../store/guilds/channels.ts";
-import { whenSettled } from "../../store/shell/settled.ts";
-import { closeDialog, dialog, question } from "./dialogs.ts";
-import { doomed, setDoomed } from "../messages/messageMenu.ts";
+import { closeDialog, dialog } from "./dialogs.ts";
+import AddGuild from "../guilds/AddGuild.tsx";
+import InvitePeople from "../guilds/InvitePeople.tsx";
+import Notifications from "../notifications/settings/Notifications.tsx";
+import Mute from "../notifications/Mute.tsx";
+import Rename from "../guilds/Rename.tsx";
+import OldMessages from "../imports/OldMessages.tsx";
+import EditAttachments from "../messages/media/EditAttachments.tsx";
+import NewThread from "../threads/NewThread.tsx";
+import EditThread from "../threads/EditThread.tsx";
+import ThreadPeople from "../threads/ThreadPeople.tsx";
+import Events from "../community/events/Events.tsx";
+import NewMessage from "../messages/dms/NewMessage.tsx";
+import EditGroup from "../messages/dms/EditGroup.tsx";
+import AddPeople from "../messages/dms/AddPeople.tsx";
+import FriendName from "../users/FriendName.tsx";
+import SetStatus from "../users/SetStatus.tsx";
+import EditFolder from "../guilds/EditFolder.tsx";
+import Remind from "../messages/scheduled/Remind.tsx";
+import Reactors from "../messages/reactions/Reactors.tsx";
+import AboutWebhook from "../webhooks/AboutWebhook.tsx";
+import Arrival from "../community/welcome/Arrival.tsx";
+import MyRequests from "../community/welcome/MyRequests.tsx";
+import NewPoll from "../messages/polls/NewPoll.tsx";
+import Voters from "../messages/polls/Voters.tsx";
+import Forward from "../messages/copies/Forward.tsx";
+import Follow from "../messages/copies/Follow.tsx";
+import ReportDialog from "../moderation/reports/ReportDialog.tsx";
+import Share from "../messages/share/Share.tsx";
 
-const loadConfirm = () => import("./Confirm.tsx");
-const Confirm = lazy(loadConfirm);
-const loadDeleteMessage = () => import("../messages/DeleteMessage.tsx");
-const DeleteMessage = lazy(loadDeleteMessage);
-const AddGuild = lazy(() => import("../guilds/AddGuild.tsx"));
 const NewChannel = lazy(() => import("../guilds/channels/NewChannel.tsx"));
 const EditChannel = lazy(() => import("../guilds/channels/EditChannel.tsx"));
-const InvitePeople = lazy(() => import("../guilds/InvitePeople.tsx"));
-const Notifications = lazy(() => import("../notifications/settings/Notifications.tsx"));
-const Mute = lazy(() => import("../notifications/Mute.tsx"));
-const Rename = lazy(() => import("../guilds/Rename.tsx"));
 const Act = lazy(() => import("../moderation/members/Act.tsx"));
 const Person = lazy(() => import("../moderation/members/Person.tsx"));
 const Access = lazy(() => import("../moderation/members/Access.tsx"));
 const ViewAs = lazy(() => import("../moderation/members/ViewAs.tsx"));
-const OldMessages = lazy(() => import("../imports/OldMessages.tsx"));
 const EditChannelStatus = lazy(() => import("../voice/EditChannelStatus.tsx"));
-const EditAttachments = lazy(() => import("../messages/media/EditAttachments.tsx"));
 const StageTopic = lazy(() => import("../voice/StageTopic.tsx"));
-const NewThread = lazy(() => import("../threads/NewThread.tsx"));
-const EditThread = lazy(() => import("../threads/EditThread.tsx"));
-const ThreadPeople = lazy(() => import("../threads/ThreadPeople.tsx"));
-const Events = lazy(() => import("../community/events/Events.tsx"));
-const NewMessage = lazy(() => import("../messages/dms/NewMessage.tsx"));
-const EditGroup = lazy(() => import("../messages/dms/EditGroup.tsx"));
-const AddPeople = lazy(() => import("../messages/dms/AddPeople.tsx"));
-const FriendName = lazy(() => import("../users/FriendName.tsx"));
-const SetStatus = lazy(() => import("../users/SetStatus.tsx"));
-const EditFolder = lazy(() => import("../guilds/EditFolder.tsx"));
-const Remind = lazy(() => import("../messages/scheduled/Remind.tsx"));
-const Reactors = lazy(() => import("../messages/reactions/Reactors.tsx"));
-const AboutWebhook = lazy(() => import("../webhooks/AboutWebhook.tsx"));
-const Arrival = lazy(() => import("../community/welcome/Arrival.tsx"));
-const MyRequests = lazy(() => import("../community/welcome/MyRequests.tsx"));
-const NewPoll = lazy(() => import("../messages/polls/NewPoll.tsx"));
-const Voters = lazy(() => import("../messages/polls/Voters.tsx"));
-const Forward = lazy(() => import("../messages/copies/Forward.tsx"));
-const Follow = lazy(() => import("../messages/copies/Follow.tsx"));
 const Soundboard = lazy(() => import("../voice/soundboard/Soundboard.tsx"));
-const ReportDialog = lazy(() => import("../moderation/reports/ReportDialog.tsx"));
-const Share = lazy(() => import("../messages/share/Share.tsx"));
 
 /** Return the open dialog if it is of this kind. */
 function of<K extends NonNullable<ReturnType<typeof dialog>>["kind"]>(kind: K) {
@@ -54,9 +48,7 @@ function of<K extends NonNullable<ReturnType<typeof dialog>>["kind"]>(kind: K) {
   return now?.kind === kind ? (now as Extract<NonNullable<ReturnType<typeof dialog>>, { kind: K }>) : null;
 }
 
-export function Dialogs(): JSX.Element {
-  // A question must appear at once.
-  whenSettled(() => Promise.all([loadConfirm(), loadDeleteMessage()]));
+export default function Dialogs(): JSX.Element {
   return (
     <Suspense>
       <Switch>
@@ -122,13 +114,7 @@ export function Dialogs(): JSX.Element {
         <Match when={of("report")} keyed>
           {(asked) => <ReportDialog {...asked} onClose={closeDialog} />}
         </Match>
-        <Match when={doomed()}>{(message) => <DeleteMessage message={message()} onClose={() => setDoomed(null)} />}</Match>
       </Switch>
-      <Suspense>
-        <Show when={question()} keyed>
-          {(asked) => <Confirm question={asked} />}
-        </Show>
-      </Suspense>
     </Suspense>
   );
 }

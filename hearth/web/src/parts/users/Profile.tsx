@@ -34,8 +34,8 @@ import { ProfilePopover } from "./ProfilePopover.tsx";
 import { ProfileRoles } from "./ProfileRoles.tsx";
 import { ProfileVoice } from "./ProfileVoice.tsx";
 import { canMessage, hasAccount } from "./rights.ts";
+import BotCard from "../bots/BotCard.tsx";
 
-const BotCard = lazy(() => import("../bots/BotCard.tsx"));
 const ImportedCard = lazy(() => import("../imports/ImportedCard.tsx"));
 
 export default function Profile(props: { shown: Shown }): JSX.Element {

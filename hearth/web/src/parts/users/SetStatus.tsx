@@ -1,6 +1,5 @@
 // The custom status: an emoji, a text, and the time at which both disappear.
 import { createSignal, type JSX, Show, Suspense } from "solid-js";
-import { lazy } from "../../ui/loading/lazy.ts";
 import { setCustomStatus } from "../../actions/users/presence.ts";
 import { duration } from "../../core/time/duration.ts";
 import { serverNow } from "../../core/time/serverClock.ts";
@@ -20,9 +19,9 @@ import { attempt } from "../../ui/toast.tsx";
 import { EmojiImage } from "../messages/reactions/Reactions.tsx";
 import styles from "./SetStatus.module.css";
 import { Presets } from "../../ui/fields/Presets.tsx";
+import EmojiPicker from "../messages/pickers/EmojiPicker.tsx";
 
 const text = people.status;
-const EmojiPicker = lazy(() => import("../messages/pickers/EmojiPicker.tsx"));
 
 const ENDS: [string, string][] = [["today", text.today], ...[1800, 3600, 14_400].map((one): [string, string] => [String(one), duration(one)]), ["", text.never]];
 

@@ -13,11 +13,9 @@ import { showCall } from "./showCall.ts";
 import { Face } from "../users/Face.tsx";
 import { showProfile } from "../users/profile.ts";
 import styles from "./Voices.module.css";
-import { lazy } from "../../ui/loading/lazy.ts";
 import { touch } from "../../ui/media.ts";
 import { canDragMember, startMemberDrag } from "./memberDrag.ts";
-
-const ChannelStatus = lazy(() => import("./ChannelStatus.tsx"));
+import ChannelStatus from "./ChannelStatus.tsx";
 
 const text = voice.people;
 

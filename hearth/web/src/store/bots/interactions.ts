@@ -1,4 +1,4 @@
-// Interactions that wait for a bot or have failed, and the open modal. Loaded with the first interaction.
+// Interactions that wait for a bot or have failed, and the open modal.
 import { createSignal } from "solid-js";
 import { createStore } from "solid-js/store";
 import type { Modal, Suggestion } from "../../core/bots/interactions.ts";
@@ -45,6 +45,7 @@ export const failureAt = (messageId: Id): Attempt | undefined => attempts.findLa
 
 /** Note an attempt. It replaces the failed ones of its message, or the failed commands of its channel. */
 export function begin(attempt: Attempt): void {
+  setInteracting(true);
   setAttempts((all) => [...all.filter((one) => !(one.failed && one.channelId === attempt.channelId && one.messageId === attempt.messageId)), attempt]);
 }
 
@@ -133,4 +134,3 @@ addStore({
     INTERACTION_MODAL_CREATE: (d: Modal) => waiting.has(d.nonce) && setModal(d),
   },
 });
-setInteracting(true);

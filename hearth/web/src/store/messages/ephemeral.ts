@@ -13,7 +13,7 @@ const MOST = 50;
 const [ephemeral, setEphemeral] = createStore<Record<Id, Id[]>>({});
 let reader: Id | undefined;
 
-/** Whether `store/bots/interactions.ts` is loaded. Parts that show its state can wait for that. */
+/** Whether the user has started an interaction. The parts that show interactions wait for that. */
 const [interacting, setInteracting] = createSignal(false);
 export { interacting, setInteracting };
 

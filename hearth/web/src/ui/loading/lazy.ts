@@ -20,10 +20,13 @@ export function lazy<T extends Component<never>>(load: () => Promise<{ default: 
       loading: () => attempt.loading,
       retry: () => void refetch(),
     });
+    // Nobody waits for a part that the page adds by itself, so a spinner would only cover the messages.
+    const isAwaited = navigator.userActivation?.isActive ?? true;
     const [component] = createResource(() => promise);
     return createMemo(() => {
       const ready = component();
       if (ready) return createComponent(ready, props);
+      if (!isAwaited) return undefined;
       setPendingComponents((count) => count + 1);
       onCleanup(() => setPendingComponents((count) => count - 1));
       return undefined;

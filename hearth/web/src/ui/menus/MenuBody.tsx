@@ -1,4 +1,4 @@
-// The visible part of a menu, which the first page doesn't need.
+// The visible part of a menu.
 import { createMemo, type JSX, Show } from "solid-js";
 import { narrow, touch } from "../media.ts";
 import type { Spot } from "../Menu.tsx";

@@ -1,7 +1,6 @@
 // The bots of a community: what each may do, how to limit or remove it, and the cap on all of them.
 import { createEffect, createSignal, For, type JSX, onMount, Show, Suspense } from "solid-js";
 import { createResource } from "../../ui/loading/resource.ts";
-import { lazy } from "../../ui/loading/lazy.ts";
 import { createStore, reconcile } from "solid-js/store";
 import { capBots, listBots, takeOverBot } from "../../actions/oauth/oauth.ts";
 import type { GuildBot } from "../../core/oauth/oauth.ts";
@@ -23,8 +22,7 @@ import { follow, hash, navigate } from "../../ui/router.ts";
 import { attempt } from "../../ui/toast.tsx";
 import { LoadError } from "../../ui/loading/LoadError.tsx";
 import styles from "../settings/Settings.module.css";
-
-const CommandLimits = lazy(() => import("../../parts/bots/commands/CommandLimits.tsx"));
+import CommandLimits from "../../parts/bots/commands/CommandLimits.tsx";
 
 const text = oauth.bots;
 

@@ -2,7 +2,7 @@
 import { createEffect, type JSX, on, onCleanup, Show, Suspense } from "solid-js";
 import { Dynamic } from "solid-js/web";
 import { consoleFrame as text } from "../../i18n/console.ts";
-import { Dialogs } from "../../parts/shell/Dialogs.tsx";
+import { DialogHost } from "../../parts/shell/DialogHost.tsx";
 import { proofAnswered, proofWanted } from "../../store/console/console.ts";
 import { serverAlerts } from "../../store/console/serverAlerts.ts";
 import { session } from "../../store/users/session.ts";
@@ -76,7 +76,7 @@ function Frame(): JSX.Element {
           </Suspense>
         </main>
       </SettingsLayout>
-      <Dialogs />
+      <DialogHost />
       <ViewerHost />
       <Show when={proofWanted()}>
         <ProofQuestion />

@@ -1,7 +1,6 @@
 // Settings of a community: overview and invites here, the larger pages in files of their own.
 import { type Component, createEffect, createSignal, type JSX, Match, on, Show, Suspense, Switch } from "solid-js";
 import { createResource } from "../../ui/loading/resource.ts";
-import { lazy } from "../../ui/loading/lazy.ts";
 import { changeGuild, listInvites } from "../../actions/guilds/guilds.ts";
 import { ownAuthority } from "../../actions/console/setup.ts";
 import { iconUrl } from "../../core/api/cdn.ts";
@@ -29,25 +28,32 @@ import { Placeholder } from "../../parts/shell/LoadStatus.tsx";
 import { InviteRow } from "../../parts/guilds/InviteRow.tsx";
 import { inviteItems } from "../../parts/guilds/guildItems.ts";
 import { dialog } from "../../parts/shell/dialogs.ts";
+import Roles from "./Roles.tsx";
+import Bots from "../bots/Bots.tsx";
+import Emojis from "../messages/Emojis.tsx";
+import Stickers from "../messages/Stickers.tsx";
+import Rules from "../community/welcome/Rules.tsx";
+import Onboarding from "../community/welcome/Onboarding.tsx";
+import Greeting from "../community/welcome/Greeting.tsx";
+import Vanity from "../community/welcome/Vanity.tsx";
+import Sounds from "../voice/Sounds.tsx";
+import WebhookList from "../../parts/webhooks/WebhookList.tsx";
+import Authors from "../imports/Authors.tsx";
+import Bridge from "../imports/bridge/Bridge.tsx";
+import Listing from "../community/discovery/Listing.tsx";
+import OwnTemplate from "../community/discovery/OwnTemplate.tsx";
+import GuildExport from "../imports/GuildExport.tsx";
+import Retention from "../moderation/Retention.tsx";
+import Widget from "../community/discovery/Widget.tsx";
 
-const Roles = lazy(() => import("./Roles.tsx"));
-const Bots = lazy(() => import("../bots/Bots.tsx"));
-const Emojis = lazy(() => import("../messages/Emojis.tsx"));
-const Stickers = lazy(() => import("../messages/Stickers.tsx"));
-const Rules = lazy(() => import("../community/welcome/Rules.tsx"));
-const Onboarding = lazy(() => import("../community/welcome/Onboarding.tsx"));
-const Greeting = lazy(() => import("../community/welcome/Greeting.tsx"));
-const Vanity = lazy(() => import("../community/welcome/Vanity.tsx"));
-const Sounds = lazy(() => import("../voice/Sounds.tsx"));
-const WebhookList = lazy(() => import("../../parts/webhooks/WebhookList.tsx"));
 const OUTSIDE = new Map<string, Component<{ guildId: Id }>>([
-  ["imported", lazy(() => import("../imports/Authors.tsx"))],
-  ["bridge", lazy(() => import("../imports/bridge/Bridge.tsx"))],
-  ["discovery", lazy(() => import("../community/discovery/Listing.tsx"))],
-  ["template", lazy(() => import("../community/discovery/OwnTemplate.tsx"))],
-  ["export", lazy(() => import("../imports/GuildExport.tsx"))],
-  ["retention", lazy(() => import("../moderation/Retention.tsx"))],
-  ["widget", lazy(() => import("../community/discovery/Widget.tsx"))],
+  ["imported", Authors],
+  ["bridge", Bridge],
+  ["discovery", Listing],
+  ["template", OwnTemplate],
+  ["export", GuildExport],
+  ["retention", Retention],
+  ["widget", Widget],
 ]);
 
 export default function GuildSettings(props: { guildId: Id; tab: string }): JSX.Element {

@@ -1,6 +1,5 @@
 // An invite link, opened by somebody who is logged in: which community it leads to. Only "Join" joins it.
-import { type Accessor, createEffect, createSignal, type JSX, Show, Suspense } from "solid-js";
-import { lazy } from "../../ui/loading/lazy.ts";
+import { type Accessor, createEffect, createSignal, type JSX, Show } from "solid-js";
 import { acceptInvite, lookUpInvite } from "../../actions/guilds/guilds.ts";
 import { iconUrl } from "../../core/api/cdn.ts";
 import { Refusal, reasonOf } from "../../core/api/refusal.ts";
@@ -21,8 +20,7 @@ import styles from "../users/auth/Entry.module.css";
 import { LegalLinks } from "../../parts/shell/LegalLinks.tsx";
 import { Brand } from "../users/auth/Brand.tsx";
 import { serverName } from "../../store/shell/identity.ts";
-
-const Invited = lazy(() => import("../../parts/community/events/Invited.tsx"));
+import Invited from "../../parts/community/events/Invited.tsx";
 
 const text = entry.invite;
 
@@ -99,9 +97,7 @@ export function InvitedTo(props: { invite: InviteObject }): JSX.Element {
           <Show when={props.invite.guild.description}>{(about) => <p class="soft small">{about()}</p>}</Show>
         </div>
       </div>
-      <Suspense>
-        <Show when={props.invite.guild_scheduled_event}>{(event) => <Invited event={event()} />}</Show>
-      </Suspense>
+      <Show when={props.invite.guild_scheduled_event}>{(event) => <Invited event={event()} />}</Show>
     </>
   );
 }

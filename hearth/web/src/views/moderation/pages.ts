@@ -1,4 +1,4 @@
-// The pages under "Moderation" in the settings of a community. Each is loaded when it is first shown.
+// The pages under "Moderation" in the settings of a community. They are lazy, because a user's own settings import this list too.
 import { type Component } from "solid-js";
 import { lazy } from "../../ui/loading/lazy.ts";
 import type { Permission } from "../../core/guilds/permissions.ts";

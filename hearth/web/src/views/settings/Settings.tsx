@@ -4,7 +4,7 @@ import { lazy } from "../../ui/loading/lazy.ts";
 import { logOut } from "../../actions/users/session.ts";
 import { settings as text } from "../../i18n/settings.ts";
 import { shell } from "../../i18n/shell.ts";
-import { Dialogs } from "../../parts/shell/Dialogs.tsx";
+import { DialogHost } from "../../parts/shell/DialogHost.tsx";
 import { ProfileHost } from "../../parts/users/ProfileHost.tsx";
 import { OPEN } from "../../ui/open.ts";
 import { applicationOf } from "../../store/bots/applications.ts";
@@ -108,7 +108,7 @@ export default function Settings(): JSX.Element {
           </Suspense>
         </main>
       </SettingsLayout>
-      <Dialogs />
+      <DialogHost />
       <ViewerHost />
       <ProfileHost />
     </>

@@ -1,6 +1,5 @@
 // The pages of the user settings. Each is at /settings/TAB.
 import { type Component } from "solid-js";
-import { lazy } from "../../ui/loading/lazy.ts";
 import { navigation } from "../../i18n/navigation.ts";
 import { settings } from "../../i18n/settings.ts";
 import { userProfile } from "../../i18n/userProfile.ts";
@@ -9,31 +8,36 @@ import { Appearance } from "./Appearance.tsx";
 import { Devices } from "../users/Devices.tsx";
 import type { PageLink } from "./guildPages.ts";
 import type { PageGroup } from "./SettingsLayout.tsx";
+import ProfileEditor from "../users/profile/ProfileEditor.tsx";
+import Privacy from "../users/Privacy.tsx";
+import Authorizations from "../oauth/Authorizations.tsx";
+import Cases from "../moderation/Cases.tsx";
+import Notifications from "../notifications/Notifications.tsx";
+import Keys from "./Keys.tsx";
+import VoiceSettings from "../voice/VoiceSettings.tsx";
 
 interface UserPage extends PageLink {
   /** Absent if the page has routes of its own. */
   view?: Component;
 }
 
-const ProfileEditor = lazy(() => import("../users/profile/ProfileEditor.tsx"));
-
 const names = settings.tabs;
 
 const ACCOUNT_PAGES: UserPage[] = [
   { tab: "account", name: names.account, icon: "user", view: Account },
   { tab: "profile", name: userProfile.editor.title, icon: "pencil", view: ProfileEditor },
-  { tab: "privacy", name: names.privacy, icon: "lock", view: lazy(() => import("../users/Privacy.tsx")) },
+  { tab: "privacy", name: names.privacy, icon: "lock", view: Privacy },
   { tab: "security", name: names.security, icon: "key", view: Security },
   { tab: "sessions", name: names.sessions, icon: "device", view: Devices },
-  { tab: "authorized", name: names.authorized, icon: "check", view: lazy(() => import("../oauth/Authorizations.tsx")) },
-  { tab: "cases", name: names.cases, icon: "scales", view: lazy(() => import("../moderation/Cases.tsx")) },
+  { tab: "authorized", name: names.authorized, icon: "check", view: Authorizations },
+  { tab: "cases", name: names.cases, icon: "scales", view: Cases },
 ];
 
 const APP_PAGES: UserPage[] = [
   { tab: "appearance", name: names.appearance, icon: "palette", view: Appearance },
-  { tab: "notifications", name: names.notifications, icon: "bell", view: lazy(() => import("../notifications/Notifications.tsx")) },
-  { tab: "keys", name: names.keys, icon: "keyboard", view: lazy(() => import("./Keys.tsx")) },
-  { tab: "voice", name: names.voice, icon: "mic", view: lazy(() => import("../voice/VoiceSettings.tsx")) },
+  { tab: "notifications", name: names.notifications, icon: "bell", view: Notifications },
+  { tab: "keys", name: names.keys, icon: "keyboard", view: Keys },
+  { tab: "voice", name: names.voice, icon: "mic", view: VoiceSettings },
 ];
 
 export const USER_PAGES: PageGroup<UserPage>[] = [

@@ -7,25 +7,25 @@ import { useShortcuts } from "../../parts/shell/keyboard/shortcuts.ts";
 import { setSwitching, switching } from "../../parts/shell/keyboard/switcher.ts";
 import { own, ringing } from "../../store/voice/voice.ts";
 import { KeyBuffer } from "../../ui/loading/KeyBuffer.ts";
-import { ContextMenu } from "../../parts/messages/Message.tsx";
 import { serverConfig } from "../../store/shell/serverConfig.ts";
 import { whenSettled, whenWanted } from "../../store/shell/settled.ts";
 import { queuedReactions } from "../../store/messages/reactions/queue.ts";
 import { say } from "../../ui/toast.tsx";
 import styles from "./GlobalLayer.module.css";
+import Ringing from "../../parts/voice/Ringing.tsx";
+import { sendQueuedReactions } from "../../actions/messages/queuedReactions.ts";
 
 const Switcher = lazy(async () => ({ default: (await import("../../parts/shell/keyboard/Switcher.tsx")).Switcher }));
 const Keys = lazy(() => import("../../parts/shell/keyboard/Keys.tsx"));
-const Ringing = lazy(() => import("../../parts/voice/Ringing.tsx"));
 const SsoReminder = lazy(() => import("../../parts/users/SsoReminder.tsx"));
 const VoiceStrip = lazy(() => import("../../parts/voice/VoiceStrip.tsx"));
 
 export function GlobalLayer(): JSX.Element {
   useShortcuts();
-  whenSettled(() => Promise.all([ContextMenu.preload(), Switcher.preload()]));
+  whenSettled(Switcher.preload);
   whenWanted(
     () => queuedReactions().length > 0,
-    async () => (await import("../../actions/messages/queuedReactions.ts")).sendQueuedReactions((text) => say(text, true)),
+    () => sendQueuedReactions((text) => say(text, true)),
   );
   onCleanup(() => setSwitching(false));
   const hasCallBar = () => own.phase !== "none" && !inMainWindow();
@@ -43,9 +43,7 @@ export function GlobalLayer(): JSX.Element {
         </div>
       </Show>
       <Show when={ringing().length}>
-        <Suspense>
-          <Ringing />
-        </Suspense>
+        <Ringing />
       </Show>
       <Show when={dialog()?.kind === "keys"}>
         <Suspense>

@@ -8,7 +8,7 @@ import { isForum, isThread } from "../../core/threads/threads.ts";
 import { common } from "../../i18n/common.ts";
 import { shell } from "../../i18n/shell.ts";
 import { ModalHost } from "../../parts/bots/ComponentsHost.tsx";
-import { openDialog, dialog, question } from "../../parts/shell/dialogs.ts";
+import { openDialog } from "../../parts/shell/dialogs.ts";
 import { EmojiPickerHost } from "../../parts/messages/pickers/EmojiPickerHost.tsx";
 import { Header } from "../../parts/shell/Header.tsx";
 import { isSought, lostChannel } from "../../parts/guilds/channels/lostChannel.ts";
@@ -39,12 +39,13 @@ import { ServerIcon } from "../../parts/shell/ServerIcon.tsx";
 import { serverName } from "../../store/shell/identity.ts";
 import { isAtHome } from "../../parts/shell/home.ts";
 import { isRestored } from "../../ui/history/entries.ts";
+import { DialogHost } from "../../parts/shell/DialogHost.tsx";
+import Lost from "../../parts/guilds/channels/Lost.tsx";
+import TabBar from "./phone/TabBar.tsx";
+import { enableSwipes } from "./swipes.ts";
 
 const loadFriends = () => import("../users/Friends.tsx");
 const Friends = lazy(loadFriends);
-const loadLost = () => import("../../parts/guilds/channels/Lost.tsx");
-const Lost = lazy(loadLost);
-const Dialogs = lazy(async () => ({ default: (await import("../../parts/shell/Dialogs.tsx")).Dialogs }));
 const Pins = lazy(() => import("../../parts/messages/Pins.tsx"));
 const loadSearch = () => import("../../parts/messages/search/Search.tsx");
 const Search = lazy(loadSearch);
@@ -57,7 +58,6 @@ const loadMembers = () => import("../../parts/guilds/MemberList.tsx");
 const MemberList = lazy(loadMembers);
 const [membersLoaded, setMembersLoaded] = createSignal(false);
 const FloatingVideo = lazy(() => import("../../parts/voice/FloatingVideo.tsx"));
-const TabBar = lazy(() => import("./phone/TabBar.tsx"));
 const Discover = lazy(() => import("../community/discovery/Discover.tsx"));
 const EventLink = lazy(() => import("../../parts/community/events/EventLink.tsx"));
 
@@ -124,9 +124,8 @@ export default function Shell(): JSX.Element {
   });
 
   // Ctrl F must find the search box at once, and what takes the place of a channel must not blink.
-  whenSettled(() => Promise.all([loadSearch(), loadFriends(), loadLost()]));
+  whenSettled(() => Promise.all([loadSearch(), loadFriends()]));
   whenSettled(async () => tight() || ThreadPanel.preload());
-  whenSettled(async () => narrow() && TabBar.preload());
   whenSettled(showHints);
   whenSettled(() => import("../../parts/messages/share/arrivals.ts").then((arrivals) => arrivals.askForPlace()));
   // The member list follows the first messages, also without a server. After a failure it waits for a connection.
@@ -136,11 +135,7 @@ export default function Shell(): JSX.Element {
   tellOfRemovals();
 
   let root!: HTMLDivElement;
-  const [swipes, setSwipes] = createSignal<typeof import("./swipes.ts")>();
-  const loadSwipes = async () => navigator.maxTouchPoints > 0 && setSwipes(await import("./swipes.ts"));
-  createEffect(() => painted() && loadSwipes().catch(() => {}));
-  whenSettled(loadSwipes);
-  createEffect(() => swipes()?.enableSwipes(root));
+  if (navigator.maxTouchPoints > 0) createEffect(() => enableSwipes(root));
 
   return (
     <div
@@ -169,9 +164,7 @@ export default function Shell(): JSX.Element {
               <>
                 <Header icon="home" title={guild()?.name ?? serverName()} />
                 <Under />
-                <Suspense>
-                  <Lost channelId={one.channelId} guildId={guildId()} seen={one.seen} />
-                </Suspense>
+                <Lost channelId={one.channelId} guildId={guildId()} seen={one.seen} />
               </>
             )}
           </Match>
@@ -244,9 +237,7 @@ export default function Shell(): JSX.Element {
       </Show>
       <Show when={hasTabs() || draggedPane() === "nav"}>
         <div class={styles.tabs} data-region>
-          <Suspense>
-            <TabBar />
-          </Suspense>
+          <TabBar />
         </div>
       </Show>
       <Show when={own.phase !== "none"}>
@@ -254,11 +245,7 @@ export default function Shell(): JSX.Element {
           <FloatingVideo />
         </Suspense>
       </Show>
-      <Show when={painted() || dialog() || question()}>
-        <Suspense>
-          <Dialogs />
-        </Suspense>
-      </Show>
+      <DialogHost />
       <ProfileHost />
       <EmojiPickerHost />
       <ViewerHost />

@@ -19,12 +19,12 @@ import { keepFocus } from "../../ui/focus.ts";
 import { lazy } from "../../ui/loading/lazy.ts";
 import { narrow } from "../../ui/media.ts";
 import styles from "./Shell.module.css";
+import FindBar from "./phone/FindBar.tsx";
+import NoCommunity from "./phone/NoCommunity.tsx";
+import You from "./phone/You.tsx";
 
 const VoicePanel = lazy(() => import("../../parts/voice/VoicePanel.tsx"));
 const VoiceStrip = lazy(() => import("../../parts/voice/VoiceStrip.tsx"));
-const FindBar = lazy(() => import("./phone/FindBar.tsx"));
-const NoCommunity = lazy(() => import("./phone/NoCommunity.tsx"));
-const You = lazy(() => import("./phone/You.tsx"));
 
 /** `isReady` is false while the lists would delay the first messages. */
 export function Sidebar(props: { isReady: boolean }): JSX.Element {
@@ -36,9 +36,7 @@ export function Sidebar(props: { isReady: boolean }): JSX.Element {
     <Show when={props.isReady}>
       <Show when={narrow()}>
         <div class={styles.find}>
-          <Suspense>
-            <FindBar />
-          </Suspense>
+          <FindBar />
         </div>
       </Show>
       <div class={styles.list} data-region>

@@ -1,6 +1,5 @@
 // The own account: its username and data, and the ways to log in.
 import { createSignal, type JSX, Show, Suspense } from "solid-js";
-import { lazy } from "../../ui/loading/lazy.ts";
 import { changeAccount, type Profile } from "../../actions/users/session.ts";
 import { loadWaysIn } from "../../actions/users/signIn.ts";
 import { Refusal, reasonOf } from "../../core/api/refusal.ts";
@@ -20,9 +19,8 @@ import { say } from "../../ui/toast.tsx";
 import { DataExport, Deletion, DisableAccount } from "./OwnData.tsx";
 import styles from "../settings/Settings.module.css";
 import { OperatorResets, Passkeys, Providers } from "./WaysIn.tsx";
-
-const Email = lazy(() => import("./Email.tsx"));
-const Mfa = lazy(() => import("./Mfa.tsx"));
+import Email from "./Email.tsx";
+import Mfa from "./Mfa.tsx";
 
 /** Return a function that saves changes of the account, and the errors of its last run by field. */
 function useSaving(): [(change: Profile, done: string) => Promise<boolean>, () => Record<string, string>] {

@@ -12,6 +12,7 @@ import { members, nameIn, rolesOf } from "../../../store/guilds/guilds.ts";
 import { myId } from "../../../store/users/session.ts";
 import { users } from "../../../store/users/users.ts";
 import type { IconName } from "../../../ui/Icon.tsx";
+import { autocomplete } from "../../../actions/bots/interactions.ts";
 
 export interface Offer {
   label: string;
@@ -77,7 +78,7 @@ export function suggestions(asked: Accessor<Invocation | undefined>): Accessor<O
       if (!invocation) return;
       const stop = new AbortController();
       const ask = async () => {
-        const choices = await (await import("../../../actions/bots/interactions.ts")).autocomplete(invocation, stop.signal);
+        const choices = await autocomplete(invocation, stop.signal);
         setFound(choices.map((one) => ({ label: one.name_localizations?.[locale] || one.name, value: one.value })));
       };
       const timer = setTimeout(() => ask().catch(() => stop.signal.aborted || setFound("failed")), before ? ASK_MS : 0);

@@ -8,13 +8,10 @@ import { commands as words } from "../../../i18n/commands.ts";
 import { channels } from "../../../store/guilds/channels.ts";
 import { type CommandDraft, commandDraft, outdate, setCommandDraft } from "../../../store/bots/commands.ts";
 import { say } from "../../../ui/toast.tsx";
+import { runCommand } from "../../../actions/bots/interactions.ts";
 
 /** The codes for an unknown application, an unknown command, and missing permissions. */
 const UNAVAILABLE = [10002, 10063, 50013];
-
-async function send(invocation: Invocation, edit?: () => void): Promise<void> {
-  await (await import("../../../actions/bots/interactions.ts")).runCommand(invocation, edit);
-}
 
 /** Return why a command was refused. If the reason is that the commands have changed, load them again. */
 function explain(channelId: Id, error: unknown, withFiles = false): string {
@@ -30,7 +27,7 @@ export async function runDraft(channelId: Id, draft: CommandDraft, { options, fi
   const reopen = (errors = new Map<string, string>()) => setCommandDraft(channelId, { ...draft, errors });
   setCommandDraft(channelId, undefined);
   try {
-    await send({ channelId, command: draft.entry.command, options, files, consent: draft.consent }, () => reopen());
+    await runCommand({ channelId, command: draft.entry.command, options, files, consent: draft.consent }, () => reopen());
   } catch (error) {
     const why = explain(channelId, error, files.length > 0);
     const fields = error instanceof Refusal ? Object.entries(error.fields) : [];
@@ -42,5 +39,5 @@ export async function runDraft(channelId: Id, draft: CommandDraft, { options, fi
 
 /** Run a command on a user or a message. */
 export async function runFromMenu(channelId: Id, { command }: Entry, targetId: Id): Promise<void> {
-  await send({ channelId, command, targetId }).catch((error) => say(explain(channelId, error), true));
+  await runCommand({ channelId, command, targetId }).catch((error) => say(explain(channelId, error), true));
 }

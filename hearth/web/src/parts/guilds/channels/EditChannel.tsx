@@ -1,6 +1,5 @@
 // Settings of a channel or category: its overview, threads, permissions and webhooks.
 import { createMemo, createSignal, type JSX, Show, Suspense } from "solid-js";
-import { lazy } from "../../../ui/loading/lazy.ts";
 import { changeChannel, voiceRegions } from "../../../actions/guilds/guilds.ts";
 import { retentionOf } from "../../../actions/moderation/retention/rules.ts";
 import { hasThreads, isForum } from "../../../core/threads/threads.ts";
@@ -33,12 +32,11 @@ import { ArchiveSettings } from "../../community/archive/ArchiveSettings.tsx";
 import { Presets } from "../../../ui/fields/Presets.tsx";
 import { narrow } from "../../../ui/media.ts";
 import { PageList } from "../../../ui/pages/PageList.tsx";
-
-const Overwrites = lazy(() => import("./Overwrites.tsx"));
-const RetentionEditor = lazy(() => import("../../moderation/retention/RetentionEditor.tsx"));
-const ThreadSettings = lazy(() => import("../../threads/forum/ThreadSettings.tsx"));
-const FollowerList = lazy(() => import("../../webhooks/FollowerList.tsx"));
-const WebhookList = lazy(() => import("../../webhooks/WebhookList.tsx"));
+import Overwrites from "./Overwrites.tsx";
+import RetentionEditor from "../../moderation/retention/RetentionEditor.tsx";
+import ThreadSettings from "../../threads/forum/ThreadSettings.tsx";
+import FollowerList from "../../webhooks/FollowerList.tsx";
+import WebhookList from "../../webhooks/WebhookList.tsx";
 
 const text = dialogs.channel;
 

@@ -41,28 +41,28 @@ import type { EditorModel } from "../editor/model.ts";
 import type { PickerTab } from "../pickers/ExpressionPicker.tsx";
 import { onShortcut } from "../pickers/shortcut.ts";
 import { isPanelActive, registerComposer } from "./active.ts";
-import { lastEditable, runAction } from "./builtins.ts";
+import { lastEditable } from "./builtins.ts";
+import { runAction } from "./runAction.ts";
 import styles from "./Composer.module.css";
 import { DropFiles } from "./DropFiles.tsx";
 import { typeAnywhere } from "./typeAnywhere.ts";
 import { Typing } from "./Typing.tsx";
 import { maxMessageLength } from "../../../store/shell/serverConfig.ts";
-import { later } from "../../bots/AnswerHosts.tsx";
 import { PublicNotice } from "../../community/archive/PublicNotice.tsx";
 import { chooseFiles, photoItems } from "./fileChooser.ts";
 import { voiceDrafts } from "../../../store/messages/voiceDrafts.ts";
+import { Closed } from "./Closed.tsx";
+import { Replying } from "./Replying.tsx";
+import { SlowMode } from "./SlowMode.tsx";
+import UploadTray from "./UploadTray.tsx";
 
 const loadCommands = () => import("../../bots/commands/Commands.tsx");
-const Closed = later(async () => ({ default: (await import("./Closed.tsx")).Closed }));
-const Replying = later(async () => ({ default: (await import("./Replying.tsx")).Replying }));
-const SlowMode = later(async () => ({ default: (await import("./SlowMode.tsx")).SlowMode }));
 const Commands = lazy(loadCommands);
 const Recorder = lazy(() => import("./Recorder.tsx"));
 const loadScheduledLine = () => import("./ScheduledLine.tsx");
 const ScheduledLine = lazy(loadScheduledLine);
 const SendLater = lazy(() => import("../scheduled/SendLater.tsx"));
 const ExpressionPicker = lazy(() => import("../pickers/ExpressionPicker.tsx"));
-const UploadTray = lazy(() => import("./UploadTray.tsx"));
 
 /** The number of characters that are left is shown from here on. */
 const NEARLY = 200;
@@ -252,9 +252,7 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
       </Show>
       <Show when={can()} fallback={<Closed channel={props.channel} label={label()} text={text()} />}>
         <Show when={uploadsIn(id).length}>
-          <Suspense>
-            <UploadTray channelId={id} />
-          </Suspense>
+          <UploadTray channelId={id} />
         </Show>
         <Show when={recording()}>
           <Suspense>

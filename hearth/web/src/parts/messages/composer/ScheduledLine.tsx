@@ -1,6 +1,5 @@
 // The number of messages that the server sends to this channel later, below the composer. A click lists those of all channels.
 import { createEffect, createMemo, createSignal, type JSX, on, Show, Suspense } from "solid-js";
-import { lazy } from "../../../ui/loading/lazy.ts";
 import { loadScheduled } from "../../../actions/messages/scheduled.ts";
 import { afterCrowd } from "../../../actions/users/session.ts";
 import type { Id } from "../../../core/api/types.ts";
@@ -10,8 +9,7 @@ import { whenWanted } from "../../../store/shell/settled.ts";
 import { Icon } from "../../../ui/Icon.tsx";
 import { say } from "../../../ui/toast.tsx";
 import styles from "./Composer.module.css";
-
-const Scheduled = lazy(() => import("../scheduled/Scheduled.tsx"));
+import Scheduled from "../scheduled/Scheduled.tsx";
 
 export default function ScheduledLine(props: { channelId: Id }): JSX.Element {
   const [open, setOpen] = createSignal(false);

@@ -21,7 +21,3 @@ export function lastEditable(messages: Message[]): Message | undefined {
     .sort((a, b) => compare(a.id, b.id))
     .at(-1);
 }
-
-/** Load and run an action. */
-export const runAction: typeof import("./runAction.ts").runAction = async (...args) =>
-  (await import("./runAction.ts")).runAction(...args);

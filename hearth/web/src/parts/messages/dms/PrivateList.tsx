@@ -22,10 +22,9 @@ import { PrivateFace } from "../../users/Face.tsx";
 import { MoreButton } from "../../shell/MoreButton.tsx";
 import styles from "./PrivateList.module.css";
 import { narrow } from "../../../ui/media.ts";
-import { later } from "../../bots/AnswerHosts.tsx";
+import DmPreview from "./DmPreview.tsx";
 
 const PrivateMenu = lazy(() => import("./PrivateMenu.tsx"));
-const DmPreview = later(() => import("./DmPreview.tsx"));
 
 const text = shell.direct;
 

@@ -18,12 +18,11 @@ import { handleCopy, handlePaste } from "./clipboard.ts";
 import styles from "./Editor.module.css";
 import { Mirror } from "./Mirror.tsx";
 import { createModel, type EditorModel } from "./model.ts";
-import { whenSettled } from "../../../store/shell/settled.ts";
 // Other lists override these styles, so they must precede the lazy ones.
 import "../../../ui/Choices.module.css";
 import { convertAtCaret, handleFormatKey, selectAdjacentToken } from "./typing.ts";
+import { Suggestions } from "./Suggestions.tsx";
 
-const Suggestions = lazy(async () => ({ default: (await import("./Suggestions.tsx")).Suggestions }));
 const EmojiPicker = lazy(() => import("../pickers/EmojiPicker.tsx"));
 
 export interface EditorProps {
@@ -77,7 +76,6 @@ export function Editor(props: EditorProps): JSX.Element {
   });
   const autocomplete = createAutocomplete(model, () => props.allowSilent ?? false);
   const segments = createMemo(() => highlight(model.resolved()));
-  whenSettled(Suggestions.preload);
   const isSuggesting = () => autocomplete.candidates().length > 0;
   const activeOption = () => (autocomplete.selected() < 0 ? "" : `${autocomplete.listId}-${autocomplete.selected()}`);
   // Input methods underline in the text's own color. Phone keyboards compose every word, so they are exempt.
@@ -150,9 +148,7 @@ export function Editor(props: EditorProps): JSX.Element {
         onClick={pickEmoji}
       />
       <Show when={isSuggesting()}>
-        <Suspense>
-          <Suggestions state={autocomplete} anchor={(props.frameless && root.parentElement) || root} guildId={scope().guildId} />
-        </Suspense>
+        <Suggestions state={autocomplete} anchor={(props.frameless && root.parentElement) || root} guildId={scope().guildId} />
       </Show>
       <Show when={pickerAnchor()} keyed>
         {(at) => (

@@ -1,5 +1,5 @@
 // A message while its author edits it. Enter saves the change, Escape cancels it.
-import { createSignal, type JSX, onMount, Show, Suspense } from "solid-js";
+import { createSignal, type JSX, onMount, Show } from "solid-js";
 import { edit } from "../../../actions/messages/messages.ts";
 import { convertEmoticons } from "../../../core/messages/editor/shorthand.ts";
 import type { Message } from "../../../core/api/types.ts";
@@ -8,7 +8,6 @@ import { messages } from "../../../i18n/messages.ts";
 import { carried } from "../../../store/shell/carried.ts";
 import { channels } from "../../../store/guilds/channels.ts";
 import { emoticons } from "../../../store/shell/prefs.ts";
-import { lazy } from "../../../ui/loading/lazy.ts";
 import { touch } from "../../../ui/media.ts";
 import { keepFocus } from "../../../ui/text/keepFocus.ts";
 import { attempt, say } from "../../../ui/toast.tsx";
@@ -18,8 +17,8 @@ import styles from "./MessageEditor.module.css";
 import type { EditorModel } from "./model.ts";
 import { maxMessageLength } from "../../../store/shell/serverConfig.ts";
 import { noteWriting, sawNotice } from "../../../store/community/notice.ts";
-
-export const EditedFiles = lazy(() => import("./EditedFiles.tsx"));
+import EditedFiles from "./EditedFiles.tsx";
+import { askToDiscard } from "../../../ui/Dialog.tsx";
 
 /** Unsaved changes by message ID. They survive a visit to another channel. */
 const unsaved: Map<string, string> = new Map<string, string>(carried("edits", () => [...unsaved]));
@@ -41,9 +40,9 @@ export function MessageEditor(props: { message: Message; onDone: () => void }): 
     props.onDone();
   }
 
-  async function cancel(): Promise<void> {
+  function cancel(): void {
     if (!text().trim() || text() === original) close();
-    else (await import("../../../ui/Dialog.tsx")).askToDiscard(close);
+    else askToDiscard(close);
   }
 
   async function save(): Promise<void> {
@@ -92,14 +91,12 @@ export function MessageEditor(props: { message: Message; onDone: () => void }): 
         onKey={(event) => {
           // The message row and the timeline have keys of their own.
           event.stopPropagation();
-          if (event.key === "Escape") void attempt(cancel);
+          if (event.key === "Escape") cancel();
           return event.key === "Escape";
         }}
       />
       <Show when={props.message.attachments.length}>
-        <Suspense>
-          <EditedFiles message={props.message} />
-        </Suspense>
+        <EditedFiles message={props.message} />
       </Show>
       <p class={styles.actions} onMouseDown={keepFocus}>
         {touch()

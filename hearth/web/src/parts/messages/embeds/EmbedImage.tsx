@@ -1,6 +1,5 @@
 // An image in an embed. Without a copy on this server it is only linked, because its host would learn who reads.
-import { createSignal, type JSX, Show, Suspense } from "solid-js";
-import { lazy } from "../../../ui/loading/lazy.ts";
+import { createSignal, type JSX, Show } from "solid-js";
 import { hostedUrl } from "../../../core/api/cdn.ts";
 import { displaySize, embedImageUrl, isSmall } from "../../../core/messages/embeds/images.ts";
 import { embedGif } from "../../../core/messages/gifs/collect.ts";
@@ -15,8 +14,7 @@ import { Link } from "../markup/Markdown.tsx";
 import { setViewing } from "../media/viewer.ts";
 import { directProvider } from "../../../store/messages/gifs/consent.ts";
 import { isProviderGif } from "../../../core/messages/gifs/providerLinks.ts";
-
-const ProviderGif = lazy(() => import("../gifs/ProviderGif.tsx"));
+import ProviderGif from "../gifs/ProviderGif.tsx";
 
 function fileNameIn(url: string): string {
   const name = url.split("?")[0]?.split("/").at(-1) ?? "";
@@ -72,9 +70,7 @@ export function ExternalImage(props: { url: string }): JSX.Element {
         <Show
           when={!isProviderGif(directProvider(), props.url)}
           fallback={
-            <Suspense>
-              <ProviderGif url={props.url} />
-            </Suspense>
+            <ProviderGif url={props.url} />
           }
         >
           <p class={styles.elsewhere}>

@@ -1,6 +1,5 @@
 // A button in a dialog that chooses an emoji, and removes it again.
 import { createSignal, type JSX, Show, Suspense } from "solid-js";
-import { lazy } from "../../../ui/loading/lazy.ts";
 import type { Emoji, Id } from "../../../core/api/types.ts";
 import { polls } from "../../../i18n/polls.ts";
 import { type Box, boxOf } from "../../../ui/beside.ts";
@@ -8,8 +7,7 @@ import button from "../../../ui/Button.module.css";
 import { Icon } from "../../../ui/Icon.tsx";
 import { EmojiImage } from "../reactions/Reactions.tsx";
 import styles from "./polls.module.css";
-
-const EmojiPicker = lazy(() => import("../pickers/EmojiPicker.tsx"));
+import EmojiPicker from "../pickers/EmojiPicker.tsx";
 
 /** `name` is the thing that gets the emoji. */
 export function EmojiButton(props: { name: string; guildId?: Id; emoji: Emoji | null; onChange: (emoji: Emoji | null) => void }): JSX.Element {

@@ -1,6 +1,5 @@
 // The inbox: mentions, channels with unread messages, and saved messages.
 import { type JSX, Match, onMount, Suspense, Switch } from "solid-js";
-import { lazy } from "../../../ui/loading/lazy.ts";
 import { later } from "../../../i18n/later.ts";
 import { totalMentions } from "../../../store/notifications/reads.ts";
 import { Choice } from "../../../ui/Field.tsx";
@@ -9,10 +8,9 @@ import { unreadChannels } from "./unreadChannels.ts";
 import { Panel } from "../../shell/Panel.tsx";
 import { Placeholder } from "../../shell/LoadStatus.tsx";
 import { createEntrySignal } from "../../../ui/history/entries.ts";
-
-const Mentions = lazy(() => import("./Mentions.tsx"));
-const Unread = lazy(() => import("./Unread.tsx"));
-const Saved = lazy(() => import("./Saved.tsx"));
+import Mentions from "./Mentions.tsx";
+import Unread from "./Unread.tsx";
+import Saved from "./Saved.tsx";
 
 type Tab = "mentions" | "unread" | "saved";
 

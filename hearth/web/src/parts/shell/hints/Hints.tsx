@@ -1,6 +1,5 @@
 // One quiet line under the header: load the newer client, install the app, or turn on notifications.
-import { createSignal, type JSX, Match, Show, Suspense, Switch } from "solid-js";
-import { lazy } from "../../../ui/loading/lazy.ts";
+import { createSignal, type JSX, Match, Show, Switch } from "solid-js";
 import { obstacle, turnOn } from "../../../actions/notifications/push.ts";
 import { app as text } from "../../../i18n/app.ts";
 import { mayIn } from "../../../store/guilds/channels.ts";
@@ -17,8 +16,7 @@ import styles from "./Hints.module.css";
 import { byHand, currentHint, endHint } from "./hints.ts";
 import { BannerSlot } from "../Banners.tsx";
 import { Offer } from "./Offer.tsx";
-
-const FirstSteps = lazy(() => import("./FirstSteps.tsx"));
+import FirstSteps from "./FirstSteps.tsx";
 
 export default function Hints(): JSX.Element {
   /** The community on screen, if it is new and the person still manages it. */
@@ -32,9 +30,7 @@ export default function Hints(): JSX.Element {
       <CaseNotices />
       <Show when={young()} keyed>
         {(guild) => (
-          <Suspense>
-            <FirstSteps guild={guild} />
-          </Suspense>
+          <FirstSteps guild={guild} />
         )}
       </Show>
     </>

@@ -1,6 +1,5 @@
 // A button that shows the emoji of a tag or of the default reaction, and changes or removes it.
 import { createSignal, type JSX, Show, Suspense } from "solid-js";
-import { lazy } from "../../../ui/loading/lazy.ts";
 import type { EmojiChoice } from "../../../core/threads/threads.ts";
 import type { Emoji, Id } from "../../../core/api/types.ts";
 import { forums } from "../../../i18n/forums.ts";
@@ -11,8 +10,7 @@ import { say } from "../../../ui/toast.tsx";
 import { EmojiImage } from "../../messages/reactions/Reactions.tsx";
 import { emojiOf } from "./Tags.tsx";
 import styles from "./ThreadSettings.module.css";
-
-const EmojiPicker = lazy(() => import("../../messages/pickers/EmojiPicker.tsx"));
+import EmojiPicker from "../../messages/pickers/EmojiPicker.tsx";
 
 const text = forums.settings;
 
