@@ -33,12 +33,11 @@ const STAGES: Record<string, Record<string, RegExp[]>> = {
     ],
   },
   occasional: {
-    dialogs: [/^parts\/shell\/Dialogs/],
+    dialogs: [/^parts\//],
     onboarding: [/^views\/console\/setup\//, /\/(Welcome|UseTemplate|Discover|Move|Authorize|VoiceCheck|TalkButton)\./],
     settings: [/^views\/settings\/Settings/],
   },
   admin: {
-    moderation: [/^parts\//],
     console: [/^views\/console\//],
     community: [/\.tsx?$/],
   },

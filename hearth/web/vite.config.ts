@@ -56,7 +56,7 @@ function rnnoise(): Plugin {
 }
 
 /** Files that the client can do without while there is no server. */
-const LATER = /\.(wasm|txt)$|^assets\/(prism|dave\.worker|twemoji)-|^assets\/inter-(?!latin-wght)|^icon-(?!192)/;
+const LATER = /\.(wasm|txt)$|^assets\/(prism|dave\.worker|twemoji)-|^assets\/inter-(?!latin-wght)|^(badge|icon)-(?!192)/;
 
 const TRANSLATION = new RegExp(`^/assets/(${LANGUAGES.join("|")})-`);
 const CONSTANTS = { LANGUAGES: JSON.stringify(["en", ...LANGUAGES]) };

@@ -1,4 +1,4 @@
-// Renders the open dialog. Those for moderators and for calls are in the chunks of their areas.
+// Renders the open dialog. Those of a call are in the call's chunk.
 import { type JSX, Match, Suspense, Switch } from "solid-js";
 import { lazy } from "../../ui/loading/lazy.ts";
 import { channels } from "../../store/guilds/channels.ts";
@@ -31,13 +31,13 @@ import Forward from "../messages/copies/Forward.tsx";
 import Follow from "../messages/copies/Follow.tsx";
 import ReportDialog from "../moderation/reports/ReportDialog.tsx";
 import Share from "../messages/share/Share.tsx";
+import NewChannel from "../guilds/channels/NewChannel.tsx";
+import EditChannel from "../guilds/channels/EditChannel.tsx";
+import Act from "../moderation/members/Act.tsx";
+import Person from "../moderation/members/Person.tsx";
+import Access from "../moderation/members/Access.tsx";
+import ViewAs from "../moderation/members/ViewAs.tsx";
 
-const NewChannel = lazy(() => import("../guilds/channels/NewChannel.tsx"));
-const EditChannel = lazy(() => import("../guilds/channels/EditChannel.tsx"));
-const Act = lazy(() => import("../moderation/members/Act.tsx"));
-const Person = lazy(() => import("../moderation/members/Person.tsx"));
-const Access = lazy(() => import("../moderation/members/Access.tsx"));
-const ViewAs = lazy(() => import("../moderation/members/ViewAs.tsx"));
 const EditChannelStatus = lazy(() => import("../voice/EditChannelStatus.tsx"));
 const StageTopic = lazy(() => import("../voice/StageTopic.tsx"));
 const Soundboard = lazy(() => import("../voice/soundboard/Soundboard.tsx"));

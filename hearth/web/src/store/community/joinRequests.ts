@@ -1,4 +1,4 @@
-// Counts the changes of join requests, so that their lists load again. Loaded with the first list.
+// Counts the changes of join requests, so that their lists load again.
 import { createSignal } from "solid-js";
 import { addStore } from "../index.ts";
 

@@ -1,4 +1,4 @@
-// The pages of the console. Each one is at /console/NAME, and is loaded when it is first shown.
+// The pages of the console. Each one is at /console/NAME.
 import { type Component } from "solid-js";
 import { consoleFrame as text } from "../../i18n/console.ts";
 import type { IconName } from "../../ui/Icon.tsx";

@@ -1,4 +1,4 @@
-// Media over WebSocket, for calls that WebRTC can't connect. It stands in for `Peer`, and loads on demand.
+// Media over WebSocket, for calls that WebRTC can't connect. It stands in for `Peer`.
 import type { Encoders } from "../../core/voice/quality.ts";
 import { Driver } from "../../gateway/driver.ts";
 import type { Encryption } from "../dave/encryption.ts";
