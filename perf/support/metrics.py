@@ -37,6 +37,8 @@ _OVERLOAD = "twice the capacity for 40 seconds, 500 online"
 _ARRIVAL = "10,000 people come online"
 _RESTART = "a clean restart with 10,000 online"
 _CRASH = "kill -9 with 10,000 online"
+_UPGRADE = "a restart with a new client, 10,000 online"
+_VISIT = "a first visit until it is quiet, with the offline copy"
 _YEAR = "1 million messages, 10,000 files"
 _COSTS = "CPU of leaders / workers / Cassandra / PostgreSQL / Valkey"
 _TUNNEL = "HTTPS only, {}: Chromium / Firefox"
@@ -65,8 +67,10 @@ METRICS = {
     "crash.visible": MetricLabel(EVENING, _CRASH, "time until visible pages are back", "s"),
     "crash.back": MetricLabel(EVENING, _CRASH, "time until everybody is back", "s"),
     "crash.cpu": MetricLabel(EVENING, _CRASH, "server CPU per person", "ms"),
+    "upgrade.cpu": MetricLabel(EVENING, _UPGRADE, "server CPU per person", "ms"),
+    "upgrade.traffic": MetricLabel(EVENING, _UPGRADE, "client files per person", "KB"),
     "restart.scale": MetricLabel(
-        EVENING, "the worst of those three phases", "CPU per person / 1,000 online", "×"
+        EVENING, "the worst of those phases", "CPU per person / 1,000 online", "×"
     ),
     "year.small.memory": MetricLabel(
         EVENING,
@@ -152,6 +156,8 @@ METRICS = {
     ),
     "echo.speaker": MetricLabel(VOICE, _TUNNEL.format("non-default speaker"), "echo loss", "dB"),
     "load.js": MetricLabel(CLIENT, "first channel in a new browser", "JavaScript with gzip", "KB"),
+    "load.requests": MetricLabel(CLIENT, _VISIT, "requests", "requests"),
+    "load.bytes": MetricLabel(CLIENT, _VISIT, "traffic", "KB"),
     "load.cold": MetricLabel(CLIENT, _PHONE, "first channel", "ms"),
     "interactions.cold": MetricLabel(CLIENT, f"demo community, {_PHONE}", "first channel", "ms"),
     "interactions.cold_russian": MetricLabel(

@@ -50,6 +50,9 @@ class TcpProxy:
         """Forward connections again."""
         self._whole.set()
 
+    def observe(self, data: bytes) -> None:
+        """Let a subclass see the data of both directions."""
+
     async def _carry(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         task = asyncio.current_task()
         assert task is not None
@@ -72,6 +75,7 @@ class TcpProxy:
             await self._whole.wait()
             if drain.is_closing():
                 break
+            self.observe(data)
             drain.write(data)
             await drain.drain()
         raise ConnectionResetError

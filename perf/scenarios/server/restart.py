@@ -1,4 +1,4 @@
-"""Measures how the people of an evening arrive, and come back after a restart and a crash.
+"""Measures how an evening's people arrive, and come back after a restart, crash and upgrade.
 
 For other sizes, or to profile the server, run `python -m perf.scenarios.server.restart --help`.
 """
@@ -24,12 +24,13 @@ from hearth.store.metadata.store import SqlMetadataStore
 from perf.support import harness, seed, servers
 from perf.support.evening import dataset, deployment
 from perf.support.evening.call import Call
+from perf.support.evening.client_files import list_upgraded_files
 from perf.support.evening.crowd import assemble
 from perf.support.evening.page import Page, wait_for
 from perf.support.harness import BenchmarkError, progress
 from perf.support.registry import Result, Scale, scenario
 
-OUTAGES = "restart", "crash"
+OUTAGES = "restart", "crash", "upgrade"
 CALLERS = 10
 CONCURRENT_PAGES = 64
 """Pages that log in at once, or that send requests ahead of their time."""
@@ -65,6 +66,8 @@ class Phase:
     slowest_post_s: float = 0
     silence_s: float = 0
     deliveries: int = 0
+    client_bytes: float = 0
+    """The size of the client's files that each page downloads."""
 
     @property
     def cpu_ms(self) -> float:
@@ -150,9 +153,12 @@ class Run:
 
     async def _measure_outage(self, name: str, call: Call, callers: list[Page]) -> None:
         pages, recorder = self._pages, self._crowd.recorder
+        files = list_upgraded_files() if name == "upgrade" else []
+        for page in pages:
+            page.new_client_files = files
         async with self._posting(), self._phase(name) as phase:
             start, call.longest_silence_s = time.monotonic(), 0
-            if name == "restart":
+            if name != "crash":
                 os.kill(self._server.pid, signal.SIGUSR2)
             else:
                 self._killed_cpu_ms = self._cpu_ms()
@@ -181,6 +187,8 @@ class Run:
         phase.people, phase.deliveries = len(pages), len(recorder.delays_s)
         phase.slowest_post_s = max(recorder.acks_s, default=0)
         phase.counts, phase.faults = recorder.counts.copy(), recorder.faults.copy()
+        routes = [f"GET {path}" for path in files]
+        phase.client_bytes = sum(recorder.sizes[key] / recorder.counts[key] for key in routes)
         phase.faults["refused connection"] = sum(page.link.refusals for page in pages)
         phase.report(name)
 
@@ -321,11 +329,13 @@ def _first_login_ms(phases: dict[str, Phase]) -> float:
     "crash.visible",
     "crash.back",
     "crash.cpu",
+    "upgrade.cpu",
+    "upgrade.traffic",
     "restart.scale",
     rounds=1,
 )
 def restart(scale: Scale) -> list[Result]:
-    """Measure first logins, a clean restart and a crash, with 1,000 people and with 10,000."""
+    """Measure first logins, a restart, a crash and an upgrade, with 1,000 and 10,000 people."""
     small, large = measure(scale.of(1000, 100)), measure(scale.of(10_000, 200))
     clean, crash = large["restart"], large["crash"]
     kinds = "refused connection", "lost event", "doubled event", "lost session"
@@ -359,6 +369,8 @@ def restart(scale: Scale) -> list[Result]:
         figure("crash.visible", back(crash, "visible", "callers")),
         figure("crash.back", back(crash, "all")),
         figure("crash.cpu", f"{crash.cpu_ms:.1f}"),
+        figure("upgrade.cpu", f"{large['upgrade'].cpu_ms:.1f}"),
+        figure("upgrade.traffic", f"{large['upgrade'].client_bytes / 1000:.0f}"),
         Result(
             "restart.scale",
             f"{worst:.2f}; {', '.join(f'{name} {ratio:.2f}' for name, ratio in growth.items())}",

@@ -1,6 +1,6 @@
 """Simulates an open page of the web client. A browser test compares it with the real one.
 
-Scripts and images count as cached.
+Scripts and images count as cached, except after an upgrade.
 """
 
 import asyncio
@@ -30,6 +30,7 @@ MARK_DELAY_S, MIN_MARK_INTERVAL_S, QUIET_CHANNEL_S, MARK_TIMEOUT_S = 3, 1.5, 60,
 HIDDEN_DELAY_S = 30
 MAX_OFFLINE_CHANNELS = 10
 MAX_CONNECTIONS = 6
+WORKER_CONNECTIONS = 3
 MAX_IDLE_S = 140
 """The server is about to close an older connection. A browser would retry its request."""
 
@@ -39,6 +40,7 @@ POST_RETRY_S, LOAD_RETRY_S = (0.3, 4), (2, 300)
 """The first and the longest pause between attempts."""
 
 MAX_REFRESHED_PAGES, PAGE_SIZE = 4, 50
+WORKER_PATH = "/sw.js"
 CONFIG_PATH = "/users/@me/server-config"
 OWN_PATHS = [
     f"/users/@me/{name}" for name in ("notification-preferences", "cases", "scheduled-messages")
@@ -159,6 +161,8 @@ class Page:
     ) -> None:
         self.link, self.token, self.is_phone = link, token, is_phone
         self.is_watching = self.is_in_call = False
+        self.new_client_files: list[str] = []
+        """What the page downloads when it next looks for a new client."""
         self.ready_at = 0.0
         """The monotonic time of the latest READY or RESUMED."""
         self.on_event: Callable[[str, Raw], None] | None = None
@@ -309,9 +313,10 @@ class Page:
     # HTTP
 
     async def request(self, method: str, path: str, json: object = None) -> bytes:
-        """Call the API, or check for a new client if the path is "/"."""
+        """Call the API, or request the client's page or one of its files."""
+        is_api = path != "/" and path != WORKER_PATH and path not in self.new_client_files
         headers, body = dict(FETCH_HEADERS), b""
-        if path != "/":
+        if is_api:
             headers |= {"Authorization": self.token, "X-Hearth-Lean": "1"}
         if json is not None:
             headers["Content-Type"], body = "application/json", msgspec.json.encode(json)
@@ -319,7 +324,7 @@ class Page:
             headers |= {"Content-Length": str(len(body)), "Origin": self.link.origin}
         if path in self._etags:
             headers["If-None-Match"] = self._etags[path]
-        target = path if path == "/" else API + path
+        target = API + path if is_api else path
         self._request_count += 1
         try:
             for waits in range(MAX_RATE_LIMIT_WAITS + 1):
@@ -440,6 +445,26 @@ class Page:
         await self._get_in_turn(["/", *(OWN_PATHS if is_new_session else [CONFIG_PATH])])
         if is_new_session:
             await self._fetch_commands()
+        if self.new_client_files:
+            await self._upgrade_client()
+
+    async def _upgrade_client(self) -> None:
+        """Download the new client as the service worker does. A hidden page then reloads."""
+        files = self.new_client_files
+        self._etags.pop("/", None)
+        await self._get_in_turn([WORKER_PATH, "/"])
+        lanes = [files[lane::WORKER_CONNECTIONS] for lane in range(WORKER_CONNECTIONS)]
+        await asyncio.gather(*map(self._get_in_turn, lanes))
+        self.new_client_files = []
+        if self.is_watching or self.is_in_call:
+            return
+        self._gateway.hang_up(1001)
+        self._timers.cancel_all()
+        self._reset()
+        messages = f"/channels/{self.channel}/messages?limit=50"
+        await asyncio.gather(self._get_in_turn(["/", messages]), self.load_idle(self.channel))
+        await self._get_in_turn([messages, "/", WORKER_PATH, *OWN_PATHS])
+        await self._fetch_details()
 
     async def _refresh_history(self) -> None:
         """Load all that the open channel shows again."""

@@ -1,4 +1,4 @@
-"""Measures the JavaScript that the web client loads before it shows a channel."""
+"""Measures what a first visit downloads: before it shows a channel, and until it is quiet."""
 
 from __future__ import annotations
 
@@ -12,8 +12,11 @@ from perf.support import servers
 from perf.support.harness import BenchmarkError, Server, progress
 from perf.support.registry import Result, Scale, scenario, seed_guild
 from tests.support.e2e.browser import CHROMIUM, CHROMIUM_ARGS
-
-GOAL_KB = 150
+from tests.support.e2e.traffic import (
+    MAX_FIRST_VISIT_BYTES,
+    MAX_FIRST_VISIT_REQUESTS,
+    CountingProxy,
+)
 
 LOADED_SCRIPTS_JS = """() => document.querySelector("[data-timeline] [data-key]")
   && document.querySelector("main [role=textbox], main textarea")
@@ -22,22 +25,37 @@ LOADED_SCRIPTS_JS = """() => document.querySelector("[data-timeline] [data-key]"
 """Returns the scripts that have arrived in the first frame with messages and the composer."""
 
 
-@scenario("load.js", rounds=1)
+@scenario("load.js", "load.requests", "load.bytes", rounds=1)
 def load(scale: Scale) -> list[Result]:
-    """Open a channel in a new browser, and add up the gzip sizes of the scripts."""
+    """Open a channel in a new browser, and count its traffic."""
     seeded = seed_guild(1)
     with servers.hearth(seeded.data) as server:
         path = f"/channels/{seeded.guild}/{seeded.channels[0]}"
         _post(server, seeded.channels[0], seeded.owner_token)
-        scripts = asyncio.run(
-            _open(f"http://{server.host}:{server.port}", path, seeded.owner_token)
-        )
-        sizes = {url.rsplit("/", 1)[1]: _gzip_bytes(url) for url in scripts}
+        proxy = CountingProxy(server.port)
+        scripts = asyncio.run(_open(proxy, path, seeded.owner_token))
+        assets = f"http://{server.host}:{server.port}/assets/"
+        names = [url.rpartition("/")[2] for url in scripts]
+        sizes = {name: _gzip_bytes(assets + name) for name in names}
     for name, size in sizes.items():
         progress(f"  {name}: {size / 1000:.1f} KB")
     total = sum(sizes.values()) / 1000
-    result = f"{total:.1f}; {len(sizes)} files"
-    return [Result("load.js", result, f"≤ {GOAL_KB}", total <= GOAL_KB, {"bytes": sizes})]
+    requests = len(proxy.paths)
+    return [
+        Result("load.js", f"{total:.1f}", "", None, {"bytes": sizes}),
+        Result(
+            "load.requests",
+            f"{requests}",
+            f"≤ {MAX_FIRST_VISIT_REQUESTS}",
+            requests <= MAX_FIRST_VISIT_REQUESTS,
+        ),
+        Result(
+            "load.bytes",
+            f"{proxy.bytes // 1000}",
+            f"≤ {MAX_FIRST_VISIT_BYTES // 1000}",
+            proxy.bytes <= MAX_FIRST_VISIT_BYTES,
+        ),
+    ]
 
 
 def _post(server: Server, channel_id: int, token: str) -> None:
@@ -49,19 +67,20 @@ def _post(server: Server, channel_id: int, token: str) -> None:
     urllib.request.urlopen(request, timeout=30).close()
 
 
-async def _open(address: str, path: str, token: str) -> list[str]:
+async def _open(proxy: CountingProxy, path: str, token: str) -> list[str]:
     """Return the URLs of the scripts that the channel needed."""
     kept = [{"name": "hearth.token", "value": json.dumps(token)}]
-    async with async_playwright() as playwright:
+    async with proxy, async_playwright() as playwright:
         browser = await playwright.chromium.launch(executable_path=CHROMIUM, args=CHROMIUM_ARGS)
         context = await browser.new_context(
-            storage_state={"origins": [{"origin": address, "localStorage": kept}]},  # pyright: ignore[reportArgumentType]
+            storage_state={"origins": [{"origin": proxy.url, "localStorage": kept}]},  # pyright: ignore[reportArgumentType]
             viewport={"width": 1440, "height": 900},
         )
         page = await context.new_page()
-        await page.goto(address + path)
+        await page.goto(proxy.url + path)
         found = await page.wait_for_function(LOADED_SCRIPTS_JS)
         scripts: list[str] = await found.json_value()
+        await proxy.wait_until_quiet(page)
         await browser.close()
     return scripts
 
