@@ -47,7 +47,8 @@ def test_an_idle_server_loads_nothing_that_it_does_not_use(tmp_path: Path) -> No
     )
     modules, certificates, ca_file = json.loads(output)
     assert "hearth.actions.all" in modules
-    assert [name for name in UNUSED if find_spec(name) is None] == []
+    # frozenlist has no compiled extension for the newest Python.
+    assert {name for name in UNUSED if find_spec(name) is None} <= {"frozenlist._frozenlist"}
     assert UNUSED & {*modules} == set()
     assert certificates == 0
     assert ca_file == os.environ.get("SSL_CERT_FILE")

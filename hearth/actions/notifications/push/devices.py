@@ -288,6 +288,8 @@ def _decode_base64url(text: str) -> bytes:
     """Decode base64url, returning empty bytes for invalid input."""
     try:
         padded = text.rstrip("=") + "=" * (-len(text.rstrip("=")) % 4)
-        return base64.b64decode(padded, altchars=b"-_", validate=True)
+        # Clients send either alphabet. With `altchars`, Python 3.15 deprecates "+" and "/".
+        standard = padded.replace("-", "+").replace("_", "/")
+        return base64.b64decode(standard, validate=True)
     except (binascii.Error, ValueError):
         return b""
