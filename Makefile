@@ -6,9 +6,8 @@ PYTHON ?=
 ARGS ?=
 # Some systems have these names in their environment. Only the command line sets them.
 ARCH :=
-DEADLINE :=
 FORM :=
-ROTATION :=
+OPTIONS :=
 SHARD :=
 SUBJECT :=
 TURN :=
@@ -84,19 +83,20 @@ demo-cluster: $(DEV) $(WEB)
 	@exec $(BIN)/python -m tests.demo --cluster $(ARGS)
 
 # Workers pay off for the whole run only: each of them takes seconds to start.
+# ARGS therefore replaces them, and OPTIONS keeps them.
 test: $(DEV) $(WEB)
 	@packaging/test-deps.sh fast
-	@$(BIN)/pytest -q --tier=fast $(or $(ARGS),-n auto)
+	@$(BIN)/pytest -q --tier=fast $(OPTIONS) $(or $(ARGS),-n auto)
 
 # Cluster tests mostly wait for timeouts, which leaves room for a fourth worker.
 test-slow: $(DEV) $(WEB)
 	@packaging/test-deps.sh slow
 	@$(if $(findstring packages,$(or $(SUBJECT)$(ARGS),packages)),packaging/test-image.sh || true)
 	@$(BIN)/pytest -q --tier=slow --retry-alone $(SUBJECT:%=--subject=%) $(SHARD:%=--shard=%) \
-		$(ROTATION) $(or $(ARGS),-n 4)
+		$(OPTIONS) $(or $(ARGS),-n 4)
 
 test-rotation:
-	@$(MAKE) --no-print-directory test-slow ROTATION='--rotation $(TURN:%=--turn=%) $(DEADLINE:%=--deadline=%)'
+	@$(MAKE) --no-print-directory test-slow OPTIONS='--rotation $(TURN:%=--turn=%) $(OPTIONS)'
 
 quick: $(DEV)
 	@$(BIN)/pytest -q $(or $(ARGS),--tier=fast tests/unit tests/actions --ignore=tests/unit/tooling/test_web_client.py)

@@ -7,7 +7,7 @@ on:
   workflow_call:
     inputs:
       full-matrix:
-        description: Run every case of the matrices that are otherwise sampled
+        description: Run all variants of each test, instead of one turn of the rotation
         type: boolean
         default: false
 
@@ -21,7 +21,8 @@ concurrency:
 jobs:
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    # The hour of .ci/run, and the container's build.
+    timeout-minutes: ${{ inputs.full-matrix && 150 || 70 }}
     strategy:
       fail-fast: false
       matrix:
@@ -38,6 +39,7 @@ jobs:
         run: |
           sudo chown --recursive root: .
           docker run --rm --init --privileged --user root --shm-size 2g --env CI \
+            --env HEARTH_TEST_TURN=${{ github.run_number }} \
             ${{ inputs.full-matrix && '--env HEARTH_FULL_MATRIX=1' || '' }} \
             --volume "$PWD:/src" --workdir /src hearth-dev .ci/run ${{ matrix.parts }}
       - name: Return the checkout to the runner

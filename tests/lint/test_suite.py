@@ -53,7 +53,7 @@ def steps(ci: Checkout) -> list[list[str]]:
     return [call.split()[1:] for call in calls if not re.search("setup-dev|stamp-run", call)]
 
 
-@pytest.mark.parametrize("failing", ["nothing", "check", "test", "test-slow"])
+@pytest.mark.parametrize("failing", ["nothing", "check", "test", "test-slow", "test-rotation"])
 def test_ci_runs_every_tier_but_soak(ci: Checkout, failing: str) -> None:
     ci.fake("bin/make", f'[ "$2" != {failing} ]')
     assert ci.run(".ci/run").returncode == (failing != "nothing")
@@ -69,7 +69,7 @@ def test_ci_tests_the_oldest_and_newest_documented_python(ci: Checkout) -> None:
     manual = (ROOT / "docs/install/index.md").read_text()
     oldest, newest = re.findall(r"Python (3\.\d+) to (3\.\d+)", manual)[0]
     ci.run(".ci/run")
-    check, fast, slow = steps(ci)
+    check, fast, slow, _ = steps(ci)
     assert ci.calls("bin/make")[0].endswith(f"/python{oldest}")
     assert (check, slow) == (["check"], ["test-slow"])
     assert re.match(rf"test EXTRA_VENV=\w+ PYTHON=\S+/python{newest} ", " ".join(fast))
@@ -91,6 +91,38 @@ def test_ci_builds_a_new_image_before_the_slow_tests_reuse_it(ci: Checkout) -> N
     assert ci.run(".ci/run").returncode == 0
 
 
+def test_ci_ends_with_the_rotation_and_says_what_it_left_out(ci: Checkout) -> None:
+    ci.fake("bin/date", "echo 0")
+    ci.fake("bin/make", '[ "$2" != test-rotation ] || echo "left out 3" >"${4##*=}"')
+    assert "ci: left out 3" in ci.run(".ci/run", HEARTH_TEST_TURN="8").stdout.splitlines()[-3:]
+    assert steps(ci)[-1][:3] == ["test-rotation", "TURN=8", f"OPTIONS=--deadline={54 * 60}"]
+
+
+def test_a_slow_ci_leaves_the_rotation_out(ci: Checkout) -> None:
+    ci.fake("bin/date", "[ -e late ] && echo 3400 || echo 0")
+    ci.fake("bin/make", '[ "$2" != test-slow ] || touch late')
+    done = ci.run(".ci/run")
+    assert done.returncode == 0
+    assert "left out all further variants" in done.stdout.splitlines()[-3]
+    assert steps(ci)[-1] == ["test-slow"]
+
+
+def test_the_full_matrix_needs_no_rotation(ci: Checkout) -> None:
+    assert "left out no variants" in ci.run(".ci/run", HEARTH_FULL_MATRIX="1").stdout
+    assert steps(ci)[-1] == ["test-slow"]
+
+
+def test_ci_records_both_tiers_before_it_checks_their_costs(ci: Checkout) -> None:
+    ci.run(".ci/run", HEARTH_TEST_RECORD_COSTS="1")
+    recording = [(step[0], "OPTIONS=--record-costs" in step) for step in steps(ci)]
+    assert recording == [
+        ("test", True),
+        ("test-slow", True),
+        ("check", False),
+        ("test-rotation", False),
+    ]
+
+
 def test_ci_rejects_an_unknown_part(ci: Checkout) -> None:
     assert ci.run(".ci/run", "check", "fats").returncode == 2
     assert ci.calls("bin/make") == []
@@ -103,7 +135,12 @@ def test_the_workflow_jobs_add_up_to_all_of_ci(ci: Checkout) -> None:
     check, fast, *slow = steps(ci)
     assert (check[0], fast[0]) == ("check", "test")
     assert slow
-    assert slow == [["test-slow", f"SHARD={n + 1}/{len(slow)}"] for n in range(len(slow))]
+    count = len(slow) // 2
+    assert [step[:2] for step in slow] == [
+        [target, f"SHARD={n + 1}/{count}"]
+        for n in range(count)
+        for target in ("test-slow", "test-rotation")
+    ]
 
 
 def test_no_with_statement_leaves_an_sqlite_connection_open() -> None:

@@ -15,7 +15,7 @@ from coverage import Coverage
 
 from tests.mutation.guards import FOLDERS, PERMISSION_RULES
 from tests.mutation.switches import install
-from tests.support import fork_server
+from tests.support import fork_server, sizes
 from tests.support.paths import SITECUSTOMIZE_DIR
 
 _EXPENSIVE_VARIANT = re.compile(r"\[.*(postgres|cassandra|seaweedfs|valkey|cluster|one worker)")
@@ -50,6 +50,7 @@ class Runner:
         self._active: int | None = None
         self._results: dict[str, Result] = {}
         os.environ.update(MUTATION_BUILD=str(build), PYTHONPATH=str(SITECUSTOMIZE_DIR))
+        sizes.FULL_MATRIX = True  # `_is_cheap` chooses among the variants.
         for name in _PRELOADED:
             importlib.import_module(name)
         importlib.import_module("tests.support.memory_metadata").new_database()

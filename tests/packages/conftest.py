@@ -12,7 +12,6 @@ import pytest
 from hearth import __version__
 from tests.packages.chroot import IMAGE, NATIVE, RELEASE_OPTIONS, Release, output, require_programs
 from tests.support.packages.engine import Engine
-from tests.support.packages.formats import EMULATED_FORMS, executable, image
 from tests.support.packages.home import Home, enter_network
 from tests.support.paths import ROOT
 from tests.support.sizes import FULL_MATRIX
@@ -36,12 +35,24 @@ def release(tmp_path_factory: pytest.TempPathFactory, keys: Path) -> Iterator[Re
 
 
 @pytest.fixture(scope="session")
-def cross_built(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Release]:
+def cross_forms(request: pytest.FixtureRequest) -> set[str]:
+    """Return the packages of the other architecture that the selected tests need."""
+    forms = {"executable", "image"}
+    for item in request.session.items:
+        if "emulated" in item.fixturenames:
+            forms.add(item.callspec.params["emulated"].__name__)
+    return forms
+
+
+@pytest.fixture(scope="session")
+def cross_built(
+    tmp_path_factory: pytest.TempPathFactory, cross_forms: set[str]
+) -> Iterator[Release]:
     """Build the other architecture, without a key."""
     require_programs("aarch64-linux-gnu-gcc", "x86_64-linux-gnu-gcc")
     folder = tmp_path_factory.mktemp("cross")
     other = "arm64" if NATIVE == "amd64" else "amd64"
-    forms = [f"--form={form.__name__}" for form in {executable, image, *EMULATED_FORMS}]
+    forms = [f"--form={form}" for form in cross_forms]
     fast = () if FULL_MATRIX else ("--fast",)
     yield replace(Release.build(folder, "--arch", other, *forms, *fast), architecture=other)
     shutil.rmtree(folder)

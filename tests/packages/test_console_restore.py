@@ -18,10 +18,10 @@ from tests.support.integration.maintenance import run_task
 from tests.support.integration.sftp_restore import PASSWORD, typed
 from tests.support.packages.formats import executable
 from tests.support.services.sftp import SftpServer
-from tests.support.sizes import pick
+from tests.support.variants import variants
 
 
-@pytest.mark.parametrize(("workers", "kind"), pick([("1", "folder"), ("2", "sftp")], "restore"))
+@pytest.mark.parametrize(("workers", "kind"), variants(("1", "folder"), ("2", "sftp")))
 async def test_the_executable_restores_and_starts_itself_anew(
     release: Release, place: Path, workers: str, kind: str
 ) -> None:

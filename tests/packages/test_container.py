@@ -11,7 +11,7 @@ from tests.support.packages.engine import Container, Engine
 from tests.support.packages.formats import RELAYED_BOT, use_native_code
 from tests.support.packages.guide import code_blocks
 from tests.support.services.router import HOME
-from tests.support.sizes import pick
+from tests.support.variants import variants
 
 LOCKED_DOWN = "--read-only --read-only-tmpfs=false --cap-drop ALL --security-opt no-new-privileges"
 
@@ -62,7 +62,7 @@ STARTS = {
 }
 
 
-@pytest.mark.parametrize("start", pick(STARTS, "container start"))
+@pytest.mark.parametrize("start", variants(*STARTS))
 async def test_a_new_server_answers_on_any_port(engine: Engine, place: Path, start: str) -> None:
     options, owner = STARTS[start]
     make_directory(place / "appdata", 99, 100)

@@ -13,7 +13,7 @@ from tests.support.packages.setup_choices import try_with_compose
 from tests.support.paths import ROOT
 from tests.support.requirements import missing
 from tests.support.services.router import HOME
-from tests.support.sizes import pick
+from tests.support.variants import variants
 
 
 @pytest.fixture(scope="module")
@@ -38,7 +38,7 @@ async def test_the_image_works_for_any_user(engine: Engine, built: str) -> None:
     assert server.stop() == 0
 
 
-@pytest.mark.parametrize("network", pick(["bridge", "host"], "clone's network"))
+@pytest.mark.parametrize("network", variants("bridge", "host"))
 async def test_every_setup_choice_works(engine: Engine, built: str, place: Path, network: str):
     engine.podman("tag", built, "docker.io/library/hearth-hearth")  # Compose would build this.
     for name in "compose.yaml", "compose.proxy.yaml":

@@ -13,7 +13,7 @@ import pytest
 from hearth import __version__
 from tests.packages.chroot import Release, output
 from tests.support.requirements import probe
-from tests.support.sizes import sample
+from tests.support.variants import variants
 
 VERSION = f"hearth, version {__version__}\n"
 
@@ -118,10 +118,13 @@ def test_starts_at_once_share_one_tree_and_remove_old_ones(
     assert {path.name for path in place.iterdir()} == {tree.name, running, previous, "notes"}
 
 
-def test_kills_never_leave_half_a_tree(release: Release, tree: Path, place: Path) -> None:
+@pytest.mark.parametrize("offset", variants(0, 1, 2, 3))
+def test_kills_never_leave_half_a_tree(
+    release: Release, tree: Path, place: Path, offset: int
+) -> None:
     chance, env = random.Random(16), {"HEARTH_UNPACKED": str(place)}
     place.chmod(0o700)
-    for delay_s in sample(sorted(chance.uniform(0, 1.5) for _ in range(20)), extra=4):
+    for delay_s in sorted(chance.uniform(0, 1.5) for _ in range(20))[offset::4]:
         with subprocess.Popen([release.file()], env=env, stderr=subprocess.DEVNULL) as process:
             time.sleep(delay_s)
             process.kill()

@@ -29,7 +29,7 @@ from tests.support.requirements import require_program
 from tests.support.services.pebble import run_pebble
 from tests.support.services.router import HOME, NEXT_WAN, WAN
 from tests.support.setup_server import setup_codes
-from tests.support.sizes import pick
+from tests.support.variants import variants
 
 PORT = 30180
 DEVICE = {"ignore_https_errors": True, "reduced_motion": "reduce"}
@@ -127,7 +127,7 @@ def check_proxy_is_trusted(engine: Engine, home: Home) -> None:
         assert {route["host"] for route in check["routes"]} == hosts
 
 
-@pytest.mark.parametrize("proxy", pick(["none", "host", "container"], "newcomer's proxy"))
+@pytest.mark.parametrize("proxy", variants("none", "host", "container"))
 async def test_the_compose_file_of_a_release_leads_to_a_call(
     engine: Engine, home: Home, release: Release, place: Path, proxy: str
 ) -> None:

@@ -21,14 +21,15 @@ from tests.packages.chroot import (
 )
 from tests.support.packages.engine import Engine
 from tests.support.packages.formats import (
-    EMULATED_FORMS,
-    FORMS,
     LOAD_EVERYTHING,
     deb,
+    executable,
+    image,
     use,
 )
 from tests.support.paths import ROOT
-from tests.support.sizes import FULL_MATRIX, pick
+from tests.support.sizes import FULL_MATRIX
+from tests.support.variants import variants
 
 
 def copy_sources(source: Path) -> None:
@@ -67,14 +68,14 @@ def test_the_cross_built_executable_is_small_and_whole(cross_built: Release, pla
     output(*root.command(f"/.hearth-programs/{tree.name}/bin/python3", "-c", LOAD_EVERYTHING))
 
 
-@pytest.mark.parametrize("install", EMULATED_FORMS)
+@pytest.mark.parametrize("emulated", variants(image, executable, deb))
 async def test_the_other_architecture_works_in_an_emulator(
-    cross_built: Release, place: Path, install: Callable[[Release, Chroot], ChrootServer]
+    cross_built: Release, place: Path, emulated: Callable[[Release, Chroot], ChrootServer]
 ) -> None:
     root = Chroot(place / "root", cross_built.architecture)
     # qemu keeps a record for each mapped page, so it cannot map the usual terabyte.
     root.variables["HEARTH_STORAGE_MAP_SIZE_BYTES"] = str(2**30)
-    await use(install(cross_built, root))
+    await use(emulated(cross_built, root))
 
 
 def test_a_build_without_a_key_says_so(cross_built: Release) -> None:
@@ -82,8 +83,8 @@ def test_a_build_without_a_key_says_so(cross_built: Release) -> None:
     assert [*cross_built.folder.glob("*.minisig")] == []
 
 
-def test_a_build_has_only_the_requested_forms(cross_built: Release) -> None:
-    assert cross_built.file(".deb").exists() == (deb in EMULATED_FORMS)
+def test_a_build_has_only_the_requested_forms(cross_built: Release, cross_forms: set[str]) -> None:
+    assert cross_built.file(".deb").exists() == ("deb" in cross_forms)
     assert not (cross_built.folder / "compose.yaml").exists()
 
 
@@ -99,11 +100,13 @@ def test_the_registry_has_the_images_of_both_architectures(
     assert not pushed
 
 
-def test_another_folder_builds_the_same_bytes(release: Release, keys: Path, place: Path) -> None:
+@pytest.mark.parametrize("form", variants("image", "executable", "deb"))
+def test_another_folder_builds_the_same_bytes(
+    release: Release, keys: Path, place: Path, form: str
+) -> None:
     copy_sources(source := place / "source")
     options = *RELEASE_OPTIONS, "--arch", NATIVE, "--key", keys / "secret"
-    forms = [f"--form={form.__name__}" for form in pick(FORMS, "rebuild")]
-    rebuilt = Release.build(place / "dist", *options, *forms, source=source)
+    rebuilt = Release.build(place / "dist", *options, f"--form={form}", source=source)
     names = sorted(file.name for file in rebuilt.folder.glob("hearth*"))
     assert {release.file(ending).name for ending in ("", ".deb", ".oci.tar")} & {*names}
     assert filecmp.cmpfiles(release.folder, rebuilt.folder, names, shallow=False) == (names, [], [])

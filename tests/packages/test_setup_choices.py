@@ -9,7 +9,7 @@ from tests.packages.chroot import Chroot
 from tests.support.packages.formats import deb, executable
 from tests.support.packages.setup_choices import try_on_host
 from tests.support.paths import ROOT
-from tests.support.sizes import pick
+from tests.support.variants import variants
 
 INSTALLATIONS = {"From source": None, "Standalone executable": executable, "Debian package": deb}
 
@@ -19,7 +19,7 @@ def test_the_manual_lists_no_other_method() -> None:
     assert {*methods} == {*INSTALLATIONS, "Docker"}  # See test_dockerfile.py.
 
 
-@pytest.mark.parametrize("method", pick(INSTALLATIONS, "setup choices"))
+@pytest.mark.parametrize("method", variants(*INSTALLATIONS))
 async def test_every_choice_works(request: pytest.FixtureRequest, place: Path, method: str) -> None:
     root, install = Chroot(place / "root"), INSTALLATIONS[method]
     root.has_users = False  # The network namespaces map only one user.

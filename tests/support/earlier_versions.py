@@ -24,7 +24,7 @@ from hearth.store.backups.carry_over import (
     unpublish_channels,
 )
 from hearth.store.sql.migrate import load_migrations
-from tests.support.harness import Client, Server
+from tests.support.harness import PASSWORD, Client, Server
 from tests.support.paths import GOLDEN_FORMATS, GOLDEN_SCHEMAS, ROOT, SITECUSTOMIZE_DIR
 from tests.support.requirements import probe, require_program
 
@@ -37,8 +37,36 @@ SCHEMAS = [
 ]
 """The golden dumps that lack a migration of this version."""
 
-COMMITS = ["6742cc8", "df2394a5", "253a4e2e", "4c0c57c5", "a6ec461c", "7dd0b885"]
-"""Earlier versions whose programs the slow tests run, oldest first. The last has format 0050."""
+RELEASES = {
+    1: "e5b997d",
+    15: "b4e24ae",
+    16: "6742cc8",
+    27: "2b21897c",
+    28: "df2394a5",
+    30: "253a4e2e",
+    35: "4c0c57c5",
+    45: "a6ec461c",
+    50: "7dd0b885",
+    53: "147da809",
+    54: "57b85bda",
+    55: "9b8dbdee",
+    56: "cc33852a",
+    58: "107eb605",
+    59: "3cdd4010",
+    62: "31fa8b3c",
+    66: "8b3fc319",
+    68: "2923be86",
+    69: "fe38b314",
+}
+"""The commit of each released data format, by the number of its last migration."""
+
+TEXT_ONLY_FORMAT = 1
+"""Its release had no files, backups or storage check."""
+
+LAST_RELEASE = RELEASES[max(RELEASES)]
+
+OLDER_FORMATS = [number for number in reversed(RELEASES) if number < int(_NAMES[-1][:4])]
+"""The released formats that this version migrates, newest first."""
 
 FILES = [b"the first file", b"the second file"]
 TEXTS = ["one", "two", "three"]
@@ -79,16 +107,16 @@ def unpack_old_data(data: Path) -> dict[str, Any]:
     return json.loads((data / "lived.json").read_bytes())
 
 
-async def populate(server: Server) -> dict[str, Any]:
-    """Let a bot write `TEXTS` and send `FILES` in ann's guild. Return its token and the IDs."""
-    server.create_user("ann")
+async def populate(server: Server, files: list[bytes] = FILES) -> dict[str, Any]:
+    """Let a bot write `TEXTS` and send `files` in ann's guild. Return its token and the IDs."""
+    server.create_user("ann", PASSWORD)  # The oldest releases require a password.
     guild, channel = server.guild("Den", "ann")
     bot = server.bot("scribe", "ann", guild, 8)
     try:
         for text in TEXTS:
             sent = await bot.post(f"/channels/{channel}/messages", {"content": text})
         await bot.put(f"/channels/{channel}/messages/{sent.body['id']}/reactions/🔥/@me")
-        for file in FILES:
+        for file in files:
             await send_file(bot, channel, file)
     finally:
         await bot.close()

@@ -59,6 +59,12 @@ def pytest_configure(config: pytest.Config) -> None:
     config.pluginmanager.register(Rotation(config))
 
 
+def pytest_sessionfinish(session: pytest.Session) -> None:
+    """Accept a shard or a subject that has no variant in this turn."""
+    if session.config.option.rotation and session.exitstatus == pytest.ExitCode.NO_TESTS_COLLECTED:
+        session.exitstatus = pytest.ExitCode.OK
+
+
 class Rotation:
     """Assigns variants to turns, selects them, and reports those that did not run."""
 
@@ -148,10 +154,12 @@ class Rotation:
         if self._left_out:
             kind = "further variants"
             if option.rotation:
-                kind = f"variants outside turn {option.turn % TURNS} (of 0 to {TURNS - 1})"
+                kind = f"variants outside turn {option.turn % TURNS}"
             lines.append(f"left out {len(self._left_out)} {kind}:")
             lines += _count_by_file(self._left_out)
-            lines.append("  To run them: make test-rotation TURN=N, or set HEARTH_FULL_MATRIX=1")
+            lines.append(
+                f"  To run them: make test-rotation TURN=0 to {TURNS - 1}, or HEARTH_FULL_MATRIX=1"
+            )
         if late:
             lines.append(f"left out {len({*late})} variants of this turn, because time ran out:")
             lines += _count_by_file(late)

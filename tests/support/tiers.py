@@ -99,7 +99,31 @@ def tier(item: pytest.Item) -> str:
 def _is_fast_only(name: str, file: Path) -> bool:
     """Return whether a file's text shows that it has no slow test."""
     is_unit_test = name.startswith("tests/unit/") and file.match("test_*.py")
-    return is_unit_test and b"mark.slow" not in file.read_bytes()
+    return is_unit_test and not re.search(
+        rb"mark\.(slow|rotates)|support\.variants", file.read_bytes()
+    )
+
+
+def slow_files(root: Path) -> set[str]:
+    """Return the test files that their path or a marker makes slow, without importing them."""
+    names: set[str] = set()
+    for file in root.glob("tests/**/test_*.py"):
+        name = file.relative_to(root).as_posix()
+        if name.startswith("tests/lint/") or "node_modules" in file.parts:
+            continue
+        if _has_slow_path(name) or re.search(
+            rb"(?m)^(@|pytestmark).*mark\.slow", file.read_bytes()
+        ):
+            names.add(name)
+    return names
+
+
+def _has_slow_path(name: str) -> bool:
+    if name.startswith("tests/unit/"):
+        return False
+    return not name.startswith(FAST_PATHS) or not SLOW_VARIANTS.isdisjoint(
+        Path(name).stem.split("_")
+    )
 
 
 def subjects(nodeid: str) -> set[str]:
@@ -116,7 +140,6 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 def pytest_configure(config: pytest.Config) -> None:
     requirements.running_tier = config.option.tier
-    config.addinivalue_line("markers", "cases(where): keeps the parameters that a function accepts")
 
 
 def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
@@ -134,10 +157,11 @@ def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool 
 
 def pytest_itemcollected(item: pytest.Function) -> None:
     """Mark the tests that their path or their variant makes slow."""
+    file = item.nodeid.partition("::")[0]
     ids = item.callspec.id.split("-") if hasattr(item, "callspec") else ()
-    words = *item.path.stem.split("_"), *ids, *item.fixturenames
+    words = *ids, *item.fixturenames
     is_slow_variant = SLOW_VARIANTS & {*words} and not item.nodeid.startswith("tests/unit/")
-    if is_slow_variant or not item.nodeid.startswith(FAST_PATHS):
+    if is_slow_variant or item.get_closest_marker("rotates") or _has_slow_path(file):
         item.add_marker(pytest.mark.slow)
 
 
@@ -154,9 +178,6 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Func
 
 
 def _is_selected(item: pytest.Item, config: pytest.Config) -> bool:
-    cases = item.get_closest_marker("cases")
-    if cases and not cases.kwargs["where"](**item.callspec.params):
-        return False
     if config.option.subject and subjects(item.nodeid).isdisjoint(config.option.subject):
         return False
     if config.option.tier is None:

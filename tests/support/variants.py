@@ -1,5 +1,6 @@
 """Declares which parameters of a test run on every commit, and which take turns."""
 
+from collections.abc import Iterable, Iterator
 from typing import Any
 
 import pytest
@@ -21,3 +22,8 @@ def rotating(value: Any) -> ParameterSet:
     if isinstance(value, tuple):
         return pytest.param(*value, marks=pytest.mark.rotates)
     return pytest.param(value, marks=pytest.mark.rotates)
+
+
+def every_third(steps: Iterable[int], offset: int) -> Iterator[int]:
+    """Yield the first of a test's crash points, and the third of them that `offset` selects."""
+    return (step for index, step in enumerate(steps) if index == 0 or index % 3 == offset)

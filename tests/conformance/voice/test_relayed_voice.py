@@ -14,11 +14,11 @@ from tests.support.conformance.voice import CONNECT_S, VOICE, Room
 from tests.support.dave.library_bots import library_bot, opus_tone
 from tests.support.harness import Server
 from tests.support.requirements import missing, unsupported
-from tests.support.sizes import pick
+from tests.support.variants import variants
 
 
 @pytest.mark.timeout(240)
-@pytest.mark.parametrize("scheme", pick(["http", "https"], "relayed voice"))
+@pytest.mark.parametrize("scheme", variants("https", "http"))
 async def test_node_hears_python(scheme, tmp_path):
     if not can_create_namespaces():
         unsupported("network namespaces")

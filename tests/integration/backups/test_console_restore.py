@@ -52,7 +52,8 @@ from tests.support.integration.self_upgrade import MIGRATION, Machine
 from tests.support.paths import GOLDEN_FORMATS, ROOT
 from tests.support.services.s3 import S3Server, settings
 from tests.support.setup_server import SetupServer
-from tests.support.sizes import pick, pick_steps, size
+from tests.support.sizes import size
+from tests.support.variants import every_third, rotating, variants
 
 __all__ = ["start"]
 
@@ -186,8 +187,8 @@ def test_the_stored_form_of_an_order_is_unchanged(tmp_path: Path) -> None:
     assert swap.read_plan(written) == order
 
 
-@pytest.mark.parametrize("kind", pick([SocketActivatedServer, Server], "restore socket"))
-@pytest.mark.parametrize("workers", pick([1, 2], "restore workers"))
+@pytest.mark.parametrize("kind", variants(Server, SocketActivatedServer))
+@pytest.mark.parametrize("workers", variants(1, 2))
 async def test_a_backup_replaces_the_data_of_a_running_server(
     start: Start, tmp_path: Path, kind: type[Server], workers: int
 ) -> None:
@@ -313,7 +314,7 @@ async def test_a_new_machine_restores_and_leaves_the_destination_alone(
     assert len(server.admin_call("show_server")["machine"]["backups"]["kept"]) == 2
 
 
-@pytest.mark.parametrize("workers", pick(["1", "2"], "bucket restore"))
+@pytest.mark.parametrize("workers", variants("1", "2"))
 async def test_a_server_from_the_setup_page_restores_from_a_bucket(
     start: Start, tmp_path: Path, s3: S3Server, workers: str
 ) -> None:
@@ -352,7 +353,8 @@ apply_recovery(config)
 """
 
 
-def test_a_killed_swap_leaves_the_old_or_the_new_data(tmp_path: Path) -> None:
+@pytest.mark.parametrize("offset", variants(0, 1, 2))
+def test_a_killed_swap_leaves_the_old_or_the_new_data(tmp_path: Path, offset: int) -> None:
     ready, data, kept = tmp_path / "ready", tmp_path / "data", "upgrades/replaced-then"
     lost = earlier_versions.from_dump(tmp_path / "lost", earlier_versions.SCHEMAS[-1])
     good(hearth("admin", "--data", lost, "user", "create", "restored", "--link"))
@@ -365,7 +367,7 @@ def test_a_killed_swap_leaves_the_old_or_the_new_data(tmp_path: Path) -> None:
     order = swap.RecoveryPlan(entry=entry, backup="2027-01-01.1", kept=kept)
     swap.save_plan(ready / swap.STAGING_DIR / "order.json", order)
     outcomes: list[bool] = []
-    for number in pick_steps(range(1, 200, size(3, 1)), "swap"):
+    for number in every_third(range(1, 200, size(3, 1)), offset):
         shutil.rmtree(data, ignore_errors=True)
         shutil.copytree(ready, data)
         env = os.environ | kill_at(number, data)
@@ -387,7 +389,7 @@ def test_a_killed_swap_leaves_the_old_or_the_new_data(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize(
-    ("workers", "migration"), [*pick([(1, MIGRATION), (2, MIGRATION)], "rollback"), (1, "")]
+    ("workers", "migration"), [(1, MIGRATION), (1, ""), rotating((2, MIGRATION))]
 )
 async def test_the_console_rolls_an_upgrade_back(
     tmp_path: Path, workers: int, migration: str

@@ -16,7 +16,7 @@ from tests.support.harness import WAIT_TIMEOUT_S, reserve_port, wait_until
 from tests.support.integration.tls import NAME, careless, ending_in, store
 from tests.support.services import pebble as pebbles
 from tests.support.services.s3 import S3Server
-from tests.support.sizes import pick
+from tests.support.variants import variants
 
 
 @pytest.fixture
@@ -49,7 +49,7 @@ async def start(*nodes: Node) -> None:
     await asyncio.gather(*(asyncio.to_thread(node.start) for node in nodes))
 
 
-@pytest.mark.parametrize("kind", pick([TLS_ALPN_01, HTTP_01], "cluster challenge"))
+@pytest.mark.parametrize("kind", variants(TLS_ALPN_01, HTTP_01))
 async def test_the_coordinator_orders_and_all_nodes_serve(
     tmp_path: Path, nodes: list[Node], kind: str
 ) -> None:

@@ -31,7 +31,7 @@ from tests.support.integration.chaos import GAP_S, PAUSE_S, SEEDS
 from tests.support.requirements import unsupported
 from tests.support.services.proxies import Proxy, haproxy
 from tests.support.services.s3 import S3Server
-from tests.support.sizes import pick
+from tests.support.variants import variants
 
 RUN_S = 120.0
 """Timeout for one run, in seconds."""
@@ -129,9 +129,7 @@ async def run(crowd: ClusterGuild, plan: Plan) -> Result:
 
 
 @pytest.mark.timeout(300)
-@pytest.mark.parametrize(
-    "seed", pick([0, 4, 5], "outage"), ids=lambda seed: f"{seed} {Plan.draw(seed)}"
-)
+@pytest.mark.parametrize("seed", variants(0, 4, 5), ids=lambda seed: f"{seed} {Plan.draw(seed)}")
 async def test_a_failure_loses_and_doubles_no_message(crowd: ClusterGuild, seed: int) -> None:
     """The freeze and the cut outlast the lease, so the leader returns after it was replaced."""
     await run(crowd, Plan.draw(seed))

@@ -47,6 +47,7 @@ from tests.support.requirements import unsupported
 from tests.support.samples.components import button, row
 from tests.support.services import postgres
 from tests.support.services.s3 import S3Server
+from tests.support.variants import variants
 
 _names = count()
 
@@ -346,7 +347,7 @@ async def test_sessions_go_on_while_the_leader_replaces_its_processes(nodes: lis
     await asyncio.gather(listener.close(), talk.end())
 
 
-@pytest.mark.parametrize("ending", ["stop", "kill"])
+@pytest.mark.parametrize("ending", variants("kill", "stop"))
 async def test_an_interaction_goes_on_with_the_next_leader(nodes: list[Node], ending: str) -> None:
     talk, first = await RetryingWriter.begin(nodes), await coordinator(nodes)
     bot = await asyncio.to_thread(first.bot, f"bot{next(_names)}", talk.ann.name, talk.guild)

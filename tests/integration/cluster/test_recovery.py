@@ -10,19 +10,20 @@ from tests.support.cluster.chaos.machines import SANDBOX
 from tests.support.paths import ROOT
 from tests.support.requirements import probe, require_program
 from tests.support.services import cassandra, postgres, valkey
-from tests.support.sizes import pick
+from tests.support.variants import variants
 
+DEFAULT_KINDS = "freeze-cassandra:8 kill-node+promote-postgres:1"
 KINDS = "kill-leader:2", "kill-worker:2", "freeze-node:5", "promote-valkey:2", "skew-node:2"
 
 
 @pytest.mark.timeout(900)
-def test_full_servers_recover(tmp_path: Path) -> None:
+@pytest.mark.parametrize("kinds", variants(DEFAULT_KINDS, *KINDS))
+def test_full_servers_recover(tmp_path: Path, kinds: str) -> None:
     cassandra.require_programs()
     postgres.require_programs()
     valkey.require_server()
     require_program("gcc")
     probe("virtual Ethernet", *SANDBOX, require_program("ip"), "link", "add", "type", "veth")
     probe("nftables", *SANDBOX, require_program("nft"), "add table ip probe")
-    kinds = "freeze-cassandra:8", "kill-node+promote-postgres:1", *pick(KINDS, "chaos")
-    command = sys.executable, "-m", "tests.support.cluster.chaos", "--logs", tmp_path, *kinds
-    assert subprocess.call(command, cwd=ROOT) == 0
+    command = sys.executable, "-m", "tests.support.cluster.chaos", "--logs", tmp_path
+    assert subprocess.call([*command, *kinds.split()], cwd=ROOT) == 0

@@ -23,7 +23,7 @@ from tests.support.integration.maintenance import (
     wait_for_state,
 )
 from tests.support.services.smtp import mailbox
-from tests.support.sizes import pick
+from tests.support.variants import variants
 
 pytestmark = pytest.mark.usefixtures("clean_log")
 
@@ -184,7 +184,7 @@ async def test_the_checks_run_with_the_settings_of_the_console(server: Server) -
 
 
 @pytest.mark.parametrize(
-    ("kind", "workers"), pick([(SocketActivatedServer, 1), (Server, 2), (Server, 1)], "restart")
+    ("kind", "workers"), variants((Server, 1), (SocketActivatedServer, 1), (Server, 2))
 )
 async def test_a_restart_applies_the_settings_that_wait(
     tmp_path: Path, kind: type[Server], workers: int

@@ -29,12 +29,12 @@ from tests.support.integration.bridge import (
 )
 from tests.support.integration.discord_import import BotImport, got, history
 from tests.support.integration.imports import exported
-from tests.support.sizes import pick
+from tests.support.variants import variants
 
 POLL = {"question": {"text": "Tea?"}, "answers": [{"poll_media": {"text": "Yes"}}]}
 
 
-@pytest.fixture(scope="module", params=pick(["1", "2"], "bridge workers"))
+@pytest.fixture(scope="module", params=variants("1", "2"))
 def servers(request, tmp_path_factory):
     folder = tmp_path_factory.mktemp("bridge")
     with running_discord(folder) as (old, front):

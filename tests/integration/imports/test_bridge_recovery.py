@@ -22,7 +22,7 @@ from tests.support.integration.bridge import (
     shows,
 )
 from tests.support.integration.discord_import import got
-from tests.support.sizes import pick
+from tests.support.variants import variants
 
 
 @pytest.fixture(scope="module")
@@ -56,7 +56,7 @@ async def it(remote, nodes):
 
 
 @pytest.mark.timeout(300)
-@pytest.mark.parametrize("nodes", pick(["single", "cluster"], "bridge kills"), indirect=True)
+@pytest.mark.parametrize("nodes", variants("single", "cluster"), indirect=True)
 async def test_a_kill_of_either_side_loses_nothing_and_doubles_nothing(it, nodes):
     await it.pick(it.forum)
     theirs = [await say(it.dan, it.text, f"in{n}") for n in range(3)]

@@ -25,7 +25,8 @@ from tests.support.samples.dce_export import GUILD_ID, write_export
 from tests.support.samples.discord_guild import sample
 from tests.support.services import cassandra, postgres
 from tests.support.services.s3 import S3Server
-from tests.support.sizes import pick, size
+from tests.support.sizes import size
+from tests.support.variants import variants
 
 
 def admin(data: Path, *words: Any, stdin: str = "", code: int = 0) -> Any:
@@ -111,13 +112,10 @@ def storage(request: pytest.FixtureRequest) -> Iterator[dict[str, str]]:
 
 @pytest.mark.parametrize(
     ("storage", "messages", "kills"),
-    pick(
-        [
-            ("local", size(5_000, 12_000), size(3, 15)),
-            ("postgres", 5_000, 3),
-            ("cassandra", 5_000, 3),
-        ],
-        "killed import",
+    variants(
+        ("local", size(5_000, 12_000), size(3, 15)),
+        ("postgres", 5_000, 3),
+        ("cassandra", 5_000, 3),
     ),
     indirect=["storage"],
 )
@@ -151,9 +149,7 @@ def test_a_killed_import_goes_on_by_itself(
 
 
 @pytest.mark.timeout(600)
-@pytest.mark.parametrize(
-    "storage", pick(["local", "workers", "cassandra"], "busy import"), indirect=True
-)
+@pytest.mark.parametrize("storage", variants("local", "workers", "cassandra"), indirect=True)
 async def test_users_post_through_an_import_and_a_kill(
     tmp_path: Path, storage: dict[str, str]
 ) -> None:

@@ -18,6 +18,7 @@ from tests.support.cli import hearth
 from tests.support.harness import Server, wait_until
 from tests.support.integration.backups import made
 from tests.support.services import cassandra
+from tests.support.variants import variants
 
 OLD_MESSAGES = 2000
 RULE = {"message_days": 30, "file_days": None}
@@ -27,7 +28,7 @@ def count_expired(server: Server) -> int:
     return server.admin_call("preview_server_retention", RULE)["messages"]
 
 
-@pytest.mark.parametrize("engine", ["lmdb", "cassandra"])
+@pytest.mark.parametrize("engine", variants("lmdb", "cassandra"))
 async def test_a_sweep_survives_a_crash_and_waits_after_a_restore(
     tmp_path: Path, engine: str
 ) -> None:

@@ -13,6 +13,7 @@ from tests.support.harness import Server
 from tests.support.html_page import HtmlPage
 from tests.support.integration.s3 import DIRECT, send
 from tests.support.samples.images import decode_image, still
+from tests.support.variants import variants
 
 ORIGIN = "https://chat.test"
 SETTINGS = {
@@ -86,7 +87,7 @@ async def open_forum(*servers):
         assert not any("Traceback" in server.log.read_text() for server in servers)
 
 
-@pytest.fixture(params=["workers", "cluster"])
+@pytest.fixture(params=variants("workers", "cluster"))
 async def forum(request, tmp_path, s3):
     servers = [Server(tmp_path / "data", HEARTH_SERVER_WORKERS="2")]
     if request.param == "cluster":

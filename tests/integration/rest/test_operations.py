@@ -34,8 +34,8 @@ from tests.support.integration.role_matrix import (
     an_appeal,
     an_emoji,
 )
-from tests.support.sizes import pick_part
 from tests.support.sweeps.compression import exposed_fields
+from tests.support.variants import variants
 
 assert MODULES
 
@@ -330,7 +330,7 @@ of the API.
 
 @pytest.fixture(
     scope="module",
-    params=[1, pytest.param(2, marks=pytest.mark.slow), 0],
+    params=variants(1, 2, 0),
     ids=["one worker", "two workers", "cluster"],
 )
 def server(
@@ -386,11 +386,6 @@ def outcome(answer: ApiResponse) -> int:
     return answer.code or answer.status
 
 
-PICKED_ROWS = {1: REST, 2: pick_part(REST, 6, "workers"), 0: pick_part(REST, 6, "cluster")}
-"""The rows for each `server`. `tests/actions/` also runs the operations with three leaders."""
-
-
-@pytest.mark.cases(where=lambda server, name: name in PICKED_ROWS[server])
 @pytest.mark.parametrize("name", REST)
 async def test_http_requests_of_each_role(app: RoleMatrixEnv, name: str) -> None:
     operation, row = OPERATIONS[name], REST[name]

@@ -28,7 +28,8 @@ from hearth.actions.all import MODULES
 from hearth.core.operations import OPERATIONS
 from tests.support.harness import Server
 from tests.support.samples.images import data_uri, still
-from tests.support.sizes import pick_part, size
+from tests.support.sizes import size
+from tests.support.variants import rotating
 
 assert MODULES
 
@@ -42,8 +43,11 @@ NAMES = [name for name, each in OPERATIONS.items() if each.path]
 RIGHT = WRONG = size(3, 300)
 """Number of requests of each kind per operation."""
 
-FUZZED = pick_part(NAMES, 6, "fuzzer")
-"""Generating requests takes long, so each commit fuzzes a sixth of the operations."""
+MAIN_PATHS = "/auth/", "/channels/{channel_id}/messages"
+FUZZED = [
+    name if OPERATIONS[name].path.startswith(MAIN_PATHS) else rotating(name) for name in NAMES
+]
+"""Generating requests takes long, so all operations but those for logins and messages rotate."""
 
 MAX_URL = 16 << 10
 """The HTTP parser rejects longer request lines."""

@@ -15,7 +15,6 @@ from tests.support.cli import hearth
 from tests.support.contract.leftovers import files_with
 from tests.support.harness import Server, wait_until
 from tests.support.integration.guilds import GuildEnv
-from tests.support.sizes import pick_steps
 
 
 async def regret(guild_env: GuildEnv) -> None:
@@ -97,7 +96,7 @@ async def test_a_kill_at_any_step_loses_nothing(tmp_path: Path):
     await regret(guild_env := GuildEnv(server))
     server.stop()
     admin = "admin", "--data", server.data
-    for step in pick_steps(count(1), "compaction"):
+    for step in count(1):
         kill = {
             crash_injection.STEP_VARIABLE: str(step),
             crash_injection.DIRECTORY_VARIABLE: "compacting",

@@ -23,6 +23,7 @@ from tests.support.integration.maintenance import change_settings, run_task, set
 from tests.support.integration.tls import NAME, careless, ending_in, store
 from tests.support.services import pebble as pebbles
 from tests.support.services.pebble import Pebble
+from tests.support.variants import variants
 
 
 @pytest.fixture(scope="module")
@@ -96,7 +97,7 @@ async def test_port_80_is_enough_and_sends_visitors_to_https(
                 assert reply.status == 404
 
 
-@pytest.mark.parametrize("workers", [2, 1])
+@pytest.mark.parametrize("workers", variants(1, 2))
 async def test_a_renewal_disturbs_no_visitor(tmp_path: Path, workers: int) -> None:
     with (
         pebbles.run_pebble(tmp_path / "pebble", valid_s=4) as pebble,
@@ -221,7 +222,7 @@ async def test_the_console_renews_before_the_time_but_not_twice(
         assert shown(server, pebble.trust()) == renewed
 
 
-@pytest.mark.parametrize("workers", ["1", "2"])
+@pytest.mark.parametrize("workers", variants("1", "2"))
 async def test_the_own_authority_follows_more_names_at_once(tmp_path: Path, workers: str) -> None:
     env = {"HEARTH_TLS_NAMES": "127.0.0.1", "HEARTH_SERVER_WORKERS": workers}
     server = Server(tmp_path / "data", port=reserve_port(), **env).start()

@@ -12,31 +12,67 @@ from tests.support import earlier_versions
 from tests.support.cli import hearth
 from tests.support.cluster.nodes import cluster, coordinator, retry_at_leader, wait_balanced
 from tests.support.cluster.outages import kill, start_all
-from tests.support.earlier_versions import FILES, TEXTS, history
+from tests.support.earlier_versions import (
+    FILES,
+    LAST_RELEASE,
+    OLDER_FORMATS,
+    RELEASES,
+    TEXTS,
+    history,
+)
 from tests.support.harness import Gateway, Server
 from tests.support.integration.guilds import GuildEnv
 from tests.support.paths import ROOT
 from tests.support.services import cassandra
 from tests.support.services.s3 import S3Server
-from tests.support.sizes import pick
+from tests.support.variants import variants
 
 pytestmark = [pytest.mark.timeout(600)]
 
+WITH_BACKUPS = [
+    RELEASES[number] for number in reversed(RELEASES) if number != earlier_versions.TEXT_ONLY_FORMAT
+]
+
 
 @pytest.fixture(scope="module")
-def previous(tmp_path_factory: pytest.TempPathFactory) -> tuple[str, ...]:
-    """The prefix that runs the previous version."""
-    return earlier_versions.check_out(
-        earlier_versions.COMMITS[-1], tmp_path_factory.mktemp("previous") / "code"
-    )
+def previous(
+    request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory
+) -> tuple[str, ...]:
+    """The prefix that runs the last release, or the commit that is the parameter."""
+    commit = getattr(request, "param", LAST_RELEASE)
+    return earlier_versions.check_out(commit, tmp_path_factory.mktemp("previous") / "code")
 
 
+async def test_the_last_release_upgrades_and_takes_its_data_back(
+    tmp_path: Path, previous: tuple[str, ...]
+) -> None:
+    server = Server(tmp_path / "data")
+    server.prefix = previous
+    lived = await earlier_versions.populate(server.start())
+    assert server.stop() == 0
+
+    server.prefix = ()
+    assert await history(server.start(), lived) == [*TEXTS, *FILES]
+    server.create_user("bob")
+    assert server.stop() == 0
+
+    # Without a migration there is no snapshot, and the release must open the data as they are.
+    if max(RELEASES) in OLDER_FORMATS:
+        done = hearth("rollback", "--data", server.data)
+        assert done.returncode == 0, done.stderr
+    server.prefix = previous
+    assert await history(server.start(), lived) == [*TEXTS, *FILES]
+    assert server.admin_call("check_storage")["faults"] == []
+    assert server.stop() == 0
+
+
+@pytest.mark.parametrize("previous", variants(*WITH_BACKUPS), indirect=True)
 async def test_a_backup_is_restored(tmp_path: Path, previous: tuple[str, ...]) -> None:
     old, new = Server(tmp_path / "old"), Server(tmp_path / "new")
     old.prefix = previous
     lived = await earlier_versions.populate(old.start())
-    backup = sys.executable, "-m", "hearth", "admin", "backup", tmp_path / "backup"
-    await asyncio.to_thread(subprocess.run, [*previous, *backup, "--data", old.data], check=True)
+    backup = sys.executable, "-m", "hearth", "admin", "--data", old.data, "backup"
+    await asyncio.to_thread(subprocess.run, [*previous, *backup, tmp_path / "backup"], check=True)
     assert old.stop() == 0
     done = hearth("admin", "restore", tmp_path / "backup", "--data", new.data)
     assert done.returncode == 0, done.stderr
@@ -45,10 +81,13 @@ async def test_a_backup_is_restored(tmp_path: Path, previous: tuple[str, ...]) -
     assert new.stop() == 0
 
 
+@pytest.mark.parametrize("previous", variants(LAST_RELEASE, RELEASES[66]), indirect=True)
 @pytest.mark.parametrize("workers", ["1", "2"])
-async def test_an_upgrade_keeps_sessions_and_loses_no_event(tmp_path: Path, workers: str) -> None:
+async def test_an_upgrade_keeps_sessions_and_loses_no_event(
+    tmp_path: Path, previous: tuple[str, ...], workers: str
+) -> None:
     server = Server(tmp_path / "data", HEARTH_SERVER_WORKERS=workers)
-    server.prefix = earlier_versions.check_out("8b3fc319", tmp_path / "old")
+    server.prefix = previous
     env = GuildEnv(server.start())
     try:
         sessions = [(user, await user.connect()) for user in (env.ann, env.bob)]
@@ -73,7 +112,8 @@ async def test_an_upgrade_keeps_sessions_and_loses_no_event(tmp_path: Path, work
         server.kill()
 
 
-@pytest.mark.parametrize("order", pick(["leader last", "leader first"], "upgrade order"))
+@pytest.mark.parametrize("previous", variants(LAST_RELEASE, RELEASES[50]), indirect=True)
+@pytest.mark.parametrize("order", variants("leader last", "leader first"))
 async def test_a_cluster_upgrades_node_by_node(
     tmp_path: Path, s3: S3Server, previous: tuple[str, ...], order: str
 ) -> None:

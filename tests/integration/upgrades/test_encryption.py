@@ -20,7 +20,7 @@ from hearth.store.backups.carry_over import carry_backup_settings, immutable_uri
 from tests.support.cli import hearth
 from tests.support.cluster.nodes import KEY, cluster, retry_at_leader
 from tests.support.cluster.outages import kill, start_all
-from tests.support.earlier_versions import check_out, write_executable
+from tests.support.earlier_versions import RELEASES, check_out, write_executable
 from tests.support.harness import PASSWORD, Client, Server, wait_until
 from tests.support.integration.maintenance import change_settings
 from tests.support.integration.rollback import good, kept_in, rollback
@@ -29,7 +29,7 @@ from tests.support.paths import ROOT
 from tests.support.services import postgres
 from tests.support.services.s3 import S3Server
 from tests.support.services.smtp import mailbox
-from tests.support.sizes import pick
+from tests.support.variants import variants
 
 Prefix = tuple[str, ...]
 
@@ -39,7 +39,7 @@ AEAD, LEGACY = 33, 48
 
 @pytest.fixture(scope="module")
 def old(tmp_path_factory: pytest.TempPathFactory) -> Prefix:
-    return check_out("107eb605", tmp_path_factory.mktemp("old") / "code")
+    return check_out(RELEASES[58], tmp_path_factory.mktemp("old") / "code")
 
 
 @pytest.fixture
@@ -94,7 +94,7 @@ def run_python(prefix: Prefix, *args: str | Path) -> None:
     subprocess.run([*prefix, sys.executable, *args], check=True)
 
 
-@pytest.mark.parametrize("engine", pick(["sqlite", "postgres"], "encryption"))
+@pytest.mark.parametrize("engine", variants("sqlite", "postgres"))
 async def test_an_upgrade_and_its_rollback(
     tmp_path: Path, old: Prefix, stack: AsyncExitStack, engine: str
 ) -> None:

@@ -33,7 +33,7 @@ from hearth.store.upgrades.snapshot import SCRATCH_DIR, read_last_upgrade
 from tests.support import earlier_versions, fork_server
 from tests.support.cli import hearth
 from tests.support.earlier_versions import FILES, SCHEMAS, TEXTS, blob_path, content_hashes, history
-from tests.support.harness import Gateway, Server, wait_until
+from tests.support.harness import PASSWORD, Gateway, Server, wait_until
 from tests.support.integration.rollback import (
     expect_error,
     good,
@@ -45,7 +45,8 @@ from tests.support.integration.rollback import (
 from tests.support.services import postgres as databases
 from tests.support.services.s3 import S3Server
 from tests.support.services.s3 import settings as bucket_settings
-from tests.support.sizes import pick, pick_steps, sample, size
+from tests.support.sizes import size
+from tests.support.variants import every_third, rotating, variants
 
 
 @pytest.fixture
@@ -70,7 +71,7 @@ def names(data: Path) -> set[str]:
 # The way there and back
 
 
-@pytest.mark.parametrize("schema", sample(SCHEMAS, 4))
+@pytest.mark.parametrize("schema", [SCHEMAS[0], *map(rotating, SCHEMAS[1:-1]), SCHEMAS[-1]])
 async def test_data_of_each_version_go_there_and_back(tmp_path: Path, schema: str) -> None:
     data = earlier_versions.from_dump(tmp_path / "data", schema)
     config, old = load_config(None, str(data)), content_hashes(data)
@@ -208,11 +209,15 @@ def test_the_snapshot_is_a_backup(data: Path, tmp_path: Path) -> None:
 
 
 @pytest.mark.timeout(900)
-@pytest.mark.parametrize("commit", pick(earlier_versions.COMMITS, "earlier program"))
-async def test_the_earlier_program_opens_the_data_again(tmp_path: Path, commit: str) -> None:
+@pytest.mark.parametrize("data_format", variants(*earlier_versions.OLDER_FORMATS))
+async def test_the_earlier_program_opens_the_data_again(tmp_path: Path, data_format: int) -> None:
     old, new = Server(tmp_path / "data"), Server(tmp_path / "data")
-    old.prefix = earlier_versions.check_out(commit, tmp_path / "code")
-    lived = await earlier_versions.populate(old.start())
+    old.prefix = earlier_versions.check_out(
+        earlier_versions.RELEASES[data_format], tmp_path / "code"
+    )
+    is_text_only = data_format == earlier_versions.TEXT_ONLY_FORMAT
+    files = [] if is_text_only else FILES
+    lived = await earlier_versions.populate(old.start(), files)
     old.kill()
     new.start().create_user("bob")
     new.stop()
@@ -231,14 +236,14 @@ async def test_the_earlier_program_opens_the_data_again(tmp_path: Path, commit: 
                 assert done.returncode
                 copy.kill()
             else:
-                assert await history(copy, lived) == [*TEXTS, *FILES]
-                assert copy.admin_call("check_storage")["faults"] == []
-                copy.create_user("bob")
+                assert await history(copy, lived) == [*TEXTS, *files]
+                assert is_text_only or copy.admin_call("check_storage")["faults"] == []
+                copy.create_user("bob", PASSWORD)
                 assert copy.stop() == 0
         if done.returncode == 0:
             break
     new = Server(copy.data).start()
-    assert await history(new, lived) == [*TEXTS, *FILES]
+    assert await history(new, lived) == [*TEXTS, *files]
     new.stop()
 
 
@@ -297,9 +302,10 @@ class UpgradeRoundTrip:
 
 
 @pytest.mark.timeout(900)
-def test_kills_from_start_to_end_lose_nothing(data: Path) -> None:
+@pytest.mark.parametrize("offset", variants(0, 1, 2))
+def test_kills_from_start_to_end_lose_nothing(data: Path, offset: int) -> None:
     trip = UpgradeRoundTrip(data)
-    upgrade_steps = pick_steps(count(1, size(5, 1)), "killed upgrade")
+    upgrade_steps = every_third(count(1, size(5, 1)), offset)
     assert next(step for step in upgrade_steps if not trip.kill_upgrade(step)) > 50
     assert next(step for step in count(1, size(5, 1)) if not trip.kill_rollback(step)) > 50
     assert trip.interrupted > size(1, 10)

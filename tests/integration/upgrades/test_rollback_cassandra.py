@@ -45,7 +45,7 @@ from tests.support.sizes import size
 
 pytestmark = [pytest.mark.timeout(1800)]
 
-FIRST_WITH_CASSANDRA = "df2394a5"
+FIRST_WITH_CASSANDRA = earlier_versions.RELEASES[28]
 MAP_BYTES = 1 << 30
 NEXT = "CREATE TABLE next_things (id ID PRIMARY KEY) STRICT;\n"
 
@@ -152,7 +152,7 @@ async def test_a_single_leader_cluster_survives_a_killed_migration_and_rolls_bac
 ) -> None:
     holder, other = nodes = await cluster(tmp_path, s3, count=2)
     cassandra.allow_first_format()
-    older = earlier_versions.check_out("7dd0b885", tmp_path / "older")
+    older = earlier_versions.check_out(earlier_versions.RELEASES[50], tmp_path / "older")
 
     async def start(prefix: tuple[str, ...], *some: Node) -> None:
         for item in some:

@@ -22,7 +22,7 @@ from tests.support.harness import Server, SocketActivatedServer, wait_until
 from tests.support.integration.maintenance import change_settings, run_task, wait_for_state
 from tests.support.integration.rollback import expect_error, good, kill_at
 from tests.support.integration.self_upgrade import MIGRATION, Machine, Signer
-from tests.support.sizes import pick
+from tests.support.variants import variants
 
 
 @pytest.fixture
@@ -151,7 +151,7 @@ def test_a_killed_upgrade_leaves_one_whole_program(machine: Machine) -> None:
 
 
 @pytest.mark.parametrize(
-    ("kind", "workers"), pick([(SocketActivatedServer, 1), (Server, 2), (Server, 1)], "upgrade")
+    ("kind", "workers"), variants((Server, 1), (SocketActivatedServer, 1), (Server, 2))
 )
 async def test_a_running_server_goes_to_the_new_version_and_back(
     machine: Machine, kind: type[Server], workers: int
@@ -273,7 +273,7 @@ async def test_doctor_looks_for_a_newer_version(
     assert (found.state, text in found.text, bool(found.todo)) == (state, True, state != "ok")
 
 
-@pytest.mark.parametrize("workers", pick([1, 2], "signed release"))
+@pytest.mark.parametrize("workers", variants(1, 2))
 async def test_the_console_installs_only_a_signed_release(machine: Machine, workers: int) -> None:
     file = machine.release("9.0.0", MIGRATION)
     (machine.folder / "SHA256SUMS").write_text(file.name)

@@ -13,7 +13,7 @@ import pytest
 
 from hearth.server.shutdown import LATE_IDLE_TIMEOUT_S
 from tests.support.cluster.voice_traffic import Caller, run_call, wait_for_audio
-from tests.support.earlier_versions import check_out, write_executable
+from tests.support.earlier_versions import RELEASES, check_out, write_executable
 from tests.support.harness import Gateway, Server, poll_until, wait_until
 from tests.support.integration.guilds import GuildEnv
 from tests.support.integration.workers import (
@@ -281,7 +281,7 @@ async def test_released_workers_hand_their_sessions_to_this_version(tmp_path: Pa
     server = Server(
         tmp_path / "data", HEARTH_SERVER_WORKERS=str(WORKERS), HEARTH_EXECUTABLE=program
     )
-    server.prefix = check_out("107eb605", tmp_path / "old")
+    server.prefix = check_out(RELEASES[58], tmp_path / "old")
     guild_env = GuildEnv(server.start())
     try:
         await check_reload(guild_env)

@@ -3,10 +3,10 @@
 from pathlib import Path
 
 from tests.packages.chroot import PACKAGES
-from tests.support.earlier_versions import check_out
+from tests.support.earlier_versions import RELEASES, check_out
 from tests.support.packages.engine import Engine
 
-COMMIT = "8b3fc319"
+COMMIT = RELEASES[66]
 
 
 def derive_image(engine: Engine, current: str, name: str, folder: Path) -> None:

@@ -13,7 +13,6 @@ from tests.support.integration.attachments import sent
 from tests.support.integration.guilds import GuildEnv
 from tests.support.integration.voice import browser_hears, connect_peer, open_voice_guild
 from tests.support.samples.images import decode_image, photograph
-from tests.support.sizes import pick
 
 LOAD_EVERYTHING = """
 import importlib, pathlib, ssl, sys, zoneinfo
@@ -78,10 +77,6 @@ def image(release: Release, root: Chroot) -> ChrootServer:
     root.user = config["User"]
     root.variables |= dict(item.split("=", 1) for item in config["Env"])
     return ChrootServer(root, [*config["Entrypoint"], *config["Cmd"]], "data")
-
-
-FORMS = (executable, deb, image)
-EMULATED_FORMS = pick(FORMS, "emulator")
 
 
 def _run_relayed_bot(server: ChrootServer) -> str:

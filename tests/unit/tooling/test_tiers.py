@@ -1,15 +1,12 @@
 """The plugins that decide which tests run, tried on a small project of their own."""
 
-import os
 import re
-import subprocess
-import sys
 from pathlib import Path
 
 import pytest
 
 from tests.support.costs import recorded_costs
-from tests.support.paths import ROOT
+from tests.support.pytest_project import run_pytest, write
 
 pytestmark = pytest.mark.slow
 
@@ -42,24 +39,11 @@ def test_many_rounds(): assert False
 
 
 FILE = "tests/contract/test_sample.py"
-PLUGINS = "tiers", "outcomes", "costs", "scheduling"
-
-
-def write(file: Path, source: str) -> None:
-    file.parent.mkdir(parents=True, exist_ok=True)
-    file.write_text(source)
 
 
 def run(project: Path, *options: str, source: str = SAMPLE) -> tuple[int, str]:
     write(project / FILE, source)
-    plugins = " ".join(f"-p tests.support.{name}" for name in PLUGINS)
-    write(project / "pytest.ini", f"[pytest]\naddopts = {plugins}\nmarkers =\n slow\n soak\n")
-    env = {"PYTHONPATH": str(ROOT), "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", "PYTEST_ADDOPTS": ""}
-    command = sys.executable, "-m", "pytest", "-q", "--color=no", *options
-    done = subprocess.run(
-        command, cwd=project, env=os.environ | env, capture_output=True, text=True
-    )
-    return done.returncode, done.stdout + done.stderr
+    return run_pytest(project, *options)
 
 
 def test_the_fast_tier_names_its_skips_and_rejects_slow_programs(tmp_path: Path) -> None:

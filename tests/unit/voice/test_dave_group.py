@@ -14,7 +14,7 @@ from hearth.net.voice.dave.group import DaveGroup
 from hearth.net.voice.dave.messages import DaveMessage
 from hearth.net.voice.dave.mls import MlsError, parse_commit_welcome, parse_key_package, vector
 from tests.support.dave.session import DaveClient, Response
-from tests.support.sizes import sample
+from tests.support.variants import rotating, variants
 
 CHANNEL = 7
 LIBRARY = 7
@@ -205,7 +205,7 @@ def test_others_step_in_for_the_chosen_committer(leaves: bool) -> None:
     assert call.count(24) == 6
 
 
-@pytest.mark.parametrize("seed", sample(range(8)))
+@pytest.mark.parametrize("seed", [0, 1, *map(rotating, range(2, 8))])
 def test_any_interleaving_converges(seed: int) -> None:
     random, call, leavers = Random(seed), Call(3), list[DaveClient]()
     is_slow = seed % 2
@@ -229,7 +229,7 @@ def test_any_interleaving_converges(seed: int) -> None:
         call.check(*call.clients, without=leaver)
 
 
-@pytest.mark.parametrize("seed", sample(range(200)))
+@pytest.mark.parametrize("seed", variants(*range(200)))
 def test_slow_members_get_in_and_never_silence_the_others(seed: int) -> None:
     call = SlowCall(0, seed)
     random = call.random
