@@ -1,13 +1,15 @@
 # All tools live in .venv. The stamp files in it record what is installed.
 .DEFAULT_GOAL := help
-.PHONY: help setup setup-dev serve demo demo-cluster quick test test-slow test-rotation format check bench tables translations docs dist wheel soak chaos mutate lock lock-debian
+.PHONY: help setup setup-dev serve demo demo-cluster quick test test-slow test-rotation format check bench tables translations docs dist wheel soak chaos coverage mutate lock lock-debian
 
 PYTHON ?=
 ARGS ?=
 # Some systems have these names in their environment. Only the command line sets them.
 ARCH :=
+BASE :=
 FORM :=
 OPTIONS :=
+PATHS :=
 SHARD :=
 SUBJECT :=
 TURN :=
@@ -44,6 +46,7 @@ help:
 	@echo "make bench   measure speed and memory; only the README's figures: ARGS=headline"
 	@echo "make soak    run the hour-long tests and fuzzing"
 	@echo "make chaos   inject faults into a full cluster; options: ARGS='--seed 1 --rounds 100'"
+	@echo "make coverage  list changed branches that no test enters; options: BASE=HEAD~3 ARGS=tests/actions"
 	@echo "make mutate  check that the tests catch weakened guards; options: ARGS='--seed 1'"
 	@echo "make lock    update the lock files after a change of dependencies; newer versions: UPGRADE=1"
 	@echo "make lock-debian  pin the newest versions of Debian's packages for make dist"
@@ -123,6 +126,9 @@ check: $(DEV) $(WEB)
 		$(BIN)/python packaging/build_web.py check && \
 		$(BIN)/python packaging/build_web.py lint; \
 		others=$$?; wait $$types && exit $$others
+
+coverage: $(DEV) $(WEB)
+	@$(BIN)/python -m tests.branches $(BASE:%=--base=%) $(PATHS:%=--path=%) -- $(or $(ARGS),--tier=fast -n auto)
 
 mutate: $(DEV) $(WEB)
 	@$(BIN)/python -m tests.mutation $(ARGS)
