@@ -1,5 +1,6 @@
 // The spare socket of a real connection, with the browser's sockets and clock replaced.
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { watchNetwork } from "./network.ts";
 import { Connection } from "./socket.ts";
 import { Spare } from "./spare.ts";
 
@@ -132,4 +133,41 @@ test("a connection that has ended stays closed", async () => {
   connection.stop();
   await sockets[1]?.greet();
   expect([connection.machine.state, sockets.map((one) => one.readyState)]).toEqual(["over", [3, 3]]);
+});
+
+/** Return a watched connection's socket, and a function that fires one of the browser's events. */
+async function watched(): Promise<[Socket, (name: string) => void]> {
+  const [connection, first] = await inCall();
+  const browser = Object.assign(new EventTarget(), { visibilityState: "visible" });
+  vi.stubGlobal("addEventListener", browser.addEventListener.bind(browser));
+  vi.stubGlobal("document", browser);
+  vi.stubGlobal("navigator", { connection: browser });
+  watchNetwork(() => connection);
+  return [first, (name) => browser.dispatchEvent(new Event(name))];
+}
+
+test.each(["online", "change", "visibilitychange"])("after %s, a silent socket is replaced and the session resumes", async (name) => {
+  const [first, fire] = await watched();
+  fire(name);
+  vi.advanceTimersByTime(1100);
+  await sockets[1]?.greet();
+  expect([first.code, sockets[1]?.sent]).toEqual([4000, [6]]);
+});
+
+test("a slow link keeps its socket", async () => {
+  const [first, fire] = await watched();
+  fire("online");
+  vi.advanceTimersByTime(2000);
+  first.say({ op: 11 });
+  expect(sockets.map((socket) => socket.readyState)).toEqual([1, 3]);
+});
+
+test("a new network doesn't wait for the check of the old one", async () => {
+  const [, fire] = await watched();
+  fire("change");
+  vi.advanceTimersByTime(15_000);
+  const before = sockets.length;
+  fire("online");
+  vi.advanceTimersByTime(1100);
+  expect(sockets).toHaveLength(before + 1);
 });

@@ -1,4 +1,4 @@
-// Moves the main gateway away from a machine that hangs (docs/develop/design/voice.md). Only calls load this file.
+// Moves the main gateway away from a dead network, or from a machine that hangs (docs/develop/design/voice.md).
 import { GATEWAY_FORM } from "../core/api/early.ts";
 import type { Connection } from "./socket.ts";
 
@@ -13,7 +13,7 @@ const MOST_SOCKETS = 4;
 const REST_MS = 10_000;
 
 /** How long before its time a check may run, by its cause. */
-const EARLY_MS = { silence: 0, "sound stopped": 2 * CHECK_MS, "room gone": Infinity };
+const EARLY_MS = { silence: 0, "sound stopped": 2 * CHECK_MS, "room gone": Infinity, hint: 0, "new network": Infinity };
 
 const spares = new WeakMap<Connection, Spare>();
 
@@ -22,7 +22,8 @@ export class Spare {
   private readonly connection: Connection;
   /** The time of the next check. */
   private nextAt = 0;
-  private busy = false;
+  /** Ends the check that is under way. */
+  private cancel: (() => void) | null = null;
   /** Whether a room is gone. No call is left to ask again, so an unanswered check repeats itself. */
   private gone = false;
   private repeat: ReturnType<typeof setTimeout> | undefined;
@@ -44,8 +45,9 @@ export class Spare {
     const [old, began] = [driver.socket, performance.now()];
     if (!old || machine.state !== "ready") return;
     this.gone ||= cause === "room gone";
-    if (this.busy || began < this.nextAt - EARLY_MS[cause]) return;
-    this.busy = true;
+    // The sockets of an earlier check went to the old network.
+    if (cause === "new network") this.cancel?.();
+    if (this.cancel || began < this.nextAt - EARLY_MS[cause]) return;
     let spare: WebSocket | null = null;
     let tries = 0;
     const current = () => driver.socket === old && machine.state === "ready";
@@ -54,7 +56,8 @@ export class Spare {
       clearTimeout(timer);
       old.removeEventListener("message", end);
       spare?.close();
-      this.busy = this.gone = false;
+      this.cancel = null;
+      this.gone = false;
       this.nextAt = tries ? performance.now() + REST_MS : Math.max(this.nextAt, began) + CHECK_MS;
     };
 
@@ -82,6 +85,7 @@ export class Spare {
     };
 
     let timer = setTimeout(attempt, ANSWER_MS + 2 * roundTripMs);
+    this.cancel = end;
     old.addEventListener("message", end);
     this.connection.send(HEARTBEAT, machine.seq);
   }

@@ -22,6 +22,7 @@ import { flush } from "../messages/send.ts";
 import "./strangers.ts";
 import { dropFiles } from "../../store/messages/files.ts";
 import { dropShared } from "../../core/messages/shared.ts";
+import { watchNetwork } from "../../gateway/network.ts";
 
 export let connection: Connection | null = null;
 
@@ -30,6 +31,7 @@ whenAnswered(() => connection?.hurry());
 
 /** Log in with the token that this browser has stored, if any. */
 export function resume(): void {
+  watchNetwork(() => connection);
   const kept = store.token();
   if (kept) start(kept);
   else void forgetEnded();
