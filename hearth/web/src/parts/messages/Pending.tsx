@@ -1,5 +1,5 @@
 // A message that the server does not have yet: on its way, or refused and waiting for the person.
-import { type JSX, Show } from "solid-js";
+import { createSignal, type JSX, onCleanup, Show } from "solid-js";
 import { discard, retry, takeBack } from "../../actions/messages/send.ts";
 import { countdown } from "../../core/time/duration.ts";
 import { clockTime, stamp } from "../../core/time/time.ts";
@@ -9,7 +9,7 @@ import { channels } from "../../store/guilds/channels.ts";
 import { colourIn, nameIn } from "../../store/guilds/guilds.ts";
 import { outgoingIn, waiting } from "../../store/messages/outbox.ts";
 import { density } from "../../store/shell/prefs.ts";
-import { myId } from "../../store/users/session.ts";
+import { myId, seemsConnected } from "../../store/users/session.ts";
 import { today } from "../../store/time/clock.ts";
 import { uploadsOf } from "../../store/messages/uploads.ts";
 import { secondsLeft } from "../../ui/countdown.ts";
@@ -20,6 +20,9 @@ import styles from "./Message.module.css";
 import { plainText } from "./markup/plainText.ts";
 import { memberRoleIcon } from "../guilds/roles/RoleIcon.tsx";
 import { Stickers } from "./media/Stickers.tsx";
+
+/** Most messages arrive sooner, and a label would only flicker. */
+const LABEL_DELAY_MS = 2000;
 
 export function Pending(props: {
   nonce: string;
@@ -97,17 +100,25 @@ export function Pending(props: {
 /** Why a message is not sent yet: its files, slow mode, a limit, or trouble at the server. */
 function Waiting(props: { nonce: string }): JSX.Element {
   const left = secondsLeft(() => waiting[props.nonce]?.until ?? 0);
+  const [isLate, setLate] = createSignal(false);
+  const timer = setTimeout(setLate, LABEL_DELAY_MS, true);
+  onCleanup(() => clearTimeout(timer));
   const text = () => {
     const file = uploadsOf(props.nonce).find((one) => one.state === "sending");
     if (file) return words.pending.uploading({ name: file.filename, percent: Math.round(file.progress * 100) });
     const why = waiting[props.nonce]?.why;
-    // The bar under the header says that the server does not answer.
     if (!why || why === "silence") return "";
     if (why === "full" || why === "trouble") return words.pending[why];
     return left() ? words.pending[why]({ time: countdown(left()) }) : words.pending.soon;
   };
+  // Once the connection is known to be lost, the banner says so. There's no Cancel, because the server may have the message.
+  const unanswered = (
+    <Show when={isLate() && seemsConnected()}>
+      <p class={styles.waiting}>{words.pending.soon}</p>
+    </Show>
+  );
   return (
-    <Show when={text()}>
+    <Show when={text()} fallback={unanswered}>
       <p class={styles.waiting} role="status">
         {text()}{" "}
         <button type="button" data-free onClick={() => discard(props.nonce)}>

@@ -22,6 +22,12 @@ const AGAIN_MS = 1000;
 /** Maximum further attempts while there is a connection. */
 const MOST_TRIES = 2;
 
+/** A browser has six connections to a server, and messages need some of them. One large file must not block all others. */
+const MAX_PARALLEL_UPLOADS = 2;
+
+let activeUploads = 0;
+const queue: (() => void)[] = [];
+
 const running = new Map<string, { file: File; abort: AbortController }>();
 
 interface Places {
@@ -99,13 +105,34 @@ export function cancelUpload(key: string): void {
   dropUpload(key);
 }
 
+/** Run an upload once a slot is free. */
+async function inSlot<T>(transfer: () => Promise<T>): Promise<T> {
+  if (activeUploads < MAX_PARALLEL_UPLOADS) activeUploads += 1;
+  else await new Promise<void>((start) => queue.push(start));
+  try {
+    return await transfer();
+  } finally {
+    const next = queue.shift();
+    if (next) next();
+    else activeUploads -= 1;
+  }
+}
+
 async function run(channelId: Id, key: string, tries = 0): Promise<void> {
   const known = running.get(key);
   if (!known) return;
   const { file, abort } = known;
   changeUpload(key, { state: "sending", progress: 0, error: undefined });
   try {
-    const uploaded = await upload(channelId, file, (progress) => changeUpload(key, { progress }), abort.signal);
+    const uploaded = await inSlot(() => {
+      // After a logout, the file must not go out under the next user's name. It resumes at its owner's next login.
+      if (!uploads.some((one) => one.key === key)) {
+        running.delete(key);
+        abort.abort();
+      }
+      abort.signal.throwIfAborted();
+      return upload(channelId, file, (progress) => changeUpload(key, { progress }), abort.signal);
+    });
     // The state comes first: an upload that is "sending" and not running would begin again.
     changeUpload(key, { state: "there", progress: 1, uploaded });
     running.delete(key);
