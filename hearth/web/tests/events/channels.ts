@@ -1,5 +1,6 @@
 // Handlers that maintain channels and threads.
 import { expect, vi } from "vitest";
+import { P } from "../../src/core/guilds/permissions.ts";
 import { channels } from "../../src/store/guilds/channels.ts";
 import { nameIn } from "../../src/store/guilds/guilds.ts";
 import { messages } from "../../src/store/messages/messages.ts";
@@ -10,14 +11,28 @@ import { slowUntil } from "../../src/store/messages/slow.ts";
 import { noteThreadMembers, threadMembers } from "../../src/store/threads/threadMembers.ts";
 import { typingIn } from "../../src/store/messages/typing.ts";
 import { isUnknown, noteUnknown } from "../../src/store/guilds/unknown.ts";
-import { ann, bob, cat, channel, FORUM, GROUP, GUILD, guild, M1, M2, M3, member, message, NEW, OTHER_TEXT, ready, receive, TEXT, THREAD, thread, VOICE } from "../support/session.ts";
-import type { Table } from "./table.ts";
+import { ann, bob, cat, channel, FORUM, GROUP, GUILD, guild, M1, M2, M3, member, message, NEW, OTHER_GUILD, OTHER_TEXT, ready, receive, ROLE, TEXT, THREAD, thread, VOICE } from "../support/session.ts";
+import type { Row, Table } from "./table.ts";
 
 const ids = () => Object.keys(channels);
 const recipients = () => channels[GROUP]?.recipient_ids;
 const messageCount = () => channels[THREAD]?.message_count;
 const hasJoined = (id: string) => () => Boolean(channels[id]?.member);
 const typing = ({ id }: { id: string }) => ({ channel_id: TEXT, user_id: id });
+
+const MODERATE = String(P.VIEW_CHANNEL | P.MANAGE_THREADS);
+const moderatorRole = (id: string) => ({ guild_id: GUILD, role: { id, permissions: MODERATE } });
+
+/** An event that grants access lets the page ask for a refused thread again, but not for a deleted channel. */
+function retriesThreads(granting: object, unrelated?: object): Row {
+  return ({ sets, keeps }) => {
+    const unknownIds = () => [VOICE, NEW].filter(isUnknown);
+    receive("CHANNEL_DELETE", { id: VOICE });
+    noteUnknown(NEW);
+    if (unrelated) keeps(unrelated, unknownIds);
+    sets(granting, unknownIds, [VOICE]);
+  };
+}
 
 export const channelRows: Table = {
   "store/guilds/channels.ts": {
@@ -110,6 +125,15 @@ export const channelRows: Table = {
     },
     CHANNEL_DELETE: ({ sets }) => sets({ id: TEXT }, () => [TEXT, VOICE].filter(isUnknown), [TEXT]),
     THREAD_DELETE: ({ sets }) => sets(thread(THREAD), () => [TEXT, THREAD].filter(isUnknown), [THREAD]),
+    GUILD_CREATE: retriesThreads(guild(OTHER_GUILD)),
+    CHANNEL_CREATE: retriesThreads(channel(TEXT), { id: GROUP, type: 3 }),
+    CHANNEL_UPDATE: retriesThreads(channel(TEXT, { permission_overwrites: [{ id: ann.id, type: 1, allow: MODERATE, deny: "0" }] }), channel(TEXT)),
+    GUILD_UPDATE: retriesThreads({ id: GUILD, owner_id: ann.id }, { id: GUILD, name: "Cave" }),
+    GUILD_ROLE_UPDATE: retriesThreads(moderatorRole(GUILD), moderatorRole(ROLE)),
+    GUILD_MEMBER_UPDATE(delivery) {
+      receive("GUILD_ROLE_UPDATE", moderatorRole(ROLE));
+      return retriesThreads(member(ann, { roles: [ROLE] }), member(ann))(delivery);
+    },
   },
   "store/moderation/retention/rules.ts": {
     GUILD_UPDATE: ({ invalidates }) => invalidates({ id: GUILD }, () => updateCounts[GUILD]),

@@ -7,14 +7,17 @@ import type { Channel, Id } from "../../core/api/types.ts";
 import { channels, noteThreads } from "../../store/guilds/channels.ts";
 import { apply } from "../../store/index.ts";
 import { session } from "../../store/users/session.ts";
-import { isUnknown, noteUnknown } from "../../store/guilds/unknown.ts";
+import { accessVersion, isUnknown, noteUnknown } from "../../store/guilds/unknown.ts";
 
 /** Load a thread, or note that there is none. A thread that the person has lost is removed. */
 export async function loadThread(id: Id, { mayFail = false } = {}): Promise<void> {
+  const version = accessVersion();
   try {
     const found = await request<Channel>("GET", `/channels/${id}`);
     if (isThread(found)) noteThreads([found]);
   } catch (error) {
+    // The refusal may be older than the user's access.
+    if (version !== accessVersion()) return loadThread(id, { mayFail });
     // The caller retries, so a network failure must not make the thread look deleted.
     if (mayFail && error instanceof Refusal && error.passing) throw error;
     if (error instanceof Refusal && !error.passing && isThread(channels[id])) apply("THREAD_DELETE", { id });
