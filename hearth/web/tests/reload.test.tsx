@@ -1,12 +1,32 @@
 // @vitest-environment happy-dom
 // What a page shows doesn't depend on how long it has been open. The page walk searches for more such cases.
-import { cleanup, render, screen } from "@solidjs/testing-library";
+import { cleanup, render, renderHook, screen } from "@solidjs/testing-library";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { loadThread } from "../src/actions/threads/meeting.ts";
+import Forwarded from "../src/parts/messages/copies/Forwarded.tsx";
+import { foundThreads } from "../src/parts/threads/found.ts";
 import ThreadBar from "../src/parts/threads/ThreadBar.tsx";
 import { channelName } from "../src/store/guilds/channels.ts";
 import { connectionIs } from "../src/store/users/session.ts";
-import { bob, cat, channel, GROUP, logIn, NEW, receive, storedChannel, TEXT, THREAD, thread, user } from "./support/session.ts";
+import {
+  ann,
+  bob,
+  cat,
+  channel,
+  GROUP,
+  GUILD,
+  logIn,
+  M1,
+  M2,
+  message,
+  NEW,
+  receive,
+  storedChannel,
+  TEXT,
+  THREAD,
+  thread,
+  user,
+} from "./support/session.ts";
 
 const server = vi.fn<(url: string) => Promise<Response>>();
 
@@ -40,4 +60,31 @@ test("a thread is requested again if access returns before the refusal arrives",
   receive("CHANNEL_CREATE", channel(TEXT));
   await loading;
   expect(storedChannel(NEW)).toMatchObject({ parent_id: TEXT });
+});
+
+test("a late response doesn't bring a deleted thread back, but an undo does", async () => {
+  server.mockResolvedValue(Response.json(thread(THREAD)));
+  const loading = loadThread(THREAD);
+  receive("THREAD_DELETE", thread(THREAD));
+  await loading;
+  expect(storedChannel(THREAD)).toBeUndefined();
+  receive("THREAD_CREATE", thread(THREAD));
+  expect(storedChannel(THREAD)).toBeDefined();
+});
+
+test("a forward links to a thread that the user hasn't joined", async () => {
+  server.mockResolvedValue(Response.json(thread(NEW, { name: "Tea" })));
+  const source = { type: 1, guild_id: GUILD, channel_id: NEW, message_id: M1 };
+  const forward = message(M2, { message_reference: source, timestamp: "2024-01-01T00:00:00Z" });
+  render(() => <Forwarded message={forward}>hello</Forwarded>);
+  expect((await screen.findByRole("button")).textContent).toContain("#Tea");
+});
+
+test("an open thread list gains the private threads when the user becomes a moderator", async () => {
+  server.mockResolvedValueOnce(Response.json({ threads: [], members: [] }));
+  const { result: list } = renderHook(() => foundThreads(TEXT, () => ({})));
+  await expect.poll(list.phase).toBe("all");
+  server.mockResolvedValueOnce(Response.json({ threads: [thread(NEW, { type: 12 })], members: [] }));
+  receive("GUILD_UPDATE", { id: GUILD, owner_id: ann.id });
+  await expect.poll(() => list.threads().map(({ id }) => id)).toEqual([NEW]);
 });

@@ -61,8 +61,9 @@ export function foundThreads(parentId: Id, query: Accessor<ThreadQuery>, onPage?
       if (!offset && !asked.name && session.connection !== "ready") setKnown(new Set<Id>());
     }
   };
-  // A new session has sent no events about the time before it.
-  const asked = createMemo(() => JSON.stringify([query(), session.sessionId]));
+  // A new session has sent no events about the time before it, and none lists the threads that a permission reveals.
+  const access = () => [may(channels[parentId], "MANAGE_THREADS"), may(channels[parentId], "READ_MESSAGE_HISTORY")];
+  const asked = createMemo(() => JSON.stringify([query(), session.sessionId, access()]));
   let name = query().name;
   createEffect(
     on(asked, () => {

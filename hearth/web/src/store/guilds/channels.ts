@@ -262,11 +262,14 @@ export function noteChannel(d: Told): void {
 /** How far the server's count of a thread's messages can be behind. */
 const COUNT_LAG_MS = 3000;
 
+/** Threads that were deleted or lost. A response that was already on its way must not bring them back. */
+export const removedThreads = new Set<Id>();
+
 /** Note threads. One without the field `member` keeps the membership that is known. */
 export function noteThreads(list: Channel[]): void {
   batch(() => {
     for (const one of list) {
-      if (!channels[one.parent_id ?? ""]) continue;
+      if (!channels[one.parent_id ?? ""] || removedThreads.has(one.id)) continue;
       const member = one.member && { member: { user_id: myId() } };
       const isRecent = one.last_message_id && one.last_message_id !== one.id && createdMs(one.last_message_id) > serverNow() - COUNT_LAG_MS;
       const isUncertain = channels[one.id] ? channels[one.id]?.message_count !== one.message_count : isRecent;
@@ -325,6 +328,7 @@ const ofGuild = (d: Whole) => [...(d.channels ?? []), ...joined(d.threads)].map(
 export const reducers: Reducers = {
   READY(d: { guilds: Whole[]; private_channels: Told[] }) {
     previousIds.clear();
+    removedThreads.clear();
     const all = [...d.guilds.flatMap(ofGuild), ...d.private_channels.map((one) => shown(one))];
     // The thread on screen stays until the server has said whether it is still there.
     const open = channels[place().thread ?? place().channel ?? ""];
@@ -344,6 +348,7 @@ export const reducers: Reducers = {
   },
   CHANNEL_CREATE: noteChannel,
   THREAD_CREATE(d: Channel & { newly_created?: boolean }) {
+    removedThreads.delete(d.id);
     noteThreads([d]);
     if (d.newly_created && isForum(channels[d.parent_id ?? ""])) noteLast(d.parent_id as Id, d.id);
     else if (channels[d.parent_id ?? ""]?.last_message_id !== d.id) checkForum(d);
@@ -368,7 +373,10 @@ export const reducers: Reducers = {
     if (channels[d.id]?.type === ChannelType.PRIVATE_THREAD && !may(channels[d.id], "MANAGE_THREADS")) remove(d);
   },
   CHANNEL_DELETE: remove,
-  THREAD_DELETE: remove,
+  THREAD_DELETE(d: Channel) {
+    removedThreads.add(d.id);
+    remove(d);
+  },
   CHANNEL_RECIPIENT_ADD(d: { channel_id: Id; user: User }) {
     if (channels[d.channel_id]) {
       setChannels(d.channel_id, "recipient_ids", (ids) => sortRecipients([...(ids ?? []), d.user.id]));

@@ -4,7 +4,7 @@ import type { Channel, Id } from "../../core/api/types.ts";
 import { deleteKeys } from "../deleteKeys.ts";
 import type { Reducers } from "../events.ts";
 import { myId } from "../users/session.ts";
-import { channels, may } from "./channels.ts";
+import { channels, may, removedThreads } from "./channels.ts";
 
 /** An event announces a channel's return, but not that of a thread that the user hasn't joined. */
 const [unknown, setUnknown] = createStore<Record<Id, "channel" | "thread">>({});
@@ -19,6 +19,7 @@ export const accessVersion = (): number => version;
 
 function retryThreads(): void {
   version += 1;
+  removedThreads.clear();
   const threadIds = Object.keys(unknown).filter((id) => unknown[id] === "thread");
   deleteKeys(unknown, setUnknown, threadIds);
 }

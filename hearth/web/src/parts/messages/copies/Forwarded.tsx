@@ -1,5 +1,6 @@
 // The frame around the content of a forward, with a link for those who can see the original.
 import { type JSX, Show } from "solid-js";
+import { meetThread } from "../../../actions/threads/meeting.ts";
 import { stamp } from "../../../core/time/time.ts";
 import type { Message } from "../../../core/api/types.ts";
 import { copies } from "../../../i18n/copies.ts";
@@ -13,6 +14,7 @@ import styles from "./copies.module.css";
 /** `message` has the reference of the forward, and the content and time of the original. */
 export default function Forwarded(props: { message: Message; children: JSX.Element }): JSX.Element {
   const source = () => channels[props.message.message_reference?.channel_id ?? ""];
+  meetThread(() => guilds[props.message.message_reference?.guild_id ?? ""] && props.message.message_reference?.channel_id);
   const place = () => {
     const channel = source();
     if (!channel || isPrivate(channel)) return channel ? channelName(channel) : "";
