@@ -252,6 +252,7 @@ def test_a_restore_by_root_belongs_to_the_owner_of_the_directory(
     assert owners(new) == {service}
 
 
+@pytest.mark.filterwarnings("ignore:.* is multi-threaded, use of fork:DeprecationWarning")
 def test_an_error_about_file_permissions_names_the_owner(service: int, tmp_path: Path) -> None:
     """A child process without root's rights opens the data. It has imported all modules before."""
     data = tmp_path / "data"

@@ -5,6 +5,8 @@ import sys
 from pathlib import Path
 from typing import Any
 
+import pytest
+
 from hearth.core.ports.errors import StorageOpenError
 from hearth.store.transfer.state import (
     PRE_TRANSFER_DIR,
@@ -77,6 +79,7 @@ def refusal(data: Path, places: StorageLayout) -> str:
     return ""
 
 
+@pytest.mark.filterwarnings("ignore:.* is multi-threaded, use of fork:DeprecationWarning")
 def test_a_killed_switch_leaves_the_old_stores_or_can_be_completed(tmp_path: Path) -> None:
     number, was_killed = 0, True
     while was_killed:
