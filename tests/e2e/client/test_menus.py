@@ -5,6 +5,7 @@ from collections.abc import Callable
 from playwright.async_api import Browser, expect
 
 from tests.support.e2e.browser import WebUser
+from tests.support.e2e.messages import guild_and_channel
 from tests.support.harness import Client, Server
 
 
@@ -58,4 +59,30 @@ async def test_members_read_and_mute_what_they_choose(
     await talk.click(button="right")
     await choose.filter(has_text="Unmute (muted until").click()
     await expect(talk).not_to_have_attribute("data-muted", "true")
+    await mute_for_an_hour(reader, ann)
     assert reader.faults == []
+
+
+async def mute_for_an_hour(reader: WebUser, author: Client) -> None:
+    """A muted channel marks its community as unread only when the hour is over."""
+    page = reader.page
+    await page.clock.install()
+    await reader.go("Den")
+    link = page.get_by_role("link", name="general", exact=True)
+    await link.click(button="right")
+    await page.get_by_role("menuitem", name="Mute", exact=True).click()
+    await page.get_by_role("menuitem", name="For 1 hour").click()
+    await link.click(button="right")
+    await expect(page.get_by_role("menuitem", name="Unmute (muted until")).to_be_visible()
+    await page.keyboard.press("Escape")
+    rail = page.get_by_role("navigation", name="Communities")
+    await rail.get_by_role("link", name="Direct messages").click()
+
+    _, channel = await guild_and_channel(author)
+    await author.post(f"/channels/{channel}/messages", {"content": "unheard"})
+    await page.reload()
+    await reader.connected()
+    community = rail.get_by_role("link", name="Den")
+    await expect(community).to_have_accessible_name("Den")
+    await page.clock.fast_forward(3_601_000)
+    await expect(community).to_have_accessible_name("Den, unread")

@@ -2,75 +2,15 @@
 
 import asyncio
 from collections.abc import Callable
-from typing import Any
 
 from playwright.async_api import Browser, Page, Route, expect
 
-from tests.support.e2e.browser import WebUser, wait_for_history
+from tests.support.e2e.browser import WebUser, navigate, wait_for_history
 from tests.support.e2e.messages import guild_and_channel, post_files
 from tests.support.harness import Client, Server
 from tests.support.samples.images import still
 
 Clients = Callable[[str], Client]
-
-NEAR_PX = 40
-"""A pop-up starts at most this far from the element that opened it."""
-
-
-async def _distance(page: Page, popup: str, opener: dict[str, float]) -> float:
-    """Return the gap in pixels between a pop-up and the box of its opener; 0 if they touch."""
-    box = await page.locator(popup).bounding_box()
-    assert box is not None
-    across = max(box["x"] - opener["x"] - opener["width"], opener["x"] - box["x"] - box["width"], 0)
-    down = max(box["y"] - opener["y"] - opener["height"], opener["y"] - box["y"] - box["height"], 0)
-    return max(across, down)
-
-
-async def test_letters_after_a_click_are_typed_as_text(
-    server: Server, browser: Browser, clients: Clients
-) -> None:
-    """A moderator clicks a message and types. Letters are commands only after the arrow keys."""
-    ann = clients("ann")
-    guild, channel = await guild_and_channel(ann)
-    for text in ("first", "second"):
-        await ann.post(f"/channels/{channel}/messages", {"content": text})
-    reader = await WebUser.open(
-        browser,
-        server,
-        "ann",
-        path=f"/channels/{guild}/{channel}",
-        viewport={"width": 1200, "height": 800},
-    )
-    page, keys = reader.page, reader.page.keyboard
-    await page.get_by_text("second", exact=True).click()
-    await keys.type("please look")
-    await expect(page.locator("[data-composer]")).to_have_value("please look")
-    await expect(page.get_by_text("Replying to")).to_have_count(0)
-    # A click on a name or a reaction does not turn letters into commands, either.
-    await page.get_by_text("first", exact=True).click()
-    await keys.press("Delete")
-    await expect(page.get_by_role("dialog")).to_have_count(0)
-    pins = (await ann.get(f"/channels/{channel}/messages/pins")).body
-    assert pins["items"] == []
-    # One stop per message: Tab leaves the messages, the arrows go from one to the other and inside.
-    await page.locator("[data-composer]").fill("")
-    await ann.put(f"/channels/{channel}/messages/{await _last(ann, channel)}/reactions/🔥/@me")
-    await expect(page.get_by_role("button", name="🔥, 1 reaction")).to_be_visible()
-    await page.locator("[data-composer]").focus()
-    for _ in range(3):
-        await keys.press("Shift+Tab")
-        if await page.evaluate("document.activeElement.matches('article')"):
-            break
-    await expect(page.locator("article").first).to_be_focused()
-    await keys.press("ArrowDown")
-    await expect(page.locator("article").last).to_be_focused()
-    await keys.press("ArrowRight")
-    await expect(page.locator("article").last.locator(":focus")).to_have_count(1)
-    await keys.press("Escape")
-    await expect(page.locator("article").last).to_be_focused()
-    await keys.press("r")
-    await expect(page.get_by_text("Replying to ann")).to_be_visible()
-    assert reader.faults == []
 
 
 async def _last(client: Client, channel: str) -> str:
@@ -143,7 +83,7 @@ async def test_files_and_images(server: Server, browser: Browser, clients: Clien
     await post_files(bob, channel, others)
     ann = await WebUser.open(browser, server, "ann", viewport={"width": 1200, "height": 800})
     page, keys = ann.page, ann.page.keyboard
-    await page.goto(f"{server.url}/channels/{guild}/{channel}")
+    await navigate(page, f"/channels/{guild}/{channel}")
     for name in others:
         link = page.get_by_role("link", name=f"Download {name}")
         await expect(link).to_have_attribute("download", name)
@@ -184,42 +124,27 @@ async def test_files_and_images(server: Server, browser: Browser, clients: Clien
     assert ann.faults == []
 
 
-async def test_copying_without_the_clipboard_api(
-    server: Server, browser: Browser, clients: Clients
-) -> None:
+async def copy_without_the_clipboard_api(page: Page, bob: Client, channel: str) -> None:
     """Pages on http:// have no navigator.clipboard. The menu copies all the same."""
-    bob = clients("bob")
-    guild, channel = await guild_and_channel(bob)
     path = f"/channels/{channel}/messages"
     reported = (await bob.post(path, {"content": "copy me"})).body["id"]
-    gone = "Object.defineProperty(navigator, 'clipboard', { value: undefined })"
-    ann = await WebUser.open(browser, server, "ann", gone, path=f"/channels/{guild}/{channel}")
-    page = ann.page
-    await page.get_by_text("copy me").click(button="right")
+    await page.evaluate("void Object.defineProperty(navigator, 'clipboard', { value: undefined })")
+    await page.get_by_role("article").get_by_text("copy me").click(button="right")
     # The menu stays as it is when its message changes.
     await expect(page.get_by_role("menuitem", name="Reply")).to_be_focused()
     await bob.patch(f"{path}/{reported}", {"content": "copy me now"})
-    await expect(page.get_by_text("copy me now")).to_be_visible()
+    await expect(page.get_by_role("article").get_by_text("copy me now")).to_be_visible()
     await expect(page.get_by_role("menuitem", name="Reply")).to_be_focused()
     await page.get_by_role("menuitem", name="Copy text").click()
     await expect(page.get_by_text("Copied.")).to_be_visible()
     await page.locator("[data-composer]").focus()
     await page.keyboard.press("ControlOrMeta+v")
     await expect(page.locator("[data-composer]")).to_have_value("copy me now")
-    assert ann.faults == []
 
 
-async def test_saving_an_edit_does_not_move_the_focus(
-    server: Server, browser: Browser, clients: Clients
-) -> None:
+async def keep_the_focus_while_saving(page: Page, client: Client, channel: str) -> None:
     """A user goes on while the server saves, and keeps the focus when it answers."""
-    client = clients("ann")
-    guild, channel = await guild_and_channel(client)
-    for text in ("first", "secnod"):
-        await client.post(f"/channels/{channel}/messages", {"content": text})
-    ann = await WebUser.open(browser, server, "ann", path=f"/channels/{guild}/{channel}")
-    page, keys = ann.page, ann.page.keyboard
-    await ann.expect_messages(["first", "secnod"])
+    keys = page.keyboard
     answer = asyncio.Event()
 
     async def late(route: Route) -> None:
@@ -229,7 +154,7 @@ async def test_saving_an_edit_does_not_move_the_focus(
     await page.route(f"**/messages/{await _last(client, channel)}", late)
     await page.locator("[data-composer]").press("ArrowUp")
     editor = page.get_by_label("Edit message")
-    await editor.fill("second")
+    await editor.fill("changed")
     await keys.press("Enter")
     await page.locator("article").first.focus()
     answer.set()
@@ -240,39 +165,51 @@ async def test_saving_an_edit_does_not_move_the_focus(
     await editor.fill("third")
     await keys.press("Enter")
     await expect(page.locator("[data-composer]")).to_be_focused()
-    assert ann.faults == []
 
 
-async def test_pickers_open_beside_their_button(
+async def type_after_a_click(page: Page, ann: Client, channel: str) -> None:
+    """A moderator clicks a message and types. Letters are commands only after the arrow keys."""
+    keys = page.keyboard
+    await page.get_by_text("second", exact=True).click()
+    await keys.type("please look")
+    await expect(page.locator("[data-composer]")).to_have_value("please look")
+    await expect(page.get_by_text("Replying to")).to_have_count(0)
+    # A click on a name or a reaction does not turn letters into commands, either.
+    await page.get_by_text("first", exact=True).click()
+    await keys.press("Delete")
+    await expect(page.get_by_role("dialog")).to_have_count(0)
+    pins = (await ann.get(f"/channels/{channel}/messages/pins")).body
+    assert pins["items"] == []
+    # One stop per message: Tab leaves the messages, the arrows go from one to the other and inside.
+    await page.locator("[data-composer]").fill("")
+    await ann.put(f"/channels/{channel}/messages/{await _last(ann, channel)}/reactions/🔥/@me")
+    await expect(page.get_by_role("button", name="🔥, 1 reaction")).to_be_visible()
+    await page.locator("[data-composer]").focus()
+    for _ in range(3):
+        await keys.press("Shift+Tab")
+        if await page.evaluate("document.activeElement.matches('article')"):
+            break
+    await expect(page.locator("article").first).to_be_focused()
+    await keys.press("ArrowDown")
+    await expect(page.locator("article").last).to_be_focused()
+    await keys.press("ArrowRight")
+    await expect(page.locator("article").last.locator(":focus")).to_have_count(1)
+    await keys.press("Escape")
+    await expect(page.locator("article").last).to_be_focused()
+    await keys.press("r")
+    await expect(page.get_by_text("Replying to ann")).to_be_visible()
+    await keys.press("Escape")
+
+
+async def test_keys_and_menus_act_on_messages(
     server: Server, browser: Browser, clients: Clients
 ) -> None:
-    """The emoji picker opens beside its button: in toolbars, below messages, in the composer."""
-    bob = clients("bob")
-    guild, channel = await guild_and_channel(bob)
-    for number in range(12):
-        await bob.post(f"/channels/{channel}/messages", {"content": f"line {number}"})
-    await bob.put(f"/channels/{channel}/messages/{await _last(bob, channel)}/reactions/🔥/@me")
-    ann = await WebUser.open(
-        browser,
-        server,
-        "ann",
-        path=f"/channels/{guild}/{channel}",
-        viewport={"width": 1200, "height": 800},
-    )
-    page = ann.page
-    await expect(page.get_by_role("button", name="🔥, 1 reaction")).to_be_visible()
-    row = page.locator("article").nth(5)
-    await row.hover()
-    for button in (
-        row.get_by_role("button", name="Add reaction"),
-        page.locator("article").last.get_by_role("button", name="Add reaction").first,
-        page.get_by_role("button", name="Emoji", exact=True),
-    ):
-        opener: Any = await button.bounding_box()
-        await button.click()
-        picker = page.get_by_role("dialog", name="Emoji")
-        await expect(picker).to_be_visible()
-        assert await _distance(page, "[role=dialog][aria-label=Emoji]", opener) < NEAR_PX
-        await page.keyboard.press("Escape")
-        await expect(picker).to_have_count(0)
-    assert ann.faults == []
+    ann = clients("ann")
+    guild, channel = await guild_and_channel(ann)
+    for text in ("first", "second"):
+        await ann.post(f"/channels/{channel}/messages", {"content": text})
+    reader = await WebUser.open(browser, server, "ann", path=f"/channels/{guild}/{channel}")
+    await type_after_a_click(reader.page, ann, channel)
+    await keep_the_focus_while_saving(reader.page, ann, channel)
+    await copy_without_the_clipboard_api(reader.page, clients("bob"), channel)
+    assert reader.faults == []

@@ -12,11 +12,10 @@ from tests.support.harness import Client, Server
 from tests.support.samples.images import still
 
 
-async def test_keys_write_markdown(server: Server, browser: Browser) -> None:
+async def write_markdown(reader: WebUser) -> None:
     """Keys add and remove marks, lists go on, and Ctrl Z takes a mark back."""
-    reader = await WebUser.open(browser, server, "ann")
-    page, keys = reader.page, reader.page.keyboard
-    await reader.go("Den")
+    page = reader.page
+    keys = page.keyboard
     box = page.locator("[data-composer]")
     await keys.type("fire the ")
     await keys.press("Control+b")
@@ -52,14 +51,13 @@ async def test_keys_write_markdown(server: Server, browser: Browser) -> None:
     # Without a selection, Ctrl K still opens the list of places.
     await keys.press("Control+k")
     await expect(page.get_by_role("dialog")).to_be_visible()
-    assert reader.faults == []
+    await keys.press("Escape")
 
 
-async def test_emoji_keep_their_skin_tone(server: Server, browser: Browser) -> None:
+async def choose_a_skin_tone(reader: WebUser) -> None:
     """The tone is chosen once. Tabs lead to the groups of emoji."""
-    reader = await WebUser.open(browser, server, "ann")
-    page, keys = reader.page, reader.page.keyboard
-    await reader.go("Den")
+    page = reader.page
+    keys = page.keyboard
     box = page.locator("[data-composer]")
     picker = page.get_by_role("dialog", name="Emoji")
     await page.get_by_role("button", name="Emoji", exact=True).click()
@@ -84,6 +82,13 @@ async def test_emoji_keep_their_skin_tone(server: Server, browser: Browser) -> N
     await page.get_by_role("button", name="Emoji", exact=True).click()
     recent = picker.get_by_role("region", name="Recently used")
     await expect(recent.get_by_role("button")).to_have_text(["👋🏾"])
+
+
+async def test_markdown_shortcuts_and_skin_tones(server: Server, browser: Browser) -> None:
+    reader = await WebUser.open(browser, server, "ann")
+    await reader.go("Den")
+    await write_markdown(reader)
+    await choose_a_skin_tone(reader)
     assert reader.faults == []
 
 
@@ -142,11 +147,9 @@ async def test_a_lost_answer_schedules_nothing_twice(server: Server, browser: Br
     assert left == {"GET": 0, "POST": 0}
 
 
-async def test_messages_are_sent_later(server: Server, browser: Browser) -> None:
+async def send_a_text_later(reader: WebUser, eye: Inspector) -> None:
     """A message waits on the server, and its author changes it and sends it."""
-    reader, eye = await WebUser.open(browser, server, "ann", bypass_csp=True), Inspector()
     page = reader.page
-    await reader.go("Den")
     box = page.locator("[data-composer]")
     await box.fill("the kiln is ready")
     await page.get_by_role("button", name="Send later").click()
@@ -172,13 +175,13 @@ async def test_messages_are_sent_later(server: Server, browser: Browser) -> None
     await expect(dialog).to_contain_text("No scheduled messages.")
     await reader.expect_messages(["the kiln is hot"])
     await expect(waiting).to_have_count(0)
-    assert reader.faults + eye.faults == []
+    await page.keyboard.press("Escape")
 
 
-async def test_files_and_stickers_are_sent_later(
+async def test_texts_files_and_stickers_are_sent_later(
     server: Server, browser: Browser, clients: Callable[[str], Client]
 ) -> None:
-    """Both wait on the server with their message, and a reload changes nothing."""
+    """Files and stickers wait on the server with their message, and a reload changes nothing."""
     ann = clients("ann")
     guild = (await ann.get("/users/@me/guilds")).body[0]["id"]
     form = aiohttp.FormData({"name": "wave", "tags": "hello"})
@@ -188,6 +191,8 @@ async def test_files_and_stickers_are_sent_later(
     reader, eye = await WebUser.open(browser, server, "ann", bypass_csp=True), Inspector()
     page = reader.page
     await reader.go("Den")
+    await send_a_text_later(reader, eye)
+
     image = {"name": "kiln.png", "mimeType": "image/png", "buffer": still(width=300, height=200)}
     later = page.get_by_role("button", name="Send later")
     dialog = page.get_by_role("dialog", name="Send later")

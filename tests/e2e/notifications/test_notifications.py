@@ -9,6 +9,8 @@ import pytest
 from playwright.async_api import Browser, Page, expect
 
 from tests.support.e2e.browser import WITHOUT_PUSH, WebUser
+from tests.support.e2e.messages import guild_and_channel
+from tests.support.e2e.offline import READY
 from tests.support.harness import Client, Server, wait_until
 
 pytestmark = pytest.mark.whole_browser
@@ -46,20 +48,16 @@ def _push(title: str, tag: str, navigate: str, **more: Any) -> dict[str, Any]:
 async def _open(server: Server, browser: Browser) -> WebUser:
     """Return ann, who wants notifications on this device."""
     allowed: Any = {"permissions": ["notifications"], "service_workers": "allow"}
-    ann = await WebUser.open(browser, server, "ann", **allowed)
-    await ann.page.context.add_init_script(WITHOUT_PUSH)
-    await ann.page.evaluate("localStorage['hearth.alerts.on'] = 'true'")
-    await ann.page.evaluate("navigator.serviceWorker.ready.then(() => true)")
-    await ann.page.reload()
-    await ann.connected()
+    script = f"localStorage['hearth.alerts.on'] = 'true'; {WITHOUT_PUSH}"
+    ann = await WebUser.open(browser, server, "ann", script, **allowed)
+    await ann.page.evaluate(READY)
     # The page starts its worker, and then leaves it the texts in the user's language.
     await _becomes(ann.page, "async () => await caches.match('/person') !== undefined", True)
     return ann
 
 
-async def test_the_worker_shows_pushes(server: Server, browser: Browser) -> None:
+async def show_pushes(ann: WebUser) -> None:
     """Check that the worker replaces notifications by tag, and closes those that were read."""
-    ann = await _open(server, browser)
     bodies = [
         _push("one", "c2", "https://chat.example.org/channels/1/2/3"),
         _push("two", "c2", "/channels/1/2/4", timestamp=9),
@@ -77,7 +75,6 @@ async def test_the_worker_shows_pushes(server: Server, browser: Browser) -> None
             ["two", "two!", "c2", "/channels/1/2/4"],
         ],
     )
-    assert ann.faults == []
 
 
 SAID = (
@@ -87,47 +84,50 @@ SAID = (
 )
 """Messages of bob, and their text in ann's notification."""
 
-JOINED = """async () => {
+WINDOWS = """async () => {
   const { held, pending } = await navigator.locks.query();
-  return [...held, ...pending].filter((lock) => lock.name === "hearth.alerts").length === 2;
+  return [...held, ...pending].filter((lock) => lock.name === "hearth.alerts").length;
 }"""
 
 
-async def test_one_of_two_windows_notifies(
-    server: Server, browser: Browser, clients: Callable[[str], Client]
-) -> None:
+async def notify_in_one_of_two_windows(server: Server, ann: WebUser, bob: Client) -> None:
     """Check that messages of a channel share one notification, which reading closes."""
-    ann = await _open(server, browser)
     requested: list[None] = []
     context: Any = ann.page.context
     await context.expose_function("asked", lambda: requested.append(None))
     second = await ann.page.context.new_page()
+    await second.add_init_script(WITHOUT_PUSH)
     await second.goto(server.url)
-    await _becomes(second, JOINED, True)
-    bob = await WebUser.open(browser, server, "bob")
-    await bob.go("Den")
-    path = bob.page.url.removeprefix(server.url)
-    api = clients("bob")
+    await _becomes(second, WINDOWS, 2)
+    guild, channel = await guild_and_channel(bob)
+    path = f"/channels/{guild}/{channel}"
+    messages = f"/channels/{channel}/messages"
     reported: list[str] = []
     for text, body in SAID:
-        await bob.say(text)
+        newest = (await bob.post(messages, {"content": text})).body["id"]
         reported.append(text.strip("*"))
-        await bob.expect_messages(reported)
-        await wait_until(lambda: len(requested) >= len(reported))
-        channel = path.rsplit("/", 1)[1]
-        newest = (await api.get(f"/channels/{channel}/messages")).body[0]["id"]
+        await asyncio.wait_for(wait_until(lambda: len(requested) >= len(reported)), 30)
         await _shows(ann.page, [["#general · Den", body, f"c{channel}", f"{path}/{newest}"]])
         # When a window closes, the other one notifies.
         if reported == ["hello", "again"]:
             await second.close()
+            await _becomes(ann.page, WINDOWS, 1)
     assert len(requested) == 3
     await ann.go("Den")
     await _shows(ann.page, [])
     # The user reads the channel now.
-    await bob.say("and more")
+    await bob.post(messages, {"content": "and more"})
     await ann.expect_messages([*reported, "and more"])
     assert len(requested) == 3
-    assert ann.faults == bob.faults == []
+
+
+async def test_pages_and_the_worker_show_notifications(
+    server: Server, browser: Browser, clients: Callable[[str], Client]
+) -> None:
+    ann = await _open(server, browser)
+    await notify_in_one_of_two_windows(server, ann, clients("bob"))
+    await show_pushes(ann)
+    assert ann.faults == []
 
 
 async def test_many_channels_share_a_notification(
@@ -187,9 +187,10 @@ async def test_messages_read_elsewhere_do_not_count(
 
 async def test_a_user_chooses_what_notifies(server: Server, browser: Browser) -> None:
     allowed: Any = {"permissions": ["notifications"], "service_workers": "allow"}
-    ann = await WebUser.open(browser, server, "ann", WITHOUT_PUSH, **allowed)
+    ann = await WebUser.open(
+        browser, server, "ann", WITHOUT_PUSH, **allowed, path="/settings/notifications"
+    )
     page = ann.page
-    await page.goto(f"{server.url}/settings/notifications")
     switch = page.get_by_role("switch", name="Notifications on this device")
     await expect(switch).not_to_be_checked()
     await switch.click()
@@ -219,29 +220,3 @@ async def test_a_user_chooses_what_notifies(server: Server, browser: Browser) ->
     assert await page.evaluate("caches.has('hearth.person')") is False
     assert await page.evaluate("localStorage['hearth.alerts.on']") is None
     assert ann.faults == other.faults == []
-
-
-async def test_a_muted_channel_is_silent_for_an_hour(server: Server, browser: Browser) -> None:
-    ann = await _open(server, browser)
-    await ann.page.clock.install()
-    await ann.go("Den")
-    channel = ann.page.get_by_role("link", name="general", exact=True)
-    await channel.click(button="right")
-    await ann.page.get_by_role("menuitem", name="Mute", exact=True).click()
-    await ann.page.get_by_role("menuitem", name="For 1 hour").click()
-    await channel.click(button="right")
-    await expect(ann.page.get_by_role("menuitem", name="Unmute (muted until")).to_be_visible()
-    await ann.page.keyboard.press("Escape")
-    rail = ann.page.get_by_role("navigation", name="Communities")
-    await rail.get_by_role("link", name="Direct messages").click()
-    bob = await WebUser.open(browser, server, "bob")
-    await bob.go("Den")
-    await bob.say("unheard")
-    await bob.expect_messages(["unheard"])
-    guild_env = rail.get_by_role("link", name="Den")
-    await ann.page.reload()
-    await ann.connected()
-    await expect(guild_env).to_have_accessible_name("Den")
-    await ann.page.clock.fast_forward(3_601_000)
-    await expect(guild_env).to_have_accessible_name("Den, unread")
-    assert ann.faults == bob.faults == []

@@ -126,9 +126,30 @@ async def use_a_forum(page: Page, bob: Client, forum: str, look: Look) -> None:
     await expect(titles).to_have_text(["Cracks in plates"])
 
 
-async def walk(
-    server: Server, browser: Browser, clients: Callable[[str], Client], look: Look
+async def hide_downloads(page: Page, owner: Client, guild: str) -> None:
+    media = (await owner.post(f"/guilds/{guild}/channels", {"name": "sketches", "type": 16})).body[
+        "id"
+    ]
+    await page.get_by_role("link", name="sketches").click(button="right")
+    await page.get_by_role("menuitem", name="Edit channel").click()
+    await page.get_by_role("radio", name="Posts").check()
+    await page.get_by_role("switch", name="Hide download buttons").check()
+    await page.get_by_role("button", name="Save", exact=True).click()
+    await expect(page.get_by_role("dialog")).to_have_count(0)
+    assert (await owner.get(f"/channels/{media}")).body["flags"] == 1 << 15
+
+
+@scenario
+@axe_widths
+async def test_threads_and_a_forum_are_used_and_accessible(
+    server: Server, browser: Browser, clients: Callable[[str], Client], axe_width: int
 ) -> None:
+    inspector = Inspector(axe_width)
+
+    async def look(page: Page, where: str) -> None:
+        windows = (390, 800, "light"), (1024, 800, "light"), (1440, 800, "dark")
+        await inspector.look_in_windows(page, where, *windows)
+
     api, bob = clients("ann"), clients("bob")
     guild = (await api.get("/users/@me/guilds")).body[0]["id"]
     channel = (await api.get(f"/guilds/{guild}")).body["system_channel_id"]
@@ -144,31 +165,8 @@ async def walk(
     await ann.go("Den")
     await use_threads(ann, bob, channel, look)
     await use_a_forum(ann.page, bob, forum, look)
-    assert ann.faults == []
-
-
-@scenario
-async def test_threads_and_a_forum_are_used(
-    server: Server, browser: Browser, clients: Callable[[str], Client]
-) -> None:
-    async def pass_by(page: Page, where: str) -> None:
-        """The test below looks at the screens."""
-
-    await walk(server, browser, clients, pass_by)
-
-
-@axe_widths
-async def test_the_screens_are_accessible_at_each_width(
-    server: Server, browser: Browser, clients: Callable[[str], Client], axe_width: int
-) -> None:
-    inspector = Inspector(axe_width)
-
-    async def look(page: Page, where: str) -> None:
-        windows = (390, 800, "light"), (1024, 800, "light"), (1440, 800, "dark")
-        await inspector.look_in_windows(page, where, *windows)
-
-    await walk(server, browser, clients, look)
-    assert inspector.faults == []
+    await hide_downloads(ann.page, api, guild)
+    assert ann.faults == inspector.faults == []
 
 
 async def test_links_search_and_inbox_lead_into_archived_threads_on_a_phone(
@@ -191,7 +189,9 @@ async def test_links_search_and_inbox_lead_into_archived_threads_on_a_phone(
     await ann.post(f"/channels/{channel}/messages", {"content": f"See <#{linked}> <#{hidden}>"})
     await wait_indexed(ann, f"/guilds/{guild}", 2, content="needle")
     phone: dict[str, Any] = {"viewport": {"width": 390, "height": 800}, "has_touch": True}
-    bob = await WebUser.open(browser, server, "bob", is_mobile=True, **phone)
+    bob = await WebUser.open(
+        browser, server, "bob", path=f"/channels/{guild}/{channel}", is_mobile=True, **phone
+    )
     page = bob.page
     title = page.get_by_role("heading", level=1)
 
@@ -199,7 +199,6 @@ async def test_links_search_and_inbox_lead_into_archived_threads_on_a_phone(
         await wait_for_history(page)
         await page.goto(f"{server.url}/channels/{guild}/{channel}")
 
-    await back()
     await page.get_by_role("link", name="#Linked").tap()
     await expect(title).to_have_text("Linked")
     await page.get_by_role("button", name="Reopen thread").tap()
@@ -229,21 +228,3 @@ async def test_links_search_and_inbox_lead_into_archived_threads_on_a_phone(
     await ann.delete(f"/channels/{named}/thread-members/{me}")
     await expect(page.locator("[data-lost]")).to_contain_text("Named")
     assert bob.faults == []
-
-
-async def test_a_media_channel_can_hide_downloads(
-    server: Server, browser: Browser, clients: Callable[[str], Client]
-) -> None:
-    api = clients("ann")
-    guild = (await api.get("/users/@me/guilds")).body[0]["id"]
-    media = (await api.post(f"/guilds/{guild}/channels", {"name": "art", "type": 16})).body["id"]
-    ann = await WebUser.open(browser, server, "ann")
-    page = ann.page
-    await ann.go("Den")
-    await page.get_by_role("link", name="art").click(button="right")
-    await page.get_by_role("menuitem", name="Edit channel").click()
-    await page.get_by_role("radio", name="Posts").check()
-    await page.get_by_role("switch", name="Hide download buttons").check()
-    await page.get_by_role("button", name="Save", exact=True).click()
-    await expect(page.get_by_role("dialog")).to_have_count(0)
-    assert (await api.get(f"/channels/{media}")).body["flags"] == 1 << 15

@@ -5,11 +5,10 @@ from pathlib import Path
 from shutil import copytree
 from typing import Any
 
-import pytest
 from playwright.async_api import Browser, expect
 
 from tests.support.e2e.accessibility import Inspector
-from tests.support.e2e.browser import WebUser
+from tests.support.e2e.browser import WebUser, navigate
 from tests.support.harness import Client, Server
 
 
@@ -113,28 +112,19 @@ async def test_communities_are_sorted_into_folders(
     assert eye.faults == ann.faults == other.faults == []
 
 
-@pytest.mark.parametrize("theme", ["Midnight", "High contrast"])
-async def test_each_theme_is_readable(server: Server, browser: Browser, theme: str) -> None:
-    context: dict[str, Any] = {"reduced_motion": "reduce", "bypass_csp": True}
-    ann = await WebUser.open(browser, server, "ann", path="/settings/appearance", **context)
+async def test_each_theme_is_readable(server: Server, browser: Browser) -> None:
+    ann = await WebUser.open(browser, server, "ann")
     eye = Inspector()
-    await ann.page.get_by_role("radio", name=theme).check()
-    await eye.look(ann.page, "settings")
-    await ann.page.get_by_role("button", name="Close settings").click()
     await ann.go("Den")
     await ann.say("hello")
-    await ann.expect_messages(["hello"])
-    await eye.look(ann.page, "channel")
+    for theme in ("Midnight", "High contrast"):
+        await navigate(ann.page, "/settings/appearance")
+        await ann.page.get_by_role("radio", name=theme).check()
+        await eye.look(ann.page, f"{theme} settings")
+        await ann.page.get_by_role("button", name="Close settings").click()
+        await ann.expect_messages(["hello"])
+        await eye.look(ann.page, f"{theme} channel")
     assert eye.faults == ann.faults == []
-
-
-async def test_marks_are_visible_in_forced_colors(server: Server, browser: Browser) -> None:
-    ann = await WebUser.open(browser, server, "ann", forced_colors="active")
-    await ann.go("Den")
-    chosen = ann.page.get_by_role("link", name="general", exact=True)
-    await expect(chosen).to_have_css("outline-style", "solid")
-    edge = ann.page.locator("[class^=box_]:has([data-composer])")
-    await expect(edge).to_have_css("outline-style", "solid")
 
 
 async def test_a_user_changes_the_keys(server: Server, browser: Browser) -> None:

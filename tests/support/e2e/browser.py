@@ -49,6 +49,12 @@ DISABLED_FEATURES = (
     "PreconnectToSearch",
     "ThirdPartyStoragePartitioning",
 )
+SKIP_CONSENT_ARGS = [
+    "--use-fake-ui-for-media-stream",
+    "--auto-select-desktop-capture-source=Entire screen",
+    "--autoplay-policy=no-user-gesture-required",
+]
+"""Arguments that let pages capture and play media without a prompt or a click."""
 CHROMIUM_ARGS = [
     f"--disable-features={','.join(DISABLED_FEATURES)}",
     "--headless=new",
@@ -61,9 +67,7 @@ CHROMIUM_ARGS = [
     "--disable-sync",
     # A fake camera, microphone and screen.
     "--use-fake-device-for-media-stream",
-    "--use-fake-ui-for-media-stream",
-    "--auto-select-desktop-capture-source=Entire screen",
-    "--autoplay-policy=no-user-gesture-required",
+    *SKIP_CONSENT_ARGS,
     # A name of this machine whose pages are not secure, as without https elsewhere.
     "--host-resolver-rules=MAP hearth.test 127.0.0.1",
     # Lets two browsers connect on a machine without a network address.
@@ -220,6 +224,16 @@ async def wait_for_history(page: Page) -> None:
     # The page's policy forbids the repeated evaluation of `wait_for_function`.
     still = "!document.documentElement.hasAttribute('data-leaving')"
     await poll_until(lambda: page.evaluate(still))
+
+
+async def navigate(page: Page, path: str) -> None:
+    """Open a path in the running client. Loading the page again costs a second of CPU time."""
+    await wait_for_history(page)
+    script = """(path) => {
+      history.pushState({ index: history.state.index + 1 }, "", path);
+      dispatchEvent(new PopStateEvent("popstate"));
+    }"""
+    await page.evaluate(script, path)
 
 
 async def wait_for_paint(page: Page) -> None:
