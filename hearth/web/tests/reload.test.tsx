@@ -82,7 +82,7 @@ test("a forward links to a thread that the user hasn't joined", async () => {
 
 test("an open thread list gains the private threads when the user becomes a moderator", async () => {
   server.mockResolvedValueOnce(Response.json({ threads: [], members: [] }));
-  const { result: list } = renderHook(() => foundThreads(TEXT, () => ({})));
+  const { result: list } = renderHook(() => foundThreads(TEXT, () => ({ sort_by: "last_message_time" })));
   await expect.poll(list.phase).toBe("all");
   server.mockResolvedValueOnce(Response.json({ threads: [thread(NEW, { type: 12 })], members: [] }));
   receive("GUILD_UPDATE", { id: GUILD, owner_id: ann.id });
