@@ -4,13 +4,18 @@ import hashlib
 import inspect
 from collections.abc import Awaitable, Callable
 from types import NoneType
-from typing import Any, get_args, get_origin, get_type_hints
+from typing import Any, TypeVar, get_args, get_origin, get_type_hints
 
 from msgspec import Struct
 
 from hearth.core.rate_limits import Rate, RateLimitStatus
 
-Handler = Callable[..., Awaitable[Any]]
+T = TypeVar("T")
+
+Handler = Callable[..., Awaitable[T]]
+"""The function of an operation, by the type of its result."""
+
+HandlerT = TypeVar("HandlerT", bound=Handler[Any])
 
 Affinity = Callable[[Any, Any, Any], Awaitable[int | None]]
 """Takes the runtime, path parameters and body. Returns the aggregate that a call will need."""
@@ -112,7 +117,7 @@ class Operation(Struct, frozen=True, kw_only=True):
     returns: Any
     summary: str
     status: int
-    handler: Handler
+    handler: Handler[Any]
     body_is_list: bool = False
     body_bytes: int = MAX_BODY_BYTES
     files: int = 0
@@ -138,7 +143,14 @@ OPERATIONS: dict[str, Operation] = {}
 UNSUPPORTED: dict[str, Operation] = {}
 """Discord's other operations, filled by `hearth.actions.unsupported`."""
 
+_BY_HANDLER: dict[Handler[Any], Operation] = {}
+
 DEFAULT_RATE = Rate(50, per=10)
+
+
+def operation_of(handler: Handler[object]) -> Operation:
+    """Return the operation that `@operation` has declared for a function."""
+    return _BY_HANDLER[handler]
 
 
 def operation(
@@ -162,7 +174,7 @@ def operation(
     affinity: Affinity | None = None,
     text_type: str = "text/plain",
     extension: bool = False,
-) -> Callable[[Handler], Handler]:
+) -> Callable[[HandlerT], HandlerT]:
     """Declare the function below as an operation.
 
     `name` is the wire name: the operation ID, the RPC method and the default rate limit bucket. It
@@ -190,7 +202,7 @@ def operation(
     if not path and not name:
         raise ValueError("an operation without a path needs a name")
 
-    def declare(handler: Handler) -> Handler:
+    def declare(handler: HandlerT) -> HandlerT:
         operation_id = name or handler.__name__
         if operation_id in OPERATIONS:
             raise ValueError(f"operation {operation_id} is declared twice")
@@ -226,6 +238,7 @@ def operation(
             text_type=text_type,
             extension=extension,
         )
+        _BY_HANDLER[handler] = OPERATIONS[operation_id]
         return handler
 
     return declare

@@ -21,7 +21,7 @@ from hearth.core.errors import INTERNAL, ROUTE_NOT_FOUND, SHUTTING_DOWN, ApiErro
 from hearth.core.operations import OPERATIONS, OPERATOR
 from hearth.core.ports.errors import StorageFullError
 from hearth.core.serialization import decode
-from hearth.runtime.dispatch import dispatch
+from hearth.runtime.dispatch import dispatch_operation
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import OperatorGuildScope, OperatorScope
 
@@ -61,7 +61,7 @@ async def handle_admin_request(runtime: Runtime, raw: bytes, uid: int) -> bytes:
         # `uid` comes last, so that callers cannot spoof it.
         params = {**request.params, "uid": uid}
         async with runtime.revocation_barrier():
-            result = await dispatch(runtime, operation, OPERATOR, params, body)
+            result = await dispatch_operation(runtime, operation, OPERATOR, params, body)
         return msgspec.json.encode({"value": result.value})
     except ApiError as exc:
         body = exc.body

@@ -1,6 +1,6 @@
 """The dispatcher: the single entry point for running an operation.
 
-REST requests, gateway commands, admin commands and background jobs all call `dispatch`, so every
+REST requests, gateway commands, admin commands and background jobs all pass through it, so every
 operation gets the same checks in the same order:
 
 1. Locate the aggregate (guild, DM or user) that the call belongs to.
@@ -20,7 +20,7 @@ import zlib
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 from functools import partial
-from typing import Any, cast
+from typing import Any, TypeVar, cast
 
 from msgspec import Raw, Struct
 
@@ -32,9 +32,11 @@ from hearth.core.operations import (
     ANY_SCOPE,
     BearerGrant,
     Created,
+    Handler,
     Operation,
     OperationResult,
     Principal,
+    operation_of,
 )
 from hearth.core.ports.errors import DatabaseUnavailableError
 from hearth.core.ports.workers import LeaderChangedError, RpcClient
@@ -49,6 +51,8 @@ from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import GuildScope, Params, Scope
 from hearth.runtime.state.activity import WRITE_METHODS
 from hearth.runtime.voice import load_voice_bots, reconcile_voice_states
+
+T = TypeVar("T")
 
 ADMISSION_PARAM = "needs_admission"
 """Marks a forwarded call as a client's request, rather than a step of a running operation."""
@@ -86,6 +90,24 @@ class _Call(Struct, gc=False):
 
 
 async def dispatch(
+    runtime: Runtime,
+    handler: Handler[T],
+    caller: Principal,
+    params: Params,
+    body: Any = None,
+    query: Struct | None = None,
+    reason: str | None = None,
+    uploads: Sequence[Upload] = (),
+) -> T:
+    """Run a handler's operation in the process that leads it, and return the handler's result."""
+    operation = operation_of(handler)
+    result = await dispatch_operation(
+        runtime, operation, caller, params, body, query, reason, uploads
+    )
+    return result.value
+
+
+async def dispatch_operation(
     runtime: Runtime,
     operation: Operation,
     caller: Principal,
@@ -148,9 +170,9 @@ async def dispatch_request(
     *content: Any,
     read: RequestReader | None = None,
 ) -> OperationResult:
-    """Like `dispatch`, for a client's HTTP request, which an overloaded process may shed."""
+    """Dispatch a client's HTTP request, which an overloaded process may shed."""
     if not is_sheddable(operation):
-        return await dispatch(runtime, operation, caller, params, *content, read=read)
+        return await dispatch_operation(runtime, operation, caller, params, *content, read=read)
     shedder = runtime.shedder
     if not await shedder.admit(operation):
         return OperationResult(None)
@@ -158,7 +180,7 @@ async def dispatch_request(
         read = partial(_read_uncounted, runtime, read)
     shedder.running += 1
     try:
-        return await dispatch(runtime, operation, caller, params, *content, read=read)
+        return await dispatch_operation(runtime, operation, caller, params, *content, read=read)
     finally:
         shedder.running -= 1
 
@@ -175,20 +197,21 @@ async def _read_uncounted(
 
 
 async def dispatch_to_all(
-    runtime: Runtime, operation: Operation, caller: Principal, params: Params, body: Any = None
-) -> list[Any]:
+    runtime: Runtime, handler: Handler[T], caller: Principal, params: Params, body: Any = None
+) -> list[T]:
     """Run an internal `any_leader` operation in every leader, and return their values.
 
     If one fails, its error is raised after all have finished. A partition that moves meanwhile can
     be seen twice or not at all.
     """
+    operation = operation_of(handler)
     assert operation.any_leader
     call = _Call(runtime, operation, caller, params, 0, RequestContent(body=body))
     calls = [
         _dispatch_in_leader(call, None) if leader is None else _forward(call, leader)
         for leader in runtime.placement.leaders()
     ]
-    values: list[Any] = []
+    values: list[T] = []
     for result in await asyncio.gather(*calls, return_exceptions=True):
         if isinstance(result, BaseException):
             raise result
@@ -197,9 +220,10 @@ async def dispatch_to_all(
 
 
 async def dispatch_to_available(
-    runtime: Runtime, operation: Operation, caller: Principal, params: Params, body: Any = None
-) -> list[Any]:
+    runtime: Runtime, handler: Handler[T], caller: Principal, params: Params, body: Any = None
+) -> list[T]:
     """Like `dispatch_to_all`, but omit other leaders that are down or slow."""
+    operation = operation_of(handler)
     assert operation.any_leader
     call = _Call(runtime, operation, caller, params, 0, RequestContent(body=body))
 

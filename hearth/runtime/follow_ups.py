@@ -14,7 +14,7 @@ from hearth.core.errors import INVALID_FORM, ApiError
 from hearth.core.operations import OPERATIONS, SYSTEM
 from hearth.core.outbox import OutboxEntry, SealedBody
 from hearth.core.ports.errors import StorageFullError, failure_reason
-from hearth.runtime.dispatch import dispatch
+from hearth.runtime.dispatch import dispatch_operation
 from hearth.runtime.outbox import Step
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import Scope
@@ -143,4 +143,4 @@ async def _call(runtime: Runtime, entry: OutboxEntry, *, is_retry: bool) -> None
     operation = OPERATIONS[entry.operation]
     body = operation.body and msgspec.msgpack.decode(entry.body, type=operation.body)
     params = entry.params | {"outbox_id": entry.id, "is_retry": int(is_retry)}
-    await dispatch(runtime, operation, SYSTEM, params, body)
+    await dispatch_operation(runtime, operation, SYSTEM, params, body)

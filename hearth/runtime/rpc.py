@@ -28,7 +28,12 @@ from hearth.core.operations import (
 from hearth.core.rate_limits import RateLimitStatus
 from hearth.core.users.models import User
 from hearth.core.users.presence import SharedPresence, intern_presence
-from hearth.runtime.dispatch import ADMISSION_PARAM, charge_rate_limit, dispatch, dispatch_request
+from hearth.runtime.dispatch import (
+    ADMISSION_PARAM,
+    charge_rate_limit,
+    dispatch_operation,
+    dispatch_request,
+)
 from hearth.runtime.runtime import Runtime
 
 S = TypeVar("S", bound=Struct)
@@ -113,7 +118,7 @@ async def handle_call(
                 None, await charge_rate_limit(runtime, operation, request.who, request.params)
             )
         else:
-            run = dispatch_request if request.params.pop(ADMISSION_PARAM, 0) else dispatch
+            run = dispatch_request if request.params.pop(ADMISSION_PARAM, 0) else dispatch_operation
             result = await run(
                 runtime,
                 operation,

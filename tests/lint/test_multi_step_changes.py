@@ -9,7 +9,7 @@ from collections.abc import Iterator
 
 from tests.support.paths import ROOT
 
-STEP = re.compile(r"\b(dispatch(_to_\w+)?|best_effort|(tasks|jobs)\.start|notify_user)\(")
+STEP = re.compile(r"\b(dispatch(_\w+)?|best_effort|(tasks|jobs)\.start|notify_user)\(")
 """Calls another partition, ignores a failure, starts a task, or tells a user outside a commit."""
 
 PLAN = re.compile(r"# On a crash: [^`]+")

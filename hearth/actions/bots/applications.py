@@ -11,7 +11,7 @@ from hearth.actions.messages.files.assets import IMAGE_BODY_BYTES, prepare_image
 from hearth.core.bots.models import ApplicationObject, ApplicationPatch, application_object
 from hearth.core.commits import Entity
 from hearth.core.errors import UNKNOWN_APPLICATION, ApiError, invalid_form
-from hearth.core.operations import OPERATIONS, SYSTEM, operation
+from hearth.core.operations import SYSTEM, operation
 from hearth.core.rate_limits import Rate
 from hearth.core.users.models import Application
 from hearth.runtime.dispatch import dispatch
@@ -66,7 +66,7 @@ async def ensure_key_pair(runtime: Runtime, application: Application) -> Applica
         return application
     with suppress(ApiError):  # A full disk must not keep a bot from logging in.
         params = {"user_id": application.bot_id}
-        await dispatch(runtime, OPERATIONS["make_application_keys"], SYSTEM, params)
+        await dispatch(runtime, make_application_keys, SYSTEM, params)
     return await runtime.metadata.get_application(application.id) or application
 
 

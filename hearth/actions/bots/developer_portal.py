@@ -16,6 +16,7 @@ from hearth.actions.users.auth.registration import require_username_available, s
 from hearth.actions.users.auth.revoked_sessions import revocation_rows
 from hearth.actions.users.auth.tickets import require_active_session
 from hearth.actions.users.auth.tokens import make_token
+from hearth.actions.users.users import update_my_user
 from hearth.core.bots.models import (
     ApplicationAllowance,
     ApplicationCreate,
@@ -120,9 +121,8 @@ async def delete_application(
 ) -> None:
     """Delete an application and its bot. The bot's messages remain, anonymized."""
     await reauthenticate(scope, body.password)
-    await dispatch(
-        scope.runtime, OPERATIONS["erase_user"], SYSTEM, {"user_id": scope.application.bot_id}
-    )
+    handler = OPERATIONS["erase_user"].handler
+    await dispatch(scope.runtime, handler, SYSTEM, {"user_id": scope.application.bot_id})
 
 
 # On a crash: the callee makes the whole change.
@@ -133,7 +133,7 @@ async def update_application_bot(
     """Update the username or avatar of an application's bot."""
     bot = Principal(kind="bot", user_id=scope.application.bot_id)
     patch = MyUserPatch(username=body.username, avatar=body.avatar)
-    await dispatch(scope.runtime, OPERATIONS["update_my_user"], bot, {}, patch)
+    await dispatch(scope.runtime, update_my_user, bot, {}, patch)
     return user_object(scope.runtime.user(bot.user_id))
 
 
@@ -149,9 +149,7 @@ async def reset_application_token(
 # On a crash: the effect is that of a lost response.
 async def rotate_bot_token(runtime: Runtime, bot_id: int) -> BotTokenObject:
     """Replace all of a bot's tokens with a new one. Fails if the bot is suspended or deleted."""
-    return (
-        await dispatch(runtime, OPERATIONS["replace_tokens"], SYSTEM, {"user_id": bot_id})
-    ).value
+    return await dispatch(runtime, replace_tokens, SYSTEM, {"user_id": bot_id})
 
 
 @operation(name="replace_tokens", commits=True)

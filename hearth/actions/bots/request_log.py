@@ -24,7 +24,7 @@ from hearth.core.bots.request_log import (
 )
 from hearth.core.errors import INVALID_FORM, MISSING_PERMISSIONS, UNAUTHORIZED, ApiError
 from hearth.core.ids import MAX_ID
-from hearth.core.operations import OPERATIONS, SYSTEM, operation
+from hearth.core.operations import SYSTEM, operation
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import SystemUserScope
@@ -166,9 +166,7 @@ async def _flush(runtime: Runtime, application_id: int) -> None:
     if entries:
         with suppress(ApiError):
             params = {"user_id": application_id}
-            await dispatch(
-                runtime, OPERATIONS["store_refusals"], SYSTEM, params, RequestLogBatch(entries)
-            )
+            await dispatch(runtime, append_request_log, SYSTEM, params, RequestLogBatch(entries))
 
 
 @operation(name="store_refusals", commits=True)

@@ -17,7 +17,7 @@ from hearth.core.guilds.channels import Channel
 from hearth.core.guilds.invites import InviteChannelObject
 from hearth.core.guilds.models import Guild, GuildPreviewObject, Snapshot, guild_preview_object
 from hearth.core.guilds.public_access import is_open_to_everyone
-from hearth.core.operations import OPERATIONS, SYSTEM, operation
+from hearth.core.operations import SYSTEM, operation
 from hearth.core.permissions import P, resolve_permissions
 from hearth.core.rate_limits import Rate
 from hearth.core.text.words import fold, search_terms, signed_words, tokenize
@@ -98,9 +98,7 @@ async def list_discoverable_guilds(scope: HumanScope, query: DiscoveryQuery) -> 
         if _matches_terms(terms, f"{guild.name} {guild.description or ''}")
     ]
     selection = GuildSelection([guild.id for guild in guilds])
-    parts = await dispatch_to_available(
-        runtime, OPERATIONS["list_loaded_guilds"], SYSTEM, {}, selection
-    )
+    parts = await dispatch_to_available(runtime, list_loaded_guilds, SYSTEM, {}, selection)
     loaded = {int(item.id): item for part in parts for item in part}
     ranked = [
         loaded.get(guild.id) or await _render_listed_guild(runtime, guild) for guild in guilds
@@ -134,8 +132,10 @@ async def list_live_stages(scope: HumanScope) -> list[LiveStageObject]:
     runtime, caller_id = scope.runtime, scope.caller.user_id
     listed = (guild.id for guild in await _load_listed_guilds(runtime))
     ids = [*dict.fromkeys((*await runtime.metadata.user_guild_ids(caller_id), *listed))]
-    find, params = OPERATIONS["find_live_stages"], {"caller_id": caller_id}
-    parts = await dispatch_to_available(runtime, find, SYSTEM, params, GuildSelection(ids))
+    params = {"caller_id": caller_id}
+    parts = await dispatch_to_available(
+        runtime, find_live_stages, SYSTEM, params, GuildSelection(ids)
+    )
     return _busiest([stage for part in parts for stage in part])
 
 

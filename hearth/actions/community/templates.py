@@ -6,7 +6,7 @@ import string
 from msgspec import UNSET
 from msgspec.structs import replace
 
-from hearth.actions.guilds.guilds import save_new_guild
+from hearth.actions.guilds.guilds import create_my_guild, save_new_guild
 from hearth.actions.messages.files.assets import IMAGE_BODY_BYTES
 from hearth.core.community.template_conversion import guild_form_from_template, serialize_guild
 from hearth.core.community.templates import (
@@ -20,7 +20,7 @@ from hearth.core.community.templates import (
 from hearth.core.errors import HAS_TEMPLATE, UNKNOWN_GUILD_TEMPLATE, ApiError
 from hearth.core.guilds.models import GuildObject
 from hearth.core.ids import created_ms
-from hearth.core.operations import OPERATIONS, operation
+from hearth.core.operations import operation, operation_of
 from hearth.core.permissions import P
 from hearth.core.serialization import timestamp
 from hearth.core.users.models import user_json
@@ -55,7 +55,7 @@ async def get_guild_template(scope: PublicScope, code: str) -> TemplateObject:
 async def create_guild_from_template(scope: UserScope, code: str, body: TemplateUse) -> GuildObject:
     """Create a guild with the roles, channels and settings of a template. The caller owns it."""
     template = await _require_usable_template(scope.runtime, code)
-    create_guild = OPERATIONS["create_my_guild"]
+    create_guild = operation_of(create_my_guild)
     scope.rate_limit(create_guild.bucket, create_guild.rate)
     form = guild_form_from_template(template.content, body)
     step = Step("count_template_use", {"guild_id": template.guild_id, "code": code})

@@ -6,7 +6,7 @@ from msgspec import Meta, Struct
 from msgspec.structs import asdict
 
 from hearth.actions.console.log_summaries import sanitize_log_text
-from hearth.actions.moderation.reports import report_object
+from hearth.actions.moderation.reports import decide_report, report_object
 from hearth.actions.operator.dm_reports import decide_dm_report
 from hearth.actions.operator.moderation import MemberSelector
 from hearth.actions.operator.operator_log import (
@@ -21,13 +21,15 @@ from hearth.actions.operator.provisioning import (
     UserSelector,
     find_guild_id,
     find_user,
+    join_bot,
+    join_guild,
     require_existing,
 )
 from hearth.actions.operator.statistics import GuildSummary, summarize_guild
 from hearth.core.errors import CASE_DECIDED, NOT_IN_CONSOLE, UNKNOWN_CASE, ApiError
 from hearth.core.ids import MAX_ID
 from hearth.core.moderation.reports.models import OPEN, QueueQuery, ReportDecision, ReportObject
-from hearth.core.operations import OPERATIONS, OPERATOR, operation
+from hearth.core.operations import OPERATOR, operation
 from hearth.core.operator.ports import InviteSearchRow
 from hearth.core.serialization import Snowflake, timestamp
 from hearth.core.users.models import UserObject, user_object
@@ -162,14 +164,10 @@ async def add_member(scope: OperatorScope, body: MemberAdd) -> None:
     params = {"guild_id": guild_id}
     if user.bot:
         await dispatch(
-            runtime,
-            OPERATIONS["join_bot"],
-            OPERATOR,
-            params,
-            BotJoinForm(body.user, body.permissions),
+            runtime, join_bot, OPERATOR, params, BotJoinForm(body.user, body.permissions)
         )
     else:
-        await dispatch(runtime, OPERATIONS["join_guild"], OPERATOR, params, UserSelector(body.user))
+        await dispatch(runtime, join_guild, OPERATOR, params, UserSelector(body.user))
 
 
 @operation(name="read_guild_messages")
@@ -221,4 +219,4 @@ async def decide_report_as_operator(scope: OperatorScope, body: OperatorReportDe
         await decide_dm_report(scope.runtime, report, decision)
         return
     params = {"guild_id": report.guild_id, "report_id": report.id}
-    await dispatch(scope.runtime, OPERATIONS["decide_report"], OPERATOR, params, decision)
+    await dispatch(scope.runtime, decide_report, OPERATOR, params, decision)

@@ -30,7 +30,7 @@ from hearth.core.serialization import decode
 from hearth.core.users.auth.login_methods import ProofObject
 from hearth.core.users.auth.models import CurrentPassword, MfaCode, MfaCodeSubmission
 from hearth.core.wire_names import wire_name
-from hearth.runtime.dispatch import dispatch
+from hearth.runtime.dispatch import dispatch_operation
 from hearth.runtime.runtime import Runtime
 
 
@@ -109,7 +109,8 @@ async def call_in_console(scope: ConsoleScope, name: str, body: ConsoleCall) -> 
             scope, name, 0, await summarize_request(runtime, policy, form)
         )
     try:
-        return ConsoleResponse((await dispatch(runtime, target, OPERATOR, params, form)).value)
+        result = await dispatch_operation(runtime, target, OPERATOR, params, form)
+        return ConsoleResponse(result.value)
     except Exception:
         await _mark_entry_rejected(runtime, params.get("entry_id", 0))
         raise

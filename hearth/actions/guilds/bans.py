@@ -35,7 +35,7 @@ from hearth.core.guilds.members import Member
 from hearth.core.ids import first_id
 from hearth.core.messages.models import Message, MessageType
 from hearth.core.moderation.undo.models import ModeratorAction
-from hearth.core.operations import OPERATIONS, SYSTEM, operation
+from hearth.core.operations import SYSTEM, operation
 from hearth.core.outbox import OutboxEntry
 from hearth.core.permissions import P, outranks
 from hearth.core.rate_limits import Rate
@@ -279,7 +279,7 @@ async def resume_ban_sweeps(runtime: Runtime, partitions: PartitionFilter = None
 # On a crash: a job repeats the step.
 async def _request_sweep(runtime: Runtime, guild_id: int) -> None:
     try:
-        await dispatch(runtime, OPERATIONS["sweep_banned"], SYSTEM, {"guild_id": guild_id})
+        await dispatch(runtime, sweep_banned, SYSTEM, {"guild_id": guild_id})
     except ApiError as exc:
         if exc.error.status >= 500:  # The job retries. Otherwise, the guild is gone.
             raise

@@ -8,7 +8,14 @@ import msgspec
 from msgspec import Struct
 
 from hearth import __version__
+from hearth.actions.community.onboarding import get_guilds_onboarding
+from hearth.actions.community.scheduled_events.manage import list_guild_scheduled_events
+from hearth.actions.community.welcome_screens import (
+    get_guild_new_member_welcome,
+    get_guild_welcome_screen,
+)
 from hearth.actions.messages.render import decode_messages
+from hearth.actions.moderation.automod_rules import list_auto_moderation_rules
 from hearth.core.errors import UNKNOWN_GUILD, ApiError
 from hearth.core.guilds.channels import TEXT_CHANNELS
 from hearth.core.guilds.models import Snapshot
@@ -28,7 +35,7 @@ from hearth.core.messages.files.attachments import Attachment
 from hearth.core.messages.files.blobs import BlobNotFoundError
 from hearth.core.messages.log import MessageMarks
 from hearth.core.messages.models import Message, message_user_ids
-from hearth.core.operations import OPERATIONS, SYSTEM
+from hearth.core.operations import SYSTEM, Handler, operation_of
 from hearth.core.operator.exports import ExportProgress
 from hearth.core.serialization import decode_query, encode, timestamp
 from hearth.core.users.models import user_object
@@ -42,12 +49,12 @@ PAGE_SIZE = 100
 MAX_CACHE_SIZE = 50_000
 """Maximum size of the user cache and of the image cache."""
 
-SETTINGS_OPERATIONS = {
-    "automod_rules": "list_auto_moderation_rules",
-    "welcome_screen": "get_guild_welcome_screen",
-    "onboarding": "get_guilds_onboarding",
-    "guide": "get_guild_new_member_welcome",
-    "scheduled_events": "list_guild_scheduled_events",
+SETTINGS_OPERATIONS: dict[str, Handler[object]] = {
+    "automod_rules": list_auto_moderation_rules,
+    "welcome_screen": get_guild_welcome_screen,
+    "onboarding": get_guilds_onboarding,
+    "guide": get_guild_new_member_welcome,
+    "scheduled_events": list_guild_scheduled_events,
 }
 """Operations whose responses are included for reference, by file name."""
 
@@ -119,15 +126,15 @@ class _ExportWriter:
         await self._runtime.load.wait_for_idle()
 
     async def _write_settings(self) -> None:
-        for name, operation in SETTINGS_OPERATIONS.items():
-            handler = OPERATIONS[operation]
-            query = handler.query and decode_query(handler.query, {})
+        for name, handler in SETTINGS_OPERATIONS.items():
+            query_type = operation_of(handler).query
+            query = query_type and decode_query(query_type, {})
             response = await dispatch(
                 self._runtime, handler, SYSTEM, {"guild_id": self._guild_id}, None, query
             )
-            if response.value:
+            if response:
                 await self._archive.write(
-                    f"{export_format.SETTINGS}{name}.json", _pretty_json(response.value)
+                    f"{export_format.SETTINGS}{name}.json", _pretty_json(response)
                 )
 
     async def _write_members(self, snapshot: Snapshot) -> None:

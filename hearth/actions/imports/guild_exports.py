@@ -33,7 +33,7 @@ from hearth.core.errors import (
 from hearth.core.guilds.audit_log import AuditAction
 from hearth.core.ids import created_ms
 from hearth.core.messages.files.filenames import dated_name, url_filename
-from hearth.core.operations import OPERATIONS, SYSTEM, FileDownload, operation
+from hearth.core.operations import SYSTEM, FileDownload, operation
 from hearth.core.operator.exports import (
     COMPLETED,
     FAILED,
@@ -204,7 +204,7 @@ async def _export_now(scope: OperatorScope, body: GuildSelector) -> tuple[int, i
     guild_id = await find_guild_id(runtime, body.guild)
     id = await log_operator_action(scope, "export_guild", guild_id)
     params = {"guild_id": guild_id, "export_id": id}
-    await dispatch(runtime, OPERATIONS["audit_guild_export"], SYSTEM, params)
+    await dispatch(runtime, audit_guild_export, SYSTEM, params)
     async with runtime.exports.lock:
         try:
             await write_guild_export(

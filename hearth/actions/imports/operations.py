@@ -47,7 +47,7 @@ from hearth.core.imports.progress import (
     percent_done,
 )
 from hearth.core.imports.reasons import describe_reason
-from hearth.core.operations import OPERATIONS, SYSTEM, operation
+from hearth.core.operations import SYSTEM, operation
 from hearth.core.serialization import timestamp
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.moderation.retention import postpone_expiry
@@ -143,8 +143,8 @@ async def steer_import(scope: OperatorScope, body: ImportActionForm) -> ImportOb
         if not _is_resumed_already(run, body):
             _require_step(run, body)
             await log_operator_action(scope, f"{body.step}_import", run.id)
-        step, params = OPERATIONS["apply_import_step"], {"guild_id": run.guild_id or 0}
-        return (await dispatch(runtime, step, SYSTEM, params, body)).value
+        params = {"guild_id": run.guild_id or 0}
+        return await dispatch(runtime, apply_import_step, SYSTEM, params, body)
 
 
 def _is_resumed_already(run: ImportRun, body: ImportActionForm) -> bool:

@@ -25,7 +25,7 @@ from hearth.core.imports.foreign import (
 )
 from hearth.core.imports.models import SourceSpec
 from hearth.core.imports.ports import FileUnavailableError, ImportSourceError
-from hearth.core.operations import OPERATIONS, SYSTEM, operation
+from hearth.core.operations import SYSTEM, Handler, operation
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import SystemScope
@@ -84,7 +84,7 @@ class RemoteSource:
     async def open(cls, runtime: Runtime, spec: SourceSpec) -> "RemoteSource":
         """Open an export. Raises `ImportSourceError`."""
         source = cls(runtime)
-        await source._call("open_import_source", spec)
+        await source._call(open_import_source, spec)
         return source
 
     async def survey(self) -> SourceSurvey:
@@ -114,7 +114,7 @@ class RemoteSource:
 
     async def close(self) -> None:
         with suppress(ApiError):
-            await dispatch(self._runtime, OPERATIONS["close_import_source"], SYSTEM, self._params)
+            await dispatch(self._runtime, close_import_source, SYSTEM, self._params)
 
     async def _iterate(self, method: Method, *arguments: object) -> AsyncIterator[Any]:
         stream, index = next(self._streams), count()
@@ -125,12 +125,12 @@ class RemoteSource:
         self, method: Method, arguments: object = (), stream: int = 0, index: int = 0
     ) -> Any:
         request = SourceRead(method, _encode(arguments), stream, index)
-        item = await self._call("read_import_source", request)
+        item = await self._call(read_import_source, request)
         return None if item is None else convert(item, _ITEM_TYPES[method], str_keys=True)
 
-    async def _call(self, name: str, body: Struct) -> Any:
-        result = await dispatch(self._runtime, OPERATIONS[name], SYSTEM, self._params, body)
-        reply = convert(json.loads(result.value), _Reply)
+    async def _call(self, handler: Handler[bytes], body: Struct) -> Any:
+        result = await dispatch(self._runtime, handler, SYSTEM, self._params, body)
+        reply = convert(json.loads(result), _Reply)
         self._losses += reply.losses
         if reply.source_error is not None:
             raise ImportSourceError(*reply.source_error)

@@ -14,10 +14,11 @@ from hearth.actions.imports.channel_importer import ChannelImporter
 from hearth.actions.imports.guild_importer import GuildImporter, ImportTarget
 from hearth.actions.imports.job import ImportJob, closing_source
 from hearth.actions.imports.throttle import ImportThrottle
+from hearth.actions.operator.expiry_alerts import wake_expiry_alerts
 from hearth.core.errors import ApiError
 from hearth.core.imports.models import ImportCounts, ImportStatus
 from hearth.core.imports.ports import ImportSource, ImportSourceError
-from hearth.core.operations import OPERATIONS, SYSTEM
+from hearth.core.operations import SYSTEM
 from hearth.core.ports.errors import ConflictError
 from hearth.runtime.dispatch import dispatch
 
@@ -110,7 +111,7 @@ async def _sync_once(
     )
     # The retention alert must count the new history. If this fails, its next poll does.
     with suppress(ApiError):
-        await dispatch(job.runtime, OPERATIONS["wake_expiry_alerts"], SYSTEM, {})
+        await dispatch(job.runtime, wake_expiry_alerts, SYSTEM, {})
 
 
 async def _import_messages(

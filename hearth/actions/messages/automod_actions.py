@@ -32,7 +32,7 @@ from hearth.core.moderation.events import (
     ReportsUpdate,
 )
 from hearth.core.moderation.reports.models import AUTOMOD_FAULT, Report
-from hearth.core.operations import OPERATIONS, SYSTEM, operation
+from hearth.core.operations import SYSTEM, operation
 from hearth.core.outbox import OutboxEntry, SealedBody
 from hearth.core.patch import FieldChange
 from hearth.core.permissions import P, has_message_access, resolve_permissions
@@ -201,7 +201,7 @@ async def _execute_action(scope: GuildScope, pending: PendingAction) -> None:
         late_s = max(0, scope.runtime.wall_ms() - pending.at_ms) // 1000 if is_retry(scope) else 0
         timeout = AutomodTimeout(user_id, action.duration_s - late_s, options, pending.audit_id)
         params = {"guild_id": rule.guild_id, "is_retry": int(is_retry(scope))}
-        await dispatch(scope.runtime, OPERATIONS["time_out_caught"], SYSTEM, params, timeout)
+        await dispatch(scope.runtime, time_out_caught, SYSTEM, params, timeout)
     else:
         entry = _audit_entry(scope, pending.audit_id, user_id, ActionType(action.type), options)
         await scope.runtime.write([entry])

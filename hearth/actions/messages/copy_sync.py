@@ -36,7 +36,7 @@ from hearth.core.messages.models import Message, MessageFlag, MessageType
 from hearth.core.messages.polls.models import result_embeds
 from hearth.core.messages.record import encode_record
 from hearth.core.moderation.undo.models import DeletedChannel
-from hearth.core.operations import OPERATIONS, SYSTEM, Principal, operation
+from hearth.core.operations import SYSTEM, Principal, operation
 from hearth.core.ports.errors import StorageFullError
 from hearth.core.users.models import User
 from hearth.runtime.aggregate import Aggregate
@@ -146,7 +146,7 @@ async def _is_imported(runtime: Runtime, row: MessageCopy) -> bool:
 async def sync_copies(runtime: Runtime, rows: Iterable[MessageCopy]) -> None:
     """Sync copies with their sources, both in the log and in the undo store."""
     for row in rows:
-        await dispatch(runtime, OPERATIONS["sync_copy"], SYSTEM, {"place_id": row.channel_id}, row)
+        await dispatch(runtime, sync_copy, SYSTEM, {"place_id": row.channel_id}, row)
 
 
 class CopyScope(SystemScope):

@@ -30,6 +30,6 @@ async def open_dm_for(
     runtime: Runtime, channel_id: int, user_ids: list[int], *, new: bool = False
 ) -> DmChannelObject:
     """Show a DM in the lists of `user_ids`; return it as the first of them sees it."""
-    operation = OPERATIONS["open_private_channel"]
     params: dict[str, int | str] = {"channel_id": channel_id}
-    return (await dispatch(runtime, operation, SYSTEM, params, OpenDmRequest(user_ids, new))).value
+    handler = OPERATIONS["open_private_channel"].handler
+    return await dispatch(runtime, handler, SYSTEM, params, OpenDmRequest(user_ids, new))

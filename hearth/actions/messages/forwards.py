@@ -30,7 +30,7 @@ from hearth.core.messages.models import (
 )
 from hearth.core.messages.previews.embed_images import with_image_copies
 from hearth.core.messages.previews.embeds import keep_previews
-from hearth.core.operations import OPERATIONS, operation
+from hearth.core.operations import operation
 from hearth.core.permissions import P
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.moderation.age_gate import require_copy_allowed
@@ -77,9 +77,7 @@ async def compose_forward(
         raise ApiError(FORWARD_WITH_MORE)
     channel_id = reference.channel_id or scope.channel.id
     params = {"channel_id": channel_id, "message_id": reference.message_id}
-    found: ForwardSource = (
-        await dispatch(runtime, OPERATIONS["read_to_forward"], scope.caller, params)
-    ).value
+    found = await dispatch(runtime, read_to_forward, scope.caller, params)
     await require_copy_allowed(scope, channel_id, "message_reference")
     source = await _apply_permissions(scope, found.message)
     if scope.snapshot.automod_rules:

@@ -20,7 +20,7 @@ from hearth.core.messages.search.models import (
     GlobalSearchQuery,
 )
 from hearth.core.messages.search.titles import TitleCriteria
-from hearth.core.operations import OPERATIONS, SYSTEM, Principal, operation
+from hearth.core.operations import SYSTEM, Principal, operation
 from hearth.core.rate_limits import Rate
 from hearth.core.threads.access import can_read_channel, can_read_history
 from hearth.core.threads.events import render_thread
@@ -120,8 +120,8 @@ async def _ask(runtime: Runtime, search: LeaderSearch) -> PartialResults:
     first_id = search.aggregate_ids[0]
     try:
         async with asyncio.timeout(None if runtime.leads(first_id) else LEADER_TIMEOUT_S):
-            step, params = OPERATIONS["search_in_leader"], {"guild_id": first_id}
-            return (await dispatch(runtime, step, SYSTEM, params, search)).value
+            params = {"guild_id": first_id}
+            return await dispatch(runtime, search_in_leader, SYSTEM, params, search)
     except (ApiError, TimeoutError):
         return PartialResults(unavailable_ids=search.aggregate_ids)
 

@@ -21,4 +21,6 @@ def count_newcomer_message(scope: ChannelScope, meter: JoinMeter) -> None:
 # On a crash: only state in memory is lost.
 async def _check_for_raid(runtime: Runtime, guild_id: int) -> None:
     with suppress(ApiError):  # The guild is gone, or the disk is full.
-        await dispatch(runtime, OPERATIONS["judge_newcomers"], SYSTEM, {"guild_id": guild_id})
+        await dispatch(
+            runtime, OPERATIONS["judge_newcomers"].handler, SYSTEM, {"guild_id": guild_id}
+        )

@@ -52,7 +52,7 @@ from hearth.core.messages.scheduled.models import (
     scheduled_message_object,
 )
 from hearth.core.notifications.push.ports import Notification
-from hearth.core.operations import OPERATIONS, SYSTEM, Principal, operation
+from hearth.core.operations import SYSTEM, Principal, operation
 from hearth.core.permissions import P
 from hearth.core.rate_limits import Rate
 from hearth.core.serialization import parse_timestamp
@@ -128,9 +128,7 @@ async def schedule_message(scope: HumanScope, body: ScheduleCreate) -> Scheduled
         text = f"Must be {MAX_SCHEDULED_MESSAGES} or fewer scheduled messages."
         raise invalid_form((("content",), "BASE_TYPE_MAX_LENGTH", text))
     params = {"channel_id": body.channel_id}
-    prepared: ScheduledContent = (
-        await dispatch(runtime, OPERATIONS["check_scheduled"], scope.caller, params, body)
-    ).value
+    prepared = await dispatch(runtime, check_scheduled, scope.caller, params, body)
     files = prepared.files
     message = replace(
         _from_form(runtime.make_id(), caller_id, body),
@@ -264,7 +262,7 @@ async def check_scheduled(scope: MessageScope, body: ScheduleCreate) -> Schedule
 async def resend_failure_notices(runtime: Runtime, partitions: PartitionFilter = None) -> None:
     """Resend the failure notifications that a crash interrupted."""
     for user_id in await runtime.metadata.unpushed_send_failures(partitions):
-        await dispatch(runtime, OPERATIONS["repeat_refusals"], SYSTEM, {"user_id": user_id})
+        await dispatch(runtime, repeat_refusals, SYSTEM, {"user_id": user_id})
 
 
 async def send_due_messages(runtime: Runtime) -> bool:
@@ -281,11 +279,11 @@ async def send_due_messages(runtime: Runtime) -> bool:
 async def _send_for_user(runtime: Runtime, user_id: int) -> None:
     params = {"user_id": user_id}
     # Do not hold the user's lock while sending, because sending may need it.
-    claimed = await dispatch(runtime, OPERATIONS["claim_scheduled"], SYSTEM, params)
-    for message in claimed.value:
+    claimed = await dispatch(runtime, claim_scheduled, SYSTEM, params)
+    for message in claimed:
         outcome = await _try_send(runtime, message)
         outcome.is_in_doubt |= runtime.log.is_partitioned and message.tried_at_ms is not None
-        await dispatch(runtime, OPERATIONS["settle_scheduled"], SYSTEM, params, outcome)
+        await dispatch(runtime, settle_scheduled, SYSTEM, params, outcome)
 
 
 # On a crash: a job repeats the step.
@@ -296,7 +294,7 @@ async def _try_send(runtime: Runtime, message: ScheduledMessage) -> SendOutcome:
     author = Principal(kind="user", user_id=message.user_id)
     params = {"channel_id": message.channel_id}
     try:
-        await dispatch(runtime, OPERATIONS["post_scheduled"], author, params, message)
+        await dispatch(runtime, post_scheduled, author, params, message)
     except ApiError as exc:
         error = exc.error
         if error.status != 429 and error.status < 500:

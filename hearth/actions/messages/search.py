@@ -29,7 +29,7 @@ from hearth.core.messages.search.models import (
     SearchHits,
     SearchResultsObject,
 )
-from hearth.core.operations import OPERATIONS, SYSTEM, operation
+from hearth.core.operations import SYSTEM, operation
 from hearth.core.permissions import P
 from hearth.core.rate_limits import Rate
 from hearth.core.threads.access import can_view_private_threads, visible_threads
@@ -209,7 +209,7 @@ class IndexRebuildResult(msgspec.Struct):
 @operation(name="rebuild_search")
 async def rebuild_search(scope: OperatorScope) -> IndexRebuildResult:
     """Clear the search index. The server rebuilds it immediately, or at its next start."""
-    counts = await dispatch_to_all(scope.runtime, OPERATIONS["clear_leader_search"], SYSTEM, {})
+    counts = await dispatch_to_all(scope.runtime, clear_leader_search, SYSTEM, {})
     return IndexRebuildResult(sum(counts))
 
 

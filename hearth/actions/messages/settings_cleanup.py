@@ -7,7 +7,7 @@ from msgspec.structs import replace
 from hearth.actions.messages.consumers.journal import throttle_since
 from hearth.core.commits import Entity
 from hearth.core.events.base import Event
-from hearth.core.operations import OPERATIONS, SYSTEM, operation
+from hearth.core.operations import SYSTEM, operation
 from hearth.core.users.events import UserGuildSettingsUpdate
 from hearth.core.users.settings import notification_settings_object
 from hearth.runtime.dispatch import dispatch
@@ -41,7 +41,7 @@ async def delete_orphaned_settings(runtime: Runtime, channel_id: int | None = No
         existing = await runtime.metadata.existing_channels(channel_ids)
         deleted = channel_ids - existing
         for id in {r.user_id for r in rows if any(o.channel_id in deleted for o in r.overrides)}:
-            await dispatch(runtime, OPERATIONS["forget_channel_settings"], SYSTEM, {"user_id": id})
+            await dispatch(runtime, forget_channel_settings, SYSTEM, {"user_id": id})
             await runtime.load.wait_for_idle()
         await throttle_since(started_at)
 

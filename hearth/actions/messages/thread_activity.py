@@ -11,7 +11,7 @@ from hearth.core.events.base import Event
 from hearth.core.guilds.channels import Channel, ChannelType
 from hearth.core.guilds.models import Snapshot
 from hearth.core.messages.models import Message
-from hearth.core.operations import OPERATIONS, SYSTEM, operation
+from hearth.core.operations import SYSTEM, operation
 from hearth.core.permissions import P
 from hearth.core.threads.access import can_view_channel
 from hearth.core.threads.events import ThreadMembersUpdate, ThreadUpdate
@@ -101,7 +101,7 @@ async def prepare_thread_for_message(scope: ChannelScope, message: Message) -> N
     if user_ids or thread.channel.archived:
         body = EnterThreadRequest(user_ids, scope.has_permission(P.MANAGE_THREADS))
         params: dict[str, int | str] = {"channel_id": thread.channel.id}
-        await dispatch(scope.runtime, OPERATIONS["enter_thread"], SYSTEM, params, body)
+        await dispatch(scope.runtime, enter_thread, SYSTEM, params, body)
 
 
 @operation(name="enter_thread", commits=True)

@@ -11,7 +11,7 @@ import logging
 import time
 from collections.abc import Iterable, Set
 from functools import partial
-from typing import Any
+from typing import TypeVar
 
 from msgspec import Struct
 from msgspec.structs import replace
@@ -40,7 +40,7 @@ from hearth.core.notifications.models import Decision
 from hearth.core.notifications.push.errors import DELIVERY_ERRORS
 from hearth.core.notifications.push.ports import DeliveryResult
 from hearth.core.notifications.rules import NotifiablePost, NotificationVerdict
-from hearth.core.operations import OPERATIONS, SYSTEM, operation
+from hearth.core.operations import SYSTEM, Handler, operation
 from hearth.core.ports.errors import StorageFullError, failure_reason
 from hearth.core.threads.access import can_read_history
 from hearth.core.users.auth.models import ACTIVE
@@ -48,6 +48,8 @@ from hearth.runtime.dispatch import dispatch
 from hearth.runtime.partitions import NotLeaderError
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import ChannelScope, GuildScope, Params
+
+T = TypeVar("T")
 
 logger = logging.getLogger(__name__)
 
@@ -164,7 +166,7 @@ class DigestSender:
             return () if snapshot is None else snapshot.members
         led = runtime.jobs.partitions
         query = RoleMembersQuery(row.target_id, None if led is None else {*led})
-        members = await _ask(runtime, "list_role_member_ids", {"guild_id": aggregate_id}, query)
+        members = await _ask(runtime, list_role_member_ids, {"guild_id": aggregate_id}, query)
         return members or ()
 
     def _add(self, user_id: int, row: Mention) -> None:
@@ -282,7 +284,7 @@ class DigestSender:
         content = DigestContent([], [])
         for channel_id, message_ids in channels.items():
             params, query = {"channel_id": channel_id}, MissedQuery(user_id, message_ids)
-            part = await _ask(runtime, "summarize_missed", params, query) or DigestContent([], [])
+            part = await _ask(runtime, summarize_missed, params, query) or DigestContent([], [])
             for message_id in {*message_ids} - {post.id for post, _ in part.posts}:
                 del missed.messages[message_id]
             for _, verdict in part.posts:
@@ -295,10 +297,10 @@ class DigestSender:
 
 
 # On a crash: the step only reads.
-async def _ask(runtime: Runtime, name: str, params: Params, query: Struct) -> Any:
+async def _ask(runtime: Runtime, handler: Handler[T], params: Params, query: Struct) -> T | None:
     """Call the leader of a guild or channel. Return None if that guild or channel is gone."""
     try:
-        return (await dispatch(runtime, OPERATIONS[name], SYSTEM, params, query)).value
+        return await dispatch(runtime, handler, SYSTEM, params, query)
     except ApiError as exc:
         if exc.error.status >= 500:
             raise

@@ -17,7 +17,11 @@ from msgspec.structs import replace
 
 from hearth.actions.messages.consumers.journal import throttle_since
 from hearth.actions.messages.render import try_decode_message, try_fetch_message
-from hearth.actions.messages.scheduled import NOTIFICATION_TAG_PREFIX, FailureNotified
+from hearth.actions.messages.scheduled import (
+    NOTIFICATION_TAG_PREFIX,
+    FailureNotified,
+    settle_refusal,
+)
 from hearth.actions.notifications.calls import CallNotifier
 from hearth.actions.notifications.decision_log import DecisionLog
 from hearth.actions.notifications.delay_queue import DelayedBatch, DelayQueue, DueMessages
@@ -33,7 +37,7 @@ from hearth.actions.notifications.fanout import (
 from hearth.actions.notifications.push.grouping import KINDS_BY_URGENCY, NotificationGrouper
 from hearth.actions.notifications.push.outbox import Outcome, PushJob, PushOutbox
 from hearth.actions.notifications.recipients import INVALIDATING_EVENTS, RecipientCache
-from hearth.actions.notifications.saved_messages import DeliveredReminders
+from hearth.actions.notifications.saved_messages import DeliveredReminders, mark_reminders_delivered
 from hearth.actions.notifications.summaries import (
     get_channel_location,
     summarize_message,
@@ -62,7 +66,7 @@ from hearth.core.notifications.rules import (
     NotifiablePost,
     NotificationVerdict,
 )
-from hearth.core.operations import OPERATIONS, SYSTEM
+from hearth.core.operations import SYSTEM
 from hearth.core.text.unicode import truncate
 from hearth.core.users.models import Token
 from hearth.core.visibility import VisibilityIndex
@@ -653,11 +657,11 @@ class Notifier:
                 {"user_id": job.user_id},
                 FailureNotified(int(notification.tag[len(NOTIFICATION_TAG_PREFIX) :])),
             )
-            work = dispatch(self.runtime, OPERATIONS["settle_refusal"], SYSTEM, params, failure)
+            work = dispatch(self.runtime, settle_refusal, SYSTEM, params, failure)
             self.runtime.tasks.start(work, name=SETTLE_TASK)
         if notification.kind == "reminder" and notification.message_id:
             params, body = {"user_id": job.user_id}, DeliveredReminders([notification.message_id])
-            work = dispatch(self.runtime, OPERATIONS["settle_reminders"], SYSTEM, params, body)
+            work = dispatch(self.runtime, mark_reminders_delivered, SYSTEM, params, body)
             self.runtime.tasks.start(work, name=SETTLE_TASK)
 
     def _record_decision(

@@ -29,7 +29,7 @@ from hearth.core.messages.saved.models import (
     saved_message_object,
 )
 from hearth.core.notifications.push.ports import Notification
-from hearth.core.operations import OPERATIONS, SYSTEM, Principal, operation
+from hearth.core.operations import SYSTEM, Principal, operation
 from hearth.core.permissions import P
 from hearth.core.rate_limits import Rate
 from hearth.core.serialization import encode
@@ -162,11 +162,9 @@ async def _load_summaries(
     runtime: Runtime, caller: Principal, channel_id: int, message_ids: list[int]
 ) -> list[SavedMessageSummary]:
     params = {"channel_id": channel_id}
-    return (
-        await dispatch(
-            runtime, OPERATIONS["show_saved"], caller, params, SavedMessageIds(message_ids)
-        )
-    ).value
+    return await dispatch(
+        runtime, summarize_saved_messages, caller, params, SavedMessageIds(message_ids)
+    )
 
 
 async def _serialize_saved(
@@ -204,7 +202,7 @@ async def _serialize_saved(
 async def requeue_lost_reminders(runtime: Runtime, partitions: PartitionFilter = None) -> None:
     """Requeue reminders whose notifications were lost with the previous leader."""
     for user_id in await runtime.metadata.unpushed_reminders(partitions):
-        await dispatch(runtime, OPERATIONS["repeat_reminders"], SYSTEM, {"user_id": user_id})
+        await dispatch(runtime, requeue_reminders, SYSTEM, {"user_id": user_id})
 
 
 # On a crash: a job repeats the step.
@@ -216,7 +214,7 @@ async def send_due_reminders(runtime: Runtime) -> bool:
     failed = False
     for user_id in dict.fromkeys(saved_message.user_id for saved_message in due):
         try:
-            await dispatch(runtime, OPERATIONS["tell_reminders"], SYSTEM, {"user_id": user_id})
+            await dispatch(runtime, publish_reminders, SYSTEM, {"user_id": user_id})
         except ApiError:
             raise
         except Exception:

@@ -1,9 +1,10 @@
 """One-click unsubscribe links for digest emails (RFC 8058)."""
 
+from hearth.actions.notifications.preferences import update_notification_preferences
 from hearth.core.encryption import unseal_ticket
 from hearth.core.errors import INVALID_LINK, ApiError
 from hearth.core.notifications.models import PreferencesPatch
-from hearth.core.operations import OPERATIONS, Principal
+from hearth.core.operations import Principal
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.runtime import Runtime
 
@@ -26,5 +27,6 @@ def parse_unsubscribe_code(runtime: Runtime, code: str) -> int:
 async def unsubscribe(runtime: Runtime, code: str) -> None:
     """Turn off digests for the code's user. Raises 50020 if the code is invalid."""
     caller = Principal(kind="user", user_id=parse_unsubscribe_code(runtime, code))
-    change = OPERATIONS["update_notification_preferences"]
-    await dispatch(runtime, change, caller, {}, PreferencesPatch(mail="never"))
+    await dispatch(
+        runtime, update_notification_preferences, caller, {}, PreferencesPatch(mail="never")
+    )

@@ -15,7 +15,7 @@ from hearth.core.guilds.channels import TEXT_CHANNELS
 from hearth.core.guilds.members import Member
 from hearth.core.guilds.models import Snapshot
 from hearth.core.oauth.models import ChannelChoice
-from hearth.core.operations import OPERATIONS, Principal, operation
+from hearth.core.operations import Principal, operation
 from hearth.core.outbox import OutboxEntry
 from hearth.core.permissions import P, resolve_permissions
 from hearth.core.webhooks.models import WebhookCreate
@@ -78,12 +78,12 @@ async def grant_webhook(
     runtime: Runtime, caller: Principal, channel_id: int, entry: OutboxEntry | None
 ) -> dict[str, Any]:
     """Create and return the webhook of a `webhook_step`. Without its entry, only validate."""
-    operation, params = OPERATIONS["create_incoming_webhook"], {"channel_id": channel_id}
+    params = {"channel_id": channel_id}
     request = IncomingWebhookRequest()
     if entry is not None:
         params["outbox_id"] = entry.id
         request = msgspec.msgpack.decode(entry.body, type=IncomingWebhookRequest)
-    return (await dispatch(runtime, operation, caller, params, request)).value
+    return await dispatch(runtime, create_incoming_webhook, caller, params, request)
 
 
 @operation(name="create_incoming_webhook", needs=P.MANAGE_WEBHOOKS, commits=True)

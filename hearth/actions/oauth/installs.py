@@ -31,7 +31,7 @@ from hearth.core.guilds.members import Hold, Member
 from hearth.core.guilds.roles import MAX_GUILD_ROLES, Role
 from hearth.core.oauth.events import GuildIntegrationsUpdate, IntegrationCreate, IntegrationUpdate
 from hearth.core.oauth.integrations import BOT_SCOPE, COMMANDS_SCOPE, InstallRequest, Integration
-from hearth.core.operations import OPERATIONS, Principal, operation
+from hearth.core.operations import Principal, operation
 from hearth.core.outbox import OutboxEntry
 from hearth.core.permissions import ALL_PERMISSIONS, P
 from hearth.core.users.models import Application
@@ -63,7 +63,7 @@ async def install_in_guild(
 ) -> None:
     """Install an application on behalf of a user, and use up the entry of its `install_step`."""
     params = {"guild_id": guild_id} | ({"outbox_id": entries[0].id} if entries else {})
-    await dispatch(runtime, OPERATIONS["install_application"], caller, params, request)
+    await dispatch(runtime, install_application, caller, params, request)
 
 
 def install_step(user_id: int, guild_id: int, request: InstallRequest) -> Step:

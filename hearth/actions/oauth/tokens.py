@@ -9,6 +9,7 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from hearth.actions.bots.request_log import log_failure
+from hearth.actions.oauth.authorizations import revoke_authorization
 from hearth.actions.oauth.authorize import extend_authorization
 from hearth.actions.oauth.clients import authenticate_client, invalid_client_error, oauth_error
 from hearth.actions.oauth.incoming_webhooks import grant_webhook, webhook_step
@@ -28,7 +29,7 @@ from hearth.core.oauth.models import (
     TokenForm,
     parse_scopes,
 )
-from hearth.core.operations import OPERATIONS, SYSTEM, operation
+from hearth.core.operations import SYSTEM, operation
 from hearth.core.outbox import OutboxEntry
 from hearth.core.ports.errors import ConflictError
 from hearth.core.rate_limits import Rate
@@ -228,7 +229,7 @@ async def _issue_tokens(
     request = TokenGrant(
         token, code.hash if code else None, old.refresh_hash if old else None, [*entries]
     )
-    await dispatch(runtime, OPERATIONS["store_oauth2_token"], SYSTEM, {"user_id": user_id}, request)
+    await dispatch(runtime, store_oauth2_token, SYSTEM, {"user_id": user_id}, request)
     return response
 
 
@@ -294,5 +295,5 @@ async def revoke_oauth2_token(scope: PublicScope, body: RevokeForm) -> dict[str,
     token = await metadata.get_access_token(hash) or await metadata.get_token_by_refresh_hash(hash)
     if token is not None and token.application_id == application.id:
         params = {"user_id": token.user_id, "application_id": application.id}
-        await dispatch(runtime, OPERATIONS["end_authorization"], SYSTEM, params)
+        await dispatch(runtime, revoke_authorization, SYSTEM, params)
     return {}

@@ -6,6 +6,10 @@ from contextlib import contextmanager, nullcontext
 from msgspec import Struct
 from msgspec.structs import replace
 
+from hearth.actions.guilds.channels import delete_channel
+from hearth.actions.guilds.guilds import leave_guild
+from hearth.actions.guilds.invites import invite_revoke
+from hearth.actions.oauth.integrations import delete_guild_integration
 from hearth.actions.operator.exports import delete_user_export
 from hearth.actions.operator.operator_log import get_operator_id, log_operator_action
 from hearth.actions.operator.provisioning import (
@@ -103,7 +107,7 @@ async def _request_suspension(
     user = await find_user(scope.runtime, body.user)
     action = "restore_user" if request.disabled == ACTIVE else "suspend_user"
     await log_operator_action(scope, action, user.id)
-    await dispatch(scope.runtime, OPERATIONS["set_disabled"], SYSTEM, {"user_id": user.id}, request)
+    await dispatch(scope.runtime, set_disabled, SYSTEM, {"user_id": user.id}, request)
 
 
 @operation(name="set_disabled", commits=True)
@@ -134,9 +138,9 @@ async def delete_user(scope: OperatorScope, body: UserDeleteForm) -> None:
     }
     if body.purge:
         async with roll_forward(scope, Step("purge_user", params)):
-            await dispatch(runtime, OPERATIONS["purge_user"], SYSTEM, params)
+            await dispatch(runtime, purge_user, SYSTEM, params)
     else:
-        await dispatch(runtime, OPERATIONS["erase_user"], SYSTEM, params)
+        await dispatch(runtime, erase_user, SYSTEM, params)
 
 
 # On a crash: an outbox entry repeats the step.
@@ -145,7 +149,7 @@ async def purge_user(scope: SystemScope, user_id: int) -> None:
     """Delete an account if it still exists, and then its messages."""
     runtime = scope.runtime
     try:
-        await dispatch(runtime, OPERATIONS["erase_user"], SYSTEM, scope.params)
+        await dispatch(runtime, erase_user, SYSTEM, scope.params)
     except ApiError as exc:
         if exc.error is not INVALID_ACCOUNT_TYPE:
             raise
@@ -203,7 +207,7 @@ async def _revoke_paused(runtime: Runtime, user_id: int, *, all_invites: bool) -
         snapshot = (await runtime.load_aggregate(invite.guild_id, members=[user_id])).snapshot
         if all_invites or (snapshot and await is_invite_paused(runtime, snapshot, invite)):
             with _unless_gone():  # Its channel is deleted, so only the row is left.
-                await dispatch(runtime, OPERATIONS["invite_revoke"], SYSTEM, {"code": invite.code})
+                await dispatch(runtime, invite_revoke, SYSTEM, {"code": invite.code})
             await runtime.write([], [invite])
     for webhook in await runtime.metadata.list_webhooks_by_user(user_id):
         snapshot = (await runtime.load_aggregate(webhook.guild_id, members=[user_id])).snapshot
@@ -245,7 +249,7 @@ async def _delete_account(scope: Scope, *, keep_one: bool, by_operator: bool) ->
         extra_rows = [*conditions, *marked, *revocation_rows(runtime, tokens)]
         await runtime.commit(aggregate, [], [*revoked, *tokens], [], extra_rows)
         for bot_id in bots:  # Under the bot's lock, so that no write can revive its data.
-            await dispatch(runtime, OPERATIONS["forget_user"], SYSTEM, {"user_id": bot_id})
+            await dispatch(runtime, forget_user, SYSTEM, {"user_id": bot_id})
         await _remove_memberships(runtime, user_id)
         await _anonymize(runtime, aggregate, user_id)
 
@@ -266,7 +270,7 @@ async def finish_deletions(runtime: Runtime) -> None:
     metadata = runtime.metadata
     for user_id in await metadata.pending_deletions():  # Bots come before their owners.
         with _unless_gone():
-            await dispatch(runtime, OPERATIONS["forget_user"], SYSTEM, {"user_id": user_id})
+            await dispatch(runtime, forget_user, SYSTEM, {"user_id": user_id})
     states = await metadata.erasure_states()
     legacy = [id for id, state in states.items() if state < ANONYMIZED]
     await adopt_legacy_purges(runtime, legacy)
@@ -297,16 +301,14 @@ async def _remove_memberships(runtime: Runtime, user_id: int) -> None:
     principal = Principal(kind="bot" if runtime.user(user_id).bot else "user", user_id=user_id)
     for guild_id in await runtime.metadata.user_guild_ids(user_id):
         with _unless_gone():  # Removed in the meantime.
-            await dispatch(runtime, OPERATIONS["leave_guild"], principal, {"guild_id": guild_id})
+            await dispatch(runtime, leave_guild, principal, {"guild_id": guild_id})
     for integration in await runtime.metadata.list_integrations(user_id):
         params = {"guild_id": integration.guild_id, "integration_id": integration.application_id}
         with _unless_gone():
-            await dispatch(runtime, OPERATIONS["delete_guild_integration"], SYSTEM, params)
+            await dispatch(runtime, delete_guild_integration, SYSTEM, params)
     for dm in await runtime.metadata.open_dms(user_id):
         with _unless_gone():
-            await dispatch(
-                runtime, OPERATIONS["delete_channel"], principal, {"channel_id": dm.channel.id}
-            )
+            await dispatch(runtime, delete_channel, principal, {"channel_id": dm.channel.id})
 
 
 # On a crash: an outbox entry repeats the step.
@@ -316,7 +318,7 @@ async def _anonymize(runtime: Runtime, aggregate: Aggregate, user_id: int) -> No
     Friends are notified. DM memberships remain, so that the other recipient keeps the conversation.
     """
     await delete_user_export(runtime, user_id)
-    await dispatch(runtime, OPERATIONS["withdraw_claimed"], SYSTEM, {"user_id": user_id})
+    await dispatch(runtime, OPERATIONS["withdraw_claimed"].handler, SYSTEM, {"user_id": user_id})
     await redact(runtime.metadata.redact_user(user_id, purge=False))
     before = runtime.user(user_id)
     after = User(id=user_id, username=deleted_username(user_id), bot=before.bot)

@@ -18,7 +18,7 @@ from hearth.actions.users.auth.registration import (
 from hearth.actions.users.auth.revoked_sessions import revocation_rows
 from hearth.core.commits import Entity
 from hearth.core.errors import INVALID_ACCOUNT_TYPE, ApiError, invalid_form
-from hearth.core.operations import OPERATIONS, SYSTEM, operation
+from hearth.core.operations import SYSTEM, operation
 from hearth.core.users.models import Credential
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.scopes import OperatorScope, SystemUserScope
@@ -57,7 +57,7 @@ async def recover_user(scope: OperatorScope, body: AccountRecoveryForm) -> Creat
         raise invalid_form((("user",), "OWN_ACCOUNT", "Change your own account in your settings."))
     await log_operator_action(scope, "recover_user", user.id)
     await notify_password_reset(scope, user)  # Before the address is removed.
-    await dispatch(runtime, OPERATIONS["remove_ways_in"], SYSTEM, {"user_id": user.id}, body.remove)
+    await dispatch(runtime, remove_ways_in, SYSTEM, {"user_id": user.id}, body.remove)
     return CreatedLink(
         await create_one_time_link(runtime, "reset", user.id, creator_id=get_operator_id(scope))
     )

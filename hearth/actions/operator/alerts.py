@@ -12,7 +12,7 @@ from msgspec.structs import replace
 
 from hearth.core.errors import ApiError
 from hearth.core.notifications.email.templates import truncate_line
-from hearth.core.operations import OPERATIONS, SYSTEM, operation
+from hearth.core.operations import SYSTEM, operation
 from hearth.core.operator.events import ServerAlertsUpdate
 from hearth.core.operator.models import Alert, AlertObject, AlertText, alert_object
 from hearth.core.ports.errors import StorageFullError
@@ -94,7 +94,7 @@ def log_alert(runtime: Runtime, key: str, problem: AlertText | None) -> None:
 # On a crash: a job repeats the step.
 async def _send(runtime: Runtime, form: AlertForm) -> None:
     with suppress(ApiError):
-        await dispatch(runtime, OPERATIONS["put_alert"], SYSTEM, {}, form)
+        await dispatch(runtime, put_alert, SYSTEM, {}, form)
 
 
 @operation(name="put_alert")

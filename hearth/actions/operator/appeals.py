@@ -2,12 +2,12 @@
 
 from msgspec import Struct
 
-from hearth.actions.moderation.appeals import load_appeals
+from hearth.actions.moderation.appeals import decide_appeal, load_appeals
 from hearth.actions.operator.operator_log import log_operator_action
 from hearth.actions.operator.provisioning import find_guild_id
 from hearth.core.errors import UNKNOWN_CASE, ApiError
 from hearth.core.moderation.reports.models import AppealDecision, AppealObject, QueueQuery
-from hearth.core.operations import OPERATIONS, OPERATOR, operation
+from hearth.core.operations import OPERATOR, operation
 from hearth.core.serialization import Snowflake
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.scopes import OperatorScope
@@ -48,6 +48,4 @@ async def decide_appeal_as_operator(scope: OperatorScope, body: AdminAppealForm)
     await log_operator_action(scope, "decide_appeal", appeal.user_id)
     params = {"guild_id": appeal.guild_id, "appeal_id": appeal.id}
     decision = AppealDecision(state=body.state, answer=body.answer)
-    return (
-        await dispatch(scope.runtime, OPERATIONS["decide_appeal"], OPERATOR, params, decision)
-    ).value
+    return await dispatch(scope.runtime, decide_appeal, OPERATOR, params, decision)

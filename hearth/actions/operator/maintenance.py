@@ -18,7 +18,7 @@ from hearth.actions.operator.statistics import show_stats
 from hearth.core.backups.takeover import get_takeover_reason
 from hearth.core.errors import FEATURE_DISABLED, ApiError, invalid_form
 from hearth.core.messages.erasure.ports import CompactionResult, Compactor
-from hearth.core.operations import OPERATIONS, SYSTEM, operation
+from hearth.core.operations import SYSTEM, operation
 from hearth.core.operator.maintenance import (
     MaintenanceState,
     MaintenanceTask,
@@ -198,9 +198,7 @@ async def compact_storage(scope: OperatorScope, body: CompactionForm) -> Compact
 async def _compact_everywhere(runtime: Runtime, form: CompactionForm) -> CompactionResult:
     if runtime.has_peers:
         await finish_deletions(runtime)  # Its purges must reach the other leaders first.
-    results: list[CompactionResult] = await dispatch_to_all(
-        runtime, OPERATIONS["compact_leader"], SYSTEM, {}, form
-    )
+    results = await dispatch_to_all(runtime, compact_leader, SYSTEM, {}, form)
     return CompactionResult(
         before_bytes=sum(result.before_bytes for result in results),
         after_bytes=sum(result.after_bytes for result in results),
@@ -346,7 +344,7 @@ async def _back_up(runtime: Runtime, name: str) -> list[TaskFinding]:
 # On a crash: the step only reads.
 async def _list_rooms(runtime: Runtime) -> list[RoomSummary]:
     """Return the fullest voice channels."""
-    parts = await dispatch_to_available(runtime, OPERATIONS["list_leader_rooms"], SYSTEM, {})
+    parts = await dispatch_to_available(runtime, list_leader_rooms, SYSTEM, {})
     return _fullest([room for part in parts for room in part])
 
 

@@ -5,12 +5,26 @@ no user for it, because no member acted.
 """
 
 from collections.abc import Iterable, Mapping
-from typing import Annotated, Any
+from typing import Annotated, TypeVar
 
 from msgspec import Meta, Struct
 
 from hearth.actions.bots.developer_portal import rotate_bot_token
+from hearth.actions.guilds.bans import ban_user_from_guild, list_guild_bans, unban_user_from_guild
+from hearth.actions.guilds.guilds import delete_guild, update_guild
+from hearth.actions.guilds.invites import create_channel_invite, invite_revoke, list_guild_invites
+from hearth.actions.guilds.members import list_guild_members, search_guild_members
+from hearth.actions.guilds.roles import (
+    add_guild_member_role,
+    delete_guild_member_role,
+    list_guild_roles,
+)
+from hearth.actions.messages.delete import delete_message
+from hearth.actions.messages.expressions.emojis import delete_guild_emoji, list_guild_emojis
+from hearth.actions.messages.expressions.stickers import delete_guild_sticker, list_guild_stickers
+from hearth.actions.messages.history import get_message
 from hearth.actions.messages.scheduled import hold_scheduled
+from hearth.actions.moderation.undo.expiry import erase_deletions
 from hearth.actions.operator.operator_log import log_operator_action
 from hearth.actions.operator.provisioning import (
     CreatedToken,
@@ -45,11 +59,13 @@ from hearth.core.messages.expressions.emojis import Emoji, EmojiObject
 from hearth.core.messages.expressions.stickers import Sticker, StickerObject
 from hearth.core.messages.log import EntryKind, EntryNotFoundError, LogEntry
 from hearth.core.messages.models import MessageObject
-from hearth.core.operations import OPERATIONS, OPERATOR, SYSTEM, operation
+from hearth.core.operations import OPERATOR, SYSTEM, Handler, operation
 from hearth.core.serialization import Snowflake
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import ChannelScope, OperatorScope, SystemUserScope
+
+T = TypeVar("T")
 
 AfterId = Annotated[int, Meta(ge=0, le=MAX_ID)]
 PageLimit = Annotated[int, Meta(ge=1, le=1000)]
@@ -190,17 +206,14 @@ class AdminMessageDetails(Struct):
 # On a crash: the callee makes the whole change.
 async def _call_as_operator(
     scope: OperatorScope,
-    name: str,
+    handler: Handler[T],
     params: Mapping[str, int | str],
     body: Struct | None = None,
     query: Struct | None = None,
     reason: str | None = None,
-) -> Any:
+) -> T:
     """Call a regular operation with the operator's privileges, and return its result."""
-    response = await dispatch(
-        scope.runtime, OPERATIONS[name], OPERATOR, params, body, query, reason
-    )
-    return response.value
+    return await dispatch(scope.runtime, handler, OPERATOR, params, body, query, reason)
 
 
 async def _resolve_member(runtime: Runtime, body: MemberSelector) -> dict[str, int]:
@@ -231,11 +244,9 @@ async def reset_bot_token(scope: OperatorScope, body: UserSelector) -> CreatedTo
 
 # On a crash: the callee makes the whole change.
 async def _end_sessions(scope: OperatorScope, user_id: int, session: str | None) -> int:
-    operation = OPERATIONS["end_sessions_of"]
     form = SessionSelector(session)
-    return (
-        await dispatch(scope.runtime, operation, SYSTEM, {"user_id": user_id}, form)
-    ).value.ended
+    result = await dispatch(scope.runtime, end_sessions_of, SYSTEM, {"user_id": user_id}, form)
+    return result.ended
 
 
 @operation(name="end_sessions_of", commits=True)
@@ -268,12 +279,12 @@ async def list_members_as_operator(scope: OperatorScope, body: MemberPageForm) -
     if body.query:
         search = MemberSearchQuery(query=body.query, limit=body.limit)
         result = await _call_as_operator(
-            scope, "search_guild_members", {"guild_id": guild_id}, query=search
+            scope, search_guild_members, {"guild_id": guild_id}, query=search
         )
         return AdminMemberList([] if body.after else result)
     query = MembersQuery(limit=body.limit, after=body.after)
     return AdminMemberList(
-        await _call_as_operator(scope, "list_guild_members", {"guild_id": guild_id}, query=query)
+        await _call_as_operator(scope, list_guild_members, {"guild_id": guild_id}, query=query)
     )
 
 
@@ -282,7 +293,7 @@ async def delete_guild_as_operator(scope: OperatorScope, body: GuildSelector) ->
     """Delete a guild and everything in it."""
     guild_id = await find_guild_id(scope.runtime, body.guild)
     await log_operator_action(scope, "delete_guild", guild_id)
-    await _call_as_operator(scope, "delete_guild", {"guild_id": guild_id})
+    await _call_as_operator(scope, delete_guild, {"guild_id": guild_id})
     return AffectedId(str(guild_id))
 
 
@@ -292,7 +303,7 @@ async def erase_deleted_as_operator(scope: OperatorScope, body: GuildSelector) -
     """Erase a guild's deleted channels, roles and messages before their retention ends."""
     guild_id = await find_guild_id(scope.runtime, body.guild)
     await log_operator_action(scope, "erase_deleted", guild_id)
-    await dispatch(scope.runtime, OPERATIONS["erase_deletions"], SYSTEM, {"guild_id": guild_id})
+    await dispatch(scope.runtime, erase_deletions, SYSTEM, {"guild_id": guild_id})
     return AffectedId(str(guild_id))
 
 
@@ -302,7 +313,7 @@ async def transfer_guild(scope: OperatorScope, body: MemberSelector) -> Affected
     params = await _resolve_member(scope.runtime, body)
     await log_operator_action(scope, "transfer_guild", params["guild_id"])
     form = GuildPatch(owner_id=params["user_id"])
-    await _call_as_operator(scope, "update_guild", {"guild_id": params["guild_id"]}, form)
+    await _call_as_operator(scope, update_guild, {"guild_id": params["guild_id"]}, form)
     return AffectedId(str(params["guild_id"]))
 
 
@@ -314,7 +325,7 @@ async def list_invites_as_operator(scope: OperatorScope, body: GuildSelector) ->
     """List a guild's invites and their uses."""
     guild_id = await find_guild_id(scope.runtime, body.guild)
     return AdminInviteList(
-        await _call_as_operator(scope, "list_guild_invites", {"guild_id": guild_id})
+        await _call_as_operator(scope, list_guild_invites, {"guild_id": guild_id})
     )
 
 
@@ -324,7 +335,7 @@ async def create_invite(scope: OperatorScope, body: AdminInviteForm) -> Affected
     await log_operator_action(scope, "create_invite", body.channel)
     form = InviteCreateForm(max_age=body.max_age, max_uses=body.max_uses, unique=True)
     invite = await _call_as_operator(
-        scope, "create_channel_invite", {"channel_id": body.channel}, form
+        scope, create_channel_invite, {"channel_id": body.channel}, form
     )
     return AffectedId(invite.code)
 
@@ -334,7 +345,7 @@ async def delete_invite(scope: OperatorScope, body: InviteSelector) -> AffectedI
     """Revoke an invite."""
     invite = await scope.runtime.metadata.invite(body.code)
     await log_operator_action(scope, "delete_invite", invite.channel_id if invite else 0)
-    await _call_as_operator(scope, "invite_revoke", {"code": body.code})
+    await _call_as_operator(scope, invite_revoke, {"code": body.code})
     return AffectedId(body.code)
 
 
@@ -345,30 +356,30 @@ async def delete_invite(scope: OperatorScope, body: InviteSelector) -> AffectedI
 async def list_roles_as_operator(scope: OperatorScope, body: GuildSelector) -> AdminRoleList:
     """List a guild's roles."""
     guild_id = await find_guild_id(scope.runtime, body.guild)
-    return AdminRoleList(await _call_as_operator(scope, "list_guild_roles", {"guild_id": guild_id}))
+    return AdminRoleList(await _call_as_operator(scope, list_guild_roles, {"guild_id": guild_id}))
 
 
 @operation(name="grant_role")
 async def grant_role(scope: OperatorScope, body: MemberRoleForm) -> AffectedId:
     """Give a member a role."""
-    return await _change_role(scope, body, "grant_role", "add_guild_member_role")
+    return await _change_role(scope, body, "grant_role", add_guild_member_role)
 
 
 @operation(name="revoke_role")
 async def revoke_role(scope: OperatorScope, body: MemberRoleForm) -> AffectedId:
     """Remove a role from a member."""
-    return await _change_role(scope, body, "revoke_role", "delete_guild_member_role")
+    return await _change_role(scope, body, "revoke_role", delete_guild_member_role)
 
 
 async def _change_role(
-    scope: OperatorScope, body: MemberRoleForm, action: str, name: str
+    scope: OperatorScope, body: MemberRoleForm, action: str, handler: Handler[None]
 ) -> AffectedId:
     params = await _resolve_member(scope.runtime, body)
     snapshot = await scope.runtime.load_membership(params["guild_id"], ())
     roles = {} if snapshot is None else snapshot.roles
     role_id = _resolve_name(roles.values(), "role", body.role, UNKNOWN_ROLE)
     await log_operator_action(scope, action, params["user_id"])
-    await _call_as_operator(scope, name, {**params, "role_id": role_id})
+    await _call_as_operator(scope, handler, {**params, "role_id": role_id})
     return AffectedId(str(role_id))
 
 
@@ -392,9 +403,7 @@ def _resolve_name(
 async def list_emojis_as_operator(scope: OperatorScope, body: GuildSelector) -> AdminEmojiList:
     """List a guild's emojis and their creators."""
     guild_id = await find_guild_id(scope.runtime, body.guild)
-    return AdminEmojiList(
-        await _call_as_operator(scope, "list_guild_emojis", {"guild_id": guild_id})
-    )
+    return AdminEmojiList(await _call_as_operator(scope, list_guild_emojis, {"guild_id": guild_id}))
 
 
 @operation(name="delete_emoji")
@@ -405,9 +414,7 @@ async def delete_emoji(scope: OperatorScope, body: EmojiSelector) -> AffectedId:
     emojis = {} if snapshot is None else snapshot.emojis
     emoji_id = _resolve_name(emojis.values(), "emoji", body.emoji, UNKNOWN_EMOJI)
     await log_operator_action(scope, "delete_emoji", guild_id)
-    await _call_as_operator(
-        scope, "delete_guild_emoji", {"guild_id": guild_id, "emoji_id": emoji_id}
-    )
+    await _call_as_operator(scope, delete_guild_emoji, {"guild_id": guild_id, "emoji_id": emoji_id})
     return AffectedId(str(emoji_id))
 
 
@@ -416,7 +423,7 @@ async def list_stickers_as_operator(scope: OperatorScope, body: GuildSelector) -
     """List a guild's stickers and their creators."""
     guild_id = await find_guild_id(scope.runtime, body.guild)
     return AdminStickerList(
-        await _call_as_operator(scope, "list_guild_stickers", {"guild_id": guild_id})
+        await _call_as_operator(scope, list_guild_stickers, {"guild_id": guild_id})
     )
 
 
@@ -429,7 +436,7 @@ async def delete_sticker(scope: OperatorScope, body: StickerSelector) -> Affecte
     sticker_id = _resolve_name(stickers.values(), "sticker", body.sticker, UNKNOWN_STICKER)
     await log_operator_action(scope, "delete_sticker", guild_id)
     await _call_as_operator(
-        scope, "delete_guild_sticker", {"guild_id": guild_id, "sticker_id": sticker_id}
+        scope, delete_guild_sticker, {"guild_id": guild_id, "sticker_id": sticker_id}
     )
     return AffectedId(str(sticker_id))
 
@@ -443,7 +450,7 @@ async def list_bans_as_operator(scope: OperatorScope, body: GuildPageForm) -> Ad
     guild_id = await find_guild_id(scope.runtime, body.guild)
     query = BansQuery(limit=body.limit, after=body.after)
     return AdminBanList(
-        await _call_as_operator(scope, "list_guild_bans", {"guild_id": guild_id}, query=query)
+        await _call_as_operator(scope, list_guild_bans, {"guild_id": guild_id}, query=query)
     )
 
 
@@ -453,7 +460,7 @@ async def add_ban(scope: OperatorScope, body: AdminBanForm) -> AffectedId:
     params = await _resolve_member(scope.runtime, body)
     await log_operator_action(scope, "add_ban", params["user_id"])
     form = BanPut(delete_message_seconds=body.delete_message_seconds)
-    await _call_as_operator(scope, "ban_user_from_guild", params, form, reason=body.reason)
+    await _call_as_operator(scope, ban_user_from_guild, params, form, reason=body.reason)
     return AffectedId(str(params["user_id"]))
 
 
@@ -462,7 +469,7 @@ async def remove_ban(scope: OperatorScope, body: MemberSelector) -> AffectedId:
     """Lift a ban."""
     params = await _resolve_member(scope.runtime, body)
     await log_operator_action(scope, "remove_ban", params["user_id"])
-    await _call_as_operator(scope, "unban_user_from_guild", params)
+    await _call_as_operator(scope, unban_user_from_guild, params)
     return AffectedId(str(params["user_id"]))
 
 
@@ -477,7 +484,7 @@ async def show_message(scope: OperatorScope, body: MessageSelector) -> AdminMess
         scope, "read_private_messages" if private else "read_messages", body.channel
     )
     params = {"channel_id": body.channel, "message_id": body.message}
-    return AdminMessageDetails(private, await _call_as_operator(scope, "get_message", params))
+    return AdminMessageDetails(private, await _call_as_operator(scope, get_message, params))
 
 
 # On a crash: the callee makes the whole change.
@@ -488,11 +495,11 @@ async def delete_message_as_operator(scope: OperatorScope, body: MessageSelector
     await log_operator_action(scope, "delete_message", body.channel)
     params = {"channel_id": body.channel, "message_id": body.message}
     try:
-        await _call_as_operator(scope, "delete_message", params)
+        await _call_as_operator(scope, delete_message, params)
     except ApiError as exc:
         if exc.error is not UNKNOWN_MESSAGE:
             raise
-        await dispatch(scope.runtime, OPERATIONS["delete_damaged_message"], SYSTEM, params)
+        await dispatch(scope.runtime, delete_damaged_message, SYSTEM, params)
     return AffectedId(str(body.message))
 
 

@@ -14,7 +14,7 @@ from hearth.actions.operator.statistics import ACCOUNT_STATES
 from hearth.actions.users.auth.registration import links_created_by
 from hearth.actions.users.users import render_own_user
 from hearth.core.errors import ACCOUNT_DISABLED, INVALID_ACCOUNT_TYPE, ApiError
-from hearth.core.operations import OPERATIONS, SYSTEM, operation
+from hearth.core.operations import SYSTEM, operation
 from hearth.core.users.auth.models import DELETED, Account
 from hearth.core.users.events import UserUpdate
 from hearth.runtime.dispatch import dispatch
@@ -84,9 +84,7 @@ async def _request_change(scope: OperatorScope, body: UserSelector, form: SetOpe
         scope, "add_operator" if form.operator else "remove_operator", user.id
     )
     async with roll_forward(scope, Step("resend_operator_alerts", {"user_id": user.id})):
-        await dispatch(
-            scope.runtime, OPERATIONS["set_operator"], SYSTEM, {"user_id": user.id}, form
-        )
+        await dispatch(scope.runtime, set_operator, SYSTEM, {"user_id": user.id}, form)
         await resend_alerts(scope.runtime, user.id)
 
 

@@ -31,9 +31,8 @@ async def purge_users(runtime: Runtime, user_ids: list[int]) -> None:
     """Delete users' messages and threads. Safe to repeat."""
     metadata = runtime.metadata
     for user_id in user_ids:
-        await dispatch(
-            runtime, OPERATIONS["withdraw_claimed"], SYSTEM, {"user_id": user_id, "purge": 1}
-        )
+        handler = OPERATIONS["withdraw_claimed"].handler
+        await dispatch(runtime, handler, SYSTEM, {"user_id": user_id, "purge": 1})
         while retained := await metadata.list_retained_messages_by_author(user_id, 0, PAGE_SIZE):
             await runtime.write([], retained)
     authors = {*user_ids}
@@ -52,16 +51,18 @@ async def purge_users(runtime: Runtime, user_ids: list[int]) -> None:
 # On a crash: an outbox entry repeats the step.
 async def _request_deletion(runtime: Runtime, channel_id: int, form: PurgeForm) -> None:
     if await unknown_channels(runtime, [channel_id]):
-        orphans = OPERATIONS["delete_orphaned_messages"]
-        if not any(await dispatch_to_all(runtime, orphans, SYSTEM, {"place_id": channel_id}, form)):
+        params = {"place_id": channel_id}
+        if not any(await dispatch_to_all(runtime, delete_orphaned_messages, SYSTEM, params, form)):
             raise NotLeaderError(channel_id)  # Its partition is moving.
         return
-    name, params = "delete_messages_of", {"channel_id": channel_id}
+    handler = delete_messages_of
+    params = {"channel_id": channel_id}
     if guild_id := await runtime.guild_id_of(channel_id):
         # Not as `channel_id`, because the dispatcher rejects deleted channels.
-        name, params = "delete_guild_messages_of", {"guild_id": guild_id, "place_id": channel_id}
+        handler = delete_guild_messages_of
+        params = {"guild_id": guild_id, "place_id": channel_id}
     try:
-        await dispatch(runtime, OPERATIONS[name], SYSTEM, params, form)
+        await dispatch(runtime, handler, SYSTEM, params, form)
     except ApiError as exc:
         if exc.error.status >= 500:  # Otherwise, the channel is gone in the meantime.
             raise

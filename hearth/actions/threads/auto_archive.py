@@ -7,7 +7,7 @@ from hearth.actions.messages.thread_activity import as_archived
 from hearth.core.errors import UNAUTHORIZED, ApiError
 from hearth.core.guilds.channels import Channel
 from hearth.core.ids import created_ms
-from hearth.core.operations import OPERATIONS, SYSTEM, operation
+from hearth.core.operations import SYSTEM, operation
 from hearth.core.threads.events import ThreadUpdate
 from hearth.core.threads.models import PINNED, Thread
 from hearth.runtime.dispatch import dispatch
@@ -30,12 +30,11 @@ async def maintain_threads(runtime: Runtime) -> None:
 async def archive_idle(runtime: Runtime) -> None:
     """Archive the idle threads of the guilds that this process leads."""
     await catch_up(runtime)
-    operation = OPERATIONS["archive_idle_threads"]
     for guild_id in await runtime.metadata.guilds_with_idle_threads(
         runtime.wall_ms(), runtime.jobs.partitions
     ):
         with suppress(ApiError):  # The guild is gone, or the disk is full.
-            while (await dispatch(runtime, operation, SYSTEM, {"guild_id": guild_id})).value:
+            while await dispatch(runtime, archive_idle_threads, SYSTEM, {"guild_id": guild_id}):
                 await runtime.load.wait_for_idle()
 
 

@@ -18,7 +18,7 @@ from hearth.core.ids import MAX_ID, first_id
 from hearth.core.messages.erasure.models import DELETED_NAME, RetainedTitle
 from hearth.core.messages.models import MessageType
 from hearth.core.moderation.undo.models import DeletedChannel
-from hearth.core.operations import OPERATIONS, SYSTEM, operation
+from hearth.core.operations import SYSTEM, operation
 from hearth.core.threads.events import ThreadCreate, ThreadDelete, ThreadUpdate
 from hearth.core.threads.models import Thread, searchable_name
 from hearth.core.threads.snapshots import thread_rows
@@ -47,7 +47,7 @@ async def sweep_threads(runtime: Runtime, guild_id: int, sweeps: Sequence[Thread
         channel, sweep = thread.channel, sweeps_by_user[thread.channel.owner_id or 0]
         if sweep.oldest <= max(first_id(channel.created_at_ms or 0), 0) <= sweep.newest:
             params = {"guild_id": guild_id, "place_id": channel.id}
-            await dispatch(runtime, OPERATIONS["sweep_thread"], SYSTEM, params, sweep)
+            await dispatch(runtime, sweep_thread, SYSTEM, params, sweep)
 
 
 @operation(name="sweep_thread", commits=True)

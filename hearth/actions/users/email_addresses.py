@@ -146,13 +146,8 @@ async def verify_email(scope: PublicScope, body: VerifyEmailForm) -> VerifiedEma
             raise ApiError(INVALID_LINK)
         return VerifiedEmailObject(user_id=user_id)
     params = {"user_id": int(user_id)}
-    await dispatch(
-        scope.runtime,
-        OPERATIONS["confirm_address"],
-        SYSTEM,
-        params,
-        EmailConfirmation(mark=hash_prefix),
-    )
+    handler = OPERATIONS["confirm_address"].handler
+    await dispatch(scope.runtime, handler, SYSTEM, params, EmailConfirmation(mark=hash_prefix))
     return VerifiedEmailObject(user_id=user_id)
 
 

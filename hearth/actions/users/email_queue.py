@@ -15,7 +15,7 @@ from hearth.core.i18n.texts import AccountEmailTexts, Translations
 from hearth.core.notifications.email.models import QueuedEmail
 from hearth.core.notifications.email.ports import OutgoingEmail
 from hearth.core.notifications.email.templates import brand_email, render_account_email
-from hearth.core.operations import OPERATIONS, SYSTEM, operation
+from hearth.core.operations import SYSTEM, operation
 from hearth.core.text.addresses import deliverable_email
 from hearth.core.users.models import User
 from hearth.runtime.dispatch import dispatch
@@ -89,7 +89,7 @@ async def store_email(runtime: Runtime, row: QueuedEmail) -> None:
 # On a crash: a job repeats the step.
 async def _wake_leader(runtime: Runtime, user_id: int) -> None:
     with suppress(ApiError):  # The leader also polls.
-        await dispatch(runtime, OPERATIONS["wake_email_queue"], SYSTEM, {"user_id": user_id})
+        await dispatch(runtime, wake_email_queue, SYSTEM, {"user_id": user_id})
 
 
 @operation(name="wake_email_queue")

@@ -6,9 +6,10 @@ from typing import Annotated, Any
 from msgspec import UNSET, Meta, Struct, UnsetType
 
 from hearth.actions.guilds.members import find_members_by_prefix
+from hearth.actions.messages.history import list_messages
 from hearth.core.errors import ApiError
 from hearth.core.messages.models import MessageObject, MessagesQuery
-from hearth.core.operations import OPERATIONS, operation
+from hearth.core.operations import operation
 from hearth.core.rate_limits import Rate
 from hearth.core.serialization import Snowflake
 from hearth.core.users.gateway import GatewayBotObject, GatewayObject, SessionStartLimit
@@ -239,9 +240,7 @@ async def request_last_messages(scope: GuildScope, body: RequestLastMessages) ->
             continue
         params = {"channel_id": channel_id}
         with suppress(ApiError):
-            page = OPERATIONS["list_messages"]
-            response = await dispatch(
-                scope.runtime, page, scope.caller, params, query=MessagesQuery(limit=1)
+            messages += await dispatch(
+                scope.runtime, list_messages, scope.caller, params, query=MessagesQuery(limit=1)
             )
-            messages += response.value
     return LastMessages(guild_id=str(scope.guild.id), messages=messages)

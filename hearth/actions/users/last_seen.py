@@ -10,7 +10,7 @@ import logging
 from itertools import islice
 
 from hearth.core.moderation.member_records import DAY_MS, LastSeen
-from hearth.core.operations import OPERATIONS, SYSTEM, operation
+from hearth.core.operations import SYSTEM, operation
 from hearth.core.ports.errors import DatabaseUnavailableError, StorageFullError
 from hearth.runtime.dispatch import dispatch_to_all
 from hearth.runtime.runtime import Runtime
@@ -35,7 +35,7 @@ def is_recently_active(runtime: Runtime, user_id: int) -> bool:
 async def unsaved_visitors(runtime: Runtime) -> set[int]:
     """Return the users whose last visit may not be stored yet. Other leaders store theirs first."""
     if runtime.has_peers:
-        await dispatch_to_all(runtime, OPERATIONS["save_last_seen"], SYSTEM, {})
+        await dispatch_to_all(runtime, save_last_seen, SYSTEM, {})
     return set(runtime.activity.visitors)
 
 

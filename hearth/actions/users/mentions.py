@@ -13,7 +13,7 @@ from hearth.core.messages.mentions import Mention
 from hearth.core.messages.models import Message, MessageObject
 from hearth.core.notifications.models import PREFERENCES_SETTING_KIND, parse_preferences
 from hearth.core.notifications.rules import has_keyword, keyword_text
-from hearth.core.operations import OPERATIONS, operation
+from hearth.core.operations import operation
 from hearth.core.permissions import P
 from hearth.core.rate_limits import Rate
 from hearth.core.threads.access import visible_threads
@@ -151,14 +151,12 @@ async def _render_mentions(
     for channel_id, lookup in requested.items():
         try:
             params = {"channel_id": channel_id}
-            response = await dispatch(
-                scope.runtime, OPERATIONS["show_mentions"], scope.caller, params, lookup
-            )
+            response = await dispatch(scope.runtime, show_mentions, scope.caller, params, lookup)
         except ApiError as exc:
             if exc.error.status in (429, 503):
                 raise
             continue  # The caller cannot read this channel anymore.
-        rendered += response.value
+        rendered += response
     return sorted(rendered, key=lambda mention: mention.id, reverse=True)
 
 

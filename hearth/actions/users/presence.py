@@ -15,7 +15,7 @@ from msgspec import json
 from hearth.core.cluster.partitions import PartitionFilter
 from hearth.core.errors import ApiError
 from hearth.core.guilds.events import GuildMemberRemove
-from hearth.core.operations import OPERATIONS, SYSTEM, operation
+from hearth.core.operations import SYSTEM, operation
 from hearth.core.ports.errors import DatabaseUnavailableError
 from hearth.core.rate_limits import Rate
 from hearth.core.users.events import (
@@ -171,6 +171,6 @@ async def end_temporary_stay(scope: GuildScope) -> None:
     if member.user_id == scope.guild.owner_id:
         return
     params: dict[str, int | str] = {"user_id": member.user_id}
-    if (await dispatch(scope.runtime, OPERATIONS["is_connected"], SYSTEM, params)).value:
+    if await dispatch(scope.runtime, is_connected, SYSTEM, params):
         return
     await scope.commit(delete=[member], events=[GuildMemberRemove(member)])

@@ -7,7 +7,7 @@ from msgspec import Struct
 
 from hearth.core.errors import ApiError
 from hearth.core.messages.events import MessageAck
-from hearth.core.operations import OPERATIONS, SYSTEM, Principal, operation
+from hearth.core.operations import SYSTEM, Principal, operation
 from hearth.core.rate_limits import Rate
 from hearth.core.users.models import ReadState
 from hearth.runtime.dispatch import PEER_TIMEOUT_S, dispatch
@@ -50,10 +50,12 @@ async def save_read_marks(runtime: Runtime, marks: Iterable[ReadMark]) -> set[Re
             failed.add(mark)
 
     async def send(aggregate_id: int, batch: list[ReadMark]) -> list[ReadMark]:
-        store, params = OPERATIONS["store_read_marks"], {"guild_id": aggregate_id}
+        params = {"guild_id": aggregate_id}
         try:
             async with asyncio.timeout(None if runtime.leads(aggregate_id) else PEER_TIMEOUT_S):
-                return (await dispatch(runtime, store, SYSTEM, params, ReadMarkBatch(batch))).value
+                return await dispatch(
+                    runtime, store_read_marks, SYSTEM, params, ReadMarkBatch(batch)
+                )
         except (ApiError, TimeoutError):
             return batch
 
@@ -70,14 +72,15 @@ async def check_read_mark(scope: MessageScope) -> int:
 @operation(name="store_read_marks")
 async def store_read_marks(scope: GuildLeaderScope, body: ReadMarkBatch) -> list[ReadMark]:
     """Store marks in any of this leader's channels, and return those to retry."""
-    runtime, check = scope.runtime, OPERATIONS["check_read_mark"]
+    runtime = scope.runtime
     allowed: dict[ReadMark, int] = {}
     failed: list[ReadMark] = []
     for count, mark in enumerate(body.marks, 1):
         caller = Principal(kind="user", user_id=mark.user_id)
         try:
-            result = await dispatch(runtime, check, caller, {"channel_id": mark.channel_id})
-            allowed[mark] = result.value
+            allowed[mark] = await dispatch(
+                runtime, check_read_mark, caller, {"channel_id": mark.channel_id}
+            )
         except ApiError as exc:
             if exc.error.status in (429, 503):
                 failed.append(mark)

@@ -8,7 +8,7 @@ from hearth.actions.users.settings import DM_GUILD_ID
 from hearth.core.errors import USERS_ONLY, ApiError, rate_limited
 from hearth.core.guilds.models import Snapshot
 from hearth.core.messages.events import MessageAck
-from hearth.core.operations import OPERATIONS, Principal, operation
+from hearth.core.operations import Principal, operation
 from hearth.core.rate_limits import Rate
 from hearth.core.serialization import timestamp
 from hearth.core.users.events import ChannelPinsAck
@@ -157,7 +157,7 @@ async def ack_bulk(scope: HumanScope, body: BulkAckPut) -> None:
             continue
         params = {"channel_id": state.channel_id, "message_id": state.message_id}
         try:
-            await dispatch(scope.runtime, OPERATIONS["ack_message"], scope.caller, params, AckPut())
+            await dispatch(scope.runtime, ack_message, scope.caller, params, AckPut())
         except ApiError as exc:
             if exc.error.status in (429, 503):
                 raise

@@ -22,7 +22,7 @@ from hearth.core.errors import (
     ApiError,
 )
 from hearth.core.events.base import Event
-from hearth.core.operations import OPERATIONS, operation
+from hearth.core.operations import operation
 from hearth.core.rate_limits import Rate
 from hearth.core.users.events import (
     RelationshipAdd,
@@ -70,8 +70,9 @@ async def send_friend_request(scope: HumanScope, body: FriendRequest) -> None:
     user = await scope.runtime.metadata.user_by_name(body.username.strip().lower())
     if user is None:
         raise ApiError(NOBODY_NAMED)
-    operation = OPERATIONS["create_relationship"]
-    await dispatch(scope.runtime, operation, scope.caller, {"user_id": user.id}, RelationshipPut())
+    await dispatch(
+        scope.runtime, create_relationship, scope.caller, {"user_id": user.id}, RelationshipPut()
+    )
 
 
 @operation(

@@ -19,7 +19,7 @@ from hearth.core.errors import (
     UNKNOWN_VOICE_REMOTE,
     ApiError,
 )
-from hearth.core.operations import OPERATIONS, SYSTEM, Principal, operation
+from hearth.core.operations import SYSTEM, Principal, operation
 from hearth.core.ports.errors import ConflictError
 from hearth.core.ports.preconditions import Insert
 from hearth.core.rate_limits import Rate
@@ -189,8 +189,8 @@ async def get_voice_remote_status(scope: PublicScope, body: RemoteTokenForm) -> 
     """Return whether a remote's browser is in a call, muted or deafened. Poll it every second."""
     remote = await _authenticate(scope, body.token, "voice_remote_status")
     request = StatusRequest(remote.id, session_id_hash(remote.login))
-    poll, params = OPERATIONS["poll_voice_remote_status"], {"user_id": remote.user_id}
-    return (await dispatch(scope.runtime, poll, SYSTEM, params, request)).value
+    params = {"user_id": remote.user_id}
+    return await dispatch(scope.runtime, poll_voice_remote_status, SYSTEM, params, request)
 
 
 # On a crash: only state in memory is lost.

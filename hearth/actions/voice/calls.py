@@ -15,7 +15,7 @@ from hearth.core.errors import USERS_ONLY, WRONG_CHANNEL_TYPE, ApiError
 from hearth.core.messages.dms.events import DmChannelCreate
 from hearth.core.messages.dms.models import dm_pair_key
 from hearth.core.messages.models import CallRecord, MessageType
-from hearth.core.operations import OPERATIONS, SYSTEM, operation
+from hearth.core.operations import SYSTEM, operation
 from hearth.core.rate_limits import Rate
 from hearth.core.serialization import Snowflake
 from hearth.core.voice.events import CallCreate, CallUpdate
@@ -140,9 +140,7 @@ def end_ringing_later(runtime: Runtime, aggregate_id: int, ringing: RingingUsers
 def _on_ring_timeout(runtime: Runtime, aggregate_id: int, ringing: RingingUsers) -> None:
     async def end() -> None:
         with suppress(ApiError):  # The channel may have been deleted.
-            await dispatch(
-                runtime, OPERATIONS["end_ringing"], SYSTEM, {"home_id": aggregate_id}, ringing
-            )
+            await dispatch(runtime, end_ringing, SYSTEM, {"home_id": aggregate_id}, ringing)
 
     runtime.tasks.start(end(), name="end-ringing")
 
@@ -170,7 +168,7 @@ async def stop_ringing(scope: ChannelScope, body: Ring) -> None:
 async def end_dm_call(runtime: Runtime, user_id: int, blocked_id: int) -> None:
     """End the call in the DM of two users, if there is one."""
     if channel_id := await runtime.metadata.dm_by_pair(dm_pair_key(user_id, blocked_id)):
-        await dispatch(runtime, OPERATIONS["end_call"], SYSTEM, {"home_id": channel_id})
+        await dispatch(runtime, end_call, SYSTEM, {"home_id": channel_id})
 
 
 @operation(name="end_call", commits=True)

@@ -2,10 +2,12 @@
 
 import logging
 
+from hearth.actions.messages.create import create_message
+from hearth.actions.messages.dms import create_dm
 from hearth.core.errors import ApiError
 from hearth.core.messages.dms.models import DmCreateForm
 from hearth.core.messages.models import MessageCreateForm
-from hearth.core.operations import OPERATIONS, Principal
+from hearth.core.operations import Principal
 from hearth.core.voice.encryption import EncryptionProblem
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.languages import texts_for
@@ -32,10 +34,8 @@ async def notify_bot_owner(
         message = MessageCreateForm(content=f"{summary} {texts.bot_encryption_problems[problem]}")
         try:
             form = DmCreateForm(recipient_id=recipient_id)
-            dm = (await dispatch(runtime, OPERATIONS["create_dm"], bot, {}, form)).value
-            await dispatch(
-                runtime, OPERATIONS["create_message"], bot, {"channel_id": int(dm.id)}, message
-            )
+            dm = await dispatch(runtime, create_dm, bot, {}, form)
+            await dispatch(runtime, create_message, bot, {"channel_id": int(dm.id)}, message)
         except ApiError as exc:
             logger.info("encryption notice rejected bot=%d code=%d", user_id, exc.error.code)
         else:

@@ -34,7 +34,7 @@ def replace_voice_token(runtime: Runtime, aggregate: Aggregate, state: VoiceStat
         await asyncio.sleep(RECONNECT_GAP_S * (2 if state.node else 1))
         if aggregate.tickets.get(state.user_id) is placeholder:
             with suppress(ApiError):  # The guild may have been deleted.
-                await dispatch(runtime, OPERATIONS["readmit_voice"], SYSTEM, params)
+                await dispatch(runtime, OPERATIONS["readmit_voice"].handler, SYSTEM, params)
 
     runtime.tasks.start(issue_later(), name="voice-token")
     return []

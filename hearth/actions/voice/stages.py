@@ -18,7 +18,7 @@ from hearth.core.errors import (
 from hearth.core.guilds.audit_log import AuditAction
 from hearth.core.guilds.channels import ChannelType
 from hearth.core.messages.models import MessageType
-from hearth.core.operations import OPERATIONS, operation
+from hearth.core.operations import operation
 from hearth.core.patch import FieldChange, diff_fields
 from hearth.core.permissions import P
 from hearth.core.voice.events import StageInstanceCreate, StageInstanceDelete, StageInstanceUpdate
@@ -41,10 +41,7 @@ _AUDITED_FIELDS = ("topic", "privacy_level")
 async def create_stage_instance(scope: UserScope, body: StageCreate) -> StageInstanceObject:
     """Open a stage. Needs the permissions of a stage moderator."""
     params: dict[str, int | str] = {"channel_id": body.channel_id}
-    operation = OPERATIONS["open_stage"]
-    return (
-        await dispatch(scope.runtime, operation, scope.caller, params, body, None, scope.reason)
-    ).value
+    return await dispatch(scope.runtime, open_stage, scope.caller, params, body, None, scope.reason)
 
 
 @operation(name="open_stage", needs=STAGE_MODERATOR, commits=True)

@@ -28,7 +28,7 @@ from hearth.core.messages.models import (
     WebhookOrigin,
 )
 from hearth.core.messages.record import encode_record
-from hearth.core.operations import OPERATIONS, SYSTEM, operation
+from hearth.core.operations import SYSTEM, operation
 from hearth.core.ports.errors import StorageFullError
 from hearth.core.webhooks.models import Webhook
 from hearth.runtime.dispatch import dispatch
@@ -96,7 +96,7 @@ async def _deliver(runtime: Runtime, deliveries: list[CrosspostDelivery]) -> Non
     calls = (
         dispatch(
             runtime,
-            OPERATIONS["deliver_crosspost"],
+            deliver_crosspost,
             SYSTEM,
             {"channel_id": delivery.crosspost.channel_id},
             delivery,

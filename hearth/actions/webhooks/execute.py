@@ -3,7 +3,7 @@
 Interaction follow-ups share these routes, and plug in through `ExecuteScope.token_scopes`.
 """
 
-from typing import ClassVar, cast
+from typing import ClassVar
 
 from msgspec import UNSET
 
@@ -25,7 +25,7 @@ from hearth.core.errors import (
 )
 from hearth.core.guilds.channels import FORUM_TYPES
 from hearth.core.messages.models import Message, MessageFields, MessageObject, WebhookOrigin
-from hearth.core.operations import OPERATIONS, Principal, operation
+from hearth.core.operations import Principal, operation
 from hearth.core.permissions import P
 from hearth.core.rate_limits import Rate
 from hearth.core.threads.forum_posts import ThreadOrPostBody
@@ -201,11 +201,9 @@ async def _create_post(
         name=body.thread_name, message=body.as_message(), applied_tags=body.applied_tags
     )
     post = await compose_post(scope, form, via)
-    response = await dispatch(
-        scope.runtime, OPERATIONS["open_webhook_post"], scope.caller, scope.params, post
-    )
+    response = await dispatch(scope.runtime, open_webhook_post, scope.caller, scope.params, post)
     scope.runtime.webhooks.record_use(scope.webhook.id, scope.runtime.wall_ms())
-    return cast("MessageObject", response.value)
+    return response
 
 
 @operation(name="open_webhook_post", commits=True)

@@ -43,7 +43,7 @@ from hearth.core.messages.models import (
     MessageReference,
     MessageType,
 )
-from hearth.core.operations import OPERATIONS, operation
+from hearth.core.operations import operation
 from hearth.core.patch import FieldChange
 from hearth.core.permissions import P
 from hearth.core.rate_limits import Rate
@@ -88,10 +88,9 @@ async def follow_channel(scope: MessageScope, body: FollowChannelForm) -> Follow
     name = truncate(f"{scope.guild.name} #{scope.channel.name}", MAX_NAME_LENGTH).strip()
     followed = FollowedChannel(scope.guild.id, scope.channel.id, name)
     params = {"channel_id": body.webhook_channel_id}
-    add = OPERATIONS["add_follower"]
-    return (
-        await dispatch(scope.runtime, add, scope.caller, params, followed, reason=scope.reason)
-    ).value
+    return await dispatch(
+        scope.runtime, add_follower, scope.caller, params, followed, reason=scope.reason
+    )
 
 
 @operation(name="add_follower", needs=P.MANAGE_WEBHOOKS, commits=True)

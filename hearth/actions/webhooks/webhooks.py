@@ -26,7 +26,7 @@ from hearth.core.errors import (
 )
 from hearth.core.guilds.audit_log import AuditAction
 from hearth.core.guilds.channels import FORUM_TYPES, TEXT_CHANNELS, Channel
-from hearth.core.operations import OPERATIONS, SYSTEM, operation
+from hearth.core.operations import SYSTEM, operation
 from hearth.core.outbox import OutboxEntry
 from hearth.core.patch import FieldChange, diff_fields
 from hearth.core.permissions import P
@@ -224,7 +224,7 @@ async def delete_webhook_by_token(scope: WebhookTokenScope) -> None:
 async def revoke_webhook(runtime: Runtime, webhook: Webhook) -> None:
     """Delete a webhook as the system. The caller must not hold the guild lock."""
     try:
-        await dispatch(runtime, OPERATIONS["delete_webhook"], SYSTEM, {"webhook_id": webhook.id})
+        await dispatch(runtime, delete_webhook, SYSTEM, {"webhook_id": webhook.id})
     except ApiError as exc:
         if exc.error.code != UNKNOWN_WEBHOOK.code:
             raise

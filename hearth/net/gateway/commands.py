@@ -14,9 +14,9 @@ from hearth.actions.users.gateway import (
     RequestGuildMembers,
     SoundboardSounds,
 )
-from hearth.actions.voice.calls import CallConnect
+from hearth.actions.voice.calls import CallConnect, request_call_state
 from hearth.core.errors import ApiError
-from hearth.core.operations import OPERATIONS, Operation, Principal
+from hearth.core.operations import OPERATIONS, Operation, Principal, operation_of
 from hearth.core.users.presence import PresencePut, parse_presence
 from hearth.core.users.subscriptions import GuildSubscription, SubscribeGuilds
 from hearth.core.voice.models import UpdateVoiceState
@@ -33,7 +33,7 @@ from hearth.net.gateway.protocol import (
 from hearth.net.gateway.request_log import record_ignored_member_request
 from hearth.net.gateway.session import Session
 from hearth.net.gateway.websocket.codec import Payload
-from hearth.runtime.dispatch import dispatch
+from hearth.runtime.dispatch import dispatch_operation
 
 _encode = msgspec.json.Encoder().encode
 
@@ -150,7 +150,7 @@ async def _handle_dm_call(
         hub.voice.leave(session, calls=True)
         return
     params["channel_id"] = body.channel_id
-    await _dispatch(hub, session, OPERATIONS["request_call_state"], caller, params, body)
+    await _dispatch(hub, session, operation_of(request_call_state), caller, params, body)
 
 
 async def _dispatch(
@@ -167,7 +167,7 @@ async def _dispatch(
     """
     op = operation.op or 0
     try:
-        value = (await dispatch(hub.runtime, operation, caller, params, body)).value
+        value = (await dispatch_operation(hub.runtime, operation, caller, params, body)).value
     except ApiError as exc:
         _report_error(hub, session, operation, params, body, exc)
         return False

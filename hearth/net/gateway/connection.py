@@ -9,10 +9,11 @@ from functools import partial
 from hearth.actions.bots.request_log import log_api_error
 from hearth.actions.messages.consumers.unread import catch_up
 from hearth.actions.messages.dms import render_dms
+from hearth.actions.users.gateway import start_session
 from hearth.actions.users.users import render_ready_user
 from hearth.core.errors import ApiError
 from hearth.core.events.base import ALL_INTENTS, CONTENT_INTENT, NO_INTENT_REQUIRED, USER_INTENTS
-from hearth.core.operations import OPERATIONS, Principal
+from hearth.core.operations import Principal
 from hearth.core.ports.errors import StorageFullError
 from hearth.core.users.presence import PresencePut
 from hearth.core.users.ready import ReadyData
@@ -591,7 +592,7 @@ class GatewayConnection(WebSocketConnection):
                 intents |= CONTENT_INTENT  # Version 9, which discordgo speaks, has no such intent.
             try:
                 shard = request.shard[0] if request.shard is not None else 0
-                await dispatch(runtime, OPERATIONS["start_session"], caller, {"shard": shard})
+                await dispatch(runtime, start_session, caller, {"shard": shard})
             except ApiError as exc:
                 logger.info("identify rejected user=%d code=%d", caller.user_id, exc.error.code)
                 log_api_error(runtime, caller.user_id, "gateway", "identify", exc)

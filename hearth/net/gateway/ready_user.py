@@ -12,11 +12,12 @@ import msgspec
 from msgspec import Struct
 from msgspec.structs import replace
 
+from hearth.actions.operator.alerts import show_alerts
 from hearth.actions.users.read_states import build_read_states
 from hearth.actions.users.settings import render_notification_settings, settings_from_state
 from hearth.core.errors import ApiError
 from hearth.core.messages.dms.models import DmChannelObject
-from hearth.core.operations import OPERATIONS, SYSTEM
+from hearth.core.operations import SYSTEM
 from hearth.core.threads.access import visible_threads
 from hearth.core.users.events import friend_presence
 from hearth.core.users.models import PrivateUserObject, user_object
@@ -92,9 +93,7 @@ async def send_operator_alerts(runtime: Runtime, login_data: ReadyData) -> None:
     """Send the server's alerts after READY if the user is an operator."""
     if login_data.account is not None and login_data.account.operator:
         with suppress(ApiError):  # There is no leader now. The next one sends them.
-            await dispatch(
-                runtime, OPERATIONS["show_alerts"], SYSTEM, {"user_id": login_data.account.user_id}
-            )
+            await dispatch(runtime, show_alerts, SYSTEM, {"user_id": login_data.account.user_id})
 
 
 def add_live_state(

@@ -18,10 +18,14 @@ from pathlib import Path
 import msgspec
 from msgspec import Struct
 
-from hearth.actions.voice.participants import RestoreVoiceRequest, collect_voice_states
+from hearth.actions.voice.participants import (
+    RestoreVoiceRequest,
+    collect_voice_states,
+    restore_voice,
+)
 from hearth.core.encryption import NONCE_BYTES, seal_ticket, unseal_ticket
 from hearth.core.errors import ApiError
-from hearth.core.operations import OPERATIONS, SYSTEM
+from hearth.core.operations import SYSTEM
 from hearth.core.ports.cache import CacheEntry, SharedCache
 from hearth.core.ports.errors import StorageUnavailableError
 from hearth.core.voice.models import SavedVoiceStates
@@ -192,7 +196,7 @@ async def unpack(
         with suppress(ApiError):  # The aggregate may have been deleted.
             params: dict[str, int | str] = {"home_id": saved_voice.home_id}
             request = RestoreVoiceRequest(saved_voice, staying)
-            await dispatch(gateway.runtime, OPERATIONS["restore_voice"], SYSTEM, params, request)
+            await dispatch(gateway.runtime, restore_voice, SYSTEM, params, request)
     # Otherwise, callers would wait for SQL behind the guilds that the first posts load.
     callers = filter(None, map(gateway.sessions.get, live))
     preloads = (gateway.runtime.tokens.preload(session.token) for session in callers)

@@ -5,10 +5,11 @@ from contextlib import contextmanager, suppress
 
 import msgspec
 
+from hearth.actions.voice.participants import leave_voice
 from hearth.core.commits import Commit
 from hearth.core.errors import ApiError
 from hearth.core.guilds.models import Snapshot
-from hearth.core.operations import OPERATIONS, SYSTEM
+from hearth.core.operations import SYSTEM
 from hearth.core.voice.events import VoiceServerUpdate, VoiceStateUpdate
 from hearth.core.voice.models import VoiceState
 from hearth.net.gateway.cohorts import GuildSessions
@@ -83,7 +84,7 @@ class VoiceSessionTracker:
         ):  # The aggregate may have been deleted.
             if is_ending and self.has_moved is not None and await self.has_moved(session.id):
                 return
-            await dispatch(self._runtime, OPERATIONS["leave_voice"], SYSTEM, params)
+            await dispatch(self._runtime, leave_voice, SYSTEM, params)
 
     @contextmanager
     def leaving(self, session: Session, aggregate_id: int) -> Generator[None]:

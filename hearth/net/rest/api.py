@@ -18,6 +18,7 @@ from aiohttp import web
 from msgspec import Struct, json
 
 from hearth.actions.messages.files.direct_uploads import ingest_referenced_uploads
+from hearth.actions.threads.lists import get_active_guild_threads
 from hearth.core.errors import (
     UNAUTHORIZED,
     ApiError,
@@ -30,6 +31,7 @@ from hearth.core.operations import (
     Operation,
     OperationResult,
     Principal,
+    operation_of,
 )
 from hearth.core.serialization import decode, encode
 from hearth.net.compression.deflate import gzip_json
@@ -41,7 +43,12 @@ from hearth.net.rest.cached_documents import accepted_encodings
 from hearth.net.rest.responses import ApiResponse, rate_limit_headers
 from hearth.net.rest.router import Router, parse_path_params
 from hearth.net.rest.versions import MAX_AUDIT_REASON_LENGTH
-from hearth.runtime.dispatch import PermissionCheck, RequestContent, dispatch, dispatch_request
+from hearth.runtime.dispatch import (
+    PermissionCheck,
+    RequestContent,
+    dispatch_operation,
+    dispatch_request,
+)
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import PublicScope
 
@@ -136,9 +143,9 @@ class RestApi:
 
     async def _list_threads(self, caller: Principal, found: OperationResult) -> OperationResult:
         channel = json.decode(encode(found.value))
-        operation = OPERATIONS["get_active_guild_threads"]
+        operation = operation_of(get_active_guild_threads)
         params = {"guild_id": int(channel.get("guild_id") or 0)}
-        result = await dispatch(self._runtime, operation, caller, params)
+        result = await dispatch_operation(self._runtime, operation, caller, params)
         result.value = versions.channel_threads(json.decode(encode(result.value)), channel["id"])
         return result
 

@@ -16,7 +16,7 @@ from aiohttp.http_exceptions import HttpProcessingError
 from aiohttp.web_protocol import RequestHandler
 from msgspec.structs import replace
 
-from hearth.actions.messages.files.attachments import upload_reader
+from hearth.actions.messages.files.attachments import put_upload, upload_reader
 from hearth.actions.messages.files.direct_uploads import ingest_upload
 from hearth.core.errors import (
     BODY_TOO_LARGE,
@@ -31,11 +31,11 @@ from hearth.core.errors import (
 from hearth.core.i18n.negotiation import get_translations
 from hearth.core.operations import (
     ANONYMOUS,
-    OPERATIONS,
     FileDownload,
     OperationResult,
     PngImage,
     Principal,
+    operation_of,
 )
 from hearth.core.ports.errors import OUTAGE_REASONS
 from hearth.core.serialization import encode
@@ -55,7 +55,7 @@ from hearth.net.rest.static import DIST, SHARE_PATH, StaticRoutes
 from hearth.net.rest.trust_page import TrustPage
 from hearth.net.rest.versions import API_PATH, downgrade_error
 from hearth.net.voice.protocol import VoiceClientInfo
-from hearth.runtime.dispatch import dispatch
+from hearth.runtime.dispatch import dispatch_operation
 from hearth.runtime.runtime import Runtime
 from hearth.util.addresses import local_ipv4
 from hearth.util.hosts import has_labels
@@ -353,7 +353,9 @@ class HttpApp:
             return web.Response(status=200)
         params = {"upload_filename": name, "address": rate_limit_key(self.client_ip(request))}
         read = upload_reader(self.runtime, name, request.content.iter_any())
-        await dispatch(self.runtime, OPERATIONS["put_upload"], ANONYMOUS, params, read=read)
+        await dispatch_operation(
+            self.runtime, operation_of(put_upload), ANONYMOUS, params, read=read
+        )
         return web.Response(status=200)
 
     # The gateway

@@ -5,13 +5,11 @@ import re
 from html import escape
 from typing import NamedTuple
 
-from msgspec import convert, json
-
+from hearth.actions.guilds.invites import invite_resolve
 from hearth.core.errors import ApiError
 from hearth.core.guilds.invites import InviteGuildObject, InviteQuery
 from hearth.core.i18n.texts import Translations
-from hearth.core.operations import ANONYMOUS, OPERATIONS
-from hearth.core.serialization import encode
+from hearth.core.operations import ANONYMOUS
 from hearth.net.rest.identity import set_title
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.runtime import Runtime
@@ -65,9 +63,7 @@ async def _find_guild(runtime: Runtime, code: str, address: str) -> InviteGuildO
     params = {"code": code, "address": f"preview {address}"}
     try:
         async with asyncio.timeout(LOOKUP_TIMEOUT_S):
-            operation = OPERATIONS["invite_resolve"]
-            result = await dispatch(runtime, operation, ANONYMOUS, params, query=InviteQuery())
+            invite = await dispatch(runtime, invite_resolve, ANONYMOUS, params, query=InviteQuery())
     except (ApiError, TimeoutError):
         return None
-    # Another process returns the invite already encoded.
-    return convert(json.decode(encode(result.value))["guild"], InviteGuildObject)
+    return invite.guild

@@ -5,6 +5,7 @@ from contextlib import suppress
 
 from aiohttp import web
 
+from hearth.actions.bots.interactions.callbacks import record_rejected_callback
 from hearth.actions.bots.interactions.responses import application_id_from_token
 from hearth.actions.bots.request_log import (
     find_application_by_revoked_token,
@@ -13,7 +14,7 @@ from hearth.actions.bots.request_log import (
 )
 from hearth.core.bots.interactions.tokens import parse_claims
 from hearth.core.errors import UNAUTHORIZED, ApiError
-from hearth.core.operations import ANONYMOUS, OPERATIONS
+from hearth.core.operations import ANONYMOUS
 from hearth.net.rest.oauth import authenticate_header
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.overload import is_overload_error
@@ -58,7 +59,7 @@ async def _record_failed_callback(runtime: Runtime, token: str) -> None:
     """Notify the leader that the bot tried to respond to an interaction."""
     params = {"interaction_id": parse_claims(token).interaction_id, "interaction_token": token}
     with suppress(ApiError):  # The interaction has expired.
-        await dispatch(runtime, OPERATIONS["note_refused_answer"], ANONYMOUS, params)
+        await dispatch(runtime, record_rejected_callback, ANONYMOUS, params)
 
 
 def _subject(request: web.BaseRequest) -> str:

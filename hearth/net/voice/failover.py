@@ -6,6 +6,7 @@ from collections.abc import Iterable
 from msgspec.structs import replace
 
 from hearth.actions.voice.participants import collect_voice_states
+from hearth.actions.voice.placement import adopt_voice
 from hearth.core.voice.models import VoiceState
 from hearth.net.gateway.connection import Gateway
 from hearth.net.voice.dispatch import call_as_system
@@ -27,7 +28,7 @@ async def resubmit_voice_states(
     ]
     await asyncio.gather(
         *(
-            call_as_system(gateway.runtime, "adopt_voice", saved, home_id=saved.home_id)
+            call_as_system(gateway.runtime, adopt_voice, saved, home_id=saved.home_id)
             for saved in local
         )
     )

@@ -9,6 +9,8 @@ from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from typing import cast
 
+from hearth.actions.voice.participants import readmit_voice
+from hearth.actions.voice.placement import find_voice_node
 from hearth.core.commits import Commit
 from hearth.core.errors import ApiError
 from hearth.core.visibility import VisibilityIndex
@@ -140,12 +142,12 @@ class ProxiedVoiceSocket(VoiceSocket):
     async def _find_node(self, request: VoiceIdentify | VoiceResume) -> VoiceNode | None:
         """Return the node that hosts a client's room. A new leader needs a moment to find out."""
         params = {"home_id": request.server_id, "session_id": request.session_id}
-        node = await call_as_system(self._runtime, "find_voice_node", **params)
+        node = await call_as_system(self._runtime, find_voice_node, **params)
         tries = int(STARTUP_GRACE_S / RETRY_DELAY_S)
         while node is None and tries:
             await asyncio.sleep(RETRY_DELAY_S)
             node, tries = (
-                await call_as_system(self._runtime, "find_voice_node", **params),
+                await call_as_system(self._runtime, find_voice_node, **params),
                 tries - 1,
             )
         return node
@@ -160,7 +162,7 @@ class ProxiedVoiceSocket(VoiceSocket):
             self.dismiss()
             params = {"home_id": request.server_id, "user_id": request.user_id}
             await call_as_system(
-                self._runtime, "readmit_voice", **params, session_id=request.session_id
+                self._runtime, readmit_voice, **params, session_id=request.session_id
             )
         else:
             self.close(protocol.GOING_AWAY)

@@ -10,13 +10,20 @@ import logging
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence, Set
 from contextlib import suppress
 
-from hearth.actions.voice.participants import VoiceToken
+from hearth.actions.voice.participants import (
+    VoiceToken,
+    enter_voice,
+    leave_voice,
+    move_to_afk,
+    readmit_voice,
+    set_streaming,
+)
 from hearth.core.cluster.partitions import partition_of
 from hearth.core.commits import Commit
 from hearth.core.errors import UNKNOWN_VOICE_STATE, ApiError
 from hearth.core.guilds.members import Member
 from hearth.core.guilds.models import Snapshot
-from hearth.core.operations import OPERATIONS, SYSTEM
+from hearth.core.operations import SYSTEM, Handler
 from hearth.core.permissions import P, resolve_permissions
 from hearth.core.visibility import VisibilityIndex
 from hearth.core.voice.encryption import EncryptionProblem, encryption_mode
@@ -208,10 +215,10 @@ class VoiceGateway:
         """Return a token's channel. A new leader needs a moment to adopt the voice state."""
         params: dict[str, int | str] = {"home_id": request.server_id}
         token = VoiceToken(request.user_id, request.session_id, request.token)
-        operation, retries = OPERATIONS["enter_voice"], ADOPTION_ATTEMPTS if self.node else 0
+        retries = ADOPTION_ATTEMPTS if self.node else 0
         while True:
             try:
-                return (await dispatch(self.runtime, operation, SYSTEM, params, token)).value
+                return await dispatch(self.runtime, enter_voice, SYSTEM, params, token)
             except ApiError as exc:
                 if exc.error is not UNKNOWN_VOICE_STATE or not retries:
                     raise
@@ -305,7 +312,7 @@ class VoiceGateway:
         self.hang_up(participant)
         self._disconnect(participant, DISCONNECTED)
         self._call(
-            "readmit_voice",
+            readmit_voice,
             participant.aggregate_id,
             participant.user_id,
             participant.session_id,
@@ -315,7 +322,7 @@ class VoiceGateway:
     def _set_streaming(self, participant: Participant, on: bool) -> None:
         """Record in the voice state whether a user shares a screen."""
         self._call(
-            "set_streaming",
+            set_streaming,
             participant.aggregate_id,
             participant.user_id,
             participant.session_id,
@@ -349,14 +356,19 @@ class VoiceGateway:
             self._set_streaming(participant, False)
 
     def _leave(self, aggregate_id: int, user_id: int, session_id: str) -> None:
-        self._call("leave_voice", aggregate_id, user_id, session_id)
+        self._call(leave_voice, aggregate_id, user_id, session_id)
 
     def _call(
-        self, name: str, aggregate_id: int, user_id: int, session_id: str, **extra: int
+        self,
+        handler: Handler[object],
+        aggregate_id: int,
+        user_id: int,
+        session_id: str,
+        **extra: int,
     ) -> None:
         """Call an operation on a voice state. No-op if the connection is outdated."""
         params = {"home_id": aggregate_id, "user_id": user_id, "session_id": session_id}
-        call_in_background(self.runtime, name, **params, node=self.node, **extra)
+        call_in_background(self.runtime, handler, **params, node=self.node, **extra)
 
     # End-to-end encryption
 
@@ -450,7 +462,7 @@ class VoiceGateway:
         await asyncio.sleep(READMIT_DELAY_S)
         for key, waiting in pending.items():
             if self._waiting.get(key) is waiting:
-                self._call("readmit_voice", *key, waiting[0])
+                self._call(readmit_voice, *key, waiting[0])
 
     def set_stale(self, aggregate_ids: Set[int]) -> None:
         """Stop the media of aggregates whose permissions may be outdated, and resume all others."""
@@ -597,7 +609,7 @@ class VoiceGateway:
                 ):
                     call_in_background(
                         self.runtime,
-                        "move_to_afk",
+                        move_to_afk,
                         home_id=aggregate_id,
                         user_id=participant.user_id,
                     )

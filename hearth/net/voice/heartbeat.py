@@ -5,8 +5,9 @@ from collections.abc import Awaitable, Callable
 
 from msgspec.structs import replace
 
+from hearth.actions.voice.placement import hear_voice_node
 from hearth.core.errors import ApiError
-from hearth.core.operations import SYSTEM
+from hearth.core.operations import SYSTEM, operation_of
 from hearth.core.ports.workers import RpcClient
 from hearth.core.voice.placement import HEARTBEAT_INTERVAL_S, HeartbeatResponse, VoiceNode
 from hearth.net.voice.dispatch import call_as_system
@@ -74,9 +75,10 @@ class VoiceNodeHeartbeat:
 
     async def _call(self, leader: RpcClient | None) -> HeartbeatResponse | None:
         if leader is None:
-            return await call_as_system(self._runtime, "hear_voice_node", self._node)
+            return await call_as_system(self._runtime, hear_voice_node, self._node)
         try:
-            return (await leader.call("hear_voice_node", SYSTEM, {}, self._node, None, None)).value
+            name = operation_of(hear_voice_node).name
+            return (await leader.call(name, SYSTEM, {}, self._node, None, None)).value
         except ApiError:
             return None
 

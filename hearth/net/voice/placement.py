@@ -5,6 +5,8 @@ from collections.abc import Iterator, Sequence
 
 from msgspec.structs import replace
 
+from hearth.actions.voice.participants import leave_voice
+from hearth.actions.voice.placement import place_rooms
 from hearth.core.commits import Commit
 from hearth.core.visibility import VisibilityIndex
 from hearth.core.voice.models import VoiceState
@@ -58,7 +60,7 @@ class RoomPlacer:
             dirty.update(nodes.aggregates)
             self._log()
         for aggregate_id in dirty & nodes.aggregates.keys():
-            call_in_background(self._runtime, "place_rooms", home_id=aggregate_id)
+            call_in_background(self._runtime, place_rooms, home_id=aggregate_id)
 
     def _log(self) -> None:
         before, self._live_names = (
@@ -89,7 +91,7 @@ class RoomPlacer:
 
     def _leave(self, aggregate_id: int, user_id: int, session_id: str) -> None:
         call_in_background(
-            self._runtime, "leave_voice", home_id=aggregate_id, user_id=user_id, session=session_id
+            self._runtime, leave_voice, home_id=aggregate_id, user_id=user_id, session=session_id
         )
 
     async def probe_routes(self) -> Sequence[MediaRoute]:

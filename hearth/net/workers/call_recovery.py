@@ -7,9 +7,10 @@ import asyncio
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 
+from hearth.actions.voice.participants import pass_voice
 from hearth.core.commits import Commit
 from hearth.core.errors import ApiError
-from hearth.core.operations import OPERATIONS, SYSTEM
+from hearth.core.operations import SYSTEM
 from hearth.core.visibility import VisibilityIndex
 from hearth.core.voice.models import VoiceState
 from hearth.core.voice.placement import ADOPTION_WINDOW_S
@@ -78,4 +79,4 @@ class BotCallRecovery:
                 params: dict[str, int | str] = {"home_id": aggregate_id, "user_id": session.user_id}
                 params |= {"session": session_id, "successor": session.id, "endpoint": endpoint}
                 with suppress(ApiError):
-                    await dispatch(self._runtime, OPERATIONS["pass_voice"], SYSTEM, params)
+                    await dispatch(self._runtime, pass_voice, SYSTEM, params)

@@ -14,13 +14,14 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from hearth.actions.messages.consumers.journal import throttle_since
+from hearth.actions.voice.participants import leave_voice
 from hearth.core.commits import AggregateLoaded, Commit, encode_commit
 from hearth.core.errors import ApiError
 from hearth.core.fingerprints import fingerprint, fingerprint_format, full_fingerprint
 from hearth.core.guilds.channels import Channel
 from hearth.core.guilds.models import Snapshot
 from hearth.core.messages.log import LogEntry, MessageLog
-from hearth.core.operations import OPERATIONS, SYSTEM, Principal
+from hearth.core.operations import SYSTEM, Principal
 from hearth.core.ports.errors import StorageUnavailableError
 from hearth.core.users.presence import SessionPresence, SessionPresences
 from hearth.net.cluster.bus.replay import find_missed
@@ -643,10 +644,7 @@ class Leader(RpcService):
                 params: dict[str, int | str] = {"home_id": aggregate.id, "user_id": state.user_id}
                 with suppress(ApiError):
                     await dispatch(
-                        self._runtime,
-                        OPERATIONS["leave_voice"],
-                        SYSTEM,
-                        {**params, "session": state.session},
+                        self._runtime, leave_voice, SYSTEM, {**params, "session": state.session}
                     )
 
 

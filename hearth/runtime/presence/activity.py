@@ -81,5 +81,5 @@ class ActivityExchange:
         params, body = {"user_id": user_ids[0]}, ActivityBatch(user_ids)
         with suppress(ApiError, TimeoutError):
             async with asyncio.timeout(TIMEOUT_S):
-                return (await dispatch(self._runtime, OPERATIONS[name], SYSTEM, params, body)).value
+                return await dispatch(self._runtime, OPERATIONS[name].handler, SYSTEM, params, body)
         return None

@@ -6,7 +6,7 @@ from hearth.core.bots.application_emojis import ApplicationEmoji
 from hearth.core.operations import OPERATIONS, OPERATOR
 from hearth.core.permissions import DEFAULT_PERMISSIONS, P
 from hearth.core.serialization import decode
-from hearth.runtime.dispatch import dispatch
+from hearth.runtime.dispatch import dispatch_operation
 from tests.support.actions.app import ANN, BOB, GUILD, TEXT, AppHarness
 from tests.support.actions.commands import create, field_errors
 from tests.support.samples.images import data_uri, still
@@ -58,7 +58,7 @@ async def test_an_application_has_at_most_2000_emojis(app: AppHarness) -> None:
 async def test_only_the_bot_starts_a_reaction_with_its_emoji(app: AppHarness) -> None:
     bot = await create(app)
     join = OPERATIONS["join_bot"]
-    await dispatch(
+    await dispatch_operation(
         app.entry, join, OPERATOR, {"guild_id": GUILD}, decode(join.body, b'{"user":"pinger"}')
     )
     wish = {"permissions": DEFAULT_PERMISSIONS & ~P.USE_EXTERNAL_EMOJIS}

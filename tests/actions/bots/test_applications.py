@@ -9,7 +9,7 @@ from hearth.core.encryption import unseal
 from hearth.core.operations import OPERATIONS, OPERATOR
 from hearth.core.serialization import decode
 from hearth.core.users.models import Application, User
-from hearth.runtime.dispatch import dispatch
+from hearth.runtime.dispatch import dispatch_operation
 from hearth.store.sql.database import SqlConnection
 from tests.support.actions.app import ANN, AppHarness
 
@@ -41,7 +41,9 @@ async def test_each_new_application_has_its_own_key(app: AppHarness) -> None:
         operation = OPERATIONS["create_bot"]
         assert operation.body is not None
         form = decode(operation.body, b'{"username":"%s","owner":"ann"}' % name.encode())
-        created: Any = (await dispatch(app.entry, operation, OPERATOR, {"uid": 7}, form)).value
+        created: Any = (
+            await dispatch_operation(app.entry, operation, OPERATOR, {"uid": 7}, form)
+        ).value
         bot_id = int(created.user_id)
         app.bots.add(bot_id)
         seen = {(await app.call(path, bot_id))["verify_key"] for path in PATHS}

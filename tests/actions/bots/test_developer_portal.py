@@ -7,7 +7,7 @@ from hearth.core import errors
 from hearth.core.operations import OPERATIONS, SYSTEM
 from hearth.core.users.auth.models import SUSPENDED, Account
 from hearth.core.users.models import is_client_secret
-from hearth.runtime.dispatch import dispatch
+from hearth.runtime.dispatch import dispatch_operation
 from tests.support.actions.app import ANN, BOB, GUILD, AppHarness
 from tests.support.actions.commands import PROOF, create, field_errors, log_in
 from tests.support.samples.images import data_uri, still
@@ -200,7 +200,7 @@ async def test_a_deletion_leaves_nothing_behind(app: AppHarness, with_owner: boo
     wish = {"name": "tick", "image": data_uri(still())}
     emoji = await app.call("create_application_emoji", BOB, wish, **at)
     if with_owner:
-        await dispatch(app.entry, OPERATIONS["erase_user"], SYSTEM, {"user_id": BOB})
+        await dispatch_operation(app.entry, OPERATIONS["erase_user"], SYSTEM, {"user_id": BOB})
     else:
         await app.call("delete_application", BOB, PROOF, **at)
     store = app.leader.metadata

@@ -31,7 +31,7 @@ from hearth.core.operations import ANONYMOUS, OPERATIONS, SYSTEM
 from hearth.core.permissions import DEFAULT_PERMISSIONS, P
 from hearth.core.serialization import timestamp
 from hearth.core.users.presence import PresencePut
-from hearth.runtime.dispatch import dispatch
+from hearth.runtime.dispatch import dispatch_operation
 from hearth.runtime.state.interactions import MAX_CACHED
 from tests.conformance.facts import schema_errors
 from tests.support.actions.accounts import operate
@@ -193,13 +193,13 @@ async def test_the_request_log_says_why_an_interaction_failed(play: InteractionE
 
     got = await play.run()
     at = {"interaction_id": int(got["id"]), "interaction_token": got["token"]}
-    await dispatch(app.entry, OPERATIONS["note_refused_answer"], ANONYMOUS, at)
+    await dispatch_operation(app.entry, OPERATIONS["note_refused_answer"], ANONYMOUS, at)
     offline, subject, text = await failure()
     assert (offline, subject, "response was rejected" in text) == (False, "Command ping", True)
 
     at = {"user_id": BOT, "session_id": "s", "client": "web"}
     online = msgspec.convert({"status": "online"}, PresencePut)
-    await dispatch(app.entry, OPERATIONS["set_session_presence"], SYSTEM, at, online)
+    await dispatch_operation(app.entry, OPERATIONS["set_session_presence"], SYSTEM, at, online)
     await play.run()
     offline, _, text = await failure()
     assert (offline, "its code handles" in text) == (False, True)

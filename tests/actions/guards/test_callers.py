@@ -10,7 +10,7 @@ from hearth.core.errors import ApiError
 from hearth.core.operations import ANONYMOUS, OPERATIONS, OPERATOR, SYSTEM, Principal
 from hearth.core.permissions import P
 from hearth.core.users.auth.models import DELETED
-from hearth.runtime.dispatch import dispatch
+from hearth.runtime.dispatch import dispatch_operation
 from hearth.runtime.scopes import PublicScope
 from tests.support.actions.guards import (
     MAKE_ADMIN,
@@ -98,7 +98,7 @@ async def test_only_the_server_calls_the_operations_of_jobs(scene: Scene) -> Non
     for name in SYSTEM_ONLY:
         for caller in (OPERATOR, Principal(kind="user", user_id=await scene.id("owner"))):
             with pytest.raises(ApiError, match="Unauthorized"):
-                await dispatch(scene.runtime, OPERATIONS[name], caller, params)
+                await dispatch_operation(scene.runtime, OPERATIONS[name], caller, params)
 
 
 async def test_nobody_has_permissions_outside_a_guild(scene: Scene) -> None:

@@ -23,7 +23,7 @@ from hearth.core.permissions import P
 from hearth.core.users.auth.login_methods import SsoIdentity
 from hearth.core.users.auth.models import SUSPENDED
 from hearth.core.voice.models import SavedVoiceStates
-from hearth.runtime.dispatch import dispatch
+from hearth.runtime.dispatch import dispatch_operation
 from hearth.runtime.oauth import require_grantor
 from hearth.runtime.rate_limits import GLOBAL_REQUESTS_PER_S, GlobalRateLimiter
 from hearth.server.operator.stored_settings import LiveSettings
@@ -308,7 +308,7 @@ async def test_a_restart_restores_only_permitted_voice_states(
     await scene.run(change_roles(revoke=revoked))
     saved = SavedVoiceStates(home_id=aggregate.id, states=[state])
     body = RestoreVoiceRequest(saved, [user_id] if has_session else [])
-    await dispatch(
+    await dispatch_operation(
         scene.runtime, OPERATIONS["restore_voice"], SYSTEM, {"home_id": aggregate.id}, body
     )
     assert ("VOICE_SERVER_UPDATE" in scene.app.take_events()) == (has_session and not revoked)
@@ -338,7 +338,7 @@ async def test_an_ended_session_cannot_link_an_identity(scene: Scene) -> None:
     body = sso.LinkIdentityRequest(identity=identity, session=scene.app.principals[user_id].token)
     await scene.call("logout")
     with pytest.raises(ApiError, match="50035"):
-        await dispatch(
+        await dispatch_operation(
             scene.runtime, OPERATIONS["save_identity"], SYSTEM, {"user_id": user_id}, body
         )
 

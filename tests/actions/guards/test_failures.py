@@ -11,6 +11,7 @@ import pytest
 from msgspec.structs import replace
 
 from hearth.actions.bots.interactions.http_endpoints import verify_endpoint
+from hearth.actions.community.discovery import list_loaded_guilds
 from hearth.actions.guilds import bans
 from hearth.actions.messages.files.direct_uploads import (
     ingest_referenced_uploads,
@@ -27,7 +28,7 @@ from hearth.core.bots.interactions.ports import EndpointResponse
 from hearth.core.errors import ApiError
 from hearth.core.messages.files.attachments import DIRECT_UPLOAD_PREFIX, AttachmentRequest
 from hearth.core.messages.previews.ports import FetchError
-from hearth.core.operations import OPERATIONS, OPERATOR
+from hearth.core.operations import OPERATOR
 from hearth.core.ports.errors import DatabaseUnavailableError, StorageFullError
 from hearth.runtime.dispatch import dispatch_to_all
 from hearth.runtime.follow_ups import seal_body, unseal_body
@@ -222,7 +223,7 @@ async def test_only_unpinning_works_without_a_retention_hold(scene: Scene) -> No
 
 async def test_a_call_to_all_leaders_raises_a_leaders_error(scene: Scene) -> None:
     with pytest.raises(ApiError, match="Unauthorized"):
-        await dispatch_to_all(scene.runtime, OPERATIONS["list_loaded_guilds"], OPERATOR, {})
+        await dispatch_to_all(scene.runtime, list_loaded_guilds, OPERATOR, {})
 
 
 @pytest.mark.parametrize(

@@ -17,7 +17,7 @@ from hearth.core.guilds.members import Hold
 from hearth.core.messages.files.attachments import MediaLimits
 from hearth.core.operations import OPERATIONS, BearerGrant
 from hearth.core.permissions import P
-from hearth.runtime.dispatch import dispatch
+from hearth.runtime.dispatch import dispatch_operation
 from hearth.runtime.scopes import GuildScope
 from tests.support.actions.guards import (
     CAP_BOTS,
@@ -486,7 +486,7 @@ async def test_a_worker_stores_no_file_that_the_caller_may_not_attach(scene: Sce
     with scene.patch.context() as patch:
         patch.setattr(scene.runtime, "placement", Mock(leader_for=lambda _: AsyncMock()))
         with pytest.raises(ApiError, match="50013"):
-            await dispatch(
+            await dispatch_operation(
                 scene.runtime,
                 OPERATIONS["create_message"],
                 caller,

@@ -25,7 +25,7 @@ from hearth.core.operations import OPERATIONS, Principal
 from hearth.core.permissions import P
 from hearth.core.users.auth.models import DISABLED, SUSPENDED, Account
 from hearth.core.users.models import User
-from hearth.runtime.dispatch import dispatch
+from hearth.runtime.dispatch import dispatch_operation
 from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, AppHarness
 
 STRANGER = 1004
@@ -320,10 +320,10 @@ async def test_a_bot_can_create_ten_guilds(app: AppHarness) -> None:
     who = Principal(kind="bot", user_id=1009)
     for _ in range(10):
         app.clock.seconds += 3600
-        await dispatch(app.entry, operation, who, {}, operation.body(name="New"))
+        await dispatch_operation(app.entry, operation, who, {}, operation.body(name="New"))
     app.clock.seconds += 3600
     with pytest.raises(ApiError) as caught:
-        await dispatch(app.entry, operation, who, {}, operation.body(name="New"))
+        await dispatch_operation(app.entry, operation, who, {}, operation.body(name="New"))
     assert caught.value.error is MAX_GUILDS
 
 

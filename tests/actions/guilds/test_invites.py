@@ -28,7 +28,7 @@ from hearth.core.operations import ANONYMOUS, OPERATIONS, SYSTEM, Principal
 from hearth.core.permissions import P
 from hearth.core.users.models import User
 from hearth.core.users.presence import PresencePut
-from hearth.runtime.dispatch import dispatch
+from hearth.runtime.dispatch import dispatch_operation
 from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, AppHarness
 
 DAN, EVE = 1004, 1005
@@ -85,7 +85,7 @@ async def test_anyone_can_resolve_an_invite(app: AppHarness) -> None:
     created = await make(app)
     operation = OPERATIONS["invite_resolve"]
     assert operation.query is not None
-    reply = await dispatch(
+    reply = await dispatch_operation(
         app.entry, operation, ANONYMOUS, {"code": created["code"]}, None, operation.query()
     )
     assert msgspec.json.decode(msgspec.json.encode(reply.value))["code"] == created["code"]
@@ -163,7 +163,7 @@ async def test_banned_users_and_bots_cannot_accept_invites(app: AppHarness) -> N
         (SYSTEM, UNAUTHORIZED),
     ):
         with pytest.raises(ApiError) as caught:
-            await dispatch(app.entry, operation, who, params)
+            await dispatch_operation(app.entry, operation, who, params)
         assert caught.value.error is error
     await app.call("update_guild", ANN, {"features": ["INVITES_DISABLED"]}, guild_id=GUILD)
     app.take_events()
@@ -269,7 +269,7 @@ async def presence(app: AppHarness, user: int, session: str, status: str | None)
     """Report that a session of a user shows a status, or has ended."""
     params: dict[str, int | str] = {"user_id": user, "session_id": session, "client": "web"}
     body = None if status is None else PresencePut(status=status)  # pyright: ignore
-    await dispatch(app.leader, OPERATIONS["set_session_presence"], SYSTEM, params, body)
+    await dispatch_operation(app.leader, OPERATIONS["set_session_presence"], SYSTEM, params, body)
     await app.leader.tasks.wait("presences")
     await settle()
 
@@ -330,7 +330,9 @@ async def test_resolving_invites_is_limited_per_unknown_address(app: AppHarness)
 
     async def resolve(address: str) -> Any:
         at = {"code": created["code"], "address": address}
-        return await dispatch(app.entry, operation, ANONYMOUS, at, None, operation.query())
+        return await dispatch_operation(
+            app.entry, operation, ANONYMOUS, at, None, operation.query()
+        )
 
     for left in reversed(range(operation.rate.limit)):
         reply = await resolve("192.0.2.1")

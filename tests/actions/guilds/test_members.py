@@ -19,7 +19,7 @@ from hearth.core.guilds.members import Member
 from hearth.core.operations import OPERATIONS, Principal
 from hearth.core.permissions import P
 from hearth.core.users.models import Application, User
-from hearth.runtime.dispatch import dispatch
+from hearth.runtime.dispatch import dispatch_operation
 from tests.support.actions.app import ANN, BOB, CAT, GUILD, TEXT, AppHarness
 
 BOT = 1009
@@ -54,11 +54,11 @@ async def test_a_bot_lists_members_only_if_its_application_may(app: AppHarness) 
     who = Principal(kind="bot", user_id=BOT)
     again = [app.entry, operation, who, {"guild_id": GUILD}, None, operation.query(limit=9)]
     with pytest.raises(ApiError) as caught:
-        await dispatch(*again)
+        await dispatch_operation(*again)
     assert caught.value.error is MISSING_ACCESS
     allowed = Application(id=BOT, bot_id=BOT, owner_id=ANN, name="Robot", flags=1 << 15)
     await app.leader.save([allowed])
-    assert await dispatch(*again)
+    assert await dispatch_operation(*again)
 
 
 @pytest.mark.parametrize("name", ["search_guild_members", "request_guild_members"])

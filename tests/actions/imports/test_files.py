@@ -23,7 +23,7 @@ from hearth.core.imports.forms import MAX_CHUNK_BYTES, ImportChunk, ImportChunkQ
 from hearth.core.imports.models import ImportRun, ImportStatus
 from hearth.core.imports.ports import ImportSourceError
 from hearth.core.operations import OPERATIONS
-from hearth.runtime.dispatch import dispatch
+from hearth.runtime.dispatch import dispatch_operation
 from hearth.store.imports.import_folder import UPLOAD_TTL_S, DiskImportFolder
 from tests.support.actions.app import AppHarness
 from tests.support.actions.console import ConsoleClient
@@ -39,7 +39,9 @@ async def console(app: AppHarness, tmp_path: Path) -> ConsoleClient:
 async def put(console: ConsoleClient, upload: str, offset: int, data: bytes, **more: bool) -> Any:
     params, query = {"upload": upload}, ImportChunkQuery(offset, **more)
     operation, runtime = OPERATIONS["put_import_piece"], console.app.entry
-    reply = await dispatch(runtime, operation, console.who, params, ImportChunk(data), query)
+    reply = await dispatch_operation(
+        runtime, operation, console.who, params, ImportChunk(data), query
+    )
     return msgspec.json.decode(msgspec.json.encode(reply.value))["received"]
 
 

@@ -25,7 +25,7 @@ from hearth.core.imports.foreign import (
     ImportLoss,
 )
 from hearth.core.operations import OPERATIONS, OPERATOR
-from hearth.runtime.dispatch import dispatch
+from hearth.runtime.dispatch import dispatch_operation
 from hearth.runtime.maintenance import check_stores
 from hearth.runtime.state.imports import ImportsRuntime
 from tests.support.actions.app import ANN, BOB, GUILD, TEXT
@@ -246,7 +246,7 @@ async def test_an_undo_counts_first_and_leaves_nothing(move: ImportEnv) -> None:
     app, runtime = move.app, move.runtime
     first = (await move.whole())["id"]
     await move.consume()
-    await dispatch(
+    await dispatch_operation(
         app.entry, OPERATIONS["join_guild"], OPERATOR, {"guild_id": OLD}, UserSelector("bob")
     )
     await app.call("create_message", BOB, {"content": "hello"}, channel_id=TALK)

@@ -22,7 +22,7 @@ from hearth.core.messages.record import encode_record
 from hearth.core.operations import OPERATIONS, SYSTEM
 from hearth.core.permissions import P
 from hearth.runtime.cursors import cursor_name
-from hearth.runtime.dispatch import dispatch
+from hearth.runtime.dispatch import dispatch_operation
 from hearth.server.storage.compaction import finish_pending
 from hearth.store.metadata.schema import TABLES
 from tests.support.actions.account_deletion import operate
@@ -221,7 +221,7 @@ async def test_the_purge_of_an_earlier_version_is_finished(app: AppHarness) -> N
 async def test_an_interrupted_purge_is_finished(scene: Scene) -> None:
     await operate(scene.app, "delete_user", "bob")
     assert (await remains(scene.app)).keys() == WRITTEN
-    await dispatch(
+    await dispatch_operation(
         scene.app.leader, OPERATIONS["withdraw_claimed"], SYSTEM, {"user_id": BOB, "purge": 1}
     )
     assert await remains(scene.app) == {}

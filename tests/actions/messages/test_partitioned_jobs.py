@@ -25,7 +25,7 @@ from hearth.core.operations import OPERATIONS, SYSTEM, Principal
 from hearth.core.serialization import timestamp
 from hearth.runtime import jobs, maintenance, outbox
 from hearth.runtime.cursors import lagging_cursors, save_cursors
-from hearth.runtime.dispatch import dispatch
+from hearth.runtime.dispatch import dispatch_operation
 from hearth.runtime.runtime import Runtime
 from hearth.server import scheduler
 from hearth.server.jobs import LOG_JOBS
@@ -208,7 +208,9 @@ async def test_a_purge_continues_after_an_outage(
     start_job(app.coordinator, replace(job, interval_s=None))
     form = UserDeleteForm(user=str(CAT), purge=True)
     with pytest.raises(ApiError):
-        await dispatch(app.entry, OPERATIONS["delete_user"], Principal(kind="operator"), {}, form)
+        await dispatch_operation(
+            app.entry, OPERATIONS["delete_user"], Principal(kind="operator"), {}, form
+        )
     await wait_until(lambda: app.log.get(TEXT, message_id) is None)
     assert not failures
 
@@ -219,7 +221,9 @@ async def test_a_claimed_author_is_erased_without_reading_the_guild(app: AppHarn
     await imported.steer("assign", BOB)
     await say(app, BOB, "not imported", imported.channel_id)
     assert await imported.writers() == ["bob", "bob"]
-    await dispatch(app.entry, OPERATIONS["withdraw_claimed"], SYSTEM, {"user_id": BOB, "purge": 1})
+    await dispatch_operation(
+        app.entry, OPERATIONS["withdraw_claimed"], SYSTEM, {"user_id": BOB, "purge": 1}
+    )
     with pytest.MonkeyPatch.context() as patch:
         patch.delattr(MemoryLog, "page")
         await app.run_job(sweep_all)
@@ -268,7 +272,7 @@ async def test_only_searched_aggregates_are_indexed(app: AppHarness) -> None:
     await app.call("delete_message", ANN, channel_id=TEXT, message_id=first)
     assert await app.run_job(indexed) == 1
     operator = Principal(kind="operator")
-    result = await dispatch(app.entry, OPERATIONS["rebuild_search"], operator, {})
+    result = await dispatch_operation(app.entry, OPERATIONS["rebuild_search"], operator, {})
     assert (result.value.documents, await app.run_job(indexed)) == (1, 0)
     assert await found(app, "word") == [second]
 
@@ -356,11 +360,15 @@ async def test_a_scheduled_message_is_sent_once_if_its_confirmation_is_lost(
 
 async def test_a_former_leaders_late_attempt_posts_nothing(app: AppHarness) -> None:
     await schedule(app)
-    claim = await dispatch(app.entry, OPERATIONS["claim_scheduled"], SYSTEM, {"user_id": ANN})
+    claim = await dispatch_operation(
+        app.entry, OPERATIONS["claim_scheduled"], SYSTEM, {"user_id": ANN}
+    )
     await app.move(ANN, app.coordinator)
     await app.run_job(scheduled.send_due_messages)
     author, params = Principal(kind="user", user_id=ANN), {"channel_id": TEXT}
-    await dispatch(app.entry, OPERATIONS["post_scheduled"], author, params, claim.value[0])
+    await dispatch_operation(
+        app.entry, OPERATIONS["post_scheduled"], author, params, claim.value[0]
+    )
     assert len(await app.log.page(TEXT, 10)) == 1
 
 

@@ -18,7 +18,7 @@ from hearth.core.permissions import P
 from hearth.core.serialization import timestamp
 from hearth.core.users.models import User
 from hearth.core.users.presence import PresencePut
-from hearth.runtime.dispatch import dispatch
+from hearth.runtime.dispatch import dispatch_operation
 from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, AppHarness
 
 DAN, EVE = 1004, 1005
@@ -150,7 +150,7 @@ async def test_requests_and_connections_count_as_activity(app: AppHarness) -> No
     await add(app, DAN, "dan")
     session = {"user_id": DAN, "session_id": "s", "client": "web"}
     shown = PresencePut(status="invisible")
-    await dispatch(runtime, OPERATIONS["set_session_presence"], SYSTEM, session, shown)
+    await dispatch_operation(runtime, OPERATIONS["set_session_presence"], SYSTEM, session, shown)
     await rename(app, BOB, "Bo")
     assert await found(app, active_days=1) == ["dan", "bob"]
     await flush_last_seen(runtime)
@@ -296,7 +296,7 @@ async def test_a_deleted_account_leaves_only_the_notes_that_it_wrote(app: AppHar
             "create_moderator_note", who, {"content": "x"}, guild_id=GUILD, user_id=about
         )
     await app.run_job(flush_last_seen)
-    await dispatch(app.leader, OPERATIONS["erase_user"], SYSTEM, {"user_id": CAT})
+    await dispatch_operation(app.leader, OPERATIONS["erase_user"], SYSTEM, {"user_id": CAT})
     left = await person(app, ANN, CAT)
     assert (left["former_names"], left["notes"], left["signals"]) == ([], [], [])
     assert await app.leader.metadata.get_last_seen_days([CAT]) == {}

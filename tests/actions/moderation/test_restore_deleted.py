@@ -17,7 +17,7 @@ from hearth.core.messages.log import EntryKind, LogEntry
 from hearth.core.operations import OPERATIONS, OPERATOR
 from hearth.core.permissions import P
 from hearth.core.users.models import Application, User
-from hearth.runtime.dispatch import dispatch
+from hearth.runtime.dispatch import dispatch_operation
 from hearth.runtime.maintenance import check_stores, purge_orphans
 from tests.support.actions.account_deletion import operate
 from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, TEXT, AppHarness
@@ -269,7 +269,9 @@ async def test_authors_and_the_operator_erase_at_once(app: AppHarness) -> None:
     for who, copies in ((CAT, 1), (BOB, 0)):
         await app.expect_error(errors.UNKNOWN_MESSAGE, "delete_message", who, **at)
         assert len(await store.list_retained_copies(kept)) == copies
-    await dispatch(app.entry, OPERATIONS["delete_message"], OPERATOR, at | {"message_id": unlawful})
+    await dispatch_operation(
+        app.entry, OPERATIONS["delete_message"], OPERATOR, at | {"message_id": unlawful}
+    )
     assert (await list_undoable(app), await blobs(app)) == ([], 0)
 
 

@@ -15,7 +15,7 @@ from hearth.core.errors import (
 )
 from hearth.core.operations import OPERATIONS, Operation, Principal
 from hearth.core.permissions import ALL_PERMISSIONS, P
-from hearth.runtime.dispatch import dispatch
+from hearth.runtime.dispatch import dispatch_operation
 from hearth.runtime.moderation.sanctions import ALWAYS_ALLOWED
 from hearth.runtime.scopes import ChannelScope, GuildScope, PublicScope
 from tests.support.actions.app import ANN, BOB, CAT, GUILD, TEXT, AppHarness
@@ -93,7 +93,9 @@ async def error_code(app: AppHarness, operation: Operation, **place: Any) -> int
         body = operation.body(guild_id=GUILD, channel_id=TEXT)
     app.clock.seconds += 1
     with pytest.raises(ApiError) as caught:
-        await dispatch(app.leader, operation, Principal(kind="user", user_id=BOB), params, body)
+        await dispatch_operation(
+            app.leader, operation, Principal(kind="user", user_id=BOB), params, body
+        )
     return caught.value.error.code
 
 

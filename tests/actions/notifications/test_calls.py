@@ -8,7 +8,7 @@ from hearth.actions.messages.consumers import unread
 from hearth.actions.voice.calls import RingingUsers
 from hearth.core.operations import OPERATIONS, SYSTEM
 from hearth.net.outbound.push.payload import redact_notification
-from hearth.runtime.dispatch import dispatch
+from hearth.runtime.dispatch import dispatch_operation
 from tests.support.actions.app import ANN, BOB, CAT, HIDDEN, TEXT, AppHarness
 from tests.support.actions.push import DeviceEnv, dm, phones, say
 
@@ -27,7 +27,9 @@ async def ring(app: AppHarness, channel: int) -> int:
 
 
 async def run(app: AppHarness, name: str, channel: int, body: Any = None) -> None:
-    await dispatch(app.leader_of(channel), OPERATIONS[name], SYSTEM, {"home_id": channel}, body)
+    await dispatch_operation(
+        app.leader_of(channel), OPERATIONS[name], SYSTEM, {"home_id": channel}, body
+    )
 
 
 async def kinds(phones: DeviceEnv) -> list[tuple[int, str]]:

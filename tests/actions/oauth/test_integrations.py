@@ -28,7 +28,7 @@ from hearth.core.permissions import (
 )
 from hearth.core.serialization import encode, timestamp
 from hearth.core.visibility import message_access, visible_channels
-from hearth.runtime.dispatch import dispatch
+from hearth.runtime.dispatch import dispatch_operation
 from tests.conformance.facts import response_errors
 from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, AppHarness
 from tests.support.actions.oauth import (
@@ -184,7 +184,7 @@ async def test_commands_without_a_bot_end_with_their_application(app: AppHarness
     assert APP not in (await app.snapshot()).members
     (listed,) = await app.call("list_guild_integrations", ANN, **HERE)
     assert listed["scopes"] == ["applications.commands"]
-    await dispatch(app.entry, OPERATIONS["erase_user"], SYSTEM, {"user_id": APP})
+    await dispatch_operation(app.entry, OPERATIONS["erase_user"], SYSTEM, {"user_id": APP})
     assert await app.call("list_guild_integrations", ANN, **HERE) == []
     assert (await app.snapshot()).integrations == {}
 
@@ -344,7 +344,7 @@ async def test_the_cap_outlasts_the_account_and_only_administrators_lift_it(
     await capped_administrator(app)
     lift = {"capped": False}
     await app.expect_error(MISSING_PERMISSIONS, "update_guild_bots", CAT, lift, **HERE)
-    await dispatch(app.entry, OPERATIONS["erase_user"], SYSTEM, {"user_id": CAT})
+    await dispatch_operation(app.entry, OPERATIONS["erase_user"], SYSTEM, {"user_id": CAT})
     stored = await app.leader.metadata.guild(GUILD)
     assert stored is not None
     assert resolve_permissions(stored, stored.members[APP], None, 0) == 0

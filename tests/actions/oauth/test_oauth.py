@@ -23,7 +23,7 @@ from hearth.core.oauth.models import OAUTH_SCOPES
 from hearth.core.operations import OPERATIONS
 from hearth.core.users.auth.models import SUSPENDED, Account
 from hearth.core.users.models import User
-from hearth.runtime.dispatch import dispatch
+from hearth.runtime.dispatch import dispatch_operation
 from tests.conformance.facts import response_errors
 from tests.contract.samples.entities import rows
 from tests.support.actions.accounts import PASSWORD, call_with_token, operate, register
@@ -209,7 +209,7 @@ async def test_operations_without_a_scope_refuse_bearer_tokens(app: AppHarness) 
         assert operation.oauth in ("", "*", *OAUTH_SCOPES)
         if not operation.oauth:
             with pytest.raises(ApiError) as caught:
-                await dispatch(app.entry, operation, app.principals[BEARER], {})
+                await dispatch_operation(app.entry, operation, app.principals[BEARER], {})
             assert caught.value.error is UNAUTHORIZED
 
 

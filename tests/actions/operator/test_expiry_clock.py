@@ -14,7 +14,7 @@ from hearth.core.moderation.retention.forms import ServerRetentionForm
 from hearth.core.operations import OPERATIONS, OPERATOR
 from hearth.core.serialization import timestamp
 from hearth.core.users.auth.models import OneTimeLink
-from hearth.runtime.dispatch import dispatch
+from hearth.runtime.dispatch import dispatch_operation
 from hearth.runtime.expiry_clock import ExpiryClock
 from hearth.server.jobs import CLEANUP_JOBS, EMAIL_JOBS, LOG_JOBS
 from hearth.store.metadata.schema import TABLES
@@ -102,7 +102,7 @@ async def test_a_clock_ahead_erases_nothing_until_it_is_confirmed(
     await restart(app, monkeypatch, 400)
     assert await run_jobs(app) == before
     assert (await alerts(app)).keys() == {"expiry-clock"}
-    await dispatch(app.entry, OPERATIONS["confirm_clock"], OPERATOR, {})
+    await dispatch_operation(app.entry, OPERATIONS["confirm_clock"], OPERATOR, {})
     after = await run_jobs(app)
     for table in ("deleted_channels", "audit_log", "links", "scheduled_events"):
         assert after[table] != before[table], table
@@ -173,7 +173,7 @@ async def test_a_waiting_server_rule_ends_with_its_authors_access(
     await set_rule(app, 0, message_days=30)
     await run_for(app, 2)
     form = ServerRetentionForm(message_days=1, file_days=None)
-    await dispatch(
+    await dispatch_operation(
         app.entry, OPERATIONS["set_server_retention"], OPERATOR, {"person_id": BOB}, form
     )
     await app.call("delete_guild_member", ANN, guild_id=GUILD, user_id=BOB)  # No guild has a say.

@@ -26,7 +26,7 @@ from hearth.core.operations import ANONYMOUS, OPERATIONS, OPERATOR
 from hearth.core.operator.exports import EXPORT_TTL_MS, QUEUED, GuildExport
 from hearth.core.permissions import P
 from hearth.net.admin_server import AdminCallRunner
-from hearth.runtime.dispatch import dispatch
+from hearth.runtime.dispatch import dispatch_operation
 from hearth.runtime.maintenance import check_stores
 from hearth.store.imports.archive import ImportArchive
 from hearth.store.imports.hearth_export import HearthExportSource
@@ -286,7 +286,9 @@ async def test_only_the_owner_exports_and_downloads(app: AppHarness, tmp_path: P
     app.leader.settings.data = app.entry.settings.data = tmp_path
     token, at, proof = await register(app, "dan"), {"guild_id": GUILD}, {"password": PASSWORD}
     await app.call("create_message", BOB, {"content": "Hello"}, channel_id=TEXT)
-    await dispatch(app.entry, OPERATIONS["join_guild"], OPERATOR, at, UserSelector(user="dan"))
+    await dispatch_operation(
+        app.entry, OPERATIONS["join_guild"], OPERATOR, at, UserSelector(user="dan")
+    )
     await expect_error(app, errors.MISSING_PERMISSIONS, token, "create_guild_export", proof, **at)
     await run_admin(app, "transfer_guild", guild="Den", user="dan")
     await expect_error(

@@ -19,7 +19,7 @@ from hearth.core.errors import (
 from hearth.core.messages.log import EntryKind, LogEntry
 from hearth.core.operations import OPERATIONS, Principal
 from hearth.core.users.models import Application, Token, User
-from hearth.runtime.dispatch import dispatch
+from hearth.runtime.dispatch import dispatch_operation
 from hearth.runtime.scopes import OperatorGuildScope, OperatorScope, SystemUserScope
 from tests.support.actions.app import ANN, BOB, CAT, GUILD, MODS, TEXT, AppHarness
 from tests.support.actions.operator import is_refused, operate
@@ -58,7 +58,7 @@ async def test_only_the_operator_can_run_these_operations(app: AppHarness, kind:
     for operation in FOR_OPERATORS + SERVERS_OWN:
         error = None
         try:
-            await dispatch(
+            await dispatch_operation(
                 app.entry, operation, who, {"guild_id": GUILD, "user_id": BOB, **MESSAGE}
             )
         except ApiError as refused:

@@ -19,7 +19,7 @@ from hearth.core.operations import ANONYMOUS, OPERATIONS, Principal
 from hearth.core.users.models import Application, Token
 from hearth.core.users.relationships import Relationship
 from hearth.runtime import handover
-from hearth.runtime.dispatch import dispatch
+from hearth.runtime.dispatch import dispatch_operation
 from hearth.runtime.partitions import NotLeaderError
 from hearth.runtime.scopes import PublicScope
 from tests.support.actions.accounts import PASSWORD, register
@@ -164,7 +164,7 @@ async def test_public_operations_spread_over_the_leaders(app: AppHarness) -> Non
     }
     for number in range(10):
         params = {"address": f"192.0.2.{number}"}
-        await dispatch(app.entry, OPERATIONS["get_registration"], ANONYMOUS, params)
+        await dispatch_operation(app.entry, OPERATIONS["get_registration"], ANONYMOUS, params)
     assert all(leader.null_aggregate.call_state.buckets for leader in app.leaders[:2])
 
 
@@ -176,7 +176,9 @@ async def test_stages_are_listed_while_other_leaders_are_down(
 
     monkeypatch.setattr(InProcessRpc, "call", fail)
     ann = Principal(kind="user", user_id=ANN)
-    assert (await dispatch(app.leader_of(ANN), OPERATIONS["list_live_stages"], ann, {})).value == []
+    assert (
+        await dispatch_operation(app.leader_of(ANN), OPERATIONS["list_live_stages"], ann, {})
+    ).value == []
 
 
 async def test_caches_follow_what_other_leaders_write(app: AppHarness) -> None:
@@ -265,7 +267,7 @@ async def test_leaders_that_race_spend_a_ticket_once_and_agree_on_a_key(app: App
 
     get_keys = OPERATIONS["get_public_keys"]
     one, other = await asyncio.gather(
-        *(dispatch(r, get_keys, ANONYMOUS, {}) for r in app.leaders[:2])
+        *(dispatch_operation(r, get_keys, ANONYMOUS, {}) for r in app.leaders[:2])
     )
     assert one.value == other.value
 
@@ -276,5 +278,7 @@ async def test_remote_results_have_the_handlers_type(app: AppHarness) -> None:
     dm = await app.call("create_dm", ANN, {"recipient_id": BOB})
     for channel_id in TEXT, int(thread["id"]), int(dm["id"]):
         params = {"channel_id": channel_id}
-        results = [await dispatch(r, OPERATIONS["get_channel"], ann, params) for r in app.leaders]
+        results = [
+            await dispatch_operation(r, OPERATIONS["get_channel"], ann, params) for r in app.leaders
+        ]
         assert len({type(result.value) for result in results}) == 1

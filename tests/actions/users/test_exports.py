@@ -32,7 +32,7 @@ from hearth.core.operator.exports import COMPLETED, EXPORT_TTL_MS, FAILED, QUEUE
 from hearth.core.serialization import decode
 from hearth.core.users.auth.models import Account
 from hearth.core.users.models import Application, Credential, Token, User
-from hearth.runtime.dispatch import dispatch
+from hearth.runtime.dispatch import dispatch_operation
 from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, TEXT, AppHarness
 from tests.support.actions.exports import export, folder, made, read
 from tests.support.samples.images import data_uri, still
@@ -312,7 +312,7 @@ async def test_deleting_an_account_deletes_its_export(app: AppHarness, folder: P
     await export(app, BOB)
     operation = OPERATIONS["delete_user"]
     form = decode(operation.body, msgspec.json.encode({"user": "bob"}))
-    await dispatch(app.entry, operation, OPERATOR, {}, form)
+    await dispatch_operation(app.entry, operation, OPERATOR, {}, form)
     assert files(folder) == []
     assert await app.leader.metadata.harvest(BOB) is None
 
@@ -321,7 +321,7 @@ async def operate(app: AppHarness, user: str) -> Path:
     """Start the operator's export, at the process that owns the data."""
     operation = OPERATIONS["export_user"]
     form = decode(operation.body, msgspec.json.encode({"user": user}))
-    reply = await dispatch(app.leader, operation, OPERATOR, {"uid": 7}, form)
+    reply = await dispatch_operation(app.leader, operation, OPERATOR, {"uid": 7}, form)
     return Path(reply.value.path)
 
 

@@ -26,7 +26,7 @@ from hearth.core.operations import OPERATIONS, SYSTEM
 from hearth.core.users.models import User
 from hearth.core.users.presence import PresencePut
 from hearth.core.users.settings import UserSetting
-from hearth.runtime.dispatch import dispatch
+from hearth.runtime.dispatch import dispatch_operation
 from tests.support.actions.app import ANN, BOB, CAT, GUILD, AppHarness
 
 DAN, BOT = 1004, 1005
@@ -236,7 +236,7 @@ async def test_friends_and_requests_are_limited(app: AppHarness, monkeypatch: py
 async def show(app: AppHarness, who: int, status: str | None) -> None:
     put = None if status is None else PresencePut(status=status)
     params: dict[str, int | str] = {"user_id": who, "session_id": "s", "client": "web"}
-    await dispatch(app.entry, OPERATIONS["set_session_presence"], SYSTEM, params, put)
+    await dispatch_operation(app.entry, OPERATIONS["set_session_presence"], SYSTEM, params, put)
     await asyncio.sleep(0)
 
 

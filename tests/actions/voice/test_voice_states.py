@@ -26,7 +26,7 @@ from hearth.core.permissions import P
 from hearth.core.users.models import User
 from hearth.core.voice.models import VoiceState
 from hearth.core.voice.permissions import STAGE_MODERATOR, media_permissions
-from hearth.runtime.dispatch import dispatch
+from hearth.runtime.dispatch import dispatch_operation
 from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, AppHarness
 from tests.support.actions.voice_states import WHERE, channel, grant, send_voice_state
 
@@ -99,7 +99,7 @@ async def test_ending_a_session_leaves_voice(app: AppHarness) -> None:
     app.take_events()
     for session, names in (("another", []), (f"s{BOB}", LEFT)):
         at = {"home_id": GUILD, "user_id": BOB, "session": session}
-        await dispatch(app.entry, OPERATIONS["leave_voice"], SYSTEM, at)
+        await dispatch_operation(app.entry, OPERATIONS["leave_voice"], SYSTEM, at)
         await send_voice_state(app, CAT, None)
         assert app.take_events() == names
     await app.expect_error(
@@ -462,7 +462,7 @@ async def test_idle_members_move_to_the_afk_channel(app: AppHarness) -> None:
     await send_voice_state(app, BOB, talk)
     app.take_events()
     at = {"home_id": GUILD, "user_id": BOB}
-    await dispatch(app.entry, OPERATIONS["move_to_afk"], SYSTEM, at)
+    await dispatch_operation(app.entry, OPERATIONS["move_to_afk"], SYSTEM, at)
     await asyncio.sleep(0)
     state = (await states(app))[BOB]
     assert (state.channel_id, state.suppress) == (away, True)
@@ -474,11 +474,13 @@ async def test_a_member_gets_a_new_token_after_losing_the_media_server(app: AppH
     (first,) = events(app, "VOICE_SERVER_UPDATE")
     state = (await states(app))[BOB]
     at: dict[str, int | str] = {"home_id": GUILD, "user_id": BOB, "session_id": state.session_id}
-    await dispatch(app.entry, OPERATIONS["set_streaming"], SYSTEM, {**at, "on": 1})
+    await dispatch_operation(app.entry, OPERATIONS["set_streaming"], SYSTEM, {**at, "on": 1})
     app.take_events()
-    await dispatch(app.entry, OPERATIONS["readmit_voice"], SYSTEM, {**at, "session_id": "another"})
+    await dispatch_operation(
+        app.entry, OPERATIONS["readmit_voice"], SYSTEM, {**at, "session_id": "another"}
+    )
     assert events(app, "VOICE_SERVER_UPDATE") == []
-    await dispatch(app.entry, OPERATIONS["readmit_voice"], SYSTEM, at)
+    await dispatch_operation(app.entry, OPERATIONS["readmit_voice"], SYSTEM, at)
     await asyncio.sleep(0)
     (again,) = events(app, "VOICE_SERVER_UPDATE")
     assert again.token != first.token
@@ -506,14 +508,14 @@ async def test_a_bot_gets_its_new_token_after_its_socket_has_closed(
     state = (await states(app))[bot.id]
     if cause == "closed socket":
         at = {"home_id": GUILD, "user_id": bot.id, "session_id": state.session_id, "closing": 1}
-        await dispatch(app.entry, OPERATIONS["readmit_voice"], SYSTEM, at)
+        await dispatch_operation(app.entry, OPERATIONS["readmit_voice"], SYSTEM, at)
         await asyncio.sleep(0)
     assert events(app, "VOICE_SERVER_UPDATE") == []
     closed.set()
     await app.leader.tasks.wait("voice-token")
     (update,) = events(app, "VOICE_SERVER_UPDATE")
     token = VoiceToken(bot.id, state.session_id, update.token)
-    entered = await dispatch(
+    entered = await dispatch_operation(
         app.entry, OPERATIONS["enter_voice"], SYSTEM, {"home_id": GUILD}, token
     )
     assert entered.value == state.channel_id

@@ -25,7 +25,7 @@ from hearth.net.cluster.huge_guilds import replicas, rosters
 from hearth.net.gateway import audience, ready
 from hearth.net.gateway.connection import Gateway
 from hearth.net.gateway.member_lists import subscriptions, tracker
-from hearth.runtime.dispatch import PermissionCheck, RequestContent, dispatch
+from hearth.runtime.dispatch import PermissionCheck, RequestContent, dispatch_operation
 from tests.support.harness import wait_until
 from tests.support.integration.gateway import ALL_INTENTS, BOT, GatewayEnv, MemoryClient
 from tests.support.integration.gossip_workers import GossipWorkers
@@ -370,7 +370,7 @@ async def test_reads_and_upload_checks_give_the_same_answers(twins: Twins) -> No
             return RequestContent(query=form and msgspec.convert(queries, form, strict=False))
 
         try:
-            result = await dispatch(worker.runtime, operation, caller, params, read=read)
+            result = await dispatch_operation(worker.runtime, operation, caller, params, read=read)
         except ApiError as exc:
             return exc.error.code
         return msgspec.json.encode(result.value)

@@ -18,7 +18,7 @@ from hearth.core.users.presence import (
 from hearth.core.voice.models import VoiceState
 from hearth.net.gateway import audience
 from hearth.net.workers import leader
-from hearth.runtime.dispatch import dispatch
+from hearth.runtime.dispatch import dispatch_operation
 from hearth.runtime.runtime import Runtime
 from tests.support.harness import wait_until
 from tests.support.integration.followers import InProcessMachine, in_process_machine, next_event
@@ -63,7 +63,7 @@ def change(client: MemoryClient, status: str, *, quiet: bool = False) -> Session
 
 
 async def send(runtime: Runtime, *changes: SessionPresence) -> None:
-    await dispatch(
+    await dispatch_operation(
         runtime, OPERATIONS["set_session_presences"], SYSTEM, {}, SessionPresences([*changes])
     )
 

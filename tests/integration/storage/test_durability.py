@@ -19,7 +19,7 @@ import pytest
 from hearth.config import Config, ServerConfig
 from hearth.core.messages.models import MessageCreateForm
 from hearth.core.operations import OPERATIONS, OPERATOR, Principal
-from hearth.runtime.dispatch import dispatch
+from hearth.runtime.dispatch import dispatch_operation
 from hearth.server.bootstrap import open_runtime
 from tests.support.cli import hearth as command
 from tests.support.harness import Client, Server
@@ -269,14 +269,14 @@ async def test_a_nonce_is_kept_for_ten_minutes(tmp_path: Path) -> None:
                 async def operate(name: str, body: Any, runtime: Any = runtime) -> Any:
                     operation = OPERATIONS[name]
                     form = msgspec.convert(body, operation.body)
-                    return (await dispatch(runtime, operation, OPERATOR, {}, form)).value
+                    return (await dispatch_operation(runtime, operation, OPERATOR, {}, form)).value
 
                 who = int(
                     (await operate("create_user", {"username": "ann", "password": "x" * 8})).id
                 )
                 created = await operate("create_guild", {"name": "Den", "owner": "ann"})
                 channel = next(int(channel.id) for channel in created.channels if channel.type == 0)
-            reply = await dispatch(
+            reply = await dispatch_operation(
                 runtime,
                 OPERATIONS["create_message"],
                 Principal(kind="user", user_id=who),

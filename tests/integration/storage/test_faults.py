@@ -14,7 +14,7 @@ from hearth.config import Config, LimitsConfig, ServerConfig
 from hearth.core.ids import EPOCH_MS, SnowflakeGenerator, created_ms
 from hearth.core.messages.models import MessageCreateForm
 from hearth.core.operations import OPERATIONS, OPERATOR, Principal
-from hearth.runtime.dispatch import dispatch
+from hearth.runtime.dispatch import dispatch_operation
 from hearth.runtime.maintenance import check_stores
 from hearth.server.bootstrap import open_runtime
 from tests.support.cli import hearth as command
@@ -266,7 +266,7 @@ async def test_messages_stay_in_order_if_the_clock_jumps_back(tmp_path: Path) ->
         operation = OPERATIONS[name]
         form = body and msgspec.convert(body, operation.body)
         query = operation.query and operation.query()
-        return (await dispatch(runtime, operation, as_who, params, form, query)).value
+        return (await dispatch_operation(runtime, operation, as_who, params, form, query)).value
 
     for step in (0.0, -3600.0, -86_400.0):
         async with open_runtime(config, clock=clock) as runtime:
@@ -287,7 +287,9 @@ async def test_messages_stay_in_order_if_the_clock_jumps_back(tmp_path: Path) ->
                 )
                 params = {"channel_id": channel}
                 twice = [
-                    await dispatch(runtime, OPERATIONS["create_message"], who, params, body)
+                    await dispatch_operation(
+                        runtime, OPERATIONS["create_message"], who, params, body
+                    )
                     for _ in range(2)
                 ]
                 assert twice[0].value.id == twice[1].value.id

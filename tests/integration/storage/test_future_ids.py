@@ -17,7 +17,7 @@ from hearth.core.messages.log import EntryKind
 from hearth.core.operations import OPERATIONS, OPERATOR, Principal
 from hearth.core.users.models import ReadState, User
 from hearth.runtime import future_ids
-from hearth.runtime.dispatch import dispatch
+from hearth.runtime.dispatch import dispatch_operation
 from hearth.runtime.runtime import Runtime
 from hearth.server.bootstrap import open_runtime
 from hearth.server.cluster.partition_host import takeover_id
@@ -45,7 +45,7 @@ class Clock:
 async def run(runtime: Runtime, name: str, who: Principal, body: Any, **params: int) -> Any:
     operation = OPERATIONS[name]
     form = None if operation.body is None else msgspec.convert(body, operation.body, strict=False)
-    return (await dispatch(runtime, operation, who, params, form)).value
+    return (await dispatch_operation(runtime, operation, who, params, form)).value
 
 
 async def test_the_documented_recovery_from_future_ids_works(

@@ -5,7 +5,10 @@ import asyncio
 import pytest
 from msgspec.structs import replace
 
-from hearth.actions.voice.participants import collect_voice_states
+from hearth.actions.voice.calls import end_call
+from hearth.actions.voice.participants import collect_voice_states, leave_voice, pass_voice
+from hearth.actions.voice.placement import adopt_voice, hear_voice_node
+from hearth.core.operations import OPERATIONS
 from hearth.core.voice.placement import TICK_INTERVAL_S, VoiceNode
 from hearth.net.voice.dispatch import call_as_system
 from hearth.net.voice.heartbeat import LEADER_TIMEOUT_S, VoiceNodeHeartbeat
@@ -30,7 +33,7 @@ class Rooms:
     async def run(self, seconds: float, beating: VoiceNode = HERE) -> None:
         """Let time pass for the leader, which hears one node."""
         for _ in range(int(seconds / TICK_INTERVAL_S)):
-            await call_as_system(self.runtime, "hear_voice_node", beating)
+            await call_as_system(self.runtime, hear_voice_node, beating)
             self.placing.tick()
         await self.voice_env.gateway_env.settle()
 
@@ -99,7 +102,7 @@ async def test_a_node_cannot_end_a_stay_that_has_moved(voice_env: VoiceEnv, room
             "session_id": participant.session_id,
             "node": node,
         }
-        await call_as_system(rooms.runtime, "leave_voice", **at)
+        await call_as_system(rooms.runtime, leave_voice, **at)
         await voice_env.wait(61)
         assert voice_env.places == places
 
@@ -112,7 +115,7 @@ async def test_adopted_users_need_access_and_a_gateway_session(
     [kept] = collect_voice_states(rooms.runtime)
     stranger = GUILD_ID + 99
     kept.states = [replace(kept.states[0], user_id=i, session="lost") for i in (ANN, BOB, stranger)]
-    await call_as_system(rooms.runtime, "adopt_voice", kept, home_id=GUILD_ID)
+    await call_as_system(rooms.runtime, adopt_voice, kept, home_id=GUILD_ID)
     rooms.placing.end_orphans()
     await rooms.run(TICK_INTERVAL_S)
     assert voice_env.places == {ANN: TALK, BOB: TALK}
@@ -152,9 +155,11 @@ async def test_calls_that_overtake_an_adoption_take_effect(
         "unshare": ("set_streaming", {"session_id": "old", "on": 0}),
     }
     for name, params in (requests[call] for call in calls):
-        await call_as_system(rooms.runtime, name, home_id=GUILD_ID, user_id=BOB, **params)
+        await call_as_system(
+            rooms.runtime, OPERATIONS[name].handler, home_id=GUILD_ID, user_id=BOB, **params
+        )
     for _ in range(2):
-        await call_as_system(rooms.runtime, "adopt_voice", saved, home_id=GUILD_ID)
+        await call_as_system(rooms.runtime, adopt_voice, saved, home_id=GUILD_ID)
     await env.settle()
     assert [name for name, _ in bob.take()].count("VOICE_SERVER_UPDATE") == tokens
     state = rooms.runtime.aggregates[GUILD_ID].snapshot.voice_states[BOB]
@@ -176,19 +181,19 @@ async def test_adoption_undoes_no_change(voice_env: VoiceEnv, rooms: Rooms, chan
     elif change == "inherit and leave":
         kept.states = [replace(kept.states[0], session="lost")]
         at = {"user_id": BOB, "session": "lost", "successor": bob.session.id, "endpoint": "a"}
-        await call_as_system(rooms.runtime, "pass_voice", home_id=GUILD_ID, **at)
+        await call_as_system(rooms.runtime, pass_voice, home_id=GUILD_ID, **at)
         await voice_env.join(bob, None)
     elif change in ("hang up", "other node"):
         at = {"user_id": BOB, "session_id": "old", "node": "here" if change == "hang up" else "x"}
-        await call_as_system(rooms.runtime, "leave_voice", home_id=GUILD_ID, **at)
+        await call_as_system(rooms.runtime, leave_voice, home_id=GUILD_ID, **at)
     elif change == "end call":
-        await call_as_system(rooms.runtime, "end_call", home_id=GUILD_ID)
+        await call_as_system(rooms.runtime, end_call, home_id=GUILD_ID)
     elif change == "ban":
         await env.call("ban_user_from_guild", ANN, guild_id=GUILD_ID, user_id=BOB)
     await env.settle()
     ann.take()
     for _ in range(2):  # From the session's worker, and from the room's.
-        await call_as_system(rooms.runtime, "adopt_voice", kept, home_id=GUILD_ID)
+        await call_as_system(rooms.runtime, adopt_voice, kept, home_id=GUILD_ID)
     await env.settle()
     stays = change in ("none", "other node")
     assert (BOB in voice_env.places) == stays

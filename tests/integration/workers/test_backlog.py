@@ -9,7 +9,7 @@ import pytest
 from hearth.core.errors import ApiError
 from hearth.core.operations import OPERATIONS, SYSTEM, Principal
 from hearth.net.workers import backlog
-from hearth.runtime.dispatch import dispatch
+from hearth.runtime.dispatch import dispatch_operation
 from tests.support.harness import wait_until
 from tests.support.integration.followers import Follower, InProcessMachine, in_process_machine
 from tests.support.integration.gateway import ANN, GUILD_ID, GatewayEnv
@@ -40,7 +40,8 @@ async def piled_up(
     assert rename.body is not None
     bodies = [rename.body(name=f"name {n}") for n in range(CALLS)]
     calls = [
-        asyncio.create_task(dispatch(worker.runtime, rename, ann, at, body)) for body in bodies
+        asyncio.create_task(dispatch_operation(worker.runtime, rename, ann, at, body))
+        for body in bodies
     ]
     await wait_until(lambda: len(worker.line._backlog._waiting) == CALLS - AT_ONCE)
     await wait_until(lambda: group.runtime.aggregates[GUILD_ID].call_state.calls == AT_ONCE)
@@ -52,7 +53,7 @@ async def test_a_new_leader_gets_a_few_requests_at_a_time_in_order(group: InProc
     names: list[str] = []
     group.runtime.bus.subscribe(lambda c: names.extend(e.name for e in c.save if e.id == GUILD_ID))
     # Heartbeats of voice and other inner calls do not wait.
-    await dispatch(worker.runtime, OPERATIONS["is_connected"], SYSTEM, {"user_id": ANN})
+    await dispatch_operation(worker.runtime, OPERATIONS["is_connected"], SYSTEM, {"user_id": ANN})
     calls.pop(5).cancel()
     lock.release()
     await asyncio.gather(*calls)

@@ -6,7 +6,7 @@ import msgspec
 
 from hearth.core.operations import OPERATIONS, OPERATOR
 from hearth.core.serialization import decode
-from hearth.runtime.dispatch import dispatch
+from hearth.runtime.dispatch import dispatch_operation
 from tests.support.actions.app import AppHarness
 
 
@@ -16,4 +16,4 @@ async def operate(
     """Run an admin operation on a user."""
     operation = OPERATIONS[name]
     form = decode(operation.body, msgspec.json.encode({"user": user, "purge": purge}))
-    return (await dispatch(app.entry, operation, OPERATOR, params, form)).value
+    return (await dispatch_operation(app.entry, operation, OPERATOR, params, form)).value

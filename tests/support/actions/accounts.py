@@ -12,7 +12,7 @@ from hearth.core.errors import INVALID_FORM, ApiError, ErrorSpec
 from hearth.core.operations import ANONYMOUS, OPERATIONS, OPERATOR
 from hearth.core.serialization import decode
 from hearth.core.users.auth.totp import PERIOD_S, code_at
-from hearth.runtime.dispatch import dispatch
+from hearth.runtime.dispatch import dispatch_operation
 from hearth.runtime.runtime import Runtime
 from tests.support.actions.app import AppHarness
 from tests.support.passkey_authenticator import Authenticator
@@ -35,7 +35,7 @@ async def call_with_token(
     form = None
     if operation.body is not None:
         form = decode(operation.body, msgspec.json.encode(body or {}))
-    reply = await dispatch(app.entry, operation, who, params, form)
+    reply = await dispatch_operation(app.entry, operation, who, params, form)
     await asyncio.sleep(0)
     return msgspec.json.decode(msgspec.json.encode(reply.value))
 
@@ -82,7 +82,7 @@ async def operate(app: AppHarness, name: str, body: Any) -> Any:
     """Run an admin operation on the leader."""
     operation = OPERATIONS[name]
     form = decode(operation.body, msgspec.json.encode(body))
-    return (await dispatch(app.entry, operation, OPERATOR, {}, form)).value
+    return (await dispatch_operation(app.entry, operation, OPERATOR, {}, form)).value
 
 
 async def field_error(

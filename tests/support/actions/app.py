@@ -33,7 +33,7 @@ from hearth.net.cluster.remote_log import RemoteLog
 from hearth.net.workers.connection import FrameKind
 from hearth.net.workers.log_reads import handle_log_read
 from hearth.runtime.bus import MemoryBus
-from hearth.runtime.dispatch import dispatch
+from hearth.runtime.dispatch import dispatch_operation
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.settings import RuntimeSettings
 from hearth.store.images.pool import ImagePool
@@ -305,7 +305,7 @@ class AppHarness:
         is_alone = len(asyncio.all_tasks() - self.entry.tasks._running) == 1
         if self.cluster and is_alone and self._is_idle() and not self._has_calls():
             self.cluster.expire_caches()
-        reply = await dispatch(
+        reply = await dispatch_operation(
             self.entry, operation, principal, params, form, decoded_query, reason, uploads
         )
         await asyncio.sleep(0)

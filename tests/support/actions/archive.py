@@ -6,7 +6,7 @@ from hearth.core.errors import UNKNOWN_CHANNEL, ApiError
 from hearth.core.operations import OPERATIONS, OPERATOR, SYSTEM
 from hearth.core.operator.identity import ServerIdentity
 from hearth.net.rest.archive.pages import Pages
-from hearth.runtime.dispatch import dispatch
+from hearth.runtime.dispatch import dispatch_operation
 from tests.support.actions.app import ANN, BOB, GUILD, TEXT
 from tests.support.actions.forums import make_forum
 from tests.support.html_page import HtmlPage
@@ -47,7 +47,7 @@ class Site:
 
     async def operate(self, name, user):
         operation = OPERATIONS[name]
-        await dispatch(self.app.entry, operation, OPERATOR, {}, operation.body(user=user))
+        await dispatch_operation(self.app.entry, operation, OPERATOR, {}, operation.body(user=user))
 
     async def post(self, who=BOB, **more):
         self.app.clock.seconds += 60
@@ -60,7 +60,9 @@ class Site:
         """Return None for a 404."""
         params = {"guild_id": GUILD, "channel_id": self.id, "before": 0, "after": 0} | params
         try:
-            return (await dispatch(self.app.entry, OPERATIONS[name], SYSTEM, params)).value
+            return (
+                await dispatch_operation(self.app.entry, OPERATIONS[name], SYSTEM, params)
+            ).value
         except ApiError as error:
             if error.error.code != UNKNOWN_CHANNEL.code:
                 raise

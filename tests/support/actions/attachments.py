@@ -8,7 +8,7 @@ from hearth.actions.messages.files.assets import store_blob
 from hearth.actions.messages.files.attachments import upload_reader
 from hearth.core.messages.files.attachments import Upload
 from hearth.core.operations import ANONYMOUS, OPERATIONS
-from hearth.runtime.dispatch import dispatch
+from hearth.runtime.dispatch import dispatch_operation
 from hearth.runtime.runtime import Runtime
 from tests.support.actions.app import BOB, TEXT, AppHarness
 
@@ -29,7 +29,7 @@ async def post(app: AppHarness, *uploads: Upload, who: int = BOB, **body: Any) -
 async def put_upload(runtime: Runtime, name: str, chunks: AsyncIterator[bytes]) -> None:
     """Upload an announced file as the HTTP API does."""
     params, read = {"upload_filename": name}, upload_reader(runtime, name, chunks)
-    await dispatch(runtime, OPERATIONS["put_upload"], ANONYMOUS, params, read=read)
+    await dispatch_operation(runtime, OPERATIONS["put_upload"], ANONYMOUS, params, read=read)
 
 
 async def follow(app: AppHarness) -> None:

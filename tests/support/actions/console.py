@@ -8,7 +8,7 @@ import pytest
 from hearth.core.errors import ApiError, ErrorSpec
 from hearth.core.operations import OPERATIONS, OPERATOR, Principal
 from hearth.core.serialization import decode
-from hearth.runtime.dispatch import dispatch
+from hearth.runtime.dispatch import dispatch_operation
 from tests.support.actions.accounts import PASSWORD, register
 from tests.support.actions.app import AppHarness
 
@@ -62,5 +62,5 @@ async def _run(
 ) -> Any:
     operation = OPERATIONS[name]
     form = operation.body and decode(operation.body, msgspec.json.encode(body))
-    reply = await dispatch(app.entry, operation, who, params, form)
+    reply = await dispatch_operation(app.entry, operation, who, params, form)
     return msgspec.json.decode(msgspec.json.encode(reply.value))

@@ -8,7 +8,7 @@ import pytest
 from hearth.core.errors import ApiError, ErrorSpec
 from hearth.core.operations import OPERATIONS, OPERATOR
 from hearth.core.serialization import decode
-from hearth.runtime.dispatch import dispatch
+from hearth.runtime.dispatch import dispatch_operation
 from tests.support.actions.app import AppHarness
 
 
@@ -18,7 +18,7 @@ async def operate(app: AppHarness, name: str, **body: Any) -> Any:
     form = None
     if operation.body is not None:
         form = decode(operation.body, msgspec.json.encode(body))
-    reply = await dispatch(app.entry, operation, OPERATOR, {"uid": 7}, form)
+    reply = await dispatch_operation(app.entry, operation, OPERATOR, {"uid": 7}, form)
     return msgspec.json.decode(msgspec.json.encode(reply.value))
 
 

@@ -9,7 +9,7 @@ from hearth.actions.messages.render import decode_messages
 from hearth.actions.moderation.retention.enforcement import advance_clocks, delete_expired
 from hearth.core.operations import OPERATIONS, OPERATOR
 from hearth.core.serialization import decode
-from hearth.runtime.dispatch import dispatch
+from hearth.runtime.dispatch import dispatch_operation
 from tests.support.actions.app import ANN, GUILD, TEXT, AppHarness
 from tests.support.actions.attachments import uploaded_file
 
@@ -26,7 +26,7 @@ async def set_rule(app: AppHarness, target: int, **limits: Any) -> None:
     else:
         operation = OPERATIONS["set_server_retention"]
         form = decode(operation.body, msgspec.json.encode(OFF | limits))
-        await dispatch(app.entry, operation, OPERATOR, {}, form)
+        await dispatch_operation(app.entry, operation, OPERATOR, {}, form)
 
 
 async def run_for(app: AppHarness, days: float) -> None:

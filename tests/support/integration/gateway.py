@@ -25,7 +25,7 @@ from hearth.net.gateway.connection import Gateway, GatewayConnection
 from hearth.net.gateway.session import Session
 from hearth.net.gateway.websocket.codec import PACKED
 from hearth.runtime.bus import MemoryBus
-from hearth.runtime.dispatch import dispatch
+from hearth.runtime.dispatch import dispatch_operation
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.settings import RuntimeSettings
 from hearth.store.images.pool import ImagePool
@@ -328,7 +328,9 @@ class GatewayEnv:
         if isinstance(who, int):
             who = Principal(kind="user", user_id=who, token=token_of(who).hash)
         query = None if operation.query is None else operation.query()
-        return (await dispatch(self.runtimes[-1], operation, who, params, form, query)).value
+        return (
+            await dispatch_operation(self.runtimes[-1], operation, who, params, form, query)
+        ).value
 
     async def connect(
         self, token: str, *, gateway: int = 0, settle: bool = True, **identify: Any

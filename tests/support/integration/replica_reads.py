@@ -7,7 +7,7 @@ import msgspec
 
 from hearth.core.operations import OPERATIONS, OperationResult, Principal
 from hearth.core.serialization import decode_query
-from hearth.runtime.dispatch import RequestContent, dispatch
+from hearth.runtime.dispatch import RequestContent, dispatch_operation
 from hearth.runtime.runtime import Runtime
 from tests.support.integration.gateway import BOB, TEXT
 
@@ -21,7 +21,7 @@ async def read(
     caller = Principal(kind="user", user_id=who)
     content = RequestContent(query=query)
     params = params or {"channel_id": TEXT}
-    return await dispatch(
+    return await dispatch_operation(
         runtime, operation, caller, params, read=lambda _: asyncio.sleep(0, content)
     )
 

@@ -68,7 +68,7 @@ from hearth.core.i18n.negotiation import negotiate_locale
 from hearth.core.ids import created_ms
 from hearth.core.messages.files.attachments import Attachment, AttachmentRequest, PreparedFiles
 from hearth.core.messages.models import Message, MessageFields
-from hearth.core.operations import OPERATIONS, operation
+from hearth.core.operations import operation
 from hearth.core.permissions import P, resolve_permissions
 from hearth.core.rate_limits import Rate
 from hearth.core.serialization import encode
@@ -119,8 +119,9 @@ async def create_interaction(scope: InteractionCreateScope, body: AnyInteraction
     The result arrives as gateway events.
     """
     params: dict[str, int | str] = {"channel_id": body.channel_id}
-    start = OPERATIONS["start_interaction"]
-    await dispatch(scope.runtime, start, scope.caller, params, body, uploads=scope.uploads)
+    await dispatch(
+        scope.runtime, start_interaction, scope.caller, params, body, uploads=scope.uploads
+    )
 
 
 @operation(name="start_interaction", rate=RATE)

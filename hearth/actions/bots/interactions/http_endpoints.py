@@ -14,6 +14,7 @@ from typing import Any
 
 import msgspec
 
+from hearth.actions.bots.interactions.callbacks import create_interaction_response
 from hearth.actions.bots.interactions.timeouts import (
     describe_interaction,
     fail_interaction,
@@ -28,7 +29,7 @@ from hearth.core.bots.interactions.tokens import InteractionClaims, create_inter
 from hearth.core.encryption import NONCE_BYTES, unseal
 from hearth.core.errors import ApiError, invalid_form
 from hearth.core.messages.previews.ports import FetchError
-from hearth.core.operations import ANONYMOUS, OPERATIONS
+from hearth.core.operations import ANONYMOUS
 from hearth.core.serialization import decode, encode
 from hearth.core.users.models import Application, user_json
 from hearth.runtime.dispatch import dispatch
@@ -102,12 +103,17 @@ async def deliver_to_endpoint(
 async def _run_callback(
     runtime: Runtime, pending: PendingInteraction, token: str, response: EndpointResponse
 ) -> None:
-    callback = OPERATIONS["create_interaction_response"]
     params = {"interaction_id": pending.interaction.id, "interaction_token": token}
     form: Any = Callback
     body = decode(form, response.json)
     await dispatch(
-        runtime, callback, ANONYMOUS, params, body, CallbackQuery(), uploads=response.uploads
+        runtime,
+        create_interaction_response,
+        ANONYMOUS,
+        params,
+        body,
+        CallbackQuery(),
+        uploads=response.uploads,
     )
 
 

@@ -8,7 +8,7 @@ from hearth.actions.community.archive.scope import ArchiveScope
 from hearth.actions.messages.render import decode_messages
 from hearth.core.community.archive.parts import file_path, own_files, redact
 from hearth.core.errors import ApiError
-from hearth.core.operations import OPERATIONS, SYSTEM, operation
+from hearth.core.operations import SYSTEM, operation
 from hearth.core.text.references import PageLink, Reference
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.runtime import Runtime
@@ -37,8 +37,9 @@ async def load_links(runtime: Runtime, references: Iterable[Reference]) -> dict[
     links: dict[str, PageLink] = {}
     for root_id, query in [*queries.items()][:MAX_LINKED_CHANNELS]:
         try:
-            find = OPERATIONS["find_archive_links"]
-            links |= (await dispatch(runtime, find, SYSTEM, {"channel_id": root_id}, query)).value
+            links |= await dispatch(
+                runtime, find_archive_links, SYSTEM, {"channel_id": root_id}, query
+            )
         except ApiError:
             continue  # The channel is hidden or its leader is down, and the page works without it.
     return links

@@ -25,7 +25,7 @@ from hearth.core.i18n.texts import pluralize
 from hearth.core.notifications.models import RecipientSettings
 from hearth.core.notifications.push.ports import Notification
 from hearth.core.notifications.rules import quiet_until
-from hearth.core.operations import OPERATIONS, SYSTEM, operation
+from hearth.core.operations import SYSTEM, operation
 from hearth.core.permissions import P, resolve_permissions
 from hearth.core.voice.events import StageInstanceDelete
 from hearth.runtime.dispatch import dispatch
@@ -48,7 +48,7 @@ async def advance_events(runtime: Runtime) -> None:
     for event in await runtime.metadata.due_events(runtime.wall_ms(), runtime.jobs.partitions):
         params = {"guild_id": event.guild_id, "event_id": event.id}
         try:
-            await dispatch(runtime, OPERATIONS["advance_event"], SYSTEM, params)
+            await dispatch(runtime, advance_event, SYSTEM, params)
         except ApiError as exc:
             logger.warning("scheduled event delayed id=%d reason=%s", event.id, exc.error.text)
         except Exception:

@@ -24,6 +24,7 @@ from hearth.actions.messages.render import (
     try_fetch_message,
 )
 from hearth.actions.messages.system_messages import find_by_step_nonce, step_nonce
+from hearth.actions.threads.threads import announce_thread
 from hearth.actions.threads.update import set_thread_flag
 from hearth.core.errors import MISSING_PERMISSIONS, ApiError
 from hearth.core.guilds.channels import FORUM_TYPES
@@ -46,7 +47,7 @@ from hearth.core.messages.models import (
     MessageReference,
     MessageType,
 )
-from hearth.core.operations import OPERATIONS, SYSTEM
+from hearth.core.operations import SYSTEM
 from hearth.core.threads.events import ThreadCreate
 from hearth.core.threads.models import ThreadCount
 from hearth.runtime.dispatch import dispatch
@@ -170,7 +171,7 @@ class Copier:
                 bridge=INBOUND,
             )
             params = {"channel_id": id}
-            await dispatch(runtime, OPERATIONS["announce_thread"], SYSTEM, params, notice)
+            await dispatch(runtime, announce_thread, SYSTEM, params, notice)
 
     async def _admit(self, channel_id: int, foreign: ForeignMessage) -> ChannelScope:
         author_id = foreign.webhook_id or 0

@@ -4,7 +4,7 @@ from msgspec.structs import replace
 
 from hearth.actions.imports import ledger
 from hearth.actions.imports.bridge.state import save_state, update_state
-from hearth.actions.imports.operations import import_object
+from hearth.actions.imports.operations import apply_import_step, import_object
 from hearth.actions.messages.bulk_delete import channels_active_since
 from hearth.actions.messages.render import decode_messages
 from hearth.core.errors import (
@@ -26,7 +26,7 @@ from hearth.core.imports.bridge.forms import (
 from hearth.core.imports.bridge.models import LIVE, OFF, STARTING, BridgeConsent, BridgedChannel
 from hearth.core.imports.forms import ImportActionForm
 from hearth.core.imports.models import BUSY_STATES, ImportRun, ImportStatus
-from hearth.core.operations import OPERATIONS, SYSTEM, operation
+from hearth.core.operations import SYSTEM, operation
 from hearth.core.patch import FieldChange
 from hearth.core.permissions import P, permission_names
 from hearth.core.users.events import ArchiveConsentUpdate
@@ -101,7 +101,7 @@ async def finish_bridge(scope: GuildScope, body: BridgeFinishForm) -> None:
     retries = state == "finish_failed" and not body.force
     form = ImportActionForm(id=run.id, step="resume" if retries else "finish")
     params = {"guild_id": scope.guild.id}
-    await dispatch(scope.runtime, OPERATIONS["apply_import_step"], SYSTEM, params, form)
+    await dispatch(scope.runtime, apply_import_step, SYSTEM, params, form)
 
 
 @operation("GET", _CONSENT_PATH, extension=True)

@@ -29,7 +29,7 @@ from hearth.core.imports.claims.models import ERASED, AuthorClaim, ImportedAutho
 from hearth.core.messages.search.index import build_criteria
 from hearth.core.messages.search.models import ChannelSearchQuery
 from hearth.core.moderation.events import ClaimRequestsUpdate
-from hearth.core.operations import OPERATIONS, operation
+from hearth.core.operations import operation
 from hearth.core.patch import FieldChange
 from hearth.core.permissions import P
 from hearth.core.rate_limits import Rate
@@ -142,10 +142,9 @@ async def steer_imported_author(
     """
     runtime, params = scope.runtime, {"guild_id": scope.guild.id, "author_id": author_id}
     if body.step != "link":
-        change = OPERATIONS["change_imported_author"]
-        return (
-            await dispatch(runtime, change, scope.caller, params, body, reason=scope.reason)
-        ).value
+        return await dispatch(
+            runtime, change_imported_author, scope.caller, params, body, reason=scope.reason
+        )
     scope.require(P.ADMINISTRATOR)
     author = await require_author(scope, author_id)
     await require_unclaimed(runtime, author)

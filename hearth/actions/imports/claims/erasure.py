@@ -12,7 +12,7 @@ from hearth.actions.imports.claims.assignment import (
 from hearth.core.commits import Entity
 from hearth.core.imports.authors import ALL_GUILDS, PURGED, build_anonymous_user, hash_author_id
 from hearth.core.imports.claims.models import ANONYMIZED, ERASED, ImportedAuthor, Objection
-from hearth.core.operations import OPERATIONS, SYSTEM, operation
+from hearth.core.operations import SYSTEM, operation
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.outbox import Step
 from hearth.runtime.runtime import Runtime
@@ -72,7 +72,7 @@ async def _is_lifted(scope: GuildLeaderScope) -> bool:
 # On a crash: an outbox entry repeats the step.
 async def _withdraw_in(runtime: Runtime, guild_id: int, id_hash: str, state: int) -> bool:
     params = {"guild_id": guild_id, "id_hash": id_hash, "state": state}
-    return (await dispatch(runtime, OPERATIONS["withdraw_author"], SYSTEM, params)).value
+    return await dispatch(runtime, withdraw_author_by_hash, SYSTEM, params)
 
 
 async def apply_objections(runtime: Runtime) -> None:

@@ -4,7 +4,7 @@ import logging
 
 from msgspec.structs import replace
 
-from hearth.actions.guilds.invites import find_invite, first_open_channel
+from hearth.actions.guilds.invites import create_channel_invite, find_invite, first_open_channel
 from hearth.actions.imports.authors import with_bot_token
 from hearth.actions.imports.claims import claim_secrets
 from hearth.actions.imports.claims.assignment import (
@@ -40,7 +40,7 @@ from hearth.core.imports.claims.forms import (
 )
 from hearth.core.imports.claims.models import DISCORD, ImportedAuthor, ImportOrigin
 from hearth.core.imports.ports import ImportSourceError
-from hearth.core.operations import OPERATIONS, SYSTEM, operation
+from hearth.core.operations import SYSTEM, operation
 from hearth.core.permissions import P
 from hearth.core.rate_limits import Rate
 from hearth.core.serialization import timestamp
@@ -125,8 +125,9 @@ async def _create_invite(scope: GuildScope, form: InviteCreateForm) -> str:
     if not channel_id:
         text = "New members would see no channel. Open one to everyone first."
         raise claim_error("step", "NO_OPEN_CHANNEL", text)
-    create, params = OPERATIONS["create_channel_invite"], {"channel_id": channel_id}
-    return str((await dispatch(scope.runtime, create, scope.caller, params, form)).value.code)
+    params = {"channel_id": channel_id}
+    invite = await dispatch(scope.runtime, create_channel_invite, scope.caller, params, form)
+    return invite.code
 
 
 async def _post_invitation(
@@ -218,7 +219,7 @@ async def _send_link(
         return  # Banned users are not invited.
     try:
         params = {"guild_id": origin.guild_id, "author_id": author.id, "code": code}
-        url = (await dispatch(runtime, OPERATIONS["create_author_link"], SYSTEM, params)).value
+        url = await dispatch(runtime, create_author_link, SYSTEM, params)
         await runtime.imports.discord().send_dm(
             token, author.foreign_id, get_translations(locale).claim_link.format(url=url)
         )

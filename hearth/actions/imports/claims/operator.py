@@ -5,6 +5,7 @@ from typing import Annotated, Literal
 
 from msgspec import Meta, Struct, convert
 
+from hearth.actions.imports.claims.admin import list_imported_authors, steer_imported_author
 from hearth.actions.imports.claims.erasure import add_global_objection, remove_objections
 from hearth.actions.imports.claims.verification import find_author_by_username
 from hearth.actions.operator.operator_log import log_operator_action
@@ -19,7 +20,7 @@ from hearth.core.imports.claims.forms import (
     Name,
 )
 from hearth.core.imports.slack_ids import id_from_name
-from hearth.core.operations import OPERATIONS, OPERATOR, operation
+from hearth.core.operations import OPERATOR, operation
 from hearth.core.serialization import Snowflake
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.runtime import Runtime
@@ -74,8 +75,7 @@ async def list_authors_as_operator(
     """List the imported authors of a guild, and the open requests."""
     params = {"guild_id": await find_guild_id(scope.runtime, body.guild)}
     query = convert(body, AuthorsQuery, from_attributes=True)
-    listing = OPERATIONS["list_imported_authors"]
-    return (await dispatch(scope.runtime, listing, OPERATOR, params, None, query)).value
+    return await dispatch(scope.runtime, list_imported_authors, OPERATOR, params, None, query)
 
 
 # On a crash: the callee makes the whole change.
@@ -93,9 +93,7 @@ async def steer_author_as_operator(
     user_id = None if body.user is None else (await find_user(runtime, body.user)).id
     await log_operator_action(scope, f"{body.step}_author", params["author_id"])
     step = AuthorActionForm(step=body.step, user_id=user_id)
-    return (
-        await dispatch(runtime, OPERATIONS["steer_imported_author"], OPERATOR, params, step)
-    ).value
+    return await dispatch(runtime, steer_imported_author, OPERATOR, params, step)
 
 
 async def find_author_id(runtime: Runtime, guild_id: int, text: str) -> int:

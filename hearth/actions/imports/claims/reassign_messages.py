@@ -24,7 +24,7 @@ from hearth.core.messages.events import MessagesRestore
 from hearth.core.messages.log import EntryKind, EntryNotFoundError, LogEntry, MessageLookup
 from hearth.core.messages.models import Message
 from hearth.core.messages.record import encode_record
-from hearth.core.operations import OPERATIONS, SYSTEM, operation
+from hearth.core.operations import SYSTEM, operation
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.maintenance import redact
 from hearth.runtime.runtime import Runtime
@@ -48,7 +48,7 @@ async def sweep_all(runtime: Runtime) -> None:
         sweep.guild_id for sweep in await runtime.metadata.list_author_sweeps()
     ):
         if runtime.jobs.covers(guild_id):
-            await dispatch(runtime, OPERATIONS["sweep_authors"], SYSTEM, {"guild_id": guild_id})
+            await dispatch(runtime, sweep_authors, SYSTEM, {"guild_id": guild_id})
 
 
 @operation(name="sweep_authors")

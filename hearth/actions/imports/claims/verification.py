@@ -8,6 +8,7 @@ from hearth.actions.imports.claims.assignment import (
     require_author,
     require_origin,
     require_unclaimed,
+    submit_claim,
 )
 from hearth.actions.imports.claims.claim_secrets import MAX_HOURLY_PER_SENDER, get_bot_token
 from hearth.actions.users.auth import tickets
@@ -17,7 +18,7 @@ from hearth.core.imports.authors import hash_author_id
 from hearth.core.imports.claims.forms import ClaimForm, ClaimOutcome, MyAuthorObject, MyClaimsObject
 from hearth.core.imports.claims.models import DISCORD, PRESENT, ImportedAuthor, ImportOrigin
 from hearth.core.imports.ports import ImportSourceError
-from hearth.core.operations import OPERATIONS, operation
+from hearth.core.operations import operation
 from hearth.core.rate_limits import Rate
 from hearth.core.users import usernames
 from hearth.runtime.dispatch import dispatch
@@ -95,11 +96,11 @@ async def claim_imported_author(scope: ClaimantScope, body: ClaimForm) -> ClaimO
         case "request":
             author, proof = await _get_requested_author(scope, body), None
     # Take the guild lock only now, because Discord can be slow.
-    submit, params = OPERATIONS["settle_claim"], {"guild_id": origin.guild_id}
-    response = await dispatch(
-        runtime, submit, scope.caller, params, ClaimSubmission(author.id, proof, body.note)
+    params = {"guild_id": origin.guild_id}
+    is_claimed = await dispatch(
+        runtime, submit_claim, scope.caller, params, ClaimSubmission(author.id, proof, body.note)
     )
-    result = "claimed" if response.value else "requested"
+    result = "claimed" if is_claimed else "requested"
     return ClaimOutcome(result=result, author=await load_user_object(runtime, author.id))
 
 

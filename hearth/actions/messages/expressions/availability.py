@@ -5,7 +5,7 @@ from contextlib import suppress
 from hearth.actions.messages.expressions.emojis import EMOJIS
 from hearth.actions.messages.expressions.stickers import STICKERS
 from hearth.core.errors import UNAUTHORIZED, ApiError
-from hearth.core.operations import OPERATIONS, SYSTEM, operation
+from hearth.core.operations import SYSTEM, operation
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import GuildScope
@@ -17,9 +17,7 @@ async def apply_expression_limits(runtime: Runtime) -> None:
     partitions = runtime.jobs.partitions
     for guild_id in await runtime.metadata.guilds_with_unavailable_expressions(partitions):
         with suppress(ApiError):  # The guild is gone, or the disk is full.
-            await dispatch(
-                runtime, OPERATIONS["enable_expressions"], SYSTEM, {"guild_id": guild_id}
-            )
+            await dispatch(runtime, enable_expressions, SYSTEM, {"guild_id": guild_id})
 
 
 @operation(name="enable_expressions", commits=True)

@@ -45,7 +45,7 @@ from hearth.core.messages.files.images import IMAGE_MIME_TYPES, sniff_image_type
 from hearth.core.messages.files.media_headers import HEAD_BYTES, MediaInfo, media_fields
 from hearth.core.messages.files.strip_metadata import may_have_location
 from hearth.core.messages.models import MessageFields
-from hearth.core.operations import OPERATIONS, SYSTEM, operation
+from hearth.core.operations import SYSTEM, operation
 from hearth.core.permissions import P, has_message_access, resolve_permissions
 from hearth.core.ports.errors import StorageFullError
 from hearth.core.rate_limits import Rate
@@ -149,9 +149,7 @@ async def count_upload(scope: SystemUserScope, body: UploadSize) -> None:
 
 # On a crash: only state in memory is lost.
 async def _charge_upload_quota(runtime: Runtime, user_id: int, size: int) -> None:
-    await dispatch(
-        runtime, OPERATIONS["count_upload"], SYSTEM, {"user_id": user_id}, UploadSize(size)
-    )
+    await dispatch(runtime, count_upload, SYSTEM, {"user_id": user_id}, UploadSize(size))
 
 
 def _guess_content_type(filename: str, declared_type: str | None) -> str | None:

@@ -8,7 +8,7 @@ import asyncio
 import logging
 from contextlib import suppress
 
-from hearth.actions.messages.files.attachments import receive_upload
+from hearth.actions.messages.files.attachments import forget_upload, put_upload, receive_upload
 from hearth.core.errors import FILE_TOO_LARGE, UNKNOWN_UPLOAD, ApiError
 from hearth.core.messages.files.attachments import (
     DIRECT_UPLOAD_PREFIX,
@@ -19,9 +19,9 @@ from hearth.core.messages.files.attachments import (
 )
 from hearth.core.messages.files.blobs import BlobNotFoundError
 from hearth.core.messages.files.ports import DirectTransfer
-from hearth.core.operations import ANONYMOUS, OPERATIONS, SYSTEM
+from hearth.core.operations import ANONYMOUS, SYSTEM, operation_of
 from hearth.core.ports.errors import StorageUnavailableError
-from hearth.runtime.dispatch import PermissionCheck, RequestContent, dispatch
+from hearth.runtime.dispatch import PermissionCheck, RequestContent, dispatch, dispatch_operation
 from hearth.runtime.runtime import Runtime
 
 logger = logging.getLogger(__name__)
@@ -75,7 +75,7 @@ async def _ingest(
     params = {"upload_filename": pending.name, "address": f"user {pending.user_id}"}
     outcome = None
     try:
-        await dispatch(runtime, OPERATIONS["put_upload"], ANONYMOUS, params, read=read)
+        await dispatch_operation(runtime, operation_of(put_upload), ANONYMOUS, params, read=read)
     except ApiError as exc:
         status = exc.error.status
         if exc.error is UNKNOWN_UPLOAD or status == 429 or status >= 500:
@@ -84,7 +84,7 @@ async def _ingest(
         # The quota was charged only once, so the upload URL must not be reusable.
         with suppress(ApiError):
             upload_params = {"user_id": pending.user_id, "upload_filename": pending.name}
-            await dispatch(runtime, OPERATIONS["forget_upload"], SYSTEM, upload_params)
+            await dispatch(runtime, forget_upload, SYSTEM, upload_params)
     with suppress(StorageUnavailableError):  # The hourly job deletes it.
         await direct.delete(pending.name)
     return outcome

@@ -37,7 +37,7 @@ from hearth.core.messages.polls.models import (
     vote_mark,
 )
 from hearth.core.messages.record import encode_record
-from hearth.core.operations import OPERATIONS, SYSTEM, operation
+from hearth.core.operations import SYSTEM, operation
 from hearth.core.permissions import P
 from hearth.core.rate_limits import Rate
 from hearth.core.users.models import user_json
@@ -243,7 +243,7 @@ async def end_due_polls(runtime: Runtime) -> float:
             return min(remaining_ms / 1000, CHECK_INTERVAL_S)
         params = {"channel_id": poll.channel_id, "message_id": poll.message_id}
         try:
-            await dispatch(runtime, OPERATIONS["end_poll"], SYSTEM, params)
+            await dispatch(runtime, end_poll, SYSTEM, params)
         except ApiError as exc:
             if exc.error.status >= 500:
                 raise

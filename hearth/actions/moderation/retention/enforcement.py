@@ -31,7 +31,7 @@ from hearth.core.moderation.retention.models import (
     compute_cutoffs,
     rule_targets,
 )
-from hearth.core.operations import OPERATIONS, SYSTEM, operation
+from hearth.core.operations import SYSTEM, operation
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.future_ids import TOLERANCE_MS
 from hearth.runtime.maintenance import unknown_channels
@@ -108,9 +108,9 @@ async def _sweep_channel(runtime: Runtime, expiry: ChannelExpiry) -> None:
     params = {"channel_id": expiry.channel.id}
     async for messages in expiry.iter_batches(runtime):
         batch = ExpiryBatch([message.id for message in messages])
-        await dispatch(runtime, OPERATIONS["expire_messages"], SYSTEM, params, batch)
+        await dispatch(runtime, expire_messages, SYSTEM, params, batch)
     if await expiry.is_expired_thread(runtime):
-        await dispatch(runtime, OPERATIONS["expire_thread"], SYSTEM, params)
+        await dispatch(runtime, expire_thread, SYSTEM, params)
 
 
 async def _sweep_orphan(runtime: Runtime, channel_id: int) -> None:

@@ -9,7 +9,7 @@ from hearth.core.errors import UNAUTHORIZED, ApiError
 from hearth.core.guilds.events import GuildUpdate
 from hearth.core.i18n.negotiation import get_translations
 from hearth.core.moderation.retention.models import GRACE_MS, RetentionRule
-from hearth.core.operations import OPERATIONS, SYSTEM, operation
+from hearth.core.operations import SYSTEM, operation
 from hearth.core.users.auth.models import ACTIVE
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.moderation.retention import cancel_waiting_rules
@@ -25,8 +25,8 @@ async def review_waiting_rules(runtime: Runtime) -> None:
     rules = await runtime.metadata.led_retention_rules(runtime.jobs.partitions)
     for guild_id in {rule.guild_id or 0 for rule in _waiting(rules)}:
         try:
-            for name in ("cancel_retention_rules", "announce_retention_rules"):
-                await dispatch(runtime, OPERATIONS[name], SYSTEM, {"guild_id": guild_id})
+            for handler in (cancel_retention_rules, announce_retention_rules):
+                await dispatch(runtime, handler, SYSTEM, {"guild_id": guild_id})
         except ApiError as exc:
             logger.warning("retention review delayed guild=%d code=%d", guild_id, exc.error.code)
 

@@ -11,7 +11,7 @@ from hearth.actions.threads.purge import restore_threads
 from hearth.core.errors import MISSING_PERMISSIONS, UNAUTHORIZED, UNKNOWN_ACTION, ApiError
 from hearth.core.ids import first_id
 from hearth.core.moderation.undo.models import ModeratorAction
-from hearth.core.operations import OPERATIONS, SYSTEM, operation
+from hearth.core.operations import SYSTEM, Handler, operation
 from hearth.core.permissions import P
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.maintenance import purge_channels, redact
@@ -42,8 +42,8 @@ async def maintain_actions(runtime: Runtime) -> None:
 async def finish_restores(runtime: Runtime) -> None:
     """Finish message restores that a crash or a full disk interrupted."""
     actions = await runtime.metadata.list_unfinished_restores(runtime.jobs.partitions)
-    for name in ("finish_restoring_threads", "finish_restoring"):
-        await _call_per_guild(runtime, name, actions)
+    for handler in (finish_restoring_threads, finish_restoring):
+        await _call_per_guild(runtime, handler, actions)
 
 
 async def erase_expired(runtime: Runtime) -> None:
@@ -53,18 +53,18 @@ async def erase_expired(runtime: Runtime) -> None:
     while actions := await runtime.metadata.list_expired_actions(
         before, BATCH_SIZE, runtime.jobs.partitions
     ):
-        await _call_per_guild(runtime, "erase_actions", actions)
+        await _call_per_guild(runtime, erase_actions, actions)
 
 
 # On a crash: a job repeats the step.
-async def _call_per_guild(runtime: Runtime, name: str, actions: Sequence[ModeratorAction]) -> None:
+async def _call_per_guild(
+    runtime: Runtime, handler: Handler[object], actions: Sequence[ModeratorAction]
+) -> None:
     ids: defaultdict[int, list[int]] = defaultdict(list)
     for action in actions:
         ids[action.guild_id].append(action.id)
     for guild_id, action_ids in ids.items():
-        await dispatch(
-            runtime, OPERATIONS[name], SYSTEM, {"guild_id": guild_id}, ActionIds(action_ids)
-        )
+        await dispatch(runtime, handler, SYSTEM, {"guild_id": guild_id}, ActionIds(action_ids))
 
 
 @operation(name="finish_restoring")

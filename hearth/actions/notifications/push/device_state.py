@@ -6,16 +6,18 @@ It therefore has the user's leader complete each one first, if that leader is re
 
 import asyncio
 from contextlib import suppress
-from typing import Any
+from typing import TypeVar
 
 from msgspec import Struct
 
 from hearth.core.errors import ApiError
 from hearth.core.notifications.push.ports import Device, Notification
-from hearth.core.operations import OPERATIONS, SYSTEM, operation
+from hearth.core.operations import SYSTEM, Handler, operation
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import SystemUserScope
+
+T = TypeVar("T")
 
 CALL_TIMEOUT_S = 2.0
 """Shorter than a failover, because each waiting call blocks one of the outbox's slots."""
@@ -41,7 +43,7 @@ async def prepare_push(runtime: Runtime, push: DevicePush) -> Notification | Non
     """Return the notification to send to a device, or None to skip it."""
     if runtime.has_peers:
         with suppress(ApiError, TimeoutError):
-            return await _call_users_leader(runtime, "complete_push", push)
+            return await _call_users_leader(runtime, complete_push, push)
     return runtime.notifications.trays.prepare(push.device, push.notification, runtime.wall_ms())
 
 
@@ -51,14 +53,14 @@ async def confirm_push(runtime: Runtime, push: DevicePush) -> None:
         runtime.notifications.trays.mark_delivered(push.device, push.notification)
         return
     with suppress(ApiError, TimeoutError):
-        await _call_users_leader(runtime, "record_push", push)
+        await _call_users_leader(runtime, record_push, push)
 
 
 # On a crash: docs/develop/side-effects.md lists the exception.
-async def _call_users_leader(runtime: Runtime, name: str, push: DevicePush) -> Any:
+async def _call_users_leader(runtime: Runtime, handler: Handler[T], push: DevicePush) -> T:
     params = {"user_id": push.device.user_id}
     async with asyncio.timeout(CALL_TIMEOUT_S):
-        return (await dispatch(runtime, OPERATIONS[name], SYSTEM, params, push)).value
+        return await dispatch(runtime, handler, SYSTEM, params, push)
 
 
 @operation(name="complete_push")

@@ -17,6 +17,7 @@ from contextlib import suppress
 from msgspec.structs import replace
 
 from hearth.actions.users.auth.attempts import LoginAttempt, begin_attempt
+from hearth.actions.users.auth.mfa_codes import take_code
 from hearth.actions.users.auth.passwords import hash_password, match_credential, verify_password
 from hearth.actions.users.auth.security_emails import new_device_steps
 from hearth.actions.users.auth.tickets import is_valid_proof, require_active_session
@@ -36,7 +37,7 @@ from hearth.core.errors import (
     invalid_form,
     invalid_login,
 )
-from hearth.core.operations import OPERATIONS, SYSTEM, operation
+from hearth.core.operations import SYSTEM, operation
 from hearth.core.users.auth.login_methods import Passkey, SsoIdentity
 from hearth.core.users.auth.models import (
     MfaCodeSubmission,
@@ -159,7 +160,7 @@ async def _rehash_password(runtime: Runtime, credential: Credential, password: s
         new_hash = await hash_password(password)
         rehash = PasswordRehash(before=credential.password_hash, after=new_hash)
         params = {"user_id": user_id}
-        await dispatch(runtime, OPERATIONS["renew_password_hash"], SYSTEM, params, rehash)
+        await dispatch(runtime, renew_password_hash, SYSTEM, params, rehash)
         stored = await runtime.metadata.credential(user_id)
         # If the password changed concurrently, this login has not verified the stored one.
         if stored is not None and stored.password_hash == new_hash:
@@ -206,7 +207,7 @@ async def _complete_second_factor(
 
     attempt = await begin_attempt(scope, f"mfa {user.id}", user.id)
     submission = MfaCodeSubmission(body.code, recovery=recovery, totp=not recovery)
-    await dispatch(runtime, OPERATIONS["take_code"], SYSTEM, {"user_id": user.id}, submission)
+    await dispatch(runtime, take_code, SYSTEM, {"user_id": user.id}, submission)
     await attempt.succeed()
 
     if undelete:
@@ -252,7 +253,7 @@ async def _begin_session(scope: Scope, user: User, fingerprint: str) -> str:
         # The first factor has checked the login method.
         token = await issue_token(runtime, user, scope, entries, is_local=False)
         session = NewLogin(token=hashlib.sha256(token.encode()).digest(), mark=fingerprint)
-        await dispatch(runtime, OPERATIONS["confirm_login"], SYSTEM, {"user_id": user.id}, session)
+        await dispatch(runtime, confirm_login, SYSTEM, {"user_id": user.id}, session)
     return token
 
 

@@ -19,7 +19,7 @@ from hearth.actions.users.auth.passkey_protocol import (
 )
 from hearth.actions.users.auth.security_emails import security_email_steps
 from hearth.core.errors import ROUTE_NOT_FOUND, ApiError, invalid_form
-from hearth.core.operations import OPERATIONS, SYSTEM, operation
+from hearth.core.operations import SYSTEM, operation
 from hearth.core.outbox import OutboxEntry
 from hearth.core.ports.errors import ConflictError
 from hearth.core.rate_limits import Rate
@@ -135,7 +135,7 @@ async def _authenticate(
     if passkey is None or expected_user_id not in (None, passkey.user_id):
         raise _unknown_passkey_error()
     used = PasskeyUse(credential_id=credential_id, challenge=challenge, answer=body.credential)
-    await dispatch(runtime, OPERATIONS["use_passkey"], SYSTEM, {"user_id": passkey.user_id}, used)
+    await dispatch(runtime, use_passkey, SYSTEM, {"user_id": passkey.user_id}, used)
     return passkey, attempt
 
 

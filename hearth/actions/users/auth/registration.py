@@ -329,7 +329,9 @@ async def complete_registration(
             # This comes first: after a crash, the link still works and asks again.
             change = OPERATIONS["change_server_settings"]
             values = {"values": {"communities.creators": body.guild_creators}}
-            await dispatch(runtime, change, OPERATOR, {}, msgspec.convert(values, change.body))
+            await dispatch(
+                runtime, change.handler, OPERATOR, {}, msgspec.convert(values, change.body)
+            )
     if locale := negotiate_locale(accept_language(scope)):
         data = msgspec.json.encode(UserSettingsPatch(locale=locale, locale_confirmed=True))
         entities.append(UserSetting(user_id=user.id, kind=JSON_SETTINGS, data=data))
@@ -338,7 +340,7 @@ async def complete_registration(
     else:
         principal = Principal(kind="user", user_id=user.id)
         rows = NewAccountRows(encode_commit(Commit(0, 0, 0, entities, used)))
-        await dispatch(runtime, OPERATIONS["register_member"], principal, {"code": invite}, rows)
+        await dispatch(runtime, register_member, principal, {"code": invite}, rows)
     async with follow_up(scope, *new_device_steps(scope, user), background=True) as entries:
         return NewAccountObject(
             token=await issue_token(runtime, user, scope, entries, is_local=is_local)
@@ -531,7 +533,7 @@ async def reset_password(scope: PublicScope, body: ResetPasswordForm) -> ResetOb
     )
     attempt = None if given is None else await begin_attempt(scope, f"mfa {user_id}", user_id)
     params = {"user_id": user.id, "language": accept_language(scope)}
-    await dispatch(runtime, OPERATIONS["set_password"], SYSTEM, params, request)
+    await dispatch(runtime, set_password, SYSTEM, params, request)
     if attempt is not None:
         await attempt.succeed()
     await runtime.counters.reset_failures(("name", user.username, None))

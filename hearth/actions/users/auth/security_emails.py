@@ -78,8 +78,10 @@ async def check_login_device(scope: SystemUserScope, user_id: int, body: SealedB
     (user,) = await runtime.metadata.users([user_id]) or (None,)
     if user is None or user.is_deleted:
         return
-    learn = OPERATIONS["learn_locale"]
-    await dispatch(runtime, learn, SYSTEM, {"user_id": user.id}, ClientLanguage(language=language))
+    handler = OPERATIONS["learn_locale"].handler
+    await dispatch(
+        runtime, handler, SYSTEM, {"user_id": user.id}, ClientLanguage(language=language)
+    )
     system, client = identify_client(login.agent, login.properties)
 
     def device_hash(text: str) -> bytes:

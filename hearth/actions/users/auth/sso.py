@@ -37,7 +37,7 @@ from hearth.core.errors import (
     invalid_form,
 )
 from hearth.core.notifications.email.templates import truncate_line
-from hearth.core.operations import OPERATIONS, SYSTEM, operation
+from hearth.core.operations import SYSTEM, operation
 from hearth.core.ports.errors import ConflictError, StorageFullError, failure_reason
 from hearth.core.rate_limits import Rate
 from hearth.core.users import usernames
@@ -263,7 +263,7 @@ async def link_identity(scope: HumanScope, body: SsoCallbackForm) -> IdentityObj
         identity = confirmed_identity(runtime, provider.policy, identity, profile)
         link = LinkIdentityRequest(identity=identity, session=scope.caller.token)
         params = {"user_id": caller_id, "language": accept_language(scope)}
-        await dispatch(runtime, OPERATIONS["save_identity"], SYSTEM, params, link)
+        await dispatch(runtime, save_identity, SYSTEM, params, link)
     await _apply_groups(runtime, provider, identity, profile)
     return identity_object(runtime, identity)
 

@@ -38,7 +38,7 @@ class MemberSync(Struct):
 async def change_identity(runtime: Runtime, change: IdentityChange) -> bool:
     """Store a change to an identity. Return False if another change came first."""
     params = {"user_id": change.after.user_id}
-    return (await dispatch(runtime, OPERATIONS["update_identity"], SYSTEM, params, change)).value
+    return await dispatch(runtime, OPERATIONS["update_identity"].handler, SYSTEM, params, change)
 
 
 def roles_by_guild(grants: Iterable[str]) -> dict[int, set[int]]:
@@ -82,7 +82,7 @@ async def sync_groups(
         try:
             if guild_id in new:
                 await _undo_removal(runtime, guild_id, user_id)
-            await dispatch(runtime, OPERATIONS["sync_sso_member"], OPERATOR, params, body)
+            await dispatch(runtime, sync_sso_member, OPERATOR, params, body)
             # Another provider's grant doesn't prevent the mark, as it may end at the same time.
             if earlier and str(guild_id) in mapped and guild_id not in own:
                 grants.add(f"{guild_id}{LEAVING}")
@@ -99,9 +99,10 @@ async def _undo_removal(runtime: Runtime, guild_id: int, user_id: int) -> None:
     """Bring back a member whom the groups removed, with their nickname, roles, bots and invites."""
     for action in await runtime.metadata.list_actions_by_target(guild_id, [user_id], 0):
         if action.target_id == user_id and action.is_group_removal:
-            undo, body = OPERATIONS["undo_moderator_actions"], UndoForm(action_ids=[action.id])
+            body = UndoForm(action_ids=[action.id])
+            handler = OPERATIONS["undo_moderator_actions"].handler
             await dispatch(
-                runtime, undo, OPERATOR, {"guild_id": guild_id}, body, reason=RETURN_REASON
+                runtime, handler, OPERATOR, {"guild_id": guild_id}, body, reason=RETURN_REASON
             )
             return
 

@@ -14,7 +14,7 @@ from hearth.core.guilds.audit_log import AuditAction
 from hearth.core.guilds.events import GuildMemberRemove
 from hearth.core.ids import first_id
 from hearth.core.moderation.undo.models import GROUP_REMOVAL_REASON
-from hearth.core.operations import OPERATIONS, OPERATOR, operation
+from hearth.core.operations import OPERATOR, operation
 from hearth.core.permissions import P
 from hearth.core.ports.errors import StorageFullError, failure_reason
 from hearth.core.users.auth.login_methods import IdentityChange, SsoIdentity
@@ -60,15 +60,15 @@ async def remove_members(runtime: Runtime, identities: Sequence[SsoIdentity]) ->
 async def kick_members(runtime: Runtime, guild_id: int, body: MemberRemoval) -> int:
     """Kick marked members if the guild agrees, clear their marks, and return their number."""
     params = {"guild_id": guild_id}
-    result = await dispatch(runtime, OPERATIONS["remove_sso_members"], OPERATOR, params, body)
-    for user_id in result.value:
+    kicked = await dispatch(runtime, remove_sso_members, OPERATOR, params, body)
+    for user_id in kicked:
         # This also drops what a concurrent login has granted, so that the next sync joins again.
         for identity in await runtime.metadata.identities(user_id):
             kept = tuple(item for item in identity.grants if guild_id not in roles_by_guild([item]))
             if kept != identity.grants:
                 change = IdentityChange(identity, replace(identity, grants=kept))
                 await change_identity(runtime, change)
-    return len(result.value)
+    return len(kicked)
 
 
 async def _group_marks(runtime: Runtime, identities: Sequence[SsoIdentity]) -> dict[int, set[int]]:

@@ -9,11 +9,12 @@ import secrets
 from collections.abc import Iterable
 from contextlib import suppress
 
+from hearth.actions.guilds.partial_replicas import poll_member_lists
 from hearth.core.cluster.presence.records import signal_topic
 from hearth.core.commits import Commit
 from hearth.core.errors import ApiError
 from hearth.core.guilds.member_lists import member_list_id, visibility_key
-from hearth.core.operations import OPERATIONS, SYSTEM
+from hearth.core.operations import SYSTEM
 from hearth.core.users.subscriptions import MemberListEvent, MemberListPoll, RemoteSubscription
 from hearth.core.visibility import VisibilityIndex
 from hearth.net.gateway.hub import Hub
@@ -137,9 +138,9 @@ class _GuildPoller:
         )
         self._sequence += 1
         self._sent, self._out_of_step, self.resend = wanted, set(), set()
-        operation, params = OPERATIONS["poll_member_lists"], {"guild_id": self._guild_id}
+        params = {"guild_id": self._guild_id}
         try:
-            return (await dispatch(self._hub.runtime, operation, SYSTEM, params, poll)).value
+            return await dispatch(self._hub.runtime, poll_member_lists, SYSTEM, params, poll)
         except ApiError:
             return None
         except Exception:

@@ -7,7 +7,7 @@ from contextlib import contextmanager
 from functools import partial
 from itertools import islice
 
-from hearth.actions.guilds.partial_replicas import MemberFetch
+from hearth.actions.guilds.partial_replicas import MemberFetch, fetch_member_ids, fetch_members
 from hearth.actions.users.gateway import MemberRequestResult
 from hearth.core.commits import Commit
 from hearth.core.errors import UNKNOWN_GUILD, ApiError
@@ -21,7 +21,7 @@ from hearth.core.guilds.partial import (
     member_rows,
     required_members,
 )
-from hearth.core.operations import OPERATIONS, SYSTEM
+from hearth.core.operations import SYSTEM
 from hearth.core.visibility import VisibilityIndex
 from hearth.net.cluster.huge_guilds.rosters import Rosters
 from hearth.net.gateway import ready
@@ -140,8 +140,8 @@ class PartialReplicas:
         demand = self._demand(replica)
         async with demand.filling:
             if _is_partial(replica):
-                listing, params = OPERATIONS["fetch_member_ids"], {"guild_id": replica.id}
-                user_ids = (await dispatch(self._runtime, listing, SYSTEM, params)).value
+                params = {"guild_id": replica.id}
+                user_ids = await dispatch(self._runtime, fetch_member_ids, SYSTEM, params)
                 for start in range(0, len(user_ids), PAGE_SIZE):
                     await self._add(replica, user_ids[start : start + PAGE_SIZE])
                 self._set_partial(replica, is_partial=False)
@@ -154,16 +154,15 @@ class PartialReplicas:
         """
         if replica.snapshot is not None and not replica.snapshot.is_partial:
             return member_rows(replica.snapshot, user_ids)
-        operation, params = OPERATIONS["fetch_members"], {"guild_id": replica.id}
+        params = {"guild_id": replica.id}
         with self._track_departures(replica) as departed:
             try:
                 body = MemberFetch([*user_ids])
-                result = await dispatch(self._runtime, operation, SYSTEM, params, body)
+                rows = await dispatch(self._runtime, fetch_members, SYSTEM, params, body)
             except ApiError as exc:
                 if exc.error is UNKNOWN_GUILD:
                     return MemberRows()
                 raise
-        rows: MemberRows = result.value
         held = {} if replica.snapshot is None else replica.snapshot.members
         members = [
             held.get(member.user_id, member)

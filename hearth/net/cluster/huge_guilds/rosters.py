@@ -4,11 +4,11 @@ import asyncio
 from collections.abc import Iterable
 from weakref import WeakValueDictionary
 
-from hearth.actions.guilds.partial_replicas import RosterFetch
+from hearth.actions.guilds.partial_replicas import RosterFetch, fetch_roster
 from hearth.core.commits import Commit
 from hearth.core.errors import UNKNOWN_GUILD, ApiError
 from hearth.core.guilds.members import Member, member_object
-from hearth.core.operations import OPERATIONS, SYSTEM
+from hearth.core.operations import SYSTEM
 from hearth.core.users.models import User
 from hearth.core.visibility import VisibilityIndex
 from hearth.net.gateway import ready
@@ -54,14 +54,15 @@ class Rosters:
         return replica in self._rosters
 
     async def _fetch(self, replica: Aggregate, roster: Roster) -> None:
-        operation, params = OPERATIONS["fetch_roster"], {"guild_id": replica.id}
+        params = {"guild_id": replica.id}
         async with roster.fetching:
             if roster.fetched:
                 return
             try:
                 query = RosterFetch(packed=True)
-                result = await dispatch(self._runtime, operation, SYSTEM, params, None, query)
-                roster.fetched = result.value
+                roster.fetched = await dispatch(
+                    self._runtime, fetch_roster, SYSTEM, params, None, query
+                )
             except ApiError as exc:
                 if exc.error is not UNKNOWN_GUILD:
                     raise

@@ -10,6 +10,7 @@ import logging
 from collections.abc import Sequence
 from math import inf
 
+from hearth.actions.voice.placement import adopt_voice
 from hearth.core.errors import SHUTTING_DOWN, ApiError
 from hearth.core.guilds.models import Snapshot
 from hearth.core.messages.dms.models import Recipient
@@ -232,7 +233,7 @@ class SessionRestorer:
 
     async def _rejoin(self, arrival: ReplayedArrival, call: SavedVoiceStates) -> None:
         """Submit a voice state to the new leader, or else tell the client that it has ended."""
-        await call_as_system(self._runtime, "adopt_voice", call, home_id=call.home_id)
+        await call_as_system(self._runtime, adopt_voice, call, home_id=call.home_id)
         aggregate, [state] = self._runtime.aggregates.get(call.home_id), call.states
         if (
             aggregate

@@ -3,9 +3,10 @@
 import asyncio
 from collections.abc import Iterable
 
+from hearth.actions.guilds.partial_replicas import fetch_member_ids
 from hearth.core.cluster.presence.records import view_topic
 from hearth.core.errors import ApiError
-from hearth.core.operations import OPERATIONS, SYSTEM
+from hearth.core.operations import SYSTEM
 from hearth.core.users.events import PresenceUpdate
 from hearth.net.gateway.presence.contacts import ContactPresences
 from hearth.net.gateway.presence.ports import SessionHub
@@ -71,9 +72,9 @@ class CatchUp:
         if runtime.is_leader:  # It holds sessions between two workers, and has no views.
             user_ids += filter(self._has_changed, runtime.presence.table.users_in(guild.id))
         if sends_all and snapshot.is_partial:
-            operation, params = OPERATIONS["fetch_member_ids"], {"guild_id": guild.id}
+            params = {"guild_id": guild.id}
             try:
-                user_ids += (await dispatch(runtime, operation, SYSTEM, params)).value
+                user_ids += await dispatch(runtime, fetch_member_ids, SYSTEM, params)
             except ApiError:
                 return self._session.cohort(guild.id) is None
         elif sends_all:

@@ -6,9 +6,9 @@ from contextlib import suppress
 from functools import partial
 from operator import attrgetter
 
-from hearth.actions.users.presence import watch_departures
+from hearth.actions.users.presence import update_presence, watch_departures
 from hearth.core.cluster.presence.records import PresenceRecord
-from hearth.core.operations import OPERATIONS, Principal
+from hearth.core.operations import Principal, operation_of
 from hearth.core.ports.errors import DatabaseUnavailableError
 from hearth.core.users.events import PresenceUpdate, SessionsReplace
 from hearth.core.users.presence import (
@@ -98,7 +98,7 @@ class PresenceHandler:
 
     def update(self, session: Session, caller: Principal, put: PresencePut) -> None:
         """Handle opcode 3. Raises `ApiError` above the rate limit."""
-        runtime, operation = self._runtime, OPERATIONS["update_presence"]
+        runtime, operation = self._runtime, operation_of(update_presence)
         if put.is_visible or not session.presence.is_visible:  # Hiding must always work.
             count_call(runtime, runtime.null_aggregate, operation.bucket, operation.rate, caller, 0)
         session.presence = put

@@ -4,15 +4,24 @@ import asyncio
 import math
 import re
 from collections.abc import Iterable
-from typing import Any
+from typing import TypeVar
 
 from aiohttp import web
 
+from hearth.actions.community.archive.reads import (
+    get_archive_file,
+    get_archive_post,
+    get_archive_sitemap,
+    list_archive_channels,
+    list_archive_guilds,
+    list_archive_posts,
+    list_archive_sitemaps,
+)
 from hearth.core.community.archive.views import ArchiveChannel
 from hearth.core.errors import ROUTE_NOT_FOUND, ApiError
 from hearth.core.i18n.negotiation import get_translations
 from hearth.core.ids import MAX_ID
-from hearth.core.operations import OPERATIONS, SYSTEM
+from hearth.core.operations import SYSTEM, Handler
 from hearth.core.rate_limits import Rate
 from hearth.core.text.markup import tag
 from hearth.net.rest.archive.pages import ATOM, Pages
@@ -22,6 +31,8 @@ from hearth.net.rest.cached_documents import CachedDocument
 from hearth.net.rest.files import CACHE_FOREVER, CACHE_REVALIDATE, FileRoutes
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.runtime import Runtime
+
+T = TypeVar("T")
 
 PAGES_PER_ADDRESS, PAGES_IN_TOTAL = Rate(30, per=15), Rate(40, per=4)
 FILES_PER_ADDRESS, FILES_IN_TOTAL = Rate(600, per=60), Rate(1200, per=30)
@@ -129,12 +140,12 @@ class ArchiveRoutes:
             paths = [
                 f"/sitemap-{channel.id}-{before}.xml"
                 for channel in channels
-                for before in await self._read("list_archive_sitemaps", channel_id=channel.id)
+                for before in await self._read(list_archive_sitemaps, channel_id=channel.id)
             ]
             return await self._render_sitemap("sitemapindex", "sitemap", paths[:SITEMAP_ENTRIES])
         if found := _SITEMAP.fullmatch(path):
             channel_id, before = map(_parse_id, found.groups())
-            ids = await self._read("get_archive_sitemap", channel_id=channel_id, before=before)
+            ids = await self._read(get_archive_sitemap, channel_id=channel_id, before=before)
             # The channel is always listed, because an empty sitemap is invalid.
             paths = [f"/archive/{channel_id}", *(f"/archive/{channel_id}/{id}" for id in ids)]
             return await self._render_sitemap("urlset", "url", paths)
@@ -144,14 +155,14 @@ class ArchiveRoutes:
         self, request: web.BaseRequest, channel_id: int, part: str | None
     ) -> tuple[str, str]:
         if part == "feed.xml":
-            page = await self._read("list_archive_posts", channel_id=channel_id, before=0)
+            page = await self._read(list_archive_posts, channel_id=channel_id, before=0)
             return _XML + await self._pages(page.channel.locale).feed(page), ATOM
         if part is None:
             before = _parse_id(request.query.get("before", "0"))
-            page = await self._read("list_archive_posts", channel_id=channel_id, before=before)
+            page = await self._read(list_archive_posts, channel_id=channel_id, before=before)
             return await self._pages(page.channel.locale).channel(page, before), "text/html"
         id, after = _parse_id(part), _parse_id(request.query.get("after", "0"))
-        page = await self._read("get_archive_post", channel_id=channel_id, post_id=id, after=after)
+        page = await self._read(get_archive_post, channel_id=channel_id, post_id=id, after=after)
         return await self._pages(page.channel.locale).post(page, after), "text/html"
 
     async def _render_sitemap(self, root: str, entry: str, paths: Iterable[str]) -> tuple[str, str]:
@@ -164,20 +175,20 @@ class ArchiveRoutes:
         names = "channel_id", "post_id", "message_id", "file_id"
         params = dict[str, int](zip(names, map(_parse_id, ids.groups()), strict=True))
         await self._file_throttle.pause(READ_CPU_S)
-        found = await dispatch(self._runtime, OPERATIONS["get_archive_file"], SYSTEM, params)
-        return await FileRoutes(self._runtime).serve_public(request, found.value)
+        found = await dispatch(self._runtime, get_archive_file, SYSTEM, params)
+        return await FileRoutes(self._runtime).serve_public(request, found)
 
     async def _list_channels(self, after: int = 0) -> list[ArchiveChannel]:
         return [
             channel
-            for guild_id in await self._read("list_archive_guilds")
+            for guild_id in await self._read(list_archive_guilds)
             if guild_id > after
-            for channel in await self._read("list_archive_channels", guild_id=guild_id)
+            for channel in await self._read(list_archive_channels, guild_id=guild_id)
         ]
 
-    async def _read(self, operation: str, **params: int) -> Any:
+    async def _read(self, handler: Handler[T], **params: int) -> T:
         await self._page_throttle.pause(READ_CPU_S)
-        return (await dispatch(self._runtime, OPERATIONS[operation], SYSTEM, params)).value
+        return await dispatch(self._runtime, handler, SYSTEM, params)
 
     def _pages(self, locale: str) -> Pages:
         settings = self._runtime.settings

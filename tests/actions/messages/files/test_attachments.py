@@ -28,7 +28,7 @@ from hearth.core.messages.files.attachments import MediaLimits, Upload
 from hearth.core.messages.models import MessageCreateForm
 from hearth.core.operations import OPERATIONS, Principal
 from hearth.core.permissions import P
-from hearth.runtime.dispatch import PermissionCheck, RequestContent, dispatch
+from hearth.runtime.dispatch import PermissionCheck, RequestContent, dispatch_operation
 from tests.support.actions.app import ANN, BOB, GUILD, HIDDEN, TEXT, AppHarness
 from tests.support.actions.attachments import (
     announce_upload,
@@ -407,7 +407,9 @@ class Client:
         """Post a message with the file."""
         principal, at = Principal(kind="user", user_id=who), {"channel_id": channel_id}
         operation = OPERATIONS["create_message"]
-        return (await dispatch(self.app.entry, operation, principal, at, read=self.send)).value
+        return (
+            await dispatch_operation(self.app.entry, operation, principal, at, read=self.send)
+        ).value
 
 
 async def test_files_are_read_only_for_callers_who_may_send_them(app: AppHarness) -> None:
@@ -465,7 +467,7 @@ async def test_a_slow_request_does_not_hold_the_lock(app: AppHarness) -> None:
 
     ann, at = Principal(kind="user", user_id=ANN), {"channel_id": TEXT}
     slow = asyncio.ensure_future(
-        dispatch(app.leader, OPERATIONS["update_channel"], ann, at, read=read)
+        dispatch_operation(app.leader, OPERATIONS["update_channel"], ann, at, read=read)
     )
     await started.wait()
     await app.call("update_channel", ANN, {"name": "quick"}, channel_id=TEXT)

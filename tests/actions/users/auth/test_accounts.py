@@ -28,7 +28,7 @@ from hearth.core.operations import OPERATIONS
 from hearth.core.users.auth.models import DELETED, SUSPENDED, Account
 from hearth.core.users.auth.totp import PERIOD_S
 from hearth.core.users.models import Application, Credential, Token, User
-from hearth.runtime.dispatch import dispatch
+from hearth.runtime.dispatch import dispatch_operation
 from tests.support.actions.accounts import (
     PASSWORD,
     call_with_token,
@@ -307,7 +307,9 @@ async def test_a_profile_is_visible_only_with_a_shared_guild_or_dm(app: AppHarne
         who = await app.entry.tokens.authenticate(token)
         assert who is not None
         at = {"user_id": user_id}
-        return await dispatch(app.entry, OPERATIONS["get_user_profile"], who, at, None, query())
+        return await dispatch_operation(
+            app.entry, OPERATIONS["get_user_profile"], who, at, None, query()
+        )
 
     with pytest.raises(ApiError) as caught:
         await look(eve, me)

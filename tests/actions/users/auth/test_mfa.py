@@ -18,7 +18,7 @@ from hearth.core.errors import (
 from hearth.core.operations import OPERATIONS, Principal
 from hearth.core.serialization import decode
 from hearth.core.users.auth.totp import PERIOD_S
-from hearth.runtime.dispatch import dispatch
+from hearth.runtime.dispatch import dispatch_operation
 from tests.support.actions.accounts import (
     BASE32,
     PASSWORD,
@@ -161,7 +161,7 @@ async def test_a_guild_can_require_a_second_factor_from_moderators(app: AppHarne
     operation = OPERATIONS["create_guild_role"]
     form = decode(operation.body, b"{}")
     with pytest.raises(ApiError) as caught:
-        await dispatch(app.entry, operation, plain, at, form)
+        await dispatch_operation(app.entry, operation, plain, at, form)
     assert caught.value.error is MFA_NEEDED
     # Operations that do not moderate anyone need no second factor.
-    await dispatch(app.entry, OPERATIONS["list_guild_roles"], plain, at)
+    await dispatch_operation(app.entry, OPERATIONS["list_guild_roles"], plain, at)

@@ -22,7 +22,7 @@ from hearth.core.errors import (
 from hearth.core.operations import OPERATIONS
 from hearth.core.serialization import decode
 from hearth.core.users.auth.totp import PERIOD_S
-from hearth.runtime.dispatch import dispatch
+from hearth.runtime.dispatch import dispatch_operation
 from tests.support.actions.accounts import (
     BASE32,
     PASSWORD,
@@ -225,7 +225,7 @@ async def test_calls_that_waited_for_a_recovery_change_nothing(app: AppHarness) 
         operation = OPERATIONS[name]
         form = decode(operation.body, json.dumps(body).encode())
         with pytest.raises(ApiError) as caught:
-            await dispatch(app.entry, operation, who, {}, form)
+            await dispatch_operation(app.entry, operation, who, {}, form)
         assert caught.value.error is UNAUTHORIZED
 
 
