@@ -26,6 +26,7 @@ from hearth.core.ports.errors import StorageUnavailableError
 from hearth.core.rate_limits import Quota
 from hearth.core.users.auth.throttle import LoginThrottle
 from hearth.runtime.partitions import LedPartitions
+from hearth.runtime.periodic import supervise
 
 T = TypeVar("T")
 
@@ -199,9 +200,7 @@ class PartitionCounters:
     async def run(self) -> None:
         """Sync until canceled, and once more then."""
         try:
-            while True:
-                await self.sync()
-                await asyncio.sleep(SAVE_INTERVAL_S)
+            await supervise("counters", self.sync, SAVE_INTERVAL_S)
         finally:
             with suppress(TimeoutError):
                 async with asyncio.timeout(FINAL_SAVE_TIMEOUT_S):
@@ -320,10 +319,7 @@ class RequestTotals:
 
     async def run(self) -> None:
         """Report until canceled."""
-        while True:
-            await asyncio.sleep(REPORT_INTERVAL_S)
-            with suppress(StorageUnavailableError):
-                await self.report()
+        await supervise("request-totals", self.report, REPORT_INTERVAL_S, delay_s=REPORT_INTERVAL_S)
 
     async def report(self) -> None:
         """Add the new requests, and read the totals of all busy users."""

@@ -17,6 +17,7 @@ from typing import Literal
 from hearth.core.errors import ApiError, rate_limited
 from hearth.core.operations import Operation
 from hearth.core.ports.workers import Placement
+from hearth.runtime.periodic import supervise
 
 logger = logging.getLogger(__name__)
 
@@ -162,14 +163,16 @@ class LoadShedder:
 
     async def monitor(self, delivery_steps: Callable[[], float]) -> None:
         """Take samples until canceled. Pending deliveries need `delivery_steps` iterations."""
-        while True:
-            await asyncio.sleep(SAMPLE_INTERVAL_S)
+
+        async def sample() -> None:
             # CPU time measures our own backlog. Wall time would include a busy or paused machine.
             started = thread_time()
             for _ in range(PROBE_STEPS):
                 await asyncio.sleep(0)
             step_s = (thread_time() - started) / PROBE_STEPS
             self.record(step_s * (STEPS_PER_CALL + delivery_steps()))
+
+        await supervise("overload", sample, SAMPLE_INTERVAL_S, delay_s=SAMPLE_INTERVAL_S)
 
     def record(self, delay_s: float) -> None:
         """Add a sample, and begin or end shedding."""

@@ -19,10 +19,10 @@ from hearth.net.rest.http_server import ConnectionLimiter, HttpServer
 from hearth.net.rest.https_redirect import SharedPortApp
 from hearth.net.tls.certificate import ServerCertificate
 from hearth.net.tls.challenges import ChallengeResponder
+from hearth.runtime.periodic import run_periodically
 from hearth.runtime.runtime import Runtime
 from hearth.server.jobs import (
     DAY_S,
-    run_periodically,
 )
 from hearth.server.tls.https import create_trust_page
 from hearth.server.workers.supervisor import Worker
@@ -107,9 +107,13 @@ def load_certificate(
     context = None if worker is None else worker.tls_context
     certificate = ServerCertificate(config.tls.certificate, config.tls.key, challenges, context)
     certificate.warn_if_expiring(datetime.now(UTC))
-    tasks.start(run_periodically(1.0, certificate.refresh), name="certificate")
     tasks.start(
-        run_periodically(DAY_S, lambda: certificate.warn_if_expiring(datetime.now(UTC))),
+        run_periodically("certificate-reload", 1.0, certificate.refresh), name="certificate"
+    )
+    tasks.start(
+        run_periodically(
+            "certificate-end", DAY_S, lambda: certificate.warn_if_expiring(datetime.now(UTC))
+        ),
         name="certificate-end",
     )
     return certificate

@@ -1,8 +1,7 @@
 """Lists the server's background jobs, with where and when each one runs."""
 
 import asyncio
-import logging
-from collections.abc import Awaitable, Callable
+from collections.abc import Callable
 
 from hearth.actions.bots.interactions.ephemeral import delete_expired_interactions
 from hearth.actions.community.scheduled_events import scheduler as events
@@ -46,15 +45,15 @@ from hearth.net.gateway.session import RESUME_TIMEOUT_S
 from hearth.net.rest.http_server import HttpServer
 from hearth.runtime import follow_ups, future_ids
 from hearth.runtime.maintenance import resume_purges, scan_for_orphans, trim_journal
+from hearth.runtime.periodic import run_periodically
 from hearth.runtime.runtime import Runtime
 from hearth.server.operator.alerts import run_alerts
+from hearth.server.operator.task_alerts import TaskReporter
 from hearth.server.scheduler import Job, JobScope, start_job
 from hearth.store.transfer.file_state import (
     get_active_transfer,
 )
 from hearth.util.memory import MemoryReclaimer, collect_and_freeze, freeze_if_growing, tune_gc
-
-logger = logging.getLogger(__name__)
 
 HOUR_S = 3600.0
 DAY_S = 86_400.0
@@ -181,7 +180,10 @@ def start_jobs(
     for job in CLEANUP_JOBS:
         start_job(runtime, job)
     future_ids.log_if_ahead(runtime)
-    start(run_periodically(HOUR_S, lambda: future_ids.log_if_ahead(runtime)), name="future-ids")
+    start(
+        run_periodically("future-ids", HOUR_S, lambda: future_ids.log_if_ahead(runtime)),
+        name="future-ids",
+    )
     start_sweeps(runtime, gateway, http, lambda: runtime.evict_idle(is_in_use))
 
 
@@ -199,24 +201,10 @@ def start_file_transfer(config: Config, runtime: Runtime) -> None:
         )
 
 
-async def run_periodically(
-    seconds: float,
-    work: Callable[[], object],
-    sleep: Callable[[float], Awaitable[None]] = asyncio.sleep,
-) -> None:
-    """Call `work` repeatedly, sleeping before each call. Errors are logged."""
-    while True:
-        await sleep(seconds)
-        try:
-            work()
-        except Exception:
-            logger.exception("periodic job failed")
-
-
 def start_sweeps(
     runtime: Runtime, gateway: Gateway, http: HttpServer, evict: Callable[[], object]
 ) -> None:
-    """Start the jobs that shed load, close slow or dead connections, and release memory.
+    """Start the jobs that shed load, close dead connections, release memory and report failures.
 
     `evict` unloads idle aggregates.
     """
@@ -228,10 +216,12 @@ def start_sweeps(
 
     tune_gc()
     collect_and_freeze()
-    start, sleep = runtime.tasks.start, runtime.load.sleep
+    start = runtime.tasks.start
+    pause = runtime.load.postpone
+    start(TaskReporter(runtime).run(), name="task-alerts")
     start(runtime.shedder.monitor(gateway.delivery_steps), name="overload")
-    start(run_periodically(1.0, gateway.sweep, sleep), name="sweep")
-    start(run_periodically(1.0, http.sweep, sleep), name="slow")
-    start(run_periodically(60.0, release_memory, sleep), name="tidy")
-    start(run_periodically(GC_INTERVAL_S, collect_and_freeze, sleep), name="settle")
-    start(run_periodically(YOUNG_GC_INTERVAL_S, freeze_if_growing), name="settle-early")
+    start(run_periodically("gateway-sweep", 1.0, gateway.sweep, pause), name="sweep")
+    start(run_periodically("http-sweep", 1.0, http.sweep, pause), name="slow")
+    start(run_periodically("memory", 60.0, release_memory, pause), name="tidy")
+    start(run_periodically("gc", GC_INTERVAL_S, collect_and_freeze, pause), name="settle")
+    start(run_periodically("young-gc", YOUNG_GC_INTERVAL_S, freeze_if_growing), name="settle-early")

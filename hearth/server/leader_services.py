@@ -14,13 +14,14 @@ from hearth.core.errors import ApiError
 from hearth.core.messages.log import LogHealth
 from hearth.net.admin_server import AdminCallRunner
 from hearth.net.gateway.connection import Gateway
+from hearth.runtime.periodic import run_periodically
 from hearth.runtime.rate_limits import GlobalRateLimiter
 from hearth.runtime.runtime import Runtime
 from hearth.server.backups.schedule import BackupScheduler, start_backups
 from hearth.server.gifs import start_gifs
 from hearth.server.http import ServerHooks, create_http_server, make_async
 from hearth.server.interactions import configure_interactions
-from hearth.server.jobs import run_periodically, start_consumers, start_file_transfer, start_jobs
+from hearth.server.jobs import start_consumers, start_file_transfer, start_jobs
 from hearth.server.metrics import register_store_metrics, register_worker_metrics
 from hearth.server.notifications.email import configure_email, start_email_jobs
 from hearth.server.notifications.push import configure_push
@@ -166,7 +167,9 @@ class LeaderServices:
             probes = outages.probe_database(runtime.metadata.commit_nothing)
             self._consumers.append(runtime.tasks.start(probes, name="outages"))
         if storage.metadata or storage.messages:
-            runtime.tasks.start(run_periodically(CHECK_INTERVAL_S, outages.check), name="outages")
+            runtime.tasks.start(
+                run_periodically("outages", CHECK_INTERVAL_S, outages.check), name="outages"
+            )
 
     async def _render_metrics(self) -> str:
         return await self.collect_metrics()

@@ -1,18 +1,14 @@
 """Runs background jobs in the leaders that are responsible for them."""
 
 import asyncio
-import logging
 from collections.abc import Awaitable, Callable, Set
 from enum import Enum, auto
 
 from msgspec import Struct
 
 from hearth.core.cluster.partitions import PARTITIONS, PartitionFilter
-from hearth.core.errors import ApiError
-from hearth.core.ports.errors import StorageFullError, failure_reason
+from hearth.runtime.periodic import Backoff, supervise
 from hearth.runtime.runtime import Runtime
-
-logger = logging.getLogger(__name__)
 
 MIN_RETRY_DELAY_S, MAX_RETRY_DELAY_S = 5.0, 60.0
 
@@ -62,27 +58,19 @@ class _JobLoop:
         self._wakeup.set()
 
     async def run(self) -> None:
-        job, retry_s = self._job, MIN_RETRY_DELAY_S
+        job = self._job
         if job.scope is JobScope.COORDINATOR:
             await self._runtime.partitions.coordinating.wait()
         if job.delay_s and job.recover is None:
             await asyncio.sleep(job.delay_s)
-        while True:
-            self._wakeup.clear()
-            try:
-                await self._recover()
-                wait_s, retry_s = await self._run_once(), MIN_RETRY_DELAY_S
-            except Exception as error:
-                if isinstance(error, ApiError | StorageFullError):
-                    logger.warning("job delayed name=%s reason=%s", job.name, failure_reason(error))
-                else:
-                    logger.exception("job failed name=%s", job.name)
-                wait_s, retry_s = retry_s, min(2 * retry_s, MAX_RETRY_DELAY_S)
-            try:
-                async with asyncio.timeout(wait_s):
-                    await self._wakeup.wait()
-            except TimeoutError:
-                await self._runtime.load.postpone(wait_s or 0.0)
+        backoff = Backoff(MIN_RETRY_DELAY_S, MAX_RETRY_DELAY_S, ends_on_wakeup=True)
+        await supervise(
+            job.name, self._run_once, wakeup=self._wakeup, pause=self._postpone, backoff=backoff
+        )
+
+    async def _postpone(self, wait_s: float) -> None:
+        if not self._wakeup.is_set():
+            await self._runtime.load.postpone(wait_s)
 
     async def _recover(self) -> None:
         job = self._job
@@ -92,13 +80,14 @@ class _JobLoop:
                 await asyncio.sleep(job.delay_s)
                 if led := acquired & self._runtime.partitions.epochs.keys():
                     await job.recover(self._runtime, None if len(led) == PARTITIONS else led)
-            except Exception:
+            except BaseException:
                 self._unrecovered |= acquired
                 raise
 
     async def _run_once(self) -> float | None:
         """Run the job, and return the seconds until its next run."""
         job = self._job
+        await self._recover()
         result = None if job.run is None else await job.run(self._runtime)
         if result is True:
             return 0.0

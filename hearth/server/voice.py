@@ -19,8 +19,8 @@ from hearth.net.voice.gateway import VoiceGateway
 from hearth.net.voice.placement import ORPHAN_SWEEP_INTERVAL_S, RoomPlacer
 from hearth.net.voice.protocol import VoiceClientInfo
 from hearth.net.voice.turn import GUEST, PROBE_TTL_S, TurnCredentials, stun_urls
+from hearth.runtime.periodic import run_periodically
 from hearth.runtime.runtime import Runtime
-from hearth.server.jobs import run_periodically
 from hearth.server.metrics import register_voice_metrics
 from hearth.server.network.media_addresses import MediaAddresses
 from hearth.server.operator.service_alerts import alert_reporter
@@ -67,7 +67,7 @@ def start_voice(
     runtime.voice.check = voice.probe_routes
     _enable_connection_tests(config, runtime)
     runtime.voice.health = voice.health
-    runtime.tasks.start(run_periodically(1.0, voice.sweep), name="voice")
+    runtime.tasks.start(run_periodically("voice-sweep", 1.0, voice.sweep), name="voice")
     register_voice_metrics(metrics, voice)
     if any(not runtime.user(state.user_id).bot for state in _restored_states(runtime)):
         runtime.tasks.start(_prepare_for_browsers(config, voice), name="voice")
@@ -95,9 +95,12 @@ def start_voice_placement(config: Config, runtime: Runtime, name: str) -> None:
     placement = RoomPlacer(runtime, name)
     runtime.voice.check, runtime.voice.health = placement.probe_routes, placement.health
     _enable_connection_tests(config, runtime)
-    runtime.tasks.start(run_periodically(TICK_INTERVAL_S, placement.tick), name="voice")
     runtime.tasks.start(
-        run_periodically(ORPHAN_SWEEP_INTERVAL_S, placement.end_orphans), name="voice"
+        run_periodically("voice-placement", TICK_INTERVAL_S, placement.tick), name="voice"
+    )
+    runtime.tasks.start(
+        run_periodically("voice-orphans", ORPHAN_SWEEP_INTERVAL_S, placement.end_orphans),
+        name="voice",
     )
 
 

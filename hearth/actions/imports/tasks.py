@@ -20,6 +20,7 @@ from hearth.core.imports.ports import ImportSourceError
 from hearth.core.imports.progress import sanitize_subject
 from hearth.core.imports.reasons import describe_reason
 from hearth.core.ports.errors import StorageFullError, StorageUnavailableError
+from hearth.runtime.periodic import Backoff, supervise
 from hearth.runtime.runtime import Runtime
 
 logger = logging.getLogger(__name__)
@@ -47,16 +48,9 @@ async def supervise_imports(runtime: Runtime) -> None:
     runtime.partitions.acquired.append(wake)
     runtime.partitions.releasing.append(stop)
     try:
-        while True:
-            acquired.clear()
-            pause_s = CLEANUP_INTERVAL_S
-            try:
-                await _reconcile(runtime)
-            except (ApiError, StorageFullError):
-                pause_s = RETRY_DELAY_S
-            with suppress(TimeoutError):
-                async with asyncio.timeout(pause_s):
-                    await acquired.wait()
+        backoff = Backoff(RETRY_DELAY_S, RETRY_DELAY_S, ends_on_wakeup=True)
+        step = partial(_reconcile, runtime)
+        await supervise("imports", step, CLEANUP_INTERVAL_S, wakeup=acquired, backoff=backoff)
     finally:
         await stop_import_tasks(runtime)
         runtime.partitions.acquired.remove(wake)

@@ -5,7 +5,6 @@ its source, so it is idempotent and operations do not have to track their copies
 """
 
 import asyncio
-import logging
 import struct
 import time
 from collections.abc import Iterable
@@ -42,10 +41,9 @@ from hearth.core.users.models import User
 from hearth.runtime.aggregate import Aggregate
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.maintenance import all_channels
+from hearth.runtime.periodic import Backoff, supervise
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import Params, SystemScope
-
-logger = logging.getLogger(__name__)
 
 BACKFILL_CURSOR = "copies-backfill"
 """The cursor that stores the last backfilled channel ID."""
@@ -83,20 +81,13 @@ async def run_copy_sync(runtime: Runtime) -> None:
 
     runtime.receivers.append(wake)
     runtime.partitions.acquired.append(lambda _: wakeup.set())
-    while True:
-        wakeup.clear()
-        delay_s = POLL_INTERVAL_S
-        try:
-            await sync_stale(runtime)
-        except Exception as error:
-            is_known = isinstance(error, ApiError | StorageFullError)
-            logger.warning(
-                "could not update message copies reason=%s", error, exc_info=not is_known
-            )
-            delay_s = RETRY_DELAY_S
+
+    async def sync() -> None:
+        await sync_stale(runtime)
         await asyncio.sleep(DEBOUNCE_S)
-        with suppress(TimeoutError):
-            await asyncio.wait_for(wakeup.wait(), delay_s)
+
+    backoff = Backoff(RETRY_DELAY_S, RETRY_DELAY_S, ends_on_wakeup=True)
+    await supervise("copies", sync, POLL_INTERVAL_S, wakeup=wakeup, backoff=backoff)
 
 
 async def sync_stale(runtime: Runtime) -> None:

@@ -6,7 +6,6 @@ rechecks which messages have since been read, muted, deleted or hidden.
 In a cluster, the user's leader sends the digest, and asks each channel's leader for its section.
 """
 
-import asyncio
 import logging
 import time
 from collections.abc import Iterable, Set
@@ -46,6 +45,7 @@ from hearth.core.threads.access import can_read_history
 from hearth.core.users.auth.models import ACTIVE
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.partitions import NotLeaderError
+from hearth.runtime.periodic import supervise
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import ChannelScope, GuildScope, Params
 
@@ -358,10 +358,9 @@ async def summarize_missed(scope: ChannelScope, body: MissedQuery) -> DigestCont
 async def run_digests(runtime: Runtime) -> None:
     """Send digests until canceled."""
     digests = DigestSender(runtime)
-    while True:
-        await asyncio.sleep(POLL_INTERVAL_S)
-        try:
-            await digests.scan_mentions()
-            await digests.send_due()
-        except Exception:
-            logger.exception("digest scan failed")
+
+    async def send() -> None:
+        await digests.scan_mentions()
+        await digests.send_due()
+
+    await supervise("digests", send, POLL_INTERVAL_S, delay_s=POLL_INTERVAL_S)

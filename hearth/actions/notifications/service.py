@@ -2,11 +2,11 @@
 
 import asyncio
 import logging
-from collections.abc import Awaitable, Callable
+from functools import partial
 
 from hearth.actions.notifications.notifier import Notifier
 from hearth.core.ports.errors import StorageFullError
-from hearth.runtime.partitions import NotLeaderError
+from hearth.runtime.periodic import Backoff, supervise
 from hearth.runtime.runtime import Runtime
 
 logger = logging.getLogger(__name__)
@@ -46,30 +46,22 @@ async def run(runtime: Runtime) -> None:
     runtime.partitions.acquired.append(lambda _: acquired.set())
 
     async def recover() -> None:
-        acquired.clear()
         await notifier.recover()
         new_messages.set()
-        await acquired.wait()
 
     async def follow_journal() -> None:
-        new_messages.clear()
         # A busy server always has another row. Leave it for the next batch.
         while await notifier.process_journal() and notifier.fanout.is_behind:
             pass
-        await new_messages.wait()
+
+    async def collect_batch(_: float) -> None:
         delay_s = BATCH_DELAY_S if notifier.fanout.has_recipients else IDLE_BATCH_DELAY_S
         await runtime.load.sleep(delay_s)
 
-    async def send() -> None:
-        due.clear()
+    async def send() -> float | None:
         await notifier.send_due()
         next_ms = notifier.delay_queue.next_due_ms
-        wait_s = None if next_ms is None else max(next_ms - runtime.wall_ms(), 0) / 1000
-        try:
-            async with asyncio.timeout(wait_s):
-                await due.wait()
-        except TimeoutError:
-            pass
+        return None if next_ms is None else max(next_ms - runtime.wall_ms(), 0) / 1000
 
     async def send_large_batches() -> None:
         await notifier.has_large_batches.wait()
@@ -90,32 +82,19 @@ async def run(runtime: Runtime) -> None:
             await notifier.save(all_users=all_users or len(decision_log) <= MAX_EAGER_SAVE_USERS)
 
     full_save_at = runtime.clock.now()
+    repeat = partial(supervise, backoff=Backoff(RETRY_DELAY_S, RETRY_DELAY_S))
     try:
         await asyncio.gather(
-            _run_forever(recover),
-            _run_forever(follow_journal),
-            _run_forever(send),
-            _run_forever(send_large_batches),
-            _run_forever(save),
+            repeat("notification-recovery", recover, wakeup=acquired),
+            repeat(
+                "notification-journal", follow_journal, wakeup=new_messages, pause=collect_batch
+            ),
+            repeat("notification-delivery", send, wakeup=due),
+            repeat("notification-batches", send_large_batches, 0.0),
+            repeat("notification-decisions", save, 0.0),
         )
     finally:
         await _shut_down(notifier)
-
-
-async def _run_forever(work: Callable[[], Awaitable[None]]) -> None:
-    """Run `work` in a loop, logging any errors."""
-    while True:
-        try:
-            await work()
-        except NotLeaderError:
-            pass  # A handover interrupted the work.
-        except StorageFullError as error:
-            logger.warning("%s, notifications delayed", error.reason)
-        except Exception:
-            logger.exception("notifications failed")
-        else:
-            continue
-        await asyncio.sleep(RETRY_DELAY_S)
 
 
 async def _shut_down(notifier: Notifier) -> None:

@@ -17,6 +17,7 @@ from hearth.net.cluster.encryption import ClusterKey
 from hearth.net.cluster.services import connect_service
 from hearth.net.workers.connection import FrameKind, RpcConnection
 from hearth.net.workers.voice_relay import listen_unix, unlink_socket
+from hearth.runtime.periodic import supervise
 
 P = TypeVar("P", bound=asyncio.Protocol)
 
@@ -146,7 +147,8 @@ class DiscoveryClient(Discovery):
     async def run(self) -> None:
         """Stay connected to the agent until canceled."""
         loop, closed = asyncio.get_running_loop(), asyncio.Event()
-        while True:
+
+        async def connect() -> None:
             with suppress(OSError):
                 closed.clear()
                 _, self._wire = await loop.create_unix_connection(
@@ -158,7 +160,8 @@ class DiscoveryClient(Discovery):
                     await closed.wait()
                 finally:
                     self._wire.abort()
-            await asyncio.sleep(RETRY_DELAY_S)
+
+        await supervise("discovery", connect, RETRY_DELAY_S)
 
     def report(self, load: WorkerLoad) -> None:
         """Report this worker's load to the agent."""

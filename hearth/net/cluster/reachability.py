@@ -10,6 +10,7 @@ from hearth.core.cluster.ports import LinkStore
 from hearth.core.cluster.reachability import LinkReport, LinkReports, broken_links, must_leave
 from hearth.core.ports.errors import StorageFullError
 from hearth.net.cluster.leadership import Leadership
+from hearth.runtime.periodic import Backoff, supervise
 
 logger = logging.getLogger(__name__)
 
@@ -61,11 +62,14 @@ class Reachability:
 
     async def run(self) -> None:
         """Keep `broken` and `is_excluded` current until canceled."""
-        while True:
+
+        async def probe() -> None:
             self._count(await self._probe(self._next_targets(), ROUND_S))
             with suppress(StorageFullError):  # Nothing can move without the database.
                 await self._report()
                 await self._evaluate()
+
+        await supervise("links", probe, 0.0, backoff=Backoff(ROUND_S, ROUND_S))
 
     def _leaders(self) -> dict[NodeAddress, Lease]:
         leases = sorted(self._leadership.table.leases.items())

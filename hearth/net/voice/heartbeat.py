@@ -12,6 +12,7 @@ from hearth.core.ports.workers import RpcClient
 from hearth.core.voice.placement import HEARTBEAT_INTERVAL_S, HeartbeatResponse, VoiceNode
 from hearth.net.voice.dispatch import call_as_system
 from hearth.net.voice.gateway import VoiceGateway
+from hearth.runtime.periodic import supervise
 
 LEADER_TIMEOUT_S = 8.0
 """Rooms are muted after this long without their leader. A failover takes about half as long."""
@@ -42,26 +43,32 @@ class VoiceNodeHeartbeat:
         """Send heartbeats until canceled. Each leader has a task, so a hung one delays no other."""
         senders: dict[RpcClient | None, asyncio.Task[None]] = {}
         async with asyncio.TaskGroup() as group:
-            while True:
+
+            async def follow_leaders() -> None:
+                self.check()  # First, so that no other failure can leave a stale room audible.
                 leaders = {*self._runtime.placement.leaders()}
                 for leader in senders.keys() - leaders:
                     senders.pop(leader).cancel()
                 for leader in leaders - senders.keys():
                     senders[leader] = group.create_task(self._keep_sending(leader))
-                self.check()
-                await asyncio.sleep(HEARTBEAT_INTERVAL_S)
+
+            await supervise("voice-leaders", follow_leaders, HEARTBEAT_INTERVAL_S)
 
     async def _keep_sending(self, leader: RpcClient | None) -> None:
-        while True:
+        async def beat() -> float | None:
             response = await self.send(leader)
-            await asyncio.sleep(HEARTBEAT_INTERVAL_S if response is None else response.interval_s)
+            return None if response is None else response.interval_s
+
+        await supervise("voice-heartbeat", beat, HEARTBEAT_INTERVAL_S)
 
     async def renew_routes(self) -> None:
         """Keep renewing the connection test credentials until canceled."""
-        while True:
+
+        async def renew() -> None:
             routes = tuple(await self._gateway.probe_routes())
             self._node = replace(self._node, routes=routes, health=tuple(self._gateway.health()))
-            await asyncio.sleep(ROUTE_REFRESH_INTERVAL_S)
+
+        await supervise("voice-routes", renew, ROUTE_REFRESH_INTERVAL_S)
 
     async def send(self, leader: RpcClient | None = None) -> HeartbeatResponse | None:
         """Send one heartbeat. Return None if the leader is unavailable."""

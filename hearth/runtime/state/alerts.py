@@ -7,6 +7,11 @@ from hearth.core.operator.models import Alert, AlertText
 REPORT_TTL_S = 3 * 3600.0
 """How long a node's failure outweighs other nodes' successes. The node may have been removed."""
 
+TASK_ALERT = "background-task"
+
+TASK_REPORT_TTL_S = 60.0
+"""The same for `TASK_ALERT`. Processes renew their reports, so a restart soon clears it."""
+
 
 class AlertState:
     """All alerts by key. The coordinator's memory is authoritative: SQL may be full or down."""
@@ -45,7 +50,8 @@ class AlertState:
             if problem is None:
                 reports.pop(node, None)
             else:
-                reports[node] = problem, now + REPORT_TTL_S
+                ttl_s = TASK_REPORT_TTL_S if key == TASK_ALERT else REPORT_TTL_S
+                reports[node] = problem, now + ttl_s
             self._reports[key] = reports
             # The first node's text wins, because each new text shows a hidden alert again.
             problem = next((text for text, _ in reports.values()), None)

@@ -27,6 +27,7 @@ from hearth.core.backups.schedule import BackupProblem, BackupReport
 from hearth.core.operator.maintenance import BackupsState
 from hearth.core.ports.errors import StorageFullError
 from hearth.core.serialization import timestamp
+from hearth.runtime.periodic import Backoff, supervise
 from hearth.runtime.runtime import Runtime
 from hearth.server.backups.request import BACKUP_WORK_DIR, SNAPSHOT, BackupRequest
 from hearth.server.operator.stored_settings import LiveSettings
@@ -189,14 +190,19 @@ class BackupScheduler:
         if self._state.made_at:  # The first backup starts right away, to expose bad settings.
             await asyncio.sleep(POLL_INTERVAL_S)
         failed_for: float | None = None
-        while times:
+
+        async def run_if_due() -> float:
+            nonlocal failed_for
             due_at, delay_s = last_due(times, clock.wall()), POLL_INTERVAL_S
             if not due_at <= self._state.made_at <= clock.wall():
                 # Retries are quiet: each new alert text would send another email.
                 report = await self._run(due_at=due_at, quiet=failed_for == due_at)
                 if report.backup_trouble is not None:
                     failed_for, delay_s = due_at, RETRY_DELAY_S
-            await asyncio.sleep(delay_s)
+            return delay_s
+
+        if times:
+            await supervise("backups", run_if_due, backoff=Backoff(RETRY_DELAY_S, RETRY_DELAY_S))
 
     async def run(self, *, test: bool, take_over: bool) -> BackupReport:
         return await self._run(test=test, take_over=take_over)

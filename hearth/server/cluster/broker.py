@@ -15,6 +15,7 @@ import msgspec
 from msgspec import Struct
 
 from hearth.config import Config
+from hearth.core.cluster.partitions import LeaseHolder
 from hearth.core.ports.broker import Broker, Topic
 from hearth.core.ports.errors import StorageFullError
 from hearth.net.cluster import remote_broker
@@ -22,6 +23,7 @@ from hearth.net.cluster.leader_discovery import Discovery
 from hearth.net.cluster.remote_broker import BrokerService, RemoteBroker
 from hearth.net.workers.connection import FrameKind, RpcConnection
 from hearth.runtime.counters import AtomicCounters, PartitionCounters, RequestTotals
+from hearth.runtime.periodic import Backoff, RetryLaterError, supervise
 from hearth.runtime.runtime import Runtime
 from hearth.server.cluster.ports import ClusterMembership
 from hearth.server.storage.cache import register_counter_metric, valkey_broker
@@ -119,26 +121,29 @@ async def hold_broker(broker: Broker) -> AsyncGenerator[None]:
 
 async def watch_lineage(discovery: Discovery, on_lineage: Callable[[bytes], None]) -> None:
     """Ask each new coordinator for the lineage, until canceled."""
-    changed, asked = asyncio.Event(), None
+    changed = asyncio.Event()
+    asked: LeaseHolder | None = None
     discovery.hooks.append(changed.set)
-    while True:
-        changed.clear()
+
+    async def ask() -> None:
+        nonlocal asked
         coordinator = discovery.view.coordinator
         if coordinator is None or coordinator == asked:
-            await changed.wait()
-            continue
+            return
         connection = RpcConnection(
             lambda connection, kind, number, data: None, lambda connection: None
         )
         try:
             async with asyncio.timeout(LINEAGE_TIMEOUT_S):
-                await discovery.connect(coordinator.address, LINEAGE_SERVICE, lambda: connection)  # noqa: B023
+                await discovery.connect(coordinator.address, LINEAGE_SERVICE, lambda: connection)
                 on_lineage(await connection.request(FrameKind.CALL))
             asked = coordinator
-        except OSError:
-            await asyncio.sleep(RETRY_DELAY_S)
+        except OSError as error:
+            raise RetryLaterError from error
         finally:
             connection.abort()
+
+    await supervise("lineage", ask, wakeup=changed, backoff=Backoff(RETRY_DELAY_S, RETRY_DELAY_S))
 
 
 def share_counters(runtime: Runtime, broker: Broker, metrics: Metrics) -> None:

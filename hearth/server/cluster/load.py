@@ -11,8 +11,8 @@ from hearth.config import Config
 from hearth.core.cluster.status import NodeLoad
 from hearth.core.messages.log import EntryKind, LogEntry
 from hearth.net.cluster.leader_discovery import DiscoveryServer
+from hearth.runtime.periodic import run_periodically
 from hearth.runtime.runtime import Runtime
-from hearth.server.jobs import run_periodically
 from hearth.server.operator.statistics import count_in_voice
 from hearth.server.operator.stored_settings import get_live_settings
 from hearth.util.metrics import Metrics
@@ -36,7 +36,7 @@ class LoadReporter:
         runtime.before_batch_hooks.append(self._count)
         self._samples[0] = self._measure()
         sampling = run_periodically(
-            SAMPLE_INTERVAL_S, lambda: self._samples.append(self._measure())
+            "load", SAMPLE_INTERVAL_S, lambda: self._samples.append(self._measure())
         )
         runtime.tasks.start(sampling, name="load")
         metrics.register("hearth_cluster_partitions", "gauge", "Partitions that this node leads.",

@@ -22,9 +22,9 @@ from hearth.net.cluster.leader_discovery import ClusterView
 from hearth.net.cluster.leadership import Leadership
 from hearth.net.cluster.node import LocalNode, now
 from hearth.net.cluster.reachability import Reachability
+from hearth.runtime.periodic import run_periodically, supervise
 from hearth.server.cluster.health import HealthMonitor
 from hearth.server.cluster.identity import SharedIdentity
-from hearth.server.jobs import run_periodically
 from hearth.store.sql.migrate import load_migrations
 from hearth.store.sql.postgres_cluster import PostgresClusterStore
 from hearth.util.tasks import BackgroundTasks
@@ -99,7 +99,9 @@ class Membership:
         self._tasks.start(self._links.run(), name="links")
         self._tasks.start(self._step_down_if_unhealthy(), name="health")
         self._tasks.start(self._adopt_identity(), name="identity")
-        self._tasks.start(run_periodically(POLL_INTERVAL_S, self._publish_view), name="view")
+        self._tasks.start(
+            run_periodically("view", POLL_INTERVAL_S, self._publish_view), name="view"
+        )
 
     async def acquire_lease(self) -> Lease:
         """Wait until this process may open the stores. Raises `StorageOpenError`."""
@@ -186,11 +188,16 @@ class Membership:
         self.gossip.set_eligible(leadership.state is LeaseState.READY and not self.health.reason)
 
     async def _step_down_if_unhealthy(self) -> None:
-        while self.leadership.state < LeaseState.READY or not (
-            self.health.should_step_down or self._is_excluded
-        ):
-            await asyncio.sleep(CHECK_INTERVAL_S)
+        async def check() -> None:
             self._check_health()
+
+        def must_leave() -> bool:
+            is_unfit = self.health.should_step_down or self._is_excluded
+            return is_unfit and self.leadership.state >= LeaseState.READY
+
+        await supervise(
+            "node-health", check, CHECK_INTERVAL_S, delay_s=CHECK_INTERVAL_S, until=must_leave
+        )
         self._publish_view()
         await self.leave()
         restart_agent(self.fault)

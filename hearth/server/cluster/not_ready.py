@@ -12,8 +12,8 @@ from hearth.net.cluster.roles import unavailable_response
 from hearth.net.rest.app import http_logger
 from hearth.net.rest.http_server import ConnectionLimiter, HttpServer
 from hearth.net.rest.responses import JSON
+from hearth.runtime.periodic import run_periodically
 from hearth.server.http import MAX_REQUEST_LINE_BYTES, create_listeners, load_certificate
-from hearth.server.jobs import run_periodically
 from hearth.server.workers.supervisor import Worker
 from hearth.util.tasks import BackgroundTasks
 
@@ -58,7 +58,7 @@ async def _serve_until(
     # Closing a listener closes its socket, and the worker still needs the originals.
     duplicate = msgspec.structs.replace(worker, sockets=[socket.dup() for socket in worker.sockets])
     listeners = await create_listeners(config, http, load_certificate(config, tasks), duplicate)
-    tasks.start(run_periodically(1.0, http.sweep), name="slow")
+    tasks.start(run_periodically("http-sweep", 1.0, http.sweep), name="slow")
     try:
         on_waiting([listener.url for listener in listeners])
         await work

@@ -24,6 +24,7 @@ from hearth.net.rest.http_server import ConnectionLimiter, HttpServer
 from hearth.net.rest.https_redirect import handle_acme_challenge, redirect_to_https
 from hearth.net.tls.challenges import AcmeChallenge, ChallengeResponder
 from hearth.net.tls.renewal import FAILURE_FILE
+from hearth.runtime.periodic import supervise
 from hearth.server.cluster.ports import ClusterMembership
 from hearth.server.tls.issuers import ACCOUNT_KEY_FILE, ORDER_TIMEOUT_S
 from hearth.server.tls.plain_http import PlainHttpListeners
@@ -167,9 +168,10 @@ class NodeTls:
         )
 
     async def _poll(self) -> None:
-        while True:
-            await asyncio.sleep(POLL_INTERVAL_S)
+        async def fetch() -> None:
             await self._try_fetch()
+
+        await supervise("certificate-fetch", fetch, POLL_INTERVAL_S, delay_s=POLL_INTERVAL_S)
 
     async def _try_fetch(self) -> bool:
         """Download the files, unless this node is their source. Return False on failure."""

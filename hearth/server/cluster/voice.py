@@ -23,7 +23,7 @@ from hearth.net.voice.gateway import VoiceGateway
 from hearth.net.voice.heartbeat import VoiceNodeHeartbeat
 from hearth.net.voice.protocol import GOING_AWAY, VoiceClientInfo
 from hearth.net.workers.voice_relay import VOICE_SERVICE, VOICE_SOCKET, accept_relayed
-from hearth.server.jobs import run_periodically
+from hearth.runtime.periodic import run_periodically
 from hearth.server.metrics import register_voice_metrics
 from hearth.server.network.monitor import monitor_network
 from hearth.server.voice import SocketAddress, create_voice_gateway, get_media_sockets
@@ -102,7 +102,7 @@ class NodeVoice:
             voice_gateway, node, self._client.wait_synced
         )
         self._run(accept_streams(data / MEDIA_SOCKET, self._services.http))
-        self._run(run_periodically(1.0, voice_gateway.sweep))
+        self._run(run_periodically("voice-sweep", 1.0, voice_gateway.sweep))
         self._run(heartbeat.renew_routes())
         self._run(heartbeat.run())
 

@@ -19,6 +19,7 @@ from hearth.net.cluster.roles import RoleFilter
 from hearth.net.cluster.sessions.service import ClusterSessions
 from hearth.net.gateway.connection import Gateway
 from hearth.net.workers.call_recovery import BotCallRecovery
+from hearth.runtime.periodic import supervise
 from hearth.server.cluster.agent import node_name, parse_node_address
 from hearth.server.cluster.broker import hold_broker, watch_lineage, worker_broker
 from hearth.server.cluster.bus_metrics import register_bus_metrics
@@ -157,10 +158,12 @@ async def _open_client(
 
 async def _monitor(client: ClusterClient, discovery: DiscoveryClient, gateway: Gateway) -> None:
     """Check this worker's connections, and report its load to the agent, until canceled."""
-    while True:
+
+    async def check() -> None:
         await client.check_health()
         discovery.report(WorkerLoad(len(gateway.sessions), client.lag_s))
-        await asyncio.sleep(POLL_INTERVAL_S)
+
+    await supervise("worker-health", check, POLL_INTERVAL_S)
 
 
 async def _start_sessions(gateway: Gateway, client: ClusterClient) -> ClusterSessions:

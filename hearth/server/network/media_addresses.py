@@ -13,6 +13,7 @@ from hearth.core.operator.models import AlertText
 from hearth.core.service_health import AlertReporter
 from hearth.core.voice.ports import Advertisement, MediaEndpoint
 from hearth.net.voice.protocol import VoiceClientInfo
+from hearth.runtime.periodic import supervise
 from hearth.server.network.bot_address import select_bot_endpoint
 from hearth.server.network.media_lookup import literal_address, resolve_media_host
 from hearth.util.addresses import LOOPBACK, local_ipv4
@@ -92,7 +93,9 @@ class MediaAddresses:
         if names.isdisjoint(listed):
             self._report(None)
         failures = 0
-        while True:
+
+        async def refresh() -> float | None:
+            nonlocal failures
             await self._refresh(names)
             failed = next((host for host in listed if host in self._problems), None)
             failures = failures + 1 if failed else 0
@@ -101,7 +104,9 @@ class MediaAddresses:
             elif not failed and not names.isdisjoint(listed):
                 self._report(None)
             is_urgent = 0 < failures < FAILURES_BEFORE_ALERT
-            await asyncio.sleep(RETRY_DELAY_S if is_urgent else REFRESH_INTERVAL_S)
+            return RETRY_DELAY_S if is_urgent else None
+
+        await supervise("voice-addresses", refresh, REFRESH_INTERVAL_S)
 
     async def _refresh(self, names: set[str]) -> None:
         async with asyncio.TaskGroup() as group:

@@ -12,6 +12,7 @@ from msgspec.structs import replace
 
 from hearth.config import Config
 from hearth.core.operator.reachability import select_public_address
+from hearth.runtime.periodic import supervise
 from hearth.server.optional_steps import run_optional
 from hearth.util.addresses import local_ipv4
 from hearth.util.atomic_write import write_atomically
@@ -79,7 +80,9 @@ async def monitor_network(
 
 async def _poll(config: Config, mapper: "PortMapper | None", polled: asyncio.Event) -> None:
     path, previous = config.server.data / NETWORK_STATUS_FILE, NetworkStatus()
-    while True:
+
+    async def refresh() -> None:
+        nonlocal previous
         status = NetworkStatus() if mapper is None else await mapper.refresh()
         stun_address = ""
         if config.voice.stun is not None:
@@ -94,7 +97,8 @@ async def _poll(config: Config, mapper: "PortMapper | None", polled: asyncio.Eve
         previous = status
         _save(path, status)
         polled.set()
-        await asyncio.sleep(min(POLL_INTERVAL_S, config.network.lease_s / 4))
+
+    await supervise("network", refresh, min(POLL_INTERVAL_S, config.network.lease_s / 4))
 
 
 def _save(path: Path, status: NetworkStatus) -> None:

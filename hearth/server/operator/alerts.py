@@ -1,9 +1,7 @@
 """The alert job: watches disk space and orphans, sends alert emails, and retries failed saves."""
 
 import asyncio
-import logging
 import shutil
-from contextlib import suppress
 
 from hearth.actions.operator.alert_emails import email_alerts
 from hearth.actions.operator.alerts import (
@@ -13,13 +11,11 @@ from hearth.actions.operator.alerts import (
     notify_operators,
     raise_alert,
 )
-from hearth.core.errors import ApiError
 from hearth.core.messages.log import ORPHAN_MARKER
 from hearth.core.operator.disk_space import low_space_threshold
 from hearth.core.operator.models import AlertText
+from hearth.runtime.periodic import Backoff, supervise
 from hearth.runtime.runtime import Runtime
-
-logger = logging.getLogger(__name__)
 
 POLL_INTERVAL_S = 60.0
 """Interval of the job while no alert changes."""
@@ -39,19 +35,14 @@ async def run_alerts(runtime: Runtime) -> None:
     for alert in alerts.active():
         log_alert(runtime, alert.key, AlertText(alert.text, alert.remedy))
     runtime.tasks.start(_resync_sessions(runtime), name="alerts-again")
-    while True:
-        alerts.changed.clear()
-        try:
-            await check_disk_space(runtime)
-            await email_alerts(runtime)
-            await check_orphans(runtime)
-        except ApiError as exc:  # The database is unavailable.
-            logger.warning("alerts delayed reason=%s", exc.error.text)
-        except Exception:
-            logger.exception("alert job failed")
-        with suppress(TimeoutError):
-            async with asyncio.timeout(POLL_INTERVAL_S):
-                await alerts.changed.wait()
+
+    async def check() -> None:
+        await check_disk_space(runtime)
+        await email_alerts(runtime)
+        await check_orphans(runtime)
+
+    backoff = Backoff(POLL_INTERVAL_S, POLL_INTERVAL_S, ends_on_wakeup=True)
+    await supervise("alerts", check, POLL_INTERVAL_S, wakeup=alerts.changed, backoff=backoff)
 
 
 async def _resync_sessions(runtime: Runtime) -> None:

@@ -9,6 +9,7 @@ from hearth.core.notifications.email.templates import truncate_line
 from hearth.core.notifications.push.providers import PROVIDER_DOMAINS
 from hearth.core.operator.models import AlertText
 from hearth.core.service_health import AlertReporter
+from hearth.runtime.periodic import run_periodically
 from hearth.runtime.runtime import Runtime
 from hearth.store.health import StoreHealth
 from hearth.store.metadata import SqlMetadataStore
@@ -49,9 +50,11 @@ async def watch_services(runtime: Runtime, counters: StoreHealth, *, has_bucket:
     """Run `check_services` regularly until canceled, once this process is the coordinator."""
     # Leaders that disagree would raise and clear the same alert in turns.
     await runtime.partitions.coordinating.wait()
-    while True:
-        await asyncio.sleep(POLL_INTERVAL_S)
-        check_services(runtime, counters, has_bucket=has_bucket)
+    await run_periodically(
+        "services",
+        POLL_INTERVAL_S,
+        lambda: check_services(runtime, counters, has_bucket=has_bucket),
+    )
 
 
 def check_services(runtime: Runtime, counters: StoreHealth, *, has_bucket: bool) -> None:

@@ -1,7 +1,6 @@
 """Samples server-wide statistics every minute for the console's graphs."""
 
 import asyncio
-import logging
 import re
 from collections import Counter, deque
 from collections.abc import Awaitable, Callable, Sequence
@@ -13,10 +12,9 @@ from hearth.core.errors import ApiError
 from hearth.core.messages.log import EntryKind, LogEntry
 from hearth.core.operator.maintenance import StatisticsSample
 from hearth.core.operator.statistics import StatisticsHistory
+from hearth.runtime.periodic import Backoff, supervise
 from hearth.runtime.runtime import Runtime
 from hearth.store.free_space import free_bytes
-
-logger = logging.getLogger(__name__)
 
 MINUTE_S = 60.0
 
@@ -68,18 +66,20 @@ class StatisticsCollector:
         """Measure each minute until canceled."""
         await self._measure(keep=True)
         minutes = 0
-        while True:
+
+        async def sample() -> None:
+            nonlocal minutes
             # Sample mid-minute, so that a late sample still lands in the right minute.
             delay_s = (MINUTE_S / 2 - self._runtime.clock.wall()) % MINUTE_S
             await asyncio.sleep(delay_s + (MINUTE_S if delay_s < MINUTE_S / 2 else 0))
-            try:
-                await self.add_minute()
-                if (minutes := minutes + 1) % SAVE_INTERVAL_MINUTES == 0:
-                    await self.save()
-            except ApiError as exc:  # The database is unavailable.
-                logger.warning("statistics not saved reason=%s", exc.error.text)
-            except Exception:
-                logger.exception("statistics not saved")
+            await self.add_minute()
+            minutes += 1
+            if minutes >= SAVE_INTERVAL_MINUTES:
+                await self.save()
+                minutes = 0
+
+        # The step does its own waiting, and a backoff would make it skip minutes.
+        await supervise("statistics", sample, 0.0, backoff=Backoff(0.0, 0.0))
 
     async def add_minute(self) -> None:
         """Add the statistics since the last minute to the history."""

@@ -25,6 +25,7 @@ from hearth.core.errors import ApiError
 from hearth.core.messages.erasure.ports import CompactionResult
 from hearth.core.ports.errors import StorageFullError, StorageOpenError
 from hearth.runtime.maintenance import finish_purges
+from hearth.runtime.periodic import Backoff, supervise
 from hearth.runtime.runtime import Runtime
 from hearth.server.upgrades.snapshot_expiry import expire_snapshot
 from hearth.store.backups import swap
@@ -149,11 +150,15 @@ def mark_done(data: Path) -> None:
 
 async def run_compaction_schedule(config: Config, compact: Callable[[], Awaitable[object]]) -> None:
     """Call `compact` whenever it is due, until canceled. A failure is retried at the next poll."""
-    while True:
-        await asyncio.sleep(POLL_INTERVAL_S)
+
+    async def compact_if_due() -> None:
         try:
             if is_due(config, time.time()):
                 await compact()
-        except Exception as error:
-            is_known = isinstance(error, EXPECTED_ERRORS)
-            logger.warning("data not compacted reason=%s", error, exc_info=not is_known)
+        except EXPECTED_ERRORS as error:
+            logger.warning("data not compacted reason=%s", error)
+
+    backoff = Backoff(POLL_INTERVAL_S, POLL_INTERVAL_S)
+    await supervise(
+        "compaction", compact_if_due, POLL_INTERVAL_S, delay_s=POLL_INTERVAL_S, backoff=backoff
+    )

@@ -1,13 +1,11 @@
 """Notices when an engine has kept a leader from writing for a while, even if nobody tries."""
 
 import asyncio
-import logging
 from collections import Counter
 from collections.abc import Awaitable, Callable
 
-from hearth.core.ports.errors import DatabaseUnavailableError, StorageFullError
-
-logger = logging.getLogger(__name__)
+from hearth.core.ports.errors import DatabaseUnavailableError
+from hearth.runtime.periodic import Backoff, RetryLaterError, supervise
 
 CHECK_INTERVAL_S = 1.0
 
@@ -43,16 +41,20 @@ class OutageMonitor:
         """Commit until canceled. A read would succeed without the synchronous standby."""
         name, is_waiting = DatabaseUnavailableError.reason, False
         self.engines[name] = lambda: is_waiting
-        while True:
-            await asyncio.sleep(CHECK_INTERVAL_S if is_waiting else PROBE_INTERVAL_S)
+
+        async def probe() -> None:
+            nonlocal is_waiting
             is_waiting = True
             try:
                 await asyncio.wait_for(commit(), PROBE_TIMEOUT_S)
-            except TimeoutError:
-                continue
-            except Exception as error:
-                if not (self.is_database_failing or isinstance(error, StorageFullError)):
-                    logger.exception("database probe failed")
+            except TimeoutError as error:
+                raise RetryLaterError from error
+            except Exception:
                 self.is_database_failing = True
-            else:
-                self.is_database_failing = is_waiting = False
+                raise
+            self.is_database_failing = is_waiting = False
+
+        backoff = Backoff(CHECK_INTERVAL_S, CHECK_INTERVAL_S)
+        await supervise(
+            "database-probe", probe, PROBE_INTERVAL_S, delay_s=PROBE_INTERVAL_S, backoff=backoff
+        )

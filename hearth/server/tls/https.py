@@ -13,6 +13,7 @@ from hearth.net.rest.https_redirect import PlainHttpApp
 from hearth.net.rest.trust_page import CA_FILE, TRUST_PATH, TrustPage
 from hearth.net.tls.certificate import CERTIFICATE_ALERT, ServerCertificate, expiry_text
 from hearth.net.tls.challenges import ChallengeResponder
+from hearth.runtime.periodic import supervise
 from hearth.runtime.runtime import Runtime
 from hearth.server.tls.plain_http import PlainHttpListeners
 from hearth.util.hosts import format_origin
@@ -123,11 +124,13 @@ def create_trust_page(config: Config) -> TrustPage:
 
 async def _watch_expiry(runtime: Runtime, certificate: ServerCertificate) -> None:
     """Alert the operators when a manually managed certificate is about to expire."""
-    while True:
+
+    async def check() -> None:
         text = expiry_text(certificate.not_after, runtime.clock.wall())
         if text is None:
             await clear_alert(runtime, CERTIFICATE_ALERT)
         else:
             remedy = f"Renew {certificate.certificate}. Hearth loads the new file automatically."
             await raise_alert(runtime, CERTIFICATE_ALERT, text, remedy)
-        await asyncio.sleep(POLL_INTERVAL_S)
+
+    await supervise("certificate-expiry", check, POLL_INTERVAL_S)

@@ -5,7 +5,7 @@ import logging
 
 from hearth.net.listeners import Listener, bind_sockets
 from hearth.net.rest.http_server import HttpServer
-from hearth.server.jobs import run_periodically
+from hearth.runtime.periodic import run_periodically
 from hearth.util.tasks import BackgroundTasks
 
 logger = logging.getLogger(__name__)
@@ -37,7 +37,9 @@ class PlainHttpListeners:
             return False
         self.listeners += opened
         if self._sweeps is None:
-            self._sweeps = self._tasks.start(run_periodically(1.0, self._http.sweep), name="plain")
+            self._sweeps = self._tasks.start(
+                run_periodically("http-sweep", 1.0, self._http.sweep), name="plain"
+            )
         return True
 
     async def close(self) -> None:

@@ -22,6 +22,7 @@ from hearth.net.tls.renewal import (
     renewal_time,
     retry_delay,
 )
+from hearth.runtime.periodic import Backoff, supervise
 from hearth.runtime.runtime import Runtime
 from hearth.server.tls.issuers import AcmeIssuer, IssuanceError, LocalIssuer
 from hearth.util.atomic_write import write_atomically
@@ -108,20 +109,21 @@ class CertificateRenewer:
 
     async def run(self, share: Callable[[], Awaitable[None]] | None = None) -> None:
         """Renew the certificate whenever that is due. `share` gives the files to other nodes."""
-        while True:
-            self._requested.clear()
+
+        async def renew_if_due() -> float:
             try:
                 await self._poll()
                 if share is not None:
                     await share()
-                delay_s = min(max(self._wait_s(), 0.0), POLL_INTERVAL_S)
-            except Exception:
-                logger.exception("certificate check failed")
-                delay_s = POLL_INTERVAL_S
-            self.attempted.set()
-            with suppress(TimeoutError):
-                async with asyncio.timeout(delay_s):
-                    await self._requested.wait()
+            finally:
+                self.attempted.set()
+            return min(max(self._wait_s(), 0.0), POLL_INTERVAL_S)
+
+        # Quick retries could use up the certificate authority's rate limit.
+        backoff = Backoff(POLL_INTERVAL_S, POLL_INTERVAL_S, ends_on_wakeup=True)
+        await supervise(
+            "certificate-renewal", renew_if_due, wakeup=self._requested, backoff=backoff
+        )
 
     async def _poll(self) -> None:
         self._certificate = self._read()

@@ -25,6 +25,7 @@ from hearth.net.listeners import Listener
 from hearth.net.proxies import normalize_ip
 from hearth.net.rest.app import HttpApp
 from hearth.net.tls.renewal import FAILURE_FILE
+from hearth.runtime.periodic import supervise
 from hearth.server.network.facts import gather_facts
 from hearth.server.tls.https import HttpsManager
 from hearth.server.tls.setup_choices import (
@@ -215,15 +216,19 @@ class SetupPage:
     async def _close_at_end(self) -> None:
         """Replace each expired code, and close the page after the first account."""
         runtime = self._runtime
-        while True:
+        ended = asyncio.Event()
+
+        async def check() -> None:
             # In this order, a code that the first account has just used isn't replaced.
             links = await runtime.metadata.one_time_links("claim")
             if await self._has_ended():
-                break
+                ended.set()
+                return
             has_expired = all(link.expires_at_ms <= runtime.wall_ms() for link in links)
             if has_expired and runtime.clock.now() >= self._retry_code_at:
                 await self._issue_code()
-            await asyncio.sleep(POLL_INTERVAL_S)
+
+        await supervise("setup-page", check, POLL_INTERVAL_S, until=ended.is_set)
         self._rest.setup = None
         await self._https.setup_ports.close()
         logger.info("setup page closed")

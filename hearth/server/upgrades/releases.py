@@ -22,6 +22,7 @@ from hearth.net.outbound.releases import (
     download_release,
     fetch_latest_version,
 )
+from hearth.runtime.periodic import Backoff, supervise
 from hearth.runtime.runtime import Runtime
 from hearth.server.backups.recovery import find_rollback_target
 from hearth.server.operator.stored_settings import LiveSettings
@@ -95,14 +96,14 @@ class UpdateChecker:
     async def run(self) -> None:
         """Do the daily work until canceled."""
         await asyncio.to_thread(shutil.rmtree, self._data / DOWNLOAD_DIR, ignore_errors=True)
-        while True:
-            try:
-                wall = self._runtime.expiry_clock.wall()
-                await asyncio.to_thread(expire_snapshot, self._live.config, wall)
-                await self.check()
-            except Exception:
-                logger.exception("daily update job failed")
-            await asyncio.sleep(DAY_S)
+
+        async def maintain() -> None:
+            wall = self._runtime.expiry_clock.wall()
+            await asyncio.to_thread(expire_snapshot, self._live.config, wall)
+            await self.check()
+
+        # Operators have agreed to one request a day.
+        await supervise("updates", maintain, DAY_S, backoff=Backoff(DAY_S, DAY_S))
 
     async def check(self) -> list[TaskFinding]:
         """Read the page of releases, and raise or clear the alert."""

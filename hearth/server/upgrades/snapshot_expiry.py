@@ -7,6 +7,7 @@ from math import inf
 
 from hearth.config import Config
 from hearth.core.moderation.retention.models import MAX_CLOCK_RATE
+from hearth.runtime.periodic import supervise
 from hearth.store.upgrades import snapshot
 
 logger = logging.getLogger(__name__)
@@ -17,7 +18,8 @@ DAY_S = 86_400.0
 async def run_snapshot_expiry(config: Config) -> None:
     """Expire the snapshot on a node other than the coordinator, until canceled."""
     started_at = time.monotonic()
-    while True:
+
+    async def expire() -> None:
         # This node may have no access to the expiry clock, so its own uptime limits the age.
         max_age_s = MAX_CLOCK_RATE * (time.monotonic() - started_at)
         work = asyncio.create_task(
@@ -29,7 +31,8 @@ async def run_snapshot_expiry(config: Config) -> None:
             logger.warning("snapshot not deleted reason=%s", error)
         finally:
             await asyncio.wait([work])  # A failover writes its snapshot into the same folder.
-        await asyncio.sleep(DAY_S)
+
+    await supervise("snapshot", expire, DAY_S)
 
 
 def expire_snapshot(config: Config, wall: float, max_age_s: float = inf) -> None:

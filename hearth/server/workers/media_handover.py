@@ -11,6 +11,7 @@ from typing import Any, cast
 from hearth.net.proxies import normalize_ip
 from hearth.net.rest.http_server import HttpServer
 from hearth.net.workers.voice_relay import bind_private_socket, unlink_socket
+from hearth.runtime.periodic import Backoff, supervise
 from hearth.sfu.transport.tcp_handover import MAX_BYTES, TcpHandover
 
 logger = logging.getLogger(__name__)
@@ -42,19 +43,20 @@ def media_handover(path: Path) -> Callable[[Callable[[], None]], asyncio.Protoco
 async def accept_streams(path: Path, http: HttpServer) -> None:
     """Accept the connections that other workers hand over, until canceled."""
     loop = asyncio.get_running_loop()
+
+    async def accept() -> None:
+        with suppress(BlockingIOError):
+            data, descriptors, *_ = socket.recv_fds(listener, MAX_BYTES + 1, 1)
+            for descriptor in descriptors:
+                await _adopt_connection(http, socket.socket(fileno=descriptor), data)
+
     with bind_private_socket(path, socket.SOCK_DGRAM) as listener:
         listener.setblocking(False)
         readable = asyncio.Event()
         loop.add_reader(listener, readable.set)
         try:
-            while True:
-                with suppress(BlockingIOError):
-                    data, descriptors, *_ = socket.recv_fds(listener, MAX_BYTES + 1, 1)
-                    for descriptor in descriptors:
-                        await _adopt_connection(http, socket.socket(fileno=descriptor), data)
-                    continue
-                readable.clear()
-                await readable.wait()
+            # A failure costs one datagram, and must not delay the connections behind it.
+            await supervise("media-handover", accept, wakeup=readable, backoff=Backoff(0.01, 0.01))
         finally:
             loop.remove_reader(listener)
             unlink_socket(path)

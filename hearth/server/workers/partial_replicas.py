@@ -8,9 +8,9 @@ from hearth.net.cluster.huge_guilds.list_server import MemberListServer
 from hearth.net.cluster.huge_guilds.replicas import PartialReplicas
 from hearth.net.cluster.huge_guilds.rosters import serve_rosters
 from hearth.net.gateway.connection import Gateway
+from hearth.runtime.periodic import run_periodically
 from hearth.runtime.presence.uplink import PresenceUplink
 from hearth.runtime.runtime import Runtime
-from hearth.server.jobs import run_periodically
 
 MAX_REPLICATED_MEMBERSHIPS = 250_000
 """Up to this many, one machine's workers hold all members, which spares the leader's core."""
@@ -33,7 +33,9 @@ def configure_worker(gateway: Gateway, uplink: PresenceUplink) -> Callable[[], N
 
 def start_sweep(runtime: Runtime, sweep: Callable[[], None]) -> None:
     """Run the sweep of a process's services."""
-    runtime.tasks.start(run_periodically(SWEEP_INTERVAL_S, sweep), name="huge-guilds")
+    runtime.tasks.start(
+        run_periodically("huge-guilds", SWEEP_INTERVAL_S, sweep), name="huge-guilds"
+    )
 
 
 async def start_if_needed(runtime: Runtime, uplink: PresenceUplink) -> None:

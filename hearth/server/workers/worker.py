@@ -25,6 +25,7 @@ from hearth.net.workers.session_transfer import SessionTransfers
 from hearth.net.workers.voice_relay import VOICE_SOCKET, LeaderVoiceRelay, encode_preamble
 from hearth.runtime.bus import MemoryBus
 from hearth.runtime.caches.read_states import FLUSH_DELAY_S, ReadStateBuffer
+from hearth.runtime.periodic import run_periodically
 from hearth.runtime.runtime import Runtime
 from hearth.server.gifs import start_gifs
 from hearth.server.http import (
@@ -34,7 +35,7 @@ from hearth.server.http import (
     load_certificate,
     raise_open_file_limit,
 )
-from hearth.server.jobs import run_periodically, start_sweeps
+from hearth.server.jobs import start_sweeps
 from hearth.server.metrics import register_worker_metrics
 from hearth.server.operator.stored_settings import LiveSettings, get_live_settings
 from hearth.server.optional_steps import optional_step, run_optional
@@ -84,7 +85,9 @@ async def serve_worker(config: Config, worker: Worker) -> None:
             stack.push_async_callback(log.close)
             runtime = await open_worker_runtime(stack, config, leader, log)
             # Otherwise an idle worker would keep the pre-compaction file on disk.
-            runtime.tasks.start(run_periodically(1.0, log.refresh), name="log-refresh")
+            runtime.tasks.start(
+                run_periodically("log-refresh", 1.0, log.refresh), name="log-refresh"
+            )
         else:
             runtime = await open_worker_runtime(stack, config, leader, cast(MessageLog, remote_log))
         runtime.read_states = _RemoteReadStates(runtime, leader)

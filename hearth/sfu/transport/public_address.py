@@ -80,6 +80,9 @@ class StunClient:
                         break
             except OSError as error:
                 logger.debug("STUN server not found: %s", error)
+            except Exception:
+                if not silent:
+                    logger.exception("STUN request failed")
             if self._responded.is_set() == silent:
                 silent = not silent
                 if silent:

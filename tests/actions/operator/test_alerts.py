@@ -17,10 +17,11 @@ from hearth.core.operator.events import ServerAlertsUpdate
 from hearth.core.ports.errors import StorageOpenError
 from hearth.core.users.models import User
 from hearth.net.outbound.smtp import SmtpMailer, SmtpSettings
-from hearth.runtime.state.alerts import REPORT_TTL_S, AlertState
+from hearth.runtime.state.alerts import REPORT_TTL_S, TASK_REPORT_TTL_S, AlertState
 from hearth.server.notifications.push import configure_push
 from hearth.server.operator.alerts import check_disk_space
 from hearth.server.operator.service_alerts import check_services
+from hearth.server.operator.task_alerts import TaskReporter
 from hearth.server.upgrades.releases import OPT_IN_ALERT, offer_checks
 from hearth.store.health import StoreHealth
 from hearth.store.sql.database import SqlConnection
@@ -262,3 +263,29 @@ async def test_an_alert_stays_while_any_node_has_the_problem(app: AppHarness) ->
     await raise_alert(app.leader, *OVEN, node="removed")
     app.clock.seconds += REPORT_TTL_S + 1
     assert not await after_success_of("b")
+
+
+async def test_a_task_alert_lasts_while_any_process_reports_it(app: AppHarness) -> None:
+    def texts() -> list[str]:
+        return [alert.text.partition(": ")[2] for alert in app.coordinator.alerts.active()]
+
+    coordinator = TaskReporter(app.coordinator)
+    worker = TaskReporter(app.entry)
+    await worker.report(["network", "presence"])
+    await TaskReporter(app.leader).report(["polls"])
+    await coordinator.report([])
+    assert texts() == ["network, presence."]
+    await worker.report([])
+    assert texts() == ["polls."]
+    app.clock.seconds += TASK_REPORT_TTL_S + 1  # The leader has ended.
+    await coordinator.report([])
+    assert texts() == []
+
+
+async def test_a_restart_clears_the_task_alert(app: AppHarness) -> None:
+    await TaskReporter(app.coordinator).report(["polls"])
+    app.coordinator.alerts = AlertState()
+    await flush_alerts(app.coordinator)
+    assert app.coordinator.alerts.active()
+    await TaskReporter(app.coordinator).report([])
+    assert not app.coordinator.alerts.active()

@@ -45,7 +45,7 @@ async def nodes(request, remote, tmp_path):
     for server in servers:
         if server.process:
             server.kill()
-        assert "bridge failed" not in server.log.read_text()
+        assert "job failed name=bridge" not in server.log.read_text()
 
 
 @pytest.fixture

@@ -6,6 +6,7 @@ import signal
 import socket
 import sys
 from contextlib import closing
+from pathlib import Path
 
 import pytest
 
@@ -185,4 +186,29 @@ async def test_the_old_process_goes_on_if_the_new_one_could_not_start(tmp_path):
             server.process.send_signal(signal.SIGUSR2)
             await wait_for_log(server, "server not restarted", count)
             assert reason in server.log.read_text().splitlines()[-1]
+    assert server.stop() == 0
+
+
+@pytest.mark.parametrize("workers", [1, 2])
+async def test_a_failing_task_raises_an_alert_until_it_recovers(
+    tmp_path: Path, workers: int
+) -> None:
+    fixed = tmp_path / "fixed"
+    # Only followers refresh the log, so their report has to reach the leader.
+    work = (
+        "server.jobs.HttpServer.sweep"
+        if workers == 1
+        else "store.messages.reader.ReadOnlyLog.refresh"
+    )
+    faults = {
+        work: f"lambda _: open({str(fixed)!r}).close()",
+        "runtime.periodic.ALERT_AFTER_S": 0,
+        "server.operator.task_alerts.REPORT_INTERVAL_S": 0.1,
+    }
+    server = faulty_server(tmp_path, faults, HEARTH_SERVER_WORKERS=str(workers)).start()
+    await wait_for_log(server, "alert key=background-task", workers)
+    fixed.touch()
+    processes = 1 if workers == 1 else workers + 1
+    await wait_for_log(server, "alert cleared key=background-task", processes)
+    assert server.log.read_text().count("job failed name=") == workers
     assert server.stop() == 0

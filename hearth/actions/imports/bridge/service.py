@@ -1,7 +1,6 @@
 """Starts, runs and ends the bridge of one import. Each channel has a task for each direction."""
 
 import asyncio
-import logging
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from math import inf
@@ -38,9 +37,8 @@ from hearth.core.imports.ports import DiscordRejectedError, ImportSourceError
 from hearth.core.messages.events import MessageCreate, MessageDelete, MessageDeleteBulk
 from hearth.core.ports.errors import StorageFullError
 from hearth.runtime.aggregate import Aggregate
+from hearth.runtime.periodic import Backoff, RetryLaterError, supervise
 from hearth.runtime.runtime import Runtime
-
-logger = logging.getLogger(__name__)
 
 POLL_INTERVAL_S, SCAN_INTERVAL_S = 30.0, 300.0
 """How often Discord is read unprompted, without and with a gateway connection."""
@@ -81,31 +79,23 @@ class _ChannelWorker:
 
     async def repeat(self, step: Callable[[], Awaitable[bool]], wakeup: asyncio.Event) -> None:
         """Run one direction until canceled."""
-        link, delay_s = self.link, MIN_RETRY_DELAY_S
-        while True:
-            wakeup.clear()
-            reason, has_more = None, False
+        link = self.link
+
+        async def attempt() -> float | None:
+            reasons = link.status.reasons
             try:
                 has_more = await step()
-            except BlockedError as blocked:
-                reason = str(blocked)
-            except DiscordRejectedError as denied:
-                reason = _REASONS.get(denied.code, "missing_permissions")
-            except ImportSourceError as failure:
-                reason = "unreachable" if failure.reason == "source_unreachable" else failure.reason
-            except (ApiError, StorageFullError):
-                reason = "unreachable"
-            except Exception:
-                logger.exception("bridge failed channel=%d", link.id)
-                reason = "unreachable"
-            link.status.reasons[link.id][step.__name__] = reason
-            if reason:
-                await asyncio.sleep(delay_s)
-            elif not has_more:
-                with suppress(TimeoutError):
-                    async with asyncio.timeout(POLL_INTERVAL_S):
-                        await wakeup.wait()
-            delay_s = min(1.5 * delay_s, POLL_INTERVAL_S) if reason else MIN_RETRY_DELAY_S
+            except Exception as error:
+                reason = _explain(error)
+                reasons[link.id][step.__name__] = reason or "unreachable"
+                if reason:
+                    raise RetryLaterError from error
+                raise
+            reasons[link.id][step.__name__] = None
+            return 0.0 if has_more else POLL_INTERVAL_S
+
+        backoff = Backoff(MIN_RETRY_DELAY_S, POLL_INTERVAL_S)
+        await supervise(f"bridge-{link.id}", attempt, wakeup=wakeup, backoff=backoff)
 
     async def read(self) -> bool:
         """Take one inbound step, and return whether another is due."""
@@ -338,3 +328,16 @@ async def close_bridge(runtime: Runtime, run: ImportRun) -> None:
     async with runtime.claims.lock:
         if origin := await metadata.get_import_origin(guild_id):
             await runtime.write([replace(origin, bot_token=None, bot_until_ms=0)])
+
+
+def _explain(error: Exception) -> str | None:
+    """Return the reason to show to the guild's owner, or None for an unexpected error."""
+    if isinstance(error, BlockedError):
+        return str(error)
+    if isinstance(error, DiscordRejectedError):
+        return _REASONS.get(error.code, "missing_permissions")
+    if isinstance(error, ImportSourceError) and error.reason != "source_unreachable":
+        return error.reason
+    if isinstance(error, ImportSourceError | ApiError | StorageFullError):
+        return "unreachable"
+    return None

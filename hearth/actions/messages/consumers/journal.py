@@ -5,7 +5,6 @@ combines the new rows of all journals that this process leads.
 """
 
 import asyncio
-import logging
 import time
 from collections.abc import AsyncIterator, Awaitable, Callable, Container, Iterable, Mapping
 from operator import itemgetter
@@ -14,15 +13,11 @@ from msgspec import Struct
 
 from hearth.actions.messages.render import decode_messages
 from hearth.core.commits import Entity
-from hearth.core.errors import ApiError
 from hearth.core.messages.log import EntryKind, JournalRow
 from hearth.core.messages.models import Message
-from hearth.core.ports.errors import StorageFullError, failure_reason
 from hearth.runtime.cursors import lagging_cursors, save_cursors
-from hearth.runtime.partitions import NotLeaderError
+from hearth.runtime.periodic import Backoff, supervise
 from hearth.runtime.runtime import Runtime
-
-logger = logging.getLogger(__name__)
 
 MAX_BATCH_ROWS = 1_000
 MAX_BATCH_ENTRIES = 1_000
@@ -88,26 +83,22 @@ async def run_consumer_loop(
     """Call `process_batch` whenever the journal grows. It returns (row count, has more)."""
     wakeup = asyncio.Event()
     on_journal_change(runtime, wakeup.set)
-    pause = BATCH_DELAY_S
-    while True:
-        wakeup.clear()
-        try:
-            has_more = True
-            while has_more:
-                started_at = time.monotonic()
-                _, has_more = await process_batch()
-                if has_more:
-                    await throttle_since(started_at)
-            pause = BATCH_DELAY_S
-            await wakeup.wait()
-        except NotLeaderError:
-            pass  # A handover interrupted the batch. The next one omits that partition.
-        except (ApiError, StorageFullError) as error:
-            logger.warning("%s consumer=%s", failure_reason(error), name)
-            pause = min(2 * pause, MAX_RETRY_DELAY_S)
-        except Exception:
-            logger.exception("journal consumer failed consumer=%s", name)
-        await runtime.load.sleep(pause)
+
+    async def consume() -> None:
+        has_more = True
+        while has_more:
+            started_at = time.monotonic()
+            _, has_more = await process_batch()
+            if has_more:
+                await throttle_since(started_at)
+
+    await supervise(
+        name,
+        consume,
+        wakeup=wakeup,
+        pause=lambda _: runtime.load.sleep(BATCH_DELAY_S),
+        backoff=Backoff(BATCH_DELAY_S, MAX_RETRY_DELAY_S),
+    )
 
 
 async def consume_batch(runtime: Runtime, name: str, derive: Derive) -> int:

@@ -8,7 +8,6 @@ import asyncio
 import logging
 import math
 import time
-from contextlib import suppress
 
 from hearth.actions.messages.consumers.journal import on_journal_change, throttle_since
 from hearth.actions.messages.indexing import steps
@@ -16,6 +15,7 @@ from hearth.actions.messages.indexing.lifecycle import open_shard
 from hearth.core.errors import ApiError
 from hearth.core.ports.errors import StorageFullError, failure_reason
 from hearth.runtime.partitions import NotLeaderError
+from hearth.runtime.periodic import Backoff, supervise
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.state.search import Shard
 
@@ -51,27 +51,22 @@ async def run(runtime: Runtime) -> None:
     on_journal_change(runtime, on_write)
     pruned_at = -PRUNE_INTERVAL_S
     state.behind_since = runtime.clock.now()
-    while True:
-        state.wakeup.clear()
-        try:
-            await catch_up(runtime, may_defer=True)
-            if runtime.clock.now() - pruned_at >= PRUNE_INTERVAL_S:
-                await prune_deleted_channels(runtime)
-                pruned_at = runtime.clock.now()
-            with suppress(TimeoutError):
-                async with asyncio.timeout(PRUNE_INTERVAL_S):
-                    await state.wakeup.wait()
-            await runtime.load.sleep(BATCH_DELAY_S)
-        except Exception as error:  # noqa: BLE001 - it is logged
-            _log_failure(error)
-            await asyncio.sleep(RETRY_DELAY_S)
 
+    async def index() -> None:
+        nonlocal pruned_at
+        await catch_up(runtime, may_defer=True)
+        if runtime.clock.now() - pruned_at >= PRUNE_INTERVAL_S:
+            await prune_deleted_channels(runtime)
+            pruned_at = runtime.clock.now()
 
-def _log_failure(error: Exception) -> None:
-    if isinstance(error, ApiError | StorageFullError):
-        logger.warning("%s consumer=search", failure_reason(error))
-    else:
-        logger.error("journal consumer failed consumer=search", exc_info=error)
+    await supervise(
+        "search",
+        index,
+        PRUNE_INTERVAL_S,
+        wakeup=state.wakeup,
+        pause=lambda _: runtime.load.sleep(BATCH_DELAY_S),
+        backoff=Backoff(RETRY_DELAY_S, RETRY_DELAY_S),
+    )
 
 
 async def catch_up(runtime: Runtime, *, may_defer: bool = False) -> None:
@@ -177,7 +172,7 @@ async def _open(runtime: Runtime, shard: Shard) -> None:
     try:
         await open_shard(runtime, shard)
     except (ApiError, StorageFullError) as error:
-        _log_failure(error)
+        logger.warning("%s consumer=search", failure_reason(error))
 
 
 async def prune_deleted_channels(runtime: Runtime) -> int:

@@ -9,7 +9,7 @@ import asyncio
 import logging
 import time
 from collections.abc import AsyncGenerator, Awaitable, Callable, Collection, Mapping, Sequence, Set
-from contextlib import AbstractAsyncContextManager, asynccontextmanager, nullcontext, suppress
+from contextlib import AbstractAsyncContextManager, asynccontextmanager, nullcontext
 from functools import partial
 from typing import TypeVar
 
@@ -37,6 +37,7 @@ from hearth.net.cluster.bus.records import (
 )
 from hearth.net.cluster.bus.replay import annotate, find_missed, read_changes, rebuild_events
 from hearth.runtime.aggregate import Aggregate
+from hearth.runtime.periodic import supervise
 from hearth.runtime.runtime import Runtime
 
 T = TypeVar("T")
@@ -105,15 +106,17 @@ class BusRecovery:
     async def run(self) -> None:
         """Save the checkpoints that have changed, until canceled."""
         refreshed_at = time.monotonic()
-        while True:
-            with suppress(TimeoutError):
-                async with asyncio.timeout(SAVE_INTERVAL_S):
-                    await self._wake.wait()
-            self._wake.clear()
+
+        async def save() -> None:
+            nonlocal refreshed_at
             if time.monotonic() - refreshed_at > REFRESH_INTERVAL_S:
                 refreshed_at = time.monotonic()
                 self.save_all_soon()
             await self.flush()
+
+        await supervise(
+            "bus-checkpoints", save, SAVE_INTERVAL_S, delay_s=SAVE_INTERVAL_S, wakeup=self._wake
+        )
 
     def save_all_soon(self) -> None:
         """Rewrite all checkpoints, because the broker may have lost them."""

@@ -20,6 +20,7 @@ from hearth.core.ports.errors import StorageUnavailableError
 from hearth.net.cluster.bus.digests.subscription import PausableSubscription
 from hearth.net.cluster.bus.publisher import OUTAGE_GRACE_S, RETRY_DELAY_S, bus_unavailable
 from hearth.net.cluster.bus.records import AGGREGATE, BROADCAST, DIGEST, Entry, decode_entry
+from hearth.runtime.periodic import Backoff, supervise
 from hearth.util.tasks import BackgroundTasks
 
 logger = logging.getLogger(__name__)
@@ -329,7 +330,8 @@ class Subscriber:
 
     async def _run_heartbeats(self) -> None:
         """Find lost tails, which no later entry reveals."""
-        while True:
+
+        async def sweep() -> None:
             topics = [*self._cursors]
             remaining, step = iter(topics), len(topics) // SWEEP_HEARTBEATS + 1
             while batch := [*islice(remaining, step)]:
@@ -340,6 +342,9 @@ class Subscriber:
                 due = filterfalse(self._subscription.is_digesting, batch)
                 self._schedule([BROADCAST] if self.is_down else [BROADCAST, *due])
                 await asyncio.sleep(HEARTBEAT_INTERVAL_S)
+
+        backoff = Backoff(HEARTBEAT_INTERVAL_S, HEARTBEAT_INTERVAL_S)
+        await supervise("bus-heartbeat", sweep, 0.0, backoff=backoff)
 
     async def _run_rounds(self) -> None:
         try:

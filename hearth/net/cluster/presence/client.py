@@ -9,6 +9,7 @@ import msgspec
 from hearth.core.cluster.presence.records import RelayNotice
 from hearth.net.cluster.presence.relay import RELAY_SOCKET, ProcessReport
 from hearth.net.workers.connection import FrameKind, RpcConnection
+from hearth.runtime.periodic import supervise
 from hearth.runtime.presence.uplink import PresenceUplink
 
 HEARTBEAT_INTERVAL_S = 1.0
@@ -31,8 +32,9 @@ class RelayClient:
     async def run(self) -> None:
         """Stay connected until canceled."""
         loop = asyncio.get_running_loop()
-        while True:
-            with suppress(OSError):
+
+        async def connect() -> None:
+            try:
                 _, relay = await loop.create_unix_connection(
                     lambda: RpcConnection(self._on_notice, lambda connection: self._wake.set()),
                     str(self._path),
@@ -41,8 +43,14 @@ class RelayClient:
                     await self._report(relay)
                 finally:
                     relay.abort()
+            except OSError:
+                pass  # Another worker is about to become the relay.
+            except Exception:
+                self._uplink.disconnect()  # The next connection must start from scratch.
+                raise
             self._uplink.disconnect()
-            await asyncio.sleep(RETRY_DELAY_S)
+
+        await supervise("presence", connect, RETRY_DELAY_S)
 
     async def _report(self, relay: RpcConnection) -> None:
         loop, beat_at = asyncio.get_running_loop(), 0.0

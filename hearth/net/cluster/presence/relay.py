@@ -26,6 +26,7 @@ from hearth.net.cluster.connections import accept_node, connect_node
 from hearth.net.cluster.leader_discovery import Discovery
 from hearth.net.workers.connection import FrameKind, RpcConnection
 from hearth.net.workers.voice_relay import bind_private_socket, listen_unix, unlink_socket
+from hearth.runtime.periodic import supervise
 from hearth.util.tasks import BackgroundTasks
 
 RELAY_SOCKET = "topics.sock"
@@ -105,11 +106,7 @@ class _Relay:
                 loop.add_reader(inbox, self._receive_socket, inbox, tls)
             self._tasks.start(self._run_rounds(), name="presence-gossip")
             try:
-                while await self._changed.wait():
-                    self._changed.clear()
-                    for origin, notice in self._router.flush().items():
-                        self._processes[origin][0].send(FrameKind.CALL, _encode(notice))
-                    await asyncio.sleep(self._router.flush_interval_s)
+                await supervise("presence-relay", self._flush, gossip.ROUND_S, wakeup=self._changed)
             finally:
                 self._is_closed = True
                 loop.remove_reader(inbox)
@@ -124,9 +121,16 @@ class _Relay:
                 await self._tasks.close()
                 await asyncio.sleep(2 * GOODBYE_S)
 
+    async def _flush(self) -> None:
+        for origin, notice in self._router.flush().items():
+            self._processes[origin][0].send(FrameKind.CALL, _encode(notice))
+        await asyncio.sleep(self._router.flush_interval_s)
+
     async def _run_rounds(self) -> None:
         ticked_at = monotonic()
-        while True:
+
+        async def run_round() -> None:
+            nonlocal ticked_at
             elapsed_s, ticked_at = monotonic() - ticked_at, monotonic()
             self._router.tick(elapsed_s, time(), [*self._peers])
             self._changed.set()
@@ -135,7 +139,8 @@ class _Relay:
                     process.abort()
             if self._cluster is not None:
                 self._dial_peers(*self._cluster)
-            await asyncio.sleep(gossip.ROUND_S)
+
+        await supervise("presence-gossip", run_round, gossip.ROUND_S)
 
     # Local processes
 

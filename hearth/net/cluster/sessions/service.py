@@ -31,6 +31,7 @@ from hearth.net.gateway.connection import Gateway
 from hearth.net.gateway.session import RESUME_TIMEOUT_S, Session
 from hearth.net.gateway.session_mover import FETCH_TIMEOUT_S, RETRY_DELAY_S, SessionMover
 from hearth.net.gateway.websocket.codec import Payload
+from hearth.runtime.periodic import supervise
 
 logger = logging.getLogger(__name__)
 
@@ -286,18 +287,25 @@ class ClusterSessions(SessionMover):
 
     async def _run_heartbeats(self) -> None:
         losses = self._mailbox.losses
-        while True:
-            await asyncio.sleep(HEARTBEAT_INTERVAL_S)
+
+        async def beat() -> None:
+            nonlocal losses
             if self._journal is not None:
                 self._journal.tick(may_be_lost=losses != self._mailbox.losses)
             losses = self._mailbox.losses
             with suppress(StorageUnavailableError):
                 await self._mailbox.beat()
 
+        await supervise(
+            "session-heartbeats", beat, HEARTBEAT_INTERVAL_S, delay_s=HEARTBEAT_INTERVAL_S
+        )
+
     async def _run_audits(self) -> None:
         """Check all locations before they expire, and after the mailbox may have missed a claim."""
         now, losses, due_at = self._runtime.clock.now, 0, 0.0
-        while True:
+
+        async def audit() -> None:
+            nonlocal losses, due_at
             if losses != self._mailbox.losses or now() >= due_at:
                 current, sessions = self._mailbox.losses, [*self._gateway.sessions.values()]
                 with suppress(StorageUnavailableError):
@@ -306,7 +314,8 @@ class ClusterSessions(SessionMover):
                             *map(self._audit, sessions[start : start + BATCH_SIZE])
                         )
                     losses, due_at = current, now() + TTL_S / 3
-            await asyncio.sleep(HEARTBEAT_INTERVAL_S)
+
+        await supervise("session-audits", audit, HEARTBEAT_INTERVAL_S)
 
     async def _audit(self, session: Session) -> None:
         async with self._lock(session.id):

@@ -14,6 +14,7 @@ from yarl import URL
 from hearth.core.imports.ports import DiscordRejectedError, ImportSourceError
 from hearth.net.outbound.discord.api import MAX_RESPONSE_BYTES, DiscordApi, JsonObject, as_object
 from hearth.net.outbound.discord.parsing import get_int
+from hearth.runtime.periodic import Backoff, RetryLaterError, supervise
 
 logger = logging.getLogger(__name__)
 
@@ -51,8 +52,10 @@ class DiscordGateway:
 
     async def run(self) -> None:
         """Connect and reconnect until canceled."""
-        delay_s, close_code = 0.5, None
-        while True:
+        close_code: int | None = None
+
+        async def connect() -> None:
+            nonlocal close_code
             started_at = monotonic()
             if close_code not in _FATAL_CODES:
                 with suppress(*_FAILURES):
@@ -62,9 +65,10 @@ class DiscordGateway:
             if monotonic() > self._current_at + GAP_INTERVAL_S:
                 self._session_id, self._current_at = "", monotonic()
                 await self._on_event(GAP, {})
-            was_stable = monotonic() > started_at + 2 * MAX_DELAY_S
-            delay_s = 1.0 if was_stable else min(2 * delay_s, MAX_DELAY_S)
-            await asyncio.sleep(delay_s)
+            if monotonic() < started_at + 2 * MAX_DELAY_S:
+                raise RetryLaterError  # Only a stable connection resets the backoff.
+
+        await supervise("bridge-gateway", connect, 1.0, backoff=Backoff(1.0, MAX_DELAY_S))
 
     async def _connect(self) -> int | None:
         if not self._session_id:

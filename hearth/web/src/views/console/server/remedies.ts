@@ -43,6 +43,7 @@ const OF_ALERT: Record<string, Remedy[]> = {
   "undo-period": [{ words: "settings", page: "settings" }],
   "expiry-clock": [{ words: "guide", guide: "clock", manual: "operate/deletion.md#wrong-clocks-and-downtime" }],
   "orphaned-messages": [{ words: "guide", guide: "orphans", manual: "operate/restore.md#orphaned-messages" }],
+  "background-task": [checks, { words: "updates", page: "updates" }],
   "compaction": [checks],
   "file-move": [checks],
   "mail": [mail],
