@@ -7,7 +7,7 @@ import { setPlace } from "../../store/shell/place.ts";
 import { prepare } from "./offline.ts";
 
 vi.hoisted(() => vi.useFakeTimers());
-vi.mock("./worker.ts", () => ({ startWorker: () => Promise.resolve() }));
+vi.mock("./worker.ts", () => ({ installWorker: () => Promise.resolve() }));
 
 test("a channel that opened at its first unread message is cached", async () => {
   const save = vi.spyOn(known, "keepKnown");

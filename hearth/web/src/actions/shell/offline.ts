@@ -25,7 +25,8 @@ import { open } from "../messages/messages.ts";
 import { keepPictures } from "../messages/media/pictures.ts";
 import { queuedReactions } from "../../store/messages/reactions/queue.ts";
 import { prefetched, startPrefetching } from "./prefetch.ts";
-import { startWorker } from "./worker.ts";
+import { whenSettled } from "../../store/shell/settled.ts";
+import { installWorker } from "./worker.ts";
 import { avatarIn } from "../../store/users/avatars.ts";
 import { afterRetention } from "../../core/moderation/retention/rules.ts";
 import { whenIdle } from "../../core/time/idle.ts";
@@ -221,7 +222,7 @@ export async function prepare(isInstalled = false): Promise<void> {
   started = true;
   const renewed = renew();
   // The worker loads many files. Nothing waits for them.
-  startWorker().catch(() => {});
+  createRoot(() => whenSettled(installWorker));
   createRoot(() => {
     let timer: ReturnType<typeof setTimeout> | undefined;
     let openedTimer: typeof timer;

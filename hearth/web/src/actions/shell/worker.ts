@@ -10,11 +10,31 @@ interface Policy {
 
 let policy: Policy | undefined;
 
-/** Start the service worker, or the new version after an update of the server. */
-export async function startWorker(): Promise<ServiceWorkerRegistration> {
+function register(): Promise<ServiceWorkerRegistration> {
   const rules = { createScriptURL: () => WORKER };
   policy ??= (window.trustedTypes?.createPolicy("hearth-url", rules) as Policy | undefined) ?? rules;
-  await navigator.serviceWorker.register(policy.createScriptURL(WORKER));
+  return navigator.serviceWorker.register(policy.createScriptURL(WORKER));
+}
+
+/** Wait for the end of a worker's installation, and return whether it succeeded. */
+function hasInstalled(next: ServiceWorker): Promise<boolean> {
+  return new Promise((done) => {
+    next.addEventListener("statechange", () => {
+      if (next.state === "activated") done(true);
+      if (next.state === "redundant") done(false);
+    });
+  });
+}
+
+/** Install the service worker. One failed download rejects this, and the browser doesn't try again by itself. */
+export async function installWorker(): Promise<void> {
+  const { installing } = await register();
+  if (installing && !(await hasInstalled(installing))) throw new Error("The service worker wasn't installed.");
+}
+
+/** Start the service worker, or the new version after an update of the server. */
+export async function startWorker(): Promise<ServiceWorkerRegistration> {
+  await register();
   return await navigator.serviceWorker.ready;
 }
 
@@ -23,10 +43,7 @@ export async function renewWorker(): Promise<void> {
   const here = await worker();
   await here?.update();
   const next = here?.installing;
-  if (!next) return;
-  await new Promise<void>((done) => {
-    next.addEventListener("statechange", () => ["activated", "redundant"].includes(next.state) && done());
-  });
+  if (next) await hasInstalled(next);
 }
 
 /** Return the running service worker, or null. */
