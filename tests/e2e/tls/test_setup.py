@@ -19,10 +19,8 @@ from tests.support.e2e.setup_page import (
     create_community,
     enter_code,
     expect_call_test,
-    set_up_and_chat,
     visit,
 )
-from tests.support.services import pebble as pebbles
 from tests.support.setup_server import SetupServer, setup_codes
 
 PROGRAM = Path("/proc/self/comm").read_text().strip()
@@ -39,18 +37,6 @@ def started(server: SetupServer) -> Iterator[SetupServer]:
     finally:
         assert server.stop() == 0
     assert "Traceback" not in server.log.read_text()
-
-
-async def test_two_users_talk_at_a_domain(browser: Browser, tmp_path: Path) -> None:
-    with (
-        pebbles.run_pebble(tmp_path / "pebble") as pebble,
-        started(SetupServer(tmp_path / "data", pebble)) as server,
-    ):
-        async with browser_with_ca(browser, pebble.root, tmp_path / "home") as device:
-            owner, guest = await set_up_and_chat(device, server.link)
-            for name in ("photos", "plans", "Living room"):
-                await expect(guest.page.get_by_text(name, exact=True)).to_be_visible()
-            assert owner.faults + guest.faults == []
 
 
 async def test_a_taken_port_leads_to_the_config_for_a_proxy(

@@ -5,7 +5,7 @@ import os
 import re
 import shutil
 import subprocess
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -20,13 +20,25 @@ DOMAIN = "hearth.test"
 
 
 @contextlib.asynccontextmanager
-async def browser_with_ca(browser: Browser, root: Path, home: Path) -> AsyncIterator[Browser]:
-    """Start another browser that trusts a CA, with `home` as its home directory."""
+async def browser_with_ca(
+    browser: Browser,
+    root: Path,
+    home: Path,
+    args: Sequence[str] = CHROMIUM_ARGS,
+    without: Sequence[str] = (),
+) -> AsyncIterator[Browser]:
+    """Start another browser that trusts a CA, with `home` as its home directory.
+
+    `without` lists the arguments that Playwright must not add.
+    """
     if shutil.which("certutil") is None:
         pytest.skip("certutil is missing")
     _install(root, home / ".pki" / "nssdb")
     created = await browser.browser_type.launch(
-        executable_path=CHROMIUM, args=CHROMIUM_ARGS, env={**os.environ, "HOME": str(home)}
+        executable_path=CHROMIUM,
+        args=args,
+        ignore_default_args=without,
+        env={**os.environ, "HOME": str(home)},
     )
     try:
         yield created
