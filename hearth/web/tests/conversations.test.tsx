@@ -23,7 +23,12 @@ vi.mock("../src/store/shell/settled.ts", async (original) => ({ ...(await origin
 let historyRequests = 0;
 const settle = () => vi.advanceTimersByTimeAsync(100);
 const row = (id: string) => document.querySelector(`[data-key="${id}"]`);
-const mount = () => render(() => <Conversations channel={channels[place().channel ?? ""]} />);
+const mount = () =>
+  render(() => (
+    <main>
+      <Conversations channel={channels[place().channel ?? ""]} />
+    </main>
+  ));
 
 async function go(id: string | null): Promise<void> {
   setPlace({ guild: channels[id ?? ""]?.guild_id ?? "@me", channel: id, message: null });
