@@ -1,5 +1,5 @@
 // @vitest-environment happy-dom
-// A step on the way in whose response was lost is neither repeated nor reported as failed.
+// The ways to log in and sign up. A step whose response was lost is neither repeated nor reported as failed.
 import { cleanup, configure, fireEvent, render, screen } from "@solidjs/testing-library";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { createFromTemplate } from "../src/actions/community/outside.ts";
@@ -13,6 +13,7 @@ configure({ asyncUtilTimeout: 30_000 });
 
 const LOST = null;
 const REJECTED = { code: 50035 };
+const CLOSED = { mode: "closed", providers: [] };
 const INVITE = { code: "code", guild: { id: GUILD, name: "Den" }, channel: null };
 
 /** Give each route its responses in order, of which the last one repeats. Return the requested routes. */
@@ -88,6 +89,30 @@ test("a rejected registration never turns into a login", async () => {
     await screen.findByRole("alert");
   }
   expect(requested.slice(1)).toEqual(["POST /auth/register", "POST /auth/register"]);
+});
+
+test("the login form offers an account only while registration is open", async () => {
+  serve({});
+  open("login");
+  expect((await screen.findByRole("link", { name: "Create one" })).getAttribute("href")).toBe("/register");
+  cleanup();
+  open("register");
+  await screen.findByRole("heading", { name: "Create an account" });
+  cleanup();
+
+  serve({ "GET /auth/registration": [CLOSED] });
+  open("login");
+  await new Promise((done) => setTimeout(done));
+  await screen.findByText(/Forgot your password/);
+  expect(screen.queryByRole("link", { name: "Create one" })).toBeNull();
+});
+
+test("an invite offers only a login while registration is closed", async () => {
+  serve({ "GET /auth/registration": [CLOSED], "GET /invites/code": [INVITE] });
+  open("invite");
+  await screen.findByText(/This server isn't accepting new accounts/);
+  await screen.findByRole("button", { name: "Log in and join" });
+  expect(screen.queryByRole("button", { name: "I don't have an account" })).toBeNull();
 });
 
 test("a used reset link says so before a password is typed", async () => {

@@ -1,11 +1,10 @@
 """Logging in, registering and accepting invites."""
 
-import asyncio
 from collections.abc import Callable
 
 from playwright.async_api import Browser, Request, expect
 
-from tests.support.e2e.browser import create_invite, visitor
+from tests.support.e2e.browser import create_invite, navigate, visitor
 from tests.support.harness import Client, Server
 
 Clients = Callable[[str], Client]
@@ -30,30 +29,6 @@ async def test_a_wrong_password_shows_one_message(server: Server, browser: Brows
     await page.goto(f"{server.url}/settings/appearance")
     await reader.log_in("ann")
     await expect(page.get_by_role("heading", name="Appearance")).to_be_visible()
-
-
-async def test_new_accounts_are_offered_only_where_they_are_accepted(
-    server: Server, browser: Browser, clients: Clients
-) -> None:
-    invite = await create_invite(clients("ann"))
-    reader = await visitor(browser)
-    page = reader.page
-    for mode in ("open", "closed"):
-        assert await asyncio.to_thread(server.stop) == 0
-        server.env["HEARTH_REGISTRATION_MODE"] = mode
-        await asyncio.to_thread(server.start)
-        await page.goto(f"{server.url}/login")
-        await expect(page.get_by_text("Forgot your password?")).to_be_visible()
-        await page.wait_for_load_state("networkidle")
-        link = page.get_by_role("link", name="Create one")
-        await expect(link).to_have_count(1 if mode == "open" else 0)
-        if mode == "open":
-            await link.click()
-            await expect(page.get_by_role("heading", name="Create an account")).to_be_visible()
-    await page.goto(f"{server.url}/invite/{invite}")
-    await expect(page.get_by_text("This server isn't accepting new accounts.")).to_be_visible()
-    await expect(page.get_by_role("button", name="Log in and join")).to_be_visible()
-    await expect(page.get_by_role("button", name="I don't have an account")).to_have_count(0)
 
 
 async def test_an_invite_is_accepted_only_with_its_button(
@@ -85,11 +60,11 @@ async def test_an_invite_is_accepted_only_with_its_button(
         await expect(page.get_by_role("heading", name="Friends")).to_be_visible()
     assert accepted == []
     assert (await clients("ann").get(f"/guilds/{guild}/members?limit=5")).status == 200
-    await page.goto(f"{server.url}/invite/{invite}")
+    await navigate(page, f"/invite/{invite}")
     await page.get_by_role("button", name="Join").click()
     await expect(page.get_by_role("heading", name="general", exact=True)).to_be_visible()
     # A member has nothing to join.
-    await page.goto(f"{server.url}/invite/{invite}")
+    await navigate(page, f"/invite/{invite}")
     await expect(page.get_by_role("heading", name="You're a member of Den")).to_be_visible()
     await page.get_by_role("button", name="Open").click()
     await expect(page.get_by_role("heading", name="general", exact=True)).to_be_visible()
