@@ -11,7 +11,7 @@ import pytest_asyncio
 from playwright.async_api import Browser, Page, expect
 
 from tests.support.e2e.accessibility import Inspector
-from tests.support.e2e.browser import WebUser, wait_for_history, wait_indexed
+from tests.support.e2e.browser import WebUser, navigate, wait_for_history, wait_indexed
 from tests.support.e2e.phone import open_tab
 from tests.support.harness import PASSWORD, Client, Server
 from tests.support.samples.images import animation, data_uri
@@ -237,7 +237,7 @@ async def test_conversations_and_own_settings_are_accessible(visit: Visit) -> No
         await expect(page.get_by_role("dialog", name=button)).to_be_visible()
         await eye.look(page, button)
         await page.keyboard.press("Escape")
-    await visit.open(f"/channels/@me/{visit.group}")
+    await navigate(page, f"/channels/@me/{visit.group}")
     await page.get_by_role("button", name="Group settings").click()
     await expect(page.get_by_role("dialog", name="Group settings")).to_be_visible()
     await eye.look(page, "group settings")
@@ -246,6 +246,7 @@ async def test_conversations_and_own_settings_are_accessible(visit: Visit) -> No
     await page.keyboard.press("Control+/")
     await expect(page.get_by_role("dialog", name="Keyboard shortcuts")).to_be_visible()
     await eye.look(page, "keys")
+    await page.keyboard.press("Escape")
     tabs = (
         "account",
         "privacy",
@@ -270,7 +271,7 @@ async def test_settings_of_a_community_are_accessible(visit: Visit) -> None:
     entry = page.get_by_role("listitem").filter(has_text="created the role Wardens")
     await entry.get_by_role("button", name="Details").click()
     await eye.look(page, "changes")
-    await page.goto(f"{visit.server.url}{settings}/emoji")
+    await navigate(page, f"{settings}/emoji")
     await page.get_by_label("Emoji files").set_input_files(
         files=[{"name": "kiln.gif", "mimeType": "image/gif", "buffer": animation()}]
     )
@@ -285,8 +286,7 @@ async def test_settings_of_a_community_are_accessible(visit: Visit) -> None:
 async def test_stickers_are_accessible(visit: Visit) -> None:
     """Check stickers in the settings, in the picker and in a message."""
     page, eye = visit.ann.page, visit.eye
-    await wait_for_history(page)
-    await page.goto(f"{visit.server.url}/settings/guild/{visit.path.split('/')[2]}/stickers")
+    await navigate(page, f"/settings/guild/{visit.path.split('/')[2]}/stickers")
     await expect(page.get_by_text("No stickers yet.")).to_be_visible()
     await page.get_by_label("Sticker file").set_input_files(
         files=[{"name": "kiln.gif", "mimeType": "image/gif", "buffer": animation()}]
@@ -298,7 +298,7 @@ async def test_stickers_are_accessible(visit: Visit) -> None:
     await eye.look(page, "a sticker is changed")
     await page.get_by_role("button", name="Cancel").click()
     await eye.look(page, "stickers")
-    await visit.open(visit.path)
+    await navigate(page, visit.path)
     await page.get_by_role("button", name="Stickers", exact=True).click()
     tile = page.get_by_role("button", name="kiln")
     await expect(tile).to_be_visible()
@@ -425,8 +425,8 @@ async def _search(eye: Inspector, page: Page) -> None:
 
 async def _settings(visit: Visit, path: str) -> None:
     page = visit.ann.page
-    await wait_for_history(page)
-    await page.goto(visit.server.url + path)
+    await navigate(page, path)
+    await expect(page.locator("nav [aria-current=page]")).to_have_attribute("href", path)
     await expect(page.get_by_role("heading", level=1)).to_be_visible()
     await visit.eye.look(page, path)
 

@@ -3,7 +3,7 @@
 from playwright.async_api import Page, Request, expect
 from yarl import URL
 
-from tests.support.e2e.browser import wait_for_history, wait_for_paint
+from tests.support.e2e.browser import navigate, wait_for_history, wait_for_paint
 from tests.support.harness import wait_until
 
 MAX_STOPS = 300
@@ -29,18 +29,14 @@ _WATCHER = """() => {
     && parseFloat(style(one).outlineWidth) > 0 && !/, 0\\)$/.test(style(one).outlineColor)
     && one.checkVisibility({opacityProperty: true}) && one.offsetWidth > 1;
   const reached = new Set(), pressed = new Set();
+  // Pages that differ only in an ID share most controls. Each is pressed on the first of them.
+  const key = one => `${location.pathname.replace(/\\d+/g, "")} ${name(one)}`;
   let round = new Set(), unmarked = [], pending = [];
   const missed = () => controls().filter(one => !reached.has(one));
   window.keys = {
     missed: () => missed().map(name),
     // Start a round, and return the number of controls that it has to reach.
     begin: () => { round = new Set(); unmarked = []; return (pending = missed()).length; },
-    // Open another page. The frame stays, so its controls count as reached.
-    open: path => {
-      pressed.clear();
-      history.pushState({index: history.state.index + 1}, "", path);
-      dispatchEvent(new PopStateEvent("popstate"));
-    },
     unmarked: () => unmarked,
     // Note the focused element, and return whether Tab has nothing new to reach.
     note: () => {
@@ -58,9 +54,9 @@ _WATCHER = """() => {
     // Focus the next button or choice of the page that was not tried, and return its name.
     next: () => {
       const all = [...document.querySelectorAll("main :is(button, summary, [type=radio])")];
-      const one = all.find(one => usable(one) && !pressed.has(name(one)));
+      const one = all.find(one => usable(one) && !pressed.has(key(one)));
       if (!one) return null;
-      pressed.add(name(one));
+      pressed.add(key(one));
       (keys.opener = one).focus();
       return name(one);
     },
@@ -137,7 +133,8 @@ class Walker:
         """Use all controls of a page, and return the paths that its links and buttons lead to."""
         page, found = self.page, set[str]()
         if await page.evaluate(_CAN_NAVIGATE):
-            await page.evaluate("path => keys.open(path)", url.path)
+            # The frame stays, so its controls count as reached.
+            await navigate(page, url.path)
             await self.rest()
         else:
             await page.goto(str(url))
