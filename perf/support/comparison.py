@@ -5,6 +5,7 @@ The other commit runs its own perf/run.py, because its server may not open data 
 
 import os
 import re
+import shutil
 import subprocess
 import sys
 import time
@@ -34,17 +35,20 @@ MIN_IDLE_SHARE = 0.75
 
 
 def prepare(revision: str) -> Path:
-    """Export a commit to a directory named after it, and compile both servers' bytecode."""
+    """Export a commit to a directory named after it, build its client, and compile both servers."""
     command = ["git", "rev-parse", "--verify", "--short=8", f"{revision}^{{commit}}"]
     parsed = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
     if parsed.returncode:
         raise BenchmarkError(f"{revision} is not a commit")
     tree = BUILD / "commits" / parsed.stdout.strip()
-    client = tree / "hearth/web/dist"
-    if not client.is_symlink():
+    stamp = tree / ".prepared"
+    if not stamp.exists():
+        shutil.rmtree(tree, ignore_errors=True)
         _export(tree)
         _warm_up(tree)
-        client.symlink_to(ROOT / "hearth/web/dist")
+        # With this checkout's client, the browser benchmarks would compare it with itself.
+        subprocess.run([sys.executable, "packaging/build_web.py", "build"], cwd=tree, check=True)
+        stamp.touch()
     _warm_up(ROOT)
     return tree
 
