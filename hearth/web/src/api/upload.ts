@@ -5,6 +5,8 @@ import { refusalOf } from "./client.ts";
 
 /** An upload without progress for this long has lost its connection, as after a change of network. */
 const STALL_MS = 60_000;
+/** The server may need long to check and store a large file. Without a limit, a lost response would block the queue. */
+const RESPONSE_MS = 600_000;
 
 /** The address for a file's bytes, and the server's name for the file. */
 export interface Place {
@@ -41,7 +43,13 @@ function send(method: string, url: string, file: Blob | null, progress: (part: n
       watchdog = setTimeout(giveUp, STALL_MS);
       if (event.total) progress(event.loaded / event.total);
     };
-    request.onloadend = request.upload.onloadend = () => clearTimeout(watchdog);
+    request.upload.onloadend = () => {
+      clearTimeout(watchdog);
+      // An early refusal can end the request first.
+      if (request.readyState !== XMLHttpRequest.DONE) watchdog = setTimeout(giveUp, RESPONSE_MS);
+    };
+    request.onloadend = () => clearTimeout(watchdog);
+    if (!file) watchdog = setTimeout(giveUp, RESPONSE_MS);
     request.onload = () => {
       if (request.status < 300) return done();
       let data: unknown = null;

@@ -44,9 +44,10 @@ export class Spare {
     const { machine, driver } = this.connection;
     const [old, began] = [driver.socket, performance.now()];
     if (!old || machine.state !== "ready") return;
-    this.gone ||= cause === "room gone";
+    const gone = this.gone || cause === "room gone";
     // The sockets of an earlier check went to the old network.
     if (cause === "new network") this.cancel?.();
+    this.gone = gone;
     if (this.cancel || began < this.nextAt - EARLY_MS[cause]) return;
     let spare: WebSocket | null = null;
     let tries = 0;
