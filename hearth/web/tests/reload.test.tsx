@@ -3,6 +3,7 @@
 import { cleanup, render, renderHook, screen } from "@solidjs/testing-library";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { loadThread } from "../src/actions/threads/meeting.ts";
+import { findThreads } from "../src/actions/threads/threads.ts";
 import Forwarded from "../src/parts/messages/copies/Forwarded.tsx";
 import { foundThreads } from "../src/parts/threads/found.ts";
 import ThreadBar from "../src/parts/threads/ThreadBar.tsx";
@@ -69,6 +70,16 @@ test("a late response doesn't bring a deleted thread back, but an undo does", as
   await loading;
   expect(storedChannel(THREAD)).toBeUndefined();
   receive("THREAD_CREATE", thread(THREAD));
+  expect(storedChannel(THREAD)).toBeDefined();
+});
+
+test.each([
+  ["its link", () => loadThread(THREAD), () => thread(THREAD)],
+  ["a list", () => findThreads(TEXT, { sort_by: "creation_time" }, 0), () => ({ threads: [thread(THREAD)], members: [] })],
+])("an archived thread, whose undo has no event, returns through %s", async (_, load, body) => {
+  receive("THREAD_DELETE", thread(THREAD));
+  server.mockResolvedValue(Response.json(body()));
+  await load();
   expect(storedChannel(THREAD)).toBeDefined();
 });
 

@@ -4,7 +4,7 @@ import { request } from "../../api/client.ts";
 import { Refusal } from "../../core/api/refusal.ts";
 import { isThread } from "../../core/threads/threads.ts";
 import type { Channel, Id } from "../../core/api/types.ts";
-import { channels, noteThreads } from "../../store/guilds/channels.ts";
+import { channels, expectThreads } from "../../store/guilds/channels.ts";
 import { apply } from "../../store/index.ts";
 import { session } from "../../store/users/session.ts";
 import { accessVersion, isUnknown, noteUnknown } from "../../store/guilds/unknown.ts";
@@ -12,6 +12,7 @@ import { accessVersion, isUnknown, noteUnknown } from "../../store/guilds/unknow
 /** Load a thread, or note that there is none. A thread that the person has lost is removed. */
 export async function loadThread(id: Id, { mayFail = false } = {}): Promise<void> {
   const version = accessVersion();
+  const noteThreads = expectThreads();
   try {
     const found = await request<Channel>("GET", `/channels/${id}`);
     if (isThread(found)) noteThreads([found]);

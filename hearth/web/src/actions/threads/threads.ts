@@ -4,7 +4,7 @@ import { request } from "../../api/client.ts";
 import type { MessageIntent } from "../../core/messages/editor/shorthand.ts";
 import type { ThreadMember } from "../../core/threads/threads.ts";
 import { type Channel, ChannelType, type Id, type Member, type Message, MessageFlag } from "../../core/api/types.ts";
-import { bridgedChannel, channels, noteThreads } from "../../store/guilds/channels.ts";
+import { bridgedChannel, channels, expectThreads, noteThreads } from "../../store/guilds/channels.ts";
 import { noteMember } from "../../store/guilds/guilds.ts";
 import { apply } from "../../store/index.ts";
 import { leaving } from "../../store/shell/place.ts";
@@ -112,10 +112,11 @@ export interface FoundThreads {
 
 /** Return a page of a channel's threads, the newest first. The threads are in the store afterwards. */
 export async function findThreads(parentId: Id, query: ThreadQuery, offset: number): Promise<FoundThreads> {
+  const noteFound = expectThreads();
   const found = await request<FoundThreads>("GET", `/channels/${parentId}/threads/search`, {
     query: { ...query, name: query.name || undefined, sort_order: "desc", limit: PAGE, offset },
   });
-  noteThreads(found.threads.map((one) => ({ ...one, member: found.members.find((each) => each.id === one.id) })));
+  noteFound(found.threads.map((one) => ({ ...one, member: found.members.find((each) => each.id === one.id) })));
   meetMembers(channels[parentId]?.guild_id, found.threads.flatMap((one) => one.owner_id ?? []));
   return found;
 }

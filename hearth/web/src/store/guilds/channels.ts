@@ -265,6 +265,16 @@ const COUNT_LAG_MS = 3000;
 /** Threads that were deleted or lost. A response that was already on its way must not bring them back. */
 export const removedThreads = new Set<Id>();
 
+/** Call before a request for threads. The result notes the response, which can restore those that were removed earlier. */
+export function expectThreads(): (list: Channel[]) => void {
+  // No event announces that the deletion of an archived thread was undone.
+  const removedEarlier = new Set(removedThreads);
+  return (list) => {
+    for (const { id } of list) if (removedEarlier.has(id)) removedThreads.delete(id);
+    noteThreads(list);
+  };
+}
+
 /** Note threads. One without the field `member` keeps the membership that is known. */
 export function noteThreads(list: Channel[]): void {
   batch(() => {
@@ -358,10 +368,12 @@ export const reducers: Reducers = {
     setChannels(d.id, { archive: undefined, bridged: undefined, ...pickSettings(CHANNEL_SETTINGS, d), ...shown(d), last_message_id: mergeLast(d) });
   },
   THREAD_UPDATE(d: Channel) {
+    removedThreads.delete(d.id);
     if (!channels[d.id] || isArchived(channels[d.id]) !== isArchived(d)) checkForum(d);
     noteThreads([d]);
   },
   THREAD_LIST_SYNC(d: { threads: Channel[]; members: ThreadMember[] }) {
+    for (const { id } of d.threads) removedThreads.delete(id);
     const members = new Map(d.members.map((one) => [one.id, one]));
     noteThreads(joined(d.threads.map((one) => ({ ...one, member: members.get(one.id) }))));
   },
