@@ -1,5 +1,4 @@
 // Lets a test cut the gateway connection, navigate, and read what a page shows.
-window.keepsHiddenViews = true;
 window.walk = {
   /** While true, new sockets fail. */
   offline: false,
