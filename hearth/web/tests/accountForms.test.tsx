@@ -2,7 +2,7 @@
 // What the forms for recovery codes, disabling an account and temporary invites send and show.
 import { cleanup, fireEvent, render, screen } from "@solidjs/testing-library";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import InvitePeople from "../src/parts/guilds/InvitePeople.tsx";
+import { InvitePeople } from "../src/parts/guilds/InvitePeople.tsx";
 import { began, session } from "../src/store/users/session.ts";
 import Mfa from "../src/views/users/Mfa.tsx";
 import { DisableAccount } from "../src/views/users/OwnData.tsx";

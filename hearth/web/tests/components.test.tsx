@@ -3,7 +3,7 @@
 import { cleanup, configure, fireEvent, render, screen } from "@solidjs/testing-library";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import ScheduledLine from "../src/parts/messages/composer/ScheduledLine.tsx";
-import AddGuild from "../src/parts/guilds/AddGuild.tsx";
+import { AddGuild } from "../src/parts/guilds/AddGuild.tsx";
 import { Embeds } from "../src/parts/messages/embeds/Embeds.tsx";
 import { Markdown } from "../src/parts/messages/markup/Markdown.tsx";
 import { CommandForm } from "../src/parts/bots/commands/CommandForm.tsx";

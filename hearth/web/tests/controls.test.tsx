@@ -7,7 +7,7 @@ import { MessageEditor } from "../src/parts/messages/editor/MessageEditor.tsx";
 import * as dialogs from "../src/parts/shell/dialogs.ts";
 import { EventForm } from "../src/parts/community/events/EventForm.tsx";
 import { type Planned, Status, Where } from "../src/core/community/planned.ts";
-import EditAttachments from "../src/parts/messages/media/EditAttachments.tsx";
+import { EditAttachments } from "../src/parts/messages/media/EditAttachments.tsx";
 import { doomed } from "../src/parts/messages/messageMenu.ts";
 import { memberSections } from "../src/parts/users/memberItems.tsx";
 import { canDragMember, memberDropAction, startMemberDrag } from "../src/parts/voice/memberDrag.ts";

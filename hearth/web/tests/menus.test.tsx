@@ -5,7 +5,7 @@ import { createRoot } from "solid-js";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { menuOf } from "../src/parts/messages/ContextMenu.tsx";
 import { Picker } from "../src/parts/messages/pickers/Picker.tsx";
-import Reactors from "../src/parts/messages/reactions/Reactors.tsx";
+import { Reactors } from "../src/parts/messages/reactions/Reactors.tsx";
 import { question } from "../src/parts/shell/dialogs.ts";
 import { setDeveloperMode } from "../src/store/shell/prefs.ts";
 import { shorten } from "../src/ui/menus/shorten.ts";

@@ -6,7 +6,7 @@ import { MemberRow } from "../src/parts/guilds/MemberList.tsx";
 import { MessageEditor } from "../src/parts/messages/editor/MessageEditor.tsx";
 import { Message } from "../src/parts/messages/Message.tsx";
 import { doomed } from "../src/parts/messages/messageMenu.ts";
-import Saved from "../src/parts/notifications/inbox/Saved.tsx";
+import { Saved } from "../src/parts/notifications/inbox/Saved.tsx";
 import { connectionIs } from "../src/store/users/session.ts";
 import { ann, loadHistory, logIn, M1, message, storedChannel, TEXT } from "./support/session.ts";
 

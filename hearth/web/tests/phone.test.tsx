@@ -5,7 +5,7 @@ import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { RelationshipType } from "../src/core/api/types.ts";
 import { Composer } from "../src/parts/messages/composer/Composer.tsx";
 import Recorder from "../src/parts/messages/composer/Recorder.tsx";
-import DmPreview from "../src/parts/messages/dms/DmPreview.tsx";
+import { DmPreview } from "../src/parts/messages/dms/DmPreview.tsx";
 import { SearchBox } from "../src/parts/messages/search/SearchBox.tsx";
 import { attention } from "../src/parts/messages/timeline/attention.ts";
 import { draftOf } from "../src/parts/shell/drafts.ts";

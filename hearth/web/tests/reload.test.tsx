@@ -4,7 +4,7 @@ import { cleanup, render, renderHook, screen } from "@solidjs/testing-library";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { loadThread } from "../src/actions/threads/meeting.ts";
 import { findThreads } from "../src/actions/threads/threads.ts";
-import Forwarded from "../src/parts/messages/copies/Forwarded.tsx";
+import { Forwarded } from "../src/parts/messages/copies/Forwarded.tsx";
 import { foundThreads } from "../src/parts/threads/found.ts";
 import ThreadBar from "../src/parts/threads/ThreadBar.tsx";
 import { channelName } from "../src/store/guilds/channels.ts";

@@ -162,7 +162,7 @@ class Page:
         self.link, self.token, self.is_phone = link, token, is_phone
         self.is_watching = self.is_in_call = False
         self.new_client_files: list[str] = []
-        """What the page downloads when it next looks for a new client."""
+        """The page downloads these when it next looks for a new client."""
         self.ready_at = 0.0
         """The monotonic time of the latest READY or RESUMED."""
         self.on_event: Callable[[str, Raw], None] | None = None

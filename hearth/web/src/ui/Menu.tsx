@@ -4,7 +4,7 @@ import { type Box, boxOf, pointBox } from "./beside.ts";
 import type { IconName } from "./Icon.tsx";
 import styles from "./Menu.module.css";
 import type { MenuProps } from "./menus/MenuList.tsx";
-import MenuBody from "./menus/MenuBody.tsx";
+import { MenuBody } from "./menus/MenuBody.tsx";
 
 export interface MenuItem {
   text: string;

@@ -16,7 +16,7 @@ import { addedBy, askToRemove, Rights } from "./Rights.tsx";
 
 const text = oauth.bots;
 
-export default function BotCard(props: { guildId: Id; id: Id }): JSX.Element {
+export function BotCard(props: { guildId: Id; id: Id }): JSX.Element {
   const { guildId, id } = props;
   const [found] = createBackgroundResource(() => [botChanges[guildId], memberOf(guildId, id)?.roles.join()], () => botIn(guildId, id));
   const then = (step: () => void) => () => {

@@ -20,7 +20,7 @@ import { createBackgroundResource } from "../../ui/loading/resource.ts";
 
 const text = dialogs.add;
 
-export default function AddGuild(props: { onClose: () => void }): JSX.Element {
+export function AddGuild(props: { onClose: () => void }): JSX.Element {
   const [link, setLink] = createSignal("");
   const [asked, setAsked] = createSignal(false);
   createBackgroundResource(() => myRequests().then((found) => setAsked(found.length > 0)));

@@ -24,7 +24,7 @@ const COLOURS: [name: keyof typeof text.colours, value: number | null][] = [
   ["grey", 0x6b6f76],
 ];
 
-export default function EditFolder(props: { folderId: number; onClose: () => void }): JSX.Element {
+export function EditFolder(props: { folderId: number; onClose: () => void }): JSX.Element {
   const folder = () => railOrder().find((one) => one.id === props.folderId);
   const [name, setName] = createSignal(folder()?.name ?? "");
   const [colour, setColour] = createSignal(folder()?.color ?? null);

@@ -30,7 +30,7 @@ const text = dialogs.invite;
 const AGES: [string, string][] = [...[3600, 86_400, 604_800, 2_592_000].map((age): [string, string] => [String(age), span(age)]), ["0", text.never]];
 const USES: [string, string][] = [["0", text.unlimited], ...[1, 5, 25, 100].map((count): [string, string] => [String(count), text.times({ count })])];
 
-export default function InvitePeople(props: { channelId: Id; onClose: () => void }): JSX.Element {
+export function InvitePeople(props: { channelId: Id; onClose: () => void }): JSX.Element {
   const [age, setAge] = createSignal("604800");
   const [uses, setUses] = createSignal("0");
   const [roleIds, setRoleIds] = createSignal<Id[]>([]);

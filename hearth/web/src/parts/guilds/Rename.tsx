@@ -12,7 +12,7 @@ import { attempt } from "../../ui/toast.tsx";
 
 const text = dialogs.moderate;
 
-export default function Rename(props: { guildId: Id; userId: Id; onClose: () => void }): JSX.Element {
+export function Rename(props: { guildId: Id; userId: Id; onClose: () => void }): JSX.Element {
   const name = nameIn(props.guildId, props.userId);
   const [nick, setNick] = createSignal(memberOf(props.guildId, props.userId)?.nick ?? "");
   const run = () => rename(props.guildId, props.userId === myId() ? "@me" : props.userId, nick().trim() || null);

@@ -20,7 +20,7 @@ import { LoadError } from "../../ui/loading/LoadError.tsx";
 
 const text = claims.mine;
 
-export default function OldMessages(props: { guildId: Id; authorId?: Id; onClose: () => void }): JSX.Element {
+export function OldMessages(props: { guildId: Id; authorId?: Id; onClose: () => void }): JSX.Element {
   const [found, { refetch, mutate }] = createResource(() => props.guildId, myClaims);
   // An unchanged answer would draw the buttons anew, and take their focus.
   awaitAnswer(props.guildId, () => loaded(found)?.authors.some((one) => !one.claimed) ?? false, (mine) => JSON.stringify(mine) !== JSON.stringify(loaded(found)) && mutate(mine));

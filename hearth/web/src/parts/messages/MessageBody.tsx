@@ -31,7 +31,7 @@ import { GatedQuote } from "../moderation/GatedQuote.tsx";
 import { directProvider } from "../../store/messages/gifs/consent.ts";
 import { myId } from "../../store/users/session.ts";
 import { OnlyYou, Thinking } from "../bots/answers/Marks.tsx";
-import Forwarded from "./copies/Forwarded.tsx";
+import { Forwarded } from "./copies/Forwarded.tsx";
 
 const SOURCE_MESSAGE_DELETED = 1 << 3;
 

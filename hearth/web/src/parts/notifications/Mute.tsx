@@ -9,7 +9,7 @@ import { attempt } from "../../ui/toast.tsx";
 
 const text = dialogs.notify;
 
-export default function Mute(props: { at: Spot; guildId?: Id; channelId?: Id; onClose: () => void }): JSX.Element {
+export function Mute(props: { at: Spot; guildId?: Id; channelId?: Id; onClose: () => void }): JSX.Element {
   const { guildId, channelId } = props;
   const items = MUTES.map((one) => ({ text: text.ends[one], run: () => void attempt(() => mute(guildId, channelId, one)) }));
   return <Menu label={text.muteFor} at={props.at} items={items} onClose={props.onClose} />;

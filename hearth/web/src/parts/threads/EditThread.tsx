@@ -15,7 +15,7 @@ import { ArchiveField, SlowField } from "./TimeFields.tsx";
 import { watchNotice } from "../../store/community/notice.ts";
 import { PublicNotice } from "../community/archive/PublicNotice.tsx";
 
-export default function EditThread(props: { thread: Channel; onClose: () => void }): JSX.Element {
+export function EditThread(props: { thread: Channel; onClose: () => void }): JSX.Element {
   const { thread } = props;
   /** Only what was changed here is sent: somebody else may have changed the rest. */
   const [change, setChange] = createStore<ThreadChange>({});

@@ -17,7 +17,7 @@ import { mayStartPrivate } from "./rights.ts";
 /** Maximum characters of a message that are proposed as the name. */
 const PROPOSED = 60;
 
-export default function NewThread(props: { channel: Channel; message?: Message; onClose: () => void }): JSX.Element {
+export function NewThread(props: { channel: Channel; message?: Message; onClose: () => void }): JSX.Element {
   const { channel, message } = props;
   const line = message ? [...firstLine(message, channel.guild_id)].slice(0, PROPOSED).join("") : "";
   const [name, setName] = createSignal(message?.content ? line : "");

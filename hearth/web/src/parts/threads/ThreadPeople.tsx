@@ -12,7 +12,7 @@ import { MemberField } from "../guilds/MemberField.tsx";
 
 const text = threads.people;
 
-export default function ThreadPeople(props: { thread: Channel; onClose: () => void }): JSX.Element {
+export function ThreadPeople(props: { thread: Channel; onClose: () => void }): JSX.Element {
   const guildId = props.thread.guild_id as Id;
   const [note, setNote] = createSignal<string>(text.hint);
   const add = async (userId: Id) => {

@@ -13,7 +13,7 @@ import { attempt } from "../../ui/toast.tsx";
 
 const text = people.nickname;
 
-export default function FriendName(props: { userId: Id; onClose: () => void }): JSX.Element {
+export function FriendName(props: { userId: Id; onClose: () => void }): JSX.Element {
   const [name, setName] = createSignal(nicknameOf(props.userId) ?? "");
   const own = userName(users[props.userId]);
   const save = () => attempt(() => nameFriend(props.userId, name().trim() || null)).then((done) => done && props.onClose());

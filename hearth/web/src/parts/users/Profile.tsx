@@ -34,7 +34,7 @@ import { ProfilePopover } from "./ProfilePopover.tsx";
 import { ProfileRoles } from "./ProfileRoles.tsx";
 import { ProfileVoice } from "./ProfileVoice.tsx";
 import { canMessage, hasAccount } from "./rights.ts";
-import BotCard from "../bots/BotCard.tsx";
+import { BotCard } from "../bots/BotCard.tsx";
 
 const ImportedCard = lazy(() => import("../imports/ImportedCard.tsx"));
 

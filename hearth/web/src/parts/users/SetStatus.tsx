@@ -32,7 +32,7 @@ function endOf(chosen: string): string | null {
   return new Date(chosen === "today" ? new Date(serverNow()).setHours(24, 0, 0, 0) : serverNow() + Number(chosen) * 1000).toISOString();
 }
 
-export default function SetStatus(props: { onClose: () => void }): JSX.Element {
+export function SetStatus(props: { onClose: () => void }): JSX.Element {
   const was = settings.custom_status;
   const [says, setSays] = createSignal(was?.text ?? "");
   const [emoji, setEmoji] = createSignal<Emoji | null>(was?.emoji_name ? { id: was.emoji_id, name: was.emoji_name } : null);

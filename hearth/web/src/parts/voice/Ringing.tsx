@@ -12,7 +12,7 @@ import { Face } from "../users/Face.tsx";
 import { answerCall } from "./showCall.ts";
 import styles from "./Ringing.module.css";
 
-export default function Ringing(): JSX.Element {
+export function Ringing(): JSX.Element {
   // Everything outside a modal dialog or a full-screen element is inert, so the cards move into it.
   const topmost = () => [...document.querySelectorAll(":modal")].at(-1) ?? document.body;
   const [host, setHost] = createSignal(topmost());

@@ -23,7 +23,7 @@ import { Presets } from "../../ui/fields/Presets.tsx";
 const UNKNOWN_WEBHOOK = 10015;
 const SPANS_S = [3600, 86_400, 604_800];
 
-export default function AboutWebhook(props: { message: Message; onClose: () => void }): JSX.Element {
+export function AboutWebhook(props: { message: Message; onClose: () => void }): JSX.Element {
   const { author, application_id, channel_id } = props.message;
   const [webhook, setWebhook] = createSignal<Webhook>();
   const followed = props.message.flags & MessageFlag.FOLLOWED;

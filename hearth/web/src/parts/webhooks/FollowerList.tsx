@@ -13,7 +13,7 @@ import styles from "./webhooks.module.css";
 
 const text = copies.followers;
 
-export default function FollowerList(props: { channelId: Id }): JSX.Element {
+export function FollowerList(props: { channelId: Id }): JSX.Element {
   const [followers, { refetch }] = createResource(() => props.channelId, listFollowers);
   const remove = ({ webhook_id, guild }: Follower) =>
     confirm({ title: text.ask({ name: guild.name }), text: text.text, action: text.remove, run: () => removeFollower(props.channelId, webhook_id).finally(refetch) });

@@ -19,7 +19,7 @@ import { Address, creatorOf, placeOf, Summary } from "./pieces.tsx";
 import { WebhookForm } from "./WebhookForm.tsx";
 import styles from "./webhooks.module.css";
 
-export default function WebhookList(props: { guildId: Id; channelId?: Id }): JSX.Element {
+export function WebhookList(props: { guildId: Id; channelId?: Id }): JSX.Element {
   const [found] = createResource(() => [webhookChanges()], () => listWebhooks(props.guildId, props.channelId));
   const all = steady(found);
   const [query, setQuery] = createSignal("");

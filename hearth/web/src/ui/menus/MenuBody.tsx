@@ -7,7 +7,7 @@ import { PopupMenu } from "./PopupMenu.tsx";
 import { SheetMenu } from "./SheetMenu.tsx";
 import { shorten } from "./shorten.ts";
 
-export default function MenuBody(props: MenuProps & { at: Spot }): JSX.Element {
+export function MenuBody(props: MenuProps & { at: Spot }): JSX.Element {
   const items = createMemo(() => shorten(props.items, narrow() && touch()));
   return (
     <Show when={touch()} fallback={<PopupMenu {...props} items={items()} />}>

@@ -22,7 +22,7 @@ import { follow, hash, navigate } from "../../ui/router.ts";
 import { attempt } from "../../ui/toast.tsx";
 import { LoadError } from "../../ui/loading/LoadError.tsx";
 import styles from "../settings/Settings.module.css";
-import CommandLimits from "../../parts/bots/commands/CommandLimits.tsx";
+import { CommandLimits } from "../../parts/bots/commands/CommandLimits.tsx";
 
 const text = oauth.bots;
 

@@ -37,7 +37,7 @@ import Onboarding from "../community/welcome/Onboarding.tsx";
 import Greeting from "../community/welcome/Greeting.tsx";
 import Vanity from "../community/welcome/Vanity.tsx";
 import Sounds from "../voice/Sounds.tsx";
-import WebhookList from "../../parts/webhooks/WebhookList.tsx";
+import { WebhookList } from "../../parts/webhooks/WebhookList.tsx";
 import Authors from "../imports/Authors.tsx";
 import Bridge from "../imports/bridge/Bridge.tsx";
 import Listing from "../community/discovery/Listing.tsx";

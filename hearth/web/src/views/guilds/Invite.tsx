@@ -20,7 +20,7 @@ import styles from "../users/auth/Entry.module.css";
 import { LegalLinks } from "../../parts/shell/LegalLinks.tsx";
 import { Brand } from "../users/auth/Brand.tsx";
 import { serverName } from "../../store/shell/identity.ts";
-import Invited from "../../parts/community/events/Invited.tsx";
+import { Invited } from "../../parts/community/events/Invited.tsx";
 
 const text = entry.invite;
 

@@ -5,7 +5,7 @@ import { type MembersAction, MOST_AT_ONCE } from "../../core/moderation/desk.ts"
 import type { Id } from "../../core/api/types.ts";
 import { serverNow } from "../../core/time/serverClock.ts";
 import { desk } from "../../i18n/desk.ts";
-import Act, { type Deed, reported } from "../../parts/moderation/members/Act.tsx";
+import { Act, type Deed, reported } from "../../parts/moderation/members/Act.tsx";
 import { afterDryRun } from "../../parts/moderation/members/dryRun.tsx";
 import { PersonName } from "../../parts/moderation/members/PersonName.tsx";
 import { givableRoles } from "../../parts/moderation/members/rights.ts";

@@ -3,7 +3,7 @@ import { type JSX, Show } from "solid-js";
 import { retentionOf } from "../../actions/moderation/retention/rules.ts";
 import type { Id } from "../../core/api/types.ts";
 import { settings as text } from "../../i18n/settings.ts";
-import RetentionEditor from "../../parts/moderation/retention/RetentionEditor.tsx";
+import { RetentionEditor } from "../../parts/moderation/retention/RetentionEditor.tsx";
 import settings from "../settings/Settings.module.css";
 
 export default function Retention(props: { guildId: Id }): JSX.Element {

@@ -12,7 +12,7 @@ import { whenSettled, whenWanted } from "../../store/shell/settled.ts";
 import { queuedReactions } from "../../store/messages/reactions/queue.ts";
 import { say } from "../../ui/toast.tsx";
 import styles from "./GlobalLayer.module.css";
-import Ringing from "../../parts/voice/Ringing.tsx";
+import { Ringing } from "../../parts/voice/Ringing.tsx";
 import { sendQueuedReactions } from "../../actions/messages/queuedReactions.ts";
 
 const Switcher = lazy(async () => ({ default: (await import("../../parts/shell/keyboard/Switcher.tsx")).Switcher }));

@@ -40,7 +40,7 @@ import { serverName } from "../../store/shell/identity.ts";
 import { isAtHome } from "../../parts/shell/home.ts";
 import { isRestored } from "../../ui/history/entries.ts";
 import { DialogHost } from "../../parts/shell/DialogHost.tsx";
-import Lost from "../../parts/guilds/channels/Lost.tsx";
+import { Lost } from "../../parts/guilds/channels/Lost.tsx";
 import TabBar from "./phone/TabBar.tsx";
 import { enableSwipes } from "./swipes.ts";
 

@@ -28,7 +28,7 @@ const text = commands.limits;
 const STATES = [["deny", false, "close"], ["inherit", undefined, "slash"], ["allow", true, "check"]] as const;
 const titleOf = (command: Command) => (command.type === CommandType.SLASH ? "/" : "") + labelOf(command);
 
-export default function CommandLimits(props: { guildId: Id; applicationId: Id }): JSX.Element {
+export function CommandLimits(props: { guildId: Id; applicationId: Id }): JSX.Element {
   return (
     <Show when={`${props.guildId} ${props.applicationId}`} keyed>
       {(_) => <Editor guildId={props.guildId} applicationId={props.applicationId} />}

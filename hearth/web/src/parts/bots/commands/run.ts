@@ -1,7 +1,6 @@
 // Runs commands, and brings a refused one back to the composer with its errors.
 import type { Entry } from "../../../core/bots/commands.ts";
 import type { Collected } from "../../../core/bots/commandValues.ts";
-import type { Invocation } from "../../../core/bots/interactions.ts";
 import { reasonOf, Refusal } from "../../../core/api/refusal.ts";
 import type { Id } from "../../../core/api/types.ts";
 import { commands as words } from "../../../i18n/commands.ts";

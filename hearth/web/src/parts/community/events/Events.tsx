@@ -23,7 +23,7 @@ import { narrow } from "../../../ui/media.ts";
 /** While many people answer, the list is loaded again once in this time. */
 const FRESH_MS = 2000;
 
-export default function Events(props: { guildId: Id; eventId?: Id; create?: boolean; onClose: () => void }): JSX.Element {
+export function Events(props: { guildId: Id; eventId?: Id; create?: boolean; onClose: () => void }): JSX.Element {
   const { guildId } = props;
   const [openId, setOpenId] = createSignal(props.eventId);
   const [form, setForm] = createSignal<{ event?: Planned } | null>(props.create ? {} : null);

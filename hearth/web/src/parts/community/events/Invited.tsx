@@ -5,7 +5,7 @@ import { events as text } from "../../../i18n/events.ts";
 import styles from "./Events.module.css";
 import { whenOf } from "./words.ts";
 
-export default function Invited(props: { event: Planned }): JSX.Element {
+export function Invited(props: { event: Planned }): JSX.Element {
   return (
     <div class={styles.card}>
       <p class={styles.when}>{whenOf(props.event)}</p>

@@ -42,7 +42,7 @@ async function guide(guildId: Id, close: () => void): Promise<View | null> {
 }
 
 /** `first` is set if the person has just joined, and did not ask for this part. */
-export default function Arrival(props: { guildId: Id; step: Step; first?: boolean; onClose: () => void }): JSX.Element {
+export function Arrival(props: { guildId: Id; step: Step; first?: boolean; onClose: () => void }): JSX.Element {
   const [view, setView] = createSignal<View | null>(null);
   onMount(async () => {
     const { first = false } = props;

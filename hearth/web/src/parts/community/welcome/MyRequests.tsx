@@ -20,7 +20,7 @@ import styles from "./Welcome.module.css";
 const text = newcomers.requests;
 
 /** With `guildId`, the form of that community opens at once, and an approval leads there. */
-export default function MyRequests(props: { guildId?: Id; onClose: () => void }): JSX.Element {
+export function MyRequests(props: { guildId?: Id; onClose: () => void }): JSX.Element {
   const [list, { refetch }] = createResource(() => requestChanges() + 1, myRequests);
   const [filling, setFilling] = createSignal<{ request: JoinRequest; form: Form }>();
   const [error, setError] = createSignal("");

@@ -32,11 +32,11 @@ import { ArchiveSettings } from "../../community/archive/ArchiveSettings.tsx";
 import { Presets } from "../../../ui/fields/Presets.tsx";
 import { narrow } from "../../../ui/media.ts";
 import { PageList } from "../../../ui/pages/PageList.tsx";
-import Overwrites from "./Overwrites.tsx";
-import RetentionEditor from "../../moderation/retention/RetentionEditor.tsx";
-import ThreadSettings from "../../threads/forum/ThreadSettings.tsx";
-import FollowerList from "../../webhooks/FollowerList.tsx";
-import WebhookList from "../../webhooks/WebhookList.tsx";
+import { Overwrites } from "./Overwrites.tsx";
+import { RetentionEditor } from "../../moderation/retention/RetentionEditor.tsx";
+import { ThreadSettings } from "../../threads/forum/ThreadSettings.tsx";
+import { FollowerList } from "../../webhooks/FollowerList.tsx";
+import { WebhookList } from "../../webhooks/WebhookList.tsx";
 
 const text = dialogs.channel;
 
@@ -44,7 +44,7 @@ type Tab = "overview" | "threads" | "permissions" | "webhooks" | "followers" | "
 
 const ICONS: Record<Tab, IconName> = { overview: "pencil", threads: "thread", permissions: "lock", webhooks: "link", followers: "megaphone", retention: "clock", archive: "globe" };
 
-export default function EditChannel(props: { channelId: Id; onClose: () => void }): JSX.Element {
+export function EditChannel(props: { channelId: Id; onClose: () => void }): JSX.Element {
   const channel = () => channels[props.channelId];
   // A phone starts with the list of tabs, and shows each of them as a page.
   const [chosenTab, setTab] = createSignal<Tab | undefined>(narrow() ? undefined : "overview");

@@ -11,7 +11,7 @@ import styles from "./Lost.module.css";
 import type { Seen } from "./lostChannel.ts";
 import { guildPath } from "../Rail.tsx";
 
-export default function Lost(props: { channelId: string; guildId: string | null; seen: Seen | null }): JSX.Element {
+export function Lost(props: { channelId: string; guildId: string | null; seen: Seen | null }): JSX.Element {
   const guild = () => guilds[props.guildId ?? ""];
   const words = () => {
     const { seen } = props;

@@ -30,7 +30,7 @@ interface Props {
   onClose: () => void;
 }
 
-export default function NewChannel(props: Props): JSX.Element {
+export function NewChannel(props: Props): JSX.Element {
   const { guildId, isCategory = false } = props;
   const source = channels[props.sourceId ?? ""];
   const [type, setType] = createSignal(source?.type ?? (isCategory ? ChannelType.CATEGORY : ChannelType.TEXT));

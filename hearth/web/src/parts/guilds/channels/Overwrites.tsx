@@ -26,7 +26,7 @@ const STATES: [State, string, "close" | "slash" | "check"][] = [["deny", text.de
 /** The groups of permissions that a channel can change. */
 const SHOWN = GROUPS.map(([group, list]) => [group, list.filter((one) => !(P[one] & GUILD_ONLY))] as const).filter(([, list]) => list.length);
 
-export default function Overwrites(props: { channelId: Id; expanded: boolean }): JSX.Element {
+export function Overwrites(props: { channelId: Id; expanded: boolean }): JSX.Element {
   const channel = () => channels[props.channelId];
   const guildId = () => channel()?.guild_id ?? "";
   const rules = () => channel()?.permission_overwrites ?? [];

@@ -54,7 +54,7 @@ import { voiceDrafts } from "../../../store/messages/voiceDrafts.ts";
 import { Closed } from "./Closed.tsx";
 import { Replying } from "./Replying.tsx";
 import { SlowMode } from "./SlowMode.tsx";
-import UploadTray from "./UploadTray.tsx";
+import { UploadTray } from "./UploadTray.tsx";
 
 const loadCommands = () => import("../../bots/commands/Commands.tsx");
 const Commands = lazy(loadCommands);

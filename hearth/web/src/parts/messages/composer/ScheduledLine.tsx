@@ -9,7 +9,7 @@ import { whenWanted } from "../../../store/shell/settled.ts";
 import { Icon } from "../../../ui/Icon.tsx";
 import { say } from "../../../ui/toast.tsx";
 import styles from "./Composer.module.css";
-import Scheduled from "../scheduled/Scheduled.tsx";
+import { Scheduled } from "../scheduled/Scheduled.tsx";
 
 export default function ScheduledLine(props: { channelId: Id }): JSX.Element {
   const [open, setOpen] = createSignal(false);

@@ -10,7 +10,7 @@ import { Icon } from "../../../ui/Icon.tsx";
 import { narrow } from "../../../ui/media.ts";
 import styles from "./UploadTray.module.css";
 
-export default function UploadTray(props: { channelId: Id }): JSX.Element {
+export function UploadTray(props: { channelId: Id }): JSX.Element {
   return (
     <ul class={styles.tray} data-tray aria-label={composer.files.list}>
       <For each={uploadsIn(props.channelId)}>{(one) => <Entry one={one} channelId={props.channelId} />}</For>

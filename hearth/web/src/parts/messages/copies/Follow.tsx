@@ -16,7 +16,7 @@ const text = copies.follow;
 
 const TARGETS: number[] = [ChannelType.TEXT, ChannelType.ANNOUNCEMENT];
 
-export default function Follow(props: { channelId: Id; onClose: () => void }): JSX.Element {
+export function Follow(props: { channelId: Id; onClose: () => void }): JSX.Element {
   const targetsIn = (guildId: Id) =>
     channelTree(guildId)
       .flatMap((branch) => branch.channels)

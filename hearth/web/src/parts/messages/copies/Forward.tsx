@@ -31,7 +31,7 @@ const MOST = 5;
 const nameOf = (channel: Channel) => (isPrivate(channel) ? "" : "#") + channelName(channel);
 const listed = (all: Channel[]) => new Intl.ListFormat(language).format(all.map(nameOf));
 
-export default function Forward(props: { message: Message; onClose: () => void }): JSX.Element {
+export function Forward(props: { message: Message; onClose: () => void }): JSX.Element {
   const { message } = props;
   const [chosen, setChosen] = createSignal<Channel[]>([]);
   const [comment, setComment] = createSignal("");

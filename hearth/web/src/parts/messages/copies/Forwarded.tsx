@@ -12,7 +12,7 @@ import { jumpTo } from "../jump.ts";
 import styles from "./copies.module.css";
 
 /** `message` has the reference of the forward, and the content and time of the original. */
-export default function Forwarded(props: { message: Message; children: JSX.Element }): JSX.Element {
+export function Forwarded(props: { message: Message; children: JSX.Element }): JSX.Element {
   const source = () => channels[props.message.message_reference?.channel_id ?? ""];
   meetThread(() => guilds[props.message.message_reference?.guild_id ?? ""] && props.message.message_reference?.channel_id);
   const place = () => {

@@ -15,7 +15,7 @@ const text = people.group;
 /** Maximum number of people in a group. */
 const MOST = 10;
 
-export default function AddPeople(props: { channelId: Id; onClose: () => void }): JSX.Element {
+export function AddPeople(props: { channelId: Id; onClose: () => void }): JSX.Element {
   const [chosen, setChosen] = createSignal<Id[]>([]);
   const channel = () => channels[props.channelId];
   const others = () => channel()?.recipient_ids ?? [];

@@ -44,7 +44,7 @@ function describeMessage(message: Message, channel: Channel): JSX.Element {
   return channel.type === ChannelType.GROUP_DM ? text.named({ name: <bdi>{name}</bdi>, text: line }) : line;
 }
 
-export default function DmPreview(props: { channel: Channel }): JSX.Element {
+export function DmPreview(props: { channel: Channel }): JSX.Element {
   const { channel } = props;
   const newest = () => messages[channel.last_message_id ?? ""] ?? previews[channel.id];
   const [isInView, setInView] = createSignal(false);

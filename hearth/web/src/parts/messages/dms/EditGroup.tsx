@@ -22,7 +22,7 @@ import styles from "./EditGroup.module.css";
 
 const text = dialogs.group;
 
-export default function EditGroup(props: { channelId: Id; onClose: () => void }): JSX.Element {
+export function EditGroup(props: { channelId: Id; onClose: () => void }): JSX.Element {
   const group = () => channels[props.channelId];
   const [name, setName] = createSignal(group()?.name ?? "");
   const change = (what: { name?: string }) => attempt(() => changeChannel(props.channelId, what));

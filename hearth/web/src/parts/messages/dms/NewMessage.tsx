@@ -13,7 +13,7 @@ const text = dialogs.direct;
 /** Maximum number of friends in a new group. */
 const MOST = 9;
 
-export default function NewMessage(props: { onClose: () => void }): JSX.Element {
+export function NewMessage(props: { onClose: () => void }): JSX.Element {
   const [chosen, setChosen] = createSignal<string[]>([]);
   const submit = () =>
     attempt(async () => {

@@ -22,7 +22,7 @@ import { PrivateFace } from "../../users/Face.tsx";
 import { MoreButton } from "../../shell/MoreButton.tsx";
 import styles from "./PrivateList.module.css";
 import { narrow } from "../../../ui/media.ts";
-import DmPreview from "./DmPreview.tsx";
+import { DmPreview } from "./DmPreview.tsx";
 
 const PrivateMenu = lazy(() => import("./PrivateMenu.tsx"));
 

@@ -26,7 +26,7 @@ function askToRemove(message: Message, file: Attachment): void {
   });
 }
 
-export default function EditedFiles(props: { message: Message }): JSX.Element {
+export function EditedFiles(props: { message: Message }): JSX.Element {
   return (
     <div class={styles.files}>
       <For each={props.message.attachments}>

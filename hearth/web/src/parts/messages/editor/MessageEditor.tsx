@@ -17,7 +17,7 @@ import styles from "./MessageEditor.module.css";
 import type { EditorModel } from "./model.ts";
 import { maxMessageLength } from "../../../store/shell/serverConfig.ts";
 import { noteWriting, sawNotice } from "../../../store/community/notice.ts";
-import EditedFiles from "./EditedFiles.tsx";
+import { EditedFiles } from "./EditedFiles.tsx";
 import { askToDiscard } from "../../../ui/Dialog.tsx";
 
 /** Unsaved changes by message ID. They survive a visit to another channel. */

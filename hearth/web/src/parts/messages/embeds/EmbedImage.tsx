@@ -14,7 +14,7 @@ import { Link } from "../markup/Markdown.tsx";
 import { setViewing } from "../media/viewer.ts";
 import { directProvider } from "../../../store/messages/gifs/consent.ts";
 import { isProviderGif } from "../../../core/messages/gifs/providerLinks.ts";
-import ProviderGif from "../gifs/ProviderGif.tsx";
+import { ProviderGif } from "../gifs/ProviderGif.tsx";
 
 function fileNameIn(url: string): string {
   const name = url.split("?")[0]?.split("/").at(-1) ?? "";

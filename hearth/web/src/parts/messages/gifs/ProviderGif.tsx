@@ -10,7 +10,7 @@ import styles from "./Provider.module.css";
 import { ProviderConsent } from "./ProviderConsent.tsx";
 import { ProviderMedia } from "./ProviderMedia.tsx";
 
-export default function ProviderGif(props: { url: string }): JSX.Element {
+export function ProviderGif(props: { url: string }): JSX.Element {
   const [gif, setGif] = createSignal(linkedGif(props.url));
   const [failed, setFailed] = createSignal(false);
   const [credit, setCredit] = createSignal<HTMLAnchorElement>();

@@ -27,7 +27,7 @@ interface Change {
   removed?: boolean;
 }
 
-export default function EditAttachments(props: { message: Message; onClose: () => void }): JSX.Element {
+export function EditAttachments(props: { message: Message; onClose: () => void }): JSX.Element {
   const [changes, setChanges] = createStore<Record<Id, Change>>({});
   const consent = watchNotice(props.message.channel_id);
   const { busy, error, send } = sending(async () => {

@@ -22,7 +22,7 @@ const text = polls.form;
 const MOST_ANSWERS = 10;
 const HOURS = [1, 4, 8, 24, 72, 168, 336];
 
-export default function NewPoll(props: { channelId: Id; onClose: () => void }): JSX.Element {
+export function NewPoll(props: { channelId: Id; onClose: () => void }): JSX.Element {
   const blank = () => ({ text: "", emoji: null });
   const [form, setForm] = createStore<PollForm>({ question: "", answers: [blank(), blank()], hours: 24, multiple: false });
   const nonce = makeNonce(serverNow(), Math.random);

@@ -21,7 +21,7 @@ import { offlineNote } from "../../shell/offlineNote.ts";
 /** Minimum time between two requests while votes arrive. */
 const RELOAD_MS = 2000;
 
-export default function Voters(props: { message: Message; onClose: () => void }): JSX.Element {
+export function Voters(props: { message: Message; onClose: () => void }): JSX.Element {
   const answers = () => props.message.poll?.answers ?? [];
   const countOf = (id: number) => props.message.poll?.results?.answer_counts.find((one) => one.id === id)?.count ?? 0;
   const [chosen, setChosen] = createSignal(answers().reduce((best, one) => (countOf(one.answer_id) > countOf(best) ? one.answer_id : best), 1));

@@ -26,7 +26,7 @@ import { offlineNote } from "../../shell/offlineNote.ts";
 const PAGE = 100;
 const keyOf = (emoji: Emoji) => emoji.id ?? emoji.name;
 
-export default function Reactors(props: { message: Message; emoji?: Emoji; onClose: () => void }): JSX.Element {
+export function Reactors(props: { message: Message; emoji?: Emoji; onClose: () => void }): JSX.Element {
   const all = () => (messages[props.message.id] ?? props.message).reactions ?? [];
   const [chosen, setChosen] = createSignal(keyOf(props.emoji ?? (all()[0]?.emoji as Emoji)));
   const [people, setPeople] = createSignal<User[]>([]);

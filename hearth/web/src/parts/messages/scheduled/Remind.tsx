@@ -10,7 +10,7 @@ import { PickTime } from "./PickTime.tsx";
 
 const text = later.remind;
 
-export default function Remind(props: { message: { id: Id; channel_id: Id }; onClose: () => void }): JSX.Element {
+export function Remind(props: { message: { id: Id; channel_id: Id }; onClose: () => void }): JSX.Element {
   const set = async (at: number) => {
     const done = await attempt(() => save(props.message, at));
     if (done) say(text.set({ time: stampWithin(at, today()) }));

@@ -38,7 +38,7 @@ import { watchNotice } from "../../../store/community/notice.ts";
 import { type Preset, Presets, WithPresets } from "../../../ui/fields/Presets.tsx";
 import { type Later, laterTimes } from "../../../core/messages/later.ts";
 
-export default function Scheduled(props: { onClose: () => void }): JSX.Element {
+export function Scheduled(props: { onClose: () => void }): JSX.Element {
   const [editing, setEditing] = createSignal<string | null>(null);
   const [refreshed] = createResource(() => refreshScheduled());
   // The last deleted message can be scheduled again.

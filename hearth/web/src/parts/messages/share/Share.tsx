@@ -14,7 +14,7 @@ import styles from "./Share.module.css";
 
 const text = app.share;
 
-export default function Share(props: { shared: Shared; onClose: () => void }): JSX.Element {
+export function Share(props: { shared: Shared; onClose: () => void }): JSX.Element {
   const close = () => {
     props.onClose();
     void dropShared();

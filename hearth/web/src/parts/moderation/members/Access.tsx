@@ -26,7 +26,7 @@ import { LoadError } from "../../../ui/loading/LoadError.tsx";
 
 const text = sight.access;
 
-export default function Access(props: { guildId: Id; userId: Id; onClose: () => void }): JSX.Element {
+export function Access(props: { guildId: Id; userId: Id; onClose: () => void }): JSX.Element {
   const { guildId, userId } = props;
   const name = nameIn(guildId, userId);
   const all = channelTree(guildId).flatMap((branch) => branch.channels);

@@ -34,7 +34,7 @@ export function reported(guildId: Id, { done, failed }: Outcome): Id[] {
 }
 
 /** "messages" takes one person. */
-export default function Act(props: { guildId: Id; userIds: Id[]; what: Deed; onClose: () => void; onDone?: () => void }): JSX.Element {
+export function Act(props: { guildId: Id; userIds: Id[]; what: Deed; onClose: () => void; onDone?: () => void }): JSX.Element {
   // People who are removed lose their nicknames here, so the words are chosen before.
   const { guildId, userIds, what, onClose, onDone } = props;
   const first = userIds[0] as Id;

@@ -20,7 +20,7 @@ import { Choice } from "../../../ui/Field.tsx";
 import { calm, loaded } from "../../../ui/loaded.ts";
 import { attempt } from "../../../ui/toast.tsx";
 import { Face } from "../../users/Face.tsx";
-import Act, { type Deed, reported } from "./Act.tsx";
+import { Act, type Deed, reported } from "./Act.tsx";
 import styles from "./desk.module.css";
 import { History, Messages, Notes } from "./PersonLists.tsx";
 import { PersonName } from "./PersonName.tsx";
@@ -36,7 +36,7 @@ const CALM_MS = 250;
 
 type Tab = "messages" | "actions" | "notes";
 
-export default function Person(props: { guildId: Id; userId: Id; onClose: () => void }): JSX.Element {
+export function Person(props: { guildId: Id; userId: Id; onClose: () => void }): JSX.Element {
   const { guildId, userId } = props;
   const [found, { refetch }] = createResource(() => lookUpPerson(guildId, userId));
   const [messages, { refetch: refetchMessages }] = createResource(() => lastMessages(guildId, userId));

@@ -11,7 +11,7 @@ import { startViewing } from "./viewing.ts";
 
 const text = sight.viewAs;
 
-export default function ViewAs(props: { guildId: Id; onClose: () => void }): JSX.Element {
+export function ViewAs(props: { guildId: Id; onClose: () => void }): JSX.Element {
   const [role, setRole] = createSignal(props.guildId);
   const options = () => rolesOf(props.guildId).map((one): [string, string] => [one.id, `@${one.name.replace(/^@/, "")}`]);
   return (

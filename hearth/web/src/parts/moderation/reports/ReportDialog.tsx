@@ -18,7 +18,7 @@ import { isMessageGated } from "../../../store/moderation/ageGate.ts";
 
 const text = cases.report;
 
-export default function ReportDialog(props: { guildId?: Id; userId: Id; message?: Message; onClose: () => void }): JSX.Element {
+export function ReportDialog(props: { guildId?: Id; userId: Id; message?: Message; onClose: () => void }): JSX.Element {
   const [category, setCategory] = createSignal<Category>();
   const [comment, setComment] = createSignal("");
   const [unread, setUnread] = createSignal(false);

@@ -27,7 +27,7 @@ function presetsOf(field: AgeField): Preset[] {
   return [["", text.forever], ...allowed.map((days): Preset => [String(days), span(days * 86_400)])];
 }
 
-export default function RetentionEditor(props: { target: RetentionTarget }): JSX.Element {
+export function RetentionEditor(props: { target: RetentionTarget }): JSX.Element {
   const [found, { refetch }] = createResource(() => props.target, (target) => target.load());
   return (
     <Show when={loaded(found)} fallback={<p role="status" aria-busy={found.loading || undefined}>{found.error ? reasonOf(found.error) : common.loading}</p>}>

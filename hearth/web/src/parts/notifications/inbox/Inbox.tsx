@@ -8,9 +8,9 @@ import { unreadChannels } from "./unreadChannels.ts";
 import { Panel } from "../../shell/Panel.tsx";
 import { Placeholder } from "../../shell/LoadStatus.tsx";
 import { createEntrySignal } from "../../../ui/history/entries.ts";
-import Mentions from "./Mentions.tsx";
-import Unread from "./Unread.tsx";
-import Saved from "./Saved.tsx";
+import { Mentions } from "./Mentions.tsx";
+import { Unread } from "./Unread.tsx";
+import { Saved } from "./Saved.tsx";
 
 type Tab = "mentions" | "unread" | "saved";
 

@@ -22,7 +22,7 @@ const text = later.inbox;
 
 const PAGE_SIZE = 25;
 
-export default function Mentions(): JSX.Element {
+export function Mentions(): JSX.Element {
   const [include, setInclude] = createStore({ everyone: true, roles: true, everywhere: true });
   const [count, setCount] = createSignal(PAGE_SIZE);
   const [hasOlder, setHasOlder] = createSignal(false);

@@ -19,7 +19,7 @@ import { LoadError } from "../../../ui/loading/LoadError.tsx";
 
 const text = later.inbox;
 
-export default function Saved(): JSX.Element {
+export function Saved(): JSX.Element {
   const [load] = createResource(
     () => saved.list === null,
     async () => {

@@ -42,7 +42,7 @@ const AGAIN_MS = 2000;
 /** The key that marks the focused channel as read, or the first one if none is focused. */
 const DONE = "d";
 
-export default function Unread(): JSX.Element {
+export function Unread(): JSX.Element {
   let list!: HTMLDivElement;
   const ids = createMemo(() => unreadChannels().map((one) => one.id));
   const cards = () => [...list.querySelectorAll<HTMLElement>("article")];

@@ -20,7 +20,7 @@ import styles from "./Notifications.module.css";
 
 const text = dialogs.notify;
 
-export default function Notifications(props: { guildId?: Id; channelId?: Id; onClose: () => void }): JSX.Element {
+export function Notifications(props: { guildId?: Id; channelId?: Id; onClose: () => void }): JSX.Element {
   const key = keyOf(props.guildId);
   const one = () => mutedOne(props.guildId, props.channelId);
   const change = (what: Record<string, unknown>) =>

@@ -26,7 +26,7 @@ const [written, setWritten] = createStore<Record<Id, boolean>>({});
 /** Communities whose finished list this page has tried to remove. */
 const finished = new Set<Id>();
 
-export default function FirstSteps(props: { guild: Guild }): JSX.Element {
+export function FirstSteps(props: { guild: Guild }): JSX.Element {
   const { id } = props.guild;
   // The search finds older messages. It lacks the newest ones, which the client has itself.
   if (written[id] === undefined) hasWritten(id).then((yes) => yes === undefined || written[id] || setWritten(id, yes), () => {});

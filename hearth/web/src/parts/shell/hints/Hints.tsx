@@ -16,7 +16,7 @@ import styles from "./Hints.module.css";
 import { byHand, currentHint, endHint } from "./hints.ts";
 import { BannerSlot } from "../Banners.tsx";
 import { Offer } from "./Offer.tsx";
-import FirstSteps from "./FirstSteps.tsx";
+import { FirstSteps } from "./FirstSteps.tsx";
 
 export default function Hints(): JSX.Element {
   /** The community on screen, if it is new and the person still manages it. */

@@ -16,7 +16,7 @@ import { TextField } from "../../../ui/Field.tsx";
 import { sending } from "../../../ui/sending.ts";
 import { focusComposer } from "../../messages/composer/active.ts";
 import { DropFiles } from "../../messages/composer/DropFiles.tsx";
-import UploadTray from "../../messages/composer/UploadTray.tsx";
+import { UploadTray } from "../../messages/composer/UploadTray.tsx";
 import { type Draft, draftOf as fieldDraft } from "../../shell/drafts.ts";
 import { attachFiles, attachPaste } from "../../messages/editor/attachments.ts";
 import { EditorField } from "../../messages/editor/EditorField.tsx";

@@ -21,7 +21,7 @@ const MOST_TAGS = 20;
 /** Minutes until threads are archived in a channel without a setting. */
 const ARCHIVE_MINUTES = 4320;
 
-export default function ThreadSettings(props: { channel: Channel; onDone: () => void }): JSX.Element {
+export function ThreadSettings(props: { channel: Channel; onDone: () => void }): JSX.Element {
   const { channel } = props;
   /** The changed fields as JSON. Only these are sent: somebody else may have changed the rest. */
   const draft = draftOf(`${channel.id}.threads`, () => "{}");

@@ -3,7 +3,7 @@ import type { JSX } from "solid-js";
 import { consoleCall } from "../../../actions/console/console.ts";
 import type { RetentionTarget } from "../../../actions/moderation/retention/rules.ts";
 import { consoleFrame } from "../../../i18n/console.ts";
-import RetentionEditor from "../../../parts/moderation/retention/RetentionEditor.tsx";
+import { RetentionEditor } from "../../../parts/moderation/retention/RetentionEditor.tsx";
 import settings from "../../settings/Settings.module.css";
 import { Page } from "../pieces.tsx";
 
