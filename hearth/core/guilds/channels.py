@@ -79,7 +79,7 @@ CHANNEL_SETTINGS = (
     Setting("default_forum_layout", FORUM_TYPES),
     Setting("default_tag_setting", FORUM_TYPES),
 )
-"""The plain settings of channels. CONTRIBUTING.md has the recipe for a new one."""
+"""The plain settings of channels. docs/develop/recipes.md has the steps for a new one."""
 
 FORUM_SETTINGS = tuple(each for each in CHANNEL_SETTINGS if each.types == FORUM_TYPES)
 """Requests and the audit log ignore these for channels of other types."""

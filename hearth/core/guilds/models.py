@@ -35,7 +35,7 @@ GUILD_SETTINGS = (
     Setting("system_channel_flags"),
     Setting("premium_progress_bar_enabled", in_templates=False),
 )
-"""The plain settings of guilds. CONTRIBUTING.md has the recipe for a new one."""
+"""The plain settings of guilds. docs/develop/recipes.md has the steps for a new one."""
 
 
 @wire_name("Guild")

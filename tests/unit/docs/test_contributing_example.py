@@ -1,4 +1,4 @@
-"""The example in CONTRIBUTING.md: declaring one function creates a complete operation."""
+"""The example in docs/develop/recipes.md: declaring one function creates a complete operation."""
 
 from collections.abc import Iterator
 from typing import Annotated
