@@ -42,7 +42,7 @@ class OutageMonitor:
         name, is_waiting = DatabaseUnavailableError.reason, False
         self.engines[name] = lambda: is_waiting
 
-        async def probe() -> None:
+        async def probe() -> float:
             nonlocal is_waiting
             is_waiting = True
             try:
@@ -53,8 +53,7 @@ class OutageMonitor:
                 self.is_database_failing = True
                 raise
             self.is_database_failing = is_waiting = False
+            return PROBE_INTERVAL_S
 
         backoff = Backoff(CHECK_INTERVAL_S, CHECK_INTERVAL_S)
-        await supervise(
-            "database-probe", probe, PROBE_INTERVAL_S, delay_s=PROBE_INTERVAL_S, backoff=backoff
-        )
+        await supervise("database-probe", probe, delay_s=PROBE_INTERVAL_S, backoff=backoff)
