@@ -38,6 +38,12 @@ THRESHOLD = 12
 BOT_INTENTS = ALL_INTENTS & ~int(Intent.GUILD_PRESENCES)
 LISTS = {"guild_id": str(GUILD), "channels": {str(SIDE): [[0, 9]]}}
 PER_SESSION_FIELDS = {"session_id", "sessions"}
+REQUIRED_EVENTS = {
+    *("MESSAGE_REACTION_ADD", "THREAD_MEMBERS_UPDATE", "VOICE_STATE_UPDATE", "GUILD_BAN_ADD"),
+    *("GUILD_SCHEDULED_EVENT_CREATE", "GUILD_MEMBERS_CHUNK", "GUILD_MEMBER_ADD", "RESUMED"),
+    *("GUILD_MEMBER_UPDATE", "PRESENCE_UPDATE", "CHANNEL_DELETE", tracker.LIST_UPDATE),
+}
+MAX_ROUNDS = 100
 
 in_a_small_guild = pytest.mark.parametrize("twins", [250], indirect=True)
 
@@ -185,12 +191,17 @@ class RandomActions:
     async def do_remove(self) -> None:
         user_id = self.anyone()
         await self.call("ban_user_from_guild", OWNER, user_id=user_id)
+        # The sessions of `do_status` have no hub, which would withdraw their presence.
+        self.leader.presence.set_member(user_id, GUILD, is_member=False)
         await self.twins.compare()
         await self.call("unban_user_from_guild", OWNER, user_id=user_id)
 
     async def do_join(self) -> None:
         outsiders = {*USERS} - self.leader.aggregates[GUILD].snapshot.members.keys()
-        await self.call("accept_invite", min(outsiders, default=OWNER), code=self.invite)
+        user_id = min(outsiders, default=OWNER)
+        await self.call("accept_invite", user_id, code=self.invite)
+        await self.twins.compare()
+        self.leader.presence.set_member(user_id, GUILD, is_member=True)
 
     async def do_overwrite(self) -> None:
         body = {"type": 0, "allow": "0", "deny": str(self.rng.choice([0, int(P.VIEW_CHANNEL)]))}
@@ -220,9 +231,9 @@ class RandomActions:
 
     async def do_status(self) -> None:
         put = PresencePut(status=self.rng.choice(["online", "idle", "invisible"]))
-        self.leader.presence.report(
-            SessionPresence(self.rng.choice(REMOTE), "s", "web", put), [GUILD]
-        )
+        user_id = self.rng.choice(REMOTE)
+        if user_id in self.leader.aggregates[GUILD].snapshot.members:
+            self.leader.presence.report(SessionPresence(user_id, "s", "web", put), [GUILD])
 
     async def do_subscribe(self) -> None:
         channels = {str(self.rng.choice([TEXT, SIDE])): [[self.rng.randrange(5), 15]]}
@@ -257,7 +268,10 @@ async def test_random_actions_look_the_same(twins: Twins, seed: int) -> None:
     actions = RandomActions(twins, rng, invite.code)
     await actions.do_post()
     names = [name for name in dir(actions) if name.startswith("do_")]
-    for _ in range(size(8, 20)):
+    for number in range(MAX_ROUNDS):
+        # Some seeds take longer to cause every kind of event.
+        if number >= size(8, 20) and twins.seen >= REQUIRED_EVENTS:
+            break
         for name in rng.sample(names, len(names)):
             await twins.compare()
             await twins.sweep()
@@ -266,11 +280,7 @@ async def test_random_actions_look_the_same(twins: Twins, seed: int) -> None:
     await twins.compare()
     await twins.sweep()
     assert twins.replica.members.keys() <= {OWNER, SPONSOR, BOT, *LOCAL, *REMOTE[:3]}
-    assert twins.seen >= {
-        *("MESSAGE_REACTION_ADD", "THREAD_MEMBERS_UPDATE", "VOICE_STATE_UPDATE", "GUILD_BAN_ADD"),
-        *("GUILD_SCHEDULED_EVENT_CREATE", "GUILD_MEMBERS_CHUNK", "GUILD_MEMBER_ADD", "RESUMED"),
-        *("GUILD_MEMBER_UPDATE", "PRESENCE_UPDATE", "CHANNEL_DELETE", tracker.LIST_UPDATE),
-    }
+    assert twins.seen >= REQUIRED_EVENTS
     stored = await twins.env.directory.load_snapshot(GUILD)
     assert partial.summarize(stored.members.values()) == twins.replica.summary, "as a new leader"
 
