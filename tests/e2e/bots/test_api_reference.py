@@ -38,9 +38,10 @@ async def page(
     assert reported == []
 
 
-async def test_search_and_links(page: Page) -> None:
+async def test_layout_search_and_links(page: Page) -> None:
     one, other = page.locator("#create_guild_role"), page.locator("#create_message")
     await expect(other).to_be_visible()
+    assert await page.evaluate("document.documentElement.scrollWidth <= innerWidth")
     await page.keyboard.press("/")
     await page.keyboard.type("post guilds roles")
     await expect(one).to_be_visible()
@@ -55,7 +56,3 @@ async def test_search_and_links(page: Page) -> None:
     await page.locator('#create_guild_role a[href="#schema-RoleCreate"]').click()
     await expect(page.locator("#schema-RoleCreate")).to_be_in_viewport()
     assert page.url.endswith("#schema-RoleCreate")
-
-
-async def test_the_page_fits_the_window(page: Page) -> None:
-    assert await page.evaluate("document.documentElement.scrollWidth <= innerWidth")

@@ -10,6 +10,7 @@ from playwright.async_api import Browser, expect
 from hearth.net.rest.static import CSP, csp_for
 from tests.support.e2e.browser import TIMEOUT_MS, WebUser, ann_and_bob
 from tests.support.e2e.crop_dialog import apply_crop
+from tests.support.e2e.messages import guild_and_channel
 from tests.support.gateway_frames import FrameDecoder
 from tests.support.harness import PASSWORD, Client, Server, poll_until
 from tests.support.samples.images import still
@@ -215,17 +216,16 @@ async def test_messages_can_be_answered_edited_pinned_and_deleted(
     assert ann.faults == bob.faults == []
 
 
-async def test_unread_mentions_are_equal_on_two_devices(server: Server, browser: Browser) -> None:
+async def test_unread_mentions_are_equal_on_two_devices(
+    server: Server, browser: Browser, clients: Callable[[str], Client]
+) -> None:
     """A mention counts on both devices of a user, and reading it on one clears both."""
     ann = await WebUser.open(browser, server, "ann")
     other = await WebUser.open(browser, server, "ann")
-    bob = await WebUser.open(browser, server, "bob")
-    await bob.go("Den")
-    await bob.page.locator("[data-composer]").press_sequentially("@an")
-    await expect(bob.page.get_by_role("option", name="ann")).to_be_visible()
-    await bob.page.keyboard.press("Enter")
-    await bob.page.keyboard.type("look")
-    await bob.page.keyboard.press("Enter")
+    client = clients("ann")
+    _, channel = await guild_and_channel(client)
+    ann_id = (await client.get("/users/@me")).body["id"]
+    await clients("bob").post(f"/channels/{channel}/messages", {"content": f"<@{ann_id}> look"})
     for reader in (ann, other):
         await expect(reader.page.get_by_role("link", name="Den, 1 mention")).to_be_visible()
         await expect(reader.page).to_have_title("(1) Friends · Hearth")
@@ -233,15 +233,12 @@ async def test_unread_mentions_are_equal_on_two_devices(server: Server, browser:
     await ann.go("Den")
     await ann.expect_messages(["@ann look"])
     await expect(other.page.get_by_role("link", name="Den", exact=True)).to_be_visible()
-    # The list of recent mentions gets the message a moment later.
-    token = server.admin_call("create_token", {"user": "ann"})["token"]
-    client = Client(server, 0, token, name="ann")
 
+    # The list of recent mentions gets the message a moment later.
     async def mentioned() -> object:
         return (await client.get("/users/@me/mentions")).body
 
     await poll_until(mentioned)
-    await client.close()
     await other.page.get_by_role("button", name="Inbox").click()
     inbox = other.page.get_by_role("complementary", name="Inbox")
     await inbox.get_by_role("button", name="Jump").click()
@@ -252,7 +249,7 @@ async def test_unread_mentions_are_equal_on_two_devices(server: Server, browser:
     await other.page.reload()
     await other.connected()
     await expect(other.page.get_by_role("link", name="Den", exact=True)).to_be_visible()
-    assert ann.faults == other.faults == bob.faults == []
+    assert ann.faults == other.faults == []
 
 
 async def test_members_change_the_name_and_image_of_a_group(
@@ -265,11 +262,11 @@ async def test_members_change_the_name_and_image_of_a_group(
     server.join(int(guild), "cat")
     others = [(await item.get("/users/@me")).body["id"] for item in (bob, cat)]
     group = (await ann.post("/users/@me/channels", {"recipients": others})).body["id"]
-    readers = [await WebUser.open(browser, server, name) for name in ("ann", "bob")]
+    readers = [
+        await WebUser.open(browser, server, name, path=f"/channels/@me/{group}")
+        for name in ("ann", "bob")
+    ]
     page, other = (reader.page for reader in readers)
-    for item in (page, other):
-        await item.goto(f"{server.url}/channels/@me/{group}")
-        await expect(item.locator("[data-composer]")).to_be_visible()
     await page.get_by_role("button", name="Group settings").click()
     dialog = page.get_by_role("dialog", name="Group settings")
     await expect(dialog.get_by_label("Name")).to_be_focused()

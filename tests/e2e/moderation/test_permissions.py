@@ -6,7 +6,7 @@ from collections.abc import Callable
 import pytest
 from playwright.async_api import Browser, Locator, Page, expect
 
-from tests.support.e2e.browser import WebUser, wait_for_history
+from tests.support.e2e.browser import WebUser, navigate
 from tests.support.harness import PASSWORD, Client, Server
 
 Clients = Callable[[str], Client]
@@ -90,8 +90,7 @@ async def test_a_double_click_deletes_nothing(
     await expect(page.get_by_role("dialog")).to_have_count(0)
     assert (await ann.get(f"/channels/{channel}")).status == 404
 
-    await wait_for_history(page)
-    await page.goto(f"{server.url}/settings/guild/{guild}/roles")
+    await navigate(page, f"/settings/guild/{guild}/roles")
     await page.get_by_role("button", name="Wardens").click()
     delete = page.get_by_role("button", name="Delete", exact=True)
     confirm = await ask_twice(page, delete, "Delete the role Wardens?", "Delete role")
@@ -100,8 +99,7 @@ async def test_a_double_click_deletes_nothing(
     await expect(page).to_have_url(f"{server.url}/settings/guild/{guild}/roles")
     await expect(page.get_by_role("button", name="Wardens")).to_have_count(0)
 
-    await wait_for_history(page)
-    await page.goto(f"{server.url}/channels/@me/{group}")
+    await navigate(page, f"/channels/@me/{group}")
     await page.get_by_role("button", name="Group settings").click()
     leave = page.get_by_role("dialog", name="Group settings").get_by_role("button", name="Leave")
     confirm = await ask_twice(page, leave, "Leave The den?", "Leave group")
@@ -110,7 +108,7 @@ async def test_a_double_click_deletes_nothing(
     assert reader.faults == []
 
 
-async def test_a_category_dialog_lists_the_affected_channels(
+async def test_a_member_loses_a_categorys_channels_and_then_the_community(
     server: Server, browser: Browser, clients: Clients
 ) -> None:
     """Channels with the category's permissions follow it; the dialog names them and the others."""
@@ -159,6 +157,13 @@ async def test_a_category_dialog_lists_the_affected_channels(
     await page.get_by_role("button", name="Apply change").click()
     await expect(dialog.get_by_text(re.compile("^Synced with category"))).to_be_visible()
     await expect(tree.get_by_role("link", name="lobby")).to_have_count(0)
+
+    # A removed member is told so on pages outside the community too.
+    await bob.page.get_by_role("link", name="Direct messages").click()
+    bob_id = (await clients("bob").get("/users/@me")).body["id"]
+    await ann.delete(f"/guilds/{guild}/members/{bob_id}")
+    await expect(bob.page.get_by_text("You were removed from Den.")).to_be_visible()
+    await expect(bob.page.get_by_role("link", name="Den")).to_have_count(0)
     assert reader.faults == bob.faults == []
 
 
@@ -199,18 +204,3 @@ async def test_unsaved_role_changes_are_kept(
     (saved,) = [item["permissions"] for item in found if item["id"] == role["id"]]
     assert int(saved) == 1 << 1 | 1 << 2
     assert reader.faults == []
-
-
-async def test_a_removed_member_is_notified(
-    server: Server, browser: Browser, clients: Clients
-) -> None:
-    """The notice appears on pages outside the community too."""
-    ann = clients("ann")
-    guild = (await ann.get("/users/@me/guilds")).body[0]["id"]
-    bob = await WebUser.open(browser, server, "bob")
-    me = (await clients("bob").get("/users/@me")).body["id"]
-    await expect(bob.page.get_by_role("link", name="Den")).to_be_visible()
-    await ann.delete(f"/guilds/{guild}/members/{me}")
-    await expect(bob.page.get_by_text("You were removed from Den.")).to_be_visible()
-    await expect(bob.page.get_by_role("link", name="Den")).to_have_count(0)
-    assert bob.faults == []
