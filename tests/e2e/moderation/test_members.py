@@ -7,7 +7,7 @@ from contextlib import closing
 from playwright.async_api import Browser, expect
 
 from tests.support.e2e.accessibility import Inspector
-from tests.support.e2e.browser import WebUser, wait_indexed
+from tests.support.e2e.browser import WebUser, navigate, wait_indexed
 from tests.support.e2e.scenarios import scenario
 from tests.support.harness import Client, Server
 
@@ -203,4 +203,22 @@ async def test_actions_of_the_members_page_can_be_undone(
     await button("Remove 1 member").click()
     await expect(page.get_by_text("1 member", exact=True)).to_be_visible()
     await expect(page.get_by_text("1 selected")).to_have_count(0)
+
+    # A kick from a profile has its reason in the audit log.
+    server.join(int(guild), "cat")
+    await navigate(page, f"/channels/{guild}/{general}")
+    await (
+        page.get_by_role("complementary", name="Members").get_by_role("button", name="cat").click()
+    )
+    await (
+        page.get_by_role("dialog", name="cat's profile").get_by_role("button", name="More").click()
+    )
+    await page.get_by_role("menuitem", name="Kick", exact=True).click()
+    await page.get_by_label("Reason").fill("too loud")
+    await button("Kick").click()
+    await expect(page.get_by_label("Reason")).to_have_count(0)
+    await navigate(page, f"/settings/guild/{guild}/audit")
+    await expect(page.get_by_role("listitem").filter(has_text="too loud")).to_contain_text(
+        "ann kicked cat"
+    )
     assert reader.faults == []

@@ -12,6 +12,7 @@ from tests.support.e2e.browser import (
     WebUser,
     ann_and_bob,
     create_invite,
+    navigate,
     visitor,
     wait_for_history,
 )
@@ -329,6 +330,7 @@ async def test_an_owner_manages_a_community(server: Server, browser: Browser) ->
     # The page tells bob why he can't post, and then that he was removed.
     await profile.get_by_role("button", name="More").click()
     await page.get_by_role("menuitem", name="Time out").click()
+    await page.get_by_label("Reason").fill("too loud")
     await page.get_by_role("dialog").get_by_role("button", name="Time out").click()
     await expect(bob.page.get_by_text("You're timed out until")).to_be_visible()
     await members.get_by_role("button", name="bob").click()
@@ -338,6 +340,9 @@ async def test_an_owner_manages_a_community(server: Server, browser: Browser) ->
     await expect(bob.page.get_by_role("link", name="Den")).to_have_count(0)
     heading = bob.page.get_by_role("heading", name="You were banned from Den")
     await expect(heading).to_be_visible()
+    await navigate(page, f"/settings/guild/{page.url.split('/')[4]}/audit")
+    entry = page.get_by_role("listitem").filter(has_text="ann timed out bob")
+    await expect(entry).to_contain_text("too loud")
     assert ann.faults == bob.faults == []
 
 
