@@ -10,6 +10,7 @@ from argon2.profiles import CHEAPEST
 from hearth.actions.users.auth import passwords
 from tests.support.actions.app import AppHarness, SharedStores
 from tests.support.services.postgres import shared_store
+from tests.support.variants import variants
 
 
 @pytest.fixture(autouse=True, scope="module")
@@ -47,7 +48,7 @@ POSTGRES_FILES = {
 def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
     """Run some files on both engines."""
     if metafunc.definition.nodeid.partition("::")[0] in POSTGRES_FILES:
-        metafunc.parametrize("engine", ["sqlite", "postgres"], indirect=True)
+        metafunc.parametrize("engine", variants("sqlite", "postgres"), indirect=True)
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
@@ -71,7 +72,7 @@ def engine(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> N
         monkeypatch.setattr(SharedStores, "directory", asyncio.run(shared_store()))
 
 
-@pytest.fixture(params=[1, 2], ids=["leader", "cluster"])
+@pytest.fixture(params=variants(1, 2), ids=["leader", "cluster"])
 async def app(request: pytest.FixtureRequest) -> AsyncIterator[AppHarness]:
     """Return a guild whose calls enter at the only leader, or at a follower of three."""
     env = await AppHarness.build(request.param)

@@ -17,6 +17,7 @@ from tests.support.e2e.browser import WebUser
 from tests.support.e2e.traffic import MAX_FIRST_VISIT_BYTES, MAX_FIRST_VISIT_REQUESTS, CountingProxy
 from tests.support.earlier_versions import LAST_RELEASE, check_out
 from tests.support.harness import Client, Server, poll_until
+from tests.support.variants import variants
 
 RENEWED_MS = 45_000
 """Maximum wait for the new client: the service worker first loads all of its files."""
@@ -81,7 +82,7 @@ IS_BACK = (
 """Whether the first message is at its former place."""
 
 
-@pytest.mark.parametrize("workers", ["allow", "block"])
+@pytest.mark.parametrize("workers", variants("allow", "block"))
 async def test_an_update_keeps_everything_typed(
     server: Server, browser: Browser, clients: Callable[[str], Client], tmp_path: Path, workers: str
 ) -> None:

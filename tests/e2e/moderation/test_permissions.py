@@ -8,6 +8,7 @@ from playwright.async_api import Browser, Locator, Page, expect
 
 from tests.support.e2e.browser import WebUser, navigate
 from tests.support.harness import PASSWORD, Client, Server
+from tests.support.variants import variants
 
 Clients = Callable[[str], Client]
 
@@ -42,7 +43,7 @@ async def ask_twice(page: Page, button: Locator, title: str, action: str) -> Loc
     return confirm
 
 
-@pytest.mark.parametrize("width", [1440, 390])
+@pytest.mark.parametrize("width", variants(1440, 390))
 async def test_a_double_click_deletes_nothing(
     server: Server, browser: Browser, clients: Clients, width: int
 ) -> None:

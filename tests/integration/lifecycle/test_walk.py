@@ -6,12 +6,13 @@ import pytest
 from tests.support.harness import Server
 from tests.support.lifecycle_walk.walk import Walk, plan_rounds
 from tests.support.sizes import SOAK, seeds
+from tests.support.variants import variants
 
 SHORT_WALKS = {1: ["stop", "kill", "restart", "restore"], 2: ["kill_leader", "restart", "stop"]}
 
 
 @pytest.mark.timeout(0 if SOAK else 600)
-@pytest.mark.parametrize("workers", [1, 2])
+@pytest.mark.parametrize("workers", variants(1, 2))
 @pytest.mark.parametrize("seed", seeds(1, 30))
 async def test_lifecycle_walk(tmp_path, seed, workers):
     server = Server(tmp_path / "data", HEARTH_SERVER_WORKERS=str(workers)).start()
