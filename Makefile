@@ -91,12 +91,12 @@ test: $(DEV) $(WEB)
 	@packaging/test-deps.sh fast
 	@$(BIN)/pytest -q --tier=fast $(OPTIONS) $(or $(ARGS),-n auto)
 
-# Cluster tests mostly wait for timeouts, which leaves room for a fourth worker.
+# Three workers fill two cores. A fourth only prolongs calls and clusters, whose load is steady.
 test-slow: $(DEV) $(WEB)
 	@packaging/test-deps.sh slow
 	@$(if $(findstring packages,$(or $(SUBJECT)$(ARGS),packages)),packaging/test-image.sh || true)
 	@$(BIN)/pytest -q --tier=slow --retry-alone $(SUBJECT:%=--subject=%) $(SHARD:%=--shard=%) \
-		$(OPTIONS) $(or $(ARGS),-n 4)
+		$(OPTIONS) $(or $(ARGS),-n 3)
 
 test-rotation:
 	@$(MAKE) --no-print-directory test-slow OPTIONS='--rotation $(TURN:%=--turn=%) $(OPTIONS)'
