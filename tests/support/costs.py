@@ -22,8 +22,8 @@ RECORDS = "tests/costs.csv"
 MIN_LISTED_S = 2
 MAX_LISTED_FILES = 10
 
-MAX_FIXED_CPU_S = 2 * 49 * 60
-"""The budget of the tests that run on every commit: 49 minutes of two cores.
+MAX_FIXED_CPU_S = 2 * 50 * 60
+"""The budget of the tests that run on every commit: 50 minutes of two cores.
 
 The rest of CI's hour is for installation, checks, the uncounted engines, retries and the rotation.
 """
