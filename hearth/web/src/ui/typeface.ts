@@ -21,7 +21,9 @@ export function declareTypeface(): void {
     for (const [file, url] of Object.entries(FILES)) {
       if (!file.includes(`-${subset}-wght-`)) continue;
       const style = file.includes("italic") ? "italic" : "normal";
-      document.fonts.add(new FontFace("inter-bundled", `url(${url})`, { style, unicodeRange, weight: "100 900", display: "swap" }));
+      document.fonts.add(
+        new FontFace("inter-bundled", `url(${url})`, { style, unicodeRange, weight: "100 900", display: "swap" }),
+      );
     }
   }
 }

@@ -67,12 +67,7 @@ export function ExternalImage(props: { url: string }): JSX.Element {
   return (
     <Show when={safeUrl(props.url)}>
       {(url) => (
-        <Show
-          when={!isProviderGif(directProvider(), props.url)}
-          fallback={
-            <ProviderGif url={props.url} />
-          }
-        >
+        <Show when={!isProviderGif(directProvider(), props.url)} fallback={<ProviderGif url={props.url} />}>
           <p class={styles.elsewhere}>
             <Link url={url()}>{text.pictureFrom({ host: new URL(url()).host })}</Link>
           </p>
