@@ -1,4 +1,5 @@
 // The service worker of this browser. It opens the client without a server, and receives pushes.
+import { common } from "../../i18n/common.ts";
 import { language } from "../../i18n/index.ts";
 
 /** The worker precaches only the translation that its URL names. */
@@ -29,7 +30,7 @@ function hasInstalled(next: ServiceWorker): Promise<boolean> {
 /** Install the service worker. One failed download rejects this, and the browser doesn't try again by itself. */
 export async function installWorker(): Promise<void> {
   const { installing } = await register();
-  if (installing && !(await hasInstalled(installing))) throw new Error("The service worker wasn't installed.");
+  if (installing && !(await hasInstalled(installing))) throw new Error(common.loadFailed);
 }
 
 /** Start the service worker, or the new version after an update of the server. */
