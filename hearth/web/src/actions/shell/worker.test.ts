@@ -13,5 +13,5 @@ function install(state: ServiceWorkerState): Promise<void> {
 
 test("an installation succeeds only if the worker becomes active", async () => {
   await expect(install("activated")).resolves.toBeUndefined();
-  await expect(install("redundant")).rejects.toThrow("wasn't installed");
+  await expect(install("redundant")).rejects.toThrow("Couldn't load");
 });
