@@ -46,7 +46,7 @@ function send(method: string, url: string, file: Blob | null, progress: (part: n
     request.upload.onloadend = () => {
       clearTimeout(watchdog);
       // An early refusal can end the request first.
-      if (request.readyState !== XMLHttpRequest.DONE) watchdog = setTimeout(giveUp, RESPONSE_MS);
+      if (request.readyState !== request.DONE) watchdog = setTimeout(giveUp, RESPONSE_MS);
     };
     request.onloadend = () => clearTimeout(watchdog);
     if (!file) watchdog = setTimeout(giveUp, RESPONSE_MS);
