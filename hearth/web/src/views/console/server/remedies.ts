@@ -94,7 +94,7 @@ const OF_CHECK: Record<string, Remedy[]> = {
   cluster: [steps("cluster", "scale/cluster-operations.md#failover")],
   files: [steps("files", "scale/object-storage.md#outages")],
   gifs: [steps("gifs", "operate/link-previews.md#gif-search")],
-  sso: [steps("sso", "operate/sso.md")],
+  sso: [steps("sso", "operate/sso.md#single-sign-on")],
 };
 
 /** Return the buttons of an alert. That of a newer server leads to the checks. */
