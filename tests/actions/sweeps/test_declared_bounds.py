@@ -18,6 +18,7 @@ EXCEPTIONS = {
     r"(InitialChannel|ChannelCreate)Form.topic": "Only forums have the full length.",
     r"(RegisterForm|SsoRegister).(username|password)": "The handler checks it.",
     r"DmCreateForm.nicks": "The handler truncates them.",
+    r"ChoiceForm.value": "Commands and autocomplete both narrow it to 53 bits.",
     r"RowRange.(start|end)": "The two are validated together.",
 }
 """Fields whose declared bound isn't the decoder's, with the reason."""
