@@ -1,58 +1,28 @@
-"""A simulated bad network: loss, delay, reordering and limited bandwidth."""
+"""A UDP forwarder between callers and the media server, over a simulated network."""
 
 import asyncio
 import contextlib
-import random
 import socket
 
 from hearth.sfu.transport.udp import SocketAddress
-
-MAX_QUEUE_DELAY_S = 0.3
-"""Maximum delay by queueing on a slow path, in seconds. Later packets are dropped."""
-
-
-class NetworkPath:
-    """One direction of the network. It only computes when each packet arrives, and does no I/O."""
-
-    def __init__(self, seed: int) -> None:
-        self.loss = 0.0
-        """Share of lost packets, from 0 to 1."""
-        self.delay_s = 0.0
-        self.jitter_s = 0.0
-        """Maximum random extra delay of a packet in seconds. It causes reordering."""
-        self.rate = 0.0
-        """Bandwidth in bits per second. 0 means no limit."""
-        self.came = 0
-        self.lost = 0
-        self._random = random.Random(seed)
-        self._free_at = 0.0
-
-    def take(self, octets: int, now: float) -> float | None:
-        """Return when a packet arrives, or None if it is lost."""
-        self.came += 1
-        if self._random.random() < self.loss:
-            self.lost += 1
-            return None
-        at = now
-        if self.rate:
-            at = max(self._free_at, now) + octets * 8 / self.rate
-            if at - now > MAX_QUEUE_DELAY_S:
-                self.lost += 1
-                return None
-            self._free_at = at
-        return at + self.delay_s + self._random.random() * self.jitter_s
+from tests.support.link.path import NetworkPath
 
 
 class LossyRelay:
     """Forward packets to the media server, from one socket per client, as a router does."""
 
-    def __init__(self, target: tuple[str, int], seed: int) -> None:
+    def __init__(self, target: tuple[str, int], seed: int, host: str = "127.0.0.1") -> None:
         self.target = target
+        self.host = host
+        """The address that the server sees."""
+        self.server_link: NetworkPath | None = None
+        """The server's uplink, which several relays can share."""
         self.up, self.down = NetworkPath(seed), NetworkPath(seed + 1)
         self._loop = asyncio.get_running_loop()
         self._front = self._socket()
         self._loop.add_reader(self._front.fileno(), self._come)
         self._behind: dict[SocketAddress, socket.socket] = {}
+        self._stranded: set[SocketAddress] = set()
         self._timers: set[asyncio.TimerHandle] = set()
 
     @property
@@ -75,22 +45,29 @@ class LossyRelay:
             item.close()
         self._behind.clear()
 
+    def strand(self) -> None:
+        """Drop all further packets of the clients' current sockets, whose network is gone."""
+        self._stranded.update(self._behind)
+        self.rebind()
+
     @staticmethod
-    def _socket() -> socket.socket:
+    def _socket(host: str = "127.0.0.1") -> socket.socket:
         created = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
         for option in (socket.SO_RCVBUF, socket.SO_SNDBUF):
             created.setsockopt(socket.SOL_SOCKET, option, 1 << 21)
         created.setblocking(False)
-        created.bind(("127.0.0.1", 0))
+        created.bind((host, 0))
         return created
 
     def _come(self) -> None:
         with contextlib.suppress(BlockingIOError):
             for _ in range(64):
                 data, user = self._front.recvfrom(2048)
+                if user in self._stranded:
+                    continue
                 behind = self._behind.get(user)
                 if behind is None:
-                    behind = self._behind[user] = self._socket()
+                    behind = self._behind[user] = self._socket(self.host)
                     self._loop.add_reader(behind.fileno(), self._back, behind, user)
                 self._pass(self.up, data, behind, self.target)
 
@@ -102,7 +79,10 @@ class LossyRelay:
 
     def _pass(self, path: NetworkPath, data: bytes, by: socket.socket, to: SocketAddress) -> None:
         now = self._loop.time()
-        at = path.take(len(data), now)
+        at = now
+        if path is self.down and self.server_link is not None:
+            at = self.server_link.take(len(data), at)
+        at = None if at is None else path.take(len(data), at)
         if at is None:
             return
         if at <= now:
