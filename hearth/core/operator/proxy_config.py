@@ -33,7 +33,7 @@ server {
         proxy_read_timeout 120s;
 
         # These paths contain secret tokens.
-        location ~ ^/api/(v[0-9]+/)?(webhooks|interactions)/ {
+        location ~ ^/(api/(v[0-9]+/)?(webhooks|interactions)|upload)/ {
             proxy_pass http://127.0.0.1:$port;
             access_log off;
             error_log /dev/null;
@@ -83,7 +83,7 @@ _APACHE = """\
     SSLCertificateKeyFile /etc/letsencrypt/live/$host/privkey.pem
     LimitRequestBody 0
     AllowEncodedSlashes NoDecode
-    # The paths of webhooks and interactions contain secret tokens.
+    # The paths of webhooks, interactions and uploads contain secret tokens.
     TransferLog /dev/null
     ProxyPreserveHost On
     RequestHeader set X-Forwarded-Proto https

@@ -124,10 +124,13 @@ async def test_requests_and_the_gateway_pass(
             url = f"{proxy.url}/api/v10{path}/reactions/%23%EF%B8%8F%E2%83%A3/@me"
             async with http.put(url, headers={"Authorization": ann.token}) as reply:
                 assert reply.status == 204
+            async with http.put(f"{proxy.url}/upload/secret-name", data=b"c") as reply:
+                assert reply.status == 404
     finally:
         proxy.process.kill() if recipe is traefik else proxy.process.terminate()
         proxy.process.wait()  # A Traefik that has just started can hang at an orderly stop.
     assert hook.body["token"] not in logged(tmp_path)
+    assert "secret-name" not in logged(tmp_path)
 
 
 def test_only_a_domain_gets_into_the_lines() -> None:

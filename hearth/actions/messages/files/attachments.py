@@ -65,6 +65,9 @@ _CONTENT_TYPE = re.compile(r"[a-z]+/[a-z0-9.+-]{1,100}")
 EXTRA_CONTENT_TYPES = {".webp": "image/webp", ".opus": "audio/ogg", ".md": "text/markdown"}
 """Missing from `mimetypes` in some Python versions."""
 
+GUILD_RESERVATION_MS = 3_600_000
+"""How long an upload takes guild quota from other members. No moderator can see or delete it."""
+
 
 # Receiving
 
@@ -100,7 +103,7 @@ async def receive_upload(
             size += len(chunk)
             yield chunk
         if user_id is not None:
-            await _charge_upload_quota(runtime, user_id, size)
+            await charge_upload_quota(runtime, user_id, size)
 
     try:
         blob, content = await runtime.images.store(metered(), max_bytes)
@@ -133,6 +136,8 @@ class UploadSize(Struct):
     """The size of a file that a worker has received."""
 
     size: int
+    is_stored: bool = False
+    """Whether the bytes are read back from stored parts. Those have a second, equal quota."""
 
 
 @operation(name="count_upload")
@@ -140,16 +145,18 @@ async def count_upload(scope: SystemUserScope, body: UploadSize) -> None:
     """Charge a user's hourly upload quota, or raise 429."""
     runtime = scope.runtime
     max_bytes = int(runtime.settings.media.user_bytes_per_hour * max(1.0, runtime.settings.scale))
-    wait_s = runtime.counters.uploads.use(
-        scope.aggregate.id, body.size, max_bytes, runtime.clock.now()
-    )
+    key = (scope.aggregate.id, "stored") if body.is_stored else scope.aggregate.id
+    wait_s = runtime.counters.uploads.use(key, body.size, max_bytes, runtime.clock.now())
     if wait_s:
         raise rate_limited(round(wait_s, 3))
 
 
 # On a crash: only state in memory is lost.
-async def _charge_upload_quota(runtime: Runtime, user_id: int, size: int) -> None:
-    await dispatch(runtime, count_upload, SYSTEM, {"user_id": user_id}, UploadSize(size))
+async def charge_upload_quota(
+    runtime: Runtime, user_id: int, size: int, *, is_stored: bool = False
+) -> None:
+    """Charge a user's hourly upload quota from any process, or raise 429."""
+    await dispatch(runtime, count_upload, SYSTEM, {"user_id": user_id}, UploadSize(size, is_stored))
 
 
 def _guess_content_type(filename: str, declared_type: str | None) -> str | None:
@@ -237,9 +244,11 @@ async def prepare_attachments(
         text = f"Must be {MAX_ATTACHMENTS} or fewer in length."
         raise invalid_form((("attachments",), "BASE_TYPE_MAX_LENGTH", text))
     new = [file[0] for file in files if isinstance(file, tuple)]
+    used = [upload for upload in new if isinstance(upload, PendingUpload)]
     if new:
         scope.require(needs)
-        await _require_caller_quota(scope, sum(upload.size for upload in new))
+        counted_bytes = sum(upload.received_bytes for upload in set(used))
+        await _require_caller_quota(scope, sum(upload.size for upload in new) - counted_bytes)
     attachments = [
         _build_attachment(scope, *file) if isinstance(file, tuple) else file for file in files
     ]
@@ -247,7 +256,7 @@ async def prepare_attachments(
     return PreparedFiles(
         files=tuple(attachments),
         rows=[row for row, file in zip(rows, files, strict=True) if isinstance(file, tuple)],
-        used=[upload for upload in new if isinstance(upload, PendingUpload)],
+        used=used,
     )
 
 
@@ -356,9 +365,10 @@ async def require_storage_quota(
     """Reject files that exceed the guild's or the user's storage quota."""
     metadata = runtime.metadata
     if guild_id is not None and (max_bytes := runtime.settings.media.guild_bytes):
-        _require_within_quota(
-            await metadata.guild_file_bytes(guild_id) + size, max_bytes, "guild quota"
-        )
+        since_ms = runtime.wall_ms() - GUILD_RESERVATION_MS
+        used_bytes = await metadata.guild_file_bytes(guild_id)
+        used_bytes += await metadata.guild_upload_bytes(guild_id, user_id, since_ms)
+        _require_within_quota(used_bytes + size, max_bytes, "guild quota")
     if max_bytes := runtime.settings.media.user_bytes:
         _require_within_quota(
             await metadata.user_file_bytes(user_id) + size, max_bytes, "user quota"
@@ -381,7 +391,7 @@ def _require_within_quota(size: int, max_bytes: int, reason: str) -> None:
     extension=True,
 )
 async def create_attachments(scope: MessageScope, body: UploadsCreate) -> UploadTargetsObject:
-    """Request an upload URL for each file. Attach the uploads to a message within a day."""
+    """Request a URL for each file, to upload with PUT or tus. Attach the uploads within a day."""
     runtime = scope.runtime
     if any(request.file_size > runtime.settings.media.file_bytes for request in body.files):
         raise ApiError(FILE_TOO_LARGE)
@@ -396,7 +406,7 @@ async def create_attachments(scope: MessageScope, body: UploadsCreate) -> Upload
     ]
     if direct_files:
         # The server does not see these bytes arrive, and the bucket keeps them for a day.
-        await _charge_upload_quota(
+        await charge_upload_quota(
             runtime, scope.caller.user_id, sum(request.file_size for request in direct_files)
         )
     pending = [
@@ -430,7 +440,7 @@ def upload_reader(runtime: Runtime, name: str, chunks: AsyncIterable[bytes]) -> 
     """Return the dispatcher's reader for the bytes of an announced file."""
 
     async def read(check: PermissionCheck) -> RequestContent:
-        pending = await _require_pending_upload(runtime, name)
+        pending = await require_pending_upload(runtime, name)
         sender, max_bytes = pending.user_id, pending.size
         upload = await receive_upload(
             runtime, sender, "file", pending.filename, None, chunks, max_bytes
@@ -443,19 +453,22 @@ def upload_reader(runtime: Runtime, name: str, chunks: AsyncIterable[bytes]) -> 
 @operation(name="put_upload", rate=Rate(500, per=10), any_leader=True)
 async def put_upload(scope: PublicScope, upload_filename: str) -> None:
     """Receive a pending upload. Knowing the secret URL is the authorization."""
-    pending = await _require_pending_upload(scope.runtime, upload_filename)
+    pending = await require_pending_upload(scope.runtime, upload_filename)
     (upload,) = scope.uploads
-    completed = replace(pending, blob=upload.blob, size=upload.size, **media_fields(upload))
+    completed = replace(
+        pending, received_bytes=0, blob=upload.blob, size=upload.size, **media_fields(upload)
+    )
     await scope.runtime.write([completed])
 
 
 @operation(name="forget_upload")
 async def forget_upload(scope: SystemUserScope, upload_filename: str) -> None:
-    """Delete a direct upload whose file was rejected."""
-    await scope.runtime.write([], [await _require_pending_upload(scope.runtime, upload_filename)])
+    """Delete an upload that was canceled, or whose file was rejected."""
+    await scope.runtime.write([], [await require_pending_upload(scope.runtime, upload_filename)])
 
 
-async def _require_pending_upload(runtime: Runtime, name: str) -> PendingUpload:
+async def require_pending_upload(runtime: Runtime, name: str) -> PendingUpload:
+    """Return the upload with this name, or raise 404."""
     pending = await runtime.metadata.upload(name)
     if pending is None:
         raise ApiError(UNKNOWN_UPLOAD)

@@ -87,6 +87,31 @@ class PendingUpload(MediaInfo, frozen=True, gc=False, kw_only=True):
     filename: str
     size: int
     blob: bytes | None = None
+    received_bytes: int = 0
+    """The bytes that have arrived in resumable requests. They count toward storage quotas."""
+    epoch: int = 0
+    """The number of the newest resumable request, which alone may write."""
+
+    @property
+    def length(self) -> int:
+        """The size of the client's file. `size` changes when the metadata is stripped."""
+        if self.blob is None:
+            return self.size
+        return self.received_bytes or self.size
+
+    @property
+    def offset(self) -> int:
+        """The position in the client's file at which the upload continues."""
+        return self.received_bytes if self.blob is None else self.length
+
+
+@wire_name("UploadPart")
+class UploadPart(Struct, frozen=True, gc=False, kw_only=True):
+    """An encrypted range of an unfinished upload."""
+
+    upload_name: str
+    start: int
+    blob: bytes
 
 
 class PreparedFiles(Struct, gc=False):

@@ -3,7 +3,7 @@
 from collections.abc import Iterable
 
 from hearth.core.cluster.partitions import PartitionFilter
-from hearth.core.messages.files.attachments import PendingUpload, StoredFile
+from hearth.core.messages.files.attachments import PendingUpload, StoredFile, UploadPart
 from hearth.store.metadata.base import BaseQueries, aggregate_of, in_partitions
 from hearth.store.metadata.queries.channels import is_hidden_sql
 from hearth.store.metadata.tables import Table
@@ -11,6 +11,7 @@ from hearth.store.sql.database import SqlConnection
 
 ATTACHMENTS = Table(StoredFile, "attachments", ids=["id"], parents=[("channels", "channel_id")])
 UPLOADS = Table(PendingUpload, "uploads", ["name"])
+UPLOAD_PARTS = Table(UploadPart, "upload_parts", ["upload_name", "start"])
 
 
 class AttachmentQueries(BaseQueries):
@@ -65,13 +66,25 @@ class AttachmentQueries(BaseQueries):
         )
         return await self._value(statement, guild_id) or 0
 
+    async def guild_upload_bytes(self, guild_id: int, user_id: int, since_ms: int) -> int:
+        """Return the size of a user's resumable uploads in a guild, and of members' recent ones."""
+        statement = (
+            "SELECT coalesce(sum(u.received_bytes), 0) FROM channels c"
+            " JOIN uploads u ON u.channel_id = c.id"
+            " LEFT JOIN members m ON m.guild_id = c.guild_id AND m.user_id = u.user_id"
+            " WHERE c.guild_id = ?"
+            " AND (u.user_id = ? OR (m.user_id IS NOT NULL AND u.created_at_ms >= ?))"
+        )
+        return await self._value(statement, guild_id, user_id, since_ms) or 0
+
     async def user_file_bytes(self, user_id: int) -> int:
-        """Return the total size of a user's attachments, in bytes.
+        """Return the total size of a user's attachments and resumable uploads, in bytes.
 
         Attachments that earlier versions stored do not count.
         """
         statement = "SELECT coalesce(sum(size), 0) FROM attachments WHERE user_id = ?"
-        return await self._value(statement, user_id) or 0
+        pending = "SELECT coalesce(sum(received_bytes), 0) FROM uploads WHERE user_id = ?"
+        return await self._value(f"SELECT ({statement}) + ({pending})", user_id, user_id) or 0
 
     async def upload(self, name: str) -> PendingUpload | None:
         """Return a pending upload by name."""
@@ -81,3 +94,33 @@ class AttachmentQueries(BaseQueries):
         """Return up to `limit` uploads that were announced before `before_ms`, oldest first."""
         clause = "WHERE created_at_ms < ? ORDER BY created_at_ms LIMIT ?"
         return await self._few(UPLOADS, clause, before_ms, limit)
+
+    async def upload_guild_id(self, upload: PendingUpload) -> int | None:
+        """Return the guild that an upload is meant for, or None for a DM."""
+        return await self._value("SELECT guild_id FROM channels WHERE id = ?", upload.channel_id)
+
+    async def upload_parts(self, name: str) -> list[UploadPart]:
+        """Return the parts of an unfinished upload, in order."""
+        return await self._few(UPLOAD_PARTS, "WHERE upload_name = ? ORDER BY start", name)
+
+    async def swap_upload(
+        self, before: PendingUpload, after: PendingUpload, part: UploadPart | None
+    ) -> bool:
+        """Replace an upload and add a part, if the upload still equals `before`.
+
+        Return whether it did. An upload that is finished or starts over loses its parts.
+        """
+        key = [before.name]
+
+        def write(connection: SqlConnection) -> bool:
+            UPLOADS.lock(connection, "name = ?", key)
+            if UPLOADS.one(connection, "name = ?", key) != before:
+                return False
+            UPLOADS.save(connection, [after])
+            if part is not None:
+                UPLOAD_PARTS.insert(connection, [part])
+            elif after.blob is not None or after.received_bytes == 0:
+                connection.execute("DELETE FROM upload_parts WHERE upload_name = ?", key)
+            return True
+
+        return await self._database.write(write)

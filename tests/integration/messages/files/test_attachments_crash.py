@@ -94,7 +94,7 @@ def check(data: Path) -> tuple[int, str]:
     return done.returncode, done.stdout + done.stderr
 
 
-async def test_a_scheduled_file_survives_a_crash(server: Server, ann: Client) -> None:
+async def test_scheduled_and_partial_files_survive_a_crash(server: Server, ann: Client) -> None:
     _, channel = server.guild("Den", "ann")
     wish = {"files": [{"filename": "a.txt", "file_size": 5}]}
     (place,) = (await ann.post(f"/channels/{channel}/attachments", wish)).body["attachments"]
@@ -107,8 +107,22 @@ async def test_a_scheduled_file_survives_a_crash(server: Server, ann: Client) ->
     }
     created = await ann.post("/users/@me/scheduled-messages", later)
     assert created.status == 200, created.body
+    (partial,) = (await ann.post(f"/channels/{channel}/attachments", wish)).body["attachments"]
+
+    async def append(offset: int, data: bytes) -> None:
+        url = f"{server.url}/upload/{partial['upload_filename']}"
+        headers = {
+            "Tus-Resumable": "1.0.0",
+            "Upload-Offset": str(offset),
+            "Content-Type": "application/offset+octet-stream",
+        }
+        async with aiohttp.request("PATCH", url, data=data, headers=headers) as response:
+            assert response.headers["Upload-Offset"] == str(offset + len(data))
+
+    await append(0, b"he")
     server.kill()
     server.start()
+    await append(2, b"llo")
     assert server.admin_call("check_storage")["faults"] == []
     await ann.connect()
     now = {"scheduled_at": "2020-01-01T00:00:00Z"}
