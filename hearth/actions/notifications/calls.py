@@ -86,9 +86,10 @@ class CallNotifier(Struct, eq=False, kw_only=True):
         if location is None or not is_wanted:
             if was_pushed:
                 self.on_dismissed(user_id, channel_id)
-            elif rings:
+            elif rings or verdict.rule == "active":
                 self.on_withheld(user_id, post, verdict)
             return
+        verdict = NotificationVerdict("now", "call")
         notification = build_call_notification(
             location,
             get_display_name(aggregate, post.author_id),
@@ -99,10 +100,10 @@ class CallNotifier(Struct, eq=False, kw_only=True):
             missed_id=0 if rings else post.id,
         )
         notification = replace(notification, badge=self.grouper.badge_count(user_id))
-        job = PushJob(user_id=user_id, notification=notification)
+        job = PushJob(user_id=user_id, notification=notification, posts=[(post, verdict)])
         if rings:
             self._ringing[channel_id][user_id] = True
-            job.posts, job.aggregate_id = [(post, verdict)], channel_id
+            job.aggregate_id = channel_id
         else:
             self.grouper.track(user_id, channel_id, post.id, call_tag(channel_id))
         self.outbox.put(job)

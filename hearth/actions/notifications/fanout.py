@@ -3,7 +3,7 @@
 import asyncio
 import logging
 import time
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 
 from msgspec import Struct
 
@@ -122,8 +122,8 @@ class NotificationFanout:
         """The last row that the previous leader may have processed, by journal."""
         self.is_behind = False
         """Whether the journal had more rows than the last batch could hold."""
-        self.suppressed: list[tuple[NotifiablePost, int]] = []
-        """Notifications suppressed because the user is active. `Notifier` drains this list."""
+        self.on_active: Callable[[int, NotifiablePost], None] = lambda user_id, post: None
+        """Called with each notification that is suppressed because its user is active."""
         self._decided: dict[int, set[int]] = {}
         """Each user's messages that already have a saved decision, loaded while replaying."""
         self._logged_at: dict[int, int] = {}
@@ -404,9 +404,9 @@ class NotificationFanout:
         self, user_id: int, post: NotifiablePost, verdict: NotificationVerdict
     ) -> None:
         """Record why a user is not notified now."""
-        if verdict.when in ("digest", "never"):
-            if verdict.rule == "active":
-                self.suppressed.append((post, user_id))
+        if verdict.rule == "active":
+            self.on_active(user_id, post)
+        elif verdict.when in ("digest", "never"):
             self._decision_log.add(user_id, post, verdict.when, verdict.rule, verdict.until_ms)
         elif verdict.rule in URGENT_RULES:
             # The user has no device, only email.

@@ -11,8 +11,8 @@ import logging
 import time
 from collections import deque
 from collections.abc import Iterable, Mapping, Set
+from contextlib import suppress
 
-from msgspec import Struct
 from msgspec.structs import replace
 
 from hearth.actions.messages.consumers.journal import throttle_since
@@ -22,7 +22,7 @@ from hearth.actions.messages.scheduled import (
     FailureNotified,
     settle_refusal,
 )
-from hearth.actions.notifications.calls import CallNotifier
+from hearth.actions.notifications.calls import NOTIFY_TASK, CallNotifier
 from hearth.actions.notifications.decision_log import DecisionLog
 from hearth.actions.notifications.delay_queue import DelayedBatch, DelayQueue, DueMessages
 from hearth.actions.notifications.evaluator import NotificationEvaluator
@@ -35,19 +35,21 @@ from hearth.actions.notifications.fanout import (
     NotificationFanout,
 )
 from hearth.actions.notifications.push.grouping import KINDS_BY_URGENCY, NotificationGrouper
-from hearth.actions.notifications.push.outbox import Outcome, PushJob, PushOutbox
+from hearth.actions.notifications.push.outbox import CLOSE_TIMEOUT_S, Outcome, PushJob, PushOutbox
 from hearth.actions.notifications.recipients import INVALIDATING_EVENTS, RecipientCache
 from hearth.actions.notifications.saved_messages import DeliveredReminders, mark_reminders_delivered
 from hearth.actions.notifications.summaries import (
     get_channel_location,
     summarize_message,
 )
+from hearth.actions.notifications.suppressed import Suppressed, SuppressedNotifications
 from hearth.core.cluster.invalidations import RecipientChange
+from hearth.core.cluster.partitions import partition_of
 from hearth.core.commits import Commit
 from hearth.core.community.scheduled_events.events import EventReminder
 from hearth.core.ids import created_ms
 from hearth.core.messages.events import MessageAck
-from hearth.core.messages.models import Message
+from hearth.core.messages.models import USER_MESSAGE_TYPES, Message
 from hearth.core.messages.saved.events import MessageReminderDue
 from hearth.core.messages.saved.models import MAX_SUMMARY_LENGTH
 from hearth.core.messages.scheduled.events import ScheduledMessageRefused
@@ -118,18 +120,14 @@ MAX_ERRORS = 20
 BATCH_SIZE = 500
 """Users whose read states are loaded in one query."""
 
-SUPPRESSED_TTL_S = 180.0
-"""How long suppressed notifications are kept in case the client turns out to be disconnected."""
+MIN_UNPROMPTED_DELAY_S = 60
+"""With this delay, a client's regular heartbeats confirm a message before its push is due."""
+
+MAX_RECONNECT_WAIT_MS = 3_500
+"""The age at which an urgent message stops waiting for a page that may be reloading."""
 
 UNREAD_TTL_MS = 7 * 86_400_000
 """How long an unread notification is tracked."""
-
-
-class SuppressedPost(Struct, eq=False):
-    """A notification that was suppressed because the user was active."""
-
-    at: float
-    post: NotifiablePost
 
 
 # On a crash: a job repeats the step.
@@ -146,6 +144,7 @@ class Notifier:
             runtime, self.recipients, self.evaluator, self.delay_queue, self.decision_log
         )
         self.delay_queue.on_user_removed = self.fanout.add_candidate
+        self.fanout.on_active = self._suppress
         self.grouper = NotificationGrouper(runtime)
         self.outbox = PushOutbox(
             runtime,
@@ -167,8 +166,7 @@ class Notifier:
         self._sent_count = 0
         """Notifications sent as part of large batches."""
         self._last_message_at = 0.0
-        self._suppressed: dict[int, list[SuppressedPost]] = {}
-        """Suppressed messages by user, oldest first."""
+        self._suppressed = SuppressedNotifications(runtime)
         self._saved_cursors: dict[int, int] = {}
         """The stored cursor of each journal that has been recovered."""
         self._save_lock = asyncio.Lock()
@@ -218,7 +216,7 @@ class Notifier:
     async def _load_post(self, decision: Decision) -> NotifiablePost | None:
         message = await try_fetch_message(self.runtime, decision.channel_id, decision.message_id)
         snapshot = (await self._get_aggregate(decision.guild_id or decision.channel_id)).snapshot
-        if message is None or snapshot is None:
+        if message is None or snapshot is None or message.type not in USER_MESSAGE_TYPES:
             return None
         return await self.evaluator.build_post(snapshot, message)
 
@@ -228,12 +226,39 @@ class Notifier:
         unsent = [*self.delay_queue.unsent_rows()]
         self.delay_queue.release(partitions)
         try:
+            await self.stop_waiting(partitions)
             await self.outbox.release(partitions)
             await self._save(cursors, [*unsent, *self.outbox.unsent_rows()])
             await self.runtime.tasks.wait(SETTLE_TASK)
         finally:
             for journal in partitions:
                 self._saved_cursors.pop(journal, None)
+
+    async def stop_waiting(self, partitions: Set[int] | None = None) -> None:
+        """Stop awaiting confirmations in these partitions, or in all.
+
+        The next leader finds messages and personal reminders in the database. It knows nothing of
+        calls and event reminders, so those are pushed now, even if a client has shown them.
+        """
+
+        def is_leaving(entry: Suppressed) -> bool:
+            return partitions is None or partition_of(entry.aggregate_id) in partitions
+
+        self.settle()
+        has_pushed = False
+        for entry in self._suppressed.take_waiting(is_leaving):
+            subject = entry.subject
+            if isinstance(subject, NotifiablePost) and subject.call:
+                self.calls.notify(entry.user_id, subject, was_pushed=True)
+                has_pushed = True
+            elif isinstance(subject, PushJob) and subject.aggregate_id is None:
+                self.outbox.put(subject)
+                has_pushed = True
+        if has_pushed:
+            with suppress(TimeoutError):
+                async with asyncio.timeout(CLOSE_TIMEOUT_S):
+                    await self.runtime.tasks.wait(NOTIFY_TASK)
+                    await self.outbox.idle.wait()
 
     async def save(self, *, all_users: bool = True) -> None:
         """Save new decisions. With `all_users`, also save the journal cursors."""
@@ -265,38 +290,67 @@ class Notifier:
         self.fanout.prune()
         self.recipients.prune()
         self.grouper.prune(self.runtime.wall_ms() - UNREAD_TTL_MS)
-        for user_id, suppressed in list(self._suppressed.items()):
-            self._suppressed[user_id] = [
-                entry for entry in suppressed if entry.at >= now - SUPPRESSED_TTL_S
-            ]
-            if not self._suppressed[user_id]:
-                del self._suppressed[user_id]
+        self._suppressed.prune()
 
     # New messages
 
     async def process_journal(self) -> int:
         """Process the next journal rows, and return how many there were."""
-        taken = await self.fanout.process_journal()
-        for post, user_id in self.fanout.suppressed:
-            self._suppress(user_id, post)
-        self.fanout.suppressed.clear()
-        return taken
+        return await self.fanout.process_journal()
+
+    # Active users
 
     def _suppress(self, user_id: int, post: NotifiablePost) -> None:
-        self._suppressed.setdefault(user_id, []).append(
-            SuppressedPost(self.runtime.clock.now(), post)
+        """Leave a notification to the user's clients."""
+        if post.call:
+            self._suppressed.discard_call(user_id, post.channel_id)
+        ask = self._is_due_soon(user_id, post) and self.recipients.can_confirm(user_id)
+        self._suppressed.add(user_id, post, ask=ask)
+        # The next leader resumes the messages that are saved as waiting.
+        self.decision_log.add(
+            user_id, post, "waiting" if ask and not post.call else "never", "active"
         )
 
+    def _is_due_soon(self, user_id: int, post: NotifiablePost) -> bool:
+        """Return whether a push could be due before the client's next heartbeat."""
+        if not post.guild_id or user_id in post.users or post.may_have_keyword(user_id):
+            return True
+        if self.recipients.get_settings(user_id).preferences.delay_s < MIN_UNPROMPTED_DELAY_S:
+            return True
+        guild = self.runtime.aggregates.get(post.guild_id)
+        if not post.roles or guild is None or guild.snapshot is None:
+            return False
+        member = guild.snapshot.members.get(user_id)
+        return member is not None and not post.roles.isdisjoint(member.roles)
+
+    def settle(self) -> None:
+        """Record the notifications that clients have confirmed."""
+        for entry in self._suppressed.settle():
+            if isinstance(entry.subject, PushJob):
+                self._mark_delivered(entry.subject)
+            elif not entry.subject.call:
+                self.decision_log.add(entry.user_id, entry.subject, "never", "active")
+
     def on_connection_lost(self, user_id: int, last_seen: float) -> None:
-        """Requeue messages that were suppressed after the client was last seen alive."""
-        for entry in self._suppressed.pop(user_id, ()):
-            if entry.at < last_seen or not self.runtime.jobs.covers(entry.post.aggregate_id):
+        """Requeue what was suppressed after a client was last seen alive."""
+        if self.recipients.is_active(user_id):
+            return  # Another client has it, or will be reported too.
+        now_ms = self.runtime.wall_ms()
+        for entry in self._suppressed.take(user_id, lambda entry: entry.at >= last_seen):
+            subject = entry.subject
+            if not self.runtime.leads(entry.aggregate_id):
                 continue
-            if entry.post.call:
-                self.calls.notify(user_id, entry.post)
+            if entry.is_stored and not self.runtime.jobs.covers(entry.aggregate_id):
+                continue  # The partition is draining, and its next leader takes over.
+            if isinstance(subject, PushJob):
+                self.outbox.put(subject)
+            elif subject.call:
+                self.calls.notify(user_id, subject)
             else:
-                number = self.delay_queue.add(entry.post, RECHECKED_POSTS)
-                self.delay_queue.schedule(entry.post, number, 0, self.runtime.wall_ms(), {user_id})
+                number = self.delay_queue.add(subject, RECHECKED_POSTS)
+                self.delay_queue.schedule(subject, number, 0, now_ms, {user_id})
+        # This client has had the rest, whatever becomes of the user's other clients.
+        self._suppressed.forget(user_id)
 
     # Sending
 
@@ -475,6 +529,9 @@ class Notifier:
                 first_ms = min(first_ms, created_ms(due.earlier_id))
             at_ms = max(at_ms, first_ms + READ_GRACE_MS)
         return_ms = int(self.runtime.presence.remaining_grace_s(user_id) * 1000)
+        for post, verdict in to_notify:
+            if verdict.rule in URGENT_RULES:
+                return_ms = min(return_ms, post.at_ms + MAX_RECONNECT_WAIT_MS - now_ms)
         wait_ms = max(at_ms - now_ms, return_ms)
         if wait_ms > 0:
             self._defer(batch, user_id, due, wait_ms)
@@ -669,6 +726,7 @@ class Notifier:
     ) -> None:
         if verdict.rule == "active":
             self._suppress(user_id, post)
+            return
         result = "digest" if verdict.when == "digest" else "never"
         self.decision_log.add(user_id, post, result, verdict.rule, verdict.until_ms)
 
@@ -694,7 +752,9 @@ class Notifier:
                 job = PushJob(user_id=event.user, notification=notification)
                 if not isinstance(event, EventReminder):
                     job.aggregate_id = event.user
-                if self.recipients.is_active(event.user):
+                if self.recipients.can_confirm(event.user):
+                    self._suppressed.add(event.user, job, ask=True)
+                elif self.recipients.is_active(event.user):
                     self._mark_delivered(job)
                 else:
                     self.outbox.put(job)
@@ -730,8 +790,7 @@ class Notifier:
         self.outbox.put(PushJob(user_id=user_id, notification=notification))
 
     def _dismiss_call(self, user_id: int, channel_id: int) -> None:
-        if entries := self._suppressed.get(user_id):
-            entries[:] = [e for e in entries if not e.post.call or e.post.channel_id != channel_id]
+        self._suppressed.discard_call(user_id, channel_id)
         canceled = self.outbox.cancel(user_id, call_tag(channel_id))
         if not canceled or any(job.settled for job in canceled):
             self._dismiss(user_id, call_tag(channel_id))

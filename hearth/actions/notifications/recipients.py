@@ -14,6 +14,7 @@ from hearth.core.users.events import (
     UserGuildSettingsUpdate,
     UserSettingsUpdate,
 )
+from hearth.core.users.presence import ClientPresence
 from hearth.runtime.runtime import Runtime
 
 DEFAULT_SETTINGS = RecipientSettings()
@@ -111,12 +112,28 @@ class RecipientCache:
 
     def may_be_reading(self, user_id: int) -> bool:
         """Return whether a user has a client that has not reported them as away."""
-        return any(not presence.put.afk for presence in self._runtime.presence.sessions(user_id))
+        return any(session.may_be_reading for session in self._runtime.presence.sessions(user_id))
+
+    def can_confirm(self, user_id: int) -> bool:
+        """Return whether a user seems to be at a client that confirms notifications."""
+        sessions = self._runtime.presence.sessions(user_id)
+        return any(session.confirms and session.may_be_reading for session in sessions)
 
     def is_active(self, user_id: int) -> bool:
         """Return whether a user is using a client."""
         active_ms = self.get_recipient(user_id, 0, may_read=True).active_ms
         return bool(active_ms) and self._runtime.wall_ms() - active_ms < ACTIVE_WINDOW_MS
+
+    def _get_active_ms(self, user_id: int, sessions: Iterable[ClientPresence]) -> int:
+        runtime = self._runtime
+        in_use = [session for session in sessions if session.may_be_reading]
+        # Such a client reports when its user leaves. With others, only requests show activity.
+        if any(session.confirms for session in in_use):
+            return runtime.wall_ms()
+        last = runtime.presence.active_at(user_id)
+        if last is None or all(session.put.status == "idle" for session in in_use):
+            return 0
+        return runtime.wall_ms() - int((runtime.clock.now() - last) * 1000)
 
     def get_recipient(
         self,
@@ -133,10 +150,7 @@ class RecipientCache:
         active_ms, do_not_disturb = 0, settings.do_not_disturb
         if presences:
             do_not_disturb = any(presence.put.status == "dnd" for presence in presences)
-            last = runtime.presence.active_at(user_id)
-            idle = all(presence.put.afk or presence.put.status == "idle" for presence in presences)
-            if last is not None and not idle:
-                active_ms = runtime.wall_ms() - int((runtime.clock.now() - last) * 1000)
+            active_ms = self._get_active_ms(user_id, presences)
         return NotificationRecipient(
             user_id=user_id,
             roles=roles,

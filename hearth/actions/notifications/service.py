@@ -73,6 +73,7 @@ async def run(runtime: Runtime) -> None:
         await asyncio.sleep(SAVE_DELAY_S)
         if decision_log.urgent_count > LARGE_SAVE_THRESHOLD or notifier.has_large_batches.is_set():
             await asyncio.sleep(LARGE_SAVE_DELAY_S - SAVE_DELAY_S)
+        notifier.settle()
         now = runtime.clock.now()
         all_users = now - full_save_at >= FULL_SAVE_INTERVAL_S
         if all_users:
@@ -98,6 +99,8 @@ async def run(runtime: Runtime) -> None:
 
 
 async def _shut_down(notifier: Notifier) -> None:
+    if not notifier.runtime.tasks.is_closed:  # A failed startup cancels all tasks at once.
+        await notifier.stop_waiting()
     await notifier.outbox.close()
     try:
         await notifier.save()

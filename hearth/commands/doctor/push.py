@@ -26,7 +26,7 @@ def check_contact(contact: str | None) -> list[Finding]:
         Finding(
             "contact",
             "warning",
-            "No contact address is set, so Apple refuses notifications to iPhones and Safari.",
+            "No contact address is set, so Apple may refuse notifications to iPhones and Safari.",
             "Set push.contact to your email address, then restart Hearth.",
             advice="contact",
         )

@@ -34,6 +34,9 @@ ACTIVE_WINDOW_MS: Final = 5 * 60_000
 READ_GRACE_MS: Final = 5000
 """How long a notification waits for the read mark of a client that may show the message."""
 
+CONFIRMATION_TIMEOUT_S: Final = 2.5
+"""How long a client has to confirm a notification. The push must still arrive within 5 seconds."""
+
 ALL_MESSAGES, ONLY_MENTIONS, NOTHING = 0, 1, 2
 """Notification levels for a channel or guild."""
 

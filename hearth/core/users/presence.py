@@ -163,6 +163,15 @@ class ClientPresence(Struct, frozen=True, gc=False):
     session_id: str
     client: str
     put: PresencePut
+    confirms: bool = False
+    """Whether the client answers heartbeat requests, and reports when its user is away."""
+    is_silent: bool = False
+    """Whether such a client has left a request unanswered, or has no connection."""
+
+    @property
+    def may_be_reading(self) -> bool:
+        """Whether nothing suggests that the user is away from this client."""
+        return not self.put.afk and not self.is_silent
 
 
 class SessionPresence(Struct, frozen=True, gc=False, array_like=True):

@@ -12,6 +12,7 @@ from hearth.core.cluster.presence.records import (
     HISTORY_S,
     PresenceRecord,
     Row,
+    Signal,
     Withdrawal,
     appearance,
     live_sessions,
@@ -57,6 +58,8 @@ class PresenceDirectory:
         """Called with each session that has vanished with its process."""
         self.on_user_gone: Callable[[int], object] = lambda user_id: None
         """Called in a user's leader once no session is left, and none is expected back."""
+        self.on_confirmation_request: Callable[[int], None] = lambda user_id: None
+        """Called with a user whose local sessions must confirm their events."""
         self.has_older_peers: Callable[[], bool] = lambda: False
         """Returns whether a node of an older version may have sessions that nobody reports."""
         self._version = 0
@@ -125,6 +128,12 @@ class PresenceDirectory:
         else:
             self.uplink.activity.report(user_id)
 
+    def request_confirmation(self, user_id: int) -> None:
+        """Ask a user's clients in all processes to confirm. Silence reaches `activity.hooks`."""
+        self.on_confirmation_request(user_id)
+        if self.uplink is not None:
+            self.uplink.send(Signal(user_id))
+
     async def load_activity(self, user_ids: Collection[int]) -> None:
         """Make `active_at` include what these users did in other leaders."""
         if self.uplink is not None:
@@ -165,6 +174,7 @@ class PresenceDirectory:
         *,
         connected: bool = True,
         last_seen_ms: int = 0,
+        confirms: bool = False,
     ) -> None:
         """Publish the state of a local session, and the guilds of all its user's local sessions."""
         user_id, put, now_ms = session.user_id, session.put, self._runtime.wall_ms()
@@ -189,6 +199,8 @@ class PresenceDirectory:
             disconnected_ms,
             ended=put is None,
             last_seen_ms=last_seen_ms,
+            confirms=confirms,
+            silent_ms=previous.silent_ms if previous and key not in self._deadlines else 0,
         )
         self._deadlines.pop(key, None)
         if put is None:
@@ -199,14 +211,32 @@ class PresenceDirectory:
             self._withdraw_from_others(row, guild_ids)
         self._write(user_id, tuple(records.values()), guild_ids or (), quiet=session.quiet)
 
-    def restore(self, session: SessionPresence, guild_ids: Collection[int]) -> None:
+    def set_silence(self, user_id: int, session_id: str, silent_ms: int) -> None:
+        """Publish how long a local session has been silent, or 0 once it responds again.
+
+        This makes no new claim, because a silent client may have resumed in another process.
+        """
+        if (row := self.table.row(user_id, self.origin)) is None:
+            return
+        records = tuple(
+            replace(record, silent_ms=silent_ms) if record.session_id == session_id else record
+            for record in row.records
+        )
+        if records != row.records:
+            self._write(user_id, records, ())
+
+    def restore(
+        self, session: SessionPresence, guild_ids: Collection[int], *, confirms: bool = False
+    ) -> None:
         """Like `report` for a person's quiet session, but faster. Track loaded guilds afterward."""
         user_id, put = session.user_id, session.put
         if user_id in self.table.users:
-            self.report(session, guild_ids)
+            self.report(session, guild_ids, confirms=confirms)
             return
         put, now_ms = None if put == DEFAULT_PUT else put, self._runtime.wall_ms()
-        record = PresenceRecord(session.session_id, now_ms, intern(session.client), put)
+        record = PresenceRecord(
+            session.session_id, now_ms, intern(session.client), put, confirms=confirms
+        )
         row = Row(user_id, self.origin, (user_id, *guild_ids), 0, (record,), quiet=True)
         self.table.add_user(row)
         self._runtime.activity.visitors.add(user_id)
@@ -300,22 +330,37 @@ class PresenceDirectory:
                 self._runtime.activity.visitors.add(user_id)
         for change in changes:
             self.guilds.refresh(user_id, change.topics, quiet=quiet)
-        for session in before:
-            if all(other.session_id != session.session_id for other in after):
-                self._on_session_gone(user_id, session.session_id)
+        current = {session.session_id: session for session in after}
+        for old in before:
+            new = current.get(old.session_id)
+            if new is None:
+                self._on_session_gone(user_id, old)
+            elif new.silent_ms and not old.silent_ms:
+                self._on_silence(user_id, new.silent_ms / 1000)
+
+    def _on_silence(self, user_id: int, silent_s: float) -> None:
+        if self.uplink is not None:
+            self.uplink.activity.rearm([user_id])
+        self._runtime.activity.on_client_silent(user_id, self._runtime.clock.now() - silent_s)
 
     def _expect_back(self, user_id: int) -> None:
         self._unreachable.pop(user_id, None)
         self._unreachable[user_id] = self._runtime.clock.now() + UNREACHABLE_S
 
-    def _on_session_gone(self, user_id: int, session_id: str) -> None:
+    def _on_session_gone(self, user_id: int, session: PresenceRecord) -> None:
+        session_id = session.session_id
         runtime, rows = self._runtime, self.table.rows(user_id)
         ends = [r for row in rows for r in row.records if r.session_id == session_id]
-        if last_seen_ms := max((record.last_seen_ms for record in ends), default=0):
+        # A client that confirms was reported as silent, which is more exact.
+        dropped = [record for record in ends if not record.confirms]
+        if last_seen_ms := max((record.last_seen_ms for record in dropped), default=0):
             if self.uplink is not None:
                 self.uplink.activity.rearm([user_id])
             silent_s = max(0, runtime.wall_ms() - last_seen_ms) / 1000
             runtime.activity.on_client_lost(user_id, runtime.clock.now() - silent_s)
+        elif not ends and session.confirms and not session.silent_ms:
+            # Its process has died, so nobody could report its silence.
+            self._on_silence(user_id, HISTORY_S)
         if runtime.partitions.leads(user_id):
             # A session that has really ended leaves a record that says so.
             if not ends and self.uplink is not None:

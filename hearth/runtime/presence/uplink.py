@@ -21,6 +21,7 @@ from hearth.core.cluster.presence.records import (
     Watch,
     Withdrawal,
     partition_topic,
+    signal_topic,
     topic_partition,
     view_topic,
 )
@@ -238,6 +239,8 @@ class PresenceUplink:
                 continue
             elif isinstance(item, ViewUpdate):
                 self._show(item)
+            elif isinstance(item, Signal) and item.topic < signal_topic(0):
+                self._directory.on_confirmation_request(item.topic)
             elif isinstance(item, Signal):
                 self.on_signal(item.topic)
             else:

@@ -15,4 +15,6 @@ class NotificationState:
         """Push transports, by the name that devices register with."""
         self.unsaved_decisions: Callable[[int], Sequence[Decision]] = lambda user_id: ()
         """Return a user's unflushed notification decisions."""
+        self.start_sender: Callable[[], None] | None = None
+        """Starts the push process ahead of its first notification. None once it was called."""
         self.trays = TrayTracker()

@@ -26,6 +26,7 @@ def configure_push(config: Config, runtime: Runtime) -> PushSender:
     runtime.notifications.push_transports |= dict.fromkeys(
         names, DeliveryRecorder(runtime).wrap(transport)
     )
+    runtime.notifications.start_sender = sender.start
     problem = None
     if config.push.fcm_account is not None and "gcm" not in names:
         problem = AlertText(

@@ -1,6 +1,8 @@
 // @vitest-environment happy-dom
 // Notifications of an open page, the offer to turn them on, and the server's identity.
+import { createRoot } from "solid-js";
 import { afterEach, expect, test, vi } from "vitest";
+import { type Decision, listDecisions } from "../src/actions/notifications/push.ts";
 import { saveAnswer } from "../src/core/notifications/answer.ts";
 import type { Pushed } from "../src/core/notifications/pushed.ts";
 import { readIdentity } from "../src/i18n/identity.ts";
@@ -12,7 +14,11 @@ import { setWanted } from "../src/store/notifications/alertPrefs.ts";
 import { isOfferDue, snoozeOffer } from "../src/store/notifications/offer.ts";
 import { updateIdentity } from "../src/store/shell/identity.ts";
 import { connectionIs, myId } from "../src/store/users/session.ts";
-import { logIn } from "./support/session.ts";
+import { attention } from "../src/parts/messages/timeline/attention.ts";
+import { setPanel } from "../src/store/shell/place.ts";
+import { coverPage } from "../src/ui/cover.ts";
+import * as media from "../src/ui/media.ts";
+import { logIn, message } from "./support/session.ts";
 
 const tray = vi.hoisted(() => new Map<string | undefined, string>());
 vi.mock("../src/actions/notifications/push.ts");
@@ -71,6 +77,41 @@ test.each(["hang-up", "timeout", "declined"])("a call's notification after: %s",
   expect(await trayAfter("CALL_DELETE", {})).toEqual(ending === "declined" ? [] : ["Missed call from eve"]);
   expect(await trayAfter("MESSAGE_ACK", {})).toEqual([]);
   expect(answerCall).not.toHaveBeenCalled();
+});
+
+test.each([
+  ["sent", []],
+  ["never", ["bob", "Missed call from eve"]],
+])("a page that thaws shows only what wasn't pushed: %s", async (result, expected) => {
+  await ring();
+  tray.clear();
+  vi.useFakeTimers();
+  const loaded = vi.mocked(listDecisions).mockClear();
+  loaded.mockResolvedValue([{ channel_id: "77", message_id: "81", result } as Decision]);
+  const late = { channel_id: "77", guild_id: undefined, timestamp: new Date(Date.now() - 9000).toISOString() };
+  apply("MESSAGE_CREATE", message("80", { ...late, type: 3 }));
+  apply("MESSAGE_CREATE", message("81", late));
+  apply("CALL_DELETE", CALL);
+  await vi.advanceTimersByTimeAsync(2000);
+  expect([...tray.values()]).toEqual(expected);
+  expect(loaded).toHaveBeenCalledOnce();
+  apply("MESSAGE_CREATE", message("82", { channel_id: "77", type: 3 }));
+});
+
+test("a conversation under a panel or a layer isn't being read", () => {
+  vi.spyOn(document, "hasFocus").mockReturnValue(true);
+  vi.spyOn(media, "narrow").mockReturnValue(true);
+  const isLooking = createRoot(attention);
+  setPanel("search");
+  expect(isLooking()).toBe(false);
+  setPanel("none");
+  const uncover = createRoot((dispose) => {
+    coverPage();
+    return dispose;
+  });
+  expect(isLooking()).toBe(false);
+  uncover();
+  expect(isLooking()).toBe(true);
 });
 
 test("a page that the Answer button opens joins the call", async () => {

@@ -97,6 +97,7 @@ async def test_only_the_browser_can_read_a_notification(rig: Rig) -> None:
             "navigate": "http://localhost/channels/1/2/3",
             "tag": "c2",
             "silent": False,
+            "app_badge": 3,
             "timestamp": 1_800_000_000_000,
             "data": {"kind": "mention"},
             "icon": "http://localhost/cdn/avatars/1/a.webp",

@@ -62,11 +62,16 @@ class PresenceRecord(Struct, frozen=True, gc=False, array_like=True):
     ended: bool = False
     last_seen_ms: int = 0
     """Set if the session ended because its client dropped without closing."""
+    confirms: bool = False
+    silent_ms: int = 0
+    """Set once a client fails to confirm: how long ago it last did. A duration ignores skew."""
 
     @property
     def presence(self) -> ClientPresence:
         """The session's share of its user's presence."""
-        return ClientPresence(self.session_id, self.client, self.put or DEFAULT_PUT)
+        put = self.put or DEFAULT_PUT
+        is_silent = self.confirms and bool(self.silent_ms or self.disconnected_ms)
+        return ClientPresence(self.session_id, self.client, put, self.confirms, is_silent)
 
 
 class Row(Struct, frozen=True, gc=False, array_like=True, tag=0):
@@ -107,7 +112,7 @@ class Unwatch(Struct, frozen=True, gc=False, array_like=True, tag=3):
 
 
 class Signal(Struct, frozen=True, gc=False, array_like=True, tag=4):
-    """Reaches the watchers of a `signal_topic`."""
+    """Reaches the watchers of a `signal_topic`, or asks a user's clients for a confirmation."""
 
     topic: int
 

@@ -69,7 +69,8 @@ class PresenceHandler:
     def announce(self, session: Session, *, gone: bool = False) -> asyncio.Future[None]:
         """Publish a session's presence, or that it is `gone`. Never cancel the result."""
         last_seen_ms = 0
-        if gone and session in self._hub.detached:  # It has not ended, but has lost its client.
+        # A detached session has lost its client. Older leaders need this even if it confirms.
+        if gone and session in self._hub.detached:
             silent_s = self._runtime.clock.now() - session.detached_at + HEARTBEAT_TIMEOUT_S
             last_seen_ms = self._runtime.wall_ms() - int(silent_s * 1000)
         step = self._later(partial(self._report, session, last_seen_ms, gone=gone))
@@ -85,9 +86,12 @@ class PresenceHandler:
             session.user_id, session.id, session.client, session.presence, quiet=True
         )
         if self._hub.detached[session] or not session.is_user:
-            self._directory.report(presence, guild_ids, connected=not self._hub.detached[session])
+            connected = not self._hub.detached[session]
+            self._directory.report(
+                presence, guild_ids, connected=connected, confirms=session.confirms
+            )
         else:
-            self._directory.restore(presence, guild_ids)
+            self._directory.restore(presence, guild_ids, confirms=session.confirms)
         self._show_in_all_shards(session, quiet=True)
 
     def repeat(self, aggregate: Aggregate, user_id: int) -> None:
@@ -107,6 +111,10 @@ class PresenceHandler:
             self._report(session)
         if not put.afk:
             self._directory.record_activity(session.user_id)
+
+    def set_silence(self, session: Session, silent_ms: int) -> None:
+        """Tell leaders how long a client has confirmed nothing. Other users see no change."""
+        self._later(partial(self._directory.set_silence, session.user_id, session.id, silent_ms))
 
     def set_member(self, user_id: int, guild_id: int, *, is_member: bool) -> None:
         """Show a user to a guild that they have joined, or stop when they have left."""
@@ -152,6 +160,7 @@ class PresenceHandler:
             guild_ids if sessions else None,
             connected=connected,
             last_seen_ms=last_seen_ms,
+            confirms=session.confirms,
         )
         if is_last:  # The report changes nothing if the session had timed out before.
             self.contacts.refresh(user_id, quiet=False)

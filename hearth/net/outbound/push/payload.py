@@ -42,6 +42,8 @@ def build_web_push_payload(
         "silent": notification.silent,
         "timestamp": notification.at_ms,
         "data": {"kind": notification.device_kind},
+        # iOS 18 reads the badge here, and later versions at the top level.
+        "app_badge": notification.badge,
     }
     if notification.dismiss:
         fields["data"]["dismiss"] = dict(notification.dismiss)

@@ -50,6 +50,11 @@ class PushSender:
         self._start_at = 0.0
         self._closed = False
 
+    def start(self) -> None:
+        """Start the process, unless it is running."""
+        if self._task is None and not self._closed:
+            self._task = asyncio.get_running_loop().create_task(self._run(), name="push-process")
+
     async def send(self, device: Device, notification: Notification) -> DeliveryResult:
         """Send a notification to one device."""
         loop = asyncio.get_running_loop()
@@ -59,8 +64,7 @@ class PushSender:
         request_id = next(self._request_ids)
         request = encode_frame(PushRequest(request_id, device, notification))
         future = self._pending[request_id] = loop.create_future()
-        if self._task is None:
-            self._task = loop.create_task(self._run(), name="push-process")
+        self.start()
         self._batch.add(request)
         try:
             return await future

@@ -10,6 +10,7 @@ import faulthandler
 import logging
 import socket
 from asyncio import StreamReader, StreamWriter
+from importlib import import_module
 
 from msgspec import Struct
 
@@ -100,6 +101,7 @@ def main() -> None:
     init_child()
     faulthandler.enable()
     logs.setup("info")
+    import_module("pywebpush")  # The first notification must not wait for this slow import.
     sock = socket.socket(fileno=0)
     sock.setblocking(False)
     run_loop(serve(sock))

@@ -35,8 +35,8 @@ SIGNATURE_TTL_S, SIGNATURE_REFRESH_S = 12 * 3600, 6 * 3600
 WARNING_INTERVAL_S = 3600
 """Minimum time between rejection warnings for one service."""
 
-DEFAULT_CONTACT = "mailto:nobody@localhost"
-"""Used if no contact is configured. Google and Mozilla accept it, but Apple does not."""
+DEFAULT_CONTACT = "mailto:nobody@example.com"
+"""Used if no contact is configured. Apple rejects a placeholder with a local domain."""
 
 _WNS_HEADERS = {
     "Content-Type": "application/octet-stream",

@@ -9,7 +9,27 @@ import { hasNews, isKeptUnread, reads, totalMentions } from "../../src/store/not
 import { onStale } from "../../src/store/notifications/stale.ts";
 import * as install from "../../src/ui/install.ts";
 import * as media from "../../src/ui/media.ts";
-import { ann, bob, cat, GROUP, GUILD, M1, M2, M3, message, NEW, OTHER_GUILD, OTHER_TEXT, ready, receive, ROLE, storedChannel, TEXT, THREAD, thread } from "../support/session.ts";
+import {
+  ann,
+  bob,
+  cat,
+  GROUP,
+  GUILD,
+  M1,
+  M2,
+  M3,
+  message,
+  NEW,
+  OTHER_GUILD,
+  OTHER_TEXT,
+  ready,
+  receive,
+  ROLE,
+  storedChannel,
+  TEXT,
+  THREAD,
+  thread,
+} from "../support/session.ts";
 import type { Row, Table } from "./table.ts";
 import { savedEntry } from "./messages.ts";
 
@@ -26,33 +46,43 @@ function staleChannels(): () => string[] {
 }
 
 /** Start with a notification about M2, and compare the texts of the open ones. */
-const changesNotifications = (payload: object, expected: string[], ignored?: object, prepare?: () => void): Row => async ({ eventuallySets, keeps }) => {
-  const open = new Map<string, string>();
-  vi.stubGlobal("Notification", class {
-    static permission = "granted";
-    close: () => void;
-    constructor(title: string, { tag = "", body = "" }: NotificationOptions) {
-      open.set(tag, tag.startsWith("call") ? title : body);
-      this.close = () => open.delete(tag);
-    }
-  });
-  vi.spyOn(document, "hasFocus").mockReturnValue(false);
-  vi.spyOn(windows, "isLeader").mockReturnValue(true);
-  setWanted(true);
-  setMessageSound(false);
-  setCallSound(false);
-  startAlerts();
-  receiveMentions(M2);
-  prepare?.();
-  await vi.runOnlyPendingTimersAsync();
-  const texts = () => [...open.values()];
-  if (ignored) keeps(ignored, texts);
-  await eventuallySets(payload, texts, expected);
-};
+const changesNotifications =
+  (payload: object, expected: string[], ignored?: object, prepare?: () => void): Row =>
+  async ({ eventuallySets, keeps }) => {
+    const open = new Map<string, string>();
+    vi.stubGlobal(
+      "Notification",
+      class {
+        static permission = "granted";
+        close: () => void;
+        constructor(title: string, { tag = "", body = "" }: NotificationOptions) {
+          open.set(tag, tag.startsWith("call") ? title : body);
+          this.close = () => open.delete(tag);
+        }
+      },
+    );
+    vi.spyOn(document, "hasFocus").mockReturnValue(false);
+    vi.spyOn(windows, "isLeader").mockReturnValue(true);
+    setWanted(true);
+    setMessageSound(false);
+    setCallSound(false);
+    startAlerts();
+    receiveMentions(M2);
+    prepare?.();
+    await vi.runOnlyPendingTimersAsync();
+    const texts = () => [...open.values()];
+    if (ignored) keeps(ignored, texts);
+    await eventuallySets(payload, texts, expected);
+  };
 
 function ring(): void {
   receive("MESSAGE_CREATE", message(M3, { channel_id: GROUP, type: 3, content: "" }));
-  receive("CALL_CREATE", { channel_id: GROUP, message_id: M3, ringing: [ann.id], voice_states: [{ user_id: bob.id, channel_id: GROUP }] });
+  receive("CALL_CREATE", {
+    channel_id: GROUP,
+    message_id: M3,
+    ringing: [ann.id],
+    voice_states: [{ user_id: bob.id, channel_id: GROUP }],
+  });
 }
 
 export const notificationRows: Table = {
@@ -64,7 +94,7 @@ export const notificationRows: Table = {
     MESSAGE_CREATE({ sets, keeps }) {
       keeps(message(M1, { mentions: [cat], mention_roles: [ROLE] }), totalMentions);
       sets(mention(M2), totalMentions, 1);
-      sets(mention(M3, { author: ann }), readState, [M3, 0, false]);
+      sets(mention(M3, { author: ann, keeps_unread: false }), readState, [M3, 0, false]);
       receive("RELATIONSHIP_ADD", { id: bob.id, type: 2 });
       keeps(mention(M1, { channel_id: OTHER_TEXT }), totalMentions);
     },
@@ -91,7 +121,8 @@ export const notificationRows: Table = {
     },
     MESSAGES_RESTORE: ({ sets }) => sets({ channel_id: TEXT, ids: [M1] }, staleChannels(), [TEXT]),
     THREAD_UPDATE({ sets, keeps }) {
-      const reopenedIn = (year: string) => thread(THREAD, { last_message_id: M1, thread_metadata: { archived: false, archive_timestamp: year } });
+      const reopenedIn = (year: string) =>
+        thread(THREAD, { last_message_id: M1, thread_metadata: { archived: false, archive_timestamp: year } });
       receive("MESSAGE_CREATE", message(M1, { channel_id: THREAD }));
       keeps(reopenedIn("2021"), () => hasNews(storedChannel(THREAD)));
       sets(reopenedIn("2070"), () => hasNews(storedChannel(THREAD)), false);
@@ -113,14 +144,26 @@ export const notificationRows: Table = {
   },
   "parts/notifications/alerts.ts": {
     READY: changesNotifications(ready({ read_state: [{ id: TEXT, last_message_id: M2 }] }), [], ready()),
-    MESSAGE_CREATE: changesNotifications(mention(M3, { channel_id: GROUP, content: "psst" }), ["bob: hello", "bob: psst"], mention(M1, { channel_id: THREAD, author: ann })),
+    MESSAGE_CREATE: changesNotifications(
+      mention(M3, { channel_id: GROUP, content: "psst" }),
+      ["bob: hello", "bob: psst"],
+      mention(M1, { channel_id: THREAD, author: ann }),
+    ),
     MESSAGE_ACK: changesNotifications({ channel_id: TEXT, message_id: M2 }, [], { channel_id: TEXT, message_id: M1 }),
     MESSAGE_DELETE: changesNotifications({ channel_id: TEXT, id: M2 }, [], { channel_id: TEXT, id: M1 }),
     MESSAGE_DELETE_BULK: changesNotifications({ channel_id: TEXT, ids: [M1, M2] }, [], { channel_id: TEXT, ids: [M1, M3] }),
-    CALL_UPDATE: changesNotifications({ channel_id: GROUP, ringing: [], missed: [ann.id] }, ["bob: hello", "Missed call from bob"], undefined, ring),
+    CALL_UPDATE: changesNotifications(
+      { channel_id: GROUP, ringing: [], missed: [ann.id] },
+      ["bob: hello", "Missed call from bob"],
+      undefined,
+      ring,
+    ),
     CALL_DELETE: changesNotifications({ channel_id: GROUP }, ["bob: hello", "Missed call from bob"], undefined, ring),
     MESSAGE_REMINDER_DUE: changesNotifications(savedEntry(M1, "buy clay"), ["bob: hello", "buy clay"]),
-    GUILD_SCHEDULED_EVENT_REMINDER: changesNotifications({ guild_id: GUILD, guild_scheduled_event_id: NEW, title: "Fair", body: "Starts soon" }, ["bob: hello", "Starts soon"]),
+    GUILD_SCHEDULED_EVENT_REMINDER: changesNotifications(
+      { guild_id: GUILD, guild_scheduled_event_id: NEW, title: "Fair", body: "Starts soon" },
+      ["bob: hello", "Starts soon"],
+    ),
     NOTIFICATION_PREFERENCES_UPDATE({ sets }) {
       startAlerts();
       sets({ ...preferences, keywords: ["kiln"] }, () => preferences.keywords, ["kiln"]);

@@ -5,6 +5,7 @@ import { browserOf } from "../../core/shell/browser.ts";
 import { isApplePhone } from "../../core/shell/ios.ts";
 import { keepPerson } from "../../core/notifications/person.ts";
 import { Refusal } from "../../core/api/refusal.ts";
+import { deviceNow } from "../../core/time/serverClock.ts";
 import type { Id } from "../../core/api/types.ts";
 import { notifications as text } from "../../i18n/notifications.ts";
 import { reached, setReached, setWanted, wanted } from "../../store/notifications/alertPrefs.ts";
@@ -20,8 +21,12 @@ export type Obstacle = "insecure" | "home" | "browser" | "denied";
 
 /** Maximum wait for the push service. Some browsers wait for it without an end. */
 const MOST_WAIT_MS = 15_000;
-/** Maximum delay of a log-out. */
+/** Maximum wait for turning notifications off. */
 const MOST_LEAVE_MS = 5000;
+
+/** The pause before a device registers again: after a success, and after a failure. */
+const RENEW_MS = 86_400_000;
+const RETRY_MS = 60_000;
 
 const sleep = (ms: number) => new Promise<void>((end) => setTimeout(end, ms));
 
@@ -117,15 +122,29 @@ export function obstacle(): Obstacle | null {
 
 /** Ask for permission, and register this device. Call this in the handler of a click only. Throws the reason for a refusal. */
 export async function turnOn(): Promise<void> {
-  if ((await Notification.requestPermission()) !== "granted") throw new Error(text.here.refused);
+  // Without a recent tap, WebKit answers "denied" even if it has the permission.
+  if (Notification.permission !== "granted" && (await Notification.requestPermission()) !== "granted") throw new Error(text.here.refused);
   setWanted(true);
   await renew();
+}
+
+/** The address that this page has registered, and when it last tried. */
+let endpoint: string | undefined;
+let renewedAt = 0;
+
+/** Register again if the subscription is gone, or never worked. iOS revokes one without an event, and an app stays open for weeks. */
+export async function checkSubscription(): Promise<void> {
+  if (!wanted()) return;
+  const subscription = await (await worker())?.pushManager?.getSubscription().catch(() => null);
+  const isLost = reached() && subscription?.endpoint !== endpoint;
+  if (isLost || Math.abs(deviceNow() - renewedAt) > (reached() ? RENEW_MS : RETRY_MS)) await renew();
 }
 
 /** Tell the server the present address of this device. Push services change addresses without a word. */
 export async function renew(): Promise<void> {
   const current = token();
-  if (!current || !wanted() || obstacle() || Notification.permission !== "granted") return;
+  if (!current || !wanted() || obstacle() || Notification.permission !== "granted") return void setReached(null);
+  renewedAt = deviceNow();
   // Notifications of an open page work without a push service.
   const done = register(current).then(() => setReached(true), () => setReached(false));
   await Promise.race([done, sleep(MOST_WAIT_MS).then(() => reached() ?? setReached(false))]);
@@ -151,6 +170,7 @@ async function subscribe(running: ServiceWorkerRegistration): Promise<void> {
   const { keys } = subscription.toJSON();
   const name = text.devices.device(browserOf(navigator.userAgent));
   await request("POST", "/users/@me/devices", { body: { provider: "web_push", token: subscription.endpoint, keys, name } });
+  endpoint = subscription.endpoint;
 }
 
 /** Return the server key of a subscription in base64url. */
@@ -159,14 +179,15 @@ function keyOf(subscription: PushSubscription): string {
   return btoa(String.fromCharCode(...bytes)).replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "");
 }
 
-/** Stop notifications on this device, also at a log-out. */
+/** Stop notifications on this device. */
 export async function turnOff(): Promise<void> {
   setWanted(false);
-  await Promise.race([leave(), sleep(MOST_LEAVE_MS)]);
+  setReached(null);
+  await Promise.race([unsubscribe(), sleep(MOST_LEAVE_MS)]);
 }
 
 /** End the subscription, and close what the device still shows. */
-async function leave(): Promise<void> {
+export async function unsubscribe(): Promise<void> {
   const running = await worker();
   await keepPerson(null).catch(() => {});
   for (const one of (await running?.getNotifications()) ?? []) one.close();

@@ -4,6 +4,7 @@ import { logIn, M1, M2, M3, ready, receive, TEXT } from "../../../tests/support/
 import type { BulkAckPut } from "../../core/api/schema.ts";
 import { reads } from "../../store/notifications/reads.ts";
 import { readAll } from "../../store/shell/kept.ts";
+import { tokenIs } from "../../store/users/session.ts";
 import { unread } from "../messages/messages.ts";
 import { logOut } from "../users/session.ts";
 import { cancelMark, queueMark, reconcileMarks, resetMarks } from "./readMarks.ts";
@@ -89,6 +90,8 @@ test("reading right after Mark unread counts as later", async () => {
 });
 
 test("a logout sends the marks first", async () => {
+  tokenIs("token");
   await logOut();
+  await wait(1);
   expect(routes()).toEqual(["ack-bulk", "logout"]);
 });

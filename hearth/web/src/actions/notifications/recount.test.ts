@@ -86,3 +86,13 @@ test("the end of a mute recounts, and a failed request is repeated", async () =>
   await settle();
   expect(server).toHaveBeenCalledTimes(2);
 });
+
+test.each(["MESSAGE_DELETE", "MESSAGE_UPDATE"])("a count that %s has overtaken is requested again", async (name) => {
+  server.mockImplementationOnce(() => {
+    receive(name, message(M1, { channel_id: NEW }));
+    return Promise.resolve(Response.json({ ...state(NEW), mention_count: SERVER_COUNT + 1 }));
+  });
+  receive("CHANNEL_CREATE", channel(NEW, { last_message_id: M2 }));
+  await settle();
+  expect(badge(NEW)).toBe(SERVER_COUNT);
+});

@@ -9,7 +9,7 @@ import { channels, hasMessageAccess, isLive, isVoice, setChannelActivity } from 
 import { guilds } from "../../store/guilds/guilds.ts";
 import { outdate } from "../../store/messages/messages.ts";
 import { countingRule, hasNews, reads, setReadState } from "../../store/notifications/reads.ts";
-import { type Audience, onStale } from "../../store/notifications/stale.ts";
+import { type Audience, invalidateRecount, onStale, unreadVersion } from "../../store/notifications/stale.ts";
 import { isBlocked, relationships } from "../../store/users/relationships.ts";
 import { session } from "../../store/users/session.ts";
 import { unconfirmed } from "./readMarks.ts";
@@ -22,13 +22,11 @@ const RETRY_MS = 5000;
 
 /** The stale channels of each planned request. */
 const batches = new Map<string, Set<Id>>();
-/** How often each channel became stale. A response from before the last time is outdated. */
-const versions = new Map<Id, number>();
 
 function schedule(channelId: Id, audience: Audience, delayMs = DELAY_MS): void {
   const channel = channels[channelId];
   if (!channel) return;
-  versions.set(channelId, (versions.get(channelId) ?? 0) + 1);
+  invalidateRecount(channelId);
   const guild = guilds[channel.guild_id ?? ""];
   const key = `${guild && !isArchived(channel) ? guild.id : channelId} ${audience}`;
   if (batches.get(key)?.add(channelId)) return;
@@ -45,7 +43,7 @@ function schedule(channelId: Id, audience: Audience, delayMs = DELAY_MS): void {
 }
 
 const fingerprint = (id: Id) =>
-  JSON.stringify([versions.get(id), reads[id], channels[id]?.last_message_id, channels[id]?.message_count]);
+  JSON.stringify([unreadVersion(id), reads[id], channels[id]?.last_message_id, channels[id]?.message_count]);
 
 async function recount(ids: Id[], audience: Audience): Promise<void> {
   const first = channels[ids[0] ?? ""];

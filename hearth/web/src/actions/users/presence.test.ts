@@ -13,6 +13,7 @@ test("an expired status is removed with one request, also if the server fails", 
   const { keepStatus } = await import("./presence.ts");
   const { apply } = await import("../../store/index.ts");
   const { connectionIs } = await import("../../store/users/session.ts");
+  vi.stubGlobal("document", { visibilityState: "visible" });
   keepStatus();
   const custom_status = { text: "Baking", emoji_id: null, emoji_name: null, expires_at: "2020-01-01T00:00:00Z" };
   apply("READY", { user: { id: "1" }, session_id: "s", private_channels: [], guilds: [], user_settings: { status: "online", custom_status } });

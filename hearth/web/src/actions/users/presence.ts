@@ -2,7 +2,7 @@
 import { createEffect, createMemo, createRoot, on } from "solid-js";
 import type { Activity, CustomStatus } from "../../core/api/types.ts";
 import { apply } from "../../store/index.ts";
-import { isIdle, watchInput } from "../../store/users/idle.ts";
+import { isAway, watchInput } from "../../store/users/idle.ts";
 import { myId, session } from "../../store/users/session.ts";
 import { settings } from "../../store/users/settings.ts";
 import { isFuture } from "../../store/time/clock.ts";
@@ -34,7 +34,7 @@ export function keepStatus(): void {
   createRoot(() => {
     const unexpired = createMemo(() => isFuture(settings.custom_status?.expires_at));
     createEffect(
-      on([() => session.connection === "ready" && session.phase === "in", () => settings.status, () => settings.custom_status, isIdle, unexpired], ([ready, status, kept, afk]) => {
+      on([() => session.connection === "ready" && session.phase === "in", () => settings.status, () => settings.custom_status, isAway, unexpired], ([ready, status, kept, afk]) => {
         if (!ready) return;
         const end = kept?.expires_at;
         const custom = !end || isFuture(end) ? kept : null;

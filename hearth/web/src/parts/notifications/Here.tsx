@@ -24,7 +24,8 @@ export function Here(): JSX.Element {
   const [blocked, setBlocked] = createSignal(obstacle());
   const [busy, setBusy] = createSignal(false);
   const [devices, { refetch }] = createResource(async () => (await listDevices()).devices);
-  const on = () => wanted() && !blocked();
+  // A browser can take the permission back, and only a tap may ask for it again.
+  const on = () => wanted() && !blocked() && (busy() || Notification.permission === "granted");
   const change = async (next: boolean) => {
     setBusy(true);
     await attempt(next ? turnOn : turnOff);
@@ -45,7 +46,7 @@ export function Here(): JSX.Element {
   const hint = () => {
     const why = blocked();
     if (why) return text[why];
-    if (!wanted()) return text.off;
+    if (!on()) return text.off;
     return reached() === false ? text.open : text.on;
   };
   return (

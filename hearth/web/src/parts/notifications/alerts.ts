@@ -1,6 +1,6 @@
 // Notifications, sounds and badges of an open page. Loaded after the first page is on screen.
-import { createEffect, createMemo, createRoot, createSignal, on, onCleanup } from "solid-js";
-import { hearPreferences, loadPreferences, renew } from "../../actions/notifications/push.ts";
+import { createEffect, createMemo, createRoot, createSignal, on, onCleanup, untrack } from "solid-js";
+import { checkSubscription, hearPreferences, loadPreferences, renew } from "../../actions/notifications/push.ts";
 import { afterCrowd } from "../../actions/users/session.ts";
 import { startFocus } from "../../actions/messages/focus.ts";
 import { worker } from "../../actions/shell/worker.ts";
@@ -11,9 +11,9 @@ import { compare } from "../../core/api/snowflake.ts";
 import { type Channel, ChannelType, type Id, type Message } from "../../core/api/types.ts";
 import { serverNow } from "../../core/time/serverClock.ts";
 import { notifications as text } from "../../i18n/notifications.ts";
-import { callSound, messageSound, wanted } from "../../store/notifications/alertPrefs.ts";
+import { callSound, messageSound, reached, wanted } from "../../store/notifications/alertPrefs.ts";
 import { preferences } from "../../store/notifications/alerts.ts";
-import { alertOf, isHeldBack } from "../../store/notifications/alertRules.ts";
+import { alertOf, CALL, isHeldBack } from "../../store/notifications/alertRules.ts";
 import { channelName, channels, isPrivate } from "../../store/guilds/channels.ts";
 import { setReplyingTo } from "../../store/messages/targets.ts";
 import { authorName, guilds } from "../../store/guilds/guilds.ts";
@@ -21,10 +21,11 @@ import { addStore } from "../../store/index.ts";
 import { messages } from "../../store/messages/messages.ts";
 import type { SavedMessage } from "../../store/messages/saved.ts";
 import { isOnScreen } from "../../store/shell/place.ts";
-import { isBeingRead, lastRead, totalMentions } from "../../store/notifications/reads.ts";
+import { isBeingRead, lastRead, reads, totalMentions } from "../../store/notifications/reads.ts";
 import { myId, session, token } from "../../store/users/session.ts";
 import { statusOf, users } from "../../store/users/users.ts";
 import { ringing, voicesIn } from "../../store/voice/voice.ts";
+import { isAppleApp } from "../../ui/install.ts";
 import { navigate, path } from "../../ui/router.ts";
 import { canPlayEffects } from "../../actions/voice/autoplay.ts";
 import { firstLine } from "../messages/markup/plainText.ts";
@@ -34,13 +35,17 @@ import { type EventReminder, eventReminder, remindOf } from "./reminder.ts";
 import { inMainWindow } from "../shell/keyboard/navigation.ts";
 import { takeAnswer } from "../../core/notifications/answer.ts";
 import { answerCall } from "../voice/showCall.ts";
-import { isAtHome } from "../shell/home.ts";
+import { isConversationCovered } from "../messages/timeline/attention.ts";
+import { isLeftToPush, mayBePushed, unlessPushed } from "./duplicates.ts";
 
 /** Pause between two sounds for the same channel. */
 const SOUND_MS = 30_000;
 const RING_MS = 3000;
 /** How long a page that the Answer button opened waits to learn of the call. */
 const ANSWER_WAIT_MS = 15_000;
+
+/** WebKit refuses to close a notification that is younger than this. */
+const APPLE_MIN_LIFETIME_MS = 30_000;
 
 /** The tag of the notification for many channels at once. The server uses the same. */
 const BURST = "burst";
@@ -68,7 +73,7 @@ const plain = new Map<string, Notification>();
 
 /** Return whether the person has a channel before their eyes. */
 const isOpen = (channelId: Id): boolean =>
-  isBeingRead(channelId) || (inMainWindow() && !isAtHome() && isOnScreen(channelId) && document.hasFocus() && document.visibilityState === "visible");
+  isBeingRead(channelId) || (inMainWindow() && !isConversationCovered() && isOnScreen(channelId) && document.hasFocus() && document.visibilityState === "visible");
 
 /** Return the title and text of a channel's notification, for its newest message and the number of unread ones. */
 function wordsOf(message: Message, channel: Channel, kind: "mention" | "message", count: number): { title: string; body: string } {
@@ -94,8 +99,19 @@ function wordsOfBurst(message: Message, channel: Channel, all: Shown[]): { title
   return { title, body: text.burstSaid({ name, place, text: firstLine(message, channel.guild_id) }) };
 }
 
+/** The person's newest message, until it has marked its channel as read. That can take a recount. */
+const [ownMessage, setOwnMessage] = createSignal<Message>();
+
+function closeAnswered(): void {
+  const message = ownMessage();
+  if (!message || compare(reads[message.channel_id]?.last ?? "0", message.id) < 0) return;
+  setOwnMessage(undefined);
+  read({ channel_id: message.channel_id, message_id: message.id });
+}
+
 function hear(message: Message): void {
-  if (message.author.id === myId()) return seen(message.channel_id);
+  if (message.type === CALL) callMessages.set(message.channel_id, message);
+  if (message.author.id === myId()) return void setOwnMessage(message);
   const channel = channels[message.channel_id];
   if (!channel || isOpen(channel.id)) return;
   const kind = alertOf(message, serverNow());
@@ -107,15 +123,29 @@ function hear(message: Message): void {
   const recent = [...shown.values()].filter((each) => each.guild && now - each.at < BURST_MS);
   const burst = Boolean(channel.guild_id) && recent.length > BURST_CHANNELS;
   if (burst) one.inBurst = true;
-  if (!isLeader()) return;
+  if (!isLeader() || isLeftToPush()) return;
+  const notify = () => {
+    // It may have been read, deleted or followed by another message meanwhile.
+    if (shown.get(channel.id) === one) announce(message, channel, kind, one.count, burst ? recent : null);
+  };
+  const delayMs = kind === "message" ? preferences.delay_s * 1000 : 0;
+  if (mayBePushed(Date.parse(message.timestamp) + delayMs)) unlessPushed(channel.id, message.id, notify);
+  else notify();
+}
+
+/** Play a message's sound, and show its notification. `burst` has the channels that share one. */
+function announce(message: Message, channel: Channel, kind: "mention" | "message", count: number, burst: Shown[] | null): void {
+  const now = performance.now();
   const tag = burst ? BURST : tagOf(channel.id);
   const loud = now - (soundAt.get(tag) ?? -SOUND_MS) >= SOUND_MS;
   // Browsers keep a page silent until the first click. The notification then makes the sound of the system.
   const mute = !canPlayEffects();
   if (loud) soundAt.set(tag, now);
   if (loud && !mute) playAlert(kind);
+  // On iOS, a tag replaces nothing, so an update would be a second notification.
+  if (!loud && isAppleApp()) return;
   void show({
-    ...(burst ? wordsOfBurst(message, channel, recent) : wordsOf(message, channel, kind, one.count)),
+    ...(burst ? wordsOfBurst(message, channel, burst) : wordsOf(message, channel, kind, count)),
     navigate: `/channels/${channel.guild_id ?? "@me"}/${channel.id}/${message.id}`,
     tag,
     icon: preferences.show_text && !burst ? avatarUrl(message.author) : undefined,
@@ -176,15 +206,13 @@ function catchUp(): void {
   }
 }
 
-function remind(due: SavedMessage): void {
-  const notification = remindOf(due);
-  if (!document.hasFocus() && isLeader()) void show(notification);
+function showReminder(notification: Pushed["notification"], dueMs: number): void {
+  const isPushed = isLeftToPush() || (reached() && mayBePushed(dueMs));
+  if (!document.hasFocus() && isLeader() && !isPushed) void show(notification);
 }
 
-function remindOfEvent(due: EventReminder): void {
-  const notification = eventReminder(due);
-  if (!document.hasFocus() && isLeader()) void show(notification);
-}
+const remind = (due: SavedMessage) => showReminder(remindOf(due), Date.parse(due.save_data.due_at ?? ""));
+const remindOfEvent = (due: EventReminder) => showReminder(eventReminder(due), due.sent_at ?? NaN);
 
 const callTag = (channelId: Id) => `call${channelId}`;
 
@@ -196,6 +224,7 @@ const callTag = (channelId: Id) => `call${channelId}`;
 async function tidy(): Promise<void> {
   if (document.visibilityState !== "visible") return;
   for (const one of (await (await worker())?.getNotifications()) ?? []) {
+    if ((one.data as { hasReply?: boolean } | null)?.hasReply) continue;
     // Safari shows pushes by itself, and keeps their address in a field of its own.
     const address = (one.data as { path?: string } | null)?.path ?? (one as { navigate?: string }).navigate;
     const about = messageOf(pathOf(address, location.href));
@@ -220,6 +249,25 @@ async function checkAnswer(): Promise<void> {
   if (setAnswered(await takeAnswer())) setTimeout(setAnswered, ANSWER_WAIT_MS, null);
 }
 
+/** The message of each channel's latest call. */
+const callMessages = new Map<Id, Message>();
+
+/** Return the message of a channel's call, if the server may have pushed that call by now. */
+function lateCallMessage(id: Id): Message | undefined {
+  const message = callMessages.get(id);
+  return message && mayBePushed(Date.parse(message.timestamp)) ? message : undefined;
+}
+
+/** Show a call's notification, unless a push has told of the call or its state has changed again. */
+function showCall(id: Id, notification: Pushed["notification"]): void {
+  if (isLeftToPush()) return;
+  const message = lateCallMessage(id);
+  if (!message) return void show(notification);
+  unlessPushed(id, message.id, () => {
+    if (callers.has(id) === (notification.data?.kind === "call")) void show(notification);
+  });
+}
+
 /** Replace the notification of a call that ended unanswered. */
 function missed(id: Id): void {
   const [channel, caller] = [channels[id], callers.get(id)];
@@ -227,7 +275,7 @@ function missed(id: Id): void {
   callers.delete(id);
   if (!isLeader()) return;
   const user = preferences.show_text ? users[caller] : undefined;
-  void show({
+  showCall(id, {
     title: user ? text.missed({ name: authorName(undefined, user) }) : text.hidden.missed,
     body: user && channel.type !== ChannelType.DM ? channelName(channel) : "",
     navigate: `/channels/@me/${id}/${channel.last_message_id ?? id}`,
@@ -263,7 +311,8 @@ function watchCalls(): void {
   createEffect(() => {
     if (!rings()) return;
     const ring = () => isLeader() && playAlert("ring");
-    ring();
+    // A page that thaws may be about to learn that the call has ended.
+    if (!untrack(ringing).every(lateCallMessage)) ring();
     const timer = setInterval(ring, RING_MS);
     onCleanup(() => clearInterval(timer));
   });
@@ -278,7 +327,7 @@ function called(id: Id): void {
   const named = preferences.show_text;
   const icon = named ? avatarUrl(users[caller]) : undefined;
   const title = named ? text.call({ name: channelName(channel) }) : text.hidden.call;
-  void show({ title, navigate: `/channels/@me/${id}`, tag: callTag(id), icon, data: { kind: "call" }, silent: canPlayEffects() || !callSound() || statusOf(myId()) === "dnd" });
+  showCall(id, { title, navigate: `/channels/@me/${id}`, tag: callTag(id), icon, data: { kind: "call" }, silent: canPlayEffects() || !callSound() || statusOf(myId()) === "dnd" });
 }
 
 /** Follow a click on a notification. */
@@ -316,9 +365,14 @@ export function startAlerts(): void {
       GUILD_SCHEDULED_EVENT_REMINDER: remindOfEvent,
     },
   });
-  document.addEventListener("visibilitychange", () => void tidy());
+  document.addEventListener("visibilitychange", () => {
+    void tidy();
+    if (document.visibilityState === "visible") void checkSubscription();
+  });
+  if (isAppleApp()) setInterval(() => void tidy(), APPLE_MIN_LIFETIME_MS);
   navigator.serviceWorker?.addEventListener("message", follow);
   createRoot(() => {
+    createEffect(closeAnswered);
     // Each log-in and each new password gives a new token, and the server forgets the devices of the old one.
     createEffect(on(token, () => void renew()));
     const mentions = createMemo(() => (session.phase === "in" ? totalMentions() : 0));

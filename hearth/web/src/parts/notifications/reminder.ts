@@ -32,6 +32,7 @@ export interface EventReminder {
   title: string;
   body: string;
   silent: boolean;
+  sent_at?: number;
 }
 
 /** Show in the window that an event starts, and return its notification. */

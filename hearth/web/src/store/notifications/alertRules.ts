@@ -11,7 +11,7 @@ import { statusOf } from "../users/users.ts";
 import { hasOwnKeyword, preferences } from "./alerts.ts";
 
 /** Messages that the server writes about a call; the call itself rings. */
-const CALL = 3;
+export const CALL = 3;
 
 /** Return whether notifications are held back now: do not disturb, or quiet hours for this person. */
 export function isHeldBack(authorId: Id, wallMs: number): boolean {

@@ -5,14 +5,14 @@ import type { UnreadStateObject } from "../../core/api/schema.ts";
 import { compare, createdMs, idAt, newer } from "../../core/api/snowflake.ts";
 import { isAside, isForum, isThread } from "../../core/threads/threads.ts";
 import { type Channel, type Id, type Message, type ReadState } from "../../core/api/types.ts";
-import { channels, hasMessageAccess, isPrivate, isWritten } from "../guilds/channels.ts";
+import { channels, hasMessageAccess, headBeforeEvent, isPrivate, isWritten } from "../guilds/channels.ts";
 import type { Reducers } from "../events.ts";
 import { guilds, memberOf } from "../guilds/guilds.ts";
 import { hasOwnKeyword, isUserMessage, preferenceChanges } from "./alerts.ts";
 import { mutedChannel, mutedGuild, suppressed } from "./notify.ts";
 import { isBlocked } from "../users/relationships.ts";
 import { myId } from "../users/session.ts";
-import { markStale } from "./stale.ts";
+import { invalidateRecount, markStale } from "./stale.ts";
 
 interface Read {
   last: Id;
@@ -139,6 +139,14 @@ export function countingRule(channel: Channel): string | null {
 /** The result of a poll has the author of the poll, who may be away. */
 const isOwn = (message: Message): boolean => message.author.id === myId() && message.type !== 46;
 
+/** Return whether an own message may have left its channel unread. Its event doesn't say, because all readers get it. */
+function mayKeepUnread(message: Message): boolean {
+  const channel = channels[message.channel_id];
+  const startsPost = message.id === message.channel_id;
+  if (!channel || startsPost) return false;
+  return message.keeps_unread ?? isNewIn(channel, headBeforeEvent());
+}
+
 /** Return whether a message counts as a mention in badges. */
 export function names(message: Message): boolean {
   const channel = channels[message.channel_id];
@@ -161,6 +169,7 @@ export function setReadState(state: UnreadStateObject): void {
 
 /** Take deleted messages out of a channel's badge. */
 function dropMentions(channelId: Id, deletedIds: Id[]): void {
+  invalidateRecount(channelId);
   const read = reads[channelId];
   // The server never marks a channel as read for a message that is deleted at once.
   if (read && read.sent === read.last && deletedIds.includes(read.last)) markStale(channelId, "user");
@@ -198,9 +207,12 @@ export const reducers: Reducers = {
   },
   MESSAGE_CREATE(d: Message) {
     const was = reads[d.channel_id];
+    // The event came before this response, and has marked the channel as read on this page alone.
+    if (d.keeps_unread && was?.sent === d.id) markStale(d.channel_id, "user");
     // An own message arrives twice, possibly with others in between.
     if (was && compare(d.id, was.last) <= 0) return;
     if (isOwn(d)) {
+      if (mayKeepUnread(d)) return markStale(d.channel_id, "user");
       noteRead(d.channel_id, d.id);
       return setReads(d.channel_id, "sent", d.id);
     }
@@ -216,6 +228,7 @@ export const reducers: Reducers = {
   MESSAGE_UPDATE(d: Partial<Message> & { id: Id; channel_id: Id }) {
     const { last = "0", mentions = 0, mentionIds = [] } = reads[d.channel_id] ?? {};
     if (!d.author || compare(d.id, last) <= 0) return;
+    invalidateRecount(d.channel_id);
     // An edit can remove a mention. Right after the post, it can also add a keyword.
     const mayHaveCounted = mentionIds.includes(d.id) || mentions > mentionIds.length;
     if ((mayHaveCounted && (d.edited_timestamp || d.flags)) || hasOwnKeyword(d as Message)) markStale(d.channel_id);

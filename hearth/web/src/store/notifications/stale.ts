@@ -13,3 +13,12 @@ export function onStale(next: typeof handler): void {
 export function markStale(channelId: Id, audience: Audience = "members"): void {
   handler(channelId, audience);
 }
+
+const versions = new Map<Id, number>();
+
+export const unreadVersion = (channelId: Id): number => versions.get(channelId) ?? 0;
+
+/** Make a running recount start over, because its response may predate a change. */
+export function invalidateRecount(channelId: Id): void {
+  versions.set(channelId, unreadVersion(channelId) + 1);
+}
