@@ -220,9 +220,16 @@ def select_layers(
     ideal = {request.ssrc: ideal_layer(request) for request in requests}
     bandwidth.rate = sum(slot.layer.bitrate for slot in slots if slot.layer is not None)
     viewer.ideal_bitrate = total_bitrate(requests, ideal)
-    viewer.min_bitrate = minimum_bitrate(requests)
+    viewer.min_bitrate = minimum_bitrate(
+        [
+            request._replace(bitrates=[track.budget.minimum(request.bitrates[0])])
+            if request.screen and request.bitrates[0]
+            else request
+            for _, track, _, request in shown
+        ]
+    )
     # A viewer with any share keeps its first stream, even if that has grown since the division.
-    cap = min(max(viewer.cap, viewer.min_bitrate), max_bitrate) if viewer.cap else 0.0
+    cap = min(max(viewer.cap, minimum_bitrate(requests)), max_bitrate) if viewer.cap else 0.0
     budget = min(max(bandwidth.estimate, full_screens_budget(requests)), bandwidth.ceiling)
     chosen = allocate(requests, budget, cap)
     within_cap = ideal if cap == math.inf else allocate(requests, math.inf, cap)

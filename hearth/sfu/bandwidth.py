@@ -22,6 +22,9 @@ _GROWTH = 1.08
 """Growth per second without congestion, up to 1.5 times the send rate."""
 
 _LOSS_HIGH, _LOSS_LOW = 0.10, 0.02
+_LOSS_RANDOM, _FLAT_RTT_S = 0.20, 0.02
+"""This much loss is tolerated while the round trip stays flat. A full link would also queue."""
+
 _LOSS_SEVERE = 0.25
 """Above this loss rate, the delivered bitrate is taken as the bandwidth."""
 
@@ -107,6 +110,8 @@ class BandwidthEstimator:
         self.probe: BandwidthProbe | None = None
         self.needs_update = False
         """Whether a report shows severe loss. If so, call `update` immediately."""
+        self.latest_loss = (0.0, -math.inf)
+        """The loss rate of the newest reports, and when they were evaluated."""
         self._remb: tuple[float, float] | None = None
         self._remb_fell = False
         self._highest: dict[int, int] = {}
@@ -175,6 +180,12 @@ class BandwidthEstimator:
             self._on_congestion(self.rate, 0.5, 1.0, now)
             self.needs_update = True
 
+    def excuse(self, until: float) -> None:
+        """Ignore congestion until this time, because it is the server's."""
+        self._ignore_until = max(self._ignore_until, until)
+        self._overloaded_at = min(self._overloaded_at, until - 2 * _PERSISTENT_S)
+        self.probe = None
+
     def update(self, now: float) -> float:
         """Return the estimate, updated by all reports."""
         elapsed = 0.0 if self._updated_at is None else min(now - self._updated_at, 2.0)
@@ -194,7 +205,7 @@ class BandwidthEstimator:
             self._queued = 0
         elif self._has_too_many_nacks:
             self._back_off(self.estimate, now)
-        elif loss > _LOSS_HIGH and not by_chance:
+        elif not by_chance:
             delivered = 1 - (loss if loss > _LOSS_SEVERE else loss / 2)
             self._on_congestion(sent, delivered, loss, now)
         elif remb is not None and fell and self.rate and sent > MIN_BITRATE and remb < tolerated:
@@ -253,14 +264,22 @@ class BandwidthEstimator:
         tolerated_s = _MAX_DELAY_SPIKE_S if self.is_limited and self.probe is None else 0.0
         return self._queued >= 2 and self._rtts[-1][1] - self._queued_since >= tolerated_s
 
+    @property
+    def _tolerated_loss(self) -> float:
+        rtts = [rtt for rtt, _ in self._rtts]
+        is_flat = bool(rtts) and min(rtts[-3:]) - min(rtts) < _FLAT_RTT_S
+        return _LOSS_RANDOM if is_flat else _LOSS_HIGH
+
     def _losses(self, now: float) -> tuple[float, bool]:
-        """Return the recent loss rate, and whether chance explains it."""
+        """Return the recent loss rate, and whether it's tolerable or explained by chance."""
+        if self._expected:
+            self.latest_loss = self._lost / self._expected, now
         self._reported = [report for report in self._reported if now - report[0] < _REPORT_TTL_S]
         self._reported.append((now, self._lost, self._expected))
         self._lost = self._expected = 0.0
         lost = sum(report[1] for report in self._reported)
         expected = sum(report[2] for report in self._reported)
-        high = _LOSS_HIGH * expected
+        high = self._tolerated_loss * expected
         return lost / expected if expected else 0.0, lost <= high + _LOSS_SIGMAS * math.sqrt(high)
 
     def _maybe_probe(self, now: float) -> None:

@@ -118,6 +118,7 @@ class SelectWebSocket(_Message, frozen=True, tag="SelectWebSocket"):
 
     peer: int
     tracks: tuple[TrackDeclaration, ...]
+    host: str = ""
 
 
 class SetLaneOpen(_Message, frozen=True, tag="SetLaneOpen"):
@@ -237,6 +238,7 @@ class Pulse(_Message, frozen=True, tag="Pulse"):
     drops: int
     video_bitrate: int = 0
     capped_viewers: int = 0
+    upload_limit: int = 0
 
 
 class SendMedia(_Message, frozen=True, tag="SendMedia"):

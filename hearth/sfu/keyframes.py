@@ -48,6 +48,10 @@ class KeyframeThrottle:
         elif (duration_s := now - self._started_at) > SLOW_KEYFRAME_S:
             self._drained_at = now + min(duration_s, MAX_COOLDOWN_S)
 
+    def end_cooldown(self) -> None:
+        """Record that the keyframe was slow in the server's own queue, which is being dropped."""
+        self._drained_at = -inf
+
     def on_request_sent(self, now: float) -> None:
         """Record a request to the publisher."""
         self._requested_at = now

@@ -24,6 +24,7 @@ from hearth.sfu.sfu import Sfu
 from hearth.sfu.transport.bot_udp import UdpBotServer
 from hearth.util.loop_lag import LoopLagMonitor
 from hearth.util.metrics import resident_bytes
+from hearth.util.shared_uplink import SharedUplink
 
 
 class InProcessMedia:
@@ -63,6 +64,7 @@ class InProcessMedia:
         """Return statistics. All but the room count cover the whole process."""
         rooms = self.sfu.rooms.values()
         peers = [peer for room in rooms for peer in room.peers]
+        limit = self.sfu.uplink.limit
         return [
             MediaHealth(
                 process="main",
@@ -76,6 +78,7 @@ class InProcessMedia:
                 restarts=0,
                 video_bitrate=int(sum(peer.bandwidth.rate for peer in peers)),
                 capped_viewers=sum(peer.is_capped for peer in peers),
+                upload_limit=0 if limit == math.inf else int(limit),
             )
         ]
 
@@ -99,7 +102,8 @@ def configure(sfu: Sfu, udp: socket.socket, settings: MediaSettings) -> None:
     sfu.network_status = settings.network_status
     sfu.viewer_bits = settings.viewer_kbps * 1000 or math.inf
     sfu.upload.bitrate = settings.upload_kbps * 1000 or math.inf
-    sfu.process_index = settings.process_index
+    sfu.process_index = sfu.uplink.process_index = settings.process_index
+    sfu.uplink.shared = SharedUplink(settings.uplink_descriptor)
     sfu.advertise(Advertisement(tuple(map(MediaEndpoint, settings.hosts))))
     sfu.tcp_port = settings.tcp_port
     sfu.name = settings.name

@@ -83,3 +83,29 @@ class SequenceRewriter:
             self.last = number
             self.last_timestamp = mapped
         return number, mapped
+
+
+class DuplicateFilter:
+    """Lets each sequence number pass once, because SRTP derives a packet's nonce from it."""
+
+    def __init__(self, window: int) -> None:
+        self._window = window
+        self._newest: int | None = None
+        self._skipped = 0
+        """Bit N is set if the number N before the newest may still come."""
+
+    def admit(self, sequence: int) -> bool:
+        """Return whether a number is new. One that is further behind than the window may not be."""
+        ahead = 1 if self._newest is None else (sequence - self._newest) % SEQUENCE_MODULUS
+        if 0 < ahead < SEQUENCE_MODULUS // 2:
+            self._newest = sequence
+            if ahead > 1 or self._skipped:
+                step = min(ahead, self._window)
+                skipped = self._skipped << step | (1 << step) - 2
+                self._skipped = skipped & (1 << self._window) - 1
+            return True
+        behind = -ahead % SEQUENCE_MODULUS
+        if not self._skipped >> behind & 1:
+            return False
+        self._skipped ^= 1 << behind
+        return True

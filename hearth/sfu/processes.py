@@ -132,8 +132,8 @@ class RemotePeer:
         )
         return response.text
 
-    def select_websocket(self, tracks: Sequence[TrackDeclaration]) -> None:
-        self._send(control.SelectWebSocket(self.number, tuple(tracks)))
+    def select_websocket(self, tracks: Sequence[TrackDeclaration], host: str = "") -> None:
+        self._send(control.SelectWebSocket(self.number, tuple(tracks), host))
 
     def set_lane_open(self, lane: Lane, is_open: bool) -> None:
         self._send(control.SetLaneOpen(self.number, lane, is_open))
@@ -292,13 +292,14 @@ class MediaProcess:
                 stack.callback(sock.close)
                 sock.setblocking(False)
             child_fds = child_control.fileno(), self._udp.fileno(), child_handover.fileno()
+            uplink = self._begin.settings.uplink_descriptor
             process = await child_process.start_module(
                 "hearth.sfu.worker",
                 *child_fds,
                 pid_last=True,
                 stdin=DEVNULL,
                 stdout=DEVNULL,
-                pass_fds=child_fds,
+                pass_fds=child_fds if uplink < 0 else (*child_fds, uplink),
             )
             child_control.close()
             child_handover.close()
@@ -448,7 +449,7 @@ class MediaProcess:
 
 
 class MediaProcessPool:
-    """A media server with one process per socket. They split the upload limit equally."""
+    """A media server with one process per socket. They split the operator's limit equally."""
 
     def __init__(
         self, listener: MediaListener, udp: Sequence[socket.socket], settings: MediaSettings
@@ -532,6 +533,7 @@ class MediaProcessPool:
                 restarts=process.restarts,
                 video_bitrate=process.stats.video_bitrate,
                 capped_viewers=process.stats.capped_viewers,
+                upload_limit=process.stats.upload_limit,
             )
             for process in self._processes
         ]

@@ -1,5 +1,7 @@
 """Reception statistics for one stream: loss, jitter and packets to NACK."""
 
+from typing import NamedTuple
+
 from hearth.sfu.rtcp import ReportBlock
 from hearth.sfu.rtp import SEQUENCE_MODULUS
 
@@ -7,21 +9,35 @@ MAX_MISSING = 256
 """Maximum missing packets to track. A larger gap resets the tracking."""
 
 _MAX_NACKS = 6
-_REORDER_THRESHOLD = 2
-"""NACK a packet after this many later ones. Until then it may just be reordered."""
 
 _MAX_URGENT = 16
 """With more packets missing, NACKs wait for the timer, which bounds the work per packet."""
 
-_NACK_INTERVAL_S = 0.06
-_NACK_TIMEOUT_S = 1.0
+
+class NackPolicy(NamedTuple):
+    """When a stream's missing packets are requested."""
+
+    reorder_packets: int
+    """NACK a packet after this many later ones. Until then it may just be reordered."""
+    max_behind: int
+    """A packet with more later ones is useless."""
+    interval_s: float
+    timeout_s: float
+
+
+VIDEO_NACKS = NackPolicy(2, SEQUENCE_MODULUS, 0.06, 1.0)
+AUDIO_NACKS = NackPolicy(1, 12, 0.035, 0.25)
+"""Audio packets are far apart, and listeners wait only briefly for them."""
 
 
 class ReceiveStats:
     """The statistics of one SSRC. Sans-I/O."""
 
-    def __init__(self, ssrc: int, clock: int, sequence: int) -> None:
+    def __init__(
+        self, ssrc: int, clock: int, sequence: int, nacks: NackPolicy = VIDEO_NACKS
+    ) -> None:
         self.ssrc = ssrc
+        self._nacks = nacks
         self._clock = clock
         self._first = sequence
         self.highest = sequence
@@ -67,13 +83,15 @@ class ReceiveStats:
         self.has_new_gap = False
         if not self._missing:
             return []
-        threshold = 1 if ends_frame else _REORDER_THRESHOLD
+        policy = self._nacks
+        threshold = 1 if ends_frame else policy.reorder_packets
         nacks: list[int] = []
         for number, (since, due, tries) in list(self._missing.items()):
-            if tries >= _MAX_NACKS or now - since > _NACK_TIMEOUT_S:
+            behind = self.highest - number
+            if tries >= _MAX_NACKS or now - since > policy.timeout_s or behind > policy.max_behind:
                 del self._missing[number]
-            elif due <= now and (self.highest - number >= threshold or now - since > 0.02):
-                self._missing[number] = (since, now + _NACK_INTERVAL_S, tries + 1)
+            elif due <= now and (behind >= threshold or now - since > 0.02):
+                self._missing[number] = (since, now + policy.interval_s, tries + 1)
                 nacks.append(number % SEQUENCE_MODULUS)
             elif not tries:
                 self.has_new_gap = True

@@ -10,7 +10,6 @@ from typing import Protocol
 from hearth.core.voice.media_messages import Lane, MediaMessage, TrackDeclaration
 from hearth.core.voice.ports import (
     MICROPHONE,
-    PRIORITY,
     MediaKind,
     MediaListener,
     MediaPermissions,
@@ -65,6 +64,10 @@ class RoomHost(Protocol):
         """Divide the upload limit among all viewers."""
         ...
 
+    def on_pong(self, peer: Peer, token: int) -> None:
+        """A peer has answered a ping."""
+        ...
+
     def on_peer_left(self, room: Room) -> None:
         """A peer left a room."""
         ...
@@ -86,6 +89,15 @@ class PeerConnection(Protocol):
     tracks: dict[str, AudioTrack | VideoTrack]
     """MID → the track that the browser publishes in that section."""
 
+    @property
+    def remote_host(self) -> str:
+        """The browser's IP address, or "" while it can't be pinged."""
+        ...
+
+    def ping(self, token: int) -> None:
+        """Ask the browser to echo a token at once, to `RoomHost.on_pong`."""
+        ...
+
     def tick(self, now: float) -> None:
         """Run due timers. Called about every 50 ms."""
         ...
@@ -93,6 +105,10 @@ class PeerConnection(Protocol):
     def close(self) -> None:
         """Release everything that the connection holds."""
         ...
+
+
+class NewCertificateError(ValueError):
+    """An offer belongs to another WebRTC connection than the previous one."""
 
 
 class WebRtcPeerConnection(PeerConnection, Protocol):
@@ -105,6 +121,8 @@ class WebRtcPeerConnection(PeerConnection, Protocol):
 
 class WebSocketPeerConnection(PeerConnection, Protocol):
     """See `hearth.sfu.transport.websocket`."""
+
+    client_host: str
 
     def publish(self, tracks: Sequence[TrackDeclaration]) -> None:
         """Replace the published tracks."""
@@ -169,7 +187,11 @@ class Room:
             viewer.screen_bitrates = [track.layers[-1].peak_bitrate for track in screens]
         if audience_changed:
             self.sfu.share_upload()
-        update_screen_budgets(video_slots, video, self.sfu.screen_allowance, now)
+        is_metered = any(
+            peer.screen_bitrates and self.sfu.upload.is_metered(peer) for peer, _ in viewers
+        )
+        allowance = self.sfu.screen_allowance if is_metered else self.sfu.viewer_bits
+        update_screen_budgets(video_slots, video, allowance, now)
         for viewer, _ in viewers:
             select_layers(viewer, video_slots[viewer], self.sfu.viewer_bits, now)
         peers = [peer for peer, _ in viewers]
@@ -242,7 +264,8 @@ class Room:
         ]
         if len(publishers) > self.sfu.loudest:
             pairs = [(peer, peer.voice) for peer in publishers]
-            audible = select_loudest(pairs, self.sfu.loudest, self._audible)
+            priority = {peer for peer in publishers if peer.permissions.priority}
+            audible = select_loudest(pairs, self.sfu.loudest, self._audible, priority)
         else:
             audible = set(publishers)
         if audible != self._audible:
@@ -284,7 +307,7 @@ class Peer:
         self.screen_bitrates: list[float] = []
         """The recent peak of each screen that its link can take in full."""
         self.is_capped = False
-        """Whether it gets less video because of the operator's limits."""
+        """Whether it gets less video because of the server's limits."""
         self.video_report = VideoReport()
         self.stream_status: Sequence[StreamStatus] = []
         """The status that its client was last sent."""
@@ -398,9 +421,16 @@ class Peer:
                 self.webrtc = webrtc
         if self.closed or self.webrtc is None:
             raise ValueError("The connection is closed.")
-        return self.webrtc.offer(sdp)
+        try:
+            return self.webrtc.offer(sdp)
+        except NewCertificateError:
+            # The browser has started over, and its notice was lost with the old network.
+            self.webrtc.close()
+            self.webrtc = None
+            self.sfu.listener.on_streams_changed(self)
+            return await self.offer(sdp)
 
-    def select_websocket(self, tracks: Sequence[TrackDeclaration]) -> None:
+    def select_websocket(self, tracks: Sequence[TrackDeclaration], host: str = "") -> None:
         """Use WebSockets for media until the next offer."""
         if self.closed:
             return
@@ -409,6 +439,7 @@ class Peer:
                 self.webrtc.close()
                 self.webrtc = None
             self.websocket = self.sfu.connect_websocket(self)
+        self.websocket.client_host = host
         self.websocket.publish(tracks)
         self.sfu.listener.on_streams_changed(self)
 
@@ -455,12 +486,7 @@ class Peer:
 
     def notify_speaking(self) -> None:
         """Notify the room of the peer's speaking state."""
-        flags = (
-            MICROPHONE | (PRIORITY if self.permissions.priority else 0)
-            if self.voice.speaking
-            else 0
-        )
-        self.sfu.listener.on_speaking(self, flags)
+        self.sfu.listener.on_speaking(self, MICROPHONE if self.voice.speaking else 0)
 
     def tick(self, now: float) -> None:
         """Run due timers. Called about every 50 ms."""
@@ -468,9 +494,8 @@ class Peer:
             self.bot.tick(now)
         if (connection := self.connection) is not None:
             connection.tick(now)
-            for track in [*connection.tracks.values()]:
-                if isinstance(track, VideoTrack):
-                    track.tick(now)
+        for track in self.tracks():
+            track.tick(now)
 
     def close(self) -> None:
         """Leave the room. Idempotent."""

@@ -12,9 +12,6 @@ _ONE_BYTE, _TWO_BYTES = 0xBEDE, 0x1000
 MAX_PACKET_BYTES = 1400
 """Maximum size of a received RTP packet, so forwarded copies fit any network's MTU."""
 
-MAX_BURST_PACKETS = 16
-"""How many packets of a frame are sent to a viewer at once."""
-
 PACKET_OVERHEAD_BYTES = 70
 """The approximate size of a packet's IP, UDP and RTP headers and its authentication tag."""
 

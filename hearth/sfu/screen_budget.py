@@ -47,6 +47,10 @@ class ScreenBudget:
         share = _BINDING_SHARE / 2 if self.limit else _BINDING_SHARE
         self.limit = cause if bitrate > share * self.max_bitrate else None
 
+    def minimum(self, bitrate: float) -> float:
+        """Return the bits/s that a layer can be asked to shrink to, rather than be paused."""
+        return bitrate if self._is_ignored else min(bitrate, MIN_BITRATE)
+
     def predict(self, bitrate: float) -> float:
         """Return the bits/s to plan with. Nobody should be paused while the sender adapts."""
         return bitrate if self._is_ignored else min(bitrate, self.max_bitrate)

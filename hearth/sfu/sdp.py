@@ -69,6 +69,7 @@ class SdpOffer(NamedTuple):
     ufrag: str
     fingerprints: list[tuple[str, str]]
     sections: list[MediaSection]
+    password: str
 
 
 class SsrcPair(NamedTuple):
@@ -123,7 +124,8 @@ def parse(text: str) -> SdpOffer:
         raise ValueError("The offer has no fingerprint.")
     if next(iter(_values(all_lines, "setup")), "actpass") == "passive":
         raise ValueError("The offer wants us to begin the handshake.")
-    return SdpOffer(ufrag, fingerprints, sections)
+    password = next(iter(_values(all_lines, "ice-pwd")), "")
+    return SdpOffer(ufrag, fingerprints, sections, password[:256])
 
 
 def _values(lines: Sequence[str], name: str) -> list[str]:
@@ -345,6 +347,8 @@ def _media_lines(section: MediaSection, own: SsrcPair | None, *, stereo: bool) -
             lines += [
                 f"a=rtpmap:{number} opus/48000/2",
                 f"a=fmtp:{number} minptime=10;useinbandfec=1;{mode}",
+                # No browser offers this, but Chromium follows the answer.
+                f"a=rtcp-fb:{number} nack",
             ]
             continue
         lines.append(f"a=rtpmap:{number} {codec.name}/90000")

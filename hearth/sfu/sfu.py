@@ -7,7 +7,7 @@ import logging
 import math
 import secrets
 import socket
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -21,6 +21,7 @@ from hearth.core.voice.ports import (
 from hearth.sfu.allocator import UploadDemand, divide_upload, fair_shares
 from hearth.sfu.room import ESTIMATE_INTERVAL_S, Peer, Room
 from hearth.sfu.transport.udp import UdpSocket, bind_udp
+from hearth.sfu.uplink.control import UplinkControl
 from hearth.sfu.upload import UploadPacer
 from hearth.util.network_status import read_network_status
 
@@ -42,6 +43,9 @@ _PAYLOAD_SHARE = 0.9
 _SCREEN_GROWTH = 0.6
 """A screen's bitrate follows its allowance, so it is taken to want this much more."""
 
+_SHARP_DROP = 0.9
+"""Viewers and senders learn at once that the upload limit has fallen below this share."""
+
 _STUN_TIMEOUT_S = 1.0
 """How long the first browser waits for the public address."""
 
@@ -60,6 +64,7 @@ class Sfu:
         self.viewer_bits = math.inf
         """Maximum bits/s of video to one viewer."""
         self.upload = UploadPacer()
+        self.uplink = UplinkControl(self.upload, secrets.SystemRandom())
         self.screen_allowance = math.inf
         """The bits/s that each viewer of a screen can get."""
         self.tcp_port = 0
@@ -74,7 +79,8 @@ class Sfu:
         self._loop = asyncio.get_running_loop()
         self._host = ""
         self._timer: asyncio.TimerHandle | None = None
-        self._shared_at = 0.0
+        self._shared_at = self._tick_due_at = 0.0
+        self._shared_limit = math.inf
 
     def now(self) -> float:
         """Return monotonic seconds."""
@@ -157,6 +163,7 @@ class Sfu:
             if self.tcp_port:
                 candidates[IceCandidate("tcp", host, tcp_port or self.tcp_port)] = None
         self.webrtc.candidates = list(candidates)
+        self.uplink.own_hosts = [candidate.host for candidate in candidates]
 
     def accept_tcp(
         self, on_close: Callable[[], None] = lambda: None, first: bytes = b""
@@ -195,7 +202,7 @@ class Sfu:
         room.peers.append(peer)
         room.invalidate_routes()
         if self._timer is None:
-            self._timer = self._loop.call_later(TICK_INTERVAL_S, self._tick)
+            self._schedule_tick()
         return peer
 
     def on_peer_left(self, room: Room) -> None:
@@ -212,8 +219,14 @@ class Sfu:
 
     def share_upload(self) -> None:
         """Divide the upload limit among all viewers."""
-        peers = [peer for room in self.rooms.values() for peer in room.peers]
-        capacity = _PAYLOAD_SHARE * self.upload.bitrate
+        peers: list[Peer] = []
+        for peer in self._all_peers():
+            if self.upload.is_metered(peer):
+                peers.append(peer)
+            else:
+                peer.cap = self.viewer_bits
+        self._shared_limit = self.uplink.video_limit
+        capacity = _PAYLOAD_SHARE * min(self.upload.bitrate, self._shared_limit)
         demands: list[UploadDemand] = []
         greedy: list[float] = []
         for peer in peers:
@@ -222,6 +235,7 @@ class Sfu:
             demands.append(UploadDemand(min(peer.min_bitrate, most), ideal, not peer.cap))
             screens = sum(peer.screen_bitrates)
             greedy.append(min(most, max(ideal, screens) + _SCREEN_GROWTH * screens))
+        self.uplink.demand = min(sum(greedy) / _PAYLOAD_SHARE, self.upload.bitrate)
         shares = divide_upload(demands, capacity)
         for peer, demand, share in zip(peers, demands, shares, strict=True):
             peer.cap = share if share < demand.ideal - 1 else self.viewer_bits
@@ -230,19 +244,39 @@ class Sfu:
         level = max(fair_shares(greedy, capacity), default=0.0) + spare / max(1, watchers)
         self.screen_allowance = min(level, self.viewer_bits)
 
+    def on_pong(self, peer: Peer, token: int) -> None:
+        """A peer has answered a ping."""
+        self.uplink.on_pong(peer, token, self.now())
+
+    def _all_peers(self) -> Iterator[Peer]:
+        return (peer for room in self.rooms.values() for peer in room.peers)
+
+    def _schedule_tick(self) -> None:
+        self._tick_due_at = self.now() + TICK_INTERVAL_S
+        self._timer = self._loop.call_later(TICK_INTERVAL_S, self._tick)
+
     def _tick(self) -> None:
         self._timer = None
         now = self.now()
-        if now - self._shared_at >= ESTIMATE_INTERVAL_S:
+        try:
+            self.uplink.tick(self._all_peers(), max(0.0, now - self._tick_due_at), now)
+        except Exception:
+            logger.exception("uplink measurement failed")
+        has_dropped = self.uplink.video_limit < _SHARP_DROP * self._shared_limit
+        if has_dropped or now - self._shared_at >= ESTIMATE_INTERVAL_S:
             self._shared_at = now
             self.share_upload()
         for room in list(self.rooms.values()):
+            if has_dropped:
+                room.schedule_assignment()
             try:
                 room.tick(now)
             except Exception:
                 logger.exception("tick failed room=%d", room.id)
         if self.rooms:
-            self._timer = self._loop.call_later(TICK_INTERVAL_S, self._tick)
+            self._schedule_tick()
+        else:
+            self.uplink.reset(now)
 
 
 def new_ssrc() -> int:

@@ -41,11 +41,16 @@ class Viewer(Protocol):
         """Whether its packets can be batched with others in one system call."""
         ...
 
+    @property
+    def needs_redundancy(self) -> bool:
+        """Whether it gets each audio packet twice."""
+        ...
+
     def target(self, template: bytes) -> FanoutTarget:
         """Return it as a target of a fanout."""
         ...
 
-    def send(self, packet: bytes) -> bool:
+    def send(self, packet: bytes, is_video: bool = False) -> bool:
         """Encrypt and send one RTP packet. Return whether it was sent."""
         ...
 

@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from hearth.sfu import rtp, sdp
 from hearth.sfu.audio import OPUS_HZ, VIDEO_HZ, AudioTrack
-from hearth.sfu.reception import ReceiveStats
+from hearth.sfu.reception import AUDIO_NACKS, ReceiveStats
 from hearth.sfu.video import VideoLayer, VideoTrack
 
 AUDIO_RATE = (110.0, 64_000.0)
@@ -97,7 +97,7 @@ def bind_source(
     if isinstance(track, AudioTrack):
         if packet.payload_type != section.codecs[0].payload_type:
             return None
-        reception = ReceiveStats(packet.ssrc, OPUS_HZ, packet.sequence)
+        reception = ReceiveStats(packet.ssrc, OPUS_HZ, packet.sequence, AUDIO_NACKS)
         return RtpSource(track, None, False, reception)
     codec = next(
         (c for c in section.codecs if packet.payload_type in (c.payload_type, c.rtx)), None

@@ -1,6 +1,6 @@
 """Voice activity detection and loudest-speaker selection (RFC 6464 levels). Sans-I/O."""
 
-from collections.abc import Hashable, Iterable
+from collections.abc import Container, Hashable, Iterable
 from typing import TypeVar
 
 SPEECH_LEVEL = 50
@@ -42,12 +42,19 @@ class VoiceActivity:
 
 
 def select_loudest(
-    voices: Iterable[tuple[Key, VoiceActivity]], limit: int, before: set[Key]
+    voices: Iterable[tuple[Key, VoiceActivity]],
+    limit: int,
+    before: set[Key],
+    priority: Container[Key] = (),
 ) -> set[Key]:
-    """Pick `limit` speakers. Only a clearly louder user displaces one from `before`."""
+    """Pick `limit` speakers. Only a clearly louder user displaces one from `before`.
 
-    def rank(entry: tuple[Key, VoiceActivity]) -> tuple[float, float]:
+    Those in `priority` come first while they speak, because listeners duck everyone else for them.
+    """
+
+    def rank(entry: tuple[Key, VoiceActivity]) -> tuple[bool, float, float]:
         key, voice = entry
-        return voice.score + (_HYSTERESIS_DB if key in before else 0.0), voice.spoke_at
+        score = voice.score + (_HYSTERESIS_DB if key in before else 0.0)
+        return voice.speaking and key in priority, score, voice.spoke_at
 
     return {key for key, _ in sorted(voices, key=rank, reverse=True)[:limit]}

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import math
 import secrets
+from collections import deque
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, NamedTuple, Protocol
 
@@ -28,10 +29,9 @@ from hearth.sfu.keyframes import (
     KeyframeThrottle,
     RecoveryBackoff,
 )
-from hearth.sfu.numbering import SequenceRewriter, choose_offset
+from hearth.sfu.numbering import DuplicateFilter, SequenceRewriter, choose_offset
 from hearth.sfu.reception import ReceiveStats
 from hearth.sfu.rtp import (
-    MAX_BURST_PACKETS,
     PACKET_OVERHEAD_BYTES,
     SEQUENCE_MODULUS,
     TIMESTAMP_MODULUS,
@@ -66,9 +66,6 @@ _SPORADIC_PACKETS, _SPORADIC_LOSS = 2, 0.03
 MAX_FRAME_RATE, _FRAME_BURST_S = 64, 1.0
 """The limit for frame slots, where each frame costs a socket write per viewer."""
 
-_MAX_BURST_DELAY_S = 0.004
-"""A frame's packets are collected until one arrives this long after the first, or the next tick."""
-
 _FRAME_TICKS = VIDEO_HZ // 30
 _MAX_PADDING_PACKETS = 200
 
@@ -81,7 +78,8 @@ _PEAK_DECAY = 0.95
 class UploadLimit(Protocol):
     """The limit that all tracks share. See `hearth.sfu.upload`."""
 
-    bitrate: float
+    @property
+    def is_limiting(self) -> bool: ...
 
     @property
     def is_backlogged(self) -> bool: ...
@@ -176,6 +174,7 @@ class VideoLayer:
         self.reception: ReceiveStats | None = None
         """Reception statistics; None until the source is known."""
         self.rewriter = SequenceRewriter(VIDEO_HZ, HISTORY_SIZE)
+        self._duplicates = DuplicateFilter(HISTORY_SIZE)
         self.ring: list[CachedPacket | None] = [None] * HISTORY_SIZE
         self.packets = 0
         self.octets = 0
@@ -190,10 +189,8 @@ class VideoLayer:
         self.live: list[VideoSlot] = []
         self.waiting: list[VideoSlot] = []
         """Slots that change to this layer at its next keyframe."""
-        self._fanouts: list[tuple[NumberOffsets, PacketLayout, Fanout]] = []
+        self._fanouts: deque[tuple[NumberOffsets, PacketLayout, Fanout]] = deque()
         self._unbatched: list[tuple[Viewer, bytes, NumberOffsets, PacketLayout]] = []
-        self._burst: list[CachedPacket] = []
-        """Packets of one size that wait to be sent together."""
         self._frame_slots: list[FrameSlot] = []
         self._assembler: FrameAssembler | None = None
         """Shared by all frame slots, and None without any."""
@@ -229,6 +226,8 @@ class VideoLayer:
         sequence, timestamp = self.rewriter.rewrite(
             packet.ssrc, packet.sequence, packet.timestamp, now
         )
+        if not self._duplicates.admit(sequence):
+            return
         codec = self.track.codecs.get(packet.payload_type, self.codec)
         if codec != self.codec and payload:
             if sequence != self.rewriter.last:
@@ -264,21 +263,8 @@ class VideoLayer:
                 if self._frame_slots:
                     self._assembler = FrameAssembler(self.codec, sequence)
             if self.changed:
-                self._send_burst(now)
                 self._build_fanouts()
-        burst = self._burst
-        size = len(burst[0].payload if burst else payload)
-        if len(payload) > size:
-            self._send_burst(now)
-        burst.append(cached)
-        if (
-            packet.marker
-            or len(payload) < size
-            or len(burst) == MAX_BURST_PACKETS
-            or now - burst[0].at >= _MAX_BURST_DELAY_S
-            or sequence != self.rewriter.last
-        ):
-            self._send_burst(now)
+        self._send_packet(cached, now)
         if self._assembler is not None:
             self._send_frames(self._assembler, now)
 
@@ -292,17 +278,14 @@ class VideoLayer:
         ):
             self._throttle.on_packet(packet.timestamp, now)
 
-    def _send_burst(self, now: float) -> None:
-        """Send the waiting packets, to the viewers of the time when they arrived."""
-        if not self._burst:
-            return
-        burst, sent_at = self._burst.copy(), send_time(now)
-        self._burst.clear()
+    def _send_packet(self, packet: CachedPacket, now: float) -> None:
+        sent_at = send_time(now)
+        self._fanouts.rotate()  # A full queue on the way drops the last group's packets.
         for shift, layout, fanout in self._fanouts:
-            fanout.send_burst(_build_packets(burst, shift, layout, sent_at))
+            fanout.send(*_build_packet(packet, shift, layout, sent_at))
         for viewer, template, shift, layout in self._unbatched:
-            for start, rest in _build_packets(burst, shift, layout, sent_at):
-                viewer.send(start + template + rest)
+            start, rest = _build_packet(packet, shift, layout, sent_at)
+            viewer.send(start + template + rest, is_video=True)
 
     def _change_codec(self, codec: str) -> None:
         """Continue in another codec, without the viewers that can't decode it."""
@@ -401,6 +384,7 @@ class VideoLayer:
 
     def skip_to_keyframe(self, now: float) -> None:
         """Send nothing until the next keyframe. Viewers see no gap, so they report no loss."""
+        self._throttle.end_cooldown()
         for slot in list(self.live):
             self.detach(slot)
             self.track.select_layer(slot, slot.next_layer or self, now)
@@ -408,7 +392,7 @@ class VideoLayer:
     def _build_fanouts(self) -> None:
         """Group the viewers whose packets can be sent together."""
         self.changed = False
-        self._fanouts, self._unbatched = [], []
+        self._fanouts, self._unbatched = deque(), []
         groups: dict[tuple[NumberOffsets, PacketLayout], list[tuple[Viewer, FanoutTarget]]] = {}
         for slot in self.live:
             viewer = slot.viewer
@@ -423,7 +407,8 @@ class VideoLayer:
             else:
                 self._unbatched.append((viewer, target.template, slot.shift, layout))
         for (shift, layout), targets in groups.items():
-            for fanout in targets[0][0].sender.build_fanouts([target for _, target in targets]):
+            sender = targets[0][0].sender
+            for fanout in sender.build_fanouts([target for _, target in targets], is_video=True):
                 self._fanouts.append((shift, layout, fanout))
 
     # Keyframes and bitrates
@@ -467,7 +452,6 @@ class VideoLayer:
 
     def tick(self, now: float) -> None:
         """Request a keyframe if one is wanted and due, and measure the bitrate."""
-        self._send_burst(now)
         if slot := next((each for each in self._recovering if now >= each.recovery.due_at), None):
             self._recovering.remove(slot)
             self.recover(slot, now)
@@ -505,26 +489,23 @@ class VideoLayer:
         return now - self.active_at < _ACTIVE_TIMEOUT_S
 
 
-def _build_packets(
-    packets: Sequence[CachedPacket], shift: NumberOffsets, layout: PacketLayout, sent_at: bytes
-) -> list[tuple[bytes, bytes]]:
-    """Return the first eight bytes of each packet, and everything after the template."""
+def _build_packet(
+    packet: CachedPacket, shift: NumberOffsets, layout: PacketLayout, sent_at: bytes
+) -> tuple[bytes, bytes]:
+    """Return the first eight bytes of a packet, and everything after the template."""
     sequence, timestamp, picture, level = shift
     payload_type, extension_id, _, _ = layout
     extension = b"" if extension_id is None else bytes((extension_id << 4 | 2,)) + sent_at
-    built: list[tuple[bytes, bytes]] = []
-    for packet in packets:
-        payload = packet.payload
-        if picture or level:
-            payload = renumber_vp8(payload, packet.peek, picture, level)
-        header = pack_header(
-            packet.marker,
-            payload_type,
-            (packet.sequence + sequence) % SEQUENCE_MODULUS,
-            (packet.timestamp + timestamp) % TIMESTAMP_MODULUS,
-        )
-        built.append((header, extension + payload))
-    return built
+    payload = packet.payload
+    if picture or level:
+        payload = renumber_vp8(payload, packet.peek, picture, level)
+    header = pack_header(
+        packet.marker,
+        payload_type,
+        (packet.sequence + sequence) % SEQUENCE_MODULUS,
+        (packet.timestamp + timestamp) % TIMESTAMP_MODULUS,
+    )
+    return header, extension + payload
 
 
 class VideoTrack:
@@ -573,7 +554,7 @@ class VideoTrack:
 
     def forward(self, layer: VideoLayer, packet: RtpPacket, payload: bytes, now: float) -> None:
         """Send a packet of a layer to everyone who sees it, within the upload limit."""
-        if self._upload.bitrate == math.inf:
+        if not self._upload.is_limiting:
             self.deliver(layer, packet, payload, now)
         elif self.publisher.permissions.video_in:
             self._upload.add(layer, packet, payload, now)
@@ -703,7 +684,7 @@ class VideoTrack:
         timestamp = (cached.timestamp + shift.timestamp) % TIMESTAMP_MODULUS
         start = pack_header(cached.marker, payload_type, slot.rtx_sequence, timestamp)
         assert not isinstance(slot.viewer, FrameViewer)
-        slot.viewer.send(start + slot.template(slot.rtx, VIDEO_TAIL) + payload)
+        slot.viewer.send(start + slot.template(slot.rtx, VIDEO_TAIL) + payload, is_video=True)
 
     def tick(self, now: float) -> None:
         """Run due timers. Called about every 50 ms."""

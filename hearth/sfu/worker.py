@@ -83,7 +83,7 @@ class MediaWorker:
         if isinstance(request, control.ReceiveMedia):
             peer.receive_media(request.lane, request.message)
         elif isinstance(request, control.SelectWebSocket):
-            peer.select_websocket(request.tracks)
+            peer.select_websocket(request.tracks, request.host)
         elif isinstance(request, control.SetLaneOpen):
             peer.set_lane_open(request.lane, request.is_open)
         elif isinstance(request, control.Allow):
@@ -190,6 +190,7 @@ class MediaWorker:
                 health.drops,
                 health.video_bitrate,
                 health.capped_viewers,
+                health.upload_limit,
             )
         )
 

@@ -44,10 +44,12 @@ class NullListener:
 
 
 def run_command(sfu: Sfu, request: dict[str, Any]) -> object:
-    """Set the upload limit, or act for a user of room 1, whose first user has the screen."""
+    """Set or get the upload limit, or act for a user of room 1, where user 1 has the screen."""
     if request["command"] == "limit":
         sfu.upload.bitrate = request["bitrate"]
         return {}
+    if request["command"] == "uplink":
+        return {"limit": sfu.uplink.limit}
     peers = sfu.peers(1)
     peer = next(peer for peer in peers if peer.user_id == request["user"])
     screen = peers[0].streams[-1]

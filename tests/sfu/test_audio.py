@@ -149,6 +149,9 @@ async def test_only_the_loudest_speakers_are_forwarded(rig: SfuRig):
 
     await until(lambda: audible() == {10, 13, 14})
     await until(lambda: audible() and heard(listener, b"2") and heard(listener, b"3"))
+    # Listeners duck the others for a priority speaker, who must therefore be among them.
+    room.peers[1].set_permissions(ALL_PERMISSIONS._replace(priority=True))
+    await until(lambda: 11 in audible())
 
 
 async def test_a_wrong_certificate_fingerprint_ends_the_connection(rig: SfuRig):
@@ -160,6 +163,17 @@ async def test_a_wrong_certificate_fingerprint_ends_the_connection(rig: SfuRig):
     await until(lambda: rig.told.gone == [(11, "fingerprint does not match")])
     assert peer.webrtc is not None
     assert peer.webrtc.rx is None
+
+
+async def test_an_offer_with_a_new_certificate_replaces_the_connection(rig: SfuRig):
+    peer, _ = await rig.join(1, 11)
+    _, other = await rig.join(1, 12)
+    successor = rig.browser()
+    successor.answered(await peer.offer(successor.offer()))
+    await until(successor.connected.is_set)
+    await spoken(rig, successor, other, b"I'm back")
+    await spoken(rig, other, successor, b"welcome")
+    assert rig.told.gone == []
 
 
 async def test_packets_from_unverified_addresses_are_ignored(rig: SfuRig):

@@ -233,6 +233,23 @@ async def test_a_bot_can_move_to_another_port(wire: Wire) -> None:
     assert wire.sfu.udp.bots == {}
 
 
+async def test_a_valid_packet_moves_a_silent_bot_to_another_port_of_its_host(wire: Wire) -> None:
+    peer, crypt = wire.bot(GCM)
+    bot, later = peer.bot, (BOT_ADDRESS[0], 4001)
+    assert isinstance(bot, UdpBotTransport)
+    first, second = (crypt.seal(rtp(peer.ssrc, n), b"opus", n.to_bytes(4)) for n in (1, 2))
+    wire.come(first)
+    wire.come(second, later)
+    now = wire.sfu.now() + 2
+    bot._now = lambda: now
+    wire.come(first, later)
+    wire.come(rtp(peer.ssrc, 2) + bytes(30), later)
+    wire.come(second, ("192.0.2.9", 4001))
+    assert [*wire.sfu.udp.bots] == [BOT_ADDRESS]
+    wire.come(second, later)
+    assert [*wire.sfu.udp.bots] == [later]
+
+
 async def test_packets_of_a_microphone_are_limited(wire: Wire) -> None:
     peer, crypt = wire.bot(GCM)
     listener = Listener(wire)

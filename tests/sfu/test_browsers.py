@@ -11,8 +11,8 @@ from playwright.async_api import Browser, Page, async_playwright
 from hearth.core.voice.ports import MediaPermissions
 from hearth.sfu.room import Peer
 from tests.support.e2e.browser import CHROMIUM, CHROMIUM_ARGS
+from tests.support.link.udp import LossyRelay
 from tests.support.sfu.listener import ALL_PERMISSIONS
-from tests.support.sfu.network import LossyRelay
 from tests.support.sfu.rig import SfuRig
 
 PAGE = (Path(__file__).parent / "page.html").read_text()
@@ -202,14 +202,14 @@ async def test_audio_and_video_survive_packet_loss_and_outages(
     one = await come(rig, chromium, 11, tone=440, camera=(640, 360), audio=0)
     two = await come(rig, chromium, 12, audio=1, video=1, by=relay)
     await two.hears(440)
-    # One in ten packets to the listener is lost. The speaker's browser cannot measure that itself.
+    # One in ten packets to the listener is lost.
     relay.down.loss = 0.1
     relay.down.delay_s, relay.down.jitter_s = 0.02, 0.02
     await two.page.evaluate("follow(440)")
 
     async def repaired() -> bool:
         (inbound,) = await two.stats("inbound-rtp", kind="audio")
-        return inbound["fecPacketsReceived"] > 5
+        return inbound["nackCount"] > 20
 
     await until(repaired)
 
@@ -219,7 +219,7 @@ async def test_audio_and_video_survive_packet_loss_and_outages(
 
     await until(steady)
     (inbound,) = await two.stats("inbound-rtp", kind="audio")
-    assert inbound["packetsLost"] > 0
+    assert inbound["packetsLost"] < 5  # Retransmitted packets count as received.
 
     async def frames() -> int:
         return sum(

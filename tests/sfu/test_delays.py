@@ -10,11 +10,11 @@ from hearth.sfu.room import Peer
 from hearth.sfu.routing import RoutingInput
 from hearth.sfu.transport.dtls import HANDSHAKE_TIMEOUT_S
 from hearth.sfu.transport.webrtc import MAX_UNBOUND, WebRtcTransport
+from tests.support.link.udp import LossyRelay
 from tests.support.sfu.bot_udp import BOT_ADDRESS, Wire
 from tests.support.sfu.call import Call, virtual
 from tests.support.sfu.camera import Camera
 from tests.support.sfu.listener import ALL_PERMISSIONS
-from tests.support.sfu.network import LossyRelay
 from tests.support.sfu.peer import VP8, TestPeer
 from tests.support.sfu.rig import SfuRig
 from tests.support.sfu.video import VideoReceiver
@@ -37,6 +37,7 @@ async def test_every_input_of_a_receiver_list_invalidates_it(rig: SfuRig) -> Non
     peer, _ = await rig.join(1, 11)
     readers = [Peer.bots, WebRtcTransport.target]
     readers += [item.fget for item in vars(WebRtcTransport).values() if isinstance(item, property)]
+    readers.remove(WebRtcTransport.remote_host.fget)  # Only the uplink's pings use it.
     codes = [reader.__code__ for reader in readers]
     codes += [const for code in codes for const in code.co_consts if hasattr(const, "co_names")]
     names = {name for code in codes for name in code.co_names} - exempt

@@ -17,7 +17,7 @@ async def test_plain_audio_is_dropped_and_reported(call: Call) -> None:
     speaker.peer.set_permissions(REQUIRED)
     await speaker.stream(PLAINTEXT_REPORT_PACKETS)
     speaker.say(b"sound" + TRAILER)
-    speaker.say(OPUS_SILENCE)
+    speaker.say(OPUS_SILENCE, age_s=-0.03)
     assert [message.payload for message in listener.audio] == [b"sound" + TRAILER, OPUS_SILENCE]
     assert call.told.plaintext == [1]
 

@@ -2,7 +2,10 @@
 
 import asyncio
 
+import pytest
+
 from hearth.sfu import rtcp
+from hearth.sfu.bandwidth import BandwidthEstimator
 from tests.support.sfu.call import Call, virtual
 from tests.support.sfu.peer import TestPeer
 from tests.support.sfu.video import RATES
@@ -60,6 +63,20 @@ async def test_ten_percent_loss_both_ways_is_hardly_visible(call: Call):
     frames = len(watch.shown) - before
     assert frames > 0.95 * 30 * 20
     assert watch.longest_gap(began) < 1.0
+
+
+@pytest.mark.parametrize(("queue_s", "is_lowered"), [(0.0, False), (0.03, True)])
+def test_fifteen_percent_loss_lowers_the_estimate_only_with_a_queue(
+    queue_s: float, is_lowered: bool
+):
+    link = BandwidthEstimator()
+    link.rate = 2e6
+    link.on_rtt(0.04, 0)
+    for now in range(1, 10):
+        link.on_rtt(0.04 + queue_s, now)
+        link.on_loss(1, 0.15, 200 * now)
+        link.update(now)
+    assert (link.estimate < link.rate) == is_lowered
 
 
 @virtual

@@ -1,17 +1,21 @@
-"""A shared screen on poor links and under the operator's limit, on a virtual clock."""
+"""A shared screen on poor links and under the server's limits, on a virtual clock."""
 
 import asyncio
+import math
+from functools import partial
 from itertools import groupby
 
 import pytest
 
+from hearth.core.voice.media_messages import PING, Lane, MediaMessage
 from hearth.core.voice.streams import StreamStatus, VideoReport
 from hearth.sfu import rtcp
 from hearth.sfu.bandwidth import BandwidthEstimator
 from hearth.sfu.upload import MAX_BURST_S
 from hearth.sfu.video import MAX_REPAIR_BURST
+from tests.support.link.path import NetworkPath
+from tests.support.link.udp import LossyRelay
 from tests.support.sfu.call import Call, virtual
-from tests.support.sfu.network import LossyRelay
 from tests.support.sfu.video import VideoReceiver, VideoSender
 from tests.support.sfu.websocket import Caller
 
@@ -197,6 +201,47 @@ async def test_the_upload_limit_lowers_the_bitrate_without_a_pause(call: Call) -
     assert {viewer.layer for viewer in viewers} == {"f"}
     assert {screen.status(user_id).limit for user_id in range(1, 5)} == {"server_upload"}
     assert [peer.is_capped for peer in call.sfu.peers(1)] == [False, True, True, True]
+
+
+@virtual
+async def test_a_full_uplink_is_found_and_not_held_against_the_viewers(call: Call) -> None:
+    uplink = call.uplink = NetworkPath()
+    screen = Screen(call)
+    viewers = [viewer for viewer, _ in await screen.start(3)]
+    call.uplink = None
+    neighbor, _, _ = await call.watches(9)
+    neighbor.set_subscriptions(0, {screen.ssrc: 100}, {})
+    assert call.sfu.uplink.limit == math.inf
+    uplink.rate, began = 2 * FULL, call.sfu.now()
+    lowest_limit = math.inf
+    for _ in range(8):
+        await screen.run(1, has_small_layer=False)
+        lowest_limit = min(lowest_limit, call.sfu.uplink.limit)
+        assert "viewer_link" not in {screen.status(user_id).limit for user_id in range(1, 5)}
+    assert {screen.status(user_id).limit for user_id in range(1, 5)} == {"server_upload"}
+    assert 0.5 * uplink.rate < lowest_limit < 1.15 * uplink.rate, "the LAN doesn't count"
+    assert uplink.lost == 0
+    assert max(viewer.longest_gap(began + 6) for viewer in viewers) < 0.2
+    for peer in call.sfu.peers(1)[1:4]:
+        peer.set_subscriptions(0, {}, {})
+    await screen.run(1)
+    assert screen.status(1).max_bitrate is None, "the LAN isn't limited"
+
+
+@virtual
+async def test_websocket_callers_are_pinged_by_their_own_addresses(call: Call) -> None:
+    def echo(caller: Caller, lane: Lane, data: bytes) -> None:
+        if data[0] == PING:
+            pong = MediaMessage(PING, serial=int.from_bytes(data[12:16]))
+            asyncio.get_running_loop().call_later(0.04, caller.peer.receive_media, lane, pong)
+
+    callers = [Caller(call, 1), Caller(call, 2)]
+    for second_host, is_paced in (("203.0.113.1", False), ("203.0.113.2", True)):
+        for caller, host in zip(callers, ("203.0.113.1", second_host), strict=True):
+            caller.peer.select_websocket((), host)
+            call.told.sockets[caller.peer] = partial(echo, caller)
+        await asyncio.sleep(1)
+        assert call.sfu.upload.is_limiting == is_paced
 
 
 @virtual

@@ -10,6 +10,7 @@ import pytest
 
 from hearth.net.tls.certificate import ServerCertificate
 from hearth.sfu.sfu import Sfu
+from hearth.sfu.transport.udp import is_tcp
 from tests.support.cli import hearth
 from tests.support.sfu.listener import ALL_PERMISSIONS, RecordingListener
 from tests.support.sfu.rig import SfuRig, listening, until
@@ -58,11 +59,19 @@ async def test_media_and_http_share_a_port(rig: SfuRig, tls: ServerCertificate |
         web_side = rig.sfu.webrtc
         assert web_side is not None
         assert len(web_side.streams) == 1
+        # A late nomination of another path doesn't draw media away from the one in use.
+        stream, browser.stream = browser.stream, None
+        browser.check()
+        await until(lambda: peer.webrtc and not is_tcp(peer.webrtc.address))
+        browser.stream, browser.controlling = stream, False
+        browser.say(b"still by tcp")
+        await until(lambda: peer.webrtc and is_tcp(peer.webrtc.address))
+        browser.controlling = True
         assert browser.stream is not None
         browser.stream.abort()
         await until(lambda: not web_side.streams and http.limiter.by_key == {"127.0.0.1": 1})
         assert peer.webrtc is not None
-        assert peer.webrtc.address is None
+        assert not is_tcp(peer.webrtc.address)
         # The browser can come back over UDP.
         browser.stream = None
         browser.check()

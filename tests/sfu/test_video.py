@@ -1,10 +1,7 @@
 """Video between browsers without codecs: layers, numbers, repairs, keyframes, feedback."""
 
 import asyncio
-import socket
 from itertools import pairwise
-
-import pytest
 
 from hearth.core.voice.ports import MediaPermissions
 from hearth.sfu import rtcp
@@ -98,14 +95,10 @@ async def test_without_simulcast_there_is_one_layer(rig: SfuRig):
     check_numbers(shown(of_two))
 
 
-@pytest.mark.parametrize("can_segment", [True, False])
-async def test_a_frame_of_mixed_packet_sizes_arrives_unchanged(rig: SfuRig, can_segment: bool):
+async def test_a_frame_of_mixed_packet_sizes_arrives_unchanged(rig: SfuRig):
     _, camera, _, first = await pair(rig, ("",))
     _, second = await rig.join(1, 13, microphone=False, audio_slots=0, video_slots=1)
     await camera.until(lambda: last_layer(first) and last_layer(second))
-    if not can_segment:
-        with socket.fromfd(rig.sfu.udp.descriptor, socket.AF_INET, socket.SOCK_DGRAM) as sock:
-            sock.setsockopt(socket.SOL_SOCKET, 11, 1)  # SO_NO_CHECK makes Linux refuse it.
     sizes = [20, *[1100] * 20, 1101, 1101, 1100, 1101, 7, 1370, 1370]
     payloads = [b"\0" + bytes([number]) * size for number, size in enumerate(sizes)]
     for payload in payloads:  # The packet that ends the frame is lost.
@@ -113,6 +106,20 @@ async def test_a_frame_of_mixed_packet_sizes_arrives_unchanged(rig: SfuRig, can_
     for viewer in (first, second):
         await until(lambda viewer=viewer: shown(viewer).payloads[-len(sizes) :] == payloads)
         assert viewer.bad == 0
+
+
+async def test_a_packet_that_arrives_twice_is_forwarded_once(rig: SfuRig):
+    """The copy would have another send time, and reuse the original's SRTP nonce."""
+    _, camera, _, of_two = await pair(rig, ("",))
+    await camera.until(lambda: shown(of_two).payloads)
+    camera.frame(lose="")
+    sequence, payload, timestamp = camera.sent[""][-1]
+    camera.frame()
+    camera.browser.repair("", sequence, payload, timestamp, marker=True)
+    camera.browser.show_again("", sequence, payload, timestamp, marker=True)
+    camera.frame()
+    await until(lambda: camera.sent[""][-1][1] in shown(of_two).payloads)
+    assert (shown(of_two).payloads.count(payload), of_two.bad) == (1, 0)
 
 
 async def test_a_lost_packet_is_sent_again_up_to_six_times(rig: SfuRig):

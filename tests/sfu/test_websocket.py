@@ -229,7 +229,7 @@ async def test_old_audio_is_dropped_unless_the_delay_persists(call: Call) -> Non
 async def test_excess_media_is_dropped_up_to_a_keyframe(call: Call) -> None:
     one, two = Caller(call, 1), Caller(call, 2)
     for number in range(2000):
-        one.say(b"flood")
+        one.say(b"flood", age_s=-0.02 * number - 0.01)
         one.show(vp8_frame(10, keyframe=not number), not number)
     assert (len(two.audio), len(two.video)) == (110, 65)
     one.wants_keyframe = False

@@ -13,7 +13,7 @@ from hearth.sfu.transport.bot_ciphers import (
     XSalsa20Cipher,
     cipher_for,
 )
-from hearth.sfu.transport.udp import SocketAddress, UdpSocket
+from hearth.sfu.transport.udp import SocketAddress, UdpSocket, is_tcp
 
 if TYPE_CHECKING:
     from hearth.sfu.room import Peer
@@ -28,6 +28,9 @@ VERIFICATION_TTL_S = 30.0
 
 RETRANSMIT_DELAY_S = 0.25
 """The discovery response is resent once after this delay, unless opcode 1 has arrived."""
+
+MIN_MOVE_SILENCE_S = 1.0
+"""A bot's port must be silent for this long before a packet from another port can replace it."""
 
 _PING, _PONG = b"\x13\x37\xca\xfe", b"\x13\x37\xf0\x0d"
 _REQUEST = b"\x00\x01\x00\x46"
@@ -44,6 +47,7 @@ class UdpBotTransport:
         self._address: SocketAddress | None = None
         self._cipher: AeadCipher | XSalsa20Cipher | None = None
         self._verified_at = 0.0
+        self._discovered_at = 0.0
         self._allowance: tuple[float, float, float] = (now(), PACKETS_PER_S, BYTES_PER_S)
         self._retransmit: tuple[float, bytes] | None = None
         self._lost = False
@@ -64,15 +68,25 @@ class UdpBotTransport:
                     self.peer.user_id,
                 )
             return
-        self._release_address()
-        self._address = address
+        self._adopt_address(address)
+        self._discovered_at = self._now()
         # Set it here, not earlier: a peer that never asks for its address is a browser.
         self.peer.bot = self
-        self._udp.bots[address] = self.receive
         response = discovery_response(bytes(data), address)
         self._udp.send(response, address)
         if self._cipher is None:
             self._retransmit = (self._now() + RETRANSMIT_DELAY_S, response)
+
+    def handle_stray(self, data: memoryview, address: SocketAddress) -> None:
+        """Follow a valid packet to the new port that the bot's router has chosen."""
+        if self._address is None or host_of(address) != host_of(self._address) or is_tcp(address):
+            return
+        verified_at = self._verified_at
+        if self._now() - max(verified_at, self._discovered_at) < MIN_MOVE_SILENCE_S:
+            return
+        self._handle_packet(bytes(data))
+        if self._verified_at != verified_at:
+            self._adopt_address(address)
 
     def select(self, mode: EncryptionMode) -> bytes:
         """Return a new key (opcode 1)."""
@@ -171,6 +185,11 @@ class UdpBotTransport:
         self._release_address()
         self._cipher = self._address = None
 
+    def _adopt_address(self, address: SocketAddress) -> None:
+        self._release_address()
+        self._address = address
+        self._udp.bots[address] = self.receive
+
     def _release_address(self) -> None:
         if self._address is not None and self._udp.bots.get(self._address) == self.receive:
             del self._udp.bots[self._address]
@@ -190,6 +209,7 @@ class UdpBotServer:
         self._now = now
         self._bots: dict[int, UdpBotTransport] = {}
         udp.discovery = self._handle_discovery
+        udp.strays = self._handle_stray
 
     def expect(self, peer: "Peer", ip: str) -> None:
         """Let a bot ask for its address from `ip`, the address of its gateway connection.
@@ -208,6 +228,11 @@ class UdpBotServer:
         bot = self._bots.get(int.from_bytes(data[4:8]))
         if bot is not None and not bot.peer.closed:
             bot.handle_discovery(data, address)
+
+    def _handle_stray(self, data: memoryview, address: SocketAddress) -> None:
+        bot = self._bots.get(int.from_bytes(data[8:12]))
+        if bot is not None and not bot.peer.closed:
+            bot.handle_stray(data, address)
 
 
 def host_of(address: SocketAddress) -> str:

@@ -10,7 +10,7 @@ from typing import Protocol
 
 from hearth.core.voice.ports import PROBE_CREDENTIAL_TTL_S
 from hearth.sfu.transport.aiortc_internals import build_check_response, is_authentic, parse_check
-from hearth.sfu.transport.udp import SocketAddress
+from hearth.sfu.transport.udp import SocketAddress, is_tcp
 
 MAX_ADDRESSES_PER_AGENT = 8
 """Maximum verified addresses per browser, covering current and earlier networks."""
@@ -25,12 +25,19 @@ address doesn't affect connected users.
 
 MAX_TRACKED_HOSTS = 4096
 
+MIN_FOLLOW_INTERVAL_S = 0.2
+"""Each switch regroups the room's receivers."""
+
 
 class IceListener(Protocol):
     """The browser connection that an agent belongs to (`hearth.sfu.transport.webrtc`)."""
 
     def on_check(self, agent: IceAgent) -> None:
         """Switch to the agent's current address, which has changed or was reverified."""
+        ...
+
+    def on_pong(self, token: int) -> None:
+        """Handle the response to a ping."""
         ...
 
     def receive_handshake(self, data: bytes, address: SocketAddress, now: float) -> None:
@@ -56,6 +63,18 @@ class IceAgent:
         self.nominated = False
         self.verified: OrderedDict[SocketAddress, None] = OrderedDict()
         self.checked_at = 0.0
+        self._followed_at = -MIN_FOLLOW_INTERVAL_S
+
+    def follow(self, address: SocketAddress, now: float) -> None:
+        """Switch between UDP and TCP if the browser's media comes from another verified address.
+
+        Firefox nominates every path that it checks, so the last nomination may not be its choice.
+        """
+        is_due = now - self._followed_at >= MIN_FOLLOW_INTERVAL_S
+        if is_due and is_tcp(address) != is_tcp(self.address):
+            self._followed_at = now
+            self.address = address
+            self.listener.on_check(self)
 
 
 class CheckRateLimiter:

@@ -7,8 +7,9 @@ import secrets
 
 from hearth.sfu import rtcp, rtp, sdp
 from hearth.sfu.audio import OPUS_HZ, VIDEO_HZ, AudioTrack
+from hearth.sfu.audio_repair import Redundancy
 from hearth.sfu.fanout import HAS_SENDMMSG, FanoutTarget, SockaddrBuffer, protect_packet
-from hearth.sfu.room import Peer
+from hearth.sfu.room import NewCertificateError, Peer
 from hearth.sfu.routing import routing_input
 from hearth.sfu.slot import ReceiveSlot
 from hearth.sfu.sources import CONNECTION_RATE, RtpSource, SourceLabel, TokenBucket, bind_source
@@ -19,7 +20,8 @@ from hearth.sfu.transport.aiortc_internals import (
     srtp_unprotect_rtcp,
 )
 from hearth.sfu.transport.dtls import DtlsSession
-from hearth.sfu.transport.ice_lite import IceAgent
+from hearth.sfu.transport.ice_lite import IceAgent, normalize_host
+from hearth.sfu.transport.ping import build_ping
 from hearth.sfu.transport.udp import SocketAddress, is_tcp
 from hearth.sfu.transport.webrtc_server import WebRtcServer
 from hearth.sfu.twcc import TwccRecorder
@@ -71,6 +73,7 @@ class WebRtcTransport:
     tx: SrtpSession | None = routing_input()
     address: SocketAddress | None = routing_input()
     paused: bool = routing_input()
+    needs_redundancy: bool = routing_input()
 
     def __init__(self, server: WebRtcServer, peer: Peer) -> None:
         self.server = server
@@ -85,6 +88,8 @@ class WebRtcTransport:
         self.address = None
         self.paused = False
         """Whether sending is paused because nothing arrived for a while."""
+        self.needs_redundancy = False
+        self._redundancy = Redundancy()
         self.sections: dict[str, sdp.MediaSection] = {}
         self.extension_ids: dict[str, int] = {}
         """URI of a header extension → its ID, which is the same in all sections."""
@@ -120,7 +125,7 @@ class WebRtcTransport:
         if not any(section.usable for section in offer.sections):
             raise ValueError("The offer has no Opus, VP8 or H264 that can be answered.")
         if self._offer is not None and offer.fingerprints != self._offer.fingerprints:
-            raise ValueError("The certificate changed; begin a new connection.")
+            raise NewCertificateError
         server = self.server
         if self._agent is None or self._agent.remote != offer.ufrag:
             # Keep using the last verified agent until the new one is verified.
@@ -269,14 +274,14 @@ class WebRtcTransport:
         assert self.tx is not None
         return FanoutTarget(self._audio_tx.get(template[:4], self.tx), template, self.destination)
 
-    def send(self, packet: bytes) -> bool:
+    def send(self, packet: bytes, is_video: bool = False) -> bool:
         """Encrypt and send one RTP packet. Return whether it was sent."""
         if not self.ready:
             return False
         assert self.tx is not None
         assert self.address is not None
         sealed = protect_packet(self.sender, self._audio_tx.get(packet[8:12], self.tx), packet)
-        return sealed is not None and self.server.send(sealed, self.address)
+        return sealed is not None and self.server.send(sealed, self.address, is_video)
 
     def send_rtcp(self, packet: bytes) -> bool:
         """Encrypt and send an RTCP packet. Return whether it was sent."""
@@ -286,6 +291,25 @@ class WebRtcTransport:
         assert self.address is not None
         sealed = protect_packet(self.sender, self.tx, packet, srtp_protect_rtcp)
         return sealed is not None and self.server.send(sealed, self.address)
+
+    @property
+    def remote_host(self) -> str:
+        """The browser's IP address, or "" while it can't be pinged."""
+        agent = self._agent
+        if not self.ready or agent is None or not agent.nominated or agent.address is None:
+            return ""
+        return normalize_host(agent.address)
+
+    def ping(self, token: int) -> None:
+        """Ask the browser to echo a token, on the candidate pair that it has nominated."""
+        agent, offer = self._agent, self._offer
+        if agent is not None and offer is not None and agent.address and agent.nominated:
+            request = build_ping(token, agent.ufrag, agent.remote, offer.password)
+            self.server.send(request, agent.address)
+
+    def on_pong(self, token: int) -> None:
+        """Handle the response to a ping."""
+        self.peer.sfu.on_pong(self.peer, token)
 
     def _request_keyframe(self, ssrc: int) -> bool:
         return self.send_rtcp(rtcp.pli(self.peer.ssrc, ssrc))
@@ -382,6 +406,7 @@ class WebRtcTransport:
                 level[0] & 127 if level else None,
                 now,
             )
+            self._send_nacks(source, now)
         elif layer is not None:
             forward = track.repair if source.is_rtx else track.forward
             forward(layer, packet, bytes(data[packet.start : packet.end]), now)
@@ -472,16 +497,28 @@ class WebRtcTransport:
                     bandwidth.on_loss(message.ssrc, message.fraction, message.highest)
                 if slot is None:
                     continue
+                if isinstance(slot.track, AudioTrack):
+                    self._repair_audio(slot, slot.track, message, now)
                 if isinstance(message, rtcp.ReceiverReport):
                     slot.loss = (message.fraction, now)
                     if message.last_sr:
                         bandwidth.on_rtt(rtcp.round_trip_s(message, self.server.wall(now)), now)
-                elif isinstance(message, rtcp.Nack):
+                elif isinstance(message, rtcp.Nack) and isinstance(slot, VideoSlot):
                     bandwidth.on_nack(len(message.sequences))
-                    if isinstance(slot, VideoSlot) and isinstance(slot.track, VideoTrack):
+                    if isinstance(slot.track, VideoTrack):
                         slot.track.resend(slot, message.sequences, now)
                 elif isinstance(slot, VideoSlot) and slot.layer is not None:
                     slot.layer.recover(slot, now)
+
+    def _repair_audio(
+        self, slot: ReceiveSlot, track: AudioTrack, message: rtcp.RtcpMessage, now: float
+    ) -> None:
+        if isinstance(message, rtcp.Nack):
+            self._redundancy.on_requests(track.resend(slot, message.sequences))
+        elif isinstance(message, rtcp.ReceiverReport):
+            packets, lost = track.measure_loss(slot, message.highest, message.fraction)
+            self._redundancy.on_report(packets, lost, now)
+            self.needs_redundancy = self._redundancy.is_on
 
     # Timers
 

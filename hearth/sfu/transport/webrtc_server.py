@@ -10,6 +10,7 @@ from hearth.sfu.fanout import BatchSender
 from hearth.sfu.sdp import IceCandidate
 from hearth.sfu.transport.aiortc_internals import DtlsIdentity, ffi
 from hearth.sfu.transport.ice_lite import IceLite
+from hearth.sfu.transport.ping import parse_pong
 from hearth.sfu.transport.public_address import StunClient
 from hearth.sfu.transport.udp import MAX_DATAGRAM_BYTES, SocketAddress, UdpSocket, is_tcp
 
@@ -36,7 +37,7 @@ class WebRtcServer:
         self.udp = udp
         self.now = now
         self.ice = IceLite(name)
-        self.sender = BatchSender(udp.descriptor)
+        self.sender = BatchSender(udp)
         self.candidates: list[IceCandidate] = []
         self.stun_client: StunClient | None = None
         self.inbox: Any = ffi.new("char[]", MAX_DATAGRAM_BYTES)
@@ -62,12 +63,12 @@ class WebRtcServer:
         """Convert monotonic `now` to epoch seconds, unaffected by clock adjustments."""
         return self._epoch + now
 
-    def send(self, data: bytes, address: SocketAddress) -> bool:
+    def send(self, data: bytes, address: SocketAddress, is_video: bool = False) -> bool:
         """Send a datagram to a browser, or drop it. Return whether it was sent."""
         if is_tcp(address):
             stream = self.streams.get(address)
             return stream is not None and stream.write(data)
-        return self.udp.send(data, address)
+        return self.udp.send(data, address, is_video)
 
     def close(self) -> None:
         """Close the TCP connections and stop asking for the public address."""
@@ -92,7 +93,13 @@ class WebRtcServer:
         if 128 <= first < 192:
             agent = self.ice.by_address.get(address)
             if agent is not None:
+                if address != agent.address:
+                    agent.follow(address, now)
                 agent.listener.receive_media(data, now)
+        elif first == 1 and (token := parse_pong(data)) is not None:
+            agent = self.ice.by_address.get(address)
+            if agent is not None:
+                agent.listener.on_pong(token)
         elif first < 4:
             if self.stun_client is not None and self.stun_client.receive(bytes(data)):
                 return

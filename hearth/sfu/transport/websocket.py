@@ -22,6 +22,7 @@ from hearth.core.voice.media_messages import (
     KEYFRAME_REQUEST,
     MAX_FORWARDED_FRAME_BYTES,
     MAX_FRAME_BYTES,
+    PING,
     VIDEO,
     Lane,
     MediaMessage,
@@ -127,6 +128,7 @@ class WebSocketTransport(FrameViewer):
 
     def __init__(self, peer: Peer) -> None:
         self._peer = peer
+        self.client_host = ""
         self._video_slots = [FrameSlot(self, f"v{n}") for n in range(SLOTS_PER_KIND)]
         audio_slots = [ReceiveSlot(self, "audio", f"a{n}", 0, 0) for n in range(SLOTS_PER_KIND)]
         self.slots = {slot.mid: slot for slot in (*audio_slots, *self._video_slots)}
@@ -152,6 +154,10 @@ class WebSocketTransport(FrameViewer):
     @property
     def can_hear(self) -> bool:
         return self._peer.permissions.audio_out
+
+    @property
+    def remote_host(self) -> str:
+        return self.client_host if self._is_open["audio"] else ""
 
     # Signaling
 
@@ -198,6 +204,8 @@ class WebSocketTransport(FrameViewer):
         """Handle a message. Unknown types and sources are ignored."""
         if message.type == ACK:
             self._receive_ack(lane, message, now)
+        elif message.type == PING:
+            self._peer.sfu.on_pong(self._peer, message.serial)
         elif message.type == KEYFRAME_REQUEST:
             if self._pacer is not None and self._pacer.has_keyframe(message.source):
                 return
@@ -234,6 +242,10 @@ class WebSocketTransport(FrameViewer):
             source.receive(whole, now)
 
     # Sending
+
+    def ping(self, token: int) -> None:
+        """Ask the page to echo a token. Older pages ignore that."""
+        self._send("audio", MediaMessage(PING, serial=token).encode())
 
     def send_audio(
         self, ssrc: int, sequence: int, timestamp: int, level: int, payload: bytes, now: float

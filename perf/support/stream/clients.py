@@ -10,7 +10,7 @@ from hearth.sfu.codecs import FU_A, parse_h264
 from hearth.sfu.frame_policy import AUDIO_TRAILERS, MAGIC_MARKER
 from hearth.sfu.reception import ReceiveStats
 from perf.support.stream.clip import BITRATE, FRAME_RATE
-from tests.support.sfu.network import NetworkPath
+from tests.support.link.path import NetworkPath
 from tests.support.sfu.peer import OPUS, SEND_TIME, TestPeer
 
 PACING_FACTOR, PACING_INTERVAL_S = 2.5, 0.005
@@ -20,6 +20,7 @@ NACK_INTERVAL_S, MAX_NACKS, STALL_TIMEOUT_S = 0.02, 10, 3.0
 _TRAILER = struct.Struct("8s2s")
 """Ends each frame: its number, and the marker of end-to-end encryption."""
 
+_STUN_REQUEST, _FIRST_RTP_BYTE = b"\0\1", 128
 _IP_UDP_BYTES = 28
 _MAX_FRAGMENT_BYTES = 1150
 
@@ -63,7 +64,7 @@ class LinkedPeer(TestPeer):
         while self._incoming and self._incoming[0][0] <= now:
             data = self._incoming.popleft()[1]
             self._view[: len(data)] = data
-            super()._media(len(data))
+            super()._take(len(data))
         self.received.clear()
         while self._outgoing and self._outgoing[0][0] <= now:
             super().send_raw(self._outgoing.popleft()[1])
@@ -74,7 +75,14 @@ class LinkedPeer(TestPeer):
         elif at := self.up.take(len(data), time.monotonic()):
             self._outgoing.append((at, data))
 
-    def _media(self, length: int) -> None:
+    def _take(self, length: int) -> None:
+        # Janus isn't ICE-lite, so its requests are connectivity checks.
+        is_ping = bytes(self._view[:2]) == _STUN_REQUEST and "a=ice-lite" in self.answer
+        if is_ping and not (self._is_polled and self.up.delay_s):
+            return  # Without its link, the server would take the peer for a neighbor on the LAN.
+        if not is_ping and self._view[0] < _FIRST_RTP_BYTE:
+            super()._take(length)  # The handshake comes before the first `poll`.
+            return
         size = length + _IP_UDP_BYTES
         at = self.server_link.take(size, time.monotonic())
         if at := at and self.down.take(size, at):
@@ -113,7 +121,8 @@ class Streamer(LinkedPeer):
         self.sent_at: list[float] = []
         """When the last packet of each frame left."""
         self.talks = False
-        self.audio_packets = self.requested_keyframes = 0
+        self.audio_sent_at: list[float] = []
+        self.requested_keyframes = 0
         self._clip = clip
         self._position = self._frames = 0
         self._frame_at = self._audio_at = self._paced_at = self._credit = 0.0
@@ -128,7 +137,7 @@ class Streamer(LinkedPeer):
             self._queue_frame(now)
         if self.talks and now >= self._audio_at:
             self._audio_at = max(self._audio_at, now - 0.05) + 0.02
-            self.audio_packets += 1
+            self.audio_sent_at.append(now)
             self.say(SEND_TIME.pack(now) + bytes(150) + min(AUDIO_TRAILERS))
         if now >= self._paced_at:
             self._paced_at = max(self._paced_at, now - 0.01) + PACING_INTERVAL_S
@@ -170,7 +179,8 @@ class Viewer(LinkedPeer):
         super().__init__(seed, host, sends=False)
         self.decodable_at: dict[int, float] = {}
         """Frame number → when it and all frames that it depends on were complete."""
-        self.audio_delays_s: list[float] = []
+        self.audio_delays_s: dict[float, float] = {}
+        """When an audio packet was sent → how long it took."""
         self.on_packet = self._on_packet
         self._stats: ReceiveStats | None = None
         self._next = self._highest = 0
@@ -209,7 +219,8 @@ class Viewer(LinkedPeer):
     def _on_packet(self, packet: rtp.RtpPacket, payload: bytes) -> None:
         now, sequence = time.monotonic(), packet.sequence
         if packet.payload_type == OPUS:
-            self.audio_delays_s.append(now - SEND_TIME.unpack_from(payload)[0])
+            (sent_at,) = SEND_TIME.unpack_from(payload)
+            self.audio_delays_s.setdefault(sent_at, now - sent_at)
             return
         if self._stats is None:
             self._stats = ReceiveStats(packet.ssrc, 90_000, sequence)

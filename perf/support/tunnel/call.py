@@ -133,8 +133,8 @@ def start_proxy(link: Link, directory: Path) -> PinnedProcess:
     return PinnedProcess([*link.server_prefix, "caddy", "run", "--config", str(config)], *CORES)
 
 
-async def main(directory: Path, scale: Scale) -> Figures:
-    link = Link()
+async def start_server(stack: AsyncExitStack, link: Link, directory: Path) -> Server:
+    """Start Hearth and its proxy behind the link."""
     server = Server(
         directory / "data",
         port=8080,
@@ -144,10 +144,16 @@ async def main(directory: Path, scale: Scale) -> Figures:
         HEARTH_VOICE_UDP=f"{SERVER_IP}:{MEDIA_PORT}",
     )
     server.prefix = link.server_prefix
+    stack.enter_context(start_proxy(link, directory))
+    stack.callback(server.start().stop)
+    await asyncio.wait_for(wait_until(link.is_proxy_listening), START_TIMEOUT_S)
+    return server
+
+
+async def main(directory: Path, scale: Scale) -> Figures:
+    link = Link()
     async with AsyncExitStack() as stack:
-        stack.enter_context(start_proxy(link, directory))
-        stack.callback(server.start().stop)
-        await asyncio.wait_for(wait_until(link.is_proxy_listening), START_TIMEOUT_S)
+        server = await start_server(stack, link, directory)
         recording = await stack.enter_async_context(open_sound_card(directory))
         callers = await stack.enter_async_context(open_callers(server, directory))
         figures: Figures = {}

@@ -2,12 +2,13 @@
 
 import json
 import os
+import shlex
 import time
-from collections.abc import AsyncGenerator
+from collections.abc import AsyncGenerator, Sequence
 from contextlib import asynccontextmanager
 from pathlib import Path
 
-from playwright.async_api import Browser, Page, async_playwright
+from playwright.async_api import Browser, Page, Playwright, async_playwright
 
 from perf.support.harness import BenchmarkError, progress
 from perf.support.tunnel.link import SERVER_IP
@@ -57,10 +58,13 @@ def _check_transport(browser: str, uses_webrtc: bool, expected: bool) -> None:
 class Callers:
     """One user per browser. Joining yields the Unix time of the click, and leaves on exit."""
 
-    _page: Page
-    _tab: Tab
+    page: Page
+    tab: Tab
 
-    def __init__(self, server: Server, chromium: Browser, firefox: Firefox, url: str) -> None:
+    def __init__(
+        self, server: Server, playwright: Playwright, chromium: Browser, firefox: Firefox, url: str
+    ) -> None:
+        self.playwright = playwright
         self._server, self._chromium, self._firefox = server, chromium, firefox
         server.create_user("chromium")
         server.create_user("firefox")
@@ -84,20 +88,28 @@ class Callers:
 
     @asynccontextmanager
     async def join_chromium(self, *, webrtc: bool, script: str = "") -> AsyncGenerator[float]:
-        async with await self._chromium.new_context(permissions=["microphone"]) as context:
-            page = self._page = await context.new_page()
-            await page.add_init_script(f"({self._init_script('chromium', script)})()")
+        async with self.join(self._chromium, "chromium", webrtc=webrtc, script=script) as self.page:
+            yield await self.page.evaluate("window.clickedAt")
+
+    @asynccontextmanager
+    async def join(
+        self, chromium: Browser, user: str, *, webrtc: bool, script: str
+    ) -> AsyncGenerator[Page]:
+        """Yield the page of any member who has joined in any Chromium."""
+        async with await chromium.new_context(permissions=["microphone"]) as context:
+            page = await context.new_page()
+            await page.add_init_script(f"({self._init_script(user, script)})()")
             await page.goto(self._url)
             await page.wait_for_selector("[data-composer]")
             await page.get_by_role("link", name=CHANNEL_LINK).click()
             await page.wait_for_selector("[data-voice=connected]")
-            yield await page.evaluate("window.clickedAt")
+            yield page
             _check_transport("Chromium", await page.evaluate(USES_WEBRTC_JS), webrtc)
             await page.get_by_role("button", name="Disconnect").last.click()
 
     @asynccontextmanager
     async def join_firefox(self, *, webrtc: bool, script: str = "") -> AsyncGenerator[float]:
-        tab = self._tab = await self._firefox.tab(self._init_script("firefox", script))
+        tab = self.tab = await self._firefox.tab(self._init_script("firefox", script))
         await tab.go(self._url)
         await tab.until("() => document.querySelector('[data-composer]') !== null")
         # A locator by role would turn on the accessibility engine, which slows down the page.
@@ -111,27 +123,37 @@ class Callers:
 
     async def share_screen(self) -> None:
         """Share Chromium's screen, and wait until Firefox shows it."""
-        await self._page.evaluate(SCREEN_JS)
-        await self._page.get_by_role("button", name="Share your screen").click()
-        await self._page.get_by_role("menuitem", name="Text").click()
+        await self.page.evaluate(SCREEN_JS)
+        await self.page.get_by_role("button", name="Share your screen").click()
+        await self.page.get_by_role("menuitem", name="Text").click()
         started = time.monotonic()
-        await self._tab.until(WATCH_JS, within=60)
+        await self.tab.until(WATCH_JS, within=60)
         progress(f"  first picture after {time.monotonic() - started:.0f} s")
+
+
+async def launch_chromium(
+    playwright: Playwright, directory: Path, speaker: str, prefix: Sequence[str] = ()
+) -> Browser:
+    """Start Chromium on the virtual sound card. `prefix` can lead into a network namespace."""
+    launcher = directory / f"launch-{speaker}"
+    launcher.write_text(f'#!/bin/sh\nexec {shlex.join([*prefix, str(CHROMIUM)])} "$@"\n')
+    launcher.chmod(0o755)
+    args = [arg for arg in CHROMIUM_ARGS if arg != "--use-fake-device-for-media-stream"]
+    return await playwright.chromium.launch(
+        executable_path=launcher,
+        args=[*args, "--ignore-certificate-errors"],
+        ignore_default_args=["--mute-audio"],
+        env={**os.environ, "PULSE_SINK": speaker},
+    )
 
 
 @asynccontextmanager
 async def open_callers(server: Server, directory: Path, url: str = URL) -> AsyncGenerator[Callers]:
     """Start both browsers on the virtual sound card, without their built-in fake devices."""
-    args = [arg for arg in CHROMIUM_ARGS if arg != "--use-fake-device-for-media-stream"]
     os.environ["PULSE_SINK"] = "firefox"
     async with (
         async_playwright() as playwright,
-        await playwright.chromium.launch(
-            executable_path=CHROMIUM,
-            args=[*args, "--ignore-certificate-errors"],
-            ignore_default_args=["--mute-audio"],
-            env={**os.environ, "PULSE_SINK": "chromium"},
-        ) as chromium,
+        await launch_chromium(playwright, directory, "chromium") as chromium,
         Firefox.start(
             directory / "firefox",
             accept_insecure_certs=True,
@@ -139,4 +161,4 @@ async def open_callers(server: Server, directory: Path, url: str = URL) -> Async
             media__cubeb__force_mock_context=False,
         ) as firefox,
     ):
-        yield Callers(server, chromium, firefox, url)
+        yield Callers(server, playwright, chromium, firefox, url)

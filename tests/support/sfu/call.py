@@ -6,8 +6,9 @@ from typing import Any
 
 from hearth.sfu.room import Peer
 from hearth.sfu.sfu import Sfu
+from tests.support.link.path import NetworkPath
+from tests.support.link.udp import LossyRelay
 from tests.support.sfu.listener import ALL_PERMISSIONS, RecordingListener
-from tests.support.sfu.network import LossyRelay
 from tests.support.sfu.peer import TestPeer
 from tests.support.sfu.rig import SfuRig
 from tests.support.sfu.video import RATES, VideoReceiver, VideoSender
@@ -20,15 +21,21 @@ class Call(SfuRig):
     def __init__(self, sfu: Sfu, told: RecordingListener) -> None:
         super().__init__(sfu, told)
         self.closing: list[VideoSender | VideoReceiver | LossyRelay] = []
+        self.uplink: NetworkPath | None = None
+        """If set, those who come have addresses of their own, 40 ms away and behind this link."""
         self._loop = asyncio.get_running_loop()
 
     async def come(self, user_id: int, **words: Any) -> tuple[Peer, TestPeer, LossyRelay]:
         """Add a participant with a good network."""
         relay = LossyRelay(("127.0.0.1", self.sfu.port), user_id)
+        if self.uplink is not None:
+            relay.host, relay.server_link = f"127.0.1.{user_id}", self.uplink
         self.closing.append(relay)
         peer, browser = self.sfu.join(1, user_id, ALL_PERMISSIONS), self.browser(**words)
         browser.answered(relay.lead(await peer.offer(browser.offer())))
         await browser.connected.wait()
+        if self.uplink is not None:  # DTLS repeats its flights by the real clock.
+            relay.up.delay_s = relay.down.delay_s = 0.02
         return peer, browser, relay
 
     async def films(self, user_id: int, rates: dict[str, float] | None = None) -> LossyRelay:

@@ -1,0 +1,1 @@
+"""Finds the machine's upload limit during calls, and divides it between video and transfers."""
