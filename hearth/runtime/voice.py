@@ -17,6 +17,7 @@ from hearth.core.messages.models import CallRecord, Message, MessageType
 from hearth.core.messages.record import CorruptRecordError, decode_record, encode_record
 from hearth.core.permissions import is_read_only
 from hearth.core.ports.errors import DatabaseUnavailableError
+from hearth.core.voice.departures import Departure
 from hearth.core.voice.events import (
     CallDelete,
     CallUpdate,
@@ -47,10 +48,16 @@ def apply_voice_changes(
     events: Iterable[Event] = (),
     *,
     by_moderator: bool = False,
+    is_lost: bool = False,
 ) -> None:
-    """Apply voice state changes, with their events and their effects on channels."""
+    """Apply voice state changes, with their events and their effects on channels.
+
+    `is_lost` means that those who leave didn't ask to, so their clients may try to rejoin.
+    """
     snapshot = aggregate.snapshot
     assert snapshot is not None
+    for change in changes:
+        _remember(runtime, snapshot, change, by_moderator=by_moderator, is_lost=is_lost)
     states = dict(snapshot.voice_states)
     save: list[Entity] = []
     delete: list[Entity] = []
@@ -92,6 +99,38 @@ def apply_voice_changes(
             )
     runtime.publish(aggregate, save, delete, [*pending_events, *events])
     _announce_stage_changes(runtime, aggregate, changes, delete)
+
+
+def _remember(
+    runtime: Runtime,
+    snapshot: Snapshot,
+    change: VoiceStateChange,
+    *,
+    by_moderator: bool,
+    is_lost: bool,
+) -> None:
+    """Record the start or the involuntary end of a voice session."""
+    before, after = change
+    if before is not None and after is not None and before.session_id == after.session_id:
+        return
+    if before is not None and (by_moderator or is_lost or after is not None):
+        departure = Departure(
+            state=before,
+            left_at=runtime.clock.now(),
+            by_moderator=by_moderator,
+            occasion_id=occasion_of(snapshot, before.channel_id),
+        )
+        runtime.voice.departures.record_departure(departure)
+    if after is not None:
+        runtime.voice.departures.record_join(after)
+
+
+def occasion_of(snapshot: Snapshot, channel_id: int) -> int | None:
+    """Return the ID of a channel's live stage, or of the message of its DM call."""
+    if stage := snapshot.stages.get(channel_id):
+        return stage.id
+    call = snapshot.calls.get(channel_id)
+    return None if call is None else call.message_id
 
 
 def _update_channel(
@@ -241,6 +280,9 @@ def reconcile_voice_states(runtime: Runtime, aggregate: Aggregate) -> None:
         after = None if silenced else reconcile_state(snapshot, state, wall_ms)
         if after is not state:
             changes.append((state, after))
+        if after is None:
+            # A client that is cut off must stay out even if its access returns before it does.
+            _remember(runtime, snapshot, (state, None), by_moderator=True, is_lost=False)
     if changes:
         apply_voice_changes(runtime, aggregate, changes)
 

@@ -29,6 +29,7 @@ from hearth.sfu.transport.udp import bind_udp
 from hearth.util import kept_sockets
 from hearth.util.metrics import Metrics
 from hearth.util.network_status import NETWORK_STATUS_FILE
+from hearth.util.shared_uplink import uplink_descriptor
 
 logger = logging.getLogger(__name__)
 
@@ -210,4 +211,5 @@ def _media_settings(
         viewer_kbps=config.voice.viewer_kbps,
         upload_kbps=config.voice.upload_kbps,
         network_status=str(status_path) if config.network.port_mapping else "",
+        uplink_descriptor=uplink_descriptor(),
     )

@@ -48,6 +48,8 @@ class VoiceReport(Struct, frozen=True):
     routes: list[RouteObject]
     wall_ms: int
     newest_ms: int
+    drops: int
+    """The datagrams that the media processes have dropped."""
 
 
 @operation("POST", "/voice/check", rate=Rate(10, per=60), extension=True)
@@ -86,7 +88,8 @@ async def report_voice(scope: OperatorScope) -> VoiceReport:
             routes = await runtime.voice.check()
         except OSError as error:
             fault = f"The UDP port cannot be opened: {error.strerror or error}."
-    return VoiceReport(fault, _render_routes(routes), runtime.wall_ms(), newest)
+    drops = sum(process.drops for process in runtime.voice.health())
+    return VoiceReport(fault, _render_routes(routes), runtime.wall_ms(), newest, drops)
 
 
 def _render_routes(found: Sequence[MediaRoute]) -> list[RouteObject]:

@@ -10,6 +10,7 @@ from msgspec.structs import replace
 from hearth.actions.messages.dms import other_recipient_ids
 from hearth.actions.messages.system_messages import write_system_message
 from hearth.actions.voice.participants import SystemAggregateScope
+from hearth.actions.voice.rejoin import find_previous_state
 from hearth.actions.voice.states import join_channel
 from hearth.core.errors import USERS_ONLY, WRONG_CHANNEL_TYPE, ApiError
 from hearth.core.messages.dms.events import DmChannelCreate
@@ -61,9 +62,10 @@ async def request_call_state(scope: ChannelScope, body: UpdateVoiceState) -> Non
     """
     _require_dm(scope)
     before = scope.snapshot.voice_states.get(scope.caller.user_id)
+    previous = find_previous_state(scope, body.rejoin_session_id)
     if scope.channel.id not in scope.snapshot.calls:
         await _start_call(scope)
-    join_channel(scope, before, scope.channel.id, body)
+    join_channel(scope, before, scope.channel.id, body, previous)
 
 
 async def _start_call(scope: ChannelScope) -> None:

@@ -106,7 +106,8 @@ async def enter_voice(scope: SystemAggregateScope, body: VoiceToken) -> int:
 async def leave_voice(scope: SystemAggregateScope) -> None:
     """Disconnect `user_id` from voice if the named session or connection is still current.
 
-    `session` is a gateway session, `session_id` a voice connection.
+    `session` is a gateway session, `session_id` a voice connection. Unless the user has
+    `hung_up`, their client may rejoin.
     """
     params, user_id = scope.params, int(scope.params["user_id"])
 
@@ -124,7 +125,8 @@ async def leave_voice(scope: SystemAggregateScope) -> None:
     if state is None:
         scope.runtime.voice.end_unadopted(scope.aggregate.id, matches)
     elif matches(state):
-        apply_voice_changes(scope.runtime, scope.aggregate, [(state, None)])
+        is_lost = not params.get("hung_up")
+        apply_voice_changes(scope.runtime, scope.aggregate, [(state, None)], is_lost=is_lost)
 
 
 @operation(name="move_to_afk", commits=True)

@@ -7,6 +7,12 @@ from msgspec.structs import replace
 
 from hearth.actions.messages.automod import screen_texts
 from hearth.actions.voice.reconnect import replace_voice_token
+from hearth.actions.voice.rejoin import (
+    find_previous_state,
+    refuse_rejoin,
+    removal_receipt,
+    require_not_removed,
+)
 from hearth.core.commits import Entity
 from hearth.core.errors import (
     MISSING_ACCESS,
@@ -73,18 +79,26 @@ async def request_voice_state(scope: GuildScope, body: UpdateVoiceState) -> None
     """
     if scope.member is None:
         raise ApiError(MISSING_ACCESS)
+    if body.channel_id is not None:
+        await require_not_removed(scope, body.rejoin_session_id)
     before = scope.snapshot.voice_states.get(scope.member.user_id)
     if body.channel_id is None:
         _leave(scope, before)
         return
-    channel, permissions = _get_voice_channel(scope, body.channel_id)
-    if before is None or before.channel_id != channel.id:
+    previous = find_previous_state(scope, body.rejoin_session_id)
+    # A moderator may have moved the user while they were cut off.
+    channel_id = body.channel_id if previous is None else previous.channel_id
+    channel, permissions = _get_voice_channel(scope, channel_id)
+    is_let_in = previous is not None and previous.let_in
+    if not is_let_in and (before is None or before.channel_id != channel.id):
         if not permissions & P.CONNECT:
             raise missing_permissions(P.CONNECT)
         full = is_full(scope.snapshot, channel, scope.member.user_id)
         if full and not permissions & P.MOVE_MEMBERS:
+            if body.rejoin_session_id is not None:
+                raise refuse_rejoin("full")
             raise missing_permissions(P.MOVE_MEMBERS)
-    join_channel(scope, before, channel.id, body)
+    join_channel(scope, before, channel.id, body, previous)
 
 
 def _leave(scope: GuildScope, before: VoiceState | None) -> None:
@@ -96,12 +110,16 @@ def _leave(scope: GuildScope, before: VoiceState | None) -> None:
 
 
 def join_channel(
-    scope: GuildScope, before: VoiceState | None, channel_id: int, body: UpdateVoiceState
+    scope: GuildScope,
+    before: VoiceState | None,
+    channel_id: int,
+    body: UpdateVoiceState,
+    previous: VoiceState | None,
 ) -> None:
     """Put the caller into a channel, and send a token if they must connect there.
 
     A repeated request without a change sends a new token. So does the first request of a session
-    that has inherited a call, and has not connected.
+    that has inherited a call, and has not connected. A rejoin continues the `previous` state.
     """
     runtime, aggregate, session = scope.runtime, scope.aggregate, str(scope.params["session_id"])
     same_session = before is not None and before.session == session
@@ -118,39 +136,41 @@ def join_channel(
         self_video=body.self_video,
         node=node_for(runtime, aggregate, channel_id),
     )
-    if before is not None and same_session and before.channel_id == channel_id:
+    stays = before is not None and same_session and before.channel_id == channel_id
+    if stays:
+        previous = before
+    if previous is not None:
         after = replace(
             after,
-            joined_at_ms=before.joined_at_ms,
-            suppress=before.suppress,
-            request_to_speak_ms=before.request_to_speak_ms,
-            let_in=before.let_in,
-            self_stream=before.self_stream,
-            node=before.node,
+            session_id=previous.session_id,
+            joined_at_ms=previous.joined_at_ms,
+            suppress=previous.suppress,
+            request_to_speak_ms=previous.request_to_speak_ms,
+            let_in=previous.let_in,
+            self_stream=previous.self_stream,
+            node=after.node if before is None else before.node,
         )
-        after = _apply_restrictions(scope.snapshot, after, runtime.wall_ms())
-        ticket = aggregate.tickets.get(after.user_id)
-        if after == before or (ticket is not None and ticket.unsolicited and not ticket.used):
-            apply_voice_changes(
-                runtime, aggregate, [(before, after)], issue_voice_token(runtime, aggregate, after)
-            )
-        else:
-            apply_voice_changes(runtime, aggregate, [(before, after)])
+    after = _apply_restrictions(scope.snapshot, after, runtime.wall_ms(), enters=previous is None)
+    ticket = aggregate.tickets.get(after.user_id)
+    is_inherited = ticket is not None and ticket.unsolicited and not ticket.used
+    if stays and after != before and not is_inherited:
+        apply_voice_changes(runtime, aggregate, [(before, after)])
         return
-    after = _apply_restrictions(scope.snapshot, after, runtime.wall_ms())
-    issue = replace_voice_token if same_session else issue_voice_token
+    issue = replace_voice_token if same_session and not stays else issue_voice_token
     apply_voice_changes(runtime, aggregate, [(before, after)], issue(runtime, aggregate, after))
 
 
-def _apply_restrictions(snapshot: Snapshot, state: VoiceState, wall_ms: int) -> VoiceState:
-    """Return a voice state with the channel's restrictions. Everyone enters a stage as
+def _apply_restrictions(
+    snapshot: Snapshot, state: VoiceState, wall_ms: int, *, enters: bool
+) -> VoiceState:
+    """Return a voice state with the channel's restrictions. Everyone `enters` a stage as
     a listener."""
     video = state.self_video and can_stream(snapshot, state, wall_ms)
     before = snapshot.voice_states.get(state.user_id)
     channel = snapshot.channels.get(state.channel_id)
     if channel is not None and channel.type == ChannelType.GUILD_STAGE_VOICE:
-        was_on_stage = before is not None and before.channel_id == state.channel_id
-        return replace(state, self_video=video, suppress=state.suppress or not was_on_stage)
+        is_new = enters and (before is None or before.channel_id != state.channel_id)
+        return replace(state, self_video=video, suppress=state.suppress or is_new)
     return replace(state, self_video=video, suppress=is_suppressed(snapshot, state, wall_ms))
 
 
@@ -170,7 +190,7 @@ def move_to_channel(
         node=node_for(runtime, aggregate, channel.id),
         joined_at_ms=runtime.wall_ms(),
     )
-    after = _apply_restrictions(snapshot, after, runtime.wall_ms())
+    after = _apply_restrictions(snapshot, after, runtime.wall_ms(), enters=True)
     apply_voice_changes(
         runtime, aggregate, [(state, after)], replace_voice_token(runtime, aggregate, after)
     )
@@ -233,6 +253,7 @@ class VoiceModeration:
         if not self.wants_move or state is None:
             return
         if self.target is None:
+            await scope.runtime.write([removal_receipt(state, scope.runtime.wall_ms())])
             options = {"count": "1"}
             await scope.write_audit(
                 AuditDraft(AuditAction.MEMBER_DISCONNECT, None, options=options)

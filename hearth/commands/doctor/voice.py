@@ -11,6 +11,7 @@ from hearth.commands.doctor.findings import Finding
 from hearth.commands.doctor.hosts import is_local_host, parse_ip, url_host
 from hearth.commands.doctor.listeners import check_free
 from hearth.commands.doctor.server import query_server
+from hearth.commands.doctor.udp_buffers import check_buffers, find_low_limits
 from hearth.config import Config
 from hearth.core.operator.models import AlertText
 from hearth.core.voice.ports import MediaRoute
@@ -27,7 +28,8 @@ def check_voice(config: Config) -> list[Finding]:
     tcp = [listener for listener in config.http.listen if listener.rpartition(":")[2].isdecimal()]
     addresses = [config.voice.udp] if config.voice.udp else tcp[:1]
     free = [finding for address in addresses for finding in check_free(address, socket.SOCK_DGRAM)]
-    return [*free, *check_hostnames(config), *check_endpoint(config)]
+    buffers = check_buffers(find_low_limits(), drops=0)
+    return [*free, *check_hostnames(config), *buffers, *check_endpoint(config)]
 
 
 def check_connectivity(config: Config, report: dict[str, Any]) -> list[Finding]:
@@ -48,6 +50,7 @@ def check_connectivity(config: Config, report: dict[str, Any]) -> list[Finding]:
         *check_hostnames(config),
         *check_addresses(config, routes),
         *results,
+        *check_buffers(find_low_limits(), report.get("drops", 0)),  # An older server omits it.
     ]
 
 

@@ -5,7 +5,7 @@ from typing import Annotated, Literal, NamedTuple
 
 from msgspec import Meta, Struct
 
-AUDIO, VIDEO, ACK, KEYFRAME_REQUEST = 1, 2, 3, 4
+AUDIO, VIDEO, ACK, KEYFRAME_REQUEST, PING = 1, 2, 3, 4, 5
 """Message types."""
 
 KEYFRAME, H264 = 1, 2

@@ -190,6 +190,11 @@ class UpdateVoiceState(Struct, kw_only=True):
     self_mute: bool = False
     self_deaf: bool = False
     self_video: bool = False
+    rejoin_session_id: str | None = None
+    """A Hearth extension: the voice session that the client has lost, and wants to continue."""
+
+
+RejoinRefusal = Literal["moderator", "elsewhere", "ended", "full", "permission"]
 
 
 class SelfVoicePatch(Struct, kw_only=True):

@@ -33,7 +33,7 @@ class MediaPermissions(NamedTuple):
     video_in: bool
     """Show a camera or a screen: STREAM."""
     priority: bool
-    """Use the speaking flag PRIORITY: PRIORITY_SPEAKER."""
+    """Speak with priority: PRIORITY_SPEAKER. The media server gets it only while it is claimed."""
     screen_sound: bool = False
     """Send the sound of a shared screen: STREAM, and neither muted by a moderator nor suppressed.
 
@@ -97,13 +97,15 @@ class MediaHealth(Struct, frozen=True, kw_only=True):
     """The worst recent event loop lag."""
     resident_bytes: int
     drops: int
-    """Datagrams that the kernel failed to send."""
+    """Datagrams that the UDP socket failed to send or receive."""
     restarts: int
     """How often the process was restarted."""
     video_bitrate: int = 0
     """The bits/s of video to all viewers."""
     capped_viewers: int = 0
-    """Viewers who get less video because of the operator's limits."""
+    """Viewers who get less video because of the server's limits."""
+    upload_limit: int = 0
+    """The bits/s that the machine's uplink was last found to carry besides audio, or 0."""
 
 
 class MediaEndpoint(NamedTuple):
@@ -149,6 +151,8 @@ class MediaSettings(Struct, frozen=True, kw_only=True):
     network_status: str = ""
     """The path of the file with the router's current public address, or empty."""
     process_index: int = 0
+    uplink_descriptor: int = -1
+    """The open file of the machine's `SharedUplink`, or -1 for a state of its own."""
 
 
 class MediaPeer(Protocol):
@@ -191,8 +195,11 @@ class MediaPeer(Protocol):
         """Return the SDP answer to an initial or later offer. Raise ValueError if it is invalid."""
         ...
 
-    def select_websocket(self, tracks: Sequence[TrackDeclaration]) -> None:
-        """Use WebSockets for media until the next offer, and publish exactly these tracks."""
+    def select_websocket(self, tracks: Sequence[TrackDeclaration], host: str = "") -> None:
+        """Use WebSockets for media until the next offer, and publish exactly these tracks.
+
+        `host` is the client's IP address, behind any trusted proxies.
+        """
         ...
 
     def set_lane_open(self, lane: Lane, is_open: bool) -> None:
@@ -226,7 +233,7 @@ class MediaListener(Protocol):
     """Receives the events of rooms, in the event loop."""
 
     def on_speaking(self, peer: MediaPeer, flags: int) -> None:
-        """A browser's microphone became loud (MICROPHONE, perhaps PRIORITY) or silent (0)."""
+        """A browser's microphone became loud (MICROPHONE) or silent (0)."""
         ...
 
     def on_streams_changed(self, peer: MediaPeer) -> None:

@@ -66,18 +66,29 @@ class VoiceSessionTracker:
                         self._leave(session, aggregate_id), name="leave-voice"
                     )
 
+    def is_elsewhere(self, user_id: int, aggregate_id: int) -> bool:
+        """Return whether a user is in voice in another guild or DM, which a join would end."""
+        for session in self._by_user.get(user_id, ()):
+            for other_id in self._joined.get(session.id, {}).keys() - {aggregate_id}:
+                other = self._runtime.aggregates.get(other_id)
+                if other and other.snapshot and user_id in other.snapshot.voice_states:
+                    return True
+        return False
+
     def leave(self, session: Session, *, calls: bool = False) -> None:
         """Disconnect a session from voice. With `calls`, only from DM calls."""
         for aggregate_id in list(self._joined.get(session.id, ())):
             aggregate = self._runtime.aggregates.get(aggregate_id)
             if calls and aggregate is not None and aggregate.snapshot and aggregate.snapshot.guild:
                 continue
-            leaving = self._leave(session, aggregate_id, is_ending=not calls)
+            leaving = self._leave(session, aggregate_id, is_ending=not calls, hung_up=calls)
             self._runtime.tasks.start(leaving, name="leave-voice")
 
-    async def _leave(self, session: Session, aggregate_id: int, *, is_ending: bool = False) -> None:
+    async def _leave(
+        self, session: Session, aggregate_id: int, *, is_ending: bool = False, hung_up: bool = False
+    ) -> None:
         params: dict[str, int | str] = {"home_id": aggregate_id, "user_id": session.user_id}
-        params["session"] = session.id
+        params |= {"session": session.id, "hung_up": int(hung_up)}
         with (
             self.leaving(session, aggregate_id),
             suppress(ApiError),

@@ -182,7 +182,7 @@ class VoiceConnection(VoiceSocket):
         if not participant.uses_websocket_media:
             self.gateway.events.broadcast_switch(participant)
         self._describe_session(participant, request, type="websocket")
-        participant.peer.select_websocket(request.tracks)
+        participant.peer.select_websocket(request.tracks, self.client.remote_ip)
         if not participant.uses_websocket_media:
             participant.uses_websocket_media = True
             participant.peer.set_lane_open("video", participant.video_connection is not None)
@@ -270,6 +270,10 @@ class VoiceConnection(VoiceSocket):
             return
         missed = participant.missed(request.seq_ack) or []
         self._attach(participant)
+        if participant.has_new_address(self.client):
+            # Libraries keep their UDP socket, whose packets only count from the old address.
+            self.gateway.reconnect(participant)
+            return
         # discord.js drops binary messages until it has resumed.
         has_binary = any(isinstance(payload, BinaryMessage) for payload in missed)
         if has_binary:

@@ -30,6 +30,7 @@ from hearth.core.voice.encryption import EncryptionProblem, encryption_mode
 from hearth.core.voice.models import VoiceState
 from hearth.core.voice.permissions import media_permissions
 from hearth.core.voice.ports import (
+    PRIORITY,
     MediaBackend,
     MediaHealth,
     MediaListener,
@@ -74,7 +75,6 @@ READMIT_DELAY_S = 3.0
 
 AFK_CHECK_INTERVAL_S = 5.0
 
-PRIORITY = 4
 SPEAKING_FLAGS = 7
 
 NO_PERMISSIONS = MediaPermissions(False, False, False, False)
@@ -501,6 +501,7 @@ class VoiceGateway:
             self.apply_permissions(participant)
             if participant.speaking and not participant.permissions.audio_in:
                 self.events.broadcast_speaking(participant, 0)
+            self.events.broadcast_priority(participant)
             if channel := snapshot.channels.get(participant.channel_id):
                 self.encryption(participant).set_channel(channel)
 
@@ -520,6 +521,8 @@ class VoiceGateway:
         """Apply permissions. Push-to-talk users are heard only while flagged as speaking."""
         is_stale = participant.aggregate_id in self._stale
         permissions = NO_PERMISSIONS if is_stale else participant.permissions
+        if not participant.claims_priority:
+            permissions = permissions._replace(priority=False)
         if not participant.vad and not participant.claims_speaking:
             permissions = permissions._replace(audio_in=False)
         frames = self.encryption(participant).status.frames
@@ -536,15 +539,16 @@ class VoiceGateway:
 
     def set_speaking(self, participant: Participant, speaking: int) -> None:
         """Record whether a user speaks (opcode 5). Priority needs PRIORITY_SPEAKER."""
-        speaking &= (
-            SPEAKING_FLAGS if participant.permissions.priority else SPEAKING_FLAGS & ~PRIORITY
-        )
+        speaking &= SPEAKING_FLAGS
         participant.active_at = self.runtime.clock.now()
         participant.claims_speaking = bool(speaking)
+        had_priority = participant.has_priority
+        participant.claims_priority = bool(speaking & PRIORITY)
         # For browsers, the media server measures the audio level itself.
         if not participant.is_browser or not speaking:
             self.events.broadcast_speaking(participant, speaking)
-        if not participant.vad:
+        self.events.broadcast_priority(participant)
+        if not participant.vad or participant.has_priority != had_priority:
             self.apply_permissions(participant)
 
     def label_streams(self, participant: Participant, kinds: Mapping[str, str]) -> None:
@@ -566,6 +570,11 @@ class VoiceGateway:
             participant.detached_seq = participant.replay.last
             participant.detached_at = self.runtime.clock.now()
             self.p2p.allow(participant, on=False)
+            if participant.claims_priority:
+                # The client can no longer say when its priority ends.
+                participant.claims_priority = False
+                self.events.broadcast_priority(participant)
+                self.apply_permissions(participant)
 
     def sweep(self) -> None:
         """Run due timers. Called each second.

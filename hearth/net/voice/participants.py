@@ -132,6 +132,8 @@ class Participant:
         """The most recently broadcast speaking flags."""
         self.claims_speaking = False
         """Whether the client says that the user speaks, as with push-to-talk."""
+        self.claims_priority = False
+        """Whether the client asks for priority. See `has_priority`."""
         self.is_sharing_screen = False
         """Whether the user shares a screen."""
         self.watchers_changed = False
@@ -152,11 +154,23 @@ class Participant:
         self.expected_responses = 0
         """How many DAVE messages the server has requested and not yet received."""
 
+    @property
+    def has_priority(self) -> bool:
+        """Whether the user asks for priority, and may have it."""
+        return self.claims_priority and self.permissions.priority
+
     def missed(self, seq_ack: int | None) -> list[bytes] | None:
         """Return the messages to replay on a resume, or None if some are no longer kept."""
         if seq_ack is None:
             seq_ack = self.detached_seq if self.connection is None else self.replay.last
         return self.replay.after(seq_ack)
+
+    def has_new_address(self, client: VoiceClientInfo) -> bool:
+        """Return whether a bot resumes from another IP address than its media comes from."""
+        if not self.is_bot or self.is_browser or self.udp_route is None:
+            return False
+        first = self.udp_route[0]
+        return (first.ip, first.remote_ip) != (client.ip, client.remote_ip)
 
     def send(self, op: int, d: Any) -> None:
         """Send a message that the client gets even if its socket is lost."""

@@ -30,7 +30,9 @@ HEARTBEAT_TIMEOUT_S = HEARTBEAT_INTERVAL_S * 3
 IDENTIFY_TIMEOUT_S = 15.0
 """How long a client may take to identify."""
 
-RATE_LIMIT, RATE_WINDOW_S = 120, 60.0
+RATE_LIMIT, RATE_WINDOW_S = 180, 60.0
+"""A browser that hears nothing uses a third of this for heartbeats."""
+
 MAX_MESSAGE_BYTES = 16 * 1024
 MAX_SDP_BYTES = 192 * 1024
 

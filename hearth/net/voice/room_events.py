@@ -4,7 +4,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 from hearth.core.voice.media_messages import Lane
-from hearth.core.voice.ports import MediaKind, MediaPeer, PublishedStream
+from hearth.core.voice.ports import PRIORITY, MediaKind, MediaPeer, PublishedStream
 from hearth.core.voice.streams import StreamStatus
 from hearth.net.voice.participants import Participant, ParticipantRegistry
 from hearth.net.voice.protocol import (
@@ -79,9 +79,14 @@ class RoomNotifier:
     def broadcast_speaking(self, participant: Participant, flags: int) -> None:
         """Tell the others whether a user speaks. The flags of muted users are ignored."""
         if participant.permissions.audio_in or not flags:
-            participant.speaking = flags
+            participant.speaking = _apply_priority(participant, flags)
             for other in self._participants.others(participant):
                 other.send(SPEAKING, _speaking_payload(participant))
+
+    def broadcast_priority(self, participant: Participant) -> None:
+        """Tell the others if a user has gained or lost priority while speaking."""
+        if _apply_priority(participant, participant.speaking) != participant.speaking:
+            self.broadcast_speaking(participant, participant.speaking)
 
     def broadcast_streams(self, publisher: Participant) -> None:
         """Tell the room what a user shows, and who watches their screens."""
@@ -219,6 +224,13 @@ class RoomNotifier:
         participant = self._participants.for_peer(peer)
         if participant is not None:
             self._on_crashed(participant)
+
+
+def _apply_priority(participant: Participant, flags: int) -> int:
+    """Return speaking flags that include PRIORITY only for a speaker who has it."""
+    if flags and participant.has_priority:
+        return flags | PRIORITY
+    return flags & ~PRIORITY
 
 
 def _speaking_payload(participant: Participant) -> dict[str, Any]:

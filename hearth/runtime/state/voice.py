@@ -2,6 +2,7 @@
 
 from collections.abc import Awaitable, Callable, Sequence
 
+from hearth.core.voice.departures import DepartureLog
 from hearth.core.voice.models import VoiceState
 from hearth.core.voice.placement import VoiceNodeRegistry
 from hearth.core.voice.ports import IceServer, MediaHealth, MediaRoute
@@ -24,6 +25,7 @@ class VoiceServices:
         """Return whether this leader can send voice tokens to clients."""
         self.remote_statuses = RemoteStatusCache()
         """The call statuses of users that this process leads."""
+        self.departures = DepartureLog()
 
     def end_unadopted(self, aggregate_id: int, matches: Callable[[VoiceState], bool]) -> None:
         """End matching voice states of the previous leader that have yet to arrive here."""

@@ -1,17 +1,21 @@
 // @vitest-environment happy-dom
 // What the user is told about their call, after each change from outside the tab.
-import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { join, leave, retry, setMuted } from "../src/actions/voice/voice.ts";
-import { printableTalkKey } from "../src/parts/shell/keyboard/focus.ts";
+import { wishes } from "../src/actions/voice/voiceTalk.ts";
+import { printableTalkKeys } from "../src/parts/shell/keyboard/focus.ts";
 import { startVideoCall } from "../src/parts/voice/showCall.ts";
 import "../src/parts/voice/notices.ts";
 import { began, connectionIs } from "../src/store/users/session.ts";
 import { restriction } from "../src/store/voice/restriction.ts";
 import { callStatus, expectsAudio } from "../src/store/voice/status.ts";
 import { own, ownIs } from "../src/store/voice/voice.ts";
-import { setSounds } from "../src/store/voice/voiceDevice.ts";
+import { setPriorityKey, setSounds } from "../src/store/voice/voiceDevice.ts";
+import { watched, watchUser } from "../src/store/voice/voiceRoom.ts";
 import { navigate, path } from "../src/ui/router.ts";
 import type { EncryptionStatus } from "../src/voice/dave/protocol.ts";
+import { NO_ANSWER, NO_ROUTE } from "../src/voice/failures.ts";
+import { type Failure, Machine } from "../src/voice/machine.ts";
 import type { TalkListener } from "../src/voice/talk.ts";
 import {
   ann,
@@ -138,6 +142,90 @@ test.each([drop, () => newSession(), () => receive("READY", ready({ guilds: [{ i
   },
 );
 
+function failureOf(code: number): Failure {
+  const identity = { server_id: "", channel_id: "", user_id: "", session_id: "", token: "" };
+  return (new Machine("", identity, Math.random).closed(code, 0).at(-1) as { failure: Failure }).failure;
+}
+
+test.each<[string, () => void]>([
+  ["no answer", () => talk.failed(NO_ANSWER)],
+  ["no route", () => talk.failed(NO_ROUTE)],
+  ["a rejected offer", () => talk.failed(failureOf(4020))],
+  ["a rate limit", () => talk.failed(failureOf(4021))],
+  ["a spent token", () => talk.renew()],
+])("a connected call outlasts %s, however often, with growing pauses", async (_, breakDown) => {
+  const camera = { getTracks: () => [] } as unknown as MediaStream;
+  const flags = { self_mute: true, self_video: true };
+  setMuted(true);
+  ownIs({ camera });
+  update(flags);
+  const pauses: number[] = [];
+  for (let i = 0; i < 8; i += 1) {
+    command.mockClear();
+    const brokeAt = Date.now();
+    breakDown();
+    while (!requests().length && own.phase === "asking") vi.advanceTimersByTime(100);
+    pauses.push(Date.now() - brokeAt);
+    expect(requests()).toMatchObject([{ ...flags, rejoin_session_id: "here" }]);
+    await connect(flags);
+  }
+  expect([pauses[0], own.camera !== null]).toEqual([0, true]);
+  expect(pauses[7]).toBeGreaterThanOrEqual(7_000);
+  expect(pauses[7]).toBeLessThanOrEqual(10_000);
+  vi.advanceTimersByTime(11_000);
+  command.mockClear();
+  breakDown();
+  expect(requests()).toHaveLength(1);
+});
+
+test("a rejoin that gets no answer is repeated for as long as it takes", () => {
+  talk.renew();
+  vi.advanceTimersByTime(3_600_000);
+  expect(own.phase).toBe("asking");
+  expect(requests().length).toBeGreaterThan(170);
+});
+
+test.each([4012, 4017])("a page that can't take part stops trying (%d)", (code) => {
+  talk.failed(failureOf(code));
+  expect([own.phase, requests()]).toEqual(["failed", []]);
+});
+
+test("a first join reports its failure", () => {
+  leave();
+  join(storedChannel(VOICE));
+  vi.advanceTimersByTime(10_000);
+  expect([own.failure?.text, requests()]).toMatchObject([NO_ANSWER.text, [{ rejoin_session_id: undefined }]]);
+});
+
+test.each([
+  ["moderator", "A moderator"],
+  ["elsewhere", "another tab"],
+  ["ended", "start a new one"],
+  ["full", "filled up"],
+  ["permission", "permission"],
+])("a refused rejoin is final until the user joins by hand: %s", (reason, words) => {
+  newSession();
+  receive("VOICE_REJOIN_REFUSED", { session_id: "earlier", reason });
+  expect(own.phase).toBe("asking");
+  receive("VOICE_REJOIN_REFUSED", { session_id: "here", reason });
+  vi.advanceTimersByTime(60_000);
+  expect(own.failure?.way).toContain(words);
+  retry();
+  expect(requests()).toMatchObject([{ rejoin_session_id: "here" }, { rejoin_session_id: undefined }]);
+});
+
+test("a watched screen returns after a long outage", async () => {
+  talk.streams(bob.id, [{ type: "screen", ssrc: 1, active: true }]);
+  watchUser(bob.id);
+  connectionIs("waiting");
+  talk.renew();
+  vi.advanceTimersByTime(600_000);
+  connectionIs("ready");
+  await connect();
+  talk.streams(bob.id, [{ type: "screen", ssrc: 2, active: true }]);
+  expect(watched()).toEqual([2]);
+});
+
 test("the view follows a move", async () => {
   navigate(`/channels/${GUILD}/${VOICE}`);
   receive("CHANNEL_CREATE", channel(NEW, { type: 2 }));
@@ -156,6 +244,41 @@ test.each<[string, () => void]>([
   expect(restriction()).toBe("");
   restrict();
   expect(restriction()).toContain(words);
+});
+
+test.each([
+  ["a short sleep", 14, 0, false],
+  ["a long sleep", 16, 0, true],
+  ["a long sleep that is noticed late", 16, 30, true],
+  ["a change of the clock", 16, 90, false],
+])("after %s, a rejoin turns off the microphone and the camera: %#", (_, minutes, noticedAfterS, isOff) => {
+  ownIs({ camera: { getTracks: () => [] } as unknown as MediaStream });
+  vi.setSystemTime(Date.now() + minutes * 60_000);
+  vi.advanceTimersByTime(noticedAfterS * 1000);
+  talk.renew();
+  expect(requests().at(-1)).toMatchObject({ self_mute: isOff, rejoin_session_id: "here" });
+  expect(own.camera === null).toBe(isOff);
+});
+
+test("a mute can't undo a disconnect that this tab has missed", () => {
+  setMuted(true);
+  expect(requests()).toMatchObject([{ self_mute: true, rejoin_session_id: "here" }]);
+});
+
+test("a join that has waited for a connection for long is muted", () => {
+  leave();
+  connectionIs("waiting");
+  join(storedChannel(VOICE));
+  vi.setSystemTime(Date.now() + 16 * 60_000);
+  connectionIs("ready");
+  expect(requests().at(-1)).toMatchObject({ self_mute: true });
+});
+
+test("a DM call doesn't return after a long sleep", () => {
+  ownIs({ channelId: GROUP, guildId: null });
+  vi.setSystemTime(Date.now() + 16 * 60_000);
+  talk.renew();
+  expect([own.failure?.text, requests()]).toEqual(["The call has ended.", []]);
 });
 
 test("the camera stops when its permission is revoked", () => {
@@ -202,9 +325,32 @@ test("others see a failed microphone as muted, and a lost unmute is repeated", (
 });
 
 test("a channel that requires push to talk keeps the key out of the message box", () => {
-  expect(printableTalkKey()).toBeUndefined();
+  expect(printableTalkKeys()).toEqual([]);
   deny(USE_VAD);
-  expect(printableTalkKey()).toBe("Backquote");
+  expect(printableTalkKeys()).toEqual(["Backquote"]);
+});
+
+test("the priority key claims priority only with the permission, and until it is released or the window loses focus", () => {
+  const PRIORITY_SPEAKER = 1 << 8;
+  const send = (type: string, code = "KeyP") => {
+    dispatchEvent(new KeyboardEvent(type, { code, key: "p" }));
+    return [wishes().held, wishes().priority];
+  };
+  setPriorityKey("KeyP");
+  onTestFinished(() => setPriorityKey(""));
+  expect(send("keydown")).toEqual([false, false]);
+  receive("GUILD_ROLE_UPDATE", {
+    guild_id: GUILD,
+    role: { ...everyone(), permissions: String(VIEW | CONNECT | PRIORITY_SPEAKER) },
+  });
+  expect(printableTalkKeys()).toEqual(["Backquote", "KeyP"]);
+  expect(send("keydown", "Backquote")).toEqual([true, false]);
+  expect(send("keydown")).toEqual([true, true]);
+  expect(send("keyup")).toEqual([true, false]);
+  expect(send("keydown")).toEqual([true, true]);
+  deny(USE_VAD);
+  expect(send("keyup", "Backquote")).toEqual([true, false]);
+  expect(send("blur")).toEqual([false, false]);
 });
 
 test.each([GROUP, VOICE])("a video call rings, and its camera never starts in a later call (%#)", async (channelId) => {
@@ -222,6 +368,8 @@ test.each([GROUP, VOICE])("a video call rings, and its camera never starts in a 
 });
 
 test("a call whose code fails to load says so, and can be retried", async () => {
+  leave();
+  join(storedChannel(VOICE));
   vi.doMock("../src/actions/voice/remotes/receiver.ts", () => Promise.reject(new Error("offline")));
   receive("VOICE_SERVER_UPDATE", { guild_id: GUILD, token: "token" });
   await vi.dynamicImportSettled();

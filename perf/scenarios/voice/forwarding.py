@@ -11,7 +11,7 @@ import os
 import shutil
 import struct
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from contextlib import ExitStack
 from typing import Any, Protocol
 
@@ -129,7 +129,14 @@ def disabled_plugins(names: str) -> str:
 class Janus:
     """Debian's Janus with its VideoRoom, controlled by WebSocket."""
 
-    def __init__(self, stack: ExitStack, codec: str = "vp8") -> None:
+    def __init__(
+        self,
+        stack: ExitStack,
+        codec: str = "vp8",
+        host: str = "127.0.0.1",
+        prefix: Sequence[str] = (),
+    ) -> None:
+        """`prefix` can lead into a network namespace, in which it has the address `host`."""
         self.codec = codec
         port = free_port()
         config = BUILD / "janus"
@@ -152,17 +159,17 @@ transports: {{
 """
         )
         (config / "janus.transport.websockets.jcfg").write_text(
-            f'general: {{ json = "compact" ws = true ws_port = {port} ws_ip = "127.0.0.1" }}\n'
+            f'general: {{ json = "compact" ws = true ws_port = {port} ws_ip = "{host}" }}\n'
         )
         command = ["janus", "-F", str(config), "-e", "1", "-N", "-L", str(BUILD / "janus.log")]
         with (BUILD / "janus.log").open("w") as log:
             self.server = stack.enter_context(
-                Server("janus", command, port, speaks=False, stderr=log)
+                Server("janus", [*prefix, *command], port, host=host, speaks=False, stderr=log)
             )
         self.session: aiohttp.ClientSession | None = None
         self.number = 0
         # Janus does not listen on 127.0.0.1.
-        self.host = local_ipv4()
+        self.host = host if prefix else local_ipv4()
         self.id = 0
         self.pump: asyncio.Task[None] | None = None
         self.waiting: dict[str, asyncio.Future[dict[str, Any]]] = {}
@@ -170,7 +177,7 @@ transports: {{
     async def open(self) -> None:
         self.session = aiohttp.ClientSession()
         self.socket = await self.session.ws_connect(
-            f"http://127.0.0.1:{self.server.port}/", protocols=["janus-protocol"]
+            f"http://{self.server.host}:{self.server.port}/", protocols=["janus-protocol"]
         )
         self.pump = asyncio.create_task(self.read())
         self.id = (await self.ask("create"))["data"]["id"]
@@ -460,7 +467,7 @@ def summarize(
 def room30(scale: Scale) -> list[Result]:
     users = scale.of(PARTICIPANTS, 6)
     runs = compare_servers(scale, measure_audio, users)
-    return summarize("room30", runs)
+    return summarize("room30", runs, 0.4)
 
 
 @scenario("viewers50.janus", rounds=3)

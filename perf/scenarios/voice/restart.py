@@ -16,7 +16,7 @@ from pathlib import Path
 
 from playwright.async_api import Browser, async_playwright
 
-from perf.support.evening import dataset, deployment
+from perf.support.evening import dataset
 from perf.support.evening.crowd import assemble
 from perf.support.evening.page import Page, wait_for
 from perf.support.harness import BUILD, BenchmarkError, progress
@@ -24,6 +24,7 @@ from perf.support.registry import Result, Scale, scenario
 from tests.support.e2e.browser import CHROMIUM, CHROMIUM_ARGS
 from tests.support.e2e.calls import NO_MEDIA_PORT, Speaker, shared_code
 from tests.support.harness import Server
+from tests.support.local_tls import issue_certificate
 
 GOAL_S = 3
 SETTLE_S = 4
@@ -125,7 +126,7 @@ async def _join_crowd(
 async def _measure_calls(
     directory: Path, population: dataset.Population | None
 ) -> dict[str, float]:
-    settings, context = deployment.issue_certificate(directory)
+    settings, context = issue_certificate(directory)
     server = Server(directory / "data")
     server.env |= settings
     server.prefix = ("env", "-u", "PYTHONDONTWRITEBYTECODE")

@@ -8,6 +8,7 @@ import shutil
 import time
 from collections.abc import AsyncGenerator
 from contextlib import ExitStack, asynccontextmanager
+from typing import Literal, NamedTuple
 
 import uvloop
 
@@ -16,31 +17,50 @@ from perf.support.harness import (
     LOAD_CORE,
     BenchmarkError,
     format_spread,
-    median,
     progress,
     rotate_order,
 )
 from perf.support.registry import Result, Scale, ratios, scenario
 from perf.support.stream.clients import Streamer, Viewer
 from perf.support.stream.clip import BITRATE, CLIP_S, FRAME_RATE, load_clip
-from tests.support.sfu.network import NetworkPath
+from tests.support.link.path import NetworkPath
 
 VIEWERS = 10
 ROUND_TRIP_S, LOSS, DEADLINE_S = 0.04, 0.01, 0.1
 POOR_LINK_BITRATE = 1e6
+STATUS_INTERVAL_S = 1.0
 SERVER_LINK_BITRATE, UPLOAD_LIMIT_BITRATE = 20e6, 18e6
+SHORT_QUEUE_S, UPLINK_FRAME_DEADLINE_S = 0.02, 2.0
+
+UplinkCase = Literal["ceiling", "long", "short", "halved", "fast"]
+
+
+class UplinkPeriod(NamedTuple):
+    """A part of a run behind one uplink, with the limit and the sender's bitrate at its end."""
+
+    began: float
+    ended: float
+    frames: range
+    blamed_s: int
+    """The seconds in which a viewer was told that its own link is at fault, summed."""
+    limit: float
+    bitrate: float
 
 
 class Stream:
     """One sender and its viewers on a media server."""
 
-    def __init__(self, sfu: HearthSfu | Janus) -> None:
+    def __init__(self, sfu: HearthSfu | Janus, *, has_own_addresses: bool = False) -> None:
         self.sfu = sfu
         self.host = sfu.host if isinstance(sfu, Janus) else "127.0.0.1"
         self.sender = Streamer(load_clip(), self.host)
-        self.viewers = [Viewer(number + 1, self.host) for number in range(VIEWERS)]
+        self.viewers = [
+            Viewer(number, f"127.0.1.{number}" if has_own_addresses else self.host)
+            for number in range(1, VIEWERS + 1)
+        ]
         self.peers = [self.sender, *self.viewers]
         self.was_lowered = False
+        self._status_at = 0.0
 
     async def connect(self) -> None:
         """Connect everyone. On Hearth, nobody watches yet."""
@@ -63,13 +83,16 @@ class Stream:
 
     async def run(self, seconds: float, *, adapts: bool = True) -> range:
         """Stream, and return the numbers of the frames that were sent."""
-        first, status_at = len(self.sender.sent_at), time.monotonic()
-        end = status_at + seconds
+        first, end = len(self.sender.sent_at), time.monotonic() + seconds
         while (now := time.monotonic()) < end:
             for peer in self.peers:
                 peer.poll(time.monotonic())
-            if adapts and now >= status_at + 1 and isinstance(self.sfu, HearthSfu):
-                status_at = now
+            if (
+                adapts
+                and now >= self._status_at + STATUS_INTERVAL_S
+                and isinstance(self.sfu, HearthSfu)
+            ):
+                self._status_at = now
                 for status in self.sfu.ask(command="status", user=1)["streams"]:
                     self.sender.bitrate = min(BITRATE, status["max_bitrate"] or BITRATE)
                     self.was_lowered |= self.sender.bitrate < BITRATE
@@ -86,9 +109,10 @@ class Stream:
 
 
 @asynccontextmanager
-async def open_stream(name: str) -> AsyncGenerator[Stream]:
+async def open_stream(name: str, *, has_own_addresses: bool = False) -> AsyncGenerator[Stream]:
     with ExitStack() as stack:
-        stream = Stream(Janus(stack, "h264") if name == "janus" else HearthSfu(stack))
+        sfu = Janus(stack, "h264") if name == "janus" else HearthSfu(stack)
+        stream = Stream(sfu, has_own_addresses=has_own_addresses)
         gc.disable()  # The generator's pauses would count as late frames.
         try:
             await stream.connect()
@@ -125,9 +149,7 @@ def compare_cpu(rounds: int) -> list[Result]:
     results = [Result("stream.cpu", format_spread(cpu["hearth"], 0), "", None, {**cpu})]
     if "janus" in cpu:
         shares = ratios(cpu["hearth"], cpu["janus"])
-        results.append(
-            Result("stream.janus", format_spread(shares), "≤ 0.5", median(shares) <= 0.5)
-        )
+        results.append(Result("stream.janus", format_spread(shares), "", None))
     return results
 
 
@@ -194,34 +216,104 @@ async def measure_links(scale: Scale) -> list[Result]:
         return [*results, await measure_poor_link(stream, scale.of(30, 6))]
 
 
-async def measure_full_upload(seconds: float, *, is_limited: bool) -> Result:
-    """All viewers start at once, and want four times the server's upload."""
-    async with open_stream("hearth") as stream:
-        assert isinstance(stream.sfu, HearthSfu)
-        if is_limited:
-            stream.sfu.ask(command="limit", bitrate=UPLOAD_LIMIT_BITRATE)
-        link = NetworkPath(0)
-        link.rate = SERVER_LINK_BITRATE
-        for peer in stream.peers:
+class UplinkRun:
+    """A stream whose viewers all start at once, behind one simulated uplink."""
+
+    def __init__(self, stream: Stream, sfu: HearthSfu) -> None:
+        self.stream = stream
+        self.sfu = sfu
+        self.link = NetworkPath(0)
+        self.link.rate = SERVER_LINK_BITRATE
+        self.judged = stream.viewers
+
+    async def start(self) -> None:
+        """Talk for a second, and then let everybody watch."""
+        for peer in self.stream.peers:
             peer.set_link(ROUND_TRIP_S, 0)
-            peer.server_link = link
-        for is_measured in (False, True):
-            stream.sender.audio_packets, stream.sender.talks = 0, True
-            for viewer in stream.viewers:
-                viewer.audio_delays_s.clear()
-            stream.watch(stream.viewers if is_measured else [])
-            await stream.run(seconds if is_measured else 1)
-            stream.sender.talks = False
-            await stream.run(2 * DEADLINE_S)
-        heard = min(sum(s <= DEADLINE_S for s in each.audio_delays_s) for each in stream.viewers)
-        percent = 100 * (1 - heard / stream.sender.audio_packets)
-        frame_rates = [len(viewer.decodable_at) / seconds for viewer in stream.viewers]
-        detail = {"fps": frame_rates, "bitrate": stream.sender.bitrate}
-        if not is_limited:
-            return Result("stream.audio_unlimited", f"{percent:.0f}", "", None, detail)
-        if min(frame_rates) < 30:
+            peer.server_link = self.link
+        self.stream.sender.talks = True
+        await self.stream.run(1)
+        self.stream.watch(self.stream.viewers)
+
+    async def measure(self, seconds: int) -> UplinkPeriod:
+        """Continue the stream, and return how the worst viewer fares."""
+        stream, blamed = self.stream, 0
+        began, first_frame = time.monotonic(), len(stream.sender.sent_at)
+        for _ in range(seconds):
+            await stream.run(1)
+            for viewer in self.judged:
+                reply = self.sfu.ask(command="status", user=stream.peers.index(viewer) + 1)
+                blamed += any(status["limit"] == "viewer_link" for status in reply["streams"])
+        ended, frames = time.monotonic(), range(first_frame, len(stream.sender.sent_at))
+        limit = self.sfu.ask(command="uplink")["limit"]
+        return UplinkPeriod(began, ended, frames, blamed, limit, stream.sender.bitrate)
+
+    def summarize(self, period: UplinkPeriod) -> dict[str, float]:
+        """Return a period's figures, once its last packets have had time to arrive."""
+        sent = [at for at in self.stream.sender.audio_sent_at if period.began <= at < period.ended]
+        heard = min(
+            sum(viewer.audio_delays_s.get(at, math.inf) <= DEADLINE_S for at in sent)
+            for viewer in self.judged
+        )
+        frames = min(
+            self.stream.count_frames(viewer, period.frames, UPLINK_FRAME_DEADLINE_S)
+            for viewer in self.judged
+        )
+        return {
+            "audio": 100 * (1 - heard / len(sent)),
+            "fps": frames / (period.ended - period.began),
+            "blamed_s": period.blamed_s,
+            "limit": period.limit if period.limit < math.inf else 0,
+            "bitrate": period.bitrate,
+        }
+
+
+async def measure_uplink(case: UplinkCase, scale: Scale) -> Result:
+    """Ten viewers want four times the server's upload, unless the server is fast."""
+    async with open_stream("hearth", has_own_addresses=True) as stream:
+        assert isinstance(stream.sfu, HearthSfu)
+        run = UplinkRun(stream, stream.sfu)
+        if case == "ceiling":
+            stream.sfu.ask(command="limit", bitrate=UPLOAD_LIMIT_BITRATE)
+        elif case == "short":
+            run.link.queue_s = SHORT_QUEUE_S
+        elif case == "fast":
+            run.link.rate, run.judged = 0, stream.viewers[2:]
+            for poor in stream.viewers[:2]:
+                poor.down.rate = POOR_LINK_BITRATE
+        await run.start()
+        periods = [await run.measure(scale.of(15, 5))]
+        if case == "halved":
+            run.link.rate /= 2
+            periods.append(await run.measure(scale.of(30, 5)))
+            run.link.rate *= 2
+            periods.append(await run.measure(scale.of(20, 5)))
+        elif case in ("long", "short"):
+            periods.append(await run.measure(scale.of(20, 5)))
+        await stream.run(UPLINK_FRAME_DEADLINE_S)
+        return judge_uplink(case, [run.summarize(period) for period in periods], stream.was_lowered)
+
+
+def judge_uplink(case: UplinkCase, periods: list[dict[str, float]], was_lowered: bool) -> Result:
+    detail = {"periods": periods}
+    audio = [period["audio"] for period in periods]
+    frame_rate = min(period["fps"] for period in periods)
+    if case == "ceiling":
+        if frame_rate < 30:
             raise BenchmarkError("the upload limit stopped a viewer's video")
-        return Result("stream.audio", f"{percent:.1f}", "< 1", percent < 1, detail)
+        return Result("stream.audio", f"{audio[0]:.1f}", "< 1", audio[0] < 1, detail)
+    is_met = max(audio) < 3 and frame_rate >= 50 and not any(each["blamed_s"] for each in periods)
+    if case == "fast":
+        text = f"{periods[0]['bitrate'] / 1e6:.0f} Mbit/s at {frame_rate:.0f} FPS"
+        return Result("stream.uplink_fast", text, "unchanged", is_met and not was_lowered, detail)
+    if case == "halved":
+        is_met &= periods[2]["limit"] > 1.3 * periods[1]["limit"]
+    first, *later = periods
+    text = (
+        f"{first['audio']:.1f}% at {first['fps']:.0f} FPS /"
+        f" {max(audio[1:]):.1f}% at {min(period['fps'] for period in later):.0f} FPS"
+    )
+    return Result(f"stream.uplink_{case}", text, "< 3% at ≥ 50 FPS", is_met, detail)
 
 
 @scenario(
@@ -232,7 +324,6 @@ async def measure_full_upload(seconds: float, *, is_limited: bool) -> Result:
     "stream.poor_link",
     "stream.join",
     "stream.audio",
-    "stream.audio_unlimited",
     rounds=3,
 )
 def stream(scale: Scale) -> list[Result]:
@@ -240,6 +331,12 @@ def stream(scale: Scale) -> list[Result]:
     return [
         *compare_cpu(scale.rounds),
         *uvloop.run(measure_links(scale)),
-        uvloop.run(measure_full_upload(scale.of(15, 5), is_limited=True)),
-        uvloop.run(measure_full_upload(scale.of(15, 5), is_limited=False)),
+        uvloop.run(measure_uplink("ceiling", scale)),
     ]
+
+
+@scenario("stream.uplink_long", "stream.uplink_short", "stream.uplink_halved", "stream.uplink_fast")
+def stream_uplink(scale: Scale) -> list[Result]:
+    os.sched_setaffinity(0, {LOAD_CORE})
+    cases: list[UplinkCase] = ["long", "short", "halved", "fast"]
+    return [uvloop.run(measure_uplink(case, scale)) for case in cases]

@@ -1,36 +1,15 @@
 """Compares a call through an HTTPS reverse proxy alone with WebRTC on the same link."""
 
 import math
-import os
-import shutil
-import subprocess
-import tempfile
 from collections.abc import Callable
 
 import msgspec
 
-from perf.support.harness import BenchmarkError, module_command
 from perf.support.registry import Result, Scale, scenario
 from perf.support.tunnel.call import RECOVERY_WINDOW_S, Figures, Reception
+from perf.support.tunnel.sandbox import run_in_namespace
 
-PROGRAMS = ("unshare", "ip", "nft", "caddy", "pulseaudio", "pacat", "firefox-esr")
 BROWSERS = ("chromium", "firefox")
-
-
-def run_calls(scale: Scale) -> Figures:
-    """Run the calls in a new network namespace, with a temporary home directory."""
-    path = f"{os.environ['PATH']}:/usr/sbin:/sbin"
-    if missing := [name for name in PROGRAMS if not shutil.which(name, path=path)]:
-        raise BenchmarkError(f"install {', '.join(missing)}: see perf/README.md")
-    with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as home:
-        env = {name: value for name, value in os.environ.items() if not name.startswith("XDG_")}
-        env |= {"PATH": path, "HOME": home, "XDG_RUNTIME_DIR": home, "no_proxy": "*"}
-        options = ["--quick"] if scale.quick else []
-        command = module_command("perf.support.tunnel.call", home, *options)
-        child = subprocess.run(["unshare", "-r", "-n", *command], env=env, stdout=subprocess.PIPE)
-    if child.returncode:
-        raise BenchmarkError("the call failed with the error above")
-    return msgspec.json.decode(child.stdout, type=Figures)
 
 
 def slowest_recovery(reception: Reception) -> float:
@@ -81,4 +60,5 @@ def summarize(figures: Figures) -> list[Result]:
 
 @scenario("tunnel.join", "tunnel.delay", rounds=1)
 def tunnel(scale: Scale) -> list[Result]:
-    return summarize(run_calls(scale))
+    output = run_in_namespace("perf.support.tunnel.call", scale)
+    return summarize(msgspec.json.decode(output, type=Figures))

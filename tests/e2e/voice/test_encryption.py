@@ -24,7 +24,7 @@ from tests.support.e2e.calls import (
     shared_code,
 )
 from tests.support.harness import Client, Server
-from tests.support.sfu.network import LossyRelay
+from tests.support.link.udp import LossyRelay
 
 RECORD_ALERTS = """() => {
   window.notes = [];

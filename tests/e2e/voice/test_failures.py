@@ -61,7 +61,7 @@ LEVEL = """() => {
   window.meter ??= new AnalyserNode(ears, { fftSize: 32768 });
   window.metered ??= new Set();
   for (const { track } of connections.at(-1).getReceivers()) {
-    if (track.kind !== 'audio' || metered.has(track)) continue;
+    if (track.kind !== 'audio' || metered.has(track) || isUnused(track)) continue;
     metered.add(track);
     ears.createMediaStreamSource(new MediaStream([track])).connect(meter);
   }

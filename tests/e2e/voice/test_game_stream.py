@@ -73,11 +73,19 @@ def tile_says(text: str) -> str:
 
 
 @pytest.mark.timeout(600)
-@pytest.mark.parametrize("server", variants("single", "cluster"), indirect=True)
+@pytest.mark.parametrize(
+    ("server", "with_firefox"),
+    variants(("single", False), ("single", True), ("cluster", True)),
+    indirect=["server"],
+)
 async def test_chromium_streams_to_chromium_and_firefox(
-    server: Server, browser: Browser, clients: Callable[[str], Client], tmp_path: Path
+    server: Server,
+    browser: Browser,
+    clients: Callable[[str], Client],
+    tmp_path: Path,
+    with_firefox: bool,
 ):
-    if FIREFOX is None:
+    if with_firefox and FIREFOX is None:
         missing("Firefox")
     server.admin_call("create_user", {"username": "cat", "password": PASSWORD})
     server.join((await clients("ann").get("/users/@me/guilds")).body[0]["id"], "cat")
@@ -94,23 +102,10 @@ async def test_chromium_streams_to_chromium_and_firefox(
             await ann.press("Stream quality", choice)
             await moves(codec, *viewers)
 
-    async with Firefox.start(tmp_path / "profile", **LOW_CPU_SETTINGS) as firefox:
+    async def let_firefox_watch(firefox: Firefox) -> None:
         tab = await log_in(firefox, server, "cat", page_script())
         await tab.resize(900, 560)
         cat = Caller("cat", tab.run, tab.faults)
-
-        # The stream starts before the call has keys.
-        await join(ann)
-        ann.screen, ann.shares_audio = 1, False
-        await ann.press("Share your screen", GAME)
-        await join(bob)
-        await bob.press("Watch")
-        await moves("H264", bob)
-        assert await ann.run(ENCODING) == [60, "maintain-framerate", [False, True]]
-        await ann.run(WITHHOLD_KEYS)
-        await ann.until("() => hasNewKeyframe()")
-        await moves("H264", bob)
-
         await join(cat)
         await cat.press("Watch")
         await cat.until(PRIVACY_CODE)
@@ -122,6 +117,22 @@ async def test_chromium_streams_to_chromium_and_firefox(
         assert cat.faults == []
         await cat.press("Disconnect")
         await moves("H264", bob)
+
+    # The stream starts before the call has keys.
+    await join(ann)
+    ann.screen, ann.shares_audio = 1, False
+    await ann.press("Share your screen", GAME)
+    await join(bob)
+    await bob.press("Watch")
+    await moves("H264", bob)
+    assert await ann.run(ENCODING) == [60, "maintain-framerate", [False, True]]
+    await ann.run(WITHHOLD_KEYS)
+    await ann.until("() => hasNewKeyframe()")
+    await moves("H264", bob)
+
+    if with_firefox:
+        async with Firefox.start(tmp_path / "profile", **LOW_CPU_SETTINGS) as firefox:
+            await let_firefox_watch(firefox)
 
     await ann.run(BREAK_ENCODER)
     await moves("VP8", bob)

@@ -23,6 +23,7 @@ LISTEN = """([hertz, everyMs]) => {
   const listening = new Map();
   const sounds = (track, wanted) => {
     if (!listening.has(track)) {
+      if (isUnused(track)) return false;
       const analyser = new AnalyserNode(ears, { fftSize: 4096, smoothingTimeConstant: 0 });
       ears.createMediaStreamSource(new MediaStream([track])).connect(analyser);
       listening.set(track, analyser);

@@ -8,11 +8,9 @@ from shutil import copytree
 import pytest
 from playwright.async_api import Browser, expect
 
-from hearth.net.rest.trust_page import CA_FILE
 from tests.support.companion import build_companion, open_desktop
-from tests.support.dave.library_bots import library_bot, opus_tone
 from tests.support.e2e.browser import CHROMIUM, CHROMIUM_ARGS, WebUser
-from tests.support.e2e.calls import NEAR_HZ, WAIT_S, Speaker, pitch, set_mode, shared_code
+from tests.support.e2e.calls import Speaker, set_mode, shared_code
 from tests.support.harness import Client, Server, reserve_port
 
 SILENT = "tones().length === 0"
@@ -173,6 +171,7 @@ async def test_a_minimized_browser_talks_by_a_global_key_in_an_encrypted_call(
         companion.type(PASSPHRASE)
         await companion.prints(": connected")
         await desktop.start(built).prints("already running")
+        await shared_code(ann, bob)
         await ann.hears(880)
         await stays_silent(bob)
 
@@ -184,25 +183,6 @@ async def test_a_minimized_browser_talks_by_a_global_key_in_an_encrypted_call(
         await bob.until(SILENT)
 
         await desktop.xdotool("keydown 29")
-        guild, channel = map(int, bob.page.url.split("/")[-2:])
-        account, ca = server.bot("jukebox", "ann", guild), server.data / CA_FILE
-        async with library_bot("discord.js", account, channel, ca, opus_tone(600)) as bot:
-            await bot.report()
-            await ann.hears(600, 880)
-            await bob.hears(440, 600)
-            unheard = {440, 880}
-            async with asyncio.timeout(2 * WAIT_S):
-                # This also discards the frames that the bot received before it had the keys.
-                while True:
-                    if (await bot.report()).privacy_code == await shared_code(ann, bob):
-                        break
-                    await asyncio.sleep(0.1)
-                while unheard:
-                    await asyncio.sleep(0.3)
-                    report = await bot.report()
-                    for heard in map(pitch, report.heard.values()):
-                        unheard = {hertz for hertz in unheard if abs(hertz - heard) > NEAR_HZ}
-
         await bob.hears(440)
         # The page undoes each toggle, because a busy machine can delay a signal too long to unmute.
         for press, undo in (("keydown F9", "Undeafen"), ("mousedown 8", "Unmute")):

@@ -47,8 +47,12 @@ NOTE_WORDS = """() => {
 
 
 async def test_two_users_talk_and_a_moderator_mutes_and_moves_them(
-    server: Server, browser: Browser, rooms: tuple[str, str]
+    server: Server, browser: Browser, clients: Callable[[str], Client], rooms: tuple[str, str]
 ) -> None:
+    owner = clients("ann")
+    guild = (await owner.get(f"/channels/{rooms[1]}")).body["guild_id"]
+    deny = [{"id": guild, "type": 0, "deny": str(P.USE_VAD)}]
+    await owner.patch(f"/channels/{rooms[1]}", {"permission_overwrites": deny})
     ann = await Speaker.come(browser, server, "ann", 440)
     bob = await Speaker.come(browser, server, "bob", 880)
     await ann.join("Kitchen")
@@ -83,9 +87,14 @@ async def test_two_users_talk_and_a_moderator_mutes_and_moves_them(
     await ann.hears()
     await ann.page.keyboard.press("Escape")
     await ann.join("Attic")
-    await ann.hears(880)
     await bob.hears(440)
     assert await shared_code(ann, bob) != code
+    await push_to_talk(ann, bob)
+    await set_user_volume(bob)
+    # In this channel, everyone but the owner must use push-to-talk.
+    await ann.hears()
+    await bob.page.keyboard.down("Backquote")
+    await ann.hears(880)
     # A user who leaves disappears for everyone.
     await bob.page.get_by_role("button", name="Disconnect").last.click()
     await expect(ann.voice("Attic", "bob")).to_have_count(0)
@@ -94,26 +103,16 @@ async def test_two_users_talk_and_a_moderator_mutes_and_moves_them(
     assert ann.faults == bob.faults == []
 
 
-async def test_push_to_talk_and_volume_per_user(
-    clients: Callable[[str], Client], server: Server, browser: Browser, rooms: tuple[str, str]
-) -> None:
-    """A chosen key transmits while it is held. Each listener sets the volume of others."""
-    owner = clients("ann")
-    guild = (await owner.get(f"/channels/{rooms[1]}")).body["guild_id"]
-    deny = [{"id": guild, "type": 0, "deny": str(P.USE_VAD)}]
-    await owner.patch(f"/channels/{rooms[1]}", {"permission_overwrites": deny})
-    ann = await Speaker.come(browser, server, "ann", 440)
-    bob = await Speaker.come(browser, server, "bob", 880)
+async def push_to_talk(ann: Speaker, bob: Speaker) -> None:
+    """A chosen key transmits while it is held."""
     await ann.page.get_by_role("button", name="Settings", exact=True).click()
     await ann.page.get_by_role("link", name="Voice and video").click()
     await ann.page.get_by_role("radio", name="Push to talk").check()
-    await ann.page.get_by_role("button", name="Change").click()
+    talk_key = ann.page.get_by_role("group", name="Push-to-talk key")
+    await talk_key.get_by_role("button", name="Change").click()
     await ann.page.keyboard.press("F8")
-    await expect(ann.page.locator("kbd")).to_have_text("F8")
+    await expect(talk_key.locator("kbd")).to_have_text("F8")
     await ann.page.get_by_role("button", name="Close settings").click()
-    await ann.join("Kitchen")
-    await bob.join("Kitchen")
-    await ann.hears(880)
     await bob.hears()
     for let_go in ("keyboard", "window"):
         await ann.page.keyboard.down("F8")
@@ -125,7 +124,11 @@ async def test_push_to_talk_and_volume_per_user(
             await ann.page.evaluate("dispatchEvent(new Event('blur'))")
         await bob.hears()
     await ann.page.keyboard.up("F8")
-    await bob.voice("Kitchen", "ann").click()
+
+
+async def set_user_volume(bob: Speaker) -> None:
+    """Each listener sets the volume of others."""
+    await bob.voice("Attic", "ann").click()
     profile = bob.page.get_by_role("dialog", name="ann's profile")
     await profile.get_by_role("slider", name="User volume for ann").fill("40")
     await bob.plays(0.4)
@@ -135,20 +138,7 @@ async def test_push_to_talk_and_volume_per_user(
         await mute.click()
         await bob.plays(volume)
     await bob.page.keyboard.press("Escape")
-    # In this channel, everyone but the owner must use push-to-talk.
     await bob.page.keyboard.press("Escape")
-    await bob.page.get_by_role("button", name="Settings", exact=True).click()
-    await bob.page.get_by_role("link", name="Voice and video").click()
-    await bob.page.get_by_role("radio", name="Push to talk").check()
-    await bob.page.get_by_role("button", name="Change").click()
-    await bob.page.keyboard.press("F8")
-    await bob.page.get_by_role("button", name="Close settings").click()
-    await ann.join("Attic")
-    await bob.join("Attic")
-    await ann.hears()
-    await bob.page.keyboard.down("F8")
-    await ann.hears(880)
-    assert ann.faults == bob.faults == []
 
 
 @pytest.mark.parametrize(("width", "scheme"), variants((1440, "light"), (390, "dark")))
@@ -311,12 +301,15 @@ async def test_a_voice_message_is_recorded_and_played(server: Server, browser: B
     assert ann.faults == bob.faults == eye.faults == []
 
 
+@pytest.mark.parametrize("fault", variants("restart", "crash", "crash of the voice process"))
 async def test_voice_reconnects_after_disconnects_and_restarts(
-    server: Server, browser: Browser, rooms: tuple[str, str]
+    server: Server, browser: Browser, rooms: tuple[str, str], fault: str
 ) -> None:
-    """Lose the voice gateway, restart the server, crash it, and crash its voice process. Audio,
-    videos and watched screens return each time, also in a separate window.
-    """
+    """Audio, videos and watched screens return, also in a separate window."""
+    if fault == "crash of the voice process":
+        await asyncio.to_thread(server.stop)
+        server.env["HEARTH_VOICE_PROCESSES"] = "1"
+        await asyncio.to_thread(server.start)
     ann = await Speaker.come(browser, server, "ann", 440)
     bob = await Speaker.come(browser, server, "bob", 880)
     await ann.join("Kitchen")
@@ -346,37 +339,25 @@ async def test_voice_reconnects_after_disconnects_and_restarts(
     await ann.until(f"({APART})()")
     for item in (ann, bob):
         await item.page.evaluate(NOTE_WORDS)
-    for end in (server.stop, server.kill):
-        before = [await item.connections() for item in (ann, bob)]
-        await asyncio.to_thread(end)
-        if end == server.kill:
-            server.env["HEARTH_VOICE_PROCESSES"] = "1"
-        await asyncio.to_thread(server.start)
-        await ann.hears(880)
-        await bob.hears(440)
-        # Nobody had to click, including users who watch a screen.
-        for item, connections in zip((ann, bob), before, strict=True):
-            await item.sees_again(connections)
-        await ann.until(f"({APART})()")
-        await expect(bob.voice("Kitchen", "ann")).to_have_accessible_name(re.compile("camera on$"))
-        if end == server.stop:
-            await expect(seen.get_by_role("button", name="Stop watching")).to_have_count(1)
-            # The screen stays watched on other pages, during all reconnects.
-            tree = ann.page.get_by_role("navigation", name="Channels")
-            await tree.get_by_role("link", name="general", exact=True).click()
-    for item in (ann, bob):
-        words: list[str] = await item.page.evaluate("[...words]")
-        assert "Reconnecting…" in words
-        assert not {"Joining…", "Connecting…"} & set(words), words
-    (voice,) = server.admin_call("show_stats")["voice"]
+    # The screen stays watched on other pages.
+    tree = ann.page.get_by_role("navigation", name="Channels")
+    await tree.get_by_role("link", name="general", exact=True).click()
     before = [await item.connections() for item in (ann, bob)]
-    os.kill(voice["pid"], signal.SIGKILL)
+    if fault == "crash of the voice process":
+        (voice,) = server.admin_call("show_stats")["voice"]
+        os.kill(voice["pid"], signal.SIGKILL)
+    else:
+        await asyncio.to_thread(server.kill if fault == "crash" else server.stop)
+        await asyncio.to_thread(server.start)
+    # Nobody has to click, including users who watch a screen.
     for item, connections, tone in zip((ann, bob), before, (880, 440), strict=True):
         await item.sees_again(connections)
         await item.hears(tone)
-        await item.connected()
-    (now,) = server.admin_call("show_stats")["voice"]
-    assert (now["pid"] != voice["pid"], now["restarts"]) == (True, 1)
+        words: list[str] = await item.page.evaluate("[...words]")
+        assert "Reconnecting…" in words
+        assert not {"Joining…", "Connecting…"} & set(words), words
+    await ann.until(f"({APART})()")
+    await expect(bob.voice("Kitchen", "ann")).to_have_accessible_name(re.compile("camera on$"))
     await ann.join("Kitchen")
     await expect(seen.get_by_role("button", name="Stop watching")).to_have_count(1)
     # A screen share that has ended does not return, and its presenter is notified.

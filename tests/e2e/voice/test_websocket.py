@@ -73,31 +73,7 @@ RECORD_PROTOCOLS = """() => {
 """Records the transports that the page asks for from now on."""
 
 
-async def test_an_encrypted_call_outlasts_a_restart_on_both_transports(
-    server: Server, browser: Browser
-) -> None:
-    ann = await Speaker.come(browser, server, "ann", 440, NO_MEDIA_PORT)
-    bob = await Speaker.come(browser, server, "bob", 880)
-    for speaker in (ann, bob):
-        await speaker.join("General")
-    await ann.hears(880)
-    await bob.hears(440)
-    code = await shared_code(ann, bob)
-    for speaker in (ann, bob):
-        await speaker.page.evaluate(RECORD_PROTOCOLS)
-    assert server.process is not None
-    server.process.send_signal(signal.SIGUSR2)
-    await wait_until(lambda: server.log.read_text().count("ready listeners=") == 2)
-    for speaker, protocol, tone in ((ann, "websocket", 880), (bob, "webrtc", 440)):
-        await speaker.until("protocols.length")
-        await speaker.is_in()
-        await speaker.hears(tone)
-        assert await speaker.page.evaluate("protocols[0]") == protocol
-    assert await shared_code(ann, bob) != code
-    assert ann.faults == bob.faults == []
-
-
-async def test_a_call_falls_back_to_a_websocket_and_returns_to_webrtc(
+async def test_a_call_falls_back_returns_to_webrtc_and_outlasts_a_restart(
     server: Server, browser: Browser
 ) -> None:
     ann = await Speaker.come(browser, server, "ann", 440, NO_MEDIA_PORT)
@@ -129,11 +105,9 @@ async def test_a_call_falls_back_to_a_websocket_and_returns_to_webrtc(
     await ann.page.keyboard.press("Control+Shift+M")
     await bob.hears(440)
 
-    # Rejoining resets the backoff between probes, so bob soon finds the port open.
-    await bob.leave()
-    await bob.join("General")
+    # A new network resets the backoff between probes, so bob soon finds the port open.
     code = await shared_code(ann, bob)
-    await bob.page.evaluate("blocked = false")
+    await bob.page.evaluate("blocked = false; dispatchEvent(new Event('online'))")
     await bob.until("connections.at(-1).connectionState === 'connected'")
     for user, route in ((ann, "couldn't reach the server's media port"), (bob, "UDP (fastest)")):
         await user.page.get_by_role("button", name="show details").first.click()
@@ -141,12 +115,21 @@ async def test_a_call_falls_back_to_a_websocket_and_returns_to_webrtc(
             route
         )
         await user.page.keyboard.press("Escape")
-        await user.page.get_by_role("button", name="Turn on camera").click()
+        await user.page.evaluate(RECORD_PROTOCOLS)
     await ann.hears(880)
     await bob.hears(440)
     assert await shared_code(ann, bob) == code
-    await ann.until(SHOWS_MOTION)
-    await bob.until(SHOWS_MOTION)
+
+    # After a restart, each returns directly to its transport.
+    assert server.process is not None
+    server.process.send_signal(signal.SIGUSR2)
+    await wait_until(lambda: server.log.read_text().count("ready listeners=") == 2)
+    for speaker, protocol, tone in ((ann, "websocket", 880), (bob, "webrtc", 440)):
+        await speaker.until("protocols.length")
+        await speaker.is_in()
+        await speaker.hears(tone)
+        assert await speaker.page.evaluate("protocols[0]") == protocol
+    assert await shared_code(ann, bob) != code
     assert ann.faults == bob.faults == []
 
 

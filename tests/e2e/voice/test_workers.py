@@ -13,6 +13,7 @@ from tests.support.e2e.browser import TIMEOUT_MS
 from tests.support.e2e.calls import Speaker, shared_code
 from tests.support.harness import Client, Server
 from tests.support.integration.workers import leader_pid
+from tests.support.variants import variants
 
 
 @pytest.fixture
@@ -26,8 +27,9 @@ def server(tmp_path: Path, seeded_data: Path) -> Iterator[Server]:
     assert "Traceback" not in running.log.read_text()
 
 
+@pytest.mark.parametrize("ending", variants("SIGKILL", "SIGTERM"))
 async def test_users_return_to_their_call_after_the_end_of_the_leader(
-    server: Server, browser: Browser, clients: Callable[[str], Client]
+    server: Server, browser: Browser, clients: Callable[[str], Client], ending: str
 ) -> None:
     guild = (await clients("ann").get("/users/@me/guilds")).body[0]["id"]
     await clients("ann").post(f"/guilds/{guild}/channels", {"name": "Kitchen", "type": 2})
@@ -36,13 +38,12 @@ async def test_users_return_to_their_call_after_the_end_of_the_leader(
     await ann.join("Kitchen")
     await bob.join("Kitchen")
     await ann.hears(880)
-    for number in (signal.SIGTERM, signal.SIGKILL):
-        before = {item: await item.connections() for item in (ann, bob)}
-        os.kill(leader_pid(server), number)
-        for item, count in before.items():
-            await item.until(f"connections.length > {count}")
-            await item.is_in()
-        await ann.hears(880)
-        await bob.hears(440)
-        await shared_code(ann, bob)
-        await expect(ann.voice("Kitchen", "bob")).to_be_visible(timeout=TIMEOUT_MS)
+    before = {item: await item.connections() for item in (ann, bob)}
+    os.kill(leader_pid(server), signal.Signals[ending])
+    for item, count in before.items():
+        await item.until(f"connections.length > {count}")
+        await item.is_in()
+    await ann.hears(880)
+    await bob.hears(440)
+    await shared_code(ann, bob)
+    await expect(ann.voice("Kitchen", "bob")).to_be_visible(timeout=TIMEOUT_MS)

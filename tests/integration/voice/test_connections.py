@@ -4,7 +4,7 @@ import pytest
 
 from hearth.core.guilds.channels import Channel
 from hearth.core.permissions import P
-from hearth.net.voice.gateway import PRIORITY
+from hearth.core.voice.ports import MICROPHONE, PRIORITY
 from hearth.net.voice.protocol import VoiceIdentify, VoiceResume
 from hearth.sfu.room import Peer
 from tests.support.integration.gateway import ANN, BOB, GUILD_ID, GatewayEnv
@@ -84,6 +84,7 @@ async def test_permission_changes_apply_before_they_are_announced(
     participant, line = await voice_env.enter(await voice_env.join(bob))
     peer = participant.peer
     assert isinstance(peer, Peer)
+    voice_env.voice_gateway.set_speaking(participant, MICROPHONE | PRIORITY)
     assert peer.permissions[:5] == (True, True, True, False, True)
     received: list[tuple[bool, ...]] = []
     # The media server knows the change before later listeners get the commit.
@@ -138,20 +139,44 @@ async def test_muting_a_member_ends_their_speaking_state(voice_env: VoiceEnv) ->
     assert len(line.said) == reported
 
 
-async def test_priority_speaking_needs_a_permission(voice_env: VoiceEnv) -> None:
+@pytest.mark.parametrize("is_browser", [False, True])
+async def test_priority_speaking_needs_a_permission(voice_env: VoiceEnv, is_browser: bool) -> None:
     bob, ann = (
         await voice_env.gateway_env.connect(f"token{BOB}"),
         await voice_env.gateway_env.connect(f"token{ANN}"),
     )
-    participant, _ = await voice_env.enter(await voice_env.join(bob))
+    participant, own_line = await voice_env.enter(await voice_env.join(bob))
+    participant.is_browser = is_browser
     _, line = await voice_env.enter(await voice_env.join(ann))
-    voice_env.voice_gateway.set_speaking(participant, 1 | PRIORITY)
-    assert b'"speaking":1' in line.said[-1]
-    allow = {"type": 1, "allow": str(P.PRIORITY_SPEAKER)}
-    at = {"channel_id": TALK, "overwrite_id": BOB}
-    await voice_env.gateway_env.call("set_channel_permission_overwrite", ANN, allow, **at)
-    voice_env.voice_gateway.set_speaking(participant, 1 | PRIORITY)
-    assert b'"speaking":5' in line.said[-1]
+    gateway, peer = voice_env.voice_gateway, participant.peer
+    assert isinstance(peer, Peer)
+
+    async def allow(permissions: int) -> None:
+        body = {"type": 1, "allow": str(permissions)}
+        at = {"channel_id": TALK, "overwrite_id": BOB}
+        await voice_env.gateway_env.call("set_channel_permission_overwrite", ANN, body, **at)
+
+    def expect(flags: int) -> None:
+        last = [payload for payload in line.said if b'"speaking"' in payload][-1]
+        assert b'"speaking":%d' % flags in last
+        assert peer.permissions.priority == bool(flags & PRIORITY)
+
+    gateway.set_speaking(participant, MICROPHONE | PRIORITY)
+    if is_browser:
+        assert participant.speaking == 0  # The key alone ducks nobody.
+        gateway.events.on_speaking(peer, MICROPHONE)
+    expect(MICROPHONE)
+    await allow(P.PRIORITY_SPEAKER)
+    expect(MICROPHONE | PRIORITY)
+    gateway.set_speaking(participant, MICROPHONE)
+    expect(MICROPHONE)
+    gateway.set_speaking(participant, MICROPHONE | PRIORITY)
+    expect(MICROPHONE | PRIORITY)
+    await allow(0)
+    expect(MICROPHONE)
+    await allow(P.PRIORITY_SPEAKER)
+    gateway.detach(participant, own_line)
+    expect(MICROPHONE)
 
 
 async def test_voice_works_if_another_process_owns_the_guild(gateway_env: GatewayEnv) -> None:

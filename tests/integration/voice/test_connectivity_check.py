@@ -81,7 +81,7 @@ async def test_guests_with_a_public_address_get_only_public_addresses(tmp_path: 
 def test_the_doctor_finds_no_problem_on_a_local_server(server: Server) -> None:
     code, value, states = examine(server)
     assert code == 0
-    assert states["ports"] == ["ok"]
+    assert states["ports"] == states["buffers"] == ["ok"]
     assert states["way"] == ["ok", "ok"]
     assert states["addresses"] == states["certificate"] == ["warning"]
     assert states["clock"] in (["ok"], ["warning"])

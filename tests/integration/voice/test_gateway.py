@@ -9,6 +9,7 @@ import pytest
 from hearth.core.permissions import P
 from tests.support.integration.guilds import GuildEnv
 from tests.support.integration.voice import VoiceGuild, connect_peer, open_voice_guild
+from tests.support.link.bad_link import BadLink
 from tests.support.sfu.camera import Camera
 from tests.support.voice_bot import GCM, XCHACHA, XSALSA, VoiceBot
 
@@ -125,6 +126,20 @@ async def test_a_lost_voice_socket_can_be_resumed(talk: VoiceGuild) -> None:
     assert (await two.next(5))["speaking"] == 1
     assert await two.next(9) is None
     await one.hears(two, b"again")
+
+
+async def test_a_bot_that_resumes_from_another_address_gets_a_new_token(talk: VoiceGuild) -> None:
+    bot = await talk.inside()
+    wish = {k: v for k, v in bot.identity().items() if k in ("server_id", "session_id", "token")}
+    async with BadLink(bot.client.server.port) as link:
+        link.change_address()
+        bot.server["endpoint"] = f"127.0.0.1:{link.near}/voice"
+        await bot.dial()
+        await bot.say(7, wish)
+        assert await bot.closed() == 4014
+    bot.server = await bot.client.event("VOICE_SERVER_UPDATE")
+    await bot.connect()
+    await (await talk.inside()).hears(bot, b"again")
 
 
 async def test_invalid_resumes_are_rejected(talk: VoiceGuild) -> None:

@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+import re
 import time
 from collections.abc import Awaitable, Callable
 from itertools import count
@@ -10,6 +11,7 @@ from typing import Any
 
 from playwright.async_api import Browser
 
+from tests.support.call_walk.network import CallerNetwork
 from tests.support.e2e.browser import WebUser
 from tests.support.e2e.calls import MEDIA, NO_MEDIA_PORT
 from tests.support.harness import Server
@@ -18,6 +20,8 @@ TIMEOUT_S = 60.0
 POLL_INTERVAL_S = 0.12
 MAX_FRAME_GAP_S = 2.5
 """A broken stream still shows the keyframes that a browser requests every three seconds."""
+NETWORK_NOTICE = re.compile("ICE failed|was interrupted while the page was loading")
+"""Firefox logs each blocked path, and each socket that the page gives up."""
 TONES = {"ann": (440, 730, 1610), "bob": (1010, 1190, 1870), "cat": (2110, 2330, 2570)}
 """The frequencies of each caller's two microphones and screen."""
 
@@ -38,6 +42,8 @@ class Caller:
     """One person in any browser. `run` calls a JavaScript function in their page."""
 
     other: "Caller"
+    network: CallerNetwork
+    """Only the steps that break the network need one."""
 
     def __init__(self, name: str, run: Callable[[str], Awaitable[Any]], faults: list[str]) -> None:
         self.name, self.run, self.faults = name, run, faults
@@ -53,18 +59,33 @@ class Caller:
         self.keeps_watching = False
         """Whether to press Watch if it appears. The client resumes some streams by itself."""
         self.pressed: set[str] = set()
+        self.bystanders: list[int] = []
+        """The tones of further participants."""
 
     @classmethod
-    async def open(cls, browser: Browser, server: Server, name: str, *extras: str) -> "Caller":
+    async def open(
+        cls,
+        browser: Browser,
+        server: Server,
+        name: str,
+        *extras: str,
+        network: CallerNetwork | None = None,
+    ) -> "Caller":
         """Open the client in Chromium."""
+        if network:
+            extras = (*extras, network.script)
         user = await WebUser.open(
             browser,
             server,
             name,
             f"({page_script(*extras)})()",
             viewport={"width": 900, "height": 560},
+            url=network.url if network else "",
+            ignore_https_errors=True,
         )
         caller = cls(name, user.page.evaluate, user.faults)
+        if network:
+            caller.network = network
         if NO_MEDIA_PORT in extras:
             caller.game_codec = "VP8"
         return caller
@@ -74,12 +95,13 @@ class Caller:
         for label in labels:
             await self.until(self._click(label))
 
-    async def until(self, function: str) -> None:
-        """Wait until a JavaScript function returns a true value."""
+    async def until(self, function: str) -> Any:
+        """Wait until a JavaScript function returns a true value, and return that."""
         try:
             async with asyncio.timeout(TIMEOUT_S):
-                while not await self.run(function):  # noqa: ASYNC110
+                while not (value := await self.run(function)):  # noqa: ASYNC110
                     await asyncio.sleep(POLL_INTERVAL_S)
+                return value
         except TimeoutError:
             found = await self.run("() => [probe.observe(), probe.controls()]")
             raise AssertionError(f"{self.name}: never {function}; {found}") from None
@@ -110,7 +132,7 @@ class Caller:
         """Return the state that the page must reach."""
         other = self.other
         captures = sorted(filter(None, (self.camera, self.screen)))
-        sees, hears = list(captures), list[int]()
+        sees, hears = list(captures), list(self.bystanders)
         if self.joined and other.joined:
             sees += filter(None, (other.camera, self.watching and other.screen))
             if not (other.muted or other.deafened):
@@ -119,7 +141,7 @@ class Caller:
                 hears.append(other.screen_tone)
         return {
             "phase": "connected" if self.joined else None,
-            "hears": [] if self.deafened else hears,
+            "hears": [] if self.deafened else sorted(hears),
             "sees": sorted(sees),
             "captures": captures,
             "screens": bool(self.screen) + bool(self.joined and other.screen),
@@ -153,7 +175,7 @@ class Caller:
             message = f"{self.name} has {found}, not {expected}; frames {frames}; {self.faults}"
             raise AssertionError(message) from None
         self.keeps_watching &= not self.watching
-        assert self.faults == []
+        assert not [fault for fault in self.faults if not NETWORK_NOTICE.search(fault)], self.faults
 
 
 async def start_call(ann: Caller, bob: Caller, *, private: bool = False) -> None:

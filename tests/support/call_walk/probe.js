@@ -140,6 +140,8 @@
     send.call(this, data);
   };
 
+  probe.voiceSockets = () => sockets.filter(({ url }) => url.includes("/voice")).length;
+
   // The client recovers from a failed negotiation, which would hide it.
   let failing;
   probe.failOnce = (method) => (failing = method);
@@ -156,6 +158,62 @@
       });
     };
   }
+
+  /** Replace the server's ICE candidates with these ports on loopback. `probe.blocksTcp` removes those for TCP. */
+  probe.redirect = (ports) => {
+    window.RTCPeerConnection = class extends RTCPeerConnection {
+      setRemoteDescription({ type, sdp }) {
+        const lead = (_, start, protocol, end) =>
+          probe.blocksTcp && protocol === "tcp" ? "" : `${start} 127.0.0.1 ${ports[protocol]}${end}`;
+        if (sdp.includes("a=ice-lite")) sdp = sdp.replace(/^(a=candidate:\S+ 1 (udp|tcp) \S+) \S+ \d+(.*\r\n)/gm, lead);
+        return super.setRemoteDescription({ type, sdp });
+      }
+    };
+  };
+
+  /** Return what carries the media to the server: "udp", "tcp" or "websocket". Null while WebRTC has no path. */
+  probe.route = async () => {
+    const pc = connections.findLast((one) => one.connectionState !== "closed" && one.getReceivers().length > 4);
+    if (!pc) return "websocket";
+    // Firefox never answers if the connection closes meanwhile.
+    const stats = await Promise.race([pc.getStats(), new Promise((done) => setTimeout(done, 1000, new Map()))]);
+    const all = [...stats.values()];
+    const selectedId = all.find(({ type }) => type === "transport")?.selectedCandidatePairId;
+    const pair = all.find(({ id, selected }) => selected || id === selectedId);
+    return pc.connectionState === "connected" ? (stats.get(pair?.localCandidateId)?.protocol ?? null) : null;
+  };
+
+  /** Start listening for a tone. `probe.stopTiming()` returns its longest gap in milliseconds, once it's back. */
+  probe.timeSilence = (hertz) => {
+    let heardAt = performance.now();
+    let longest = 0;
+    let lastPacket;
+    const timer = setInterval(() => {
+      const player = players.find((one) => tonesOf(one).includes(hertz));
+      if (!player) return;
+      // WebRTC's concealment can prolong a steady tone, so a new packet must have been played too.
+      const [track] = player.srcObject.getTracks();
+      const receiver = connections.flatMap((pc) => pc.getReceivers()).find((candidate) => candidate.track === track);
+      const packet = receiver?.getSynchronizationSources()[0]?.rtpTimestamp;
+      if (receiver && packet === lastPacket) return;
+      lastPacket = packet;
+      longest = Math.max(longest, performance.now() - heardAt);
+      heardAt = performance.now();
+    }, 40);
+    probe.stopTiming = () => {
+      if (longest < 300) return 0;
+      clearInterval(timer);
+      return Math.round(longest);
+    };
+  };
+
+  /** Stop all timers and events for a while, and then move the clock on by a night. */
+  probe.sleep = (ms) =>
+    void setTimeout(() => {
+      for (const until = performance.now() + ms; performance.now() < until; );
+      const { now } = Date;
+      Date.now = () => now() + 8 * 3_600_000;
+    });
 
   /** Return the labels of all controls that the page has shown. */
   probe.controls = () => [...labels];

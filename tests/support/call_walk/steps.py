@@ -1,6 +1,10 @@
 """What a caller can do. Each step presses controls and updates the model, from any state."""
 
+import asyncio
+
+from hearth.net.voice.protocol import HEARTBEAT_TIMEOUT_S
 from tests.support.call_walk.caller import Caller
+from tests.support.call_walk.network import HOME, LOSS_IN_BURSTS
 
 GAME, TEXT = "Game.*", "Text.*"
 
@@ -163,6 +167,71 @@ async def fill_slots(me: Caller) -> None:
       .forEach((kind) => connections.at(-1).addTransceiver(kind, { direction: 'recvonly' }))""")
     await camera(me)
     await _ensure_camera(me)
+
+
+async def change_network(me: Caller, *, announced: bool = False) -> None:
+    """Leave the Wi-Fi. Unless it's `announced`, the browser reports nothing."""
+    sockets = await me.run("() => probe.voiceSockets()")
+    me.network.change_address()
+    if announced:
+        await me.run("() => ['offline', 'online'].map((name) => dispatchEvent(new Event(name)))")
+    await me.until(f"() => probe.voiceSockets() > {sockets}")
+
+
+async def time_change_of_network(me: Caller, *, announced: bool) -> list[int]:
+    """Return the silence that this caller hears and that the other one hears, in milliseconds."""
+    for listener in (me, me.other):
+        await listener.run(f"() => probe.timeSilence({listener.other.microphone})")
+    await change_network(me, announced=announced)
+    return [await listener.until("() => probe.stopTiming()") for listener in (me, me.other)]
+
+
+async def lose_packets(me: Caller) -> None:
+    """Lose about a tenth of all packets, in bursts."""
+    enough = me.network.down.lost + 40
+    me.network.shape(LOSS_IN_BURSTS)
+    while me.network.down.lost < enough:
+        await me.check()
+    me.network.shape(HOME)
+
+
+async def tunnel(me: Caller, *, sleeps: bool = False) -> None:
+    """Lose the signal until the server gives up, and come back with another address."""
+    network = me.network
+    network.silence()
+    if sleeps:
+        await me.run("() => probe.sleep(4000)")
+    if network.outage_s < HEARTBEAT_TIMEOUT_S:
+        network.time_out()
+        await asyncio.sleep(network.outage_s)
+        network.change_address()
+    else:
+        # A real handshake that began in the tunnel succeeds or fails afterward. The link would
+        # leave it open for good, and a minute of those takes all of Firefox's connections.
+        network.change_address()
+        await asyncio.sleep(network.outage_s)
+    network.shape(HOME)
+    me.sessions += 1
+    await me.until(f"() => probe.sessions >= {me.sessions}")
+
+
+async def sleep(me: Caller) -> None:
+    """Close the laptop: the page stands still too, and its clock jumps."""
+    await tunnel(me, sleeps=True)
+
+
+async def block_udp(me: Caller, route: str = "websocket") -> None:
+    """Let a firewall close, so that only `route` remains."""
+    blocks_tcp = str(route == "websocket").lower()
+    await me.run(f"() => {{ allowFallback(); probe.blocksTcp = {blocks_tcp}; }}")
+    me.network.block_udp(blocked=True)
+    await me.until(f"async () => await probe.route() === '{route}'")
+
+
+async def unblock_udp(me: Caller) -> None:
+    await me.run("() => { probe.blocksTcp = false; }")
+    me.network.block_udp(blocked=False)
+    await me.until("async () => await probe.route() === 'udp'")
 
 
 async def _ensure_camera(me: Caller) -> None:

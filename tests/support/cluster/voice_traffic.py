@@ -87,8 +87,6 @@ class Caller:
                 await self._exchange(bot)
                 if bot.sequence % 250 == 0:
                     await bot.say(3, {"t": 1})
-                    assert self.client.gateway is not None
-                    await self.client.gateway.send(1, None)
 
     async def _exchange(self, bot: VoiceBot) -> None:
         """Send one packet, and note whether any has arrived."""

@@ -57,6 +57,10 @@ MEDIA = """hertz => {
   window.videoSize = { width: 320, height: 180 };
   const cheap = (wanted, frameRate) =>
     ({ ...wanted, video: { ...wanted.video, ...videoSize, frameRate } });
+  // Painting videos without a GPU costs more than the call itself.
+  const unpainted = new CSSStyleSheet();
+  unpainted.replaceSync('video { opacity: 0 }');
+  document.adoptedStyleSheets = [unpainted];
   const real = devices.getUserMedia?.bind(devices);
   const screen = devices.getDisplayMedia?.bind(devices);
   devices.getDisplayMedia = (wanted) => screen(cheap(wanted, 3));
@@ -71,6 +75,14 @@ MEDIA = """hertz => {
     tone.start();
     return out.stream;
   };
+  // Most slots stay empty, and each analyser costs CPU time.
+  const used = new WeakSet();
+  window.isUnused = (track) => {
+    const receiver = connections.flatMap((one) => one.getReceivers())
+      .find((one) => one.track === track);
+    if (!receiver || receiver.getSynchronizationSources().length) used.add(track);
+    return !used.has(track);
+  };
   window.audioTracks = () => connections.filter((one) => one.connectionState !== 'closed')
     .flatMap((one) => one.getReceivers().map(({ track }) => track))
     .filter(({ kind }) => kind === 'audio');
@@ -80,6 +92,7 @@ MEDIA = """hertz => {
     const found = [];
     for (const track of audioTracks()) {
       if (!listening.has(track)) {
+        if (isUnused(track)) continue;
         const analyser = new AnalyserNode(ears, { fftSize: 16384, smoothingTimeConstant: 0 });
         ears.createMediaStreamSource(new MediaStream([track])).connect(analyser);
         listening.set(track, analyser);

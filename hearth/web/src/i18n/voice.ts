@@ -26,6 +26,7 @@ export const voice = texts("voice", {
   disconnect: "Disconnect",
   close: "Close",
   moved: "You were moved to {channel}.",
+  longAbsence: "You were disconnected for a while, so your microphone, camera and screen share are off.",
   unplayable: "Couldn't play this sound. Check your connection. Safari and iOS need version 18.4 for Ogg files.",
   notes: {
     again: "Try again",
@@ -55,6 +56,7 @@ export const voice = texts("voice", {
     group: "You're no longer in this conversation.",
     timeout: "You're timed out or restricted in this community.",
     permission: "You no longer have permission to join this channel.",
+    full: "The channel filled up while you were away.",
   },
   failure: {
     background: { text: "Your device turned off the microphone in the background.", way: "Keep the app open during calls, or call from a browser tab." },

@@ -28,6 +28,7 @@ export const voiceDevices = texts("voiceDevices", {
   },
   pending: { text: "Waiting for your microphone.", way: "If your browser asks for access, allow it." },
   interrupted: { text: "Your device has turned off the microphone.", way: "Check its mute switch, and end other calls or recordings." },
+  soundLeftOut: "Sharing without sound, because the others would hear themselves on this system. To include sound, share a browser tab.",
   unknown: "unknown error",
   names: { microphone: "Microphone {number}", speaker: "Speaker {number}", camera: "Camera {number}" },
 });

@@ -29,7 +29,9 @@ export const voiceSettings = texts("voiceSettings", {
   key: {
     label: "Push-to-talk key",
     press: "Press a key…",
+    unset: "Not set",
     change: "Change",
+    remove: "Remove",
     waiting: "Waiting for a key",
     hint: "The key works while this window is focused and you aren't typing.",
     names: {
@@ -43,6 +45,10 @@ export const voiceSettings = texts("voiceSettings", {
       ShiftLeft: "Left Shift",
     },
     keypad: "Numpad {key}",
+  },
+  priority: {
+    label: "Priority speaker key",
+    hint: "Hold this key while you speak to lower the other voices. It works in channels where you have the Priority speaker permission.",
   },
   echo: { label: "Echo cancellation", hint: "Keeps others from hearing themselves through your speakers." },
   noise: {

@@ -17,8 +17,11 @@ export class Counting {
         one.type === "local-candidate" &&
         ways.set(one.id, one.candidateType === "relay" ? "relay" : one.protocol === "tcp" ? "tcp" : "udp"),
     );
+    // Several pairs can be nominated. Firefox marks the one in use, and other browsers name it.
+    let selectedId: string | undefined;
+    stats.forEach((one) => (selectedId ??= one.selected ? one.id : one.selectedCandidatePairId));
     stats.forEach((one) => {
-      if (one.type === "candidate-pair" && one.nominated && one.state === "succeeded") {
+      if (one.type === "candidate-pair" && (selectedId ? one.id === selectedId : one.nominated && one.state === "succeeded")) {
         route = ways.get(one.localCandidateId) ?? route;
         if (one.currentRoundTripTime !== undefined) roundTripMs = Math.round(one.currentRoundTripTime * 1000);
       }

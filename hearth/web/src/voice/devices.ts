@@ -124,23 +124,38 @@ export function openCamera(id: string): Promise<MediaStream> {
 interface ScreenOptions extends DisplayMediaStreamOptions {
   audio: MediaTrackConstraints & { restrictOwnAudio: boolean };
   systemAudio: "include" | "exclude";
+  windowAudio: "window" | "exclude";
 }
 
 /** Return the options for sharing a screen. The sound of the whole system contains the call's own voices, which
- * `restrictOwnAudio` removes. Browsers without it may share only the sound of tabs. */
+ * `restrictOwnAudio` removes. Browsers without it may share only the sound of tabs. That covers windows too:
+ * where Chromium can't capture one application's sound, it offers the whole system's instead. */
 export function screenOptions(supported: { restrictOwnAudio?: boolean }, quality = DEFAULT_STREAM_QUALITY): ScreenOptions {
   return {
     video: screenConstraints(quality),
     audio: { echoCancellation: false, noiseSuppression: false, autoGainControl: false, restrictOwnAudio: true },
     systemAudio: supported.restrictOwnAudio ? "include" : "exclude",
+    windowAudio: supported.restrictOwnAudio ? "window" : "exclude",
   };
 }
 
-/** Open a screen, a window or a tab. Returns null if the person cancels. */
-export async function openScreen(quality: StreamQuality): Promise<MediaStream | null> {
+/** Return whether a screen's sound includes the call. Chromium accepts `restrictOwnAudio` even where it can't apply it, as on Windows 10. */
+function includesCall(track: MediaStreamTrack): boolean {
+  const { deviceId = "", restrictOwnAudio } = track.getSettings() as MediaTrackSettings & { restrictOwnAudio?: boolean };
+  // That is Chromium's name for the system's output.
+  return deviceId.startsWith("loopback") && !restrictOwnAudio;
+}
+
+/** Open a screen, a window or a tab. Returns null if the person cancels. `notify` tells them why their sound is left out. */
+export async function openScreen(quality: StreamQuality, notify: (message: string) => void): Promise<MediaStream | null> {
   try {
     const media = await get("screen", () => navigator.mediaDevices.getDisplayMedia(screenOptions(navigator.mediaDevices.getSupportedConstraints() as { restrictOwnAudio?: boolean }, quality)));
     for (const track of media.getVideoTracks()) track.contentHint = quality.contentHint;
+    for (const track of media.getAudioTracks().filter(includesCall)) {
+      track.stop();
+      media.removeTrack(track);
+      notify(text.soundLeftOut);
+    }
     return media;
   } catch (error) {
     if (error instanceof NoDevice && error.reason === "NotAllowedError") return null;

@@ -4,9 +4,10 @@ import { Counting } from "./counting.ts";
 import type { Encryption } from "./dave/encryption.ts";
 import { EVERY_MS, Handover, type Output } from "./handover.ts";
 import { DIRECT } from "./hearing.ts";
+import { Playout } from "./playout.ts";
 import type { Counted } from "./quality.ts";
 import { encodeScreen, type ScreenEncoding } from "./screen/encoding.ts";
-import { askForStereo, preferPayloadType } from "./sdp.ts";
+import { askForStereo, preferPayloadType, withAudioNack } from "./sdp.ts";
 import type { VideoSample } from "./videoSampler.ts";
 
 /** The content of a direct connection, in the order of its sections. */
@@ -78,6 +79,7 @@ export class Direct {
   private readonly pc: RTCPeerConnection;
   private readonly handover = new Handover(performance.now());
   private readonly counting = new Counting();
+  private readonly playout: Playout;
   private readonly timer: ReturnType<typeof setInterval>;
   private lotTimer: ReturnType<typeof setTimeout> | undefined;
   private lot: { candidate: string; mid: string }[] = [];
@@ -97,6 +99,7 @@ export class Direct {
     this.offers = begin.offers;
     this.listener = listener;
     this.pc = new RTCPeerConnection({ iceServers: begin.ice_servers, bundlePolicy: "max-bundle" });
+    this.playout = new Playout(this.pc);
     this.pc.onicecandidate = ({ candidate }) => candidate && this.found(candidate);
     this.pc.onconnectionstatechange = () => this.run(this.handover.state(this.pc.connectionState));
     this.timer = setInterval(() => void this.look(), EVERY_MS);
@@ -157,7 +160,9 @@ export class Direct {
   /** Return the quality and the video by SSRC, or null while nothing is carried. */
   async count(now: number): Promise<{ counted: Counted; figures: Record<number, VideoSample> } | null> {
     if (!this.handover.carries) return null;
-    const { counted, pictures } = this.counting.read(await this.pc.getStats(), this.ours, now);
+    const stats = await this.pc.getStats();
+    const { counted, pictures } = this.counting.read(stats, this.ours, now);
+    this.playout.adjust(stats, counted.roundTripMs, now);
     const [mine, theirs] = [this.listener.mine(), this.listener.theirs()];
     const named = (one: VideoSample): number | undefined => {
       const kind = (["camera", "screen"] as const).find((each) => this.ours[KINDS.indexOf(each)]?.mid === one.mid);
@@ -178,7 +183,7 @@ export class Direct {
     if (this.pc.signalingState !== (this.offers ? "have-local-offer" : "stable") || this.pc.remoteDescription) return;
     // Some browsers can't leave their first codec without another offer, so it must be the one that always works.
     sdp = preferPayloadType(sdp, String(KINDS.indexOf("screen")), Number(/^a=rtpmap:(\d+) VP8\//m.exec(sdp)?.[1]));
-    await this.pc.setRemoteDescription({ type, sdp: sdp.replace(/^a=candidate:.*\r?\n/gm, "") });
+    await this.pc.setRemoteDescription({ type, sdp: withAudioNack(sdp).replace(/^a=candidate:.*\r?\n/gm, "") });
     if (!this.offers) {
       this.pc.getTransceivers().forEach((one) => this.prepare(one));
       await this.describe("answer", await this.pc.createAnswer());

@@ -4,6 +4,6 @@ import type { Failure } from "./machine.ts";
 
 const text = voice.failure;
 
-export const NO_ANSWER: Failure = { ...text.noAnswer, again: true };
-export const NO_ROUTE: Failure = { ...text.noRoute, again: true, check: true };
+export const NO_ANSWER: Failure = { ...text.noAnswer, again: true, transient: true };
+export const NO_ROUTE: Failure = { ...text.noRoute, again: true, check: true, transient: true };
 export const MICROPHONE_SUSPENDED: Failure = { ...text.background, again: true };

@@ -2,7 +2,7 @@ import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { Fallback } from "./fallback.ts";
 
 beforeEach(() => void vi.useFakeTimers());
-afterEach(() => void vi.useRealTimers().unstubAllGlobals());
+afterEach(() => void vi.useRealTimers());
 
 function create(probe = () => Promise.resolve(true)) {
   const listener = { expired: vi.fn(), probe: vi.fn(probe), reachable: vi.fn() };
@@ -10,7 +10,6 @@ function create(probe = () => Promise.resolve(true)) {
 }
 
 test("a connection in time is kept until it breaks", async () => {
-  vi.stubGlobal("fetch", () => Promise.resolve({}));
   const { fallback, expired } = create();
   fallback.connecting();
   fallback.connected();
@@ -31,17 +30,29 @@ test.each([[20, 600], [200, 800], [Infinity, 1_000]])("with a round trip of %d m
   expect(expired).toHaveBeenCalledOnce();
 });
 
-test.each([true, false])("an outage of the whole network doesn't count (WebRTC recovers: %s)", async (recovers) => {
-  const { fallback, expired } = create();
-  vi.stubGlobal("fetch", () => Promise.reject(new Error("offline")));
-  fallback.connected();
-  fallback.connecting();
-  await vi.advanceTimersByTimeAsync(8_000);
-  vi.stubGlobal("fetch", () => Promise.resolve({}));
-  await vi.advanceTimersByTimeAsync(1_500);
-  if (recovers) fallback.connected();
-  await vi.advanceTimersByTimeAsync(1_500);
-  expect(expired).toHaveBeenCalledTimes(recovers ? 0 : 1);
+test.each(["tcp", "relay", "websocket"] as const)("a call on %s looks for UDP until it is there", async (route) => {
+  let works = false;
+  const { fallback, probe, reachable } = create(() => Promise.resolve(works));
+  fallback.routed(route);
+  await vi.advanceTimersByTimeAsync(600_000);
+  works = true;
+  await vi.advanceTimersByTimeAsync(60_000);
+  expect(reachable).toHaveBeenCalledOnce();
+  fallback.routed(route);
+  fallback.routed("udp");
+  probe.mockClear();
+  await vi.advanceTimersByTimeAsync(600_000);
+  expect(probe).not.toHaveBeenCalled();
+});
+
+test("another network is probed at once, even after a failed retry", async () => {
+  const { fallback, reachable } = create();
+  fallback.engaged();
+  await vi.advanceTimersByTimeAsync(2_000);
+  fallback.engaged();
+  fallback.moved();
+  await vi.advanceTimersByTimeAsync(2_000);
+  expect(reachable).toHaveBeenCalledTimes(2);
 });
 
 test("renegotiation doesn't extend the grace period", () => {
@@ -61,7 +72,7 @@ test("a slow path gets a longer second try, and a third one only much later", as
   await vi.advanceTimersByTimeAsync(5_000);
   expect(expired).not.toHaveBeenCalled();
   fallback.engaged();
-  await vi.advanceTimersByTimeAsync(119_000);
+  await vi.advanceTimersByTimeAsync(59_000);
   expect(reachable).toHaveBeenCalledTimes(1);
   await vi.advanceTimersByTimeAsync(1_000);
   expect(reachable).toHaveBeenCalledTimes(2);
@@ -71,7 +82,7 @@ test("failing probes back off and never disturb the call", async () => {
   const { fallback, probe, reachable } = create(() => Promise.reject(new Error("rate limited")));
   fallback.engaged();
   await vi.advanceTimersByTimeAsync(3_600_000);
-  expect([probe.mock.calls.length, reachable.mock.calls.length]).toEqual([10, 0]);
+  expect([probe.mock.calls.length, reachable.mock.calls.length]).toEqual([67, 0]);
 });
 
 test("a probe that outlives the call is ignored", async () => {

@@ -11,6 +11,7 @@ export class Hearing {
   /** Section → the user whose sound it carries. It may be known before the track exists. */
   private readonly owners = new Map<string, { userId: string; screen: boolean }>();
   private readonly volumeOf: (userId: string, screen: boolean) => number;
+  private readonly duckingOf: (userId: string) => number;
   private readonly forgetDevices = onDevices(() => void this.route());
   private context: AudioContext | null = null;
   private releaseContext = () => {};
@@ -21,9 +22,10 @@ export class Hearing {
   /** The speaker in use: the default while the chosen one is unplugged. */
   private deviceId = "";
 
-  /** `volumeOf` returns percent, for a user's voice or the sound of their screen. */
-  constructor(volumeOf: (userId: string, screen: boolean) => number) {
+  /** `volumeOf` returns percent, for a user's voice or the sound of their screen. `duckingOf` returns a factor for the voice. */
+  constructor(volumeOf: (userId: string, screen: boolean) => number, duckingOf = (_userId: string) => 1) {
     this.volumeOf = volumeOf;
+    this.duckingOf = duckingOf;
   }
 
   add(mid: string, source: MediaStreamTrack | AudioNode): void {
@@ -71,7 +73,8 @@ export class Hearing {
     for (const [mid, player] of this.slots) {
       const { userId = "", screen = false } = this.owners.get(mid) ?? {};
       const near = userId !== "" && userId === this.near;
-      player.setVolume(deaf || near !== mid.startsWith(DIRECT) ? 0 : this.volumeOf(userId, screen));
+      const ducking = userId && !screen ? this.duckingOf(userId) : 1;
+      player.setVolume(deaf || near !== mid.startsWith(DIRECT) ? 0 : this.volumeOf(userId, screen), ducking);
     }
   }
 

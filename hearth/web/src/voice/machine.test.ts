@@ -74,6 +74,17 @@ test("other ends are named, with the way out", () => {
   }
 });
 
+test("a returning network replaces a pause or a hung attempt, but no handshake", () => {
+  const machine = joined();
+  const connects = (now: number) => machine.hurry(now).some((output) => output.do === "connect");
+  expect(connects(5_000)).toBe(false);
+  machine.closed(1006, 5_000);
+  expect([connects(5_001), connects(5_100), connects(7_000)]).toEqual([true, false, true]);
+  machine.opened(7_010);
+  machine.receive(hello, 7_020);
+  expect(connects(10_000)).toBe(false);
+});
+
 test("a server that never answers is named too", () => {
   const machine = opened();
   let now = 0;

@@ -45,6 +45,8 @@ export interface Failure {
   again: boolean;
   /** Whether the connection test can tell more. */
   check?: true;
+  /** Whether the connection has merely broken. A call that was connected then retries by itself. */
+  transient?: true;
 }
 
 export interface Ready {
@@ -104,6 +106,9 @@ export interface Identity {
   token: string;
 }
 
+/** The flags of opcode 5. */
+export const SPEAKING = { MICROPHONE: 1 << 0, PRIORITY: 1 << 2 } as const;
+
 export const OP = {
   IDENTIFY: 0,
   SELECT: 1,
@@ -128,6 +133,8 @@ export const HELLO_MS = 8_000;
 const ANSWER_MS = 10_000;
 /** How long the first connection may take. */
 const FIRST_MS = 20_000;
+/** An attempt that is older when the network returns began during the outage. */
+const STALE_ATTEMPT_MS = 1_500;
 /** Maximum failed connections in a row. */
 const MOST_TRIES = 8;
 
@@ -135,12 +142,12 @@ const MOST_TRIES = 8;
 const RENEW = new Set([4003, 4004, 4006, 4009, 4011]);
 const DISMISSED = new Set([4014, 4022]);
 export const ENCRYPTION_REQUIRED: Failure = { ...callEncryption.required, again: true };
-const FINAL: Record<number, Failure> = {
+const FAILURES: Record<number, Failure> = {
   4012: { ...text.outdated, again: false },
   4016: { ...text.outdated, again: false },
   4017: ENCRYPTION_REQUIRED,
-  4020: { ...text.rejected, again: true },
-  4021: { ...text.tooMuch, again: true },
+  4020: { ...text.rejected, again: true, transient: true },
+  4021: { ...text.tooMuch, again: true, transient: true },
 };
 
 /** One connection to one channel. Times are monotonic milliseconds. `random` returns 0 ≤ x < 1. */
@@ -157,6 +164,7 @@ export class Machine {
   private identified = false;
   /** Whether Identify or Resume was sent on the current socket. */
   private introduced = false;
+  private startedAt = 0;
   private seq = -1;
   private rev = 0;
   private answerBy: number | null = null;
@@ -172,6 +180,7 @@ export class Machine {
     if (this.state === "over" || this.line.up) return [];
     if (!this.ready) this.firstBy ??= now + FIRST_MS;
     this.introduced = false;
+    this.startedAt = now;
     this.line.connecting(now);
     return [...this.turn("connecting"), { do: "connect", url: this.url }];
   }
@@ -250,7 +259,7 @@ export class Machine {
   closed(code: number, now: number): Output[] {
     if (this.state === "over" || this.line.waits) return [];
     this.answerBy = null;
-    const failure = FINAL[code];
+    const failure = FAILURES[code];
     if (DISMISSED.has(code)) return [...this.end(), { do: "dismissed" }];
     if (failure) return this.fail(failure);
     // A token can identify only once. Without Ready, another one is needed.
@@ -272,7 +281,11 @@ export class Machine {
     const due = this.line.tick(now);
     if (due === "connect") return this.start(now);
     if (due === "give up") return this.giveUp(now);
-    return due ? [this.send(OP.HEARTBEAT, { t: Math.round(now), seq_ack: this.seq })] : [];
+    return due ? this.beat(now) : [];
+  }
+
+  beat(now: number): Output[] {
+    return [this.send(OP.HEARTBEAT, { t: Math.round(now), seq_ack: this.seq })];
   }
 
   /** Send an offer. Only the answer to the newest offer is used. */
@@ -292,8 +305,9 @@ export class Machine {
   }
 
   /** Allow the server to forward sound. It measures the level itself. */
-  speak(ssrc: number): Output[] {
-    return [this.send(OP.SPEAKING, { speaking: 1, delay: 0, ssrc })];
+  speak(ssrc: number, hasPriority = false): Output[] {
+    const speaking = SPEAKING.MICROPHONE | (hasPriority ? SPEAKING.PRIORITY : 0);
+    return [this.send(OP.SPEAKING, { speaking, delay: 0, ssrc })];
   }
 
   /** Say what the sections of the offer send. */
@@ -346,6 +360,18 @@ export class Machine {
   /** Abandon an unresponsive socket, and reconnect. */
   giveUp(now: number): Output[] {
     return [{ do: "close", code: 4000 }, ...this.closed(4000, now)];
+  }
+
+  /** Replace the socket without a pause, because the network has changed. */
+  reconnect(now: number): Output[] {
+    this.line.tries = 0;
+    return [...this.giveUp(now), ...this.start(now)];
+  }
+
+  /** Skip the pause or a hung attempt, because the server is reachable again. */
+  hurry(now: number): Output[] {
+    const isHung = this.state === "connecting" && !this.introduced && now - this.startedAt > STALE_ATTEMPT_MS;
+    return isHung || this.line.waits ? this.reconnect(now) : [];
   }
 
   private fail(failure: Failure): Output[] {

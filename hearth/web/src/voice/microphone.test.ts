@@ -22,6 +22,7 @@ class FakeStream {
 class FakeNode {
   port = {};
   stream = new FakeStream();
+  context = { createMediaStreamDestination: (): FakeNode => new FakeNode() };
   connect = vi.fn();
   disconnect = vi.fn();
 }
@@ -32,7 +33,7 @@ beforeEach(async () => {
   vi.stubGlobal("AudioWorkletNode", FakeNode);
   const node = () => new FakeNode();
   // A real context also reports "running" for a while after `close`.
-  microphoneContext.mockReturnValue({ state: "running", audioWorklet: { addModule: vi.fn() }, createMediaStreamDestination: node, createMediaStreamSource: node, resume: () => Promise.resolve(), close: vi.fn() });
+  microphoneContext.mockReturnValue({ state: "running", audioWorklet: { addModule: vi.fn() }, createMediaStreamSource: node, resume: () => Promise.resolve(), close: vi.fn() });
   microphone = await Microphone.make({ level: vi.fn(), plain: vi.fn(), ended });
   openMicrophone.mockResolvedValueOnce((headset = new FakeStream()));
   await microphone.open("", TREAT);

@@ -1,7 +1,7 @@
 // The person's microphone: opened, cleaned and measured. The device can change without a new track.
 import { need, openMicrophone, type Treatment } from "./devices.ts";
-import gateUrl from "./gate.worklet.ts?worker&url";
-import type { Rule, Told } from "./gate.worklet.ts";
+import type { Rule } from "./gate.ts";
+import { type GateThread, startGate } from "./gateThread.ts";
 import { keepPlaying } from "./playback/resume.ts";
 import { makeSuppressor, microphoneContext } from "./suppressor.ts";
 
@@ -18,11 +18,30 @@ export interface MicrophoneListener {
 
 const isShut = (rule: Rule | null) => rule?.gate === "shut" && !rule.openMs;
 
+/** An AudioContext that starts at its first use. A gate in a worker needs none. */
+class LazyContext {
+  started: AudioContext | null = null;
+  private release = () => {};
+
+  get(): AudioContext {
+    if (!this.started) {
+      this.started = microphoneContext();
+      this.release = keepPlaying(this.started);
+    }
+    return this.started;
+  }
+
+  close(): void {
+    this.release();
+    void this.started?.close();
+  }
+}
+
 export class Microphone {
   /** The track that is sent. It outlives the devices behind it. */
   readonly track: MediaStreamTrack;
-  private readonly context: AudioContext;
-  private readonly gate: AudioWorkletNode;
+  private readonly context: LazyContext;
+  private readonly gate: GateThread;
   private readonly listener: MicrophoneListener;
   private source: MediaStreamAudioSourceNode | null = null;
   private media: MediaStream | null = null;
@@ -35,33 +54,32 @@ export class Microphone {
   private treat: Treatment | null = null;
   /** Identifies the only call of `open` that may still take effect. */
   private pending: symbol | null = null;
-  private readonly releaseContext: () => void;
 
-  private constructor(context: AudioContext, listener: MicrophoneListener) {
+  private constructor(context: LazyContext, gate: GateThread, listener: MicrophoneListener) {
     this.context = context;
-    this.releaseContext = keepPlaying(context);
     this.listener = listener;
-    this.gate = new AudioWorkletNode(context, "gate", { channelCount: 1, channelCountMode: "explicit", outputChannelCount: [1] });
-    const out = context.createMediaStreamDestination();
-    out.channelCount = 1;
-    this.gate.connect(out);
-    this.track = out.stream.getAudioTracks()[0] as MediaStreamTrack;
-    this.gate.port.onmessage = (event: MessageEvent<Told>) => listener.level(event.data.db, event.data.open);
+    this.gate = gate;
+    this.track = gate.track;
   }
 
   /** Throws `NoDevice` if the browser lacks a feature. */
   static async make(listener: MicrophoneListener): Promise<Microphone> {
     need("speak");
-    const context = microphoneContext();
-    await context.audioWorklet.addModule(gateUrl);
-    return new Microphone(context, listener);
+    const context = new LazyContext();
+    try {
+      const gate = await startGate(() => context.get(), ({ db, open }) => listener.level(db, open));
+      return new Microphone(context, gate, listener);
+    } catch (error) {
+      context.close();
+      throw error;
+    }
   }
 
   /** Open another device, or the same one with other processing, and then close the one before. If it is called several
    * times, the last call wins. Returns false if another call or `close` overtook it. Throws `NoDevice`. */
   async open(id: string, treat: Treatment): Promise<boolean> {
     const mine = (this.pending = Symbol());
-    const strong = treat.noise === "strong";
+    const strong = treat.noise === "strong" && this.track.readyState !== "ended";
     const suppressor = strong ? await this.suppressing() : null;
     if (mine !== this.pending || this.track.readyState === "ended") return false;
     const next = await openMicrophone(id, strong && !suppressor ? { ...treat, noise: "browser" } : treat).catch((error: unknown) => {
@@ -76,7 +94,7 @@ export class Microphone {
     this.pending = null;
     this.treat = treat;
     this.release();
-    this.context.resume().catch(() => {});
+    this.context.started?.resume().catch(() => {});
     this.media = next;
     this.input = suppressor;
     this.connect(next);
@@ -89,7 +107,7 @@ export class Microphone {
 
   /** Discard the input that queued up while the audio thread was busy. Browsers never catch up by themselves. */
   dropBacklog(): void {
-    if (!this.media?.active || !this.treat || this.pending || this.context.state !== "running") return;
+    if (!this.media?.active || !this.treat || this.pending || this.context.started?.state !== "running") return;
     if (!navigator.userAgent.includes("Firefox/")) return this.connect(this.media);
     // Firefox queues per device, so the device has to be opened again. That would wait for focus, or prompt on a phone.
     if (!document.hasFocus() || /android/i.test(navigator.userAgent)) return;
@@ -115,7 +133,7 @@ export class Microphone {
   /** Say when sound is sent. */
   obey(rule: Rule): void {
     this.rule = rule;
-    this.gate.port.postMessage(rule);
+    this.gate.obey(rule);
     void this.suppressor?.then((node) => node?.port.postMessage({ rests: isShut(rule) }));
   }
 
@@ -123,24 +141,24 @@ export class Microphone {
     this.pending = null;
     this.release();
     this.track.stop();
-    this.releaseContext();
-    void this.context.close();
+    this.gate.close();
+    this.context.close();
   }
 
   private connect(media: MediaStream): void {
     this.source?.disconnect();
-    this.source = this.context.createMediaStreamSource(media);
-    this.source.connect(this.input ?? this.gate);
+    this.source = this.input && this.context.get().createMediaStreamSource(media);
+    if (this.input) this.source?.connect(this.input);
+    this.gate.listen(this.input ?? media);
   }
 
   private suppressing(): Promise<AudioWorkletNode | null> {
-    this.suppressor ??= makeSuppressor(this.context, () => {
-      if (this.context.state === "closed") return;
+    this.suppressor ??= makeSuppressor(this.context.get(), () => {
+      if (this.context.get().state === "closed") return;
       this.suppressor = Promise.resolve(null);
       this.listener.ended();
     }).then(
       (node) => {
-        node.connect(this.gate);
         node.port.postMessage({ rests: isShut(this.rule) });
         return node;
       },
@@ -150,6 +168,7 @@ export class Microphone {
   }
 
   private release(): void {
+    this.gate.listen(null);
     this.source?.disconnect();
     this.media?.getTracks().forEach((track) => track.stop());
     this.source = this.media = null;

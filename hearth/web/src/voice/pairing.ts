@@ -54,6 +54,14 @@ export class Pairing {
     if (this.direct?.userId === userId) this.direct.gone();
   }
 
+  /** Start over with short pauses, because the failures belong to another network. */
+  moved(): void {
+    this.failures = 0;
+    clearTimeout(this.pause);
+    this.pause = undefined;
+    this.settle();
+  }
+
   close(): void {
     clearTimeout(this.pause);
     this.wanted = this.said = false;

@@ -2,6 +2,7 @@
 import type { Encoders, EncoderSettings } from "../core/voice/quality.ts";
 import { Counting } from "./counting.ts";
 import type { Encryption } from "./dave/encryption.ts";
+import { Playout } from "./playout.ts";
 import type { Counted } from "./quality.ts";
 import { encodeScreen, type ScreenEncoding, screenLayers } from "./screen/encoding.ts";
 import { askForStereo, keepPaused, preferPayloadType, receivesOnly, setDirection } from "./sdp.ts";
@@ -52,6 +53,7 @@ export class Peer {
   private needsRestart = false;
   private switching: Promise<void> = Promise.resolve();
   private readonly counting = new Counting();
+  private readonly playout: Playout;
   /** Section → the wanted quality of its video in percent. Others are sent completely. */
   private readonly wanted = new Map<string, number>();
   /** Sections that send nothing, whatever is wanted. */
@@ -64,6 +66,7 @@ export class Peer {
     this.encryption = encryption;
     this.listener = listener;
     this.pc = new RTCPeerConnection({ iceServers, bundlePolicy: "max-bundle" });
+    this.playout = new Playout(this.pc);
     this.pc.onconnectionstatechange = () => listener.state(this.pc.connectionState);
     this.microphone = this.addTransceiver("audio", { direction: "sendonly" });
     // Chromium allows layers only in sections of the first offer.
@@ -220,6 +223,7 @@ export class Peer {
   assign(mid: string, userId: string): void {
     const slot = [...this.slots.audio, ...this.slots.video].find((one) => one.mid === mid);
     if (slot) this.encryption.assign(slot, userId);
+    this.playout.assign(mid, userId);
   }
 
   /** Return the video of a section. */
@@ -231,6 +235,14 @@ export class Peer {
   /** Whether ICE has found a path. The DTLS handshake may still be running. */
   get hasPath(): boolean {
     return ["connected", "completed"].includes(this.pc.iceConnectionState);
+  }
+
+  /** Return the IDs of the paths that ICE has verified. A restart verifies new ones. */
+  async paths(): Promise<string[]> {
+    const ids: string[] = [];
+    const stats = await this.pc.getStats().catch(() => null);
+    stats?.forEach((one) => one.type === "candidate-pair" && one.state === "succeeded" && ids.push(one.id));
+    return ids;
   }
 
   /** Return the sections that carry sound of others. */
@@ -245,7 +257,10 @@ export class Peer {
 
   /** Return the statistics since the last call, and all video. */
   async count(now: number): Promise<{ counted: Counted; pictures: VideoSample[] }> {
-    return this.counting.read(await this.pc.getStats(), this.screen ? [this.screen] : [], now);
+    const stats = await this.pc.getStats();
+    const found = this.counting.read(stats, this.screen ? [this.screen] : [], now);
+    this.playout.adjust(stats, found.counted.roundTripMs, now);
+    return found;
   }
 
   /** Send nothing in these sections, and no sound, because the direct connection carries it. */

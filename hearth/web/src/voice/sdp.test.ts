@@ -1,8 +1,13 @@
 import { expect, test } from "vitest";
-import { askForStereo, keepPaused, preferPayloadType, receivesOnly } from "./sdp.ts";
+import { askForStereo, keepPaused, preferPayloadType, receivesOnly, withAudioNack } from "./sdp.ts";
 
 const section = (kind: string, direction: string, format: string) =>
   `m=${kind} 9 UDP/TLS/RTP/SAVPF 111 63\r\na=${direction}\r\na=rtpmap:63 red/48000/2\r\na=fmtp:63 111/111\r\na=rtpmap:111 opus/48000/2\r\na=fmtp:111 ${format}\r\n`;
+
+test("retransmission is turned on for Opus alone", () => {
+  const lines = withAudioNack(section("audio", "sendrecv", "minptime=10")).split("\r\n");
+  expect(lines.filter((line) => line.includes("rtcp-fb"))).toEqual(["a=rtcp-fb:111 nack"]);
+});
 
 test("only chosen sections for sound ask for stereo, and once", () => {
   const [mono, stereo] = ["minptime=10;useinbandfec=1", "stereo=1;minptime=10;useinbandfec=1"];

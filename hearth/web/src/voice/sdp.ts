@@ -14,6 +14,11 @@ export function askForStereo(sdp: string, chosen: (section: string, number: numb
     .join("");
 }
 
+/** Return a remote description that makes Chromium and Safari request lost audio again. They never offer that themselves. */
+export function withAudioNack(sdp: string): string {
+  return sdp.replace(/^a=rtpmap:(\d+) opus\/48000\/2\r\n/gim, "$&a=rtcp-fb:$1 nack\r\n");
+}
+
 export const receivesOnly = (section: string): boolean => /^a=recvonly\r?$/m.test(section);
 
 /** Return a description in which one section has another direction. */

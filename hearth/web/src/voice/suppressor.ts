@@ -1,13 +1,18 @@
 // Strong noise suppression as a Web Audio node, loaded at its first use.
 import { moduleUrl } from "virtual:rnnoise";
+import { linkTimeout } from "../core/api/link.ts";
+import { urgentCredentials } from "../core/api/pools.ts";
 import { RATE } from "./rnnoise.ts";
 import workletUrl from "./suppressor.worklet.ts?worker&url";
+
+/** The microphone waits for the download, and uses the browser's noise suppression if it fails. */
+const LOAD_TIMEOUT_MS = 25_000;
 
 let loading: Promise<WebAssembly.Module> | null = null;
 
 /** Compile it once for the page, outside of the audio thread, which would stutter. */
 function load(): Promise<WebAssembly.Module> {
-  loading ??= WebAssembly.compileStreaming(fetch(moduleUrl)).catch((error: unknown) => {
+  loading ??= WebAssembly.compileStreaming(fetch(moduleUrl, { credentials: urgentCredentials(), signal: linkTimeout(LOAD_TIMEOUT_MS) })).catch((error: unknown) => {
     loading = null;
     throw error;
   });

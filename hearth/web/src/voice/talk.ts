@@ -2,8 +2,8 @@
 import type { Encoders } from "../core/voice/quality.ts";
 import type { VideoDetails } from "../core/voice/videoDetails.ts";
 import { Driver, type Wire } from "../gateway/driver.ts";
+import type { Monitor } from "../gateway/monitor.ts";
 import type { Connection } from "../gateway/socket.ts";
-import { Spare } from "../gateway/spare.ts";
 import { callEncryption } from "../i18n/callEncryption.ts";
 import { voice as text } from "../i18n/voice.ts";
 import { Encryption } from "./dave/encryption.ts";
@@ -14,13 +14,15 @@ import { DIRECT, Hearing } from "./hearing.ts";
 import { NO_ANSWER, NO_ROUTE } from "./failures.ts";
 import { Fallback, type FallbackReason } from "./fallback.ts";
 import { supportsFallback } from "./features.ts";
-import { ENCRYPTION_REQUIRED, type Failure, type Identity, Machine, type Output, type Payload, type Stream } from "./machine.ts";
+import { ENCRYPTION_REQUIRED, type Failure, type Identity, Machine, OP, type Output, type Payload, SPEAKING, type Stream } from "./machine.ts";
 import { Pairing } from "./pairing.ts";
 import { Peer } from "./peer.ts";
 import { Pictures } from "./pictures.ts";
 import { enterCallMode } from "./playback/callMode.ts";
 import { resumeAudio } from "./playback/resume.ts";
+import { Ducking, PriorityClaim } from "./priority.ts";
 import { judge, type Quality } from "./quality.ts";
+import { Recovery } from "./recovery.ts";
 import { StreamMonitor } from "./screen/monitor.ts";
 import { Speaking } from "./speaking.ts";
 import { Watchdog, WATCHDOG_INTERVAL_MS } from "./watchdog.ts";
@@ -51,8 +53,8 @@ export interface TalkListener {
   /** Whether that audio fails to arrive. */
   stalled(isStalled: boolean): void;
   encryption(status: EncryptionStatus): void;
-  /** Return whether WebRTC can reach the media server. */
-  probe(): Promise<boolean>;
+  /** Return whether WebRTC can reach the media server: by any route, or directly over UDP. */
+  probe(needsUdp: boolean): Promise<boolean>;
 }
 
 /** The person's own video. The code that opened it also stops it. */
@@ -68,6 +70,8 @@ export interface Wishes {
   /** Whether a key must be held to speak. Otherwise loud sound is sent. */
   push: boolean;
   held: boolean;
+  /** Whether the priority key is held. */
+  priority: boolean;
   /** When the press of a remote's talk key expires, as `performance.now()`. */
   remoteUntil: number;
   /** Null is automatic. */
@@ -78,6 +82,8 @@ export interface Wishes {
   speaker: string;
   treat: Treatment;
   volumes: Record<string, number>;
+  /** The IDs of blocked users, whose priority is ignored. */
+  blocked: string[];
   /** The volumes of watched screens by user. Other screens are silent. */
   streamVolumes: Record<string, number>;
   encoders: Encoders;
@@ -96,11 +102,11 @@ const ROUTE_MS = 12_000;
 const ANSWER_MS = 40_000;
 const COUNT_MS = 2_000;
 const WANT_MS = 250;
-/** Interval at which a call in a cluster checks whether sound arrives. */
+/** Interval at which a call checks whether sound arrives. */
 const PULSE_MS = 100;
+const QUIET_PULSES = 3;
 /** How long unwanted video is still sent, until a viewer's smaller version has started. */
 const LOWER_MS = 1_000;
-const MOST_RESTARTS = 3;
 /** A negotiation that fails again within this time would fail on every new connection. */
 const MIN_REBUILD_INTERVAL_MS = 30_000;
 let rebuiltAt = -Infinity;
@@ -121,12 +127,27 @@ export class Talk {
   /** A replaced peer stays open until the server has switched, because closing DTLS would end the call. */
   private retiredPeer: Peer | null = null;
   private readonly fallback = new Fallback({
-    expired: () => {
-      if (this.peer?.hasPath || this.machine.state !== "ready") this.fallback.connecting();
-      else void this.useWebSocket();
+    expired: () => void this.judgePath(),
+    probe: async () => (await this.listener.probe(this.peer !== null)) && this.answered && this.reachesServer,
+    reachable: () => (this.socket ? this.useWebRtc() : void this.restartIce()),
+  });
+  private readonly recovery = new Recovery({
+    ping: () => {
+      const isReady = this.machine.state === "ready";
+      if (isReady) this.driver.run(this.machine.beat(performance.now()));
+      return isReady;
     },
-    probe: () => this.listener.probe(),
-    reachable: () => this.useWebRtc(),
+    reconnect: () => {
+      this.driver.run(this.machine.reconnect(performance.now()));
+      this.socket?.reconnectVideo(performance.now());
+    },
+    hurry: () => this.driver.run(this.machine.hurry(performance.now())),
+    restartIce: () => void this.restartIce(),
+    late: (roundTripMs) => this.gateway?.monitor.raceForCall(roundTripMs),
+    moved: () => {
+      this.fallback.moved();
+      this.pairing.moved();
+    },
   });
   private readonly encryption = new Encryption({
     send: (op, d) => this.driver.run(this.machine.exchangeKeys(op, d)),
@@ -145,12 +166,20 @@ export class Talk {
   private readonly endpoint: { url: string; identity: Identity };
   private iceServers: RTCIceServer[] = [];
   private readonly speaking: Speaking;
+  private readonly priority = new PriorityClaim(() => {
+    if (this.answered && this.machine.state === "ready") this.driver.run(this.machine.speak(this.ssrc, this.priority.isActive));
+  });
+  private readonly ducking = new Ducking({
+    accepts: (id) => this.wishes.volumes[id] !== 0 && !this.wishes.blocked.includes(id),
+    changed: () => this.hearing.adjust(),
+  });
   private route: ReturnType<typeof setTimeout> | undefined;
   private counting: ReturnType<typeof setInterval> | undefined;
   private watching: ReturnType<typeof setInterval> | undefined;
   private readonly gateway: Connection | null;
   /** Only calls in a cluster have one. */
-  private spare: Spare | null = null;
+  private nodeMonitor: Monitor | null = null;
+  private quietPulses = 0;
   private roundTripMs: number | null = null;
   private wanting: ReturnType<typeof setTimeout> | undefined;
   private pixels: Record<string, number> = {};
@@ -168,7 +197,8 @@ export class Talk {
   private readonly shows: Shows;
   private ssrc = 0;
   private answered = false;
-  private restarts = 0;
+  /** During an ICE restart, the paths from before it. The browser reports them as connected for seconds after they die. */
+  private oldPaths: string[] | null = null;
   private routed = false;
   /** Whether media is connected now. */
   private flows = false;
@@ -185,6 +215,7 @@ export class Talk {
     this.driver.onBinary = (data) => this.socket?.receive(data);
     this.driver.onPayload = ({ op, d }) => {
       this.encryption.signal(op, d);
+      if (op === OP.ACK) this.recovery.answered();
       if (op !== DAVE_OP.POLICY) return;
       this.announcedMode = (d as Policy).mode;
       this.enforceEncryption();
@@ -197,6 +228,7 @@ export class Talk {
     this.hearing = new Hearing(
       (id, screen) =>
         (screen ? (this.wishes.streamVolumes[id] ?? 0) : (this.wishes.volumes[id] ?? 100)) * (this.wishes.outputVolume / 100),
+      (id) => this.ducking.gainOf(id),
     );
     this.hearing.adjust(wishes.deafened);
     this.hearing.useSpeaker(wishes.speaker);
@@ -229,6 +261,7 @@ export class Talk {
     this.hearing.adjust(wishes.deafened);
     this.hearing.useSpeaker(wishes.speaker);
     this.speaking.wish(wishes);
+    this.priority.hold(wishes.priority);
     if (this.answered) this.transport?.configure(wishes.encoders);
     this.configureScreen();
     this.allow();
@@ -272,6 +305,14 @@ export class Talk {
     return this.socket ?? this.peer;
   }
 
+  private get reachesServer(): boolean {
+    return this.machine.state === "ready" && !this.recovery.isCutOff;
+  }
+
+  private get isHealthy(): boolean {
+    return this.flows && this.oldPaths === null;
+  }
+
   private connect(): void {
     this.machine.daveVersion = this.mlsLibrary === "started" ? DAVE_VERSION : 0;
     this.enforceEncryption();
@@ -291,7 +332,7 @@ export class Talk {
 
   /** Catch up with both gateways. Heartbeats would take much longer to reveal a stalled socket. */
   private resync(): void {
-    if (this.gateway) Spare.of(this.gateway).check("sound stopped", this.roundTripMs ?? 0);
+    this.gateway?.monitor.checkForCall("sound stopped", this.roundTripMs ?? 0);
     if (this.machine.state === "ready") this.driver.run(this.machine.giveUp(performance.now()));
   }
 
@@ -306,8 +347,11 @@ export class Talk {
     this.leaveCallMode();
     this.pairing.close();
     this.speaking.close();
+    this.priority.close();
+    this.ducking.close();
     this.hearing.close();
     this.fallback.stop();
+    this.recovery.stop();
     this.transport?.close();
     this.retiredPeer?.close();
     this.socket = null;
@@ -339,7 +383,7 @@ export class Talk {
 
   /** End because the server has dropped this connection. */
   private dropped(): void {
-    this.spare?.check("room gone", this.roundTripMs ?? 0);
+    this.nodeMonitor?.checkForCall("room gone", this.roundTripMs ?? 0);
     if (this.socket) lastFallback = { reason: this.fallback.reason, at: performance.now() };
     this.end();
   }
@@ -372,7 +416,7 @@ export class Talk {
         this.machine.state === "ready" && this.driver.run(this.machine.selectWebSocket(tracks, performance.now())),
       heard: (mid, source) => this.hearing.add(mid, source),
     }).catch(() => null);
-    if (this.over || this.flows || peer !== this.peer || (peer?.hasPath && !hadPath)) {
+    if (this.over || this.isHealthy || peer !== this.peer || (peer?.hasPath && !hadPath)) {
       socket?.close();
       return true;
     }
@@ -383,6 +427,30 @@ export class Talk {
     this.awaitRoute(ANSWER_MS, NO_ANSWER);
     this.fallback.engaged();
     return true;
+  }
+
+  /** Look for a new path to the media server. Keys, slots and tracks stay. */
+  private async restartIce(): Promise<void> {
+    const { peer } = this;
+    if (!peer || !this.answered) return;
+    const paths = await peer.paths();
+    if (this.over || peer !== this.peer) return;
+    this.oldPaths = paths;
+    this.fallback.endGrace();
+    await peer.negotiate(true);
+  }
+
+  /** Switch to the WebSocket unless ICE has used its grace period to find a path. */
+  private async judgePath(): Promise<void> {
+    const { peer, oldPaths } = this;
+    if (!peer) return;
+    const hasPath = oldPaths ? (await peer.paths()).some((id) => !oldPaths.includes(id)) : peer.hasPath;
+    if (this.over || peer !== this.peer || oldPaths !== this.oldPaths) return;
+    if (hasPath || this.quietPulses < QUIET_PULSES) this.oldPaths = null;
+    if (this.isHealthy) return;
+    // Without a socket, the whole network is down, and a WebSocket wouldn't help.
+    if (hasPath || !this.reachesServer) this.fallback.connecting();
+    else await this.useWebSocket();
   }
 
   /** Forget the transport and its slots. The server assigns new ones to its successor. */
@@ -396,6 +464,7 @@ export class Talk {
     this.retiredPeer = this.peer;
     this.peer = this.socket = null;
     this.flows = this.answered = this.routed = false;
+    this.oldPaths = null;
     this.allow();
   }
 
@@ -408,6 +477,8 @@ export class Talk {
       () => {
         if (this.over || this.socket) return;
         if (!this.flows) this.awaitRoute();
+        // The server has just answered, so a WebSocket would work if ICE doesn't.
+        if (!this.isHealthy && supportsFallback()) this.fallback.connecting();
         this.negotiated();
       },
       () => this.negotiationFailed(peer),
@@ -420,7 +491,7 @@ export class Talk {
     if (this.routed && performance.now() - rebuiltAt > MIN_REBUILD_INTERVAL_MS) {
       rebuiltAt = performance.now();
       this.driver.run(this.machine.abandon());
-    } else void this.fallBackOrFail({ ...text.failure.answer, again: true });
+    } else void this.fallBackOrFail({ ...text.failure.answer, again: true, transient: true });
   }
 
   /** Handle the server's answer, on either transport. */
@@ -432,16 +503,17 @@ export class Talk {
     this.announce();
   }
 
-  /** Check the main gateway while no sound arrives. If the room moves, the new token must get through. */
-  private watch(gateway: Connection): void {
-    this.spare = Spare.of(gateway);
-    let [last, still] = ["", 0];
+  /** Check the sockets while no sound arrives. In a cluster, the room may have moved, and the new token must get through. */
+  private watch(): void {
+    let last = "";
     this.watching = setInterval(() => {
       const pulse = this.transport?.pulse() ?? "";
-      still = pulse === last ? still + 1 : 0;
+      const still = pulse === last ? this.quietPulses + 1 : 0;
+      this.quietPulses = still;
       last = pulse;
       // Without a round trip, a slow network would look like a machine that hangs.
-      if (still > 1 && this.roundTripMs !== null) this.spare?.check(still === 2 ? "sound stopped" : "silence", this.roundTripMs);
+      if (still > 1 && this.roundTripMs !== null) this.nodeMonitor?.checkForCall(still === 2 ? "sound stopped" : "silence", this.roundTripMs);
+      if (still >= QUIET_PULSES && this.answered) this.recovery.quiet();
     }, PULSE_MS);
   }
 
@@ -450,6 +522,7 @@ export class Talk {
     if (!this.flows) this.watchdog = new Watchdog();
     const verdict = this.watchdog.check(this.transport?.pulse() ?? "", !this.pairing.direct && this.listener.expectsAudio());
     this.listener.stalled(verdict !== "ok");
+    if (verdict === "stalled") this.recovery.stalled();
     if (verdict !== "broken" || this.machine.state !== "ready" || performance.now() - rebuiltAt < MIN_REBUILD_INTERVAL_MS) return;
     rebuiltAt = performance.now();
     this.driver.run(this.machine.abandon());
@@ -459,11 +532,9 @@ export class Talk {
     clearTimeout(this.route);
     // If the whole server is away, the route to its media is not to blame.
     this.route = setTimeout(
-      () => (this.machine.state === "ready" ? void this.fallBackOrFail(failure) : this.awaitRoute(ms, failure)),
+      () => (this.reachesServer ? void this.fallBackOrFail(failure) : this.awaitRoute(ms, failure)),
       ms,
     );
-    if (failure !== NO_ROUTE || !supportsFallback()) return;
-    this.fallback.connecting();
   }
 
   private async fallBackOrFail(failure: Failure): Promise<void> {
@@ -477,18 +548,15 @@ export class Talk {
     this.flows = state === "connected";
     if (state === "connected") {
       clearTimeout(this.route);
-      this.restarts = 0;
       this.routed = this.peer !== null;
+      this.oldPaths = null;
       if (this.peer) this.fallback.connected();
       this.listener.phase("connected");
       this.allow();
     } else if (state === "disconnected" || state === "failed") {
       this.listener.phase("waiting");
       this.awaitRoute();
-      if (state === "failed" && this.restarts < MOST_RESTARTS) {
-        this.restarts += 1;
-        void this.peer?.negotiate(true);
-      }
+      this.recovery.disconnected();
     }
   }
 
@@ -504,6 +572,7 @@ export class Talk {
     const found = await this.transport?.count(performance.now());
     if (!found || this.over) return;
     if (found.counted.route === "websocket") found.counted.fallbackReason = this.fallback.reason;
+    if (found.counted.route && this.flows) this.fallback.routed(found.counted.route);
     this.roundTripMs = found.counted.roundTripMs ?? this.roundTripMs;
     const direct = await this.pairing.direct?.count(performance.now());
     if (this.over) return;
@@ -624,15 +693,18 @@ export class Talk {
     const shown = this.peer?.shown() ?? [];
     if (shown.length) this.driver.run(this.machine.show(shown));
     // Without this, the server drops the audio of people who must use push-to-talk.
-    this.driver.run(this.machine.speak(this.ssrc));
+    this.driver.run(this.machine.speak(this.ssrc, this.priority.isActive));
     this.want(this.pixels);
   }
 
   private obtain(output: Exclude<Output, Wire>): void {
     switch (output.do) {
       case "state":
-        if (output.state === "ready") this.transport?.again();
-        else if (this.socket && output.state === "waiting") {
+        if (output.state !== "ready") this.ducking.release();
+        if (output.state === "ready") {
+          this.transport?.again();
+          this.recovery.answered();
+        } else if (this.socket && output.state === "waiting") {
           // Unlike WebRTC, this transport is interrupted along with the signaling.
           this.socket.setOpen(false);
           this.listener.phase("waiting");
@@ -641,7 +713,8 @@ export class Talk {
         return this.allow();
       case "ready":
         this.ssrc = output.ready.ssrc;
-        if (this.gateway && output.ready.experiments?.includes("cluster")) this.watch(this.gateway);
+        if (output.ready.experiments?.includes("cluster")) this.nodeMonitor = this.gateway?.monitor ?? null;
+        this.watch();
         this.iceServers = output.ready.ice_servers ?? [];
         if (!this.iceServers.length) this.fallback.setRoundTrip(this.machine.handshakeMs);
         this.counting = setInterval(() => void this.count(), COUNT_MS);
@@ -661,8 +734,9 @@ export class Talk {
           this.socket?.assignAudio(output.mid, output.ssrc, output.userId);
           this.peer?.assign(output.mid, output.userId);
         }
+        this.ducking.set(output.userId, (output.flags & SPEAKING.PRIORITY) !== 0);
         if (output.userId && output.userId !== this.me && !this.pairing.hears(output.userId))
-          this.listener.speaking(output.userId, (output.flags & 1) !== 0);
+          this.listener.speaking(output.userId, (output.flags & SPEAKING.MICROPHONE) !== 0);
         return;
       case "streams":
         if (this.pictures.are(output.userId, output.streams, output.userId === this.me)) this.hold();
@@ -682,6 +756,7 @@ export class Talk {
       case "direct":
         return this.pairing.told(output.word);
       case "left":
+        this.ducking.set(output.userId, false);
         this.pictures.left(output.userId);
         this.pairing.left(output.userId);
         return this.listener.left(output.userId);

@@ -3,7 +3,7 @@ import { vi } from "vitest";
 import "../../src/actions/voice/remotes/receiver.ts";
 import { connectionIs } from "../../src/store/users/session.ts";
 import "../../src/store/voice/soundboard.ts";
-import { calls, own, ownIs, renewed, ringing, server, stages, voiceOf } from "../../src/store/voice/voice.ts";
+import { calls, own, ownIs, refused, renewed, ringing, server, stages, voiceOf } from "../../src/store/voice/voice.ts";
 import { setSounds } from "../../src/store/voice/voiceDevice.ts";
 import { ann, bob, cat, GROUP, GUILD, guild, NEW, OTHER_GUILD, ready, receive, VOICE } from "../support/session.ts";
 import type { Row, Table } from "./table.ts";
@@ -60,6 +60,10 @@ export const voiceRows: Table = {
       const address = { token: "token", endpoint: "localhost" };
       sets({ ...address, guild_id: GUILD, channel_id: VOICE }, server, { ...address, home: GUILD });
       sets({ ...address, guild_id: null, channel_id: GROUP }, server, { ...address, home: GROUP });
+    },
+    VOICE_REJOIN_REFUSED({ sets }) {
+      const refusal = { session_id: "lost", reason: "full" };
+      sets(refusal, refused, refusal);
     },
     CALL_CREATE({ sets }) {
       const call = { channel_id: GROUP, ringing: [ann.id], voice_states: [state(bob, { channel_id: GROUP })] };

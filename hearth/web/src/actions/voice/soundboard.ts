@@ -3,6 +3,7 @@ import { request } from "../../api/client.ts";
 import type { Id, Sound } from "../../core/api/types.ts";
 import { soundboard } from "../../i18n/soundboard.ts";
 import { defaultSounds, setDefaultSounds } from "../../store/voice/soundboard.ts";
+import { newKey } from "../../api/idempotency.ts";
 
 export type SoundForm = Pick<Sound, "name" | "volume" | "emoji_id" | "emoji_name">;
 
@@ -38,5 +39,6 @@ export async function sendSound(channelId: Id, sound: Sound): Promise<void> {
   const limited = () => {
     throw new Error(soundboard.tooMany);
   };
-  await request("POST", `/channels/${channelId}/send-soundboard-sound`, { body: { sound_id: sound.sound_id, source_guild_id: sound.guild_id }, limited });
+  // Each press is meant to play.
+  await request("POST", `/channels/${channelId}/send-soundboard-sound`, { key: newKey(), body: { sound_id: sound.sound_id, source_guild_id: sound.guild_id }, limited });
 }

@@ -15,6 +15,7 @@ import { obstacle, supportsFallback } from "../../voice/features.ts";
 import type { Failure } from "../../voice/machine.ts";
 import type { TalkListener } from "../../voice/talk.ts";
 import { command, connection } from "../users/session.ts";
+import { forgetAbsence, takeLongAbsence } from "./absence.ts";
 import { ask, currentTalk, differs, encryptionMode, playSound, replaceTalk, sendFlags, wishes } from "./voiceTalk.ts";
 import { hide } from "./voiceVideo.ts";
 
@@ -23,13 +24,18 @@ const ASK_MS = 10_000;
 const CAUSE_MS = 1_000;
 /** How long the server may take to confirm a mute or deafen. */
 const FLAGS_MS = 8_000;
-/** Maximum tokens in a row that lead to no connection. */
+/** Maximum tokens in a row for a call that has never connected. */
 const MOST_RENEWALS = 4;
+/** The pause before the second attempt in a row. It doubles with each further one. */
+const RETRY_MS = { first: 500, longest: 10_000 };
+/** A connection that ends sooner counts as a failed attempt. Each one changes everyone's keys. */
+const STABLE_MS = 10_000;
 
 const loadTalk = async () => (await Promise.all([import("../../voice/talk.ts"), import("./remotes/receiver.ts")]))[0];
 let asking: ReturnType<typeof setTimeout> | undefined;
 let renewals = 0;
-/** The voice session of the last connection. */
+let connectedAt = Infinity;
+/** The voice session of the last connection, until another one is requested. */
 let sessionId = "";
 
 /** Ask the server for a token. The connection starts when it arrives. */
@@ -49,32 +55,62 @@ function begin(): void {
   ask(channelId, guildId);
 }
 
+/** Start on the user's request, which overrules earlier decisions. */
+function beginAfresh(): void {
+  renewals = 0;
+  sessionId = "";
+  forgetAbsence();
+  store.ownIs({ refusal: null, rejoinSessionId: "" });
+  begin();
+}
+
+/**
+ * Handle the end of a connection. Once a call has connected, only a decision ends it, never a broken connection.
+ * A first attempt reports its failure instead, unless the whole server is away.
+ */
 function fail(failure: Failure): void {
   clearTimeout(asking);
   replaceTalk(null)?.stop();
   room.roomEnded();
   store.ownIs({ quality: null });
-  // If the whole server is away, voice is not to blame: it returns together with the server.
-  if ((failure === NO_ANSWER || failure === NO_ROUTE) && (session.connection !== "ready" || !navigator.onLine))
-    return store.ownIs({ phase: "asking" });
+  if (failure.transient && store.own.again) return renew();
+  if (failure.transient && (session.connection !== "ready" || !navigator.onLine)) return store.ownIs({ phase: "asking" });
   hide();
   room.setPopped(null);
   ask(null, store.own.guildId);
-  const needsFallback = failure === NO_ROUTE && !store.own.again && !supportsFallback();
+  const needsFallback = failure === NO_ROUTE && !supportsFallback();
   store.ownIs({ phase: "failed", failure: needsFallback ? { ...failure, ...text.failure.noFallback } : failure });
+}
+
+/** A laptop that wakes up days later must not surprise its user by sending anything, or by starting a DM call. */
+function stopSending(): void {
+  replaceTalk(null)?.stop();
+  const wasSending = store.own.camera || store.own.screen || !store.own.selfMute;
+  hide();
+  if (!store.own.guildId) return store.ownIs({ refusal: "ended" });
+  if (wasSending) room.setNotice(text.longAbsence);
+  setMuted(true);
 }
 
 /** Connect again, unless the user was removed or has moved on to another device. */
 function reconnect(): void {
+  if (takeLongAbsence()) stopSending();
   const cause = session.connection === "ready" && disconnectCause(sessionId);
   if (cause) fail(cause);
   else begin();
 }
 
+/** Reconnect at once, or after a pause if the last attempt has failed too. */
 function renew(): void {
+  if (performance.now() - connectedAt > STABLE_MS) renewals = 0;
+  connectedAt = Infinity;
   renewals += 1;
-  if (renewals > MOST_RENEWALS) fail(NO_ANSWER);
-  else reconnect();
+  if (!store.own.again && renewals > MOST_RENEWALS) return fail(NO_ANSWER);
+  if (!store.own.again || renewals === 1) return reconnect();
+  store.ownIs({ phase: "asking" });
+  clearTimeout(asking);
+  const pauseMs = Math.min(RETRY_MS.first * 2 ** (renewals - 2), RETRY_MS.longest);
+  asking = setTimeout(reconnect, pauseMs * (0.7 + 0.3 * Math.random()));
 }
 
 /** End a connection that the server has dropped, and wait for a new token or the cause. */
@@ -84,13 +120,11 @@ function awaitCause(expectsToken = !currentTalk()): void {
   room.roomEnded();
   store.ownIs({ phase: "waiting" });
   asking = setTimeout(() => {
-    const { guildId, channelId } = store.own;
     const cause = disconnectCause(sessionId);
     // If the voice state is unchanged, the room has moved, and the main gateway is on the machine that has failed.
     if (session.connection !== "ready" || (expectsToken && !cause && store.myVoice())) awaitCause(expectsToken);
     else if (cause) fail(cause);
-    else if (guildId || store.calls[channelId ?? ""]) renew();
-    else fail({ ...text.failure.callEnded, again: false });
+    else renew();
   }, CAUSE_MS);
 }
 
@@ -103,18 +137,15 @@ export function join(channel: Channel): void {
   const guildId = channel.guild_id ?? null;
   const { phase, guildId: was } = store.own;
   if (phase !== "none" && was !== guildId) leave();
-  renewals = 0;
-  sessionId = "";
   store.ownIs({
     again: false,
-    removedByModerator: false,
     channelId: channel.id,
     guildId,
     selfMute: device.muted(),
     selfDeaf: device.deafened(),
     deafMic: null,
   });
-  begin();
+  beginAfresh();
 }
 
 /** Join or start a call. `ring` calls the others. */
@@ -148,10 +179,7 @@ export function leave(): void {
 export function retry(): void {
   const channel = store.myChannel();
   if (!channel) return store.ownEnded();
-  renewals = 0;
-  sessionId = "";
-  store.ownIs({ removedByModerator: false });
-  begin();
+  beginAfresh();
 }
 
 export function retryMicrophone(): void {
@@ -200,7 +228,7 @@ const listener = (): TalkListener => ({
   phase(phase) {
     if (phase === "connected") {
       if (store.own.phase !== "connected" && store.own.phase !== "waiting") playSound("join");
-      renewals = 0;
+      connectedAt = Math.min(connectedAt, performance.now());
       // A new gateway session lacks the participants of a DM call, and unlisted key holders would pause it.
       if (store.own.channelId && !store.own.guildId) lookForCall(store.own.channelId);
     }
@@ -234,7 +262,7 @@ const listener = (): TalkListener => ({
   plain: device.setPlainNoise,
   audioBlocked: room.setAudioBlocked,
   encryption: room.setEncryption,
-  probe: async () => (await import("./voiceCheck.ts")).isMediaReachable(),
+  probe: async (needsUdp) => (await import("./voiceCheck.ts")).isMediaReachable(needsUdp),
 });
 
 /** Connect with the token that the main gateway sent. */
@@ -242,12 +270,17 @@ async function connect(server: store.Server): Promise<void> {
   const voice = store.voiceOf(server.home, myId());
   const { guildId, channelId, phase } = store.own;
   if (phase === "none" || (guildId ?? channelId) !== server.home || !voice?.channel_id) return;
+  if (takeLongAbsence()) stopSending();
+  const cause = store.own.refusal && disconnectCause(sessionId);
+  if (cause) return fail(cause);
   clearTimeout(asking);
   replaceTalk(null)?.stop();
   room.roomEnded();
   // A channel that the user has asked for is no move.
-  if (sessionId && voice.channel_id !== channelId) room.setMoved({ from: channelId, to: voice.channel_id });
+  if (store.own.rejoinSessionId && voice.channel_id !== channelId) room.setMoved({ from: channelId, to: voice.channel_id });
   sessionId = voice.session_id;
+  store.ownIs({ rejoinSessionId: sessionId });
+  room.roomBegan();
   store.ownIs({ phase: "connecting", reconnected: store.own.again, channelId: voice.channel_id, failure: null, quality: null });
   const Talk = (await loadTalk().catch(() => null))?.Talk;
   if (store.server() !== server || store.own.phase !== "connecting" || currentTalk()) return;
@@ -288,6 +321,13 @@ createRoot(() => {
       (state) => state === "ready" && store.own.phase === "asking" && reconnect(),
       { defer: true },
     ),
+  );
+  createEffect(
+    on(store.refused, (refused) => {
+      if (store.own.phase !== "asking" || refused?.session_id !== store.own.rejoinSessionId) return;
+      store.ownIs({ refusal: refused.reason });
+      reconnect();
+    }),
   );
   createEffect(() => {
     if (session.phase === "out") leave();

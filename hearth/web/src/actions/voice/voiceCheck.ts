@@ -18,10 +18,10 @@ export interface Way {
 
 export type Ways = { udp: Way; tcp: Way; relays: Relayed[] };
 
-/** Return whether any WebRTC route works. */
-export async function isMediaReachable(): Promise<boolean> {
+/** Return whether any WebRTC route works, or with `needsUdp` the direct one over UDP. */
+export async function isMediaReachable(needsUdp: boolean): Promise<boolean> {
   const { udp, tcp, relays } = await tryVoice();
-  return [udp, tcp, ...relays].some(({ ms }) => ms !== null);
+  return (needsUdp ? [udp] : [udp, tcp, ...relays]).some(({ ms }) => ms !== null);
 }
 
 /** Throws `Refusal`, whose text says what to do. */

@@ -1,7 +1,8 @@
-// The person's current voice connection, what it is told about the device, and the push-to-talk key.
+// The person's current voice connection, what it is told about the device, and the push-to-talk keys.
 import { encodersFor } from "../../core/voice/quality.ts";
 import type { Channel, Id, VoiceState } from "../../core/api/types.ts";
 import { isPrivate, may } from "../../store/guilds/channels.ts";
+import { isBlocked, relationships } from "../../store/users/relationships.ts";
 import { isMuted, isStage, myChannel, myVoice, own, silenced } from "../../store/voice/voice.ts";
 import * as device from "../../store/voice/voiceDevice.ts";
 import { watchedUsers } from "../../store/voice/voiceRoom.ts";
@@ -10,8 +11,8 @@ import type { Talk, Wishes } from "../../voice/talk.ts";
 import { command } from "../users/session.ts";
 
 let talk: Talk | null = null;
-/** Whether the push-to-talk key is held. */
-let held = false;
+/** The codes of the push-to-talk keys that are held. */
+const held = new Set<string>();
 /** Separate from `held`, which ends when the window loses focus. */
 let remoteUntil = 0;
 let sentFlags = "";
@@ -32,6 +33,15 @@ export const encryptionMode = (channel?: Channel): string =>
 export const usesPushToTalk = (): boolean =>
   device.mode() === "push" || (myChannel() !== undefined && !may(myChannel(), "USE_VAD"));
 
+const mayTakePriority = (): boolean => may(myChannel(), "PRIORITY_SPEAKER");
+
+/** Return the codes of the keys that do something in the current call. Without the permission, the priority key is plain push to talk. */
+export function talkKeys(): string[] {
+  if (own.phase === "none") return [];
+  if (usesPushToTalk()) return [device.pushKey(), device.priorityKey()].filter(Boolean);
+  return device.priorityKey() && mayTakePriority() ? [device.priorityKey()] : [];
+}
+
 /** Return how the person wants to speak and hear now. */
 export function wishes(): Wishes {
   const channel = myChannel();
@@ -39,7 +49,8 @@ export function wishes(): Wishes {
     muted: isMuted() || silenced() || Boolean(myVoice()?.mute),
     deafened: own.selfDeaf,
     push: usesPushToTalk(),
-    held,
+    held: held.size > 0,
+    priority: mayTakePriority() && held.has(device.priorityKey()),
     remoteUntil,
     thresholdDb: device.autoThreshold() ? null : device.threshold(),
     inputVolume: device.inputVolume(),
@@ -48,6 +59,7 @@ export function wishes(): Wishes {
     speaker: device.speaker(),
     treat: { echo: device.echo(), noise: device.noise(), gain: device.gain() },
     volumes: device.volumes(),
+    blocked: Object.keys(relationships).filter(isBlocked),
     streamVolumes: Object.fromEntries(watchedUsers().map((userId) => [userId, device.streamVolumeOf(userId)])),
     encoders: encodersFor(channel, device.streamQuality()),
     sharesGame: device.streamQuality().contentHint === "motion",
@@ -71,10 +83,12 @@ export function playSound(which: Sound): void {
       .catch(() => {});
 }
 
-/** Tell the main gateway the person's channel, and whether they are muted, deafened or on camera. */
+/** Tell the main gateway the person's channel, and whether they are muted, deafened or on camera.
+ * Unless the user joins by hand, the server may refuse because of something that this tab has missed. */
 export function ask(channelId: Id | null, guildId: Id | null): void {
   sentFlags = JSON.stringify(flags());
-  command(4, { guild_id: guildId, channel_id: channelId, ...flags() });
+  const continued = channelId && own.rejoinSessionId;
+  command(4, { guild_id: guildId, channel_id: channelId, ...flags(), rejoin_session_id: continued || undefined });
 }
 
 /** Send the flags if they have changed. The server takes a repeated request as a wish to reconnect. */
@@ -98,14 +112,15 @@ function writing(event: KeyboardEvent): boolean {
 }
 
 if (typeof addEventListener === "function") {
-  const hold = (on: boolean) => {
-    if (held === on) return;
-    held = on;
-    talk?.wish(wishes());
-  };
   addEventListener("keydown", (event) => {
-    if (own.phase !== "none" && event.code === device.pushKey() && !writing(event)) hold(true);
+    if (held.has(event.code) || !talkKeys().includes(event.code) || writing(event)) return;
+    held.add(event.code);
+    talk?.wish(wishes());
   });
-  addEventListener("keyup", (event) => event.code === device.pushKey() && hold(false));
-  addEventListener("blur", () => hold(false));
+  addEventListener("keyup", (event) => held.delete(event.code) && talk?.wish(wishes()));
+  addEventListener("blur", () => {
+    if (!held.size) return;
+    held.clear();
+    talk?.wish(wishes());
+  });
 }

@@ -28,7 +28,7 @@ export async function setCameraOn(on: boolean): Promise<void> {
 /** Share the screen, window or tab that the person chooses, or stop sharing. Throws `NoDevice`. */
 export async function setScreenOn(on: boolean): Promise<void> {
   const { channelId } = own;
-  const media = on ? await (await loadDevices()).openScreen(streamQuality()) : null;
+  const media = on ? await (await loadDevices()).openScreen(streamQuality(), setNotice) : null;
   if (media || !on) await show("screen", media, channelId);
 }
 

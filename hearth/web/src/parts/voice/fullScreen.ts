@@ -1,6 +1,7 @@
 // Lets a call cover the screen. The whole document enters full screen, so that menus and dialogs keep working.
 import { createEffect, createSignal, onCleanup } from "solid-js";
 import { backCloses } from "../../ui/back.ts";
+import { coverPage } from "../../ui/cover.ts";
 import { media } from "../../ui/media.ts";
 import { OPEN } from "../../ui/open.ts";
 
@@ -32,6 +33,7 @@ export function createFullScreen() {
   document.addEventListener("fullscreenchange", () => document.fullscreenElement ?? setActive(false), { signal });
   addEventListener("keydown", exitOnEscape, { signal, capture: true });
   backCloses(active, exit);
+  coverPage(active);
   onCleanup(() => {
     controller.abort();
     exit();

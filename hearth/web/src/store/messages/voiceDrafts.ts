@@ -9,8 +9,7 @@ interface VoiceDraft {
   consent: boolean;
 }
 
-/** A channel has several if an upload fails after the next recording began. Lists are never empty. */
-export const [voiceDrafts, setVoiceDrafts] = createStore<Record<Id, VoiceDraft[] | undefined>>({});
+export const [voiceDrafts, setVoiceDrafts] = createStore<Record<Id, VoiceDraft | undefined>>({});
 
 /** Return whether a reload would lose a recording that the user can still reach. */
 export const hasVoiceDrafts = (): boolean => Object.keys(voiceDrafts).some((id) => channels[id]);

@@ -6,7 +6,7 @@ import { guilds } from "../guilds/guilds.ts";
 import { myId } from "../users/session.ts";
 import { users } from "../users/users.ts";
 import { allMyVoices, myChannel, myVoice, own, type Phase, unavailableGuilds } from "./voice.ts";
-import { audioBlocked, encryption, room, stalled } from "./voiceRoom.ts";
+import { audioBlocked, encryption, moved, room, stalled } from "./voiceRoom.ts";
 
 type Status = Phase | "paused";
 
@@ -30,7 +30,10 @@ export function expectsAudio(): boolean {
 export function disconnectCause(sessionId: string): Failure | null {
   const because = (way: string, again = false) => ({ text: text.disconnected.title, way, again });
   const channel = myChannel();
-  if (own.removedByModerator) return because(text.disconnected.moderator, true);
+  if (own.refusal === "ended" || (own.refusal === "permission" && !own.guildId))
+    return { ...text.failure.callEnded, again: false };
+  // A newer server may know further reasons.
+  if (own.refusal) return because(text.disconnected[own.refusal] ?? "", own.refusal !== "permission");
   if (myVoice()?.session_id === sessionId && channel) return null;
   if (sessionId && allMyVoices().some((voice) => voice.session_id !== sessionId))
     return because(text.disconnected.elsewhere, true);
@@ -39,5 +42,6 @@ export function disconnectCause(sessionId: string): Failure | null {
   if (!channel) return because(own.guildId ? text.disconnected.channel : text.disconnected.group);
   if (isPrivate(channel) || myVoice()) return null;
   if (isReadOnly(channel.guild_id)) return because(text.disconnected.timeout);
-  return may(channel, "CONNECT") ? null : because(text.disconnected.permission);
+  // Users whom a moderator has moved need no permission, and the server knows for how long.
+  return may(channel, "CONNECT") || moved()?.to === channel.id ? null : because(text.disconnected.permission);
 }

@@ -22,6 +22,9 @@ export const unavailableGuilds = new Set<Id>();
 /** The person's own connection. `asking`: waiting for a token. `waiting`: interrupted. */
 export type Phase = "none" | "asking" | "connecting" | "connected" | "waiting" | "failed";
 
+/** The server's reason why this tab must not return to its call. */
+export type Refusal = "moderator" | "elsewhere" | "ended" | "full" | "permission";
+
 interface Own {
   phase: Phase;
   /** Whether the person was connected before, so that this is a reconnection. */
@@ -32,7 +35,9 @@ interface Own {
   channelId: Id | null;
   guildId: Id | null;
   failure: Failure | null;
-  removedByModerator: boolean;
+  refusal: Refusal | null;
+  /** The voice session of the last connection, until the user joins by hand. */
+  rejoinSessionId: string;
   /** Why the microphone does not work. The person can still listen. */
   deafMic: Failure | null;
   quality: Quality | null;
@@ -44,7 +49,7 @@ interface Own {
 
 const NOWHERE: Own = {
   phase: "none", again: false, channelId: null, guildId: null, failure: null, deafMic: null, quality: null,
-  selfMute: false, selfDeaf: false, camera: null, screen: null, removedByModerator: false, reconnected: false,
+  selfMute: false, selfDeaf: false, camera: null, screen: null, refusal: null, reconnected: false, rejoinSessionId: "",
 };
 const [own, setOwn] = createStore<Own>({ ...NOWHERE });
 export { own };
@@ -60,7 +65,9 @@ export interface Server {
 const [server, setServer] = createSignal<Server | null>(null, { equals: false });
 /** Counts the sessions of the main gateway. A new session has no voice state. */
 const [renewed, setRenewed] = createSignal(0);
-export { renewed, server };
+/** The last rejoin that the server has refused. */
+const [refused, setRefused] = createSignal<{ session_id: string; reason: Refusal }>();
+export { refused, renewed, server };
 
 // Queries
 
@@ -175,7 +182,7 @@ function note(d: VoiceState & { by_moderator?: boolean }): void {
   const home = homeOfState(d);
   if (!home) return;
   const { member, ...state } = d;
-  if (d.by_moderator && home === own.guildId) setOwn("removedByModerator", true);
+  if (d.by_moderator && home === own.guildId) setOwn("refusal", "moderator");
   if (popped()?.userId === d.user_id && home === (own.guildId ?? own.channelId) && d.channel_id !== own.channelId) setPopped(null);
   if (member && d.guild_id && guilds[d.guild_id]) noteMember(d.guild_id, member);
   if (d.channel_id === null) setStates(home, produce((all) => void delete all?.[d.user_id]));
@@ -231,6 +238,9 @@ export const reducers: Reducers = {
   VOICE_SERVER_UPDATE(d: { token: string; endpoint: string | null; guild_id: Id | null; channel_id?: Id }) {
     const home = d.guild_id ?? d.channel_id;
     if (home) setServer({ token: d.token, endpoint: d.endpoint, home });
+  },
+  VOICE_REJOIN_REFUSED(d: { session_id: string; reason: Refusal }) {
+    setRefused(d);
   },
   CALL_CREATE(d: Call & { voice_states?: VoiceState[] }) {
     setCalls(d.channel_id, { channel_id: d.channel_id, ringing: d.ringing });

@@ -18,6 +18,8 @@ export const [inputVolume, setInputVolume] = remembered<number>("voice.inputVolu
 export const [outputVolume, setOutputVolume] = remembered<number>("voice.outputVolume", 100);
 /** The push-to-talk key, as `KeyboardEvent.code`. */
 export const [pushKey, setPushKey] = remembered<string>("voice.key", "Backquote");
+/** The same for speaking with priority, or "" for none. */
+export const [priorityKey, setPriorityKey] = remembered<string>("voice.priorityKey", "");
 export const [microphone, setMicrophone] = remembered<string>("voice.microphone", "");
 export const [speaker, setSpeaker] = remembered<string>("voice.speaker", "");
 export const [camera, setCamera] = remembered<string>("voice.camera", "");
@@ -42,7 +44,7 @@ export const [muted, setMuted] = remembered<boolean>("voice.muted", false);
 export const [deafened, setDeafened] = remembered<boolean>("voice.deafened", false);
 
 /** Settings that stay after a log-out, because they belong to the device. */
-export const VOICE_DEVICE = ["voice.mode", "voice.threshold", "voice.autoThreshold", "voice.inputVolume", "voice.outputVolume", "voice.key", "voice.microphone", "voice.speaker", "voice.camera", "voice.echo", "voice.noise", "voice.gain", "voice.sounds", "voice.soundboard", "voice.streamQuality"];
+export const VOICE_DEVICE = ["voice.mode", "voice.threshold", "voice.autoThreshold", "voice.inputVolume", "voice.outputVolume", "voice.key", "voice.priorityKey", "voice.microphone", "voice.speaker", "voice.camera", "voice.echo", "voice.noise", "voice.gain", "voice.sounds", "voice.soundboard", "voice.streamQuality"];
 
 export function volumeOf(userId: Id): number {
   return volumes()[userId] ?? 100;

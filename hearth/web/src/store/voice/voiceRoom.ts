@@ -68,7 +68,7 @@ export function isSpeaking(userId: Id): boolean {
 
 /** Clear the room after its connection ended. It may come back. */
 export function roomEnded(): void {
-  for (const userId of Object.keys(room.streams)) miss(userId);
+  for (const userId of Object.keys(room.streams)) miss(userId, Infinity);
   setRoom(reconcile({ speaking: {}, streams: {}, pictures: {} }));
   setWatched([]);
   interrupted.clear();
@@ -76,6 +76,11 @@ export function roomEnded(): void {
   setAudioBlocked(false);
   setStalled(false);
   setEncryption(null);
+}
+
+/** Start the wait for the screens that were watched. This tab's own outage doesn't count, however long it was. */
+export function roomBegan(): void {
+  for (const [userId, until] of missed) if (until === Infinity) missed.set(userId, performance.now() + MISSED_MS);
 }
 
 /** Return the users whose screens the person watches. */
@@ -100,9 +105,9 @@ export function watchNothing(): void {
 }
 
 /** Note that somebody's connection was interrupted. */
-function miss(userId: Id): void {
+function miss(userId: Id, waitMs = MISSED_MS): void {
   setPopped((at) => (at?.userId === userId ? { ...at, ssrc: null } : at));
-  if ((room.streams[userId] ?? []).some((one) => watched().includes(one.ssrc))) missed.set(userId, performance.now() + MISSED_MS);
+  if ((room.streams[userId] ?? []).some((one) => watched().includes(one.ssrc))) missed.set(userId, performance.now() + waitMs);
 }
 
 export function speakingIs(userId: Id, on: boolean): void {

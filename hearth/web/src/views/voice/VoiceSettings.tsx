@@ -1,31 +1,32 @@
 // The settings of voice on this device: microphone, speaker, camera, and when sound is sent.
-import { createEffect, createSignal, type JSX, onCleanup, onMount, Show } from "solid-js";
+import { createEffect, createMemo, createSignal, type JSX, onCleanup, onMount, Show } from "solid-js";
 import { createResource } from "../../ui/loading/resource.ts";
 import { devices, onDevices, tryMicrophone } from "../../actions/voice/devices.ts";
 import { call } from "../../i18n/call.ts";
+import { channels, isVoice, may } from "../../store/guilds/channels.ts";
 import {
   camera, direct, echo, gain, microphone, mode, noise, plainNoise, pushKey, setCamera, setDirect, setEcho, setGain, setMicrophone,
   setMode, setNoise, setPushKey, setSounds, setSpeaker, setThreshold, sounds, speaker, threshold,
-  autoThreshold, inputVolume, outputVolume, setAutoThreshold, setInputVolume, setOutputVolume,
+  autoThreshold, inputVolume, outputVolume, priorityKey, setAutoThreshold, setInputVolume, setOutputVolume, setPriorityKey,
 } from "../../store/voice/voiceDevice.ts";
 import { voiceSettings as text } from "../../i18n/voiceSettings.ts";
 import { Button } from "../../ui/Button.tsx";
 import { Choice, SelectField, Slider, Switch } from "../../ui/Field.tsx";
+import { touch } from "../../ui/media.ts";
 import { follow } from "../../ui/router.ts";
 import { attempt } from "../../ui/toast.tsx";
 import { Preview } from "../../parts/voice/Preview.tsx";
+import { KeyField } from "./KeyField.tsx";
 import { RemoteSettings } from "./remotes/RemoteSettings.tsx";
 import page from "../settings/Settings.module.css";
 import styles from "./VoiceSettings.module.css";
 
 const LOWEST = -80;
 
-/** Return the label of a key: "KeyV" → "V". */
-export function keyName(code: string): string {
-  const names: Record<string, string> = text.key.names;
-  const keypad = /^Numpad(.+)/.exec(code)?.[1];
-  if (keypad) return text.key.keypad({ key: keypad });
-  return names[code] ?? code.replace(/^(Key|Digit)/, "");
+/** Return whether to offer the priority key: to those who can use it, or have one to remove. */
+function offersPriority(): boolean {
+  if (priorityKey()) return true;
+  return !touch() && Object.values(channels).some((channel) => channel && isVoice(channel) && may(channel, "PRIORITY_SPEAKER"));
 }
 
 function Volume(props: { label: string; value: number; onInput: (percent: number) => void }): JSX.Element {
@@ -38,7 +39,8 @@ export default function VoiceSettings(): JSX.Element {
   const [level, setLevel] = createSignal(LOWEST);
   const [loud, setLoud] = createSignal(false);
   const [testing, setTesting] = createSignal<"level" | "hear" | null>(null);
-  const [binding, setBinding] = createSignal(false);
+  // It stays after the key is removed, so that the focus isn't lost.
+  const showsPriority = createMemo<boolean>((wasShown) => wasShown || offersPriority(), false);
   let end: (() => void) | null = null;
   const stop = () => {
     end?.();
@@ -72,13 +74,6 @@ export default function VoiceSettings(): JSX.Element {
       stop();
     });
   });
-  const bind = (event: KeyboardEvent) => {
-    if (!binding()) return;
-    event.preventDefault();
-    event.stopPropagation();
-    if (event.code !== "Escape" && event.code !== "Tab") setPushKey(event.code);
-    setBinding(false);
-  };
   const options = (list: { id: string; name: string }[] | undefined, chosen: string): [string, string][] => {
     const known = list ?? [];
     const gone: [string, string][] = chosen && !known.some((one) => one.id === chosen) ? [[chosen, text.unplugged]] : [];
@@ -159,16 +154,10 @@ export default function VoiceSettings(): JSX.Element {
             </>
           }
         >
-          <div class={styles.key}>
-            <span class="grow">
-              <span class={styles.label}>{text.key.label}</span>
-              <kbd>{binding() ? text.key.press : keyName(pushKey())}</kbd>
-            </span>
-            <Button onClick={() => setBinding(true)} onKeyDown={bind} onBlur={() => setBinding(false)} aria-pressed={binding()}>
-              {binding() ? text.key.waiting : text.key.change}
-            </Button>
-          </div>
-          <p class="soft small">{text.key.hint}</p>
+          <KeyField label={text.key.label} hint={text.key.hint} code={pushKey()} onChange={setPushKey} />
+        </Show>
+        <Show when={showsPriority()}>
+          <KeyField label={text.priority.label} hint={text.priority.hint} code={priorityKey()} isOptional onChange={setPriorityKey} />
         </Show>
       </div>
       <RemoteSettings />

@@ -1,6 +1,7 @@
 // Starts the encryption worker, and keeps it between connections: a call must reconnect even if its files can't be fetched.
 // oxlint-disable import/default -- Vite generates these exports.
 import wasmUrl from "@snazzah/davey-wasm32-wasi/davey.wasm32-wasi.wasm?url";
+import { urgentCredentials } from "../../core/api/pools.ts";
 import workerUrl from "./dave.worker.ts?worker&url";
 import type { ToWorker } from "./protocol.ts";
 
@@ -23,7 +24,7 @@ let idleTimer: ReturnType<typeof setTimeout> | undefined;
 
 async function compile([delayMs, ...later] = RETRY_DELAYS_MS): Promise<WebAssembly.Module> {
   try {
-    return await WebAssembly.compileStreaming(fetch(wasmUrl));
+    return await WebAssembly.compileStreaming(fetch(wasmUrl, { credentials: urgentCredentials() }));
   } catch (error) {
     if (delayMs === undefined || error instanceof WebAssembly.CompileError) throw error;
     await new Promise((resolve) => setTimeout(resolve, delayMs));

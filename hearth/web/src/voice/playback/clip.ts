@@ -1,7 +1,10 @@
 // Plays a short audio file at a chosen volume, with or without a gesture.
+import { linkTimeout } from "../../core/api/link.ts";
 import { setsVolume } from "./setsVolume.ts";
 import { overrideSilentSwitch } from "./callMode.ts";
 import { wakeEffects } from "./effects.ts";
+
+const LOAD_TIMEOUT_MS = 20_000;
 
 export interface Clip {
   /** A URL, or a file that hasn't been uploaded yet. */
@@ -27,7 +30,8 @@ async function playInElement(audio: HTMLAudioElement, { source, volume, speaker,
 }
 
 async function playInContext({ source, volume, speaker, maxMs, signal }: Clip): Promise<void> {
-  const data = await (typeof source === "string" ? await fetch(source) : source).arrayBuffer();
+  const file = typeof source === "string" ? await fetch(source, { signal: linkTimeout(LOAD_TIMEOUT_MS) }) : source;
+  const data = await file.arrayBuffer();
   const context = await wakeEffects(speaker);
   if (!context) return;
   const node = new AudioBufferSourceNode(context, { buffer: await context.decodeAudioData(data) });

@@ -8,7 +8,8 @@ const LIMITER = { threshold: -3, knee: 0, ratio: 20, attack: 0.002, release: 0.1
 const MAKEUP_GAIN = 10 ** ((-0.6 * LIMITER.threshold * (1 - 1 / LIMITER.ratio)) / 20);
 
 export interface Player {
-  setVolume(percent: number): void;
+  /** `ducking` is a brief factor of up to 1. */
+  setVolume(percent: number, ducking?: number): void;
   /** "" is the system's default device. */
   setDevice(deviceId: string): void;
   close(): void;
@@ -46,9 +47,9 @@ class NodePlayer implements Player {
     source.connect(this.gainNode).connect(this.sink.input);
   }
 
-  setVolume(percent: number): void {
+  setVolume(percent: number, ducking = 1): void {
     const amplified = percent > 100;
-    this.gainNode.gain.value = toGain(percent) / (amplified ? MAKEUP_GAIN : 1);
+    this.gainNode.gain.value = (toGain(percent) * ducking) / (amplified ? MAKEUP_GAIN : 1);
     if (amplified === this.amplified) return;
     this.amplified = amplified;
     this.gainNode.disconnect();
@@ -73,6 +74,8 @@ class TrackPlayer implements Player {
   private readonly hasVolumeControl: boolean;
   private readonly getContext: () => AudioContext;
   private amplifier: NodePlayer | null = null;
+  /** Each change of path is audible, so a voice that needed Web Audio for ducking stays there. */
+  private wasDucked = false;
   private deviceId = "";
 
   constructor(track: MediaStreamTrack, getContext: () => AudioContext) {
@@ -82,9 +85,10 @@ class TrackPlayer implements Player {
     this.getContext = getContext;
   }
 
-  setVolume(percent: number): void {
+  setVolume(percent: number, ducking = 1): void {
     const gain = toGain(percent);
-    const needsAmplifier = gain > 1 || (!this.hasVolumeControl && gain > 0 && gain < 1);
+    this.wasDucked ||= ducking < 1;
+    const needsAmplifier = gain > 1 || (!this.hasVolumeControl && gain > 0 && (gain < 1 || this.wasDucked));
     if (!needsAmplifier || this.getContext().state !== "running") {
       this.amplifier?.close();
       this.amplifier = null;
@@ -92,10 +96,10 @@ class TrackPlayer implements Player {
       this.amplifier = new NodePlayer(this.getContext().createMediaStreamSource(this.stream));
       this.amplifier.setDevice(this.deviceId);
     }
-    this.amplifier?.setVolume(percent);
+    this.amplifier?.setVolume(percent, ducking);
     // Chromium feeds a remote track to Web Audio only while an element plays it too.
     this.output.element.muted = gain === 0 || this.amplifier !== null;
-    this.output.element.volume = Math.min(1, gain);
+    this.output.element.volume = Math.min(1, gain) * ducking;
   }
 
   setDevice(deviceId: string): void {

@@ -98,6 +98,8 @@ export class AudioSender {
 /** Turns the packets of one receive slot into the output of an audio node. */
 export class AudioReceiver {
   readonly playout: AudioWorkletNode;
+  /** The jitter that its buffer last had to absorb. */
+  jitterMs = 0;
   private decoder: AudioDecoder | null = null;
   private previous: Frame | null = null;
   /** The timestamps of the packets in the decoder. */
@@ -108,7 +110,10 @@ export class AudioReceiver {
 
   constructor(context: AudioContext) {
     this.playout = new AudioWorkletNode(context, "playout", { numberOfInputs: 0, outputChannelCount: [2] });
-    this.playout.port.onmessage = ({ data }: MessageEvent<number>) => (this.stats.jitterMs = Math.round(data));
+    this.playout.port.onmessage = ({ data }: MessageEvent<number>) => {
+      this.jitterMs = Math.round(data);
+      this.stats.jitterMs = this.jitterMs;
+    };
   }
 
   receive(frame: Frame): void {

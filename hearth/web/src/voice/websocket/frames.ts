@@ -1,6 +1,6 @@
 // The binary messages of the WebSocket transport (docs/develop/voice.md).
 
-export const TYPE = { AUDIO: 1, VIDEO: 2, ACK: 3, KEYFRAME_REQUEST: 4 } as const;
+export const TYPE = { AUDIO: 1, VIDEO: 2, ACK: 3, KEYFRAME_REQUEST: 4, PING: 5 } as const;
 export const VIDEO_FLAG = { KEYFRAME: 1, H264: 2 } as const;
 export const SILENT_LEVEL = 127;
 const HEADER_BYTES = 16;

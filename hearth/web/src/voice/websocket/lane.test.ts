@@ -84,3 +84,9 @@ test("a burst is acknowledged at its start and its end", () => {
   lane.tick(100);
   expect(written.map((data) => decodeFrame(data)?.serial)).toEqual([1, 100]);
 });
+
+test("a ping is returned at once", () => {
+  const { lane, written } = open();
+  lane.receive(encodeFrame({ type: TYPE.PING, serial: 0xfffffff0 }), 0);
+  expect(written.map(decodeFrame)).toMatchObject([{ type: TYPE.PING, serial: 0xfffffff0 }]);
+});

@@ -69,6 +69,7 @@ export class Lane {
   receive(data: ArrayBuffer, now: number): Frame | null {
     const frame = decodeFrame(data);
     if (frame?.type === TYPE.ACK) this.release(frame.serial, now);
+    if (frame?.type === TYPE.PING && this.isOpen) this.write(encodeFrame({ type: TYPE.PING, serial: frame.serial }));
     if (frame?.type !== TYPE.AUDIO && frame?.type !== TYPE.VIDEO) return frame;
     this.pendingAck = frame.serial;
     if (frame.type === TYPE.VIDEO && frame.flags & FRAGMENT.ACK_NOW) this.ackedAt = -Infinity;

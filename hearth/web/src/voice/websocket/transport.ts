@@ -35,6 +35,8 @@ const MAX_BACKLOG_MS = { audio: 150, video: 250 };
 /** Audio that stays unacknowledged for this long reveals a dead socket before a heartbeat would. */
 const DEAD_MS = 5_000;
 const TICK_MS = 50;
+/** Without any jitter, sound takes this much longer than a picture to get through this transport. */
+const AUDIO_PIPELINE_MS = 100;
 
 export class SocketTransport {
   /** Assumed until the browser answers, so that audio needn't wait for the GPU. */
@@ -56,6 +58,7 @@ export class SocketTransport {
   /** Whether the server has confirmed our current tracks. */
   private confirmed = false;
   private audioPackets = 0;
+  private latestVoice: AudioReceiver | null = null;
 
   private constructor(context: AudioContext, host: SocketHost) {
     this.context = context;
@@ -178,7 +181,16 @@ export class SocketTransport {
     const isAudio = event.frame.type === TYPE.AUDIO;
     if (event.type === "encrypted") (isAudio ? this.audioLane : this.videoLane).send(event.frame, performance.now());
     else if (isAudio) this.play(event.frame);
-    else this.videoReceivers.get(event.frame.source)?.receiver.receive(event.frame);
+    else {
+      this.videoReceivers.get(event.frame.source)?.receiver.receive(event.frame, performance.now());
+      this.showDueFrames(performance.now());
+    }
+  }
+
+  /** Delay video as much as the latest voice. All voices arrive on one socket, so their buffers are alike. */
+  private showDueFrames(now: number): void {
+    const delayMs = this.latestVoice ? this.latestVoice.jitterMs + AUDIO_PIPELINE_MS : 0;
+    for (const { receiver } of this.videoReceivers.values()) receiver.release(now - delayMs);
   }
 
   private play(frame: Frame): void {
@@ -191,6 +203,7 @@ export class SocketTransport {
       this.host.heard(mid, receiver.playout);
     }
     this.audioPackets += 1;
+    this.latestVoice = receiver;
     receiver.receive(frame);
   }
 
@@ -253,6 +266,7 @@ export class SocketTransport {
     const now = performance.now();
     this.audioLane.tick(now);
     this.videoLane.tick(now);
+    this.showDueFrames(now);
     if (!this.confirmed || !(this.videoReceivers.size || this.videoSenders.some(({ track }) => track))) return;
     if (!this.videoSocket.started) this.videoDriver.run(this.videoSocket.start(now));
     const backlogMs = this.videoLane.backlogMs(now);

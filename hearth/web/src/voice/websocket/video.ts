@@ -168,7 +168,7 @@ export class VideoSender {
   }
 }
 
-/** Turns one stream's frames into a MediaStream. Each frame is shown as soon as it's decoded. */
+/** Turns one stream's frames into a MediaStream. Frames wait before they are decoded, to stay in step with the sound. */
 export class VideoReceiver {
   private readonly canvas = document.createElement("canvas");
   // Firefox captures only a canvas that has a context.
@@ -180,6 +180,7 @@ export class VideoReceiver {
   private requestedAt = -Infinity;
   private counters = new Counters();
   private size = { width: 0, height: 0 };
+  private readonly waiting: { frame: Frame; receivedAt: number }[] = [];
 
   constructor(requestKeyframe: () => void) {
     this.requestKeyframe = requestKeyframe;
@@ -190,8 +191,20 @@ export class VideoReceiver {
     this.counters.bytes += payload.length;
   }
 
-  receive({ flags, timestamp, payload }: Frame): void {
+  receive(frame: Frame, now: number): void {
     this.counters.hasFrames = true;
+    this.waiting.push({ frame, receivedAt: now });
+  }
+
+  /** Show the frames that were received by then. */
+  release(until: number): void {
+    while (this.waiting[0] && this.waiting[0].receivedAt <= until) {
+      this.decode(this.waiting[0].frame);
+      this.waiting.shift();
+    }
+  }
+
+  private decode({ flags, timestamp, payload }: Frame): void {
     const isKeyframe = (flags & VIDEO_FLAG.KEYFRAME) !== 0;
     const codec = flags & VIDEO_FLAG.H264 ? "H264" : "VP8";
     if (this.decoder?.state === "configured" && (codec !== this.codec || this.decoder.decodeQueueSize > MAX_DECODE_QUEUE)) this.decoder.close();
@@ -211,7 +224,7 @@ export class VideoReceiver {
 
   /** Ask for a keyframe until decoding has started. */
   tick(now: number): void {
-    if (this.decoder?.state === "configured" || now - this.requestedAt < KEYFRAME_RETRY_MS) return;
+    if (this.decoder?.state === "configured" || this.waiting.some(({ frame }) => frame.flags & VIDEO_FLAG.KEYFRAME) || now - this.requestedAt < KEYFRAME_RETRY_MS) return;
     this.requestedAt = now;
     this.requestKeyframe();
   }

@@ -3,6 +3,7 @@ import { request } from "../../../api/client.ts";
 import { requestOnce } from "../../../api/remotes.ts";
 import type { Id } from "../../../core/api/types.ts";
 import { serverNow } from "../../../core/time/serverClock.ts";
+import { publicOrigin } from "../../../store/shell/origins.ts";
 
 export interface Remote {
   id: Id;
@@ -32,7 +33,7 @@ export const listDownloads = (): Promise<Downloads> => requestOnce<Downloads>("/
 
 export async function startPairing(): Promise<Pairing> {
   const [created, authority] = await Promise.all([
-    request<{ id: Id; code: string; url: string; qr_code: string; expires_in: number }>("POST", "/voice/remote-codes", { body: { origin: location.origin } }),
+    request<{ id: Id; code: string; url: string; qr_code: string; expires_in: number }>("POST", "/voice/remote-codes", { body: { origin: publicOrigin() } }),
     requestOnce<{ url: string; fingerprint: string } | null>("/trust/facts"),
   ]);
   // The companion can't see the browser's certificates, so the link tells it which CA to trust.

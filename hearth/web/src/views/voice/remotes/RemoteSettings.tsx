@@ -5,12 +5,14 @@ import { type Downloads, listDownloads, listRemotes, type Pairing, removeRemote,
 import { serverNow } from "../../../core/time/serverClock.ts";
 import { remotes as text } from "../../../i18n/remotes.ts";
 import { mode } from "../../../store/voice/voiceDevice.ts";
+import { publicOrigin } from "../../../store/shell/origins.ts";
 import { Button } from "../../../ui/Button.tsx";
 import { copy } from "../../../ui/clipboard.ts";
 import { TextField } from "../../../ui/Field.tsx";
 import { attempt, say } from "../../../ui/toast.tsx";
 import page from "../../settings/Settings.module.css";
 import { RemoteList } from "./RemoteList.tsx";
+import { saveLink } from "../../../parts/shell/saveFile.ts";
 import styles from "./remotes.module.css";
 
 const POLL_MS = 1500;
@@ -69,7 +71,7 @@ function Instructions(props: { pairing: Pairing }): JSX.Element {
       <p class={styles.downloads}>
         <For each={PLATFORMS.filter(([key]) => downloads.latest[key])} fallback={downloads.loading ? "…" : text.computer.missing}>
           {([key, label]) => (
-            <a href={downloads.latest[key]} download="" target="_blank" rel="noreferrer">
+            <a {...saveLink(downloads.latest[key] ?? "")} target="_blank" rel="noreferrer">
               {text.downloads[label]}
             </a>
           )}
@@ -86,7 +88,7 @@ function Instructions(props: { pairing: Pairing }): JSX.Element {
         <img src={props.pairing.qrCode} alt={text.phone.qr} />
         <div>
           <Show when={props.pairing.trustUrl}>{(url) => <p class="soft small">{text.phone.trust({ url: url() })}</p>}</Show>
-          <p class="soft small">{text.phone.steps({ url: `${location.origin}/remote` })}</p>
+          <p class="soft small">{text.phone.steps({ url: `${publicOrigin()}/remote` })}</p>
           <p class={styles.code}>{props.pairing.code}</p>
           <p class="soft small">{text.secret}</p>
         </div>

@@ -1,0 +1,70 @@
+"""Remembers how users left voice without asking to, so that a rejoin can be decided later."""
+
+from collections import OrderedDict
+
+from msgspec import Struct
+
+from hearth.core.voice.models import VoiceState
+
+MAX_CACHED_ENTRIES = 4096
+"""How many departures and how many joins are kept. A forgotten rejoin counts as a plain join."""
+
+GRACE_S = 900.0
+"""How long a lost user keeps what a moderator has granted, and a DM call waits for them."""
+
+
+class Departure(Struct, frozen=True, gc=False, kw_only=True):
+    """A voice state that has ended against its client's will."""
+
+    state: VoiceState
+    left_at: float
+    by_moderator: bool
+    occasion_id: int | None
+    """The live stage at that time, or the message of the DM call."""
+
+    def is_recent(self, now: float) -> bool:
+        return now - self.left_at <= GRACE_S
+
+
+class DepartureLog:
+    """The departures and joins in the guilds and DMs that this process leads."""
+
+    def __init__(self) -> None:
+        self._departures: OrderedDict[str, Departure] = OrderedDict()
+        """By voice session."""
+        self._joins: OrderedDict[int, VoiceState] = OrderedDict()
+        """The newest of each user."""
+
+    def record_join(self, state: VoiceState) -> None:
+        self._departures.pop(state.session_id, None)
+        self._joins[state.user_id] = state
+        self._joins.move_to_end(state.user_id)
+        if len(self._joins) > MAX_CACHED_ENTRIES:
+            self._joins.popitem(last=False)
+
+    def record_departure(self, departure: Departure) -> None:
+        self._departures[departure.state.session_id] = departure
+        if len(self._departures) > MAX_CACHED_ENTRIES:
+            self._departures.popitem(last=False)
+
+    def find(self, home_id: int, user_id: int, session_id: str) -> Departure | None:
+        """Return a user's own departure. Voice session IDs are public."""
+        departure = self._departures.get(session_id)
+        if departure and (departure.state.home_id, departure.state.user_id) == (home_id, user_id):
+            return departure
+        return None
+
+    def is_superseded(self, state: VoiceState) -> bool:
+        """Return whether the user has since joined voice with another client."""
+        newest = self._joins.get(state.user_id, state)
+        return newest.session_id != state.session_id and newest.joined_at_ms >= state.joined_at_ms
+
+    def expects_others(self, state: VoiceState, now: float) -> bool:
+        """Return whether someone else was lost from the same channel, and may still return."""
+        return any(
+            other.state.channel_id == state.channel_id
+            and other.state.user_id != state.user_id
+            and other.is_recent(now)
+            and not self.is_superseded(other.state)
+            for other in self._departures.values()
+        )
