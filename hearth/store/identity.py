@@ -3,7 +3,6 @@
 The nodes of a cluster share it, so a new machine begins with an empty data directory.
 """
 
-import os
 from pathlib import Path
 
 from msgspec import Struct
@@ -12,7 +11,7 @@ from hearth.core.backups.manifest import KEY_FILE, MESSAGES_FILE, METADATA_FILE
 from hearth.core.ports.errors import StorageOpenError
 from hearth.store.data_directory import CASSANDRA_ID_FILE, POSTGRES_ID_FILE
 from hearth.store.files.bucket_claim import BucketClaim, read_bucket_claim, save_bucket_claim
-from hearth.store.filesystem import fsync_dir
+from hearth.store.filesystem import fsync_dir, read_or_empty, write_durably
 
 
 class ServerIdentity(Struct, frozen=True):
@@ -28,7 +27,7 @@ def read_identity(data: Path) -> ServerIdentity | None:
     """Return the identity of a data directory, or None if no server used it with these engines."""
     files = read_bucket_claim(data)
     key, metadata, messages = (
-        _read_or_empty(data / name) for name in (KEY_FILE, POSTGRES_ID_FILE, CASSANDRA_ID_FILE)
+        read_or_empty(data / name) for name in (KEY_FILE, POSTGRES_ID_FILE, CASSANDRA_ID_FILE)
     )
     if files is None or not (key and metadata and messages):
         return None
@@ -45,7 +44,7 @@ def adopt_identity(data: Path, identity: ServerIdentity, files: str) -> None:
         CASSANDRA_ID_FILE: identity.messages,
         POSTGRES_ID_FILE: identity.metadata,
     }
-    known = {name: _read_or_empty(data / name) for name in parts}
+    known = {name: read_or_empty(data / name) for name in parts}
     on_disk = (data / METADATA_FILE).exists() or (
         (data / MESSAGES_FILE).exists() and not known[CASSANDRA_ID_FILE]
     )
@@ -57,22 +56,7 @@ def adopt_identity(data: Path, identity: ServerIdentity, files: str) -> None:
     data.mkdir(mode=0o700, parents=True, exist_ok=True)
     for name, content in parts.items():
         if not known[name]:
-            _write(data / name, content)
+            write_durably(data / name, content)
     if read_bucket_claim(data) != identity.files and identity.files.place == files:
         save_bucket_claim(data, identity.files)
     fsync_dir(data)
-
-
-def _read_or_empty(path: Path) -> bytes:
-    return path.read_bytes() if path.exists() else b""
-
-
-def _write(path: Path, content: bytes) -> None:
-    """Write a file atomically."""
-    new = path.with_name(f"{path.name}.new")
-    descriptor = os.open(new, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)
-    with os.fdopen(descriptor, "wb") as file:
-        file.write(content)
-        file.flush()
-        os.fsync(descriptor)
-    new.replace(path)

@@ -10,7 +10,7 @@ import hashlib
 import logging
 import os
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from contextlib import suppress
 from pathlib import Path
 
@@ -36,10 +36,14 @@ _RESOURCE_ERRNOS = frozenset({errno.EMFILE, errno.ENFILE, errno.ENOMEM})
 
 
 class ScrubState(Struct):
-    """Contents of `compared.json`: epoch seconds by prefix, and the names of corrupt files."""
+    """Contents of `compared.json`: epoch seconds by prefix, and the names of corrupt files.
+
+    `written_off` files are gone, and a repair has told the operator so.
+    """
 
     compared_at: dict[str, float] = {}
     damaged: set[str] = set()
+    written_off: set[str] = set()
 
 
 class ScrubStoppedError(Exception):
@@ -118,6 +122,18 @@ class Scrubber:
                 self._save()
             if damaged:
                 logger.error("damaged file hash=%s", name)
+
+    def written_off(self) -> set[str]:
+        """Return the names of the files that a repair has reported as lost."""
+        with self._lock:
+            return set(self._state.written_off)
+
+    def record_repair(self, damaged: Iterable[str], lost: Iterable[str]) -> None:
+        """Replace the results with those of a repair, which has examined every file."""
+        with self._lock:
+            self._state.damaged = set(damaged)
+            self._state.written_off = set(lost)
+            self._save()
 
     def set_scrubbed_at(self, folder: str, at: float) -> None:
         """Record, in memory only, that a prefix was intact at the given time."""

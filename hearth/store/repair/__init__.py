@@ -1,0 +1,1 @@
+"""Offline repair of a damaged data directory."""
