@@ -2,8 +2,9 @@
 
 import asyncio
 from collections import defaultdict
-from collections.abc import Iterable, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Sequence
 from contextlib import suppress
+from typing import TypeVar
 
 from msgspec import Struct
 from msgspec.structs import replace
@@ -29,6 +30,9 @@ from hearth.core.users.relationships import RelationshipType
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import GuildLeaderScope, GuildScope, HumanScope, MessageScope
+
+T = TypeVar("T")
+Body = TypeVar("Body", bound=Struct)
 
 LEADER_TIMEOUT_S = 4.0
 
@@ -80,11 +84,14 @@ async def global_search(scope: HumanScope, query: GlobalSearchQuery) -> GlobalSe
         for row in await runtime.metadata.relationships(user_id)
         if row.type == RelationshipType.BLOCKED and row.other_id not in (query.author_id or ())
     ]
-    by_leader = defaultdict[object, list[int]](list)
-    for aggregate_id in await _aggregate_ids(runtime, user_id, query):
-        by_leader[runtime.placement.leader_key(aggregate_id)].append(aggregate_id)
-    searches = [LeaderSearch(user_id, ids, blocked_ids, query) for ids in by_leader.values()]
-    found = _merge(query, await asyncio.gather(*(_ask(runtime, search) for search in searches)))
+
+    async def ask(ids: list[int]) -> PartialResults:
+        search = LeaderSearch(user_id, ids, blocked_ids, query)
+        found = await ask_leader(runtime, search_in_leader, ids[0], search)
+        return found or PartialResults(unavailable_ids=ids)
+
+    groups = group_by_leader(runtime, await _aggregate_ids(runtime, user_id, query))
+    found = _merge(query, await asyncio.gather(*map(ask, groups)))
     hits = found.messages
     return GlobalSearchObject(
         messages=[(hit.message,) for hit in hits if hit.message],
@@ -114,16 +121,27 @@ async def _aggregate_ids(runtime: Runtime, user_id: int, query: GlobalSearchQuer
     return [*guild_ids, *reversed(dm_ids)]  # The oldest DMs are the last to be indexed.
 
 
+def group_by_leader(runtime: Runtime, aggregate_ids: Iterable[int]) -> list[list[int]]:
+    """Return each leader's share of some guilds and DMs."""
+    by_leader = defaultdict[object, list[int]](list)
+    for aggregate_id in aggregate_ids:
+        by_leader[runtime.placement.leader_key(aggregate_id)].append(aggregate_id)
+    return [*by_leader.values()]
+
+
 # On a crash: the step only reads.
-async def _ask(runtime: Runtime, search: LeaderSearch) -> PartialResults:
-    """Return a leader's results. One that predates this operation counts as unavailable."""
-    first_id = search.aggregate_ids[0]
+async def ask_leader(
+    runtime: Runtime,
+    handler: Callable[[GuildLeaderScope, Body], Awaitable[T]],
+    aggregate_id: int,
+    body: Body,
+) -> T | None:
+    """Return a leader's answer, or None if it is unavailable or predates the operation."""
     try:
-        async with asyncio.timeout(None if runtime.leads(first_id) else LEADER_TIMEOUT_S):
-            params = {"guild_id": first_id}
-            return await dispatch(runtime, search_in_leader, SYSTEM, params, search)
+        async with asyncio.timeout(None if runtime.leads(aggregate_id) else LEADER_TIMEOUT_S):
+            return await dispatch(runtime, handler, SYSTEM, {"guild_id": aggregate_id}, body)
     except (ApiError, TimeoutError):
-        return PartialResults(unavailable_ids=search.aggregate_ids)
+        return None
 
 
 def _merge(query: GlobalSearchQuery, parts: Sequence[PartialResults]) -> PartialResults:
@@ -150,24 +168,13 @@ def _merge(query: GlobalSearchQuery, parts: Sequence[PartialResults]) -> Partial
 async def search_in_leader(scope: GuildLeaderScope, body: LeaderSearch) -> PartialResults:
     """Search any of this leader's guilds and DMs, with one index query per shard."""
     runtime = scope.runtime
-    with suppress(ApiError):  # This only batches the reads. Each shard reports its own failure.
-        await runtime.load_aggregates(body.aggregate_ids)
-    deadline = runtime.clock.now() + INDEXING_BUDGET_S
-    by_journal = defaultdict[int, list[int]](list)
-    # Missing indexes come first, so that every search builds some of them.
-    for aggregate_id in sorted(body.aggregate_ids, key=lambda id: not needs_build(runtime, id)):
-        by_journal[runtime.log.journal_of(aggregate_id)].append(aggregate_id)
-    slots = asyncio.Semaphore(MAX_CONCURRENT_SHARDS)
 
-    async def search_shard(journal: int, ids: list[int]) -> PartialResults:
-        try:
-            async with slots:
-                search = replace(body, aggregate_ids=ids)
-                return await _search_shard(runtime, search, journal, deadline)
-        except ApiError:
-            return PartialResults(unavailable_ids=ids)
+    async def search(journal: int, ids: list[int], deadline: float) -> PartialResults:
+        return await _search_shard(runtime, replace(body, aggregate_ids=ids), journal, deadline)
 
-    parts = await asyncio.gather(*(search_shard(*shard) for shard in by_journal.items()))
+    parts = await search_shards(
+        runtime, body.aggregate_ids, search, lambda ids: PartialResults(unavailable_ids=ids)
+    )
     found = _merge(body.query, parts)
     for aggregate_id in {hit.aggregate_id for hit in (*found.messages, *found.titles)}:
         try:
@@ -176,6 +183,32 @@ async def search_in_leader(scope: GuildLeaderScope, body: LeaderSearch) -> Parti
         except ApiError:
             found.unavailable_ids.append(aggregate_id)
     return replace(found, is_behind=is_index_behind(runtime))
+
+
+async def search_shards(
+    runtime: Runtime,
+    aggregate_ids: list[int],
+    search: Callable[[int, list[int], float], Awaitable[T]],
+    unavailable: Callable[[list[int]], T],
+) -> list[T]:
+    """Call `search` with each shard's journal and aggregates, and the deadline for indexing."""
+    with suppress(ApiError):  # This only batches the reads. Each shard reports its own failure.
+        await runtime.load_aggregates(aggregate_ids)
+    deadline = runtime.clock.now() + INDEXING_BUDGET_S
+    by_journal = defaultdict[int, list[int]](list)
+    # Missing indexes come first, so that every search builds some of them.
+    for aggregate_id in sorted(aggregate_ids, key=lambda id: not needs_build(runtime, id)):
+        by_journal[runtime.log.journal_of(aggregate_id)].append(aggregate_id)
+    slots = asyncio.Semaphore(MAX_CONCURRENT_SHARDS)
+
+    async def search_shard(journal: int, ids: list[int]) -> T:
+        with suppress(ApiError):
+            async with slots:
+                if all(map(runtime.leads, ids)):
+                    return await search(journal, ids, deadline)
+        return unavailable(ids)
+
+    return await asyncio.gather(*(search_shard(*shard) for shard in by_journal.items()))
 
 
 async def _authorize(runtime: Runtime, user_id: int, aggregate_id: int) -> GuildScope | None:
@@ -198,17 +231,13 @@ async def _search_shard(
     runtime: Runtime, search: LeaderSearch, journal: int, deadline: float
 ) -> PartialResults:
     state, query, found = runtime.search, search.query, PartialResults()
-    if not all(map(runtime.leads, search.aggregate_ids)):
-        return PartialResults(unavailable_ids=search.aggregate_ids)
     if state.index is None:
         return PartialResults(indexing_ids=search.aggregate_ids)
-    ready_ids: list[int] = []
-    for aggregate_id in search.aggregate_ids:
-        is_ready = await _prepare(runtime, aggregate_id, deadline)
-        (ready_ids if is_ready else found.indexing_ids).append(aggregate_id)
+    ready_ids = await prepare_aggregates(runtime, search.aggregate_ids, deadline)
+    found.indexing_ids = [*{*search.aggregate_ids}.difference(ready_ids)]
     if found.indexing_ids and runtime.clock.now() < deadline:
         found.documents_indexed = await state.index_of(journal).count()
-    homes, thread_ids = await _searchable_channels(runtime, search, ready_ids)
+    homes, thread_ids = await searchable_channels(runtime, search.user_id, query, ready_ids)
     criteria = build_criteria(query, sorted({*homes.values()}), [*homes])
     if criteria is None:
         return found
@@ -229,6 +258,13 @@ async def _search_shard(
     return found
 
 
+async def prepare_aggregates(runtime: Runtime, ids: list[int], deadline: float) -> list[int]:
+    """Return the aggregates that can be searched, and start indexing the others."""
+    if runtime.search.index is None:
+        return []
+    return [id for id in ids if await _prepare(runtime, id, deadline)]
+
+
 # On a crash: a job repeats the step.
 async def _prepare(runtime: Runtime, aggregate_id: int, deadline: float) -> bool:
     """Return whether an aggregate can be searched. A build that misses the deadline continues."""
@@ -247,13 +283,13 @@ async def _prepare(runtime: Runtime, aggregate_id: int, deadline: float) -> bool
     return task.done() and task.result()
 
 
-async def _searchable_channels(
-    runtime: Runtime, search: LeaderSearch, aggregate_ids: Iterable[int]
+async def searchable_channels(
+    runtime: Runtime, user_id: int, query: GlobalSearchQuery, aggregate_ids: Iterable[int]
 ) -> tuple[dict[int, int], list[int]]:
     """Return the aggregate of each channel to search, and which of the channels are threads."""
-    query, homes, thread_ids = search.query, dict[int, int](), list[int]()
+    homes, thread_ids = dict[int, int](), list[int]()
     for aggregate_id in aggregate_ids:
-        if reader := await _authorize(runtime, search.user_id, aggregate_id):
+        if reader := await _authorize(runtime, user_id, aggregate_id):
             is_adult = aggregate_id in (query.nsfw_guild_id or ())
             ids = await searchable_channel_ids(reader, query.channel_id, include_nsfw=is_adult)
             homes |= dict.fromkeys(ids, aggregate_id)

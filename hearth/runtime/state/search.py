@@ -7,6 +7,7 @@ from msgspec import Struct, field
 
 from hearth.core.messages.search.index import IndexedAggregate, IndexProgress, SearchIndex
 from hearth.core.messages.search.shards import ShardFiles, ShardSnapshot
+from hearth.runtime.fair_queue import FairQueue
 
 
 class Shard(Struct):
@@ -64,6 +65,8 @@ class SearchState:
         """The epoch in which each partition was checked for a snapshot."""
         self.wakeup, self.built = asyncio.Event(), asyncio.Event()
         self.maintenance_lock = asyncio.Lock()
+        self.user_lookups = FairQueue()
+        """Lookups scan names and postings, so together they get only one reader thread."""
         self.ready = self.is_lazy
         self.reindexing = False
         self.behind_since: float | None = None

@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, TypeVar
 
 import msgspec
+from msgspec.structs import replace
 
 from hearth.core.messages.search.index import (
     MAX_RESULTS,
@@ -39,6 +40,9 @@ T = TypeVar("T")
 MAX_CHANNEL_TAGS = 8
 """Up to this many channels are searched by their own tags, more by the tag of their aggregate."""
 
+PROBE_AGGREGATE_TAGS = 16
+"""Each of a lookup's hundreds of probes repeats the aggregates' tags, so more are left out."""
+
 DOMINANT_SHARE = 0.5
 """Searches omit the tags of aggregates that hold at least this share of all messages.
 
@@ -63,6 +67,36 @@ SELECT (SELECT count(*) FROM remaining), (
 )
 """
 """Without the unary plus, SQLite would look up each result once per channel."""
+
+_NEWEST_SQL = """
+SELECT found.rowid FROM found CROSS JOIN documents ON documents.id = found.rowid
+WHERE found MATCH {match} AND found.rowid < {below}
+  AND +documents.channel_id IN (SELECT value FROM json_each(?1))
+ORDER BY found.rowid DESC LIMIT 1
+"""
+
+_NEWEST_OF_EACH_SQL = f"""
+SELECT json_group_array(json_array(channel_id, id)) FROM (
+  SELECT hit.channel_id, hit.id FROM json_each(?2) AS probe CROSS JOIN documents AS hit
+  ON hit.id = ({_NEWEST_SQL.format(match="probe.value", below="?3")})
+  LIMIT ?4
+)
+"""  # noqa: S608
+
+_NEWEST_BY_AUTHORS_SQL = f"""
+WITH RECURSIVE hits (channel_id, id, skipped) AS (
+  SELECT 0, ?3, 'none'
+  UNION ALL
+  SELECT hit.channel_id, hit.id,
+    skipped || ' OR' || substr(tags, instr(tags, ' a'), instr(tags, ' t') - instr(tags, ' a'))
+  FROM hits CROSS JOIN documents AS hit ON hit.id = (
+    {_NEWEST_SQL.format(match="'(' || ?2 || ') NOT tags : (' || skipped || ')'", below="hits.id")}
+  )
+  LIMIT ?4 OFFSET 1
+)
+SELECT json_group_array(json_array(channel_id, id)) FROM hits
+"""  # noqa: S608
+"""Each step continues below the last hit and skips its author, so all steps make one pass."""
 
 
 class FtsIndex:
@@ -202,12 +236,8 @@ class FtsIndex:
         channels = msgspec.json.encode(list(query.channels)).decode()
 
         def read(connection: SqlConnection) -> SearchHits:
-            is_dominant = (
-                len(query.channels) > MAX_CHANNEL_TAGS
-                and self._share(connection, query.homes) >= DOMINANT_SHARE
-            )
             parameters = (
-                match_expression(query, by_aggregate=not is_dominant),
+                match_expression(query, by_aggregate=not self._is_dominant(connection, query)),
                 query.above,
                 query.below,
                 channels,
@@ -223,6 +253,45 @@ class FtsIndex:
             return SearchHits(tuple(hit[:2] for hit in hits), row[0], sizes)
 
         return await self._read(read, consistent=True)
+
+    async def find_newest_of_each(
+        self, query: SearchCriteria, groups: Sequence[Sequence[str]], limit: int
+    ) -> list[tuple[int, int]]:
+        probes = await self._match_each(query, groups)
+        matches = msgspec.json.encode(probes).decode()
+        return await self._find_newest(_NEWEST_OF_EACH_SQL, query, matches, limit)
+
+    async def find_newest_by_webhooks(
+        self, query: SearchCriteria, limit: int
+    ) -> list[tuple[int, int]]:
+        (match,) = await self._match_each(query, [["twebhook"]])
+        return await self._find_newest(_NEWEST_BY_AUTHORS_SQL, query, match, limit)
+
+    async def _match_each(
+        self, query: SearchCriteria, groups: Sequence[Sequence[str]]
+    ) -> list[str]:
+        """Return the expression of a search with each of these further tag groups."""
+        by_aggregate = len(query.homes) <= PROBE_AGGREGATE_TAGS
+        if by_aggregate:
+            by_aggregate = not await self._read(
+                lambda c: self._is_dominant(c, query), consistent=True
+            )
+        narrowed = (replace(query, any_of=[*query.any_of, tags]) for tags in groups)
+        return [match_expression(each, by_aggregate=by_aggregate) for each in narrowed]
+
+    async def _find_newest(
+        self, sql: str, query: SearchCriteria, match: str, limit: int
+    ) -> list[tuple[int, int]]:
+        parameters = msgspec.json.encode(list(query.channels)).decode(), match, query.below, limit
+        row = await self._read(lambda c: c.one(sql, parameters), consistent=True)
+        assert row is not None
+        return msgspec.json.decode(row[0], type=list[tuple[int, int]])
+
+    def _is_dominant(self, connection: SqlConnection, query: SearchCriteria) -> bool:
+        return (
+            len(query.channels) > MAX_CHANNEL_TAGS
+            and self._share(connection, query.homes) >= DOMINANT_SHARE
+        )
 
     def _share(self, connection: SqlConnection, aggregate_ids: Iterable[int]) -> float:
         """Return some aggregates' share of all documents, recounting after a 10% change."""

@@ -13,7 +13,8 @@ beforeEach(() => {
 });
 
 function outcome(text: string, channelId: string = TEXT): unknown {
-  const read = readSearch(text, [], storedChannel(channelId));
+  const found = { users: [ann.id, bob.id, "4"].map((id) => ({ id })), isComplete: true };
+  const read = readSearch(text, [], storedChannel(channelId), [found, found]);
   if ("question" in read) return read.question;
   const { limit: _, sort_order: __, ...query } = queryOf(read.text, read.filters, "newest");
   return query;

@@ -167,6 +167,21 @@ class SearchIndex(Protocol):
         """
         ...
 
+    async def find_newest_of_each(
+        self, query: SearchCriteria, groups: Sequence[Sequence[str]], limit: int
+    ) -> list[tuple[int, int]]:
+        """Return the newest result with a tag of each group, until `limit` groups have had one.
+
+        A result is a channel ID and a message ID.
+        """
+        ...
+
+    async def find_newest_by_webhooks(
+        self, query: SearchCriteria, limit: int
+    ) -> list[tuple[int, int]]:
+        """Return the newest result of each of the `limit` webhooks that posted last."""
+        ...
+
     async def count(self) -> int:
         """Return the number of documents."""
         ...
@@ -257,6 +272,7 @@ def _message_tags(
 ) -> Iterator[str]:
     yield f"g{aggregate_id}"
     yield f"c{message.channel_id}"
+    # The index reads the author's tag from between its neighbors.
     yield f"a{message.author_id}"
     yield f"t{author_type}"
     for user_id in message.mentions:
@@ -329,6 +345,11 @@ def _hashed_tag(kind: str, text: str) -> str:
 
 
 # Queries
+
+
+def user_tags(user_id: int, *, mentioned: bool) -> list[str]:
+    """Return the tag of a user's messages, and with `mentioned` that of their mentions."""
+    return [f"a{user_id}", f"m{user_id}"] if mentioned else [f"a{user_id}"]
 
 
 def build_criteria(

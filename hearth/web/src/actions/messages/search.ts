@@ -108,7 +108,7 @@ function showPage(reply: Found, page: number): void {
 export async function find(change: Partial<Pick<Search, "text" | "filters" | "sort" | "page">> = {}, { quiet = false } = {}): Promise<void> {
   last += 1;
   const run = last;
-  setSearch({ page: 0, ...change });
+  setSearch({ page: 0, isStale: false, ...change });
   const { scope, everywhere, text, filters, page } = search;
   if (!page) setSearch({ cursors: [] });
   if (!(scope || everywhere) || !asksAnything(text, filters)) return setSearch({ phase: "idle", messages: [], titles: [], total: 0 });

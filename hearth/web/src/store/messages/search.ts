@@ -31,6 +31,8 @@ export interface Search {
   unavailable?: Id[];
   unindexed?: Id[];
   isBehind?: boolean;
+  /** Whether the results are from an earlier session, so that events about them may have been missed. */
+  isStale?: boolean;
 }
 
 const EMPTY: Search = {
@@ -53,6 +55,7 @@ const without = (gone: (message: Message) => boolean) =>
 export const reducers: Reducers = {
   READY(d: { user: { id: Id } }) {
     if (owner !== d.user.id) searchIn(null);
+    else setSearch({ isStale: search.phase !== "idle" });
     owner = d.user.id;
   },
   MESSAGE_UPDATE(d: Partial<Message> & { id: Id }) {

@@ -14,7 +14,7 @@ import panel from "../../shell/Panel.module.css";
 import { kindsFor } from "./choices.ts";
 import { FilterChips } from "./FilterChips.tsx";
 import { Gaps } from "./Gaps.tsx";
-import { closedDm, openMessage, placeOf } from "./places.ts";
+import { closedDm, isReadable, openMessage, placeOf } from "./places.ts";
 import { SearchBox, type SearchField } from "./SearchBox.tsx";
 import { Titles } from "./Titles.tsx";
 import styles from "./Search.module.css";
@@ -50,13 +50,19 @@ export default function Search(props: { channel?: Channel }): JSX.Element {
   });
   const groups = createMemo<[string, Message[]][]>(() => {
     const by = new Map<string, Message[]>();
-    for (const message of search.messages) {
+    for (const message of search.messages.filter((one) => isReadable(one.channel_id))) {
       const group = by.get(message.channel_id);
       if (group) group.push(message);
       else by.set(message.channel_id, [message]);
     }
     return [...by];
   });
+  const hasLostAccess = createMemo(
+    () => ![...search.messages.map((one) => one.channel_id), ...(search.titles ?? [])].every(isReadable),
+  );
+  const repeatIf = (isOutdated: boolean | undefined) => isOutdated && void find({ page: search.page }, { quiet: true });
+  createEffect(on(hasLostAccess, repeatIf));
+  createEffect(on(() => search.isStale, repeatIf));
   const order = createMemo(() => groups().flatMap(([, messages]) => messages.map((one) => one.id)));
   const mark = createMemo(() => (search.phase === "there" && search.text.trim() ? marker(search.text) : undefined));
   const cards = () => [...(list?.querySelectorAll<HTMLElement>("[data-result]") ?? [])];

@@ -1,6 +1,5 @@
 // The search field: words, and filters as pieces that can be removed.
-import { createMemo, createSignal, createUniqueId, For, type JSX, onMount, Show } from "solid-js";
-import { findMembers } from "../../../actions/guilds/members.ts";
+import { createMemo, createSignal, createUniqueId, For, type JSX, onCleanup, onMount, Show } from "solid-js";
 import { find } from "../../../actions/messages/search.ts";
 import { type Filter, type Kind, withFilter } from "../../../core/messages/search.ts";
 import { begunFilter, filterPrefix } from "../../../core/messages/searchSyntax.ts";
@@ -14,9 +13,10 @@ import { Icon } from "../../../ui/Icon.tsx";
 import { touch } from "../../../ui/media.ts";
 import { say } from "../../../ui/toast.tsx";
 import { Face } from "../../users/Face.tsx";
-import { type Choice, choicesFor, readSearch, USER_KINDS, wordsOf } from "./choices.ts";
+import { type Choice, choicesFor, lookUpNames, readSearch, wordsOf } from "./choices.ts";
 import { takeEarly } from "./EarlySearch.tsx";
 import styles from "./Search.module.css";
+import { createSuggestedUsers } from "./suggestedUsers.ts";
 import { keepInEntry } from "../../../ui/history/entries.ts";
 import { backClosesSuggestions } from "../../../ui/back.ts";
 
@@ -33,10 +33,27 @@ export function SearchBox(props: { channel?: Channel; ref: (field: SearchField) 
   const early = takeEarly();
   const [text, setText] = createSignal(early.text || search.text);
   const [open, setOpen] = createSignal(false);
-  const [chosen, setChosen] = createSignal(-1);
+  /** Index of the suggestion that the arrow keys reached. */
+  const [picked, setPicked] = createSignal<number>();
   let input!: HTMLInputElement;
   const guildId = () => props.channel?.guild_id;
-  const choices = createMemo<Choice[]>(() => (open() ? choicesFor(text(), props.channel) : []));
+  const suggested = createSuggestedUsers(
+    () => (open() ? text() : ""),
+    () => props.channel,
+  );
+  const choices = createMemo<Choice[]>(() => (open() ? choicesFor(text(), props.channel, suggested.found()) : []));
+  // Enter takes the first suggestion only for a filter that is being typed, and only if no better one can be missing.
+  const chosen = () => picked() ?? (begunFilter(text()) && suggested.found()?.isComplete !== false ? 0 : -1);
+
+  /** Counts edits and searches, so that a lookup that arrives after the next one does nothing. */
+  let turn = 0;
+  onCleanup(() => (turn += 1));
+  const afterLookup = <T,>(lookup: Promise<T> | undefined, then: (found?: T) => void) => {
+    turn += 1;
+    const started = turn;
+    if (lookup) void lookup.then((found) => started === turn && then(found));
+    else then();
+  };
 
   let isReturn = false;
   keepInEntry("search.typed", text, (saved) => {
@@ -55,22 +72,23 @@ export function SearchBox(props: { channel?: Channel; ref: (field: SearchField) 
   });
 
   const write = (next: string) => {
+    turn += 1;
     setText(next);
     // Suggestions for an empty field would cover the chips, which offer the same.
     setOpen(next !== "");
-    const begun = begunFilter(next);
-    // Enter takes the first suggestion only for a filter that is being typed.
-    setChosen(begun ? 0 : -1);
-    const of = search.scope;
-    if (begun && USER_KINDS.has(begun.kind) && of && guilds[of]?.large && begun.typed) findMembers(of, begun.typed);
+    setPicked(undefined);
   };
-  const run = (filters = search.filters, typed = text()) => {
-    const read = readSearch(typed, filters, props.channel);
-    if ("question" in read) return say(read.question, true);
-    setOpen(false);
-    setText(read.text);
-    void find(read);
-  };
+  const run = (filters = search.filters, typed = text(), onQuestion?: () => void) =>
+    afterLookup(lookUpNames(typed, props.channel), (names) => {
+      const read = readSearch(typed, filters, props.channel, names);
+      if ("question" in read) {
+        onQuestion?.();
+        return say(read.question, true);
+      }
+      setOpen(false);
+      setText(read.text);
+      void find(read);
+    });
   const take = (choice: Choice) => {
     const { filter } = choice;
     input.focus();
@@ -90,8 +108,7 @@ export function SearchBox(props: { channel?: Channel; ref: (field: SearchField) 
     },
     submit(filters) {
       // Results must follow the new scope, even if the typed text is questioned.
-      if ("question" in readSearch(settled(), filters, props.channel)) void find({ filters });
-      run(filters, settled());
+      run(filters, settled(), () => void find({ filters }));
     },
   });
   const drop = (at: number) => {
@@ -99,17 +116,21 @@ export function SearchBox(props: { channel?: Channel; ref: (field: SearchField) 
     setOpen(false);
     input.focus();
   };
+  const accept = () => {
+    const choice = choices()[chosen()];
+    if (choice) take(choice);
+    else run();
+  };
   const keys = (event: KeyboardEvent) => {
     const list = choices();
     const step = event.key === "ArrowDown" ? 1 : event.key === "ArrowUp" ? -1 : 0;
-    if (step && list.length) setChosen((Math.max(chosen(), step < 0 ? 0 : -1) + step + list.length) % list.length);
+    if (step && list.length) setPicked((Math.max(chosen(), step < 0 ? 0 : -1) + step + list.length) % list.length);
     else if (event.key === "ArrowDown") {
       if (search.messages.length || search.titles?.length) props.onDown();
       else setOpen(true);
     } else if (event.key === "Enter" || (event.key === "Tab" && !event.shiftKey && list[chosen()] && begunFilter(text()))) {
-      const choice = list[chosen()];
-      if (choice) take(choice);
-      else run();
+      // The best match may not have arrived yet. A choice that was made with the arrow keys stands.
+      afterLookup(picked() === undefined ? suggested.flush() : undefined, accept);
     } else if (event.key === "Escape" && list.length) setOpen(false);
     else if (event.key === "Backspace" && input.selectionEnd === 0 && search.filters.length) drop(search.filters.length - 1);
     else return;

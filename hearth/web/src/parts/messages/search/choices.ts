@@ -1,4 +1,5 @@
 // Suggestions for search filters, and the filters that typed text means. Without a channel, the search covers everything.
+import { type FoundUsers, lookUpUsers } from "../../../actions/messages/searchUsers.ts";
 import { bestMatches } from "../../../core/messages/editor/completion.ts";
 import { type Filter, type Kind, KINDS, timeRange, withFilter } from "../../../core/messages/search.ts";
 import { begunFilter, DATE_KINDS, filterPrefix, splitFilters } from "../../../core/messages/searchSyntax.ts";
@@ -8,11 +9,19 @@ import { serverNow } from "../../../core/time/serverClock.ts";
 import { fieldText, periodText } from "../../../core/time/fields.ts";
 import { parsePeriod } from "../../../core/time/parse.ts";
 import { relative } from "../../../core/time/time.ts";
-import { type Channel, ChannelType, type Id, isWebhook } from "../../../core/api/types.ts";
+import { type Channel, ChannelType, type Id } from "../../../core/api/types.ts";
 import { search } from "../../../i18n/search.ts";
-import { channelName, channels, hasMessageAccess, isPrivate, isSuggestible, isVoice, isWritten, may } from "../../../store/guilds/channels.ts";
-import { guilds, members, nameIn, rolesOf } from "../../../store/guilds/guilds.ts";
-import { messages } from "../../../store/messages/messages.ts";
+import {
+  channelName,
+  channels,
+  hasMessageAccess,
+  isPrivate,
+  isSuggestible,
+  isVoice,
+  isWritten,
+  may,
+} from "../../../store/guilds/channels.ts";
+import { guilds, nameIn, rolesOf } from "../../../store/guilds/guilds.ts";
 import { myId } from "../../../store/users/session.ts";
 import { userName, users } from "../../../store/users/users.ts";
 import { messages as messageTexts } from "../../../i18n/messages.ts";
@@ -27,6 +36,7 @@ export interface Choice {
 }
 
 export const USER_KINDS = new Set<Kind>(["from", "mentions", "replyto"]);
+const TYPED_ID = /^(?:<[@#]!?)?(&?\d{15,19})>?$/;
 const HAS = Object.entries(search.has);
 /** Suggested days, and the English phrase that means the same. */
 const DAYS: [phrase: string, words: string][] = [
@@ -73,11 +83,8 @@ function periodOf(typed: string): string | null {
   return parsePeriod(DAYS.find(([, words]) => fold(words) === fold(typed))?.[0] ?? typed, serverNow(), "past");
 }
 
-/** Return the webhooks and imported authors that wrote the loaded messages of a guild. */
-function othersIn(guildId: Id): Set<Id> {
-  const theirs = Object.values(messages).filter((one) => (isWebhook(one.author) || one.author.imported) && channels[one.channel_id]?.guild_id === guildId);
-  return new Set(theirs.map((one) => one.author.id));
-}
+/** Return whether a text is the unique name of an account. Namesakes must not push it off the list. */
+const isAccountName = (id: Id, typed: string) => !users[id]?.imported && users[id]?.username === typed.replace(/^@/, "");
 
 /** Tell a user from others of the same name. Only an account's username is unique: not a webhook's or an imported author's. */
 function identify(id: Id, among: Id[]): string {
@@ -105,10 +112,10 @@ export function wordsOf(filter: Filter, guildId: Id | undefined): string {
   return `${name}: ${["has", "authortype", "pinned"].includes(kind) ? VALUES[value] : value}`;
 }
 
-/** Return the filters that fit what a person typed into a channel's search. */
-export function choicesFor(text: string, channel: Channel | undefined): Choice[] {
+/** Return the filters that fit what a person typed into a channel's search. `found` has the users for it. */
+export function choicesFor(text: string, channel: Channel | undefined, found?: FoundUsers): Choice[] {
   const begun = begunFilter(text);
-  if (begun) return values(begun.kind, begun.typed, channel);
+  if (begun) return values(begun.kind, begun.typed, channel, found);
   const word = (text.split(/\s/).at(-1) ?? "").toLowerCase();
   if (text && !word) return [];
   return kindsFor(channel).filter((kind) => kind.startsWith(word) || fold(filterPrefix(kind)).startsWith(fold(word))).map((kind) => ({
@@ -119,44 +126,68 @@ export function choicesFor(text: string, channel: Channel | undefined): Choice[]
 }
 
 /** Return the filter that typed text means; null if nothing fits, or if several things fit equally. */
-function filterFor(kind: Kind, typed: string, channel: Channel | undefined): Filter | null {
+function filterFor(kind: Kind, typed: string, channel: Channel | undefined, found?: FoundUsers): Filter | null {
   if (!typed) return null;
   if (DATE_KINDS.has(kind)) {
     const value = periodOf(typed);
     return value ? { kind, value } : null;
   }
-  const id = /^(?:<[@#]!?)?(&?\d{15,19})>?$/.exec(typed)?.[1];
-  if (id && (kind === "mentions" || (!id.startsWith("&") && (USER_KINDS.has(kind) || (kind === "in" && kindsFor(channel).includes(kind)))))) return { kind, value: id };
+  const id = TYPED_ID.exec(typed)?.[1];
+  if (
+    id &&
+    (kind === "mentions" ||
+      (!id.startsWith("&") && (USER_KINDS.has(kind) || (kind === "in" && kindsFor(channel).includes(kind)))))
+  )
+    return { kind, value: id };
   const bare = (name: string) => fold(name).replace(/^[@#]/, "");
   if (USER_KINDS.has(kind) && bare(typed) === "me") return { kind, value: myId() };
-  const list = values(kind, typed, channel);
+  const list = values(kind, typed, channel, found);
   // A username is unique, so it comes before display names. A text channel comes before other channels of its name.
   const byUsername = list.filter((one) => one.userId && bare(users[one.userId]?.username ?? "") === bare(typed));
   const byLabel = list.filter((one) => bare(one.label) === bare(typed));
   const written = byLabel.filter((one) => kind === "in" && channels[one.filter?.value ?? ""]?.type === ChannelType.TEXT);
-  return [byUsername, byLabel, written, list].find((found) => found.length === 1)?.[0]?.filter ?? null;
+  // The only match of an incomplete lookup may not be the user who was meant.
+  const partial = found?.isComplete === false ? [] : list;
+  return [byUsername, byLabel, written, partial].find((matches) => matches.length === 1)?.[0]?.filter ?? null;
+}
+
+const split = (text: string) => splitFilters(text, (value) => periodOf(value) !== null);
+
+/** Look up the names in a typed search, for `readSearch`. Return undefined if it has none. */
+export function lookUpNames(text: string, channel: Channel | undefined): Promise<(FoundUsers | undefined)[]> | undefined {
+  const lookups = split(text).typed.map(({ kind, value }) =>
+    USER_KINDS.has(kind) && value && !TYPED_ID.test(value) ? lookUpUsers(kind, value, channel) : undefined,
+  );
+  return lookups.some(Boolean) ? Promise.all(lookups.map(async (lookup) => lookup)) : undefined;
 }
 
 /** Return the words and filters of a typed search, or a question about the first part that isn't clear. */
-export function readSearch(text: string, filters: Filter[], channel: Channel | undefined): { text: string; filters: Filter[] } | { question: string } {
-  const { words, typed, unclear } = splitFilters(text, (value) => periodOf(value) !== null);
+export function readSearch(
+  text: string,
+  filters: Filter[],
+  channel: Channel | undefined,
+  names: (FoundUsers | undefined)[] = [],
+): { text: string; filters: Filter[] } | { question: string } {
+  const { words, typed, unclear } = split(text);
   const ask = (question: string) => ({ question: `${question} ${search.quote}` });
   if (unclear?.negated) return ask(search.negated);
   if (unclear) return ask(unclear.meant ? search.misspelled({ name: unclear.name, filter: filterPrefix(unclear.meant) }) : search.noFilter({ name: unclear.name }));
   let all = filters;
-  for (const { kind, value } of typed) {
-    const filter = filterFor(kind, value, channel);
+  for (const [at, { kind, value }] of typed.entries()) {
+    const found = names[at];
+    const filter = filterFor(kind, value, channel, found);
     const name = filterPrefix(kind) + value;
     if (filter) all = withFilter(all, filter);
     else if (!value) return ask(search.noValue({ filter: name }));
     else if (DATE_KINDS.has(kind)) return { question: search.noDate({ filter: name, example: fieldText("date", serverNow()) }) };
-    else return { question: (values(kind, value, channel).length ? search.ambiguous : search.notFound)({ filter: name }) };
+    else if (values(kind, value, channel, found).length > 1) return { question: search.ambiguous({ filter: name }) };
+    else return { question: found?.isComplete === false ? search.gaps.behind : search.notFound({ filter: name }) };
   }
   const [start, end] = timeRange(all);
   return start < end ? { text: words, filters: all } : { question: search.noDays };
 }
 
-function values(kind: Kind, typed: string, channel: Channel | undefined): Choice[] {
+function values(kind: Kind, typed: string, channel: Channel | undefined, found?: FoundUsers): Choice[] {
   const guildId = channel?.guild_id;
   const made = (value: string, label: string, note: string, userId?: Id): Choice => ({ kind, label, note, userId, filter: { kind, value } });
   switch (kind) {
@@ -169,12 +200,23 @@ function values(kind: Kind, typed: string, channel: Channel | undefined): Choice
     case "replyto":
     case "from":
     case "mentions": {
-      const ids = guildId ? Object.keys(members[guildId] ?? {}) : channel ? [...(channel.recipient_ids ?? []), myId()] : Object.keys(users);
-      if (kind === "from" && guildId) ids.push(...othersIn(guildId));
-      const found = bestMatches([...new Set(ids)], typed.replace(/^@/, ""), (id) => [nameIn(guildId, id), userName(users[id]), users[id]?.username ?? ""]);
-      const roles = kind === "mentions" && typed && (guildId || !channel) ? bestMatches([...roleNames(guildId)], typed.replace(/^@/, ""), ([, name]) => [name]) : [];
-      if (typed.replace(/^@/, "") === "me") found.splice(0, found.length, ...new Set([myId(), ...found]));
-      return [...found.map((id) => made(id, nameIn(guildId, id), identify(id, found), id)), ...roles.map(([value, name]) => made(value, `@${name}`, ""))];
+      const nicks = new Map(found?.users.map(({ id, nick }) => [id, nick]));
+      const nameOf = (id: Id) => nicks.get(id) ?? nameIn(guildId, id);
+      const ids = bestMatches(
+        [...nicks.keys()],
+        typed.replace(/^@/, ""),
+        (id) => [nameOf(id), userName(users[id]), users[id]?.username ?? ""],
+        (id) => Number(isAccountName(id, typed)),
+      );
+      const roles =
+        kind === "mentions" && typed && (guildId || !channel)
+          ? bestMatches([...roleNames(guildId)], typed.replace(/^@/, ""), ([, name]) => [name])
+          : [];
+      if (typed.replace(/^@/, "") === "me") ids.splice(0, ids.length, ...new Set([myId(), ...ids]));
+      return [
+        ...ids.map((id) => made(id, nameOf(id), identify(id, ids), id)),
+        ...roles.map(([value, name]) => made(value, `@${name}`, "")),
+      ];
     }
     case "in": {
       if (channel && !guildId) return [];
