@@ -28,6 +28,7 @@ from hearth.core.imports.messages import (
     NO_MEDIA,
     ImportedMessageBuilder,
     MessageMedia,
+    attachment_key,
     derive_id,
     has_supported_type,
     is_spoiler,
@@ -302,7 +303,7 @@ class _MediaCopier:
             elif upload := await self._copy_attachment(file):
                 result = await self._build_attachment(foreign, file.id, upload)
                 result = self._with_file_metadata(result, file)
-                for name in (f"file {position}", *names):
+                for name in (attachment_key(position), *names):
                     files.setdefault(name, result)
         for url, source_url in [image for image in images if image[1]][:MAX_EMBEDDED_FILES]:
             if url not in files and source_url not in files:

@@ -185,11 +185,7 @@ class GuildImporter:
         """Import new threads and forum posts. Return all imported ones that aren't bridged."""
         imported, targets = self._imported[ledger.THREAD], dict[int, ImportTarget]()
         async for page in self.source.iter_threads():
-            page = [
-                t
-                for t in page
-                if t.parent_id not in bridged or t.type == ChannelType.PRIVATE_THREAD
-            ]
+            page = [thread for thread in page if thread.parent_id not in bridged]
             new = [thread for thread in page if thread.id not in imported]
             async for batch in throttle.batches(new, THREAD_COST):
                 build_change = await convert_structure.prepare_threads(

@@ -10,10 +10,12 @@ from msgspec.structs import replace
 from hearth.actions.imports.remote_source import RemoteSource
 from hearth.core.commits import Entity
 from hearth.core.encryption import unseal
+from hearth.core.errors import STORAGE_FULL, ApiError
 from hearth.core.imports.foreign import ImportLoss
 from hearth.core.imports.models import ImportCounts, ImportRun, SourceSpec
 from hearth.core.imports.ports import ImportSource, ImportSourceError
 from hearth.core.imports.progress import add_counts, merge_losses
+from hearth.core.ports.errors import StorageFullError
 from hearth.core.users.auth.models import ACTIVE
 from hearth.runtime.aggregate import Aggregate
 from hearth.runtime.runtime import Runtime
@@ -37,6 +39,13 @@ def get_source_service(run: ImportRun) -> str:
     if run.address is not None:
         return "hearth"
     return "discord" if run.kind == "dce" else run.kind
+
+
+def is_disk_full(error: Exception) -> bool:
+    """Return whether an error means that the disk has too little room."""
+    if isinstance(error, ApiError):
+        return error.error is STORAGE_FULL
+    return isinstance(error, StorageFullError)
 
 
 async def can_own_guild(runtime: Runtime, user_id: int) -> bool:

@@ -12,14 +12,14 @@ from hearth.actions.imports.bridge.service import (
 )
 from hearth.actions.imports.channel_importer import ChannelImporter
 from hearth.actions.imports.guild_importer import GuildImporter, ImportTarget
-from hearth.actions.imports.job import ImportJob, closing_source
+from hearth.actions.imports.job import ImportJob, closing_source, is_disk_full
 from hearth.actions.imports.throttle import ImportThrottle
 from hearth.actions.operator.expiry_alerts import wake_expiry_alerts
 from hearth.core.errors import ApiError
 from hearth.core.imports.models import ImportCounts, ImportStatus
 from hearth.core.imports.ports import ImportSource, ImportSourceError
 from hearth.core.operations import SYSTEM
-from hearth.core.ports.errors import ConflictError
+from hearth.core.ports.errors import ConflictError, StorageFullError
 from hearth.runtime.dispatch import dispatch
 
 MAX_CONCURRENT_CHANNELS = 4
@@ -65,6 +65,11 @@ async def _run_rounds(job: ImportJob) -> None:
                 ):
                     raise
                 await job.save(phase="", reason=failure.reason)
+            except (StorageFullError, ApiError) as error:
+                if job.run.state != ImportStatus.FOLLOWING or not is_disk_full(error):
+                    raise
+                with suppress(StorageFullError, ApiError):
+                    await job.save(phase="", reason="disk_full")
             if not job.run.follow:
                 return
             with suppress(TimeoutError):

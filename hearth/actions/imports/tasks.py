@@ -9,11 +9,11 @@ from collections.abc import Set
 from contextlib import suppress
 from functools import partial
 
-from hearth.actions.imports.job import ImportJob
+from hearth.actions.imports.job import ImportJob, is_disk_full
 from hearth.actions.imports.undo import undo_import
 from hearth.actions.operator.alerts import raise_alert
 from hearth.core.cluster.partitions import partition_of
-from hearth.core.errors import SHUTTING_DOWN, STORAGE_FULL, ApiError
+from hearth.core.errors import SHUTTING_DOWN, ApiError
 from hearth.core.ids import created_ms
 from hearth.core.imports.models import BUSY_STATES, DRAFT_STATES, ImportRun, ImportStatus
 from hearth.core.imports.ports import ImportSourceError
@@ -138,7 +138,7 @@ async def _attempt(job: ImportJob) -> bool:
     except Exception as error:
         if _is_outage(error):
             return False
-        if isinstance(error, StorageFullError) or getattr(error, "error", None) is STORAGE_FULL:
+        if is_disk_full(error):
             reason = "disk_full"
         else:
             reason = "fault"

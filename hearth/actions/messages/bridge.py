@@ -8,17 +8,29 @@ from collections.abc import Iterable
 from hearth.actions.messages.consumers.journal import iter_messages, message_keys
 from hearth.core.commits import Entity
 from hearth.core.ids import created_ms
-from hearth.core.imports.bridge.audience import bridged_since
-from hearth.core.imports.bridge.models import OUTBOUND, BridgeChange
+from hearth.core.imports.bridge.audience import bridged_root, bridged_since
+from hearth.core.imports.bridge.models import INBOUND, OUTBOUND, PAUSED, BridgeChange
+from hearth.core.imports.models import UNMARKED, ImportedEntity
 from hearth.core.messages.log import EntryKind, JournalRow
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import ChannelScope
 
+_CHANGE_KINDS = EntryKind.UPDATE, EntryKind.DELETE, EntryKind.RESTORE
+_UNMARK_KINDS = EntryKind.UNMARK, EntryKind.CLEAR, EntryKind.UNPIN
+
 
 def bridge_mark(scope: ChannelScope, body: object = None) -> str | None:
     """Return `Message.bridge` for text that the caller writes now."""
-    is_live = bridged_since(scope.snapshot, scope.channel) is not None
-    return OUTBOUND if is_live and getattr(body, "bridge_consent", True) else None
+    snapshot, channel = scope.snapshot, scope.channel
+    if not (bridged_root(snapshot, channel) and getattr(body, "bridge_consent", True)):
+        return None
+    # The audience may have changed just now, before the bridge has paused.
+    return PAUSED if bridged_since(snapshot, channel) is None else OUTBOUND
+
+
+def title_mark(scope: ChannelScope) -> int:
+    """Return `Channel.bridged_title_ms` for a title that the caller writes now."""
+    return scope.runtime.wall_ms() if bridge_mark(scope) == OUTBOUND else 0
 
 
 async def has_consent(
@@ -42,19 +54,34 @@ async def was_bridged(scope: ChannelScope, draft_id: int) -> bool:
     return await has_consent(scope.runtime, scope.guild.id, user_ids, created_ms(draft_id))
 
 
-async def derive_bridge_changes(runtime: Runtime, rows: list[JournalRow]) -> list[Entity]:
-    """Return the queue entries for journal rows. They outlast the journal during an outage."""
-    created = message_keys(rows, {EntryKind.CREATE})
-    changed = message_keys(rows, {EntryKind.UPDATE, EntryKind.DELETE, EntryKind.RESTORE})
-    stream_ids = {stream_id for stream_id, _ in (*created, *changed)}
+async def queue_bridge_changes(runtime: Runtime, rows: list[JournalRow]) -> None:
+    """Queue the changes in journal rows, so that they outlast the journal. Repeats are harmless."""
+    touched = message_keys(rows, {EntryKind.CREATE, *_CHANGE_KINDS})
+    unmarked = message_keys(rows, _UNMARK_KINDS)
+    stream_ids = {stream_id for stream_id, _ in (*touched, *unmarked)}
     if not stream_ids or not (bridged := await runtime.metadata.find_bridged_channels(stream_ids)):
-        return []
-    async for messages in iter_messages(runtime, (key for key in created if key[0] in bridged)):
-        changed |= {(m.channel_id, m.id): None for m in messages if m.bridge == OUTBOUND}
-    return [
-        BridgeChange(
-            id=runtime.make_id(), channel_id=found[0], stream_id=stream_id, message_id=message_id
-        )
-        for stream_id, message_id in changed
-        if (found := bridged.get(stream_id)) and message_id > found[1]
-    ]
+        return
+    first_ids = {stream_id: first_id for stream_id, (_, first_id) in bridged.items()}
+    keys = [key for key in touched if key[1] > first_ids.get(key[0], key[1])]
+    marks: dict[tuple[int, int], str | None] = {}
+    async for messages in iter_messages(runtime, keys):
+        marks |= {(message.channel_id, message.id): message.bridge for message in messages}
+    changed, entities = message_keys(rows, _CHANGE_KINDS), list[Entity]()
+    for key in keys:
+        (stream_id, id), mark = key, marks.get(key)
+        if mark == OUTBOUND or (key in changed and mark != INBOUND):
+            change = BridgeChange(
+                id=runtime.make_id(),
+                channel_id=bridged[stream_id][0],
+                stream_id=stream_id,
+                message_id=id,
+                is_removal=mark != OUTBOUND,
+            )
+            entities.append(change)
+    for stream_id, id in unmarked:
+        if id < first_ids.get(stream_id, 0) and (
+            guild_id := await runtime.aggregate_id_of(stream_id)
+        ):
+            entities.append(ImportedEntity(guild_id=guild_id, kind=UNMARKED, id=id))
+    if entities:
+        await runtime.write(entities)

@@ -5,7 +5,11 @@ from itertools import groupby
 from typing import Any
 
 from hearth.commands.formatting import format_size, pluralize
+from hearth.core.imports.reasons import FILE_REASONS
 from hearth.util.text import escape_and_indent
+
+FILE_EXAMPLES = 3
+"""Subjects that a report names for each reason in `FILE_REASONS`. `--json` has more."""
 
 PROGRESS_BAR_WIDTH = 24
 """Width of the progress bar in characters."""
@@ -126,11 +130,25 @@ def _format_counts(counts: dict[str, int]) -> str:
 
 
 def _format_losses(losses: list[dict[str, Any]], heading: str, none: str) -> list[str]:
-    """Return each reason once, with its subjects below it."""
+    """Return each reason once, with its subjects below it. Missing files must not bury the rest."""
     lines = [f"{heading}:" if losses else f"{none}."]
-    for text, same in groupby(sorted(losses, key=lambda e: e["text"]), lambda e: e["text"]):
-        lines.append("\n".join([f"- {text}", *filter(None, map(_format_subject, same))]))
+    for (is_about_files, text), group in groupby(sorted(losses, key=_loss_order), _loss_order):
+        same = list(group)
+        subjects = _format_examples(same) if is_about_files else map(_format_subject, same)
+        lines.append("\n".join([f"- {text}", *filter(None, subjects)]))
     return lines
+
+
+def _loss_order(loss: dict[str, Any]) -> tuple[bool, str]:
+    return loss["reason"] in FILE_REASONS, loss["text"]
+
+
+def _format_examples(losses: list[dict[str, Any]]) -> list[str]:
+    examples = [loss for loss in losses if loss["subject"]][:FILE_EXAMPLES]
+    rest = sum(loss["count"] for loss in losses if loss not in examples)
+    if not (examples and rest):
+        return [*map(_format_subject, losses)]
+    return [*map(_format_subject, examples), f"and {rest:,} more"]
 
 
 def _format_subject(loss: dict[str, Any]) -> str:

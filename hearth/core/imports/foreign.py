@@ -58,6 +58,8 @@ class ForeignRole(Struct, kw_only=True, omit_defaults=True):
     managed: bool = False
     unicode_emoji: str | None = None
     icon_url: str | None = None
+    tags: dict[str, Any] = {}
+    """The manager of the role, such as a bot or a subscription."""
 
 
 class ForeignOverwrite(Struct, kw_only=True):

@@ -8,6 +8,7 @@ import msgspec
 from msgspec import Struct
 from msgspec.structs import replace
 
+from hearth.core.bots.components.forms import ComponentType
 from hearth.core.bots.interactions.message_metadata import (
     MESSAGE_COMMAND,
     SLASH_COMMAND,
@@ -135,9 +136,20 @@ def count_files(message: ForeignMessage) -> int:
     return len(urls) + len(images.difference(urls))
 
 
+def attachment_key(position: int) -> str:
+    """Return the key of an attachment's copy among a message's files. Names and URLs can repeat."""
+    return f"file {position}"
+
+
 def is_spoiler(file: ForeignAttachment) -> bool:
     """Return whether a file is marked as a spoiler, by flag or by name."""
     return bool(file.flags & IS_SPOILER) or file.filename.startswith("SPOILER_")
+
+
+def missing_file_line(file: ForeignAttachment) -> str:
+    """Return the Markdown that stands in for a file that wasn't copied."""
+    name = escape(" ".join(sanitize_text(file.filename[:200]).split()) or "file")
+    return f"||[{name}]||" if is_spoiler(file) else f"[{name}]"
 
 
 def find_custom_emojis(text: str) -> list[ForeignEmoji]:
@@ -226,10 +238,10 @@ class ImportedMessageBuilder(Struct, kw_only=True):
             and message.type in USER_MESSAGE_TYPES
             and not _has_rich_content(message)
         ):
-            message = replace(message, content=self._convert_text(self._placeholder(foreign)))
-            if not message.content:
+            if foreign.id not in self.threads and foreign.id != self.channel.id:
                 self.losses.add("message_empty", self.channel.name)
                 return None
+            message = replace(message, content="[…]")  # A thread needs its first message.
         if foreign.parts_left_out:
             self.losses.add("message_parts_left_out", self.channel.name)
         if foreign.reactions:
@@ -238,16 +250,16 @@ class ImportedMessageBuilder(Struct, kw_only=True):
             self._add_pin(foreign)
         return message
 
-    def _placeholder(self, foreign: ForeignMessage) -> str:
-        """Return placeholder text for lost content. Thread starters are always kept."""
-        names = [
-            ("||[{}]||" if is_spoiler(file) else "[{}]").format(
-                escape(file.filename[:200] or "file")
-            )
-            for file in foreign.attachments
+    def _name_missing_files(self, foreign: ForeignMessage, files: FilesByUrl) -> str:
+        """Return a line for each attachment that wasn't copied, up to the length of a message."""
+        lines = [
+            missing_file_line(file)
+            for position, file in enumerate(foreign.attachments)
+            if attachment_key(position) not in files
         ]
-        starts_thread = foreign.id in self.threads or foreign.id == self.channel.id
-        return "\n".join(names) or ("[…]" if starts_thread else "")
+        text = "\n".join(lines)
+        # A line that is cut could lose the end of its spoiler.
+        return text if len(text) <= self.max_length else text[: self.max_length].rpartition("\n")[0]
 
     def _convert_text(self, text: str) -> str:
         """Sanitize text, and rewrite its mentions to local IDs."""
@@ -326,12 +338,22 @@ class ImportedMessageBuilder(Struct, kw_only=True):
         files, flags, losses = parts.files, message.flags, self.losses
         attachments = tuple({file.id: file for file in files.values()}.values())
         content, components = "\n".join(filter(None, (message.content, *parts.names))), None
-        if foreign.components:
+        missing = self._name_missing_files(foreign, files)
+        if layout := foreign.components:
             version_2 = bool(flags & _V2) and not content
-            components = convert_components(foreign.components, files, losses, version_2=version_2)
+            if version_2 and missing:  # Such a message shows only its components.
+                layout = [*layout, {"type": int(ComponentType.TEXT_DISPLAY), "content": missing}]
+            components = convert_components(layout, files, losses, version_2=version_2)
         if components is None or content:
             content = content or self._convert_text(extract_text(foreign.components))
             flags &= ~_V2
+        embeds = foreign.embeds
+        if missing and not flags & _V2:
+            named = "\n".join(filter(None, (content, missing)))
+            if len(named) <= self.max_length or embeds or flags & MessageFlag.SUPPRESS_EMBEDS:
+                content = named
+            else:  # The next import would cut a longer text.
+                embeds = [{"description": missing}]
         if not (len(attachments) == 1 and attachments[0].waveform):
             flags &= ~_VOICE
         message = replace(
@@ -341,7 +363,7 @@ class ImportedMessageBuilder(Struct, kw_only=True):
             attachments=attachments,
             stickers=parts.stickers,
             components=components,
-            embeds=convert_embeds(foreign.embeds, files, losses) if foreign.embeds else None,
+            embeds=convert_embeds(embeds, files, losses) if embeds else None,
         )
         if parts.forward is not None:
             return _as_forward(message, parts.forward, foreign.message_reference)

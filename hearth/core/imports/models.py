@@ -144,6 +144,10 @@ class ImportCursor(Struct, frozen=True, gc=False, kw_only=True):
     last_id: int
 
 
+UNMARKED = "unmarked"
+"""The kind of ledger entry for an imported message that lost a reaction or its pin in Hearth."""
+
+
 @wire_name("ImportedThing")
 class ImportedEntity(Struct, frozen=True, gc=False, kw_only=True):
     """A ledger entry for an imported object.

@@ -179,6 +179,14 @@ class ImportFolder(Protocol):
 # Discord's API
 
 
+class RateLimitedError(ImportSourceError):
+    """A request had no effect, and may be repeated after `wait_s`."""
+
+    def __init__(self, wait_s: float) -> None:
+        super().__init__("rate_limited")
+        self.wait_s = wait_s
+
+
 class DiscordRejectedError(Exception):
     """Discord permanently rejected one item, with a status such as 403 and an error code."""
 

@@ -118,6 +118,16 @@ REASONS: dict[str, str] = {
     "post_refused": "The bot cannot post in this channel. Give it access, or choose another one.",
     "login_refused": "The login has expired or was used already. Log in again.",
     "application_refused": "Discord refused this server's client ID or secret. Tell the operator.",
+    # The bridge
+    "bridge_waiting": "Messages are still only on Discord, because more people can read their"
+    " channel in Hearth. Make both sides match.",
+    "bridge_unreadable": "The bot cannot read these channels, so their newest messages may be"
+    " missing. Give it access.",
+    "bridge_dropped": "Messages stayed on Discord, because they were dropped at a resume, or"
+    " their channel was disconnected.",
+    "bridge_rejected": "Hearth's moderation rules rejected these messages.",
+    "bridge_undeleted": "Discord still shows deleted messages or old titles. Remove them there.",
+    "bridge_incomplete": "Messages or their files could not be copied from Discord.",
     # Folders and archives
     "export_missing": "The export does not exist. Upload it, or check its name.",
     "export_unreadable": "The export cannot be read. It must be a folder or a plain file that"
@@ -206,6 +216,24 @@ REASONS: dict[str, str] = {
     " rules or audit log.",
     "export_settings": "Automod rules, events and pages for newcomers must be set up again.",
 }
+
+FILE_REASONS = {
+    "download_failed",
+    "download_gone",
+    "download_refused",
+    "file_damaged",
+    "file_not_in_export",
+    "file_not_in_source",
+    "file_too_large",
+    "file_type_refused",
+    "file_unreadable",
+    "link_expires",
+    "picture_unusable",
+    "slack_file_refused",
+    "storage_limit",
+    "too_many_files",
+}
+"""The reasons that can apply to every file of a source, and so have long lists of subjects."""
 
 
 def describe_reason(reason: str) -> str:

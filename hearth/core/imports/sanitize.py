@@ -13,7 +13,7 @@ from hearth.core.text.unicode import truncate
 Json = dict[str, Any]
 
 MAX_SUBJECTS = 200
-"""Maximum number of losses with a subject between two reports. The rest are only counted."""
+"""Maximum subjects of one reason between two reports. Further losses are only counted."""
 
 _UNSTORABLE = re.compile("[\x00\ud800-\udfff]")
 """PostgreSQL cannot store NUL, and UTF-8 cannot encode lone surrogates."""
@@ -33,18 +33,22 @@ class LossTracker:
 
     def __init__(self) -> None:
         self._counts: Counter[tuple[str, str]] = Counter()
+        self._subjects: Counter[str] = Counter()
 
     def add(self, reason: str, subject: str = "", count: int = 1) -> None:
         """Count a loss, unless `count` is 0 or less."""
         if count > 0:
             key = reason, sanitize_text(subject[:100])
-            if key not in self._counts and len(self._counts) >= MAX_SUBJECTS:
-                key = reason, ""
+            if key not in self._counts:
+                self._subjects[reason] += 1
+                if self._subjects[reason] > MAX_SUBJECTS:
+                    key = reason, ""
             self._counts[key] += count
 
     def take(self) -> list[ImportLoss]:
         """Return the losses since the last call."""
         counts, self._counts = self._counts, Counter()
+        self._subjects.clear()
         return [ImportLoss(reason=key[0], subject=key[1], count=n) for key, n in counts.items()]
 
     def clean_text(self, text: str | None, maximum: int, subject: str = "") -> str | None:

@@ -43,6 +43,7 @@ class BridgeStatus:
         self.missing: dict[int, int] = {}
         """The permissions that the bot lacks."""
         self.lag_ms: dict[int, int] = {}
+        self.unsent_titles: dict[int, int] = {}
         self.writer_ids: set[int] = set()
         self.counted_at = -inf
 

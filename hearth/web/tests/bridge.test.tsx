@@ -4,8 +4,10 @@ import { cleanup, fireEvent, render, screen } from "@solidjs/testing-library";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { send } from "../src/actions/messages/send.ts";
 import AudienceBanners from "../src/parts/community/AudienceBanners.tsx";
+import { PublicNotice } from "../src/parts/community/archive/PublicNotice.tsx";
 import { findCandidates } from "../src/parts/messages/editor/candidates.ts";
 import { MessageBody } from "../src/parts/messages/MessageBody.tsx";
+import { dropQuestion, question } from "../src/parts/shell/dialogs.ts";
 import { AppMark } from "../src/parts/users/Face.tsx";
 import { connectionIs } from "../src/store/users/session.ts";
 import Bridge from "../src/views/imports/bridge/Bridge.tsx";
@@ -56,6 +58,12 @@ test.each([11, 12])("a thread of type %i has its parent's notice only if it is p
   expect(container.textContent).toBe("");
 });
 
+test("writers see the notice before its controls have loaded", () => {
+  setBridged(true);
+  const { container } = render(() => <PublicNotice channel={storedChannel(TEXT)} />);
+  expect(container.textContent).toContain("also go to Discord");
+});
+
 test.each([true, false])("a queued message crosses only if it had the notice: %s", async (noticed) => {
   reply = message(M1);
   setBridged(noticed);
@@ -103,11 +111,20 @@ test("authors who are still on Discord can be mentioned while the channel is bri
 test("the page names each obstacle, and offers its fix", async () => {
   receive("GUILD_UPDATE", { id: GUILD, owner_id: ann.id });
   const channels = [
-    { id: "1", name: "a", state: "live", reason: "unreachable", missing_permissions: [], queued: 4, lag_ms: 7_200_000 },
-    { id: "2", name: "b", state: "paused", reason: "webhook_deleted", missing_permissions: ["MANAGE_WEBHOOKS"] },
-    { id: "3", name: "c", state: "live", reason: "token_refused", missing_permissions: [], undeleted: 3 },
+    {
+      id: "1",
+      name: "a",
+      state: "live",
+      reason: "unreachable",
+      one_sided: [],
+      missing_permissions: [],
+      queued: 4,
+      lag_ms: 7_200_000,
+    },
+    { id: "2", name: "b", state: "paused", reason: "webhook_deleted", one_sided: [], missing_permissions: ["MANAGE_WEBHOOKS"] },
+    { id: "3", name: "c", state: "live", reason: "token_refused", one_sided: [], missing_permissions: [], undeleted: 3 },
   ];
-  reply = { state: "running", invite_url: "/authorize", active_members: 8, arrived_members: 2, channels };
+  reply = { state: "running", invite_url: "/authorize", gaps: [], active_members: 8, arrived_members: 2, channels };
   const { container } = render(() => <Bridge guildId={GUILD} />);
   await eventually(() => screen.getByRole("button", { name: "Resume" }));
   expect(container.textContent).toMatch(/no live.*2 of 8.*Lag: 2 hours.*Waiting: 4.*deleted its webhook.*Manage webhooks/);
@@ -118,8 +135,8 @@ test("the page names each obstacle, and offers its fix", async () => {
 test("channels of one name show their category, in the sidebar's order", async () => {
   receive("CHANNEL_CREATE", channel(M1, { type: 4, name: "Games" }));
   receive("CHANNEL_CREATE", channel(NEW, { parent_id: M1 }));
-  const channels = [NEW, TEXT].map((id) => ({ id, name: "chat", state: "live", missing_permissions: [] }));
-  reply = { state: "running", active_members: 0, arrived_members: 0, channels };
+  const channels = [NEW, TEXT].map((id) => ({ id, name: "chat", state: "live", one_sided: [], missing_permissions: [] }));
+  reply = { state: "running", gaps: [], active_members: 0, arrived_members: 0, channels };
   render(() => <Bridge guildId={GUILD} />);
   const rows = await screen.findAllByRole("listitem", {}, { timeout: 30_000 });
   expect(rows.map((row) => row.textContent.includes("Games"))).toEqual([false, true]);
@@ -127,10 +144,26 @@ test("channels of one name show their category, in the sidebar's order", async (
 
 test("after a failure, the owner can finish without Discord", async () => {
   receive("GUILD_UPDATE", { id: GUILD, owner_id: ann.id });
-  reply = { state: "finish_failed", active_members: 0, arrived_members: 0, channels: [] };
+  reply = { state: "finish_failed", gaps: [], active_members: 0, arrived_members: 0, channels: [] };
   render(() => <Bridge guildId={GUILD} />);
   await eventually(() => fireEvent.click(screen.getByRole("button", { name: "Finish" })));
   fireEvent.click(screen.getByRole("switch", { name: "Finish without Discord" }));
   fireEvent.submit(document.querySelector("form") as HTMLElement);
   await eventually(() => expect(bodies).toEqual([{ notice: "", force: true }]));
+});
+
+test.each([true, false])("resuming delivers the backlog unless the owner drops it: %s", async (drops) => {
+  receive("GUILD_UPDATE", { id: GUILD, owner_id: ann.id });
+  const channels = [{ id: TEXT, name: "a", state: "paused", has_backlog: true, one_sided: ["Eve"], missing_permissions: [] }];
+  const gaps = [{ reason: "bridge_dropped", text: "Messages stayed on Discord.", subject: "a", count: 3 }];
+  reply = { state: "running", gaps, active_members: 0, arrived_members: 0, channels };
+  const { container } = render(() => <Bridge guildId={GUILD} />);
+  await eventually(() => fireEvent.click(screen.getByRole("button", { name: "Resume" })));
+  expect(container.textContent).toMatch(/only on Discord.*stayed on Discord.*one side only: Eve/);
+  const asked = question();
+  dropQuestion();
+  render(() => asked?.details?.());
+  if (drops) fireEvent.click(screen.getByRole("switch"));
+  await asked?.run();
+  expect(bodies).toEqual([{ enabled: true, drop_backlog: drops }]);
 });

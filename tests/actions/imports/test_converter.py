@@ -179,6 +179,7 @@ async def test_messages_keep_what_fits_and_name_the_rest(move: ImportEnv) -> Non
     }
     filed, long, rich, saved, stuck, liked, over, running, boost = await read(move, TALK)
     assert [attachment["width"] for attachment in filed["attachments"]] == [40, 2, 3]
+    assert filed["content"] == "word1\n[b.exe]\n[c]\n[d]"
     assert (long["content"][:3], len(long["content"])) == ("\ufffd\ufffdx", 4000)
     assert long["attachments"][0]["size"] == 4506
     (shown,) = rich["embeds"]
@@ -192,6 +193,40 @@ async def test_messages_keep_what_fits_and_name_the_rest(move: ImportEnv) -> Non
         assert counts == [{"id": 2, "count": count, "me_voted": False}]
     assert [item.message_id for item in await move.runtime.metadata.open_polls(5)] == [old_id(8)]
     assert boost["type"] == 8
+
+
+@single_process
+async def test_a_missing_file_always_shows_its_name(move: ImportEnv) -> None:
+    old, text = move.old, {"type": 10, "content": "Layout"}
+    old.said.clear()
+    old.files = {"png": still()}
+    gone = ForeignAttachment(id=0, filename="a\n# b.pdf", url="gone")
+    kept = ForeignAttachment(id=0, filename=gone.filename, url="png")
+    cases: list[tuple[dict[str, Any], str]] = [
+        ({"content": ""}, ""),
+        ({"content": "x" * 3988}, "x" * 3988),
+        ({"content": "", "embeds": [{"title": "T"}]}, ""),
+        ({"content": "", "attachments": [kept, gone]}, ""),
+        ({"content": "", "attachments": [kept] * 11}, ""),
+        ({"content": "", "components": [row(button())]}, ""),
+        ({"content": "", "flags": 1 << 15, "components": [text | {"type": 99}]}, "Layout"),
+    ]
+    for number, (fields, _) in enumerate(cases):
+        old.say(TALK, [number], **{"attachments": [gone]} | fields)
+    old.say(NEWS, [20], content="", flags=1 << 15, components=[text], attachments=[gone])
+    snapshot = {"content": "Look", "attachments": [{"id": 0, "filename": "c.pdf"}]}
+    old.say(NEWS, [21], content="", message_snapshots=[{"message": snapshot}])
+    old.say(NEWS, [22], content="", attachments=[replace(gone, filename="SPOILER_d")] * 500)
+    old.say(NEWS, [23], content="x" * 3989, attachments=[gone])
+    await run_import(move)
+    expected = [f"{before}\n[a # b.pdf]".lstrip() for _, before in cases]
+    assert [message["content"] for message in await read(move, TALK)] == expected
+    layout, forward, many, full = await read(move, NEWS)
+    assert (full["content"], full["embeds"][0]["description"]) == ("x" * 3989, "[a # b.pdf]")
+    assert [part["content"] for part in layout["components"]] == ["Layout", "[a # b.pdf]"]
+    assert forward["message_snapshots"][0]["message"]["content"] == "Look\n[c.pdf]"
+    assert len(many["content"]) <= 4000
+    assert {(line[:3], line[-3:]) for line in many["content"].split("\n")} == {("||[", "]||")}
 
 
 _KEYS = [

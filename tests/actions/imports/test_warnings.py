@@ -1,9 +1,11 @@
-"""An import warns of each retention rule that will erase its history."""
+"""An import warns of each retention rule that will erase its history, and buries no warning."""
 
 import asyncio
 
 from hearth.actions.operator.expiry_alerts import update_expiry_alerts
 from hearth.commands.admin.import_output import format_check, format_report
+from hearth.core.imports.foreign import ForeignAttachment
+from hearth.core.imports.sanitize import LossTracker
 from hearth.core.moderation.retention.models import RetentionLimits, RetentionRule, channel_target
 from tests.support.actions.fake_source import OLD, TALK
 from tests.support.actions.import_runs import ImportEnv, move
@@ -47,3 +49,22 @@ async def test_the_alert_is_recounted_when_an_import_ends(move: ImportEnv) -> No
     await update_expiry_alerts(coordinator)
     (alert,) = (alert for alert in coordinator.alerts.active() if alert.key == "retention")
     assert "Messages: 0" not in alert.text
+
+
+async def test_missing_files_bury_no_other_loss(move: ImportEnv) -> None:
+    for number in range(200, 230):
+        files = [ForeignAttachment(id=0, filename=f"{number}-{n}.png") for n in range(5)]
+        move.old.say(TALK, [number], attachments=files)
+    move.old.say(TALK, [230], type=999)
+    *_, other, missing = format_report(await move.whole())
+    assert other.startswith("- System messages were left out")
+    assert missing.split("\n")[4:] == ["and 147 more"]
+
+
+def test_each_reason_has_room_for_its_subjects() -> None:
+    losses = LossTracker()
+    for number in range(300):
+        losses.add("file_not_in_source", str(number))
+    losses.add("channel_denials", "staff")
+    *_, unnamed, last = losses.take()
+    assert (unnamed.subject, unnamed.count, last.subject) == ("", 100, "staff")

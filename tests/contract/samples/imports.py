@@ -4,11 +4,14 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from hearth.core.imports.bridge.models import (
+    Agreement,
+    Audience,
     BridgeChange,
     BridgeConsent,
     BridgedChannel,
     BridgePair,
     BridgeStream,
+    BridgeTitle,
 )
 from hearth.core.imports.foreign import ImportLoss
 from hearth.core.imports.models import (
@@ -70,7 +73,13 @@ bridged = BridgedChannel(
     resumed_id=6,
     skipped_id=(1 << 63) - 1,
     last_notice="Tschüs",
+    agreement=Agreement(
+        Audience(everyone=0, roles={1 << 62: 1024}, exempt=(7,), is_adult=True), ((8, -1, 0),)
+    ),
+    one_sided_ids=(1 << 62,),
+    withheld_id=10,
 )
+title = BridgeTitle(id=CHANNEL, channel_id=CHANNEL, outbound=True, digest="digest")
 stream = BridgeStream(id=CHANNEL, channel_id=CHANNEL, remote_id=1 << 62, last_id=7)
 pair = BridgePair(
     channel_id=CHANNEL,
@@ -82,7 +91,7 @@ pair = BridgePair(
     version="0/",
     removed=True,
 )
-change = BridgeChange(id=842, channel_id=CHANNEL, stream_id=CHANNEL, message_id=8)
+change = BridgeChange(id=842, channel_id=CHANNEL, stream_id=CHANNEL, message_id=8, is_removal=True)
 consent = BridgeConsent(guild_id=GUILD, user_id=ANN, enabled=True, changed_at_ms=1 << 41)
 
 IMPORTS: list[Struct] = [
@@ -95,6 +104,7 @@ IMPORTS: list[Struct] = [
     pair,
     change,
     consent,
+    title,
 ]
 
 CHANGED_IMPORTS: list[Struct] = [
@@ -107,6 +117,7 @@ CHANGED_IMPORTS: list[Struct] = [
     replace(pair, removed=False),
     replace(change, message_id=9),
     replace(consent, enabled=False),
+    replace(title, digest=""),
 ]
 
 
@@ -120,6 +131,8 @@ async def stored_imports(directory: SqlMetadataStore) -> list[Struct | None]:
         *await directory.list_bridged_channels(GUILD, stopped_import.id),
         *await directory.list_bridge_streams(CHANNEL),
         await directory.get_bridge_pair(CHANNEL, pair.id),
-        await directory.next_bridge_change(CHANNEL),
+        *await directory.list_bridge_changes(CHANNEL, "removals", 9),
+        *await directory.list_bridge_changes(CHANNEL, "edits", 9),
         *await directory.list_bridge_consents(ANN),
+        *await directory.list_outbound_titles(CHANNEL),
     ]

@@ -2,10 +2,12 @@
 
 import asyncio
 import io
+import re
 import sqlite3
 import zipfile
 from contextlib import closing, suppress
 from datetime import UTC, datetime, timedelta
+from functools import partial
 
 import aiohttp
 import discord
@@ -16,22 +18,24 @@ from hearth.core.permissions import P
 from tests.support.fakes.discord_api import DiscordApiError
 from tests.support.harness import PASSWORD, AdminError, Server, wait_until
 from tests.support.integration.bridge import (
+    POLL,
     call,
     edit,
     eventually,
     fails,
     find,
     followed,
+    has_title,
+    is_refused,
     path_of,
     running_discord,
     say,
     shows,
+    time_out,
 )
 from tests.support.integration.discord_import import BotImport, got, history
 from tests.support.integration.imports import exported
 from tests.support.variants import variants
-
-POLL = {"question": {"text": "Tea?"}, "answers": [{"poll_media": {"text": "Yes"}}]}
 
 
 @pytest.fixture(scope="module", params=variants("1", "2"))
@@ -73,19 +77,6 @@ async def member(it, monkeypatch):
 async def download(url):
     async with aiohttp.ClientSession() as http, http.get(url, raise_for_status=True) as response:
         return await response.read()
-
-
-async def time_out(it, owner, user, hours):
-    until = (datetime.now(UTC) + timedelta(hours=hours)).isoformat() if hours else None
-    await call(
-        owner, "PATCH", f"{it.at}/members/{user.id}", {"communication_disabled_until": until}
-    )
-
-
-async def is_refused(who, message):
-    await eventually(
-        lambda: got(who, path_of(message)), lambda it: "🚫" in str(it.get("reactions"))
-    )
 
 
 async def test_both_sides_have_one_conversation_until_the_finish(it, member):
@@ -142,7 +133,7 @@ async def test_both_sides_have_one_conversation_until_the_finish(it, member):
     await say(it.dan, it.text, "", poll=POLL)
     await say(it.dan, it.text, "", bytes(100_001))
     await say(it.bob, it.text, "", poll=POLL)
-    await find(it.mod, it.text, "Tea?\n-# Poll on Hearth: <http")
+    await find(it.mod, it.text, "Tea?\n- Yes\n-# Poll on Hearth: <http")
     team = await call(it.ann, "POST", f"{it.at}/roles", {"name": "Team"})
     local = await call(it.ann, "POST", f"{it.at}/channels", {"name": "secret"})
     await say(it.ann, it.text, f"<@&{team['id']}> <#{it.forum}> <#{local['id']}>")
@@ -153,7 +144,7 @@ async def test_both_sides_have_one_conversation_until_the_finish(it, member):
     await say(it.bob, it.text, "", message_reference=forward)
     for label in ("File", "Forwarded message"):
         await find(it.mod, it.text, f"{label} on Hearth: <http")
-    for label in ("Tea?\n-# Poll", "File"):
+    for label in ("Tea?\n- Yes\n-# Poll", "File"):
         await find(it.ann, it.text, f"{label} on Discord: <http")
     with closing(sqlite3.connect(it.new.data / "metadata.db")) as sql, sql:
         sql.execute("UPDATE scheduled_messages SET due_at_ms = 1000 * strftime('%s')")
@@ -217,9 +208,12 @@ async def test_threads_and_posts_cross_but_private_ones_do_not_leak(it):
         await (is_refused(other, late) if other is it.mod else fails(other, late, "rejected"))
         await call(who, "DELETE", f"/channels/{thread}")
         await shows(other, copy, "t", "t3")
+        await has_title(other, copy, "[Deleted]")
         assert private["id"] not in str(await got(other, f"{it.at}/threads/active"))
     assert "secret" not in str(it.front.bodies)
-    assert str(await got(it.ann, f"{it.at}/threads/active")).count("'secret'") == 1
+    await eventually(
+        lambda: got(it.ann, f"{it.at}/threads/active"), lambda it: str(it).count("'secret'") == 2
+    )
 
 
 async def test_the_sanctions_of_both_sides_hold(it):
@@ -287,6 +281,126 @@ async def test_the_sanctions_of_both_sides_hold(it):
     await shows(it.mod, it.text, "out", "")
 
 
+async def test_moderation_reaches_private_threads_titles_and_people_who_leave(it):
+    closed = await it.start_thread(it.dan, "Closed", "first", it.text)
+    await call(it.mod, "PATCH", f"/channels/{closed}", {"locked": True})
+    await it.claim()
+    await it.pick()
+    await it.pick(it.forum)
+    await say(it.mod, closed, "last word")
+    await find(it.ann, closed, "last word")
+    private = await call(it.mod, "POST", f"/channels/{it.text}/threads", {"name": "Private"})
+    await say(it.mod, private["id"], f"p-hi <@{it.dan.id}>")
+    copy = await it.find_thread(it.ann, "Private")
+    assert (await it.bob.get(f"/channels/{copy}")).status == 403
+    renamed = await it.start_thread(it.dan, "Harmless", "first")
+    renamed_copy = await it.find_thread(it.ann, "Harmless")
+    await call(it.ann, "PUT", f"{it.at}/bans/{it.dan.id}", {})
+    await is_refused(it.dan, await say(it.dan, private["id"], "p-banned"))
+    await call(it.dan, "PATCH", f"/channels/{renamed}", {"name": "Abuse"})
+    await has_title(it.ann, renamed_copy, "[Deleted]")
+    refused = await it.start_thread(it.dan, "Abuse", "r-banned")
+    await say(it.mod, refused, "r-reply")
+    await eventually(
+        lambda: got(it.ann, f"{it.at}/messages/search?content=reply"), lambda it: it["messages"]
+    )
+    assert "Abuse" not in str(await got(it.ann, f"{it.at}/threads/active"))
+
+    for who, other in ((it.ann, it.mod), (it.mod, it.ann)):
+        post = await it.start_thread(who, "Spam", "offer")
+        copy = await it.find_thread(other, "Spam")
+        await find(other, copy, "offer")
+        await call(who, "DELETE", f"/channels/{post}")
+        await eventually(partial(other.get, f"/channels/{copy}"), lambda it: it.status == 404)
+
+    post = await it.start_thread(it.ann, "Stuck", "text")
+    await find(it.mod, await it.find_thread(it.mod, "Stuck"), "text")
+    it.front.fail("delete_channel", *[DiscordApiError(403, 60003, "Two factor is required")] * 99)
+    await call(it.ann, "DELETE", f"/channels/{post}")
+    await it.reach(it.forum, undeleted=1, queued=0)
+    it.front.recover()
+
+    await time_out(it, it.mod, it.eve, 1)
+    await call(it.eve, "DELETE", f"/users/@me/guilds/{it.guild}")
+    await say(it.mod, it.text, "seen")
+    await find(it.ann, it.text, "seen")
+    await fails(it.bob, await say(it.bob, it.text, "evading"), "rejected")
+
+
+async def test_waiting_messages_share_a_post_that_follows_each_of_them(it):
+    await it.pick()
+    doomed = await say(it.bob, it.text, "doomed")
+    await find(it.mod, it.text, "doomed")
+    it.front.down = True
+    sent = [await say((it.ann, it.bob)[n % 2], it.text, f"line{n}.") for n in range(22)]
+    await edit(it.ann, doomed, None)
+    await eventually(it.reach, lambda channel: channel["queued"] >= 23)
+    it.front.fail("execute_webhook", "dropped")
+    it.front.down = False
+    post = await find(it.mod, it.text, "line5.")
+    assert "doomed" not in str(await history(it.mod, it.text))
+    names = [f"**{who.name} ({who.name})**" for who in (it.ann, it.bob)]
+    assert f"{names[0]}\n> line4.\n{names[1]}\n> line5.\n" in post["content"]
+    await find(it.mod, it.text, "line21.")
+    assert str(await history(it.mod, it.text)).count("line5.") == 1
+
+    await edit(it.ann, sent[4], None)
+    await edit(it.bob, sent[5], "changed")
+    await find(it.mod, it.text, "> changed")
+    await call(it.bob, "PUT", f"/users/@me/bridge-consents/{it.guild}", {"enabled": False})
+    await edit(it.bob, sent[7], "private")
+    await fails(it.bob, sent[7], "removed")
+    await eventually(
+        lambda: got(it.mod, path_of(post)),
+        lambda it: "line6." in it["content"] and not re.search("line[457]|private", it["content"]),
+    )
+    await edit(it.mod, post, None)
+    await fails(it.ann, sent[6], "removed")
+
+
+async def test_text_that_waited_does_not_go_to_a_wider_audience(it):
+    for who in (it.ann, it.mod):
+        await call(who, "PATCH", f"/channels/{it.text}", {"nsfw": True})
+    await it.pick()
+    edited = await say(it.ann, it.text, "fine")
+    await find(it.mod, it.text, "fine")
+    it.front.down = True
+    await edit(it.ann, edited, "secret edit")
+    waiting = await say(it.ann, it.text, "secret post")
+    for who in (it.ann, it.mod):
+        await call(who, "PATCH", f"/channels/{it.text}", {"nsfw": False})
+    it.front.down = False
+    for message in (edited, waiting):
+        await fails(it.ann, message, "paused")
+    assert "secret" not in str(await history(it.mod, it.text))
+
+
+async def test_finish_waits_for_a_backlog_that_it_may_not_deliver(it):
+    await it.pick()
+    denial = {"type": 1, "deny": str(P.VIEW_CHANNEL)}
+    await call(it.mod, "PUT", f"/channels/{it.text}/permissions/{it.eve.id}", denial)
+    await it.reach(state="live", one_sided=[it.eve.name])
+    await find(it.ann, it.text, "needs attention")
+    it.front.serves_files = False
+    await say(it.dan, it.text, "photo", b"bytes")
+    await find(it.ann, it.text, "File on Discord")
+    it.front.serves_files = True
+    await call(it.mod, "PATCH", f"/channels/{it.text}", {"nsfw": True})
+    await it.reach(state="paused")
+    await say(it.dan, it.text, "for adults")
+    await it.finish("finish_failed", notice="Moved")
+    assert [(gap["reason"], gap["count"]) for gap in (await it.status())["gaps"]] == [
+        ("bridge_waiting", 1)
+    ]
+    assert "for adults" not in str(await history(it.ann, it.text))
+    assert "Moved" not in str(await history(it.mod, it.text))
+    await call(it.ann, "PATCH", f"/channels/{it.text}", {"nsfw": True})
+    await it.finish(notice="Moved")
+    await find(it.ann, it.text, "for adults")
+    assert len((await find(it.ann, it.text, "photo"))["attachments"]) == 1
+    assert (await it.status())["gaps"] == []
+
+
 async def test_nothing_leaks_from_a_member_who_opted_out_or_may_not_write(it):
     await it.pick()
     consent = f"/users/@me/bridge-consents/{it.guild}"
@@ -319,24 +433,30 @@ async def test_a_changed_audience_pauses_and_leaks_nothing(it, side):
     ]
     it.front.down = True
     it.front.disconnect()
-    unread = await say(it.dan, it.text, "unread")
-    for change in ({"nsfw": True}, {"permission_overwrites": hidden}):
+    await say(it.dan, it.text, "in-early")
+    await say(it.bob, it.text, "out-early")
+    for change, drops in (({"nsfw": True}, False), ({"permission_overwrites": hidden}, True)):
         await call(owner, "PATCH", f"/channels/{it.text}", change)
-        await say(owner, it.text, "x-secret")
+        await say(it.ann, it.text, f"out-{side}")
         it.front.down = False
-        await it.reach(state="paused", reason=f"visibility_{side}")
+        await it.reach(state="paused", reason=f"visibility_{side}", has_backlog=True)
         assert "bridged" not in await got(it.ann, f"/channels/{it.text}")
-        await it.pick(state="starting", reason="audience_differs")
-        await say(owner, it.text, "x-secret")
+        await it.pick(state="starting", reason="audience_differs", drop_backlog=drops)
+        await say(it.ann, it.text, "out-secret")
+        await say(it.mod, it.text, f"in-{drops}")
+        assert f"in-{drops}" not in str(await history(it.ann, it.text))
         await call(
             owner, "PATCH", f"/channels/{it.text}", {"nsfw": False, "permission_overwrites": []}
         )
         await it.reach(state="live")
-    await is_refused(it.dan, unread)
+        await find(it.ann, it.text, "in-False")
+        await find(it.mod, it.text, "out-early")
     notices = str(await history(it.mod, it.text))
     assert (notices.count("Hearth is paused"), notices.count("has resumed")) == (2, 2)
     await say(owner, it.text, "x-open")
     await shows(other, it.text, "x-", "x-doomed x-open")
+    assert "out-here" not in notices
+    assert "out-secret" not in str(await history(it.mod, it.text))
     alerts = await got(it.ann, "/users/@me/mentions")
     assert str(alerts).count(f"bridge is paused in <#{it.text}>") == 2
     assert "is paused in" not in str(await history(it.mod, it.text))
@@ -347,7 +467,10 @@ async def test_a_changed_audience_pauses_and_leaks_nothing(it, side):
     await shows(other, it.text, "x-", "x-open")
     await it.run.step("finish", "done")
     await shows(it.ann, it.text, "old", "old-dan old-eve")
+    await shows(it.ann, it.text, "in-", "in-early in-False")
     await shows(other, it.text, "x-", "x-open")
+    [gap] = (await it.status())["gaps"]
+    assert (gap["reason"], gap["count"]) == ("bridge_dropped", 1 if side == "here" else 2)
     assert await got(it.mod, f"{it.at}/webhooks") == []
     assert str(await history(it.mod, it.text)).count("is now bridged") == 1
 
@@ -375,11 +498,12 @@ async def test_the_owner_sees_what_is_missing_and_can_finish_without_discord(it)
 
     [webhook] = await got(it.mod, f"{it.at}/webhooks")
     await call(it.mod, "DELETE", f"/webhooks/{webhook['id']}")
-    await fails(it.bob, await say(it.bob, it.text, "lost"), "paused")
+    await say(it.bob, it.text, "delayed")
     await it.reach(state="paused", reason="webhook_deleted")
     await say(it.dan, it.text, "meanwhile")
     await it.pick()
     await find(it.ann, it.text, "meanwhile")
+    await find(it.mod, it.text, "delayed")
 
     identifies = it.front.identifies
     it.front.disconnect()

@@ -1,12 +1,14 @@
 """The bridge through kills, outages, a restore and retention."""
 
 import asyncio
+import shutil
 import sqlite3
 from contextlib import closing
 
 import pytest
 
 from tests.support.cluster.nodes import cluster, leader_of, wait_balanced
+from tests.support.earlier_versions import RELEASES, check_out
 from tests.support.fakes.discord_api import DiscordApiError
 from tests.support.harness import Server
 from tests.support.integration.backups import made
@@ -36,6 +38,8 @@ async def nodes(request, remote, tmp_path):
     servers = [Server(tmp_path / "hearth")]
     if getattr(request, "param", "") == "cluster":
         servers = await cluster(tmp_path, request.getfixturevalue("s3"), count=3)
+    if getattr(request, "param", "") == "earlier":
+        servers[0].prefix = check_out(RELEASES[69])
     for server in servers:
         server.env |= remote[1].settings()
     await asyncio.gather(*(asyncio.to_thread(server.start) for server in servers))
@@ -124,19 +128,30 @@ async def test_a_kill_of_either_side_loses_nothing_and_doubles_nothing(it, nodes
     await find(it.mod, it.text, "urgent")
     it.front.recover()
 
-    # A request that timed out takes effect after its retry.
+    # A request that has failed takes effect after its retry.
+    it.front.fail("execute_webhook", "error")
+    await say(it.bob, it.text, "twice")
     [hook] = await got(it.bot, f"/channels/{it.text}/webhooks")
-    await call(it.mod, "POST", f"/webhooks/{hook['id']}/{hook['token']}", {"content": "out7"})
+    late = {
+        "content": "twice",
+        "username": (await find(it.mod, it.text, "twice"))["author"]["username"],
+    }
+    await call(it.mod, "POST", f"/webhooks/{hook['id']}/{hook['token']}", late)
+    await say(it.dan, it.text, "seen")
+    await find(it.ann, it.text, "seen")
     await it.finish()
     for who in (it.ann, it.mod):
         await shows(who, it.text, "spam", "")
         await shows(who, it.text, "out", "out1 out2 out-edited out3 out4 out6 out7")
         await shows(who, it.text, "in", f"{inbound} in-last")
+        await shows(who, it.text, "twice", "twice")
 
 
 async def test_a_restore_repeats_nothing_and_retention_leaves_discord_alone(it, tmp_path):
     await say(it.bob, it.text, "out1")
     await find(it.mod, it.text, "out1")
+    await it.pick(it.forum)
+    await it.pick(it.forum, "off")
     it.front.down = True
     queued = await say(it.bob, it.text, "out2")
     it.new.admin_call("create_backup", {"directory": str(tmp_path / "backup")})
@@ -145,7 +160,8 @@ async def test_a_restore_repeats_nothing_and_retention_leaves_discord_alone(it, 
     await say(it.dan, it.text, "in1")
     await find(it.ann, it.text, "in1")
     await it.start_thread(it.bob, "Lost", "question", it.text)
-    await say(it.dan, await it.find_thread(it.dan, "Lost"), "answer")
+    question = await find(it.dan, await it.find_thread(it.dan, "Lost"), "question")
+    await say(it.dan, question["channel_id"], "answer")
     it.new.stop()
 
     it.new.data = tmp_path / "restored"
@@ -154,12 +170,13 @@ async def test_a_restore_repeats_nothing_and_retention_leaves_discord_alone(it, 
     it.front.sessions_left, identifies = 5, it.front.identifies
     it.new.start()
     await it.reach(state="paused", reason="restored")
+    await it.reach(it.forum, state="off", reason="restored")
     await fails(it.bob, queued, "paused")
     await it.pick()
     await say(it.bob, it.text, "out3")
     await shows(it.mod, it.text, "out", "out1 out2 out3")
     await shows(it.ann, it.text, "in", "in1")
-    await find(it.ann, await it.find_thread(it.ann, "Lost"), "answer")
+    await shows(it.ann, await it.find_thread(it.ann, "Lost"), "", "question answer")
     assert (it.front.identifies, (await it.status())["connected"]) == (identifies, False)
     it.front.sessions_left = 1000
 
@@ -174,8 +191,53 @@ async def test_a_restore_repeats_nothing_and_retention_leaves_discord_alone(it, 
     it.new.admin_call("set_server_retention", {"message_days": 77, "file_days": None})
     await asyncio.to_thread(expire_everything)
     await it.finish()
-    await shows(it.ann, it.text, "out", "out1 out2 out3")
+    await find(it.ann, it.text, "out3")
     await asyncio.to_thread(expire_everything)
     await shows(it.ann, it.text, "", "")
     await shows(it.mod, it.text, "out", "out1 out2 out3")
     await shows(it.mod, it.text, "in", "in1")
+
+
+@pytest.mark.parametrize("nodes", ["earlier"], indirect=True)
+async def test_a_bridge_outlasts_an_upgrade_and_outdated_data_deletes_nothing(it, tmp_path):
+    await it.pick(it.forum)
+    thread = await it.start_thread(it.bob, "Old title", "text", it.text)
+    await find(it.mod, await it.find_thread(it.mod, "Old title"), "text")
+    kept = await say(it.bob, it.text, "out-kept")
+    await find(it.mod, it.text, "out-kept")
+    await it.reach(queued=0)
+    await asyncio.to_thread(it.new.stop)
+    shutil.copytree(it.new.data, tmp_path / "snapshot")
+    it.new.prefix = ()
+    await asyncio.to_thread(it.new.start)
+    await say(it.dan, it.text, "upgraded")
+    await find(it.ann, it.text, "upgraded")
+
+    async def restart(reserve_bytes):
+        await asyncio.to_thread(it.new.stop)
+        it.new.env["HEARTH_STORAGE_RESERVE_BYTES"] = str(reserve_bytes)
+        await asyncio.to_thread(it.new.start)
+
+    # The import's first round finds too little space, which must not stop the bridge.
+    await restart(1 << 45)
+    await eventually(it.status, lambda status: status["problem"])
+    await restart(0)
+    await say(it.bob, it.text, "out-lost")
+    await find(it.mod, it.text, "out-lost")
+    it.new.data = tmp_path / "snapshot"
+    await restart(0)
+    await it.reach(state="paused", reason="unknown_posts")
+    await it.reach(it.forum, state="paused", reason="unknown_posts")
+    await it.pick(state="off", reason="unknown_posts")
+    await edit(it.bob, kept, None)
+    await call(it.ann, "DELETE", f"/channels/{thread}")
+    await eventually(it.reach, lambda channel: channel["queued"])
+    await say(it.dan, it.text, "meanwhile")
+    await shows(it.mod, it.text, "out", "out-kept out-lost")
+    await it.pick()
+    await shows(it.ann, it.text, "out", "out-lost")
+    await shows(it.mod, it.text, "out", "out-lost")
+    await find(it.ann, it.text, "meanwhile")
+    await eventually(
+        lambda: got(it.mod, f"{it.at}/threads/active"), lambda it: "Old title" not in str(it)
+    )

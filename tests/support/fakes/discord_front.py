@@ -1,7 +1,7 @@
 """A proxy that makes a second Hearth as strict and unreliable as Discord.
 
-It checks requests with `discord_requests.py`, and adds Discord's limits for webhooks, uploads,
-attachment links and gateway sessions. Hearth itself has Discord's errors for threads and forums.
+It checks requests with `discord_requests.py`, and adds Discord's limits for webhooks, history,
+uploads, attachment links and gateway sessions. Hearth itself has its errors for threads and forums.
 """
 
 import asyncio
@@ -9,7 +9,7 @@ import json
 import re
 import secrets
 from collections import Counter, defaultdict, deque
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Callable
 from contextlib import AbstractContextManager, asynccontextmanager, suppress
 from email import message_from_bytes
 from io import BytesIO
@@ -27,6 +27,10 @@ Fault = Literal["error", "limited", "dropped", "late_error"] | DiscordApiError
 
 IDENTIFY, RESUME = 2, 6
 
+HISTORY_WINDOW_FACTOR = 2.5
+
+_HISTORY_OPERATIONS = "list_messages", "get_message"
+
 _FORWARDED_HEADERS = ("authorization", "content-type", "retry-after", "x-ratelimit-", "x-audit-")
 _ATTACHMENT_URL = re.compile(r'(/cdn/attachments/[^"?\s]+)\??')
 _LINK_SIGNATURE = re.compile(r"signed=(\w+)&?")
@@ -39,11 +43,15 @@ class DiscordFront:
         self.url = ""
         self.down = False
         """Whether new requests get status 502. `disconnect` ends open gateway connections."""
-        self.max_upload = 10 << 20
+        self.max_file, self.max_upload = 10 << 20, 25 << 20
         self.webhook_limit, self.window_s = 5, 2.0
-        """Requests per webhook in a window."""
+        """Requests per webhook in a window. A channel's history takes as many in a longer one."""
+        self.posts_per_minute = 30
+        """For each webhook, which stands for its channel. No header announces this limit."""
         self.retry_after_s = 0.3
         """The wait that the fault `limited` demands."""
+        self.alter: Callable[[dict[str, Any]], dict[str, Any]] | None = None
+        """Changes each object in a response, to show what only Discord can make."""
         self.serves_files = True
         self.sessions_left = 1000
         self.identifies = self.resumes = 0
@@ -56,6 +64,7 @@ class DiscordFront:
         self._faults: defaultdict[str, deque[Fault]] = defaultdict(deque)
         self._windows: dict[tuple[str, str], tuple[float, int]] = {}
         self._blocked_until: dict[tuple[str, str], float] = {}
+        self._posted_at: defaultdict[str, deque[float]] = defaultdict(deque)
         self._sockets: set[web.WebSocketResponse] = set()
         self._signature = secrets.token_hex(8)
 
@@ -111,6 +120,8 @@ class DiscordFront:
         response.headers.update(rate_headers)
         if text := response.text:
             text = self._rewrite_urls(text)
+            if self.alter:
+                text = json.dumps(json.loads(text, object_hook=self.alter))
             if operation == "get_bot_gateway" and response.status == 200:
                 gateway = json.loads(text)
                 limit = {"total": 1000, "remaining": self.sessions_left, "max_concurrency": 1}
@@ -127,7 +138,7 @@ class DiscordFront:
         if operation is None:
             self.violations.append(f"Discord has no {request.method} {request.path}")
             raise DiscordApiError(404, 0, "404: Not Found")
-        body, upload_bytes = await _read_body(request)
+        body, sizes = await _read_body(request)
         self.requests[operation] += 1
         self.bodies[operation].append(body)
         errors = request_errors(operation, request.query, body)
@@ -136,25 +147,29 @@ class DiscordFront:
         if errors:
             self.violations += errors
             raise DiscordApiError(400, 50035, "Invalid Form Body")
-        if upload_bytes > self.max_upload:
+        if sum(sizes) > self.max_upload or max(sizes, default=0) > self.max_file:
             raise DiscordApiError(413, 40005, "Request entity too large")
         return operation
 
     def _limit_rate(self, operation: str, request: web.Request, is_forced: bool) -> dict[str, str]:
-        """Return a webhook's rate limit headers, or raise status 429."""
+        """Return the rate limit headers, or raise status 429."""
         now, bucket = monotonic(), (operation, "/".join(request.path.split("/")[3:5]))
         if now < self._blocked_until.get(bucket, 0):
             self.violations.append(f"{operation} came before the end of retry_after")
         ends_at, count = self._windows.get(bucket, (0, 0))
         if ends_at <= now:
-            ends_at, count = now + self.window_s, 0
-        if is_forced or count >= self.webhook_limit:
-            wait_s = self.retry_after_s if is_forced else ends_at - now
+            factor = HISTORY_WINDOW_FACTOR if operation in _HISTORY_OPERATIONS else 1
+            ends_at, count = now + self.window_s * factor, 0
+        wait_s = ends_at - now if count >= self.webhook_limit else 0
+        if operation == "execute_webhook" and not (is_forced or wait_s):
+            wait_s = self._count_post(bucket[1], now)
+        if is_forced or wait_s:
+            wait_s = self.retry_after_s if is_forced else wait_s
             self._blocked_until[bucket] = now + wait_s
             self.requests["rate_limited"] += 1
             extra = {"retry_after": wait_s, "global": False}
             raise DiscordApiError(429, 0, "You are being rate limited.", **extra)
-        if not bucket[1].startswith("webhooks/"):
+        if not (bucket[1].startswith("webhooks/") or operation in _HISTORY_OPERATIONS):
             return {}
         self._windows[bucket] = ends_at, count + 1
         return {
@@ -163,6 +178,16 @@ class DiscordFront:
             "X-RateLimit-Remaining": str(self.webhook_limit - count - 1),
             "X-RateLimit-Reset-After": f"{ends_at - now + 0.0005:.3f}",
         }
+
+    def _count_post(self, webhook: str, now: float) -> float:
+        """Count a post, or return how long it must wait."""
+        times = self._posted_at[webhook]
+        while times and times[0] <= now - 60:
+            times.popleft()
+        if len(times) >= self.posts_per_minute:
+            return times[0] + 60 - now
+        times.append(now)
+        return 0
 
     async def _serve_file(self, request: web.Request) -> web.Response:
         self.requests["file"] += 1
@@ -235,18 +260,18 @@ def _forwarded(headers: Any) -> dict[str, str]:
     return {k: v for k, v in headers.items() if k.lower().startswith(_FORWARDED_HEADERS)}
 
 
-async def _read_body(request: web.Request) -> tuple[Any, int]:
-    """Return a request's JSON, and the total size of its files."""
+async def _read_body(request: web.Request) -> tuple[Any, list[int]]:
+    """Return a request's JSON, and the sizes of its files."""
     content = await request.read()
     if request.content_type != "multipart/form-data":
-        return json.loads(content or "null"), 0
+        return json.loads(content or "null"), []
     head = f"Content-Type: {request.headers['Content-Type']}\r\n\r\n".encode()
     parts: dict[Any, Any] = {
         part.get_param("name", header="Content-Disposition"): part.get_payload(decode=True)
         for part in message_from_bytes(head + content).walk()
         if not part.is_multipart()
     }
-    return json.loads(parts.pop("payload_json", "{}")), sum(map(len, parts.values()))
+    return json.loads(parts.pop("payload_json", "{}")), [*map(len, parts.values())]
 
 
 @asynccontextmanager

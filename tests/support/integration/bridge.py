@@ -4,6 +4,7 @@ import asyncio
 import json
 from collections.abc import AsyncGenerator, Awaitable, Callable, Generator
 from contextlib import asynccontextmanager, contextmanager
+from datetime import UTC, datetime, timedelta
 from itertools import count
 from pathlib import Path
 from time import monotonic
@@ -17,6 +18,8 @@ from tests.support.harness import PASSWORD, Client, Server, backoff
 from tests.support.integration.discord_import import BotImport, got, history
 
 TIMEOUT_S = 60.0
+
+POLL = {"question": {"text": "Tea?"}, "answers": [{"poll_media": {"text": "Yes"}}]}
 
 _numbers = count()
 
@@ -94,6 +97,25 @@ async def fails(who: Client, message: Any, reason: str) -> None:
     await eventually(lambda: got(who, path_of(message)), lambda it: it.get("bridge") == reason)
 
 
+async def has_title(who: Client, thread: str, name: str) -> None:
+    """Wait until a thread has a title."""
+    await eventually(lambda: who.get(f"/channels/{thread}"), lambda it: it.body.get("name") == name)
+
+
+async def is_refused(who: Client, message: Any) -> None:
+    """Wait until the bot has marked a message on Discord as refused."""
+    await eventually(
+        lambda: got(who, path_of(message)), lambda it: "🚫" in str(it.get("reactions"))
+    )
+
+
+async def time_out(it: "Bridge", owner: Client, user: Client, hours: int) -> None:
+    """Start or end a timeout."""
+    until = (datetime.now(UTC) + timedelta(hours=hours)).isoformat() if hours else None
+    body = {"communication_disabled_until": until}
+    await call(owner, "PATCH", f"{it.at}/members/{user.id}", body)
+
+
 class Bridge:
     """On Discord, `mod` owns the guild of `dan` and `eve`. In Hearth, `ann` owns that of `bob`."""
 
@@ -119,9 +141,11 @@ class Bridge:
         await self.run.step("start", "following", follow=True)
         self.new.join(self.guild, self.bob.name)
 
-    async def pick(self, channel: int = 0, state: str = "live", reason: str | None = None) -> Any:
+    async def pick(
+        self, channel: int = 0, state: str = "live", reason: str | None = None, **more: Any
+    ) -> Any:
         """Turn a channel on or off, and wait for its state."""
-        body = {"enabled": state != "off"}
+        body = {"enabled": state != "off", **more}
         await call(self.ann, "PUT", f"/channels/{channel or self.text}/bridge", body)
         return await self.reach(channel, state=state, reason=reason)
 
@@ -167,16 +191,24 @@ class Bridge:
 
 
 @asynccontextmanager
-async def followed(old: Server, front: DiscordFront, new: Server) -> AsyncGenerator[Bridge]:
-    """Yield a followed import whose channels aren't picked yet."""
+async def followed(
+    old: Server,
+    front: DiscordFront,
+    new: Server,
+    before: Callable[[Bridge], Awaitable[None]] | None = None,
+) -> AsyncGenerator[Bridge]:
+    """Yield a followed import whose channels aren't picked yet. `before` prepares the source."""
     it = Bridge(old, front, new)
     try:
+        if before:
+            await before(it)
         await it.follow()
         yield it
         log = new.log.read_text()
         assert "Traceback" not in log, log
         assert it.bot.token not in log
     finally:
-        front.down = False
+        front.down, front.posts_per_minute, front.alter = False, 30, None
+        front.recover()
         for client in (it.mod, it.dan, it.eve, it.ann, it.bob, it.bot):
             await client.close()

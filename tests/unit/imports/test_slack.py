@@ -216,6 +216,12 @@ async def test_a_link_to_an_external_file_has_no_token(tmp_path: Path) -> None:
     assert (await read(tmp_path)).texts("general") == [f"🙂\n{HOST}/doc?"]
 
 
+async def test_deleted_and_unlinked_files_keep_their_names(tmp_path: Path) -> None:
+    files = [{"mode": "tombstone", "name": "a.pdf"}, {"is_external": True, "title": "Plan"}]
+    write_export(tmp_path, {DAY: [slack_message(1, "look", files=files)]})
+    assert (await read(tmp_path)).texts("general") == ["look\n[a.pdf]\n[Plan]"]
+
+
 async def test_direct_mode_downloads_nothing_from_giphy(host: Host) -> None:
     files = SlackFileHost(host.url, skip_giphy=True)
     with pytest.raises(FileUnavailableError):

@@ -3,20 +3,26 @@
 A copy gets a new ID. With Discord's, a late one would land above the read markers, unnoticed.
 """
 
+import asyncio
+import logging
+from collections.abc import Awaitable, Sequence
+from typing import TypeVar
+
 from msgspec.structs import replace
 
 from hearth.actions.imports import ledger
 from hearth.actions.imports.authors import AuthorImporter
-from hearth.actions.imports.bridge.link import ChannelLink
-from hearth.actions.imports.bridge.rules import admit_author
+from hearth.actions.imports.bridge.conversion import COPY_FLAGS, MessageConverter
+from hearth.actions.imports.bridge.link import CONTENT_ERRORS, ChannelLink
+from hearth.actions.imports.bridge.rules import InboundScope, open_scope, require_unsanctioned
 from hearth.actions.imports.convert_messages import convert_page
 from hearth.actions.imports.convert_structure import prepare_threads
-from hearth.actions.imports.converter import ImportConverter
-from hearth.actions.imports.job import locked_guild
+from hearth.actions.imports.job import ImportJob, locked_guild
 from hearth.actions.messages.automod import screen_message, screen_texts
 from hearth.actions.messages.create import store_message
 from hearth.actions.messages.edit import send_edit
 from hearth.actions.messages.files.attachments import attachment_rows
+from hearth.actions.messages.polls.create import schedule_poll_end
 from hearth.actions.messages.render import (
     fetch_referenced,
     load_message,
@@ -24,13 +30,18 @@ from hearth.actions.messages.render import (
     try_fetch_message,
 )
 from hearth.actions.messages.system_messages import find_by_step_nonce, step_nonce
+from hearth.actions.threads.purge import change_thread
 from hearth.actions.threads.threads import announce_thread
 from hearth.actions.threads.update import set_thread_flag
 from hearth.core.errors import MISSING_PERMISSIONS, ApiError
-from hearth.core.guilds.channels import FORUM_TYPES
+from hearth.core.guilds.channels import FORUM_TYPES, Channel, ChannelType
 from hearth.core.ids import created_ms
-from hearth.core.imports.bridge.models import INBOUND, OUTBOUND, BridgePair, BridgeStream
-from hearth.core.imports.bridge.payloads import add_poll_question, replace_mentions
+from hearth.core.imports.bridge.models import (
+    INBOUND,
+    BridgePair,
+    BridgeStream,
+    digest_title,
+)
 from hearth.core.imports.foreign import (
     ForeignChannel,
     ForeignMessage,
@@ -38,10 +49,13 @@ from hearth.core.imports.foreign import (
     ForeignUser,
 )
 from hearth.core.imports.messages import is_webhook_message
-from hearth.core.imports.sanitize import as_dict, as_text
+from hearth.core.imports.sanitize import LossTracker
+from hearth.core.messages.erasure.models import DELETED_NAME
 from hearth.core.messages.files.assets import Asset
+from hearth.core.messages.log import EntryExistsError, EntryLimitError, EntryNotFoundError
 from hearth.core.messages.models import (
     CONTENT_FLAGS,
+    USER_MESSAGE_TYPES,
     Message,
     MessageFlag,
     MessageReference,
@@ -51,42 +65,45 @@ from hearth.core.operations import SYSTEM
 from hearth.core.threads.events import ThreadCreate
 from hearth.core.threads.models import ThreadCount
 from hearth.runtime.dispatch import dispatch
-from hearth.runtime.scopes import ChannelScope
+
+logger = logging.getLogger(__name__)
+
+T = TypeVar("T")
+
+REFUSED_EMOJI = "🚫"
 
 MAX_LIVE_DELAY_MS = 10_000
 """Later messages arrive in a burst that their author didn't cause, which isn't counted as spam."""
 
 _BLANK = Message(id=0, channel_id=0, author_id=0, type=0, content="")
-_EDITED_FIELDS = "content", "mentions", "moves", "embeds", "components", "attachments"
-
-
-def remote_version(foreign: ForeignMessage) -> str:
-    """Identify an edit. Removing a file or completing a deferred response sets no timestamp."""
-    is_loading = foreign.flags & MessageFlag.LOADING
-    return f"{foreign.edited_timestamp}/{len(foreign.attachments)}/{is_loading}"
+_EDITED_FIELDS = "content", "mentions", "moves", "embeds", "components", "attachments", "forward"
 
 
 # On a crash: docs/develop/side-effects.md lists the exception.
 class Copier:
     """Writes into one channel. Its methods raise `ApiError` if Hearth's rules refuse the text."""
 
-    def __init__(self, link: ChannelLink, authors: AuthorImporter) -> None:
-        self._link, self._runtime, self._authors = link, link.runtime, authors
+    def __init__(self, job: ImportJob, link: ChannelLink, authors: AuthorImporter) -> None:
+        self._job, self._link, self._runtime, self.authors = job, link, link.runtime, authors
+        self.converter = MessageConverter(link, authors)
 
-    async def create(self, stream: BridgeStream, foreign: ForeignMessage) -> None:
-        """Post a message. Its nonce makes this safe to repeat, even if the copy was deleted."""
+    async def create(self, stream: BridgeStream, foreign: ForeignMessage) -> str:
+        """Post a message, and return its version. Its nonce makes this safe to repeat."""
         link, runtime = self._link, self._runtime
-        scope = await self._admit(stream.id, foreign)
+        scope = await self._open(stream.id, foreign)
         nonce = step_nonce(f"{link.row.import_id:x}/{foreign.id:x}")
         if await find_by_step_nonce(scope, nonce):
-            return
-        draft = await self._convert(scope, stream, foreign)
+            return self.converter.version(foreign)
+        await self._admit(scope, foreign)
+        draft, version, losses = await self.converter.convert(
+            scope.channel, stream, foreign, _BLANK
+        )
         delay_ms = max(created_ms(link.client.current_id()) - created_ms(foreign.id), 0)
-        await screen_message(scope, draft, _BLANK if delay_ms > MAX_LIVE_DELAY_MS else None)
+        is_counted = delay_ms <= MAX_LIVE_DELAY_MS and draft.type in USER_MESSAGE_TYPES
+        await screen_message(scope, draft, None if is_counted else _BLANK)
         (referenced,) = await fetch_referenced(runtime, [draft])
-        if stale := await link.find_pair(foreign.id, remote=True):
-            await runtime.write([], [stale])
-        async with self._authors.apply_claims([draft]) as messages:
+        await runtime.write([], await link.list_pairs(foreign.id))
+        async with self.authors.apply_claims([draft]) as messages:
             for message in messages:
                 await load_message_users(runtime, [message, referenced])
                 id = stream.id if foreign.id == stream.remote_id else runtime.make_id()
@@ -97,71 +114,174 @@ class Copier:
                     )
                 files = attachment_rows(None, stream.id, message.author_id, message.attachments)
                 page = ledger.build_page(stream.id, [foreign.id])
-                await runtime.write([stream, self.pair(stream, id, foreign), page, *files])
+                await runtime.write([stream, self.pair(stream, id, foreign, version), page, *files])
                 await store_message(scope, replace(message, id=id), referenced, None, nonce)
         link.status.lag_ms[link.id] = delay_ms
+        if losses:
+            await self._job.save(losses=losses)
+        return version
 
-    async def edit(self, stream: BridgeStream, before: Message, foreign: ForeignMessage) -> None:
-        """Apply an edit to a copy."""
-        runtime, scope = self._runtime, await self._admit(stream.id, foreign)
-        draft = await self._convert(scope, stream, foreign, before)
+    async def edit(
+        self, stream: BridgeStream, before: Message, foreign: ForeignMessage, *, has_new_text: bool
+    ) -> str:
+        """Apply an edit to a copy, and return its version. Only new text needs a good standing."""
+        runtime, scope = self._runtime, await self._open(stream.id, foreign)
+        if has_new_text:
+            await self._admit(scope, foreign)
+        draft, version, _ = await self.converter.convert(scope.channel, stream, foreign, before)
         await screen_message(scope, draft, before)
-        async with self._authors.apply_claims([draft]) as messages:
+        async with self.authors.apply_claims([draft]) as messages:
             for message in messages:
                 await load_message_users(runtime, [message])
                 new = [file for file in message.attachments if file not in before.attachments]
                 await runtime.write(attachment_rows(None, stream.id, before.author_id, new))
+                if message.poll and message.poll.counts is None and before.poll is None:
+                    await schedule_poll_end(runtime, message, message.poll.ends_at_ms)
                 before = await load_message(scope, before.id)
-                kept_flags = before.flags & (~CONTENT_FLAGS | MessageFlag.SUPPRESS_EMBEDS)
+                followed = CONTENT_FLAGS | COPY_FLAGS
+                kept_flags = before.flags & (~followed | MessageFlag.SUPPRESS_EMBEDS)
+                is_retimed = has_new_text and foreign.edited_timestamp
                 after = replace(
                     before,
                     **{name: getattr(message, name) for name in _EDITED_FIELDS},
                     author_id=before.author_id if before.by_webhook else message.author_id,
-                    flags=kept_flags | message.flags & CONTENT_FLAGS,
-                    edited_at_ms=runtime.wall_ms() if foreign.edited_timestamp else None,
+                    reference=before.reference or message.reference,
+                    poll=before.poll or message.poll,
+                    flags=kept_flags | message.flags & followed,
+                    edited_at_ms=runtime.wall_ms() if is_retimed else before.edited_at_ms,
                 )
                 await send_edit(scope, before, after)
+        return version
 
-    def pair(self, stream: BridgeStream, id: int, foreign: ForeignMessage) -> BridgePair:
+    def pair(
+        self, stream: BridgeStream, id: int, foreign: ForeignMessage, version: str
+    ) -> BridgePair:
         """Return the row that says which version of a message a copy shows."""
         pair = BridgePair(channel_id=self._link.id, id=id, stream_id=stream.id)
-        return replace(pair, remote_id=foreign.id, version=remote_version(foreign))
+        return replace(pair, remote_id=foreign.id, version=version)
 
-    async def create_thread(self, thread: ForeignChannel, first: ForeignMessage) -> None:
+    async def add_marks(self, channel: Channel, id: int, foreign: ForeignMessage) -> None:
+        """Give a local message the reactions, votes and pin of its counterpart."""
+        link, runtime = self._link, self._runtime
+        # The converter needs a message, but nothing of it may be downloaded again.
+        bare = ForeignMessage(
+            id=id,
+            author=ForeignUser(id=link.client.bot_id),
+            webhook_id=link.row.webhook_id,
+            content="…",
+            reactions=foreign.reactions,
+            emojis=foreign.emojis,
+            poll=foreign.poll,
+            voters=foreign.voters,
+            pinned=foreign.pinned,
+            pinned_at=foreign.pinned_at,
+        )
+        page = await convert_page(
+            self.converter.open_import(), channel, [bare], self.authors.resolve
+        )
+        await runtime.write([row for row in page.rows if isinstance(row, Asset)])
+        excluded = await self._find_excluded([mark.user_id for mark in page.marks if mark.user_id])
+        aggregate = await runtime.load_aggregate(link.guild_id)
+        marks = (mark for mark in page.marks if mark.user_id not in excluded)
+        appended = [runtime.append(aggregate, mark) for mark in marks]
+        for error in await asyncio.gather(*appended, return_exceptions=True):
+            is_moot = isinstance(error, EntryExistsError | EntryNotFoundError | EntryLimitError)
+            if error is not None and not is_moot:
+                raise error
+
+    async def _find_excluded(self, author_ids: Sequence[int]) -> set[int]:
+        """Return the bridge's bot, and the authors who are banned in Hearth."""
+        link, metadata = self._link, self._runtime.metadata
+        claims = await metadata.get_claims(link.guild_id, author_ids)
+        user_ids = {id: id for id in author_ids} | {c.author_id: c.user_id for c in claims}
+        bans = await metadata.bans_for_users(link.guild_id, [*user_ids, *user_ids.values()])
+        banned = {ban.user_id for ban in bans}
+        authors = await metadata.get_authors(link.guild_id, author_ids)
+        bots = {author.id for author in authors if author.foreign_id == link.client.bot_id}
+        return bots | {id for id, user_id in user_ids.items() if banned & {id, user_id}}
+
+    # Threads
+
+    async def create_thread(self, thread: ForeignChannel, first: ForeignMessage | None) -> None:
         """Create a thread for its first message, or join it with one on the same message."""
         link, runtime = self._link, self._runtime
-        id = source_id = await link.find_counterpart(link.id, thread.id, remote=True)
-        source = await try_fetch_message(runtime, link.id, source_id)
+        id = await link.find_counterpart(link.id, thread.id, remote=True)
+        is_private = thread.type == ChannelType.PRIVATE_THREAD
+        source = None if is_private else await try_fetch_message(runtime, link.id, id)
         if source is None or await link.find_stream(id):
             id = runtime.make_id()
         elif await runtime.metadata.existing_channels([id]):
-            await runtime.write(link.thread_rows(id, thread.id))
+            await runtime.write(link.thread_rows(id, thread.id, digest_title(thread.name)))
             return
-        if first.id != thread.id:
-            owner = ForeignUser(id=thread.owner_id or first.author.id)
-            first = ForeignMessage(
-                id=0, author=first.author if first.author.id == owner.id else owner
-            )
-        scope = await self._admit(link.id, first)
-        await screen_texts(scope, scope.channel, thread.name)
-        is_post = scope.channel.type in FORUM_TYPES
-        if is_post and scope.snapshot.automod_rules:  # A blocked post must not leave its title.
+        if first is None or first.id != thread.id:
+            owner = ForeignUser(id=thread.owner_id or (first.author.id if first else 0))
+            is_by_owner = first is not None and first.author.id == owner.id
+            first = replace(first, content="") if first and is_by_owner else _by(owner)
+        scope = await self._screen_title(thread, first)
+        if scope.channel.type in FORUM_TYPES and scope.snapshot.automod_rules:
+            # A blocked post must not leave its title.
             await screen_message(scope, replace(_BLANK, content=first.content), _BLANK)
+        await self._store_thread(scope, id, thread, first, thread.name)
+
+    async def create_untitled_thread(
+        self, stream: BridgeStream, thread: ForeignChannel, reply: ForeignMessage
+    ) -> None:
+        """Create a thread whose start didn't cross, so that its replies can."""
+        link = self._link
+        scope = await self._open(link.id, reply)
+        await self._admit(scope, reply)
+        start = await link.find_pair(thread.id, remote=True)
+        is_notice = scope.channel.type in FORUM_TYPES and start and start.outbound
+        name = thread.name if is_notice else DELETED_NAME
+        await self._store_thread(scope, stream.id, thread, reply, name)
+
+    async def rename_thread(self, stream: BridgeStream, thread: ForeignChannel) -> bool:
+        """Apply a rename, or else remove the old title, which the rename may retract.
+
+        Return False if the cause is a sanction of the thread's owner, which may end.
+        """
+        name, is_settled = LossTracker().clean_name(thread.name, 100, "thread"), True
+        try:
+            await self._screen_title(thread, _by(ForeignUser(id=thread.owner_id or 0)))
+        except ApiError as refusal:
+            if refusal.error.status >= 429:
+                raise
+            name, is_settled = DELETED_NAME, refusal.error is not MISSING_PERMISSIONS
+        async with locked_guild(self._runtime, self._link.guild_id):
+            await change_thread(await self._link.system_scope(), stream.id, name=name)
+        return is_settled
+
+    async def _screen_title(self, thread: ForeignChannel, start: ForeignMessage) -> InboundScope:
+        scope = await self._open(self._link.id, start)
+        await self._admit(scope, start)
+        place = scope.channel
+        if thread.type == ChannelType.PRIVATE_THREAD:  # An alert must not quote its title.
+            place = replace(place, id=thread.id, type=thread.type, parent_id=place.id)
+        await screen_texts(scope, place, thread.name)
+        return scope
+
+    async def _store_thread(
+        self, scope: InboundScope, id: int, thread: ForeignChannel, first: ForeignMessage, name: str
+    ) -> None:
+        link, runtime = self._link, self._runtime
         state = replace(
             thread.thread_metadata or ForeignThreadState(), archived=False, locked=False
         )
         owner_id = None if is_webhook_message(first) else first.author.id
-        local = replace(thread, id=id, owner_id=owner_id, thread_metadata=state)
-        converter = ImportConverter(runtime, link.client, link.guild_id)
-        build_change = await prepare_threads(converter, [local], self._authors.resolve)
+        local = replace(thread, id=id, name=name, owner_id=owner_id, thread_metadata=state)
+        build_change = await prepare_threads(
+            self.converter.open_import(), [local], self.authors.resolve
+        )
         async with locked_guild(runtime, link.guild_id) as aggregate:
             change = build_change(await link.load_snapshot())
             events = [ThreadCreate(id) for row in change.save if isinstance(row, ThreadCount)]
-            rows = [*change.beside, *link.thread_rows(id, thread.id)]
+            rows = [*change.beside, *link.thread_rows(id, thread.id, digest_title(thread.name))]
             await runtime.commit(aggregate, change.save, [], events, rows)
-        if id == source_id:
+        if thread.type == ChannelType.PRIVATE_THREAD:
+            await self.authors.import_access([local])
+        elif await try_fetch_message(runtime, link.id, id):
             await set_thread_flag(scope, link.id, id, has_thread=True)
-        elif not is_post:
+        elif scope.channel.type not in FORUM_TYPES:
             notice = replace(
                 _BLANK,
                 channel_id=link.id,
@@ -173,75 +293,39 @@ class Copier:
             params = {"channel_id": id}
             await dispatch(runtime, announce_thread, SYSTEM, params, notice)
 
-    async def _admit(self, channel_id: int, foreign: ForeignMessage) -> ChannelScope:
-        author_id = foreign.webhook_id or 0
-        if not is_webhook_message(foreign):
-            author_id = (await self._authors.resolve([foreign.author])).ids[foreign.author.id]
+    # Authors
+
+    async def _resolve_author(self, foreign: ForeignMessage) -> int:
+        if is_webhook_message(foreign):
+            return foreign.webhook_id or 0
+        return (await self.authors.resolve([foreign.author])).ids[foreign.author.id]
+
+    async def _open(self, channel_id: int, foreign: ForeignMessage) -> InboundScope:
+        author_id = await self._resolve_author(foreign)
         if await self._runtime.metadata.get_erased_author_ids(self._link.guild_id, [author_id]):
             raise ApiError(MISSING_PERMISSIONS)
-        return await admit_author(self._link, channel_id, author_id)
+        return await open_scope(self._link, channel_id, author_id)
 
-    async def _convert(
-        self,
-        scope: ChannelScope,
-        stream: BridgeStream,
-        foreign: ForeignMessage,
-        before: Message = _BLANK,
-    ) -> Message:
-        link, runtime, reference = self._link, self._runtime, foreign.message_reference
-        replied = None
-        if reference and reference.message_id and foreign.type == MessageType.REPLY:
-            replied_id = await link.find_counterpart(stream.id, reference.message_id, remote=True)
-            replied = await try_fetch_message(runtime, stream.id, replied_id)
-            reference = replace(reference, channel_id=stream.id, message_id=replied_id)
-        threads = await link.map_thread_mentions(foreign.content, remote=True)
-        question = as_text(as_dict(as_dict(foreign.poll).get("question")).get("text"))
-        portable = replace(
-            foreign,
-            content=add_poll_question(replace_mentions(foreign.content, threads), question),
-            id=before.id or runtime.make_id(),
-            flags=foreign.flags & ~MessageFlag.CROSSPOSTED,
-            message_reference=reference,
-            mention_everyone=False,
-            mention_roles=(),
-            mentions=[user for user in foreign.mentions if user.id != link.row.webhook_id],
-            embeds=[embed for embed in foreign.embeds if embed.get("type", "rich") == "rich"],
-            message_snapshots=(),
-            poll=None,
-            reactions=(),
-            tts=False,
-        )
-        converter = ImportConverter(runtime, link.client, link.guild_id)
-        converter.own_emoji_ids = {*link.imported_parts}
-        page = await convert_page(converter, scope.channel, [portable], self._authors.resolve)
-        if is_empty := not page.messages:
-            portable = replace(portable, content="…")
-            page = await convert_page(converter, scope.channel, [portable], self._authors.resolve)
-        if not page.messages:
-            raise ApiError(MISSING_PERMISSIONS)
-        if assets := [row for row in page.rows if isinstance(row, Asset)]:
-            await runtime.write(assets)
-        message = runtime.link_signer().strip_expired(page.messages[0])
-        if len(message.attachments) < len(foreign.attachments):  # A second download can fail.
-            listed = {key for f in foreign.attachments for key in (f.id, (f.filename, f.size))}
-            kept = (
-                file
-                for file in before.attachments
-                if listed & {file.id, (file.filename, file.size)}
-                and all(file.blob != other.blob for other in message.attachments)
-            )
-            message = replace(message, attachments=(*message.attachments, *kept))
-        omitted = {
-            "Poll": foreign.poll,
-            "Forwarded message": foreign.message_snapshots,
-            "File": len(message.attachments) < len(foreign.attachments),
-            "Full message": is_empty or foreign.parts_left_out,
-        }
-        content, mentions = "" if is_empty else message.content, message.mentions
-        if label := next((label for label, applies in omitted.items() if applies), None):
-            url = f"{link.client.url}/channels/{link.guild_id}/{stream.remote_id}/{foreign.id}"
-            content = f"{content}\n-# {label} on Discord: <{url}>".strip()
-        # On Discord, the reply went to a webhook, which can't be pinged.
-        if replied and replied.bridge == OUTBOUND and not replied.by_webhook:
-            mentions = tuple(dict.fromkeys((*mentions, replied.author_id)))
-        return replace(message, content=content, mentions=mentions, bridge=INBOUND)
+    async def _admit(self, scope: InboundScope, foreign: ForeignMessage) -> None:
+        await require_unsanctioned(self._link, scope, await self._resolve_author(foreign))
+
+
+def _by(author: ForeignUser) -> ForeignMessage:
+    return ForeignMessage(id=0, author=author)
+
+
+class RefusedError(Exception):
+    """Hearth's rules refuse a text."""
+
+
+async def attempt(write: Awaitable[T]) -> T | None:
+    """Return the result of a `Copier` method, or None after a bug. Raises `RefusedError`."""
+    try:
+        return await write
+    except ApiError as exc:
+        if exc.error.status >= 429:
+            raise
+        raise RefusedError from exc
+    except CONTENT_ERRORS:
+        logger.exception("bridge failed to copy a message")
+        return None

@@ -1,46 +1,42 @@
-"""Reads a channel's new, edited and deleted messages from Discord.
+"""Decides what to read from a channel on Discord, and copies its new messages.
 
-Gateway events only say where to look. Live traffic and catching up take the same path.
+Gateway events say where to look. Live traffic, catching up and the last check take the same path.
 """
 
 import asyncio
-import logging
 from collections import defaultdict, deque
-from collections.abc import Awaitable
 from contextlib import suppress
+from functools import partial
 
 from msgspec.structs import replace
 
 from hearth.actions.imports import ledger
-from hearth.actions.imports.bridge.copier import Copier, remote_version
-from hearth.actions.imports.bridge.link import CONTENT_ERRORS, BlockedError, ChannelLink
-from hearth.actions.messages.bulk_delete import delete_with_undo
-from hearth.actions.messages.render import try_fetch_message
-from hearth.core.errors import ApiError
+from hearth.actions.imports.bridge.conversion import INCOMPLETE
+from hearth.actions.imports.bridge.copier import REFUSED_EMOJI, Copier, RefusedError, attempt
+from hearth.actions.imports.bridge.follower import Follower
+from hearth.actions.imports.bridge.link import BlockedError, ChannelLink
+from hearth.actions.imports.bridge.one_sided import report_one_sided
 from hearth.core.guilds.channels import FORUM_TYPES, ChannelType
 from hearth.core.ids import MAX_ID, created_ms, first_id
-from hearth.core.imports.bridge.models import OFF, OUTBOUND, BridgeStream
-from hearth.core.imports.bridge.ports import UNKNOWN_CHANNEL, RemoteEvent
-from hearth.core.imports.foreign import ForeignChannel, ForeignMessage
+from hearth.core.imports.bridge.models import (
+    LIVE,
+    BridgePair,
+    BridgeStream,
+)
+from hearth.core.imports.bridge.ports import (
+    MIN_FULL_PAGE,
+    RemoteAccess,
+    RemoteEvent,
+)
+from hearth.core.imports.foreign import ForeignMessage
+from hearth.core.imports.messages import has_supported_type
 from hearth.core.imports.models import ImportCursor
 from hearth.core.imports.ports import DiscordRejectedError
-from hearth.core.imports.sanitize import as_timestamp_ms
 from hearth.core.messages.models import USER_MESSAGE_TYPES, MessageType
-from hearth.core.operations import SYSTEM
 from hearth.core.permissions import P
-from hearth.runtime.scopes import GuildScope
-
-logger = logging.getLogger(__name__)
-
-REFUSED_EMOJI = "🚫"
 
 COMPARED_HISTORY_MS = 7 * 86_400_000
 """After a gap, messages are compared back to this long before the last one that was read."""
-
-MIN_FULL_PAGE = 50
-"""A page of this length may be followed by more. Unreadable messages shorten a full one."""
-
-_COPIED_TYPES = USER_MESSAGE_TYPES | {MessageType.THREAD_STARTER_MESSAGE}
 
 
 class InboundReader:
@@ -48,14 +44,22 @@ class InboundReader:
 
     def __init__(self, link: ChannelLink, copier: Copier) -> None:
         self._link, self._copier, self._client = link, copier, link.client
+        self.follower = Follower(link, copier)
         self._start_id = first_id(created_ms(link.row.import_id) - COMPARED_HISTORY_MS)
-        self._listed_id = self._floor_id = self._start_id
+        self._floor_id = self.listed_id = self._start_id
+        """The last scan has found every stream with unread messages below `listed_id`."""
         self._needs_scan = self._has_gap = True
         self._unread: set[int] = set()
         self._announced = defaultdict[int, set[int]](set)
         """Each stream's new messages. A slow one can appear below the cursor."""
         self._recent = deque[int](maxlen=1000)
+        """Messages that were just copied or deleted."""
+        self._echoes = deque[RemoteEvent]()
         self._changed: set[tuple[int, int]] = set()
+        self._incomplete: set[tuple[int, int]] = set()
+        """Copies whose files get a second try at the next scan. Each comparison gives another."""
+        self._deleted = defaultdict[int, set[int]](set)
+        self._updated: set[int] = set()
         self._uncompared: dict[int, int] = {}
         """The ID below which each stream has yet to be compared."""
 
@@ -65,9 +69,15 @@ class InboundReader:
             self._needs_scan, self._has_gap = True, self._has_gap or event.has_gap
         elif event.has_gap:
             self._uncompared[event.stream_id] = MAX_ID
+        elif event.is_updated:
+            self._updated.add(event.stream_id)
+        elif event.deleted_ids:
+            self._deleted[event.stream_id].update(event.deleted_ids)
         elif event.changed_ids:
             self._changed.update((event.stream_id, id) for id in event.changed_ids)
-        elif event.webhook_id != self._link.row.webhook_id:
+        elif event.webhook_id == self._link.row.webhook_id:
+            self._echoes.append(event)
+        else:
             self._unread.add(event.stream_id)
             self._announced[event.stream_id].add(event.new_id)
 
@@ -75,42 +85,56 @@ class InboundReader:
         """Read what is new, then a little of what may have changed. Return whether more is due."""
         scan, gap, self._needs_scan, self._has_gap = self._needs_scan, self._has_gap, False, False
         changed = [self._changed.pop()] if self._changed else []
+        updated = [self._updated.pop()] if self._updated else []
         try:
+            await self._link.reload()
+            await self._apply_deletions()
+            await self._check_echoes()
             if scan:
                 await self._scan(has_gap=gap)
             gap, unread, self._unread = False, sorted(self._unread), set()
             for remote_id in unread:
                 announced = {*self._announced[remote_id]}
-                await _ignoring_deleted(self._read_new(remote_id, announced))
+                try:
+                    await self._read_new(remote_id, announced)
+                except DiscordRejectedError:  # A thread may be gone or closed to the bot.
+                    await self._link.verify_inbound()
                 if later := self._announced.pop(remote_id) - announced:
                     self._announced[remote_id] = later
             for remote_id, message_id in changed:
                 if stream := await self._link.find_stream(remote_id, remote=True):
                     with suppress(DiscordRejectedError):
-                        await self._compare(stream, message_id)
+                        await self.follower.compare(stream, message_id)
+            for remote_id in updated:
+                if stream := await self._link.find_stream(remote_id, remote=True):
+                    with suppress(DiscordRejectedError):
+                        await self.follower.compare_thread(stream)
             if self._uncompared:
                 await self._compare_page(next(iter(self._uncompared)))
         except BaseException:
-            self._listed_id = self._start_id
+            self.listed_id = self._start_id
             self._unread.update(self._announced)
             self.notify(RemoteEvent(has_gap=gap))
             self._changed.update(changed)
+            self._updated.update(updated)
             raise
-        return bool(self._unread or self._changed or self._uncompared)
+        return any((self._unread, self._changed, self._deleted, self._updated, self._uncompared))
 
     async def _scan(self, *, has_gap: bool) -> None:
         """Find the streams with new messages, including threads that are archived by now."""
         link, newest = self._link, dict[int, int]()
-        if access := await link.verify():
+        if access := await link.verify_inbound():
             listed_id = self._client.current_id(-60_000)
-            newest = await self._list_streams(access.channel, self._listed_id)
+            newest = await self.list_streams(access, 0 if link.is_finishing else self.listed_id)
             for remote_id, last_id in newest.items():
                 stream = await link.find_stream(remote_id, remote=True)
                 if last_id > max(stream.last_id if stream else 0, link.row.skipped_id):
                     self._unread.add(remote_id)
-            self._listed_id = listed_id
+            self.listed_id = listed_id
+            self._changed, self._incomplete = self._changed | self._incomplete, set()
+            await report_one_sided(link, self._copier.authors, access)
         else:
-            self._listed_id = self._start_id
+            self.listed_id = self._start_id
         if has_gap:
             streams = await link.runtime.metadata.list_bridge_streams(link.id)
             read = {stream.remote_id: max(stream.last_id, stream.remote_id) for stream in streams}
@@ -121,31 +145,40 @@ class InboundReader:
                 if last_id > self._floor_id:
                     self._uncompared[remote_id] = MAX_ID
 
-    async def _list_streams(self, channel: ForeignChannel, after: int) -> dict[int, int]:
-        threads = await self._client.list_threads(channel.id, after)
-        return threads if channel.type in FORUM_TYPES else {channel.id: MAX_ID} | threads
+    async def list_streams(self, access: RemoteAccess, after: int) -> dict[int, int]:
+        """Return the channel and the threads that were open since an ID, with their last IDs."""
+        threads = await self._client.list_threads(self._link.id, after)
+        return threads if access.channel.type in FORUM_TYPES else {self._link.id: MAX_ID} | threads
 
-    async def refuse_backlog(self, channel: ForeignChannel) -> None:
-        """Mark the unread messages that a pause keeps from ever crossing."""
-        link, client, end_id = self._link, self._client, self._client.current_id()
-        for remote_id, last_id in (await self._list_streams(channel, link.row.resumed_id)).items():
+    # New messages
+
+    async def _check_echoes(self) -> None:
+        """Spend a request on a post of the bridge's webhook only if it is unknown."""
+        while self._echoes:
+            event = self._echoes.popleft()
+            if not await self._find_post(event.new_id):
+                self._unread.add(event.stream_id)
+
+    async def find_unknown_posts(self) -> None:
+        """Look for signs that this data is outdated. Unlike reading, this works during a pause."""
+        link, resumed_id = self._link, self._link.row.resumed_id
+        access = await link.fetch_access()
+        for remote_id, last_id in (await self.list_streams(access, resumed_id)).items():
             stream = await link.find_stream(remote_id, remote=True)
-            after = max(stream.last_id if stream else 0, link.row.resumed_id)
-            while after < min(last_id, end_id) and (
-                page := await client.read_page(remote_id, after=after)
-            ):
-                for message in filter(self._is_from_member, page):
-                    if not await link.find_pair(message.id, remote=True):
-                        await client.react(remote_id, message.id, REFUSED_EMOJI)
-                after = page[-1].id
-
-    def _is_from_member(self, message: ForeignMessage) -> bool:
-        is_ours = message.author.id in (self._client.bot_id, self._link.row.webhook_id)
-        return message.type in USER_MESSAGE_TYPES and not is_ours
+            after = max(stream.last_id if stream else 0, resumed_id)
+            while after < last_id and not link.row.is_outdated:
+                page = []
+                with suppress(DiscordRejectedError):
+                    page = await self._client.read_page(remote_id, after=after)
+                for message in page:
+                    if message.webhook_id == link.row.webhook_id:
+                        await self.is_original(stream, message)
+                after = page[-1].id if len(page) >= MIN_FULL_PAGE else MAX_ID
 
     async def _read_new(self, remote_id: int, announced: set[int]) -> None:
         link = self._link
-        if not (since_id := await link.verify_local()):
+        await link.reload()
+        if link.row.state != LIVE and not link.is_finishing:
             return
         stream = await link.find_stream(remote_id, remote=True)
         after = max(stream.last_id if stream else 0, link.row.skipped_id)
@@ -155,24 +188,24 @@ class InboundReader:
             if stream and is_late and not await link.find_counterpart(stream.id, id, remote=True):
                 with suppress(DiscordRejectedError):
                     page[:0] = filter(None, [await self._client.read_message(remote_id, id)])
-        if not page or not (access := await link.verify()):
+        # A forum post can be listed before its first message exists.
+        if not (page or link.is_finishing) or not (access := await link.verify_inbound()):
             return
-        if (stream := stream or await self._open_thread(remote_id, page[0])) is None:
+        if (stream := stream or await self._open_thread(remote_id, page)) is None:
             return
-        exists = await link.load_channel(stream.id) is not None
+        local = await link.load_channel(stream.id)
+        if local and local.type == ChannelType.PRIVATE_THREAD:  # Somebody may have been removed.
+            await self.follower.compare_thread(stream)
         for message in page:
             await link.runtime.load.yield_if_due()
-            if await link.verify_local() != since_id:
+            await self._apply_deletions()
+            is_new = await self.is_original(stream, message) and message.id not in self._recent
+            if not await link.verify_inbound(access):
                 return
-            if await self._is_echo(stream, message):
-                continue
-            if message.type in _COPIED_TYPES:
-                is_copied = exists and await _is_accepted(self._copier.create(stream, message))
-                if not is_copied and access.permissions & P.ADD_REACTIONS:
-                    await self._client.react(remote_id, message.id, REFUSED_EMOJI)
+            if is_new:
+                await self.copy(access, stream, message)
                 stream = await self._advance(stream, max(message.id, stream.last_id))
-                self._recent.append(message.id)
-        if stream.last_id < page[-1].id:
+        if page and stream.last_id < page[-1].id:
             await self._advance(stream, page[-1].id)
         if len(page) >= MIN_FULL_PAGE:
             self._unread.add(remote_id)
@@ -183,45 +216,118 @@ class InboundReader:
         await self._link.runtime.write([stream, cursor])
         return stream
 
-    async def _is_echo(self, stream: BridgeStream, message: ForeignMessage) -> bool:
-        """Return whether the bridge sent a message, and delete it if it is a duplicate."""
+    async def is_original(self, stream: BridgeStream | None, message: ForeignMessage) -> bool:
+        """Return whether a message belongs in Hearth, and isn't a copy of one from there."""
         link = self._link
-        if message.webhook_id != link.row.webhook_id:
-            pair = await link.find_pair(message.id, remote=True) if message.webhook_id else None
-            return message.author.id == self._client.bot_id or bool(pair and pair.outbound)
-        if not await self._await_pair(message.id) and message.id > link.row.resumed_id:
-            with suppress(DiscordRejectedError):
-                await self._client.change(link.webhook(stream.remote_id), message.id, None)
+        if message.type == MessageType.THREAD_CREATED:  # A copied thread gets its own notice.
+            return False
+        if message.author.id == self._client.bot_id or not has_supported_type(message):
+            return False
+        if not message.webhook_id:
+            return True
+        is_ours = message.webhook_id == link.row.webhook_id
+        find = self._find_post if is_ours else partial(link.find_pair, remote=True)
+        if pair := await find(message.id):
+            return not pair.outbound
+        if not is_ours:
+            return True
+        stream_id, after_id, before_id = link.retried
+        is_late = after_id < message.id < before_id
+        if stream is None:  # The first attempt at a forum post can start a second thread.
+            return not is_late and await self._handle_unknown_post(message)
+        if await link.find_counterpart(stream.id, message.id, remote=True):
+            return False  # A notice of an earlier bridge.
+        if is_late and stream.id == stream_id:
+            await self._record_refusal(stream, message)  # The first attempt has arrived after all.
+            await self._delete_duplicate(stream, message)
+            return False
+        return await self._handle_unknown_post(message)
+
+    async def _delete_duplicate(self, stream: BridgeStream, message: ForeignMessage) -> None:
+        """Delete a late post if its retry is there too, because it would outlast the original."""
+        link = self._link
+        for twin in await self._client.read_page(stream.remote_id, after=link.retried[1]):
+            is_same = (twin.content, twin.author) == (message.content, message.author)
+            if is_same and (pair := await link.find_pair(twin.id, remote=True)) and pair.outbound:
+                with suppress(DiscordRejectedError):
+                    await self._client.change(link.webhook(stream.remote_id), message.id, None)
+                return
+
+    async def _handle_unknown_post(self, message: ForeignMessage) -> bool:
+        """Ask the owner, because this data is old or has a twin. The post may be the last copy."""
+        if message.id > self._link.row.resumed_id and not self._link.is_finishing:
+            await self._link.pause_as_outdated()
         return True
 
-    async def _await_pair(self, remote_id: int) -> bool:
-        """Return whether a webhook's message has a pair. Its echo can overtake the response."""
+    async def _find_post(self, remote_id: int) -> BridgePair | None:
+        """Return the pair of a post by the bridge's webhook. Its echo can overtake the response."""
+        link, in_flight = self._link, await self._link.list_pairs(0)
         for _ in range(50):
-            is_posting = await self._link.find_pair(0, remote=True)
-            if (pair := await self._link.find_pair(remote_id, remote=True)) or not is_posting:
-                return pair is not None
+            is_answered = not in_flight or await link.list_pairs(0) != in_flight
+            if (pair := await link.find_pair(remote_id, remote=True)) or is_answered:
+                return pair
             await asyncio.sleep(0.1)
         raise BlockedError("unreachable")
 
-    async def _open_thread(self, remote_id: int, first: ForeignMessage) -> BridgeStream | None:
+    async def copy(
+        self, access: RemoteAccess, stream: BridgeStream, message: ForeignMessage
+    ) -> None:
+        """Copy a message, or record that Hearth's rules refuse it. A bug leaves it unrecorded."""
+        try:
+            await self._create_missing_thread(stream, message)
+            version = await attempt(self._copier.create(stream, message))
+        except RefusedError:
+            await self._record_refusal(stream, message)
+            is_recent = message.type in USER_MESSAGE_TYPES and message.id > self._link.takeover_id
+            if is_recent and access.permissions & P.ADD_REACTIONS:
+                await self._client.react(stream.remote_id, message.id, REFUSED_EMOJI)
+        else:
+            if version and version.endswith(INCOMPLETE):
+                self._incomplete.add((stream.remote_id, message.id))
+        self._recent.append(message.id)
+
+    async def _record_refusal(self, stream: BridgeStream, message: ForeignMessage) -> None:
+        """Keep a message out for good, even after its sanction has ended."""
+        link = self._link
+        if not await link.find_pair(message.id, remote=True):
+            pair = self._copier.pair(stream, link.runtime.make_id(), message, "")
+            page = ledger.build_page(stream.id, [message.id])
+            await link.runtime.write([replace(pair, removed=True), page])
+
+    # Threads
+
+    async def _open_thread(self, remote_id: int, page: list[ForeignMessage]) -> BridgeStream | None:
         link, thread = self._link, await self._client.get_thread(remote_id)
-        if thread.type == ChannelType.PRIVATE_THREAD or thread.parent_id != link.id:
-            return None
         parent = await link.find_stream(link.id)
         if link.id in self._unread and parent and parent.last_id < remote_id:
             self._unread.add(remote_id)  # The thread may start from a message that is yet to cross.
             return None
-        if first.webhook_id == link.row.webhook_id or thread.owner_id == self._client.bot_id:
-            await self._await_pair(first.id)
-            page = await self._client.read_page(remote_id)
-            reply = next(filter(self._is_from_member, page), None)
-            if (stream := await link.find_stream(remote_id, remote=True)) or reply is None:
-                return stream
-            thread, first = replace(thread, owner_id=None), reply  # A restore has lost our thread.
-        if not await _is_accepted(self._copier.create_thread(thread, first)):
+        first = next(iter([each for each in page if await self.is_original(None, each)]), None)
+        if stream := await link.find_stream(remote_id, remote=True):
+            return stream  # The writer has just started it.
+        if thread.parent_id != link.id or not await link.verify_inbound():
+            return None
+        is_ours = thread.owner_id == self._client.bot_id
+        if first is None and (is_ours or (page and page[0].webhook_id == link.row.webhook_id)):
+            return None
+        if is_ours:  # This data has lost a thread that it started.
+            thread = replace(thread, owner_id=None)
+        try:
+            await attempt(self._copier.create_thread(thread, first))
+        except RefusedError:
             await link.runtime.write(link.thread_rows(link.runtime.make_id(), remote_id))
-            await self._client.react(remote_id, first.id, REFUSED_EMOJI)
         return await link.find_stream(remote_id, remote=True)
+
+    async def _create_missing_thread(self, stream: BridgeStream, message: ForeignMessage) -> None:
+        if await self._link.load_channel(stream.id):
+            return
+        is_reply = message.id != stream.remote_id and message.type in USER_MESSAGE_TYPES
+        if not is_reply or await self._link.was_deleted_here(stream):
+            raise RefusedError
+        thread = await self._client.get_thread(stream.remote_id)
+        await attempt(self._copier.create_untitled_thread(stream, thread, message))
+
+    # Edits and deletions
 
     async def _compare_page(self, remote_id: int) -> None:
         """Look for edits and deletions in a stream's next older page."""
@@ -229,84 +335,16 @@ class InboundReader:
         stream, first = await link.find_stream(remote_id, remote=True), 0
         if stream is not None:
             with suppress(DiscordRejectedError):
-                first = await self._compare_before(stream, before)
+                first = await self.follower.compare_page(stream, before, self._floor_id)
         current = self._uncompared.pop(remote_id)
         if current != before or first > self._floor_id:
             self._uncompared[remote_id] = first if current == before else current
 
-    async def _compare_before(self, stream: BridgeStream, before: int) -> int:
-        link, query, is_gone = self._link, {} if before == MAX_ID else {"before": before}, False
-        try:
-            page = {m.id: m for m in await self._client.read_page(stream.remote_id, **query)}
-        except DiscordRejectedError as denied:
-            if denied.code != UNKNOWN_CHANNEL:
-                raise
-            await link.fetch_access()  # Raises if the whole channel is gone, whose history stays.
-            page, is_gone = dict[int, ForeignMessage](), stream.id != link.id
-        first = min(page, default=0)
-        lowest = 0 if is_gone else max(first, self._floor_id)
-        for id in await ledger.load_imported_message_ids(link.runtime, stream.id, lowest, before):
-            if lowest <= id < before:
-                await link.runtime.load.yield_if_due()
-                await self._compare(stream, id, page.get(id), is_gone=is_gone)
-        return first
-
-    async def _compare(
-        self,
-        stream: BridgeStream,
-        remote_id: int,
-        foreign: ForeignMessage | None = None,
-        *,
-        is_gone: bool = False,
-    ) -> None:
-        """Make a copy follow its original. Only an explicit error proves a deletion."""
-        link, runtime = self._link, self._link.runtime
-        pair = await link.find_pair(remote_id, remote=True)
-        if pair and foreign and (pair.outbound or pair.version == remote_version(foreign)):
-            return
-        id = pair.id if pair else await link.find_counterpart(stream.id, remote_id, remote=True)
-        local = await try_fetch_message(runtime, stream.id, id)
-        if local is None or (pair.removed if pair else link.row.state == OFF):
-            return
-        if foreign is None and not is_gone:
-            foreign = await self._client.read_message(stream.remote_id, remote_id)
-        if pair and pair.outbound:
-            if foreign is None and local.bridge == OUTBOUND:
-                await link.report_failure(stream.id, id, "removed")
-        elif foreign is None:
-            scope = GuildScope(runtime, await runtime.load_aggregate(link.guild_id), SYSTEM, {})
-            scope.authorize()
-            await delete_with_undo(scope, stream.id, [local], lambda _: None)
-        elif local.type in USER_MESSAGE_TYPES:
-            edited_ms = as_timestamp_ms(foreign.edited_timestamp) or 0
-            is_newer = edited_ms > (local.edited_at_ms or 0)
-            if (
-                pair.version != remote_version(foreign) if pair else is_newer
-            ) and await link.verify():
-                is_skipped = max(edited_ms, created_ms(remote_id)) < created_ms(link.row.skipped_id)
-                if not (
-                    is_skipped or await _is_accepted(self._copier.edit(stream, local, foreign))
-                ):
-                    await self._client.react(stream.remote_id, remote_id, REFUSED_EMOJI)
-                await runtime.write([stream, self._copier.pair(stream, id, foreign)])
-
-
-async def _ignoring_deleted(read: Awaitable[None]) -> None:
-    try:
-        await read
-    except DiscordRejectedError as denied:
-        if denied.code != UNKNOWN_CHANNEL:
-            raise
-
-
-async def _is_accepted(write: Awaitable[None]) -> bool:
-    try:
-        await write
-    except ApiError as exc:
-        if exc.error.status >= 429:
-            raise
-        return False
-    except CONTENT_ERRORS:
-        logger.exception("bridge failed to copy a message")
-        return False
-    return True
+    async def _apply_deletions(self) -> None:
+        for remote_id, ids in [*self._deleted.items()]:
+            done = {*ids}
+            if stream := await self._link.find_stream(remote_id, remote=True):
+                await self.follower.delete(stream, done)
+            self._recent.extend(done)
+            if later := self._deleted.pop(remote_id) - done:
+                self._deleted[remote_id] = later

@@ -2,7 +2,9 @@
 
 import asyncio
 import logging
-from typing import Any
+from collections.abc import Awaitable
+from contextlib import suppress
+from typing import Any, Literal
 
 from msgspec.structs import replace
 
@@ -16,9 +18,22 @@ from hearth.core.encryption import unseal
 from hearth.core.guilds.channels import Channel
 from hearth.core.guilds.models import Snapshot
 from hearth.core.i18n.negotiation import get_translations
-from hearth.core.ids import MAX_ID
-from hearth.core.imports.bridge.audience import bridged_since, remote_audience
-from hearth.core.imports.bridge.models import LIVE, PAUSED, BridgedChannel, BridgePair, BridgeStream
+from hearth.core.ids import created_ms, first_id
+from hearth.core.imports.bridge import audience
+from hearth.core.imports.bridge.budget import PostBudget
+from hearth.core.imports.bridge.models import (
+    FINISHED,
+    LIVE,
+    NO_THREAD,
+    OFF,
+    PAUSED,
+    STARTING,
+    Agreement,
+    BridgedChannel,
+    BridgePair,
+    BridgeStream,
+    BridgeTitle,
+)
 from hearth.core.imports.bridge.payloads import mentioned_ids
 from hearth.core.imports.bridge.ports import (
     BRIDGE_PERMISSIONS,
@@ -40,6 +55,8 @@ WEBHOOK_KEY_PURPOSE = "bridge webhook"
 MAX_THREAD_LOOKUPS = 20
 """Limits the queries for the mentions in one message."""
 
+CLOCK_MARGIN_MS = 10_000
+
 CONTENT_ERRORS = ArithmeticError, AttributeError, LookupError, TypeError, ValueError
 """Bugs that one message can trigger. A retry would block its channel forever."""
 
@@ -56,11 +73,26 @@ class ChannelLink:
         self.id, self.guild_id = row.id, row.guild_id
         self.status = runtime.imports.bridges[row.guild_id]
         self._pause_lock = asyncio.Lock()
-        self.failing_since: dict[int, float] = {}
-        """When each message began to fail although Discord responds."""
+        self._is_locked_out = False
+        self.is_finishing = False
+        self.budget = PostBudget()
+        self.cleanup_at = 0.0
+        """When to look for deleted or renamed threads, and to repeat failed removals."""
+        self.retried: tuple[int, int, int] = 0, 0, 0
+        """The stream of the last repeated post, and the IDs between which its double may appear."""
         self.imported_parts: set[int] = set()
         self.imported_cursors: dict[int, int] = {}
         """How far the import has read the channel and each imported thread."""
+
+    @property
+    def takeover_id(self) -> int:
+        """A remote ID from just before the bridge took the channel over from the import."""
+        return first_id(created_ms(self.row.first_id) - CLOCK_MARGIN_MS)
+
+    @property
+    def is_waiting(self) -> bool:
+        """Whether messages wait for the channel to go live."""
+        return self.row.state in (PAUSED, STARTING)
 
     async def reload(self) -> None:
         """Read the state, which the owner can change at any time."""
@@ -71,22 +103,43 @@ class ChannelLink:
         self.row = await update_state(self.runtime, self.row, **fields)
 
     async def pause(self, reason: str) -> None:
-        """Stop until the owner resumes. Text for a changed audience never crosses."""
+        """Make messages wait until the owner resumes."""
         async with self._pause_lock:  # Both directions can notice the same change.
             if self.row.state != LIVE:
                 return
             logger.warning("bridge paused channel=%d reason=%s", self.id, reason)
-            skipped_id = MAX_ID if reason.startswith("visibility") else self.row.skipped_id
-            await self.update(state=PAUSED, reason=reason, skipped_id=skipped_id)
+            await self.update(state=PAUSED, reason=reason)
             if self.row.reason == reason and reason != "channel_deleted":
-                await self._announce_pause()
+                await self.alert("bridge_paused")
 
-    async def _announce_pause(self) -> None:
+    async def pause_as_outdated(self) -> None:
+        """Stop all channels of the bridge, because this data is old or has a twin."""
+        runtime, reason = self.runtime, "unknown_posts"
+        async with self._pause_lock:
+            await self.reload()
+            if self.row.is_outdated:
+                return
+            logger.warning("bridge paused channel=%d reason=%s", self.id, reason)
+            rows = await runtime.metadata.list_bridged_channels(self.guild_id, self.row.import_id)
+            for row in rows:
+                if row.first_id and row.state != FINISHED and not row.is_outdated:
+                    state = OFF if row.state == OFF else PAUSED
+                    await update_state(runtime, row, state=state, reason=reason)
+            await self.reload()
+            await self.alert("bridge_paused")
+
+    async def alert(self, text: Literal["bridge_paused", "bridge_attention"]) -> None:
+        """Send the owner to the bridge's page. Other members can read this, so it names nobody."""
+        scope = await self.system_scope()
+        template: str = getattr(get_translations(scope.guild.preferred_locale), text)
+        await post_alert(scope, template.format(channel=f"<#{self.id}>"), channel_id=self.id)
+
+    async def system_scope(self) -> GuildScope:
+        """Return the scope in which the server itself acts in the guild."""
         aggregate = await self.runtime.load_aggregate(self.guild_id)
         scope = GuildScope(self.runtime, aggregate, SYSTEM, {})
         scope.authorize()
-        text = get_translations(scope.guild.preferred_locale).bridge_paused
-        await post_alert(scope, text.format(channel=f"<#{self.id}>"), channel_id=self.id)
+        return scope
 
     async def load_snapshot(self) -> Snapshot:
         """Return the guild's current snapshot."""
@@ -102,42 +155,89 @@ class ChannelLink:
         channel = aggregate.snapshot and aggregate.snapshot.channel(id)
         return channel if channel and self.id in (channel.id, channel.parent_id) else None
 
-    async def fetch_access(self) -> RemoteAccess:
+    async def fetch_access(self, *, fresh: bool = False) -> RemoteAccess:
         """Fetch the remote channel, and note what the bot lacks there."""
         try:
-            access = await self.client.get_access(self.id)
+            access = await self.client.get_access(self.id, fresh=fresh)
         except DiscordRejectedError:
             self.status.missing[self.id] = P.VIEW_CHANNEL
             raise
         self.status.missing[self.id] = BRIDGE_PERMISSIONS & ~access.permissions
         return access
 
-    async def verify_local(self) -> int | None:
-        """Return the ID since which the channel is live. Pause it if its audience has changed."""
+    async def verify(self, known: RemoteAccess | None = None) -> RemoteAccess | None:
+        """Return the remote channel if the bridge is live. Pause it if the sides have diverged.
+
+        Call this after reading the text that is to cross. `known` must be newer than that text.
+        """
         await self.reload()
         if self.row.state != LIVE:
             return None
-        snapshot = await self.load_snapshot()
-        channel = snapshot.channels.get(self.id)
-        if (since_id := bridged_since(snapshot, channel)) is None:
-            await self.pause("visibility_here" if channel else "channel_deleted")
-        return since_id
+        access = known or await self._fetch_readable()
+        if access and await self._find_divergence(access):
+            # The import may have copied a new role before the bridge has heard of it.
+            access = await self._fetch_readable(fresh=True)
+            if access and (reason := await self._find_divergence(access)):
+                await self.pause(reason)
+        return access if self.row.state == LIVE else None
 
-    async def verify(self) -> RemoteAccess | None:
-        """Return the remote channel if text may cross now. Call it after reading that text."""
-        if not await self.verify_local():
+    async def verify_inbound(self, known: RemoteAccess | None = None) -> RemoteAccess | None:
+        """Like `verify`. At the finish, a backlog only needs Hearth's audience to be no wider."""
+        if access := await self.verify(known):
+            return access
+        if not (self.is_finishing and self.is_waiting and self.row.first_id):
             return None
+        access, snapshot = known or await self._fetch_readable(), await self.load_snapshot()
+        if access is None or (channel := snapshot.channels.get(self.id)) is None:
+            return None
+        here = audience.local_audience(snapshot, channel)
+        agreement = self._follow(snapshot, channel, access)
+        return None if audience.is_wider(here, agreement.remote, agreement.accepted) else access
+
+    async def _fetch_readable(self, *, fresh: bool = False) -> RemoteAccess | None:
+        """Return the remote channel unless it is gone. Wait while the bot can't read it."""
         try:
-            access = await self.fetch_access()
+            access = await self.fetch_access(fresh=fresh)
         except DiscordRejectedError as denied:
-            is_gone = denied.code == UNKNOWN_CHANNEL
-            await self.pause("channel_deleted" if is_gone else "visibility_there")
-            return None
-        if remote_audience(access.guild, access.channel).digest != self.row.remote_audience:
-            await self.pause("visibility_there")
-        elif not access.permissions & P.READ_MESSAGE_HISTORY:
-            raise BlockedError("missing_permissions")  # Discord would return empty pages.
-        return access if await self.verify_local() else None
+            if denied.code == UNKNOWN_CHANNEL:
+                await self.pause("channel_deleted")
+                return None
+            access = None
+        # Without the history, Discord would return empty pages.
+        is_locked_out = access is None or not access.permissions & P.READ_MESSAGE_HISTORY
+        was_locked_out, self._is_locked_out = self._is_locked_out, is_locked_out
+        if is_locked_out and not was_locked_out and not self.is_finishing:
+            await self.alert("bridge_attention")
+        if is_locked_out:
+            raise BlockedError("missing_permissions")
+        return access
+
+    async def _find_divergence(self, access: RemoteAccess) -> str | None:
+        """Return a reason to pause, or else store how the sides match now."""
+        snapshot, before = await self.load_snapshot(), self.row.agreement
+        if (channel := snapshot.channels.get(self.id)) is None:
+            return "channel_deleted"
+        here = audience.local_audience(snapshot, channel)
+        agreement = self._follow(snapshot, channel, access)
+        if not audience.holds(agreement, here):
+            is_local = before is not None and not audience.holds(before, here)
+            return "visibility_here" if is_local else "visibility_there"
+        if channel.bridge is None:  # The channel was deleted, and has come back.
+            return "visibility_here"
+        if before and audience.is_wider(agreement.remote, before.remote, agreement.accepted):
+            # Both sides have opened up, but the waiting messages were written for fewer people.
+            await self.update(withheld_id=self.runtime.make_id())
+        if agreement != before:
+            await self.update(agreement=agreement)
+        return None
+
+    def _follow(self, snapshot: Snapshot, channel: Channel, access: RemoteAccess) -> Agreement:
+        here, (guild, remote, _) = audience.local_audience(snapshot, channel), access
+        agreement = self.row.agreement
+        if agreement is None:
+            agreement = audience.adopt(audience.propose(snapshot, channel, guild, remote), here)
+        imported = self.imported_parts.union(snapshot.roles)
+        return audience.follow(agreement, here, guild, remote, imported)
 
     def webhook(self, remote_stream_id: int = 0) -> WebhookTarget:
         """Return the webhook, aimed at the channel or a thread."""
@@ -149,8 +249,16 @@ class ChannelLink:
         return WebhookTarget(self.row.webhook_id, token.decode(), thread_id)
 
     async def find_pair(self, id: int, *, remote: bool = False) -> BridgePair | None:
-        """Return a message's pair. The remote ID 0 finds the post that has no response yet."""
-        return await self.runtime.metadata.get_bridge_pair(self.id, id, remote=remote)
+        """Return a message's pair. A combined post stands for its newest message."""
+        if not remote:
+            return await self.runtime.metadata.get_bridge_pair(self.id, id)
+        return max(
+            await self.list_pairs(id), key=lambda pair: (not pair.removed, pair.id), default=None
+        )
+
+    async def list_pairs(self, remote_id: int) -> list[BridgePair]:
+        """Return a remote message's pairs. The ID 0 finds the post that has no response yet."""
+        return await self.runtime.metadata.list_bridge_pairs(self.id, remote_id)
 
     async def find_counterpart(self, stream_id: int, id: int, *, remote: bool = False) -> int:
         """Return a message's ID on the other side, or 0. Imported messages have the same one."""
@@ -178,10 +286,34 @@ class ChannelLink:
                         mentions[f"<#{id}>"] = f"<#{stream.id if remote else stream.remote_id}>"
         return mentions
 
-    def thread_rows(self, id: int, remote_id: int) -> list[Entity]:
+    async def locate_copy(self, stream_id: int, message_id: int) -> tuple[int, int] | None:
+        """Return the local IDs of a remote message that has crossed in any bridged channel."""
+        metadata = self.runtime.metadata
+        for row in await metadata.list_bridged_channels(self.guild_id, self.row.import_id):
+            if await metadata.get_bridge_stream(row.id, stream_id, remote=True):
+                pairs = await metadata.list_bridge_pairs(row.id, message_id)
+                return (pairs[0].stream_id, pairs[0].id) if pairs else None
+        return None
+
+    def thread_rows(
+        self, id: int, remote_id: int, digest: str = NO_THREAD, *, outbound: bool = False
+    ) -> list[Entity]:
         """Return the rows that join two threads, and keep later imports from copying them."""
         stream = BridgeStream(id=id, channel_id=self.id, remote_id=remote_id)
-        return [stream, *ledger.build_entries(self.guild_id, ledger.THREAD, [remote_id])]
+        title = BridgeTitle(id=id, channel_id=self.id, outbound=outbound, digest=digest)
+        return [stream, title, *ledger.build_entries(self.guild_id, ledger.THREAD, [remote_id])]
+
+    async def was_deleted_here(self, stream: BridgeStream) -> bool:
+        """Return whether somebody has deleted a thread in Hearth. A refused one never existed."""
+        if await self.load_channel(stream.id):
+            return False
+        title = await self.runtime.metadata.get_bridge_title(stream.id)
+        return title is None or title.digest != NO_THREAD
+
+    async def require_discord(self) -> None:
+        """Raise if Discord is down, so that a failure isn't blamed on one message."""
+        with suppress(DiscordRejectedError):
+            await self.fetch_access()
 
     async def report_failure(self, stream_id: int, message_id: int, reason: str) -> None:
         """Tell an author that their message isn't on Discord."""
@@ -190,3 +322,12 @@ class ChannelLink:
             aggregate = await runtime.load_aggregate(self.guild_id)
             if await replace_message(runtime, aggregate, message, replace(message, bridge=reason)):
                 return
+
+
+async def ignoring_deleted(read: Awaitable[None]) -> None:
+    """Await a read of a thread that may have been deleted meanwhile."""
+    try:
+        await read
+    except DiscordRejectedError as denied:
+        if denied.code != UNKNOWN_CHANNEL:
+            raise

@@ -18,12 +18,21 @@ from hearth.core.guilds.channels import Channel
 from hearth.core.ids import MAX_ID, created_ms, first_id
 from hearth.core.imports.bridge.audience import BRIDGEABLE_TYPES
 from hearth.core.imports.bridge.forms import (
+    BridgeChannelForm,
     BridgeChannelObject,
     BridgeFinishForm,
     BridgeObject,
     BridgeToggle,
 )
-from hearth.core.imports.bridge.models import LIVE, OFF, STARTING, BridgeConsent, BridgedChannel
+from hearth.core.imports.bridge.models import (
+    FINISHED,
+    GAP_REASONS,
+    LIVE,
+    OFF,
+    STARTING,
+    BridgeConsent,
+    BridgedChannel,
+)
 from hearth.core.imports.forms import ImportActionForm
 from hearth.core.imports.models import BUSY_STATES, ImportRun, ImportStatus
 from hearth.core.operations import SYSTEM, operation
@@ -48,9 +57,11 @@ async def get_bridge(scope: GuildScope) -> BridgeObject:
     client = run and runtime.imports.bridges[scope.guild.id].client
     active, arrived = await _count_members(scope) if run else (0, 0)
     channels = await _list_channels(scope) if run else []
+    report = run and await import_object(runtime, run)
     return BridgeObject(
         state=state,
-        problem=run and (await import_object(runtime, run)).problem,
+        problem=report and report.problem,
+        gaps=[loss for loss in (report.losses if report else ()) if loss.reason in GAP_REASONS],
         connected=client is not None and client.is_connected,
         invite_url=client.invite_url if client else None,
         active_members=active,
@@ -62,21 +73,30 @@ async def get_bridge(scope: GuildScope) -> BridgeObject:
 @operation(
     "PUT", "/channels/{channel_id}/bridge", needs=P.ADMINISTRATOR, commits=True, extension=True
 )
-async def set_channel_bridge(scope: ChannelScope, body: BridgeToggle) -> None:
+async def set_channel_bridge(scope: ChannelScope, body: BridgeChannelForm) -> None:
     """Start, resume or stop bridging an imported channel. Only the guild's owner can do this."""
     _require_owner(scope)
     runtime, channel_id = scope.runtime, scope.channel.id
     state, run, rows = await _load_bridge(scope)
     is_imported = any(each.id == channel_id for each in await _list_channels(scope))
-    if not (run and is_imported and state in ("ready", "running", "stopped")):
+    # Disconnecting gives up on a channel that holds up the finish.
+    states = "ready", "running", "stopped", *(() if body.enabled else ["finish_failed"])
+    if not (run and is_imported and state in states):
         raise ApiError(IMPORT_STEP_IMPOSSIBLE)
     row = rows.get(channel_id) or BridgedChannel(
         id=channel_id, guild_id=scope.guild.id, import_id=run.id, state=OFF
     )
-    if row.state in ((STARTING, LIVE) if body.enabled else (OFF,)):
+    if row.state in ((STARTING, LIVE) if body.enabled else (OFF, FINISHED)):
         return
-    skipped_id = MAX_ID if row.first_id and not body.enabled else row.skipped_id
-    row = replace(row, state=STARTING if body.enabled else OFF, reason="", skipped_id=skipped_id)
+    if row.is_outdated or not body.enabled:
+        row = replace(row, withheld_id=runtime.make_id())
+    if body.enabled:
+        skipped_id = MAX_ID if row.first_id and body.drop_backlog else row.skipped_id
+        row = replace(row, state=STARTING, reason="", skipped_id=skipped_id)
+    else:  # A drop takes effect only when the channel goes live.
+        skipped_id = min(row.skipped_id, row.resumed_id)
+        reason = row.reason if row.is_outdated else ""
+        row = replace(row, state=OFF, reason=reason, skipped_id=skipped_id)
     changes = [FieldChange("bridged", not body.enabled, body.enabled)]
     entry = scope.audit_entry(AuditDraft(AuditAction.CHANNEL_UPDATE, channel_id, changes))
     await save_state(runtime, scope.aggregate, row, entry)
@@ -86,7 +106,7 @@ async def set_channel_bridge(scope: ChannelScope, body: BridgeToggle) -> None:
 # On a crash: the callee makes the whole change.
 @operation("POST", "/guilds/{guild_id}/bridge/finish", needs=P.ADMINISTRATOR, extension=True)
 async def finish_bridge(scope: GuildScope, body: BridgeFinishForm) -> None:
-    """Post a last notice, remove the webhooks, finish the import and delete the bot's token.
+    """Fetch what is missing, post a last notice, remove the webhooks and delete the bot's token.
 
     Only the guild's owner can do this. The work continues in the background.
     """
@@ -165,6 +185,7 @@ async def _channel_object(
     state = row.state if row and (row.first_id or row.state != OFF) else "one_way"
     queued, oldest_id = await runtime.metadata.measure_bridge_queue(id) if row else (0, None)
     reasons = status.reasons[id].values() if state in (STARTING, LIVE) else [row and row.reason]
+    undeleted = len(await runtime.metadata.list_undeleted_pairs(id)) if row else 0
     waited_ms = oldest_id and max(runtime.wall_ms() - created_ms(oldest_id), 0)
     return BridgeChannelObject(
         id=str(id),
@@ -174,9 +195,23 @@ async def _channel_object(
         reason=next(filter(None, reasons), None),
         missing_permissions=permission_names(status.missing.get(id, 0)),
         queued=queued,
-        undeleted=len(await runtime.metadata.list_undeleted_pairs(id)) if row else 0,
+        undeleted=undeleted + status.unsent_titles.get(id, 0),
         lag_ms=waited_ms or status.lag_ms.get(id),
+        has_backlog=bool(row and row.first_id and state != LIVE and row.skipped_id != MAX_ID),
+        one_sided=await _name_one_sided(scope, row) if row and state == LIVE else [],
     )
+
+
+async def _name_one_sided(scope: GuildScope, row: BridgedChannel) -> list[str]:
+    runtime, client = scope.runtime, scope.runtime.imports.bridges[scope.guild.id].client
+    roles = client.role_names if client else {}
+    roles |= {role.id: role.name for role in scope.snapshot.roles.values()}
+    user_ids = [id for id in row.one_sided_ids if id not in roles]
+    await runtime.load_users(user_ids)
+    users = map(runtime.user, user_ids)
+    names = [user.global_name or user.imported_name or user.username for user in users]
+    accepted = [id for id, _, _ in row.agreement.accepted] if row.agreement else []
+    return names + [f"@{roles[id]}" for id in (*row.one_sided_ids, *accepted) if id in roles]
 
 
 async def _count_members(scope: GuildScope) -> tuple[int, int]:

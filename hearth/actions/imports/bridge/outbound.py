@@ -1,329 +1,372 @@
 """Makes Discord's copies match the local messages in a channel's queue."""
 
 import logging
-from collections.abc import Awaitable, Callable
+from collections.abc import Sequence
 from contextlib import suppress
 from functools import partial
-from typing import Any
+from math import inf
 
 from msgspec.structs import replace
 
-from hearth.actions.imports.bridge.link import CONTENT_ERRORS, ChannelLink
+from hearth.actions.imports.bridge import drafts
+from hearth.actions.imports.bridge.drafts import Draft, WithheldError
+from hearth.actions.imports.bridge.link import CONTENT_ERRORS, BlockedError, ChannelLink
 from hearth.actions.imports.bridge.poster import forum_fields, post_once, recover_post
-from hearth.actions.imports.bridge.rules import remote_permissions
-from hearth.actions.messages.bridge import has_consent
+from hearth.actions.imports.bridge.titles import open_thread
 from hearth.actions.messages.render import try_fetch_message
-from hearth.core.community.archive.rules import contributor_ids
-from hearth.core.guilds.channels import FORUM_TYPES, Channel
+from hearth.core.guilds.channels import Channel
 from hearth.core.ids import created_ms
-from hearth.core.imports.bridge import payloads
 from hearth.core.imports.bridge.models import (
+    LIVE,
     OUTBOUND,
     UNDELETED,
     BridgeChange,
     BridgePair,
     BridgeStream,
 )
+from hearth.core.imports.bridge.payloads import fit_together
 from hearth.core.imports.bridge.ports import (
     UNKNOWN_CHANNEL,
     UNKNOWN_MESSAGE,
     WEBHOOK_GONE,
-    Files,
     RemoteAccess,
 )
-from hearth.core.imports.ports import DiscordRejectedError, ImportSourceError
-from hearth.core.messages.files.blobs import BlobNotFoundError
-from hearth.core.messages.models import Message, MessageFlag, MessageType, display_author
+from hearth.core.imports.ports import DiscordRejectedError, ImportSourceError, RateLimitedError
+from hearth.core.messages.models import Message, MessageFlag
 from hearth.core.permissions import P
-from hearth.core.text.markdown_writer import escape
 
 logger = logging.getLogger(__name__)
 
 UPLOAD_RETRY_S, MESSAGE_RETRY_S = 120.0, 300.0
 """How long one message may block its channel while Discord responds: with files, and at all."""
 
-_INVALID_FORM = 50035
-_KEPT_FLAGS = MessageFlag.SUPPRESS_EMBEDS | MessageFlag.SUPPRESS_NOTIFICATIONS
+CLEANUP_RETRY_S = 30.0
+
+REMOVALS_PER_POST = 25
+"""Removals go first, but a long purge must not silence the channel."""
+
+LOOKAHEAD = 100
+"""How many waiting posts are searched for those of one channel or thread."""
+
+_FAILURES = DiscordRejectedError, ImportSourceError, *CONTENT_ERRORS
 
 
-class _WithheldError(Exception):
-    """A message or edit doesn't cross. The argument, if any, is the reason for its author."""
+class OutboundWriter:
+    """Works through the removals, edits and posts of a channel and its threads."""
 
+    def __init__(self, link: ChannelLink) -> None:
+        self._link, self._runtime = link, link.runtime
+        self._removals_in_a_row = 0
+        self._has_turn = False
+        """Whether the next post goes although removals wait."""
+        self._limited_until = 0.0
+        self._failing_since: dict[int, float] = {}
+        """When each message began to fail although Discord responds."""
 
-async def send_queued(link: ChannelLink) -> bool:
-    """Work through the changes that are queued now. Return whether more have arrived."""
-    runtime, end_id = link.runtime, link.runtime.make_id()
-
-    async def send(change: BridgeChange) -> None:
-        await runtime.load.yield_if_due()
-        await sync_message(link, change.stream_id, change.message_id)
-        await runtime.write([], [change])
-        link.failing_since.pop(change.message_id, None)
-
-    while oldest := await runtime.metadata.next_bridge_change(link.id):
-        await send(oldest)
-        if oldest.message_id > end_id:
-            return True
-        if post := await runtime.metadata.next_bridge_post(link.id):  # A purge mustn't starve it.
-            await send(post)
-    return False
-
-
-async def queue_orphans(link: ChannelLink) -> bool:
-    """Queue the copies that should be gone, and return whether there are any."""
-    runtime, metadata = link.runtime, link.runtime.metadata
-    pairs = await metadata.list_orphaned_pairs(link.id)
-    pairs += await metadata.list_undeleted_pairs(link.id)
-    changes = [
-        BridgeChange(
-            id=runtime.make_id(), channel_id=link.id, stream_id=pair.stream_id, message_id=pair.id
+    async def step(self) -> float:
+        """Send a little. Return the seconds until more is due."""
+        link, queued = (
+            self._link,
+            partial(self._runtime.metadata.list_bridge_changes, self._link.id),
         )
-        for pair in set(pairs)
-    ]
-    if changes:
-        await runtime.write(changes)
-    return bool(changes)
+        await self._runtime.load.yield_if_due()
+        await link.reload()
+        removals = [] if link.row.is_outdated else await queued("removals", 1)
+        if removals and self._removals_in_a_row < REMOVALS_PER_POST:
+            await self._revise(removals[0])
+            self._removals_in_a_row += 1
+            return 0.0
+        self._has_turn, self._removals_in_a_row = bool(removals), 0
+        if self._must_wait:
+            return 0.0 if removals else inf
+        edits = await queued("edits", 1)
+        if link.row.is_outdated:  # Discord may have a newer version.
+            await self._settle(edits)
+        elif edits:
+            await self._revise(edits[0])
+        wait_s = await self._post_next(await queued("posts", LOOKAHEAD))
+        return 0.0 if removals or edits else wait_s
 
+    @property
+    def _must_wait(self) -> bool:
+        """Whether new text waits for a resume. Outdated data drops its queue instead."""
+        return self._link.is_waiting and not self._link.row.is_outdated
 
-async def sync_message(link: ChannelLink, stream_id: int, message_id: int) -> None:
-    """Post, edit or delete a message's copy. Safe to repeat."""
-    pair = await link.find_pair(message_id)
-    if pair and not pair.outbound:
-        return
-    channel = await link.load_channel(stream_id)
-    message = channel and await try_fetch_message(link.runtime, stream_id, message_id)
-    reason = "removed" if pair and message and message.bridge in (OUTBOUND, None) else None
-    if channel and message and message.bridge == OUTBOUND and not (pair and pair.removed):
-        try:
-            await _deliver(link, channel, message, pair)
-            return
-        except _WithheldError as withheld:
-            reason = next(iter(withheld.args), reason)
-        except DiscordRejectedError as denied:
-            reason = "paused" if await _handle_lost_webhook(link, denied) else "rejected"
-        except (ImportSourceError, *CONTENT_ERRORS) as error:
-            if not isinstance(error, ImportSourceError):
-                logger.exception("bridge failed to send a message id=%d", message_id)
-            elif await _should_retry(link, message_id, error):
-                raise
-            await recover_post(link)
-            if pair is None and await link.find_pair(message_id):
-                return
-            reason = "rejected"
-    if reason:
-        await link.report_failure(stream_id, message_id, reason)
-    # An edit may retract something, so a copy that can't follow it is removed.
-    if pair and not pair.removed and (stream := await link.find_stream(stream_id)):
-        is_gone = await _delete_copy(link, stream, pair)
-        version = "" if is_gone else UNDELETED
-        await link.runtime.write([replace(pair, removed=is_gone, version=version)])
-
-
-async def _delete_copy(link: ChannelLink, stream: BridgeStream, pair: BridgePair) -> bool:
-    """Return whether a copy is gone now, or forever out of reach."""
-    try:
-        await link.client.change(link.webhook(stream.remote_id), pair.remote_id, None)
-    except DiscordRejectedError as denied:
-        is_lost = await _handle_lost_webhook(link, denied)
-        return is_lost or denied.code in (UNKNOWN_MESSAGE, UNKNOWN_CHANNEL)
-    except ImportSourceError as failure:
-        if pair.version != UNDELETED and await _should_retry(link, pair.id, failure):
-            raise
-        return False
-    return True
-
-
-async def _should_retry(link: ChannelLink, message_id: int, failure: ImportSourceError) -> bool:
-    """Return whether to keep a channel waiting for a message. An outage raises, however long."""
-    now = link.runtime.clock.now()
-    since = link.failing_since.pop(message_id, now)
-    if failure.reason == "rate_limited":
-        return True
-    with suppress(DiscordRejectedError):
-        await link.fetch_access()
-    link.failing_since[message_id] = since
-    return failure.reason != "two_factor_required" and now - since < MESSAGE_RETRY_S
-
-
-async def _handle_lost_webhook(link: ChannelLink, denied: DiscordRejectedError) -> bool:
-    if is_lost := denied.code in WEBHOOK_GONE:
-        await link.pause("webhook_deleted")
-        await link.update(webhook_token=None)
-    return is_lost
-
-
-async def _deliver(
-    link: ChannelLink, channel: Channel, message: Message, pair: BridgePair | None
-) -> None:
-    file_ids = ",".join(str(file.id) for file in payloads.select_files(message))
-    version = f"{message.edited_at_ms or 0}/{file_ids}"
-    if message.flags & MessageFlag.LOADING or (pair and pair.version == version):
-        return
-    written_ms = (pair and message.edited_at_ms) or created_ms(message.id)
-    if not await has_consent(link.runtime, link.guild_id, contributor_ids(message), written_ms):
-        raise _WithheldError
-    access, since_id = await link.verify(), await link.verify_local()
-    if not (access and since_id) or (pair is None and message.id < since_id):
-        raise _WithheldError("paused")
-    bits = await remote_permissions(link, access, message.author_id, is_webhook=message.by_webhook)
-    if message.interaction:  # A command can repeat its user's words.
-        bits &= await remote_permissions(link, access, message.interaction.user_id)
-    now = link.runtime.clock.now()
-    if now - link.failing_since.get(message.id, now) > UPLOAD_RETRY_S:
-        bits &= ~P.ATTACH_FILES
-    is_post = message.id == channel.id
-    needs = P.SEND_MESSAGES_IN_THREADS if channel.is_thread and not is_post else P.SEND_MESSAGES
-    if not bits & needs:
-        # Any reader can fetch the reason, so it names no sanction.
-        raise _WithheldError("rejected")
-    stream = await link.find_stream(channel.id)
-    if stream is None:
-        stream = await _open_thread(link, access, channel, since_id, is_post=is_post)
-    elif channel.is_thread:
-        state = (await link.client.get_thread(stream.remote_id)).thread_metadata
-        if state and state.locked:
-            raise _WithheldError("rejected")
-    body = await _build_body(link, access, stream, message, bits)
-    if pair and stream:
-        body["allowed_mentions"] = {"parse": []}
-        edit = partial(link.client.change, link.webhook(stream.remote_id), pair.remote_id)
-        await _send(link, message, body, bits, edit)
-        await link.runtime.write([replace(pair, version=version)])
-        return
-    body |= await _build_author(link, message)
-    body["flags"] = message.flags & _KEPT_FLAGS
-    if not bits & P.EMBED_LINKS:
-        body["flags"] |= MessageFlag.SUPPRESS_EMBEDS
-    if stream is None:
-        body |= forum_fields(access.channel, channel.name, channel.applied_tags)
-    pair = BridgePair(channel_id=link.id, id=message.id, stream_id=channel.id, version=version)
-    await _send(link, message, body, bits, partial(post_once, link, pair, stream))
-    link.status.lag_ms[link.id] = max(link.runtime.wall_ms() - created_ms(message.id), 0)
-
-
-async def _open_thread(
-    link: ChannelLink, access: RemoteAccess, thread: Channel, since_id: int, *, is_post: bool
-) -> BridgeStream | None:
-    """Start a remote thread, unless the message does so. Its title is text that needs consent."""
-    started_ms, owner_id = thread.created_at_ms or 0, thread.owner_id or 0
-    if started_ms < created_ms(since_id) or not await has_consent(
-        link.runtime, link.guild_id, (owner_id, thread.renamed_by or owner_id), started_ms
-    ):
-        raise _WithheldError("no_thread")
-    if is_post:
-        return None
-    bits = await remote_permissions(link, access, owner_id) & access.permissions
-    if access.channel.type in FORUM_TYPES or not bits & P.CREATE_PUBLIC_THREADS:
-        raise _WithheldError("no_thread")
-    source_id = await link.find_counterpart(link.id, thread.id)
-    counts = await link.runtime.metadata.thread_counts([thread.id])
-    # A title often quotes the message that the thread starts from.
-    is_withheld = not source_id and any(count.starter_id for count in counts)
-    name = "Thread from Hearth" if is_withheld else thread.name
-    remote_id = await link.client.start_thread(access.channel, name, source_id)
-    if (taken := await link.find_stream(remote_id, remote=True)) and taken.id != thread.id:
-        raise _WithheldError("no_thread")
-    await link.runtime.write(link.thread_rows(thread.id, remote_id))
-    return await link.find_stream(thread.id)
-
-
-async def _build_body(
-    link: ChannelLink,
-    access: RemoteAccess,
-    stream: BridgeStream | None,
-    message: Message,
-    bits: int,
-) -> dict[str, Any]:
-    """Ping only unclaimed authors. Hearth has already notified everybody else."""
-    runtime = link.runtime
-    named = set(payloads.mentioned_ids(message.text, "@"))
-    user_ids = {*named, *message.mentions}
-    await runtime.load_users(user_ids)
-    authors = await runtime.metadata.get_authors(link.guild_id, user_ids) if user_ids else []
-    remote_ids = {author.id: author.foreign_id for author in authors if author.foreign_id}
-    mentions = {
-        f"<@{user.id}>": "@" + escape(user.global_name or user.imported_name or user.username)
-        for user in map(runtime.user, user_ids)
-    } | {f"<@{id}>": f"<@{remote_id}>" for id, remote_id in remote_ids.items()}
-    mentions |= await _map_roles_and_channels(link, access, message.text)
-    text = payloads.translate_text(message, mentions, {each.id for each in access.guild.emojis})
-    if stream and message.reference and message.type == MessageType.REPLY:
-        # A quote would reveal text that didn't cross, and keep text that is deleted later.
-        target = "a message on Hearth"
-        if id := await link.find_counterpart(stream.id, message.reference.message_id):
-            target = f"{link.client.url}/channels/{link.guild_id}/{stream.remote_id}/{id}"
-        pings = "".join(f"<@{remote_ids[id]}> " for id in remote_ids.keys() - named)
-        text = f"-# Reply to {pings}{target}\n{text}"
-    pinged = [str(remote_ids[id]) for id in message.mentions if id in remote_ids]
-    return {
-        "content": text,
-        "embeds": payloads.select_embeds(message) if bits & P.EMBED_LINKS else [],
-        "allowed_mentions": {"parse": [], "users": pinged[:100]},
-    }
-
-
-async def _map_roles_and_channels(
-    link: ChannelLink, access: RemoteAccess, text: str
-) -> dict[str, str]:
-    """Replace those that Discord lacks. A channel becomes a link, as its name may be private."""
-    snapshot, mentions = await link.load_snapshot(), dict[str, str]()
-    for id in payloads.mentioned_ids(text, "@&"):
-        if id in snapshot.roles and all(role.id != id for role in access.guild.roles):
-            mentions[f"<@&{id}>"] = "@" + escape(snapshot.roles[id].name)
-    for id in payloads.mentioned_ids(text, "#"):
-        if id in snapshot.channels and id not in link.imported_parts:
-            mentions[f"<#{id}>"] = f"<{link.runtime.settings.origin}/channels/{link.guild_id}/{id}>"
-    return mentions | await link.map_thread_mentions(text)
-
-
-async def _build_author(link: ChannelLink, message: Message) -> dict[str, Any]:
-    runtime, member = link.runtime, (await link.load_snapshot()).members.get(message.author_id)
-    await runtime.load_users([message.author_id])
-    user, origin = display_author(message, runtime.user(message.author_id)), runtime.settings.origin
-    name = (member and member.nick) or user.global_name or user.username
-    fields = {"username": payloads.format_name(name, None if message.by_webhook else user.username)}
-    if user.avatar and origin.startswith("https://"):
-        fields["avatar_url"] = f"{origin}/cdn/avatars/{user.id}/{user.avatar}.png"
-    return fields
-
-
-async def _send(
-    link: ChannelLink,
-    message: Message,
-    body: dict[str, Any],
-    bits: int,
-    request: Callable[[dict[str, Any], Files], Awaitable[None]],
-) -> None:
-    """Send a message with its files. If Discord rejects those or the name, do without them."""
-    runtime, files = link.runtime, payloads.select_files(message) if bits & P.ATTACH_FILES else []
-    url = f"{runtime.settings.origin}/channels/{link.guild_id}/{message.channel_id}/{message.id}"
-    plain: dict[str, Any] = {"embeds": []}
-    if "username" in body:  # Discord doesn't publish its list of forbidden names.
-        plain["username"] = payloads.format_name("Member", f"ID {message.author_id}")
-    while True:
-        content = payloads.format_content(message, body["content"], files, url)
-        attachments = [
-            {
-                "id": str(index),
-                "filename": file.filename,
-                "title": file.title,
-                "description": file.description,
-            }
-            for index, file in enumerate(files)
+    async def queue_orphans(self) -> None:
+        """Queue the copies that should be gone."""
+        link, runtime = self._link, self._runtime
+        pairs = await runtime.metadata.list_orphaned_pairs(link.id)
+        pairs += await runtime.metadata.list_undeleted_pairs(link.id)
+        change = partial(BridgeChange, channel_id=link.id, is_removal=True)
+        changes = [
+            change(id=runtime.make_id(), stream_id=pair.stream_id, message_id=pair.id)
+            for pair in set(pairs)
         ]
+        if changes:
+            await runtime.write(changes)
+
+    async def _settle(self, changes: Sequence[BridgeChange], reason: str | None = None) -> None:
+        """Take changes off the queue, and tell their authors about a failure."""
+        for change in changes:
+            self._failing_since.pop(change.message_id, None)
+            if reason:
+                await self._link.report_failure(change.stream_id, change.message_id, reason)
+        await self._runtime.write([], changes)
+
+    # Posts
+
+    async def _post_next(self, waiting: list[BridgeChange]) -> float:
+        """Post the oldest message, or several as one if they would outrun Discord's limit."""
+        link, now = self._link, self._runtime.clock.now()
+        if not waiting:
+            return inf
+        wait_s = max(link.budget.wait_s(now), self._limited_until - now)
+        if wait_s > 0 and link.row.state == LIVE:
+            return wait_s
+        by_message = {change.message_id: change for change in waiting}
+        changes = [each for each in by_message.values() if each.stream_id == waiting[0].stream_id]
+        if len(by_message) <= link.budget.spare(now):
+            changes = changes[:1]
+        batch: dict[BridgeChange, Draft] = {}
         try:
-            uploads = [
-                (file.filename, b"".join([chunk async for chunk in runtime.blobs.read(file.blob)]))
-                for file in files
-            ]
-            return await request(body | {"content": content, "attachments": attachments}, uploads)
-        except BlobNotFoundError:
-            files = []
-        except DiscordRejectedError as denied:
-            is_invalid = denied.status == 400 and denied.code in (0, _INVALID_FORM)
-            if is_invalid and body | plain != body:
-                body = body | plain
-            elif files and (denied.status == 413 or is_invalid):
-                files = []
-            else:
+            await self._post(changes, batch)
+        except RateLimitedError as limit:
+            self._limited_until = self._runtime.clock.now() + limit.wait_s
+        except _FAILURES as error:
+            failed = [*batch] or changes[:1]
+            if await self._gives_up([change.message_id for change in failed], error):
+                await recover_post(link)
+                is_posted = await link.find_pair(failed[0].message_id)
+                await self._settle(failed, None if is_posted else "rejected")
+        return 0.0
+
+    async def _post(self, changes: list[BridgeChange], batch: dict[BridgeChange, Draft]) -> None:
+        """Fill `batch` with the first changes that can share a post, and send it."""
+        link = self._link
+        channel = await link.load_channel(changes[0].stream_id)
+        messages = [await self._fetch(channel, change.message_id) for change in changes]
+        access = await link.verify()
+        if self._must_wait:
+            return
+        for change, message in zip(changes, messages, strict=True):
+            try:
+                draft = await self._draft_post(access, channel, message)
+            except WithheldError as withheld:
+                await self._settle([change], withheld.reason)
+                if batch:
+                    continue
+                return
+            except _FAILURES:
+                if batch:
+                    break  # It fails again when it is the first.
                 raise
+            if batch and not self._can_combine([*batch.values(), draft]):
+                break
+            batch[change] = draft
+        if access is None or channel is None:
+            return
+        chosen, stream = [*batch.values()], await link.find_stream(channel.id)
+        if await self._is_overtaken(channel, chosen):
+            return
+        fields = drafts.post_fields(chosen)
+        if stream is None:
+            fields |= forum_fields(access.channel, channel.name, channel.applied_tags)
+        pair = partial(BridgePair, channel_id=link.id, stream_id=channel.id)
+        pairs = [pair(id=d.message.id, version=drafts.local_version(d.message)) for d in chosen]
+        request = partial(post_once, link, pairs, stream)
+        if len(chosen) == 1:
+            await drafts.send_alone(link, chosen[0], fields, request)
+        else:
+            await drafts.send_combined(chosen, fields, request)
+        link.status.lag_ms[link.id] = max(self._runtime.wall_ms() - created_ms(pairs[0].id), 0)
+        await self._settle([*batch])
+
+    async def _draft_post(
+        self, access: RemoteAccess | None, channel: Channel | None, message: Message | None
+    ) -> Draft:
+        link = self._link
+        if channel is None or message is None:
+            raise WithheldError
+        if message.bridge != OUTBOUND:  # An edit during a pause has removed its mark.
+            raise WithheldError(None if message.bridge else "paused")
+        if message.flags & MessageFlag.LOADING:  # Its completion queues it again.
+            raise WithheldError
+        if access is None:
+            raise WithheldError("paused")
+        bits = await self._admit(access, channel, message, is_edit=False)
+        stream = await link.find_stream(channel.id)
+        if stream is None:
+            stream = await open_thread(link, access, channel, is_post=message.id == channel.id)
+        return await drafts.build_draft(link, stream, message, bits)
+
+    async def _is_overtaken(self, channel: Channel, chosen: list[Draft]) -> bool:
+        """Return whether moderation has come in while Discord was slow to answer the checks."""
+        for draft in chosen:
+            message = await self._fetch(channel, draft.message.id)
+            if message is None or message.edited_at_ms != draft.message.edited_at_ms:
+                return True
+        removals = await self._runtime.metadata.list_bridge_changes(self._link.id, "removals", 1)
+        return bool(removals) and not self._has_turn
+
+    def _can_combine(self, chosen: list[Draft]) -> bool:
+        for draft in chosen:
+            id, channel_id = draft.message.id, draft.message.channel_id
+            # One of several may have caused a failure, and a forum post starts its thread.
+            if id in self._failing_since or id == channel_id:
+                return False
+            if not draft.is_plain or draft.flags != chosen[0].flags:
+                return False
+        return fit_together([draft.part for draft in chosen])
+
+    # Edits and removals
+
+    async def _revise(self, change: BridgeChange) -> None:
+        """Make the post that shows a message match Hearth. Safe to repeat."""
+        link = self._link
+        pair = await link.find_pair(change.message_id)
+        channel = await link.load_channel(change.stream_id)
+        stream = await link.find_stream(change.stream_id)
+        if pair and pair.outbound and pair.removed:
+            message = await self._fetch(channel, pair.id)
+            if message and message.bridge == OUTBOUND:  # Its deletion was undone.
+                await link.report_failure(pair.stream_id, pair.id, "removed")
+        elif pair and pair.outbound and stream:
+            if change.is_removal or not await self._edit(channel, stream, pair):
+                await self._remove(channel, stream, pair)
+            elif self._must_wait:
+                return
+        await self._settle([change])
+
+    async def _edit(self, channel: Channel | None, stream: BridgeStream, pair: BridgePair) -> bool:
+        """Send an edit. If it can't cross, return False: it may retract what the copy says."""
+        link, message = self._link, await self._fetch(channel, pair.id)
+        if channel is None or message is None or message.bridge != OUTBOUND:
+            return False
+        if (version := drafts.local_version(message)) == pair.version:
+            return True
+        try:
+            if (access := await link.verify()) is None:
+                if self._must_wait:
+                    return True
+                raise WithheldError("paused")
+            bits = await self._admit(access, channel, message, is_edit=True)
+            draft = await drafts.build_draft(link, stream, message, bits)
+            await self._rewrite(channel, stream, replace(pair, version=version), draft)
+        except WithheldError as withheld:
+            reason = withheld.reason or "removed"
+        except _FAILURES as error:
+            if not await self._gives_up([pair.id], error):
+                return True
+            reason = "rejected"
+        else:
+            return True
+        await link.report_failure(stream.id, pair.id, reason)
+        return False
+
+    async def _remove(
+        self, channel: Channel | None, stream: BridgeStream, pair: BridgePair
+    ) -> None:
+        """Take a message off Discord. If that fails, `queue_orphans` tries again later."""
+        link, message = self._link, await self._fetch(channel, pair.id)
+        if message and message.bridge == OUTBOUND and pair.version != UNDELETED:
+            return  # Its deletion was undone in time.
+        removed = replace(pair, removed=True, version="")
+        try:
+            await self._rewrite(channel, stream, removed, None)
+        except DiscordRejectedError as denied:
+            is_gone = denied.code in (UNKNOWN_MESSAGE, UNKNOWN_CHANNEL)
+            if not (await self._handle_lost_webhook(denied) or is_gone):
+                removed = replace(pair, version=UNDELETED)
+            await self._runtime.write([removed])
+        except _FAILURES as error:
+            await link.require_discord()
+            logger.warning("bridge failed to remove a copy id=%d error=%r", pair.id, error)
+            link.cleanup_at = min(link.cleanup_at, self._runtime.clock.now() + CLEANUP_RETRY_S)
+            await self._runtime.write([replace(pair, version=UNDELETED)])
+        if message and message.bridge in (OUTBOUND, None):
+            await link.report_failure(stream.id, pair.id, "removed")
+
+    async def _rewrite(
+        self, channel: Channel | None, stream: BridgeStream, pair: BridgePair, draft: Draft | None
+    ) -> None:
+        """Replace or remove one message of a post, and store `pair` afterward."""
+        link, pairs = self._link, await self._link.list_pairs(pair.remote_id)
+        request = partial(link.client.change, link.webhook(stream.remote_id), pair.remote_id)
+        shown, rows = {pair.id: draft} if draft else {}, [pair]
+        for other in pairs:
+            if other.id != pair.id and not other.removed:
+                if kept := await self._redraft(channel, stream, other):
+                    shown[other.id] = kept
+                    rows.append(replace(other, version=drafts.local_version(kept.message)))
+                else:
+                    rows.append(replace(other, removed=True, version=""))
+        chosen = [shown[id] for id in sorted(shown)]
+        if not chosen:
+            await request(None)
+        elif len(pairs) == 1:
+            await drafts.send_alone(link, chosen[0], drafts.edit_fields(chosen), request)
+        else:
+            await drafts.send_combined(chosen, drafts.edit_fields(chosen), request)
+        await self._runtime.write(rows)
+
+    async def _redraft(
+        self, channel: Channel | None, stream: BridgeStream, pair: BridgePair
+    ) -> Draft | None:
+        """Return another message of a combined post, unless it has changed and can't cross now."""
+        link, message = self._link, await self._fetch(channel, pair.id)
+        if channel is None or message is None:
+            return None
+        is_marked = message.bridge == OUTBOUND
+        if is_marked and drafts.local_version(message) == pair.version:
+            return await drafts.build_draft(link, stream, message, P.EMBED_LINKS)
+        with suppress(WithheldError, BlockedError):
+            if is_marked and (access := await link.verify()):
+                bits = await self._admit(access, channel, message, is_edit=True)
+                return await drafts.build_draft(link, stream, message, bits)
+        if message.bridge in (OUTBOUND, None):
+            await link.report_failure(stream.id, pair.id, "removed")
+        return None
+
+    # Both
+
+    async def _fetch(self, channel: Channel | None, id: int) -> Message | None:
+        return channel and await try_fetch_message(self._runtime, channel.id, id)
+
+    async def _admit(
+        self, access: RemoteAccess, channel: Channel, message: Message, *, is_edit: bool
+    ) -> int:
+        link, now = self._link, self._runtime.clock.now()
+        bits = await drafts.admit(link, access, channel, message, is_edit=is_edit)
+        if channel.is_thread and (stream := await link.find_stream(channel.id)):
+            state = (await link.client.get_thread(stream.remote_id)).thread_metadata
+            if state and state.locked:
+                raise WithheldError("rejected")
+        if now - self._failing_since.get(message.id, now) > UPLOAD_RETRY_S:
+            bits &= ~P.ATTACH_FILES
+        return bits
+
+    async def _gives_up(self, ids: list[int], error: Exception) -> bool:
+        """Return whether the message of a failed request stays in Hearth. An outage raises."""
+        now = self._runtime.clock.now()
+        if isinstance(error, DiscordRejectedError):
+            if await self._handle_lost_webhook(error):
+                return not self._must_wait
+        elif isinstance(error, ImportSourceError):
+            since = {id: self._failing_since.pop(id, now) for id in ids}
+            if error.reason == "rate_limited":
+                raise error
+            await self._link.require_discord()
+            self._failing_since |= since
+            if error.reason != "two_factor_required" and now - since[ids[0]] < MESSAGE_RETRY_S:
+                raise error
+        else:
+            logger.error("bridge failed to send a message id=%d", ids[0], exc_info=error)
+        if len(ids) > 1:  # Each is tried alone, to find the cause.
+            self._failing_since |= dict.fromkeys(ids, now)
+        return len(ids) == 1
+
+    async def _handle_lost_webhook(self, denied: DiscordRejectedError) -> bool:
+        if is_lost := denied.code in WEBHOOK_GONE:
+            await self._link.pause("webhook_deleted")
+            await self._link.update(webhook_token=None)
+        return is_lost

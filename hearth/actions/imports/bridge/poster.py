@@ -1,51 +1,54 @@
 """Posts through a webhook exactly once.
 
-Webhooks have no nonce. So a pair is stored before each post, and a channel has one post in flight.
+Webhooks have no nonce. So pairs are stored before each post, and a channel has one post in flight.
 If the response is lost, the webhook's only message without a pair must be that post.
 """
 
 import asyncio
+from collections.abc import Sequence
 from contextlib import suppress
 from typing import Any
 
 from msgspec.structs import replace
 
 from hearth.actions.imports import ledger
-from hearth.actions.imports.bridge.link import BlockedError, ChannelLink
+from hearth.actions.imports.bridge.link import CLOCK_MARGIN_MS, BlockedError, ChannelLink
 from hearth.core.commits import Entity
 from hearth.core.guilds.channels import FORUM_TYPES
-from hearth.core.imports.bridge.models import BridgePair, BridgeStream
+from hearth.core.imports.bridge.models import BridgePair, BridgeStream, digest_title
 from hearth.core.imports.bridge.payloads import BRIDGE_NAME
 from hearth.core.imports.bridge.ports import UNKNOWN_CHANNEL, Files
 from hearth.core.imports.foreign import ForeignChannel
-from hearth.core.imports.ports import DiscordRejectedError
+from hearth.core.imports.ports import DiscordRejectedError, RateLimitedError
 from hearth.core.permissions import P
 
-SETTLE_S = 1.0
-"""Time for an interrupted request to take effect. `inbound.py` deletes an even later duplicate."""
+SETTLE_S, MAX_LATENESS_MS = 1.0, 300_000
+"""How long an interrupted request usually needs to take effect, and how long it may need."""
 
-CLOCK_MARGIN_MS = 10_000
+MAX_NOTICE_WAIT_S = 60.0
 
 _REQUIRE_TAG = 1 << 4
 
 
 async def post_once(
     link: ChannelLink,
-    pair: BridgePair,
+    pairs: Sequence[BridgePair],
     stream: BridgeStream | None,
     body: dict[str, Any],
     files: Files = (),
 ) -> None:
     """Post into a stream, or start a forum post. Call `recover_post` before the next attempt."""
     target = link.webhook(stream.remote_id if stream else 0)
-    pair = replace(pair, outbound=True, after_id=link.client.current_id(-CLOCK_MARGIN_MS))
-    await link.runtime.write([pair, stream] if stream else [pair])
+    after_id = link.client.current_id(-CLOCK_MARGIN_MS)
+    pairs = [replace(pair, outbound=True, after_id=after_id) for pair in pairs]
+    await link.runtime.write([*pairs, stream] if stream else pairs)
     try:
         remote_id = await link.client.post(target, body, files)
-    except DiscordRejectedError:
-        await link.runtime.write([], [pair])
+    except (DiscordRejectedError, RateLimitedError):
+        await link.runtime.write([], pairs)
         raise
-    await _confirm(link, pair, remote_id, is_post=stream is None)
+    link.budget.record(link.runtime.clock.now())
+    await _confirm(link, pairs, remote_id, body.get("thread_name"))
 
 
 async def post_notice(link: ChannelLink, channel: ForeignChannel, id: int, text: str) -> None:
@@ -57,7 +60,13 @@ async def post_notice(link: ChannelLink, channel: ForeignChannel, id: int, text:
             body |= forum_fields(channel, BRIDGE_NAME, ())
         else:
             stream = await link.find_stream(link.id)
-        await post_once(link, pair, stream, body)
+        while True:
+            try:
+                return await post_once(link, [pair], stream, body)
+            except RateLimitedError as limit:
+                if limit.wait_s > MAX_NOTICE_WAIT_S:
+                    raise
+                await asyncio.sleep(limit.wait_s)
 
 
 def forum_fields(forum: ForeignChannel, title: str, tag_ids: tuple[int, ...]) -> dict[str, Any]:
@@ -70,8 +79,9 @@ def forum_fields(forum: ForeignChannel, title: str, tag_ids: tuple[int, ...]) ->
 
 async def recover_post(link: ChannelLink) -> None:
     """Find out whether a post without a response has arrived."""
-    if (pair := await link.find_pair(0, remote=True)) is None:
+    if not (pairs := await link.list_pairs(0)):
         return
+    pair = pairs[0]
     await asyncio.sleep(SETTLE_S)
     try:
         access = await link.fetch_access()
@@ -79,12 +89,14 @@ async def recover_post(link: ChannelLink) -> None:
             raise BlockedError("missing_permissions")
         is_post = access.channel.type in FORUM_TYPES and pair.stream_id in (pair.id, link.id)
         if remote_id := await (_find_post if is_post else _find_message)(link, pair):
-            await _confirm(link, pair, remote_id, is_post=is_post)
+            title = (await link.client.get_thread(remote_id)).name if is_post else None
+            await _confirm(link, pairs, remote_id, title)
             return
     except DiscordRejectedError as denied:
         if denied.code != UNKNOWN_CHANNEL:
             raise
-    await link.runtime.write([], [pair])
+    link.retried = pair.stream_id, pair.after_id, link.client.current_id(MAX_LATENESS_MS)
+    await link.runtime.write([], pairs)
 
 
 async def _find_message(link: ChannelLink, pair: BridgePair) -> int | None:
@@ -108,11 +120,15 @@ async def _find_post(link: ChannelLink, pair: BridgePair) -> int | None:
     return None
 
 
-async def _confirm(link: ChannelLink, pair: BridgePair, remote_id: int, *, is_post: bool) -> None:
-    rows: list[Entity] = [
-        replace(pair, remote_id=remote_id),
-        ledger.build_page(pair.stream_id, [remote_id]),
-    ]
-    if is_post:  # A notice has no local thread.
-        rows += link.thread_rows(pair.id if pair.stream_id == pair.id else remote_id, remote_id)
+async def _confirm(
+    link: ChannelLink, pairs: Sequence[BridgePair], remote_id: int, title: str | None
+) -> None:
+    """Store a post's ID. If it has a title, it has started a thread."""
+    first = pairs[0]
+    rows: list[Entity] = [replace(pair, remote_id=remote_id) for pair in pairs]
+    rows.append(ledger.build_page(first.stream_id, [remote_id]))
+    if title is not None and first.stream_id == first.id:
+        rows += link.thread_rows(first.id, remote_id, digest_title(title), outbound=True)
+    elif title is not None:  # A notice gets a local thread only if somebody replies.
+        rows += link.thread_rows(link.runtime.make_id(), remote_id)
     await link.runtime.write(rows)

@@ -2,11 +2,14 @@
 
 from collections.abc import Sequence
 
+import msgspec
 from msgspec.structs import replace
 
 from hearth.actions.imports.bridge.link import ChannelLink
 from hearth.actions.messages.automod import find_profile_violation, with_hold
 from hearth.core.errors import MISSING_PERMISSIONS, UNKNOWN_CHANNEL, ApiError
+from hearth.core.guilds.audit_log import AuditAction
+from hearth.core.guilds.channels import ChannelType
 from hearth.core.guilds.members import Hold, Member
 from hearth.core.ids import created_ms
 from hearth.core.imports.authors import author_hashes
@@ -16,6 +19,8 @@ from hearth.core.imports.claims.models import ImportedAuthor
 from hearth.core.operations import Principal
 from hearth.core.permissions import ALL_PERMISSIONS, P, has_permission
 from hearth.runtime.scopes import ChannelScope
+
+_AUDIT_PAGE_SIZE = 100
 
 
 class InboundScope(ChannelScope):
@@ -30,12 +35,14 @@ class InboundScope(ChannelScope):
         roleless = Member(guild_id=self.aggregate.id, user_id=user_id, joined_at_ms=0)
         self.member = snapshot.members.get(user_id, roleless)
         self._permissions = P.VIEW_CHANNEL | P.SEND_MESSAGES | P.BYPASS_SLOWMODE
+        if channel.locked:  # `require_unsanctioned` decides which locks count.
+            self._permissions |= P.MANAGE_THREADS
 
 
-async def admit_author(link: ChannelLink, channel_id: int, author_id: int) -> InboundScope:
-    """Return an imported author's scope. Raise if they or their claimant may not write here."""
-    runtime, metadata, guild_id = link.runtime, link.runtime.metadata, link.guild_id
-    claims = await metadata.get_claims(guild_id, [author_id])
+async def open_scope(link: ChannelLink, channel_id: int, author_id: int) -> InboundScope:
+    """Return the scope of an imported author, or of their claimant."""
+    runtime, guild_id = link.runtime, link.guild_id
+    claims = await runtime.metadata.get_claims(guild_id, [author_id])
     user_id = claims[0].user_id if claims else author_id
     await runtime.load_users([user_id])
     await link.load_channel(channel_id)
@@ -45,14 +52,21 @@ async def admit_author(link: ChannelLink, channel_id: int, author_id: int) -> In
     )
     scope = InboundScope(runtime, aggregate, caller, {"channel_id": channel_id})
     scope.authorize()
+    return scope
+
+
+async def require_unsanctioned(link: ChannelLink, scope: InboundScope, author_id: int) -> None:
+    """Raise if an imported author or their claimant may not write in the scope's channel."""
+    runtime, metadata, guild_id = link.runtime, link.runtime.metadata, link.guild_id
+    user_id = scope.caller.user_id
     assert scope.member is not None
     member, timeout_ms = scope.member, scope.member.communication_disabled_until_ms
     if user_id not in scope.snapshot.members:
         member = with_hold(member, await find_profile_violation(scope, member))
-        for departure in await metadata.list_departures(guild_id, [user_id]) if claims else ():
+        for departure in await metadata.list_departures(guild_id, [user_id]):
             timeout_ms = departure.timeout_until_ms
     if (
-        scope.channel.locked
+        (scope.channel.locked and "locked" in await list_local_changes(link, scope.channel.id))
         or member.holds & Hold.AUTOMOD
         or (timeout_ms or 0) > runtime.wall_ms()
         or await metadata.bans_for_users(guild_id, [author_id, user_id])
@@ -60,29 +74,72 @@ async def admit_author(link: ChannelLink, channel_id: int, author_id: int) -> In
         or await _is_muted(link, scope, member, author_id)
     ):
         raise ApiError(MISSING_PERMISSIONS)
-    return scope
+
+
+async def list_local_changes(link: ChannelLink, thread_id: int) -> set[str]:
+    """Return the fields of a thread that somebody has set in Hearth. Discord decides the others."""
+    entries = await link.runtime.metadata.audit_entries(
+        link.guild_id, _AUDIT_PAGE_SIZE, action_type=AuditAction.THREAD_UPDATE, target_id=thread_id
+    )
+    if len(entries) == _AUDIT_PAGE_SIZE:
+        return {"locked", "applied_tags"}
+    changes = (change for each in entries for change in msgspec.json.decode(each.changes or b"[]"))
+    return {change["key"] for change in changes}
 
 
 async def _is_muted(link: ChannelLink, scope: InboundScope, member: Member, author_id: int) -> bool:
-    """Return whether Hearth denies what an author's roles allow on Discord.
+    """Return whether Hearth denies an author the sending that the same roles allow on Discord.
 
-    Hearth can't mirror other ways to post there, such as a personal overwrite or a webhook.
+    Any other difference isn't moderation: a hidden channel, or a way to post that Hearth lacks.
     """
     snapshot, channel = scope.snapshot, scope.channel
+    if channel.is_thread:  # Discord has checked who belongs to a private or a locked one.
+        channel = replace(channel, type=int(ChannelType.PUBLIC_THREAD), locked=False)
 
-    def may_post(roles: Sequence[int]) -> bool:
+    def may(permission: int, roles: Sequence[int]) -> bool:
         merged = replace(member, roles=(*member.roles, *roles), holds=0)
-        return has_permission(snapshot, merged, channel, P.SEND_MESSAGES, link.runtime.wall_ms())
+        return has_permission(snapshot, merged, channel, permission, link.runtime.wall_ms())
 
     author = next(iter(await link.runtime.metadata.get_authors(link.guild_id, [author_id])), None)
-    if may_post(author.roles if author else ()):
+    if may(P.SEND_MESSAGES, author.roles if author else ()):
         return False
     remote = author and author.foreign_id and await link.client.get_member(author.foreign_id)
     roles = [id for id in remote.roles if id in snapshot.roles] if remote else []
-    if may_post(roles):
+    overwrites = snapshot.channels[link.id].overwrites
+    own = (each for each in overwrites if each.id in (member.user_id, *member.roles))
+    is_jailed = any(each.deny & P.SEND_MESSAGES for each in own)
+    if may(P.SEND_MESSAGES, roles) or not (is_jailed or may(P.VIEW_CHANNEL, roles)):
         return False
+    access = await link.fetch_access()
+    unmirrored = {each.id for each in access.channel.permission_overwrites or ()}
+    unmirrored -= {each.id for each in overwrites}
+    unmirrored |= {role.id for role in access.guild.roles if role.permissions & P.ADMINISTRATOR}
+    roles = [id for id in roles if id not in unmirrored]
     needs = P.VIEW_CHANNEL | (P.SEND_MESSAGES_IN_THREADS if channel.is_thread else P.SEND_MESSAGES)
-    return link.client.get_permissions(await link.fetch_access(), 0, roles) & needs == needs
+    return link.client.get_permissions(access, 0, roles) & needs == needs
+
+
+async def find_author(link: ChannelLink, remote_id: int) -> ImportedAuthor | None:
+    """Return the imported author of a Discord account, even an erased one."""
+    metadata = link.runtime.metadata
+    origin = await metadata.get_import_origin(link.guild_id)
+    assert origin is not None
+    mark, _ = author_hashes(link.runtime.settings.key, origin, remote_id)
+    return next(iter(await metadata.get_authors_by_hash(link.guild_id, [mark])), None)
+
+
+async def remember_member(link: ChannelLink, member: BridgeMember, *, is_ban: bool) -> bool:
+    """Store what Discord forgets when a member leaves. Return whether a claimant has changed."""
+    metadata, author = link.runtime.metadata, await find_author(link, member.id)
+    if author is None:
+        return False
+    member, seen = replace(member, id=author.id), await metadata.get_bridge_member(author.id)
+    if is_ban and seen:
+        member = replace(seen, is_banned=member.is_banned)
+    if member == seen:
+        return False
+    await link.runtime.write([member])
+    return bool(await metadata.get_claims(link.guild_id, [author.id]))
 
 
 async def remote_permissions(

@@ -19,9 +19,13 @@ async def save_state(
     """Store a channel's state. The caller holds the guild's lock."""
     channel = aggregate.snapshot and aggregate.snapshot.channels.get(row.id)
     changed: list[Channel] = []
-    if channel and (row.state == LIVE) != (channel.bridge is not None):
-        bridge = None if channel.bridge else ChannelBridge(row.local_audience, runtime.make_id())
-        changed.append(replace(channel, bridge=bridge))
+    if channel is not None:
+        bridge = None
+        if row.state == LIVE:
+            bridge = channel.bridge or ChannelBridge("", runtime.make_id())
+            bridge = replace(bridge, agreement=row.agreement)
+        if bridge != channel.bridge:
+            changed.append(replace(channel, bridge=bridge))
     events = [*map(ChannelUpdate, changed), *map(AuditLogEntryCreate, audit)]
     await runtime.commit(aggregate, [*changed, *audit], [], events, [row])
 

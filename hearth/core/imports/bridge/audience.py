@@ -1,12 +1,13 @@
-"""Describes who can read a channel, so that the bridge notices any change."""
+"""Compares the groups that can read a channel on each side. Single people don't count."""
 
-from collections.abc import Collection, Iterable
-from hashlib import sha256
-from typing import NamedTuple
+from collections.abc import Collection, Container, Iterable
+
+from msgspec.structs import replace
 
 from hearth.core.guilds.channels import FORUM_TYPES, Channel, ChannelType, Overwrite
 from hearth.core.guilds.models import Snapshot
 from hearth.core.guilds.roles import Role
+from hearth.core.imports.bridge.models import Agreement, Audience, Difference
 from hearth.core.imports.foreign import ForeignChannel, ForeignGuild, ForeignOverwrite, ForeignRole
 from hearth.core.permissions import P
 
@@ -15,74 +16,163 @@ BRIDGEABLE_TYPES = FORUM_TYPES | {ChannelType.GUILD_TEXT, ChannelType.GUILD_ANNO
 _READ = P.VIEW_CHANNEL | P.READ_MESSAGE_HISTORY
 _ADULT_GUILD_LEVELS = (1, 3)
 
-
-class Audience(NamedTuple):
-    """The readers of a channel. It ignores who has which role, and administrators."""
-
-    everyone: int
-    exceptions: list[tuple[int, int, int]]
-    viewers: dict[int, bool]
-    """Whether each ordinary role can view the channel."""
-    is_adult: bool
-    is_published: bool
-
-    @property
-    def digest(self) -> str:
-        """A value that changes with the audience."""
-        facts = self.everyone, self.exceptions, self.is_adult, self.is_published
-        return sha256(repr(facts).encode()).hexdigest()[:32]
-
-    def resembles(self, other: "Audience") -> bool:
-        """Return whether both are open, or private to the same shared roles, for the same ages."""
-        if (self.everyone ^ other.everyone) & P.VIEW_CHANNEL or self.is_adult != other.is_adult:
-            return False
-        has_same_roles = all(other.viewers.get(id, can) == can for id, can in self.viewers.items())
-        return has_same_roles or bool(self.everyone & P.VIEW_CHANNEL)
+_BARRED = -1
+"""The access of a role that takes the channel away from people who could otherwise read it."""
 
 
 def local_audience(snapshot: Snapshot, channel: Channel) -> Audience:
     """Return the audience of a channel in Hearth."""
     guild = snapshot.required_guild
-    readers = _readers(guild.id, snapshot.roles.values(), channel.overwrites)
-    is_adult = channel.nsfw or guild.nsfw_level in _ADULT_GUILD_LEVELS
-    return Audience(*readers, is_adult, channel.published)
+    bot_role_ids = {role.id for role in snapshot.roles.values() if role.bot_id}
+    audience = _build_audience(guild.id, snapshot.roles.values(), bot_role_ids, channel.overwrites)
+    return replace(audience, is_adult=channel.nsfw or guild.nsfw_level in _ADULT_GUILD_LEVELS)
 
 
 def remote_audience(guild: ForeignGuild, channel: ForeignChannel) -> Audience:
     """Return the audience of a channel on Discord."""
-    readers = _readers(guild.id, guild.roles, channel.permission_overwrites or ())
-    return Audience(*readers, channel.nsfw or guild.nsfw_level in _ADULT_GUILD_LEVELS, False)
+    bot_role_ids = {role.id for role in guild.roles if "bot_id" in role.tags}
+    overwrites = channel.permission_overwrites or ()
+    audience = _build_audience(guild.id, guild.roles, bot_role_ids, overwrites)
+    return replace(audience, is_adult=channel.nsfw or guild.nsfw_level in _ADULT_GUILD_LEVELS)
 
 
-def _readers(
+def _build_audience(
     guild_id: int,
-    all_roles: Collection[Role | ForeignRole],
+    roles: Collection[Role | ForeignRole],
+    bot_role_ids: set[int],
     overwrites: Iterable[Overwrite | ForeignOverwrite],
-) -> tuple[int, list[tuple[int, int, int]], dict[int, bool]]:
-    roles = {role.id: role.permissions for role in all_roles}
-    rules = {each.id: (each.allow & _READ, each.deny & _READ) for each in overwrites}
-    allow, deny = rules.pop(guild_id, (0, 0))
-    base = roles.get(guild_id, 0)
-    everyone = _READ if base & P.ADMINISTRATOR else base & _READ & ~deny | allow
-    grants = [(id, bits & _READ & ~deny & ~everyone, 0) for id, bits in roles.items()]
-    granted = everyone  # Allowing these changes nothing, unless another overwrite denies them.
-    for _, denied in rules.values():
-        granted &= ~denied
-    exceptions = [*grants, *((id, bits & ~granted, denied) for id, (bits, denied) in rules.items())]
-    viewers: dict[int, bool] = {}
-    for role in all_roles:
-        if not (role.managed or role.permissions & P.ADMINISTRATOR):
-            allowed, denied = rules.get(role.id, (0, 0))
-            bits = (everyone | role.permissions & ~deny) & ~denied | allowed
-            viewers[role.id] = bool(bits & P.VIEW_CHANNEL)
-    return everyone, sorted(each for each in exceptions if any(each[1:])), viewers
+) -> Audience:
+    rules = {each.id: each for each in overwrites}
+
+    def apply(id: int, bits: int) -> int:
+        rule = rules.get(id)
+        return bits & ~rule.deny | rule.allow if rule else bits
+
+    granted = {role.id: role.permissions for role in roles}
+    base = granted.pop(guild_id, 0)
+    if base & P.ADMINISTRATOR:
+        return Audience(everyone=_READ)
+    exempt = bot_role_ids | {id for id, bits in granted.items() if bits & P.ADMINISTRATOR}
+    inherited = {id: apply(guild_id, base | granted[id]) for id in granted.keys() - exempt}
+    everyone = _access(apply(guild_id, base))
+    # A role's overwrite that allows beats another's that denies, so only inherited access is lost.
+    can_bar = bool(everyone) or any(map(_access, inherited.values()))
+    access = {id: _access(apply(id, bits)) for id, bits in inherited.items()}
+    for id in access.keys() & rules.keys():
+        if can_bar and not access[id] and rules[id].deny & P.VIEW_CHANNEL:
+            access[id] = _BARRED
+    return Audience(
+        everyone=everyone,
+        roles={id: bits for id, bits in access.items() if bits != everyone},
+        exempt=tuple(sorted(exempt)),
+    )
+
+
+def _access(permissions: int) -> int:
+    return permissions & _READ if permissions & P.VIEW_CHANNEL else 0
+
+
+def _differences(here: Audience, there: Audience) -> set[Difference]:
+    found = {(0, here.everyone, there.everyone)}
+    for id in (here.roles.keys() | there.roles.keys()) - {*here.exempt, *there.exempt}:
+        found.add((id, here.roles.get(id, here.everyone), there.roles.get(id, there.everyone)))
+    return {each for each in found if each[1] != each[2]}
+
+
+def is_wider(here: Audience, there: Audience, accepted: Iterable[Difference] = ()) -> bool:
+    """Return whether `here` has a group that `there` excludes, other than the accepted ones."""
+    ignored = {id for id, _, _ in accepted}
+    # More bits mean more access, because the history is of no use without the channel.
+    has_more = (
+        ours > theirs for id, ours, theirs in _differences(here, there) if id not in ignored
+    )
+    return there.is_adult > here.is_adult or any(has_more)
+
+
+def holds(agreement: Agreement, here: Audience) -> bool:
+    """Return whether the sides match, apart from the differences that were accepted."""
+    there = agreement.remote
+    return here.is_adult == there.is_adult and _differences(here, there) <= {*agreement.accepted}
+
+
+def propose(
+    snapshot: Snapshot,
+    channel: Channel,
+    guild: ForeignGuild,
+    remote: ForeignChannel,
+    before: Agreement | None = None,
+) -> Agreement:
+    """Return what an owner agrees to by connecting. A role that one side lacks can never match."""
+    one_sided = snapshot.roles.keys() ^ {role.id for role in guild.roles}
+    before = before or Agreement(Audience(everyone=0))
+    return _renew(before, local_audience(snapshot, channel), guild, remote, one_sided)
+
+
+def adopt(proposed: Agreement, here: Audience) -> Agreement:
+    """Also accept what versions without agreements let an owner connect."""
+    accepted = {*proposed.accepted}
+    for difference in _differences(here, proposed.remote):
+        id, local, remote = difference
+        if (local > 0) == (remote > 0) or (id and here.everyone):
+            accepted.add(difference)
+    return replace(proposed, accepted=tuple(sorted(accepted)))
+
+
+def follow(
+    agreement: Agreement,
+    here: Audience,
+    guild: ForeignGuild,
+    remote: ForeignChannel,
+    imported: Container[int],
+) -> Agreement:
+    """Return an agreement with Discord's current audience, and with its harmless changes."""
+    # The import's next round brings a new role as it is, but not the overwrites for it.
+    coming = {role.id for role in guild.roles if role.id not in imported}
+    coming -= {each.id for each in remote.permission_overwrites or ()}
+    return _renew(agreement, here, guild, remote, coming)
+
+
+def _renew(
+    before: Agreement,
+    here: Audience,
+    guild: ForeignGuild,
+    remote: ForeignChannel,
+    accepted_roles: Container[int],
+) -> Agreement:
+    there, role_ids = remote_audience(guild, remote), {role.id for role in guild.roles}
+    # The import's copy of a bot's role outlasts the bot.
+    exempt = {*there.exempt, *(id for id in before.remote.exempt if id not in role_ids)}
+    there = replace(there, exempt=tuple(sorted(exempt)))
+    found = sorted(_differences(here, there))
+    accepted = (each for each in found if each in before.accepted or each[0] in accepted_roles)
+    return Agreement(there, tuple(accepted))
+
+
+def personal_access(
+    overwrites: Iterable[Overwrite | ForeignOverwrite], *, is_open: bool
+) -> dict[int, bool]:
+    """Return the users whom an overwrite of their own admits to a channel, or keeps out of it."""
+    access: dict[int, bool] = {}
+    for each in overwrites:
+        is_admitted = bool(each.allow & P.VIEW_CHANNEL)
+        if each.type == 1 and (not is_open if is_admitted else each.deny & P.VIEW_CHANNEL):
+            access[each.id] = is_admitted
+    return access
+
+
+def bridged_root(snapshot: Snapshot, channel: Channel | None) -> Channel | None:
+    """Return the live channel whose bridge covers a channel or a public thread."""
+    if channel and channel.is_thread and channel.type != ChannelType.PRIVATE_THREAD:
+        channel = snapshot.channels.get(channel.parent_id or 0)
+    return channel if channel and channel.bridge else None
 
 
 def bridged_since(snapshot: Snapshot, channel: Channel | None) -> int | None:
-    """Return the ID above which a channel's or thread's messages cross, or None if none do now."""
-    if channel and channel.is_thread and channel.type != ChannelType.PRIVATE_THREAD:
-        channel = snapshot.channels.get(channel.parent_id or 0)
-    if channel is None or channel.bridge is None:
+    """Return the ID since which text in a channel or thread crosses, or None if none does now."""
+    root = bridged_root(snapshot, channel)
+    if root is None or root.bridge is None:
         return None
-    is_unchanged = local_audience(snapshot, channel).digest == channel.bridge.audience
-    return channel.bridge.since_id if is_unchanged else None
+    agreement = root.bridge.agreement
+    if agreement and not holds(agreement, local_audience(snapshot, root)):
+        return None
+    return root.bridge.since_id

@@ -8,9 +8,17 @@ from hearth.core.imports.forms import ReasonObject
 
 
 class BridgeToggle(Struct):
-    """Whether the messages of a channel, or of a user, cross the bridge."""
+    """Whether a user's messages cross the bridge."""
 
     enabled: bool
+
+
+class BridgeChannelForm(Struct):
+    """Whether a channel's messages cross the bridge."""
+
+    enabled: bool
+    drop_backlog: bool = False
+    """When resuming, leave out the messages that have waited on Discord."""
 
 
 class BridgeFinishForm(Struct):
@@ -36,6 +44,10 @@ class BridgeChannelObject(Struct, kw_only=True):
     """The number of copies that Discord has refused to delete so far."""
     lag_ms: int | None
     """The age of the oldest queued change, or else the delay of the last message."""
+    has_backlog: bool
+    """Whether resuming would deliver the messages that were written on Discord meanwhile."""
+    one_sided: list[str]
+    """The names of the people and roles that can read the channel on only one side."""
 
 
 class BridgeObject(Struct, kw_only=True):
@@ -52,3 +64,5 @@ class BridgeObject(Struct, kw_only=True):
     """Imported authors who wrote on either side in the last 30 days."""
     arrived_members: int
     channels: list[BridgeChannelObject]
+    gaps: list[ReasonObject]
+    """The messages that Finish couldn't bring to Hearth, by reason and channel."""

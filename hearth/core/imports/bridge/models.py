@@ -1,5 +1,7 @@
 """Stored bridge state. A channel has the same ID on both sides, but messages and threads don't."""
 
+from hashlib import sha256
+
 from msgspec import Struct
 
 from hearth.core.ids import created_ms
@@ -16,6 +18,43 @@ ANNOUNCEMENT_ID, LAST_NOTICE_ID = 1, 2
 UNDELETED = "undeleted"
 """The version of a copy that Discord has refused to delete."""
 
+NO_THREAD = "no thread"
+"""The digest of a title whose thread Hearth has refused, or which is the bridge's own notice."""
+
+OUTDATED_REASONS = "restored", "unknown_posts"
+"""Pauses after which Discord may know more than this data does. Nothing there is changed."""
+
+GAP_REASONS = (
+    "bridge_waiting",
+    "bridge_unreadable",
+    "bridge_dropped",
+    "bridge_incomplete",
+    "bridge_rejected",
+    "bridge_undeleted",
+)
+"""The entries of an import's report that Finish writes."""
+
+Difference = tuple[int, int, int]
+"""A role, or 0 for everyone, with its access in Hearth and on Discord."""
+
+
+class Audience(Struct, frozen=True, gc=False, kw_only=True):
+    """The groups that can read a channel on one side. Access is a set of permission bits."""
+
+    everyone: int
+    roles: dict[int, int] = {}
+    """The access of each role that has more or less than everyone."""
+    exempt: tuple[int, ...] = ()
+    """The roles of bots and administrators."""
+    is_adult: bool = False
+
+
+class Agreement(Struct, frozen=True, gc=False):
+    """Discord's audience as last seen, and the ways in which Hearth's may differ from it."""
+
+    remote: Audience
+    accepted: tuple[Difference, ...] = ()
+
 
 @wire_name("BridgedChannel")
 class BridgedChannel(Struct, frozen=True, gc=False, kw_only=True):
@@ -31,13 +70,24 @@ class BridgedChannel(Struct, frozen=True, gc=False, kw_only=True):
     """Encrypted."""
     local_audience: str = ""
     remote_audience: str = ""
+    """Only earlier versions use these two digests."""
     first_id: int = 0
     """A local ID from when the bridge took the channel over from the import, or 0."""
     resumed_id: int = 0
     """A remote ID from when the channel last went live."""
     skipped_id: int = 0
-    """Remote messages up to this ID never cross."""
+    """The owner has dropped the unread remote messages up to this ID."""
     last_notice: str = ""
+    agreement: Agreement | None = None
+    one_sided_ids: tuple[int, ...] = ()
+    """People and administrator roles with access on only one side. The owner was told of them."""
+    withheld_id: int = 0
+    """Local messages below this ID are no longer posted."""
+
+    @property
+    def is_outdated(self) -> bool:
+        """Whether the channel is paused because this data may be old, or one of two copies."""
+        return self.reason in OUTDATED_REASONS
 
     @property
     def pause_notice_id(self) -> int:
@@ -55,9 +105,28 @@ class BridgeStream(Struct, frozen=True, gc=False, kw_only=True):
     last_id: int = 0
 
 
+@wire_name("BridgeTitle")
+class BridgeTitle(Struct, frozen=True, gc=False, kw_only=True):
+    """The side that started a thread, and the last title from there that was handled."""
+
+    id: int
+    channel_id: int
+    outbound: bool
+    digest: str
+    """Empty if unknown. The title itself would outlast its deletion here."""
+
+
+def digest_title(title: str) -> str:
+    """Return `BridgeTitle.digest` for a title."""
+    return sha256(title.encode(errors="replace")).hexdigest()[:16]
+
+
 @wire_name("BridgePair")
 class BridgePair(Struct, frozen=True, gc=False, kw_only=True):
-    """A message's local and remote ID. It is stored before the copy is made."""
+    """A message's local and remote ID. It is stored before the copy is made.
+
+    The messages of a combined post share a remote ID.
+    """
 
     channel_id: int
     id: int
@@ -79,6 +148,8 @@ class BridgeChange(Struct, frozen=True, gc=False, kw_only=True):
     channel_id: int
     stream_id: int
     message_id: int
+    is_removal: bool = False
+    """Whether the message was deleted or withdrawn. That goes first, even during a pause."""
 
 
 @wire_name("BridgeMember")
@@ -88,6 +159,7 @@ class BridgeMember(Struct, frozen=True, gc=False, kw_only=True):
     id: int
     roles: tuple[int, ...] = ()
     timeout_until_ms: int = 0
+    is_banned: bool = False
 
 
 @wire_name("BridgeConsent")

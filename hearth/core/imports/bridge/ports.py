@@ -1,6 +1,6 @@
 """The interface to the Discord side of a bridge."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from typing import Any, NamedTuple, Protocol
 
 from hearth.core.imports.bridge.models import BridgeMember
@@ -20,6 +20,9 @@ BRIDGE_PERMISSIONS = (
 
 UNKNOWN_CHANNEL, UNKNOWN_MESSAGE, TOO_MANY_WEBHOOKS = 10003, 10008, 30007
 WEBHOOK_GONE = 10015, 50027
+
+MIN_FULL_PAGE = 50
+"""A page of this length may be followed by more. Unreadable messages shorten a full one."""
 
 Files = Sequence[tuple[str, bytes]]
 
@@ -51,6 +54,13 @@ class RemoteEvent(NamedTuple):
     has_gap: bool = False
     """Whether any message may have changed without an event."""
     new_id: int = 0
+    deleted_ids: Sequence[int] = ()
+    is_updated: bool = False
+    """Whether the thread itself has changed."""
+    member: BridgeMember | None = None
+    """A member whose roles or timeout have changed. Such an event names no channel."""
+    is_ban: bool = False
+    """Whether only `member.is_banned` is known."""
 
 
 class BridgeClient(ImportSource, Protocol):
@@ -61,16 +71,25 @@ class BridgeClient(ImportSource, Protocol):
     invite_url: str | None
     is_connected: bool
 
+    @property
+    def role_names(self) -> dict[int, str]:
+        """The names of the guild's roles, as they were last fetched."""
+        ...
+
     def current_id(self, offset_ms: int = 0) -> int:
         """Return the ID that Discord would generate now, by its own clock."""
         ...
 
-    async def listen(self, on_event: Callable[[RemoteEvent], None]) -> None:
+    async def listen(self, on_event: Callable[[RemoteEvent], Awaitable[None]]) -> None:
         """Stay connected to the gateway until canceled."""
         ...
 
-    async def get_access(self, channel_id: int) -> RemoteAccess:
-        """Fetch a channel's current permissions."""
+    async def get_access(self, channel_id: int, *, fresh: bool = False) -> RemoteAccess:
+        """Fetch a channel's current permissions. Unless `fresh` is set, roles may be cached."""
+        ...
+
+    async def get_cached_guild(self) -> ForeignGuild:
+        """Return the guild as it was last fetched."""
         ...
 
     def get_permissions(self, access: RemoteAccess, user_id: int, roles: Sequence[int]) -> int:
@@ -81,24 +100,38 @@ class BridgeClient(ImportSource, Protocol):
         """Fetch a member, unless they have left."""
         ...
 
+    def iter_member_states(self) -> AsyncIterator[BridgeMember]:
+        """Yield all members with their roles and timeouts."""
+        ...
+
     async def may_be_banned(self, access: RemoteAccess, user_id: int) -> bool:
         """Return False only if Discord says that a user isn't banned."""
         ...
 
     async def list_threads(self, channel_id: int, after: int) -> dict[int, int]:
-        """Return the last message ID of each public thread that has been open since an ID."""
+        """Return the last message ID of each thread that has been open since an ID."""
         ...
 
     async def get_thread(self, thread_id: int) -> ForeignChannel:
-        """Fetch a thread."""
+        """Fetch a thread, and if it is private, its members."""
+        ...
+
+    async def rename_thread(self, thread_id: int, name: str | None) -> None:
+        """Rename a thread, or delete it if `name` is None. Raises `RateLimitedError`."""
         ...
 
     async def start_thread(self, channel: ForeignChannel, name: str, message_id: int) -> int:
         """Start a public thread, on a message unless that is 0. Safe to repeat."""
         ...
 
-    async def read_page(self, stream_id: int, **query: int) -> list[ForeignMessage]:
-        """Return up to 100 messages `before` or `after` an ID, oldest first, without reactions."""
+    async def read_page(
+        self, stream_id: int, *, before: int = 0, after: int | None = None, with_marks: bool = False
+    ) -> list[ForeignMessage]:
+        """Return up to 100 messages, oldest first. Marks are who reacted or voted, and pins."""
+        ...
+
+    async def read_on(self, stream_id: int, after: int) -> list[ForeignMessage]:
+        """Like `read_page`, but with the import's checks that an empty page is the end."""
         ...
 
     async def read_message(self, stream_id: int, message_id: int) -> ForeignMessage | None:
@@ -118,7 +151,10 @@ class BridgeClient(ImportSource, Protocol):
         ...
 
     async def post(self, target: WebhookTarget, body: dict[str, Any], files: Files) -> int:
-        """Post once, and return the ID. After `ImportSourceError`, the message may exist."""
+        """Post once, and return the ID. Raises `RateLimitedError` rather than wait for long.
+
+        After any other `ImportSourceError`, the message may exist.
+        """
         ...
 
     async def change(

@@ -143,15 +143,20 @@ class DiscordApi:
         files: Files = (),
         *,
         once: bool = False,
+        max_wait_s: float | None = None,
     ) -> Any:
         """Return a request's JSON. With `once`, it isn't repeated if it may have taken effect."""
         path = route.format(*(quote(str(part), safe="") for part in parts))
         url = URL(f"{URL(self.site.url)}/api/v10{path}", encoded=True).with_query(query)
         bucket_key = f"{method} {route}", int(parts[0]) if parts else 0
         delays, rate_limited = iter(() if once else self.retry_policy.delays_s), 0
+        if max_wait_s is None:
+            max_wait_s = self.retry_policy.max_wait_s
         while rate_limited < MAX_RATE_LIMIT_RETRIES:
             try:
-                status, value = await self._attempt(method, url, body, files, *bucket_key)
+                status, value = await self._attempt(
+                    method, url, body, files, *bucket_key, max_wait_s
+                )
             except IncompleteResponseError:
                 await backoff_or_raise(
                     delays, ImportSourceError("source_unreachable", url.host or "")
@@ -184,10 +189,11 @@ class DiscordApi:
         files: Files,
         route: str,
         major_id: int,
+        max_wait_s: float,
     ) -> tuple[int, Any]:
         uses_token = " /webhooks/" not in route
         options = {"headers": self._authorization if uses_token else {}, **_encode(body, files)}
-        async with self.rate_limiter.acquire(route, major_id, self.retry_policy.max_wait_s):
+        async with self.rate_limiter.acquire(route, major_id, max_wait_s):
             if self._revoked:
                 raise ImportSourceError("token_refused")
             started_at = monotonic()

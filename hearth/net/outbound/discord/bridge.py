@@ -1,7 +1,7 @@
 """The bridge's requests to Discord."""
 
 import asyncio
-from collections.abc import Callable, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from contextlib import suppress
 from functools import partial
 from math import inf
@@ -30,10 +30,18 @@ from hearth.net.outbound.discord.bot import IMPORT_PERMISSIONS, compute_source_p
 from hearth.net.outbound.discord.estimates import MESSAGES_ROUTE, PAGE_SIZE
 from hearth.net.outbound.discord.gateway import DISCONNECTED, GAP, DiscordGateway
 from hearth.net.outbound.discord.parsing import get_id, get_int, parse_as
-from hearth.net.outbound.discord.source import DiscordSource
+from hearth.net.outbound.discord.source import (
+    MEMBER_PAGE_SIZE,
+    DiscordSource,
+    get_user_id,
+    paginate,
+)
 
 RETRIES = DiscordRetryPolicy(120.0, (0.1, 0.5), 900.0)
 """Few retries, because the bridge checks permissions again before it repeats a step."""
+
+MAX_POST_WAIT_S = 2.5
+"""A post or a rename waits no longer for its rate limit, because deletions queue behind it."""
 
 GUILD_TTL_S, DISCONNECTED_GUILD_TTL_S = 60.0, 1.0
 """How long roles are cached, with and without the events that report their changes."""
@@ -55,38 +63,43 @@ class DiscordBridge(DiscordSource):
         self._token = token
         self._guild_lock, self._guild_read_at, self._changed_at = asyncio.Lock(), -inf, -inf
         self._parents: dict[int, int] = {}
-        """The channel that a channel or thread belongs to, or 0 for a private thread."""
+        """The channel that a channel or thread belongs to."""
+
+    @property
+    def role_names(self) -> dict[int, str]:
+        return {role.id: role.name for role in self._guild.roles} if self._guild else {}
 
     def current_id(self, offset_ms: int = 0) -> int:
         return first_id(int((time() + self._api.clock_offset_s) * 1000) + offset_ms)
 
-    async def listen(self, on_event: Callable[[RemoteEvent], None]) -> None:
+    async def listen(self, on_event: Callable[[RemoteEvent], Awaitable[None]]) -> None:
         await DiscordGateway(self._api, self._token, partial(self._translate, on_event)).run()
 
     async def _translate(
-        self, on_event: Callable[[RemoteEvent], None], name: str, data: JsonObject
+        self, on_event: Callable[[RemoteEvent], Awaitable[None]], name: str, data: JsonObject
     ) -> None:
         if name in (DISCONNECTED, "READY", "RESUMED"):
             self.is_connected = name != DISCONNECTED
         elif name != GAP and (data.get("guild_id") or data.get("id")) != str(self._guild_id):
             return
+        elif name == "GUILD_MEMBER_UPDATE" and get_user_id(data) != self.bot_id:
+            await on_event(RemoteEvent(member=self._parse_member(data)))
+        elif name in ("GUILD_BAN_ADD", "GUILD_BAN_REMOVE"):
+            member = BridgeMember(id=get_user_id(data), is_banned=name == "GUILD_BAN_ADD")
+            await on_event(RemoteEvent(member=member, is_ban=True))
         elif name.startswith((*_GAP_EVENTS, *_ACCESS_EVENTS)):
             self._changed_at = monotonic()
-            on_event(RemoteEvent(has_gap=name in _GAP_EVENTS))
+            await on_event(RemoteEvent(has_gap=name in _GAP_EVENTS))
         elif name in ("CHANNEL_UPDATE", "CHANNEL_DELETE"):
-            on_event(RemoteEvent(get_id(data)))
+            await on_event(RemoteEvent(get_id(data)))
+        elif name == "THREAD_UPDATE":
+            await on_event(RemoteEvent(get_id(data, "parent_id"), get_id(data), is_updated=True))
         elif name == "THREAD_DELETE":
-            on_event(RemoteEvent(get_id(data, "parent_id"), get_id(data), has_gap=True))
+            await on_event(RemoteEvent(get_id(data, "parent_id"), get_id(data), has_gap=True))
         elif name.startswith(("MESSAGE_CREATE", "MESSAGE_UPDATE", "MESSAGE_DELETE")):
             stream_id = get_id(data, "channel_id")
-            if not (channel_id := await self._find_parent(stream_id)):
-                return
-            if name == "MESSAGE_CREATE":
-                hook_id = get_int(data, "webhook_id") or None
-                on_event(RemoteEvent(channel_id, stream_id, (), hook_id, new_id=get_id(data)))
-            else:
-                ids = parse_as(list[int], data.get("ids") or [data.get("id")])
-                on_event(RemoteEvent(channel_id, stream_id, ids))
+            if channel_id := await self._find_parent(stream_id):
+                await on_event(_message_event(RemoteEvent(channel_id, stream_id), name, data))
 
     async def _find_parent(self, id: int) -> int:
         if id in self._permissions:
@@ -94,15 +107,14 @@ class DiscordBridge(DiscordSource):
         if id not in self._parents:
             with suppress(DiscordRejectedError):
                 data = await self._api.get_object("/channels/{}", id)
-                is_private = data.get("type") == ChannelType.PRIVATE_THREAD
                 key = "parent_id" if "thread_metadata" in data else "id"
-                self._parents[id] = 0 if is_private else get_int(data, key)
+                self._parents[id] = get_int(data, key)
         return self._parents.get(id, 0)
 
-    async def get_access(self, channel_id: int) -> RemoteAccess:
+    async def get_access(self, channel_id: int, *, fresh: bool = False) -> RemoteAccess:
         async with self._guild_lock:
             now, ttl_s = monotonic(), GUILD_TTL_S if self.is_connected else DISCONNECTED_GUILD_TTL_S
-            if self._guild_read_at <= max(self._changed_at, now - ttl_s):
+            if fresh or self._guild_read_at <= max(self._changed_at, now - ttl_s):
                 await self.get_guild()
                 self._guild_read_at = now
         self.invite_url = (
@@ -110,7 +122,7 @@ class DiscordBridge(DiscordSource):
             f"&permissions={IMPORT_PERMISSIONS | BRIDGE_PERMISSIONS | P.SEND_MESSAGES}"
         )
         channel = self._parser.parse_channel(await self._api.get_object("/channels/{}", channel_id))
-        guild = await self._get_cached_guild()
+        guild = await self.get_cached_guild()
         bits = compute_source_permissions(guild, channel, self.bot_id, self._bot_roles)
         return RemoteAccess(guild, channel, bits)
 
@@ -124,9 +136,19 @@ class DiscordBridge(DiscordSource):
             if denied.status != 404:
                 raise
             return None
+        return self._parse_member(data)
+
+    async def iter_member_states(self) -> AsyncIterator[BridgeMember]:
+        route = "/guilds/{}/members"
+        fetch = partial(self._api.get_list, route, self._guild_id, limit=MEMBER_PAGE_SIZE)
+        async for page in paginate(fetch, get_user_id):
+            for data in page:
+                yield self._parse_member(data)
+
+    def _parse_member(self, data: JsonObject) -> BridgeMember:
         until_ms = as_timestamp_ms(data.get("communication_disabled_until")) or 0
         roles = tuple(self._parser.parse_member(data).roles)
-        return BridgeMember(id=user_id, roles=roles, timeout_until_ms=until_ms)
+        return BridgeMember(id=get_user_id(data), roles=roles, timeout_until_ms=until_ms)
 
     async def may_be_banned(self, access: RemoteAccess, user_id: int) -> bool:
         try:
@@ -140,23 +162,33 @@ class DiscordBridge(DiscordSource):
         return True
 
     async def list_threads(self, channel_id: int, after: int) -> dict[int, int]:
-        threads = await self._public_threads(channel_id)
-        self._listed_ms[channel_id, "public"] = created_ms(after)
+        threads = await self._open_threads(channel_id)
+        for kind in ("public", "private"):
+            self._listed_ms[channel_id, kind] = created_ms(after) if after else 0
         self._unread.clear()
-        async for page in self._archived_threads(channel_id, "public"):
-            threads += (each for each in page if get_int(each, "last_message_id") > after)
-        return {get_id(each): get_int(each, "last_message_id") or get_id(each) for each in threads}
+        channel = (await self.get_access(channel_id)).channel
+        async for page in self._channel_threads(channel):
+            threads += (each for each in page if _last_id(each) > after)
+        return {get_id(each): _last_id(each) for each in threads}
 
-    async def _public_threads(self, channel_id: int) -> list[JsonObject]:
-        return [
-            each
-            for each in await self._active_threads()
-            if get_int(each, "parent_id") == channel_id
-            and each.get("type") != ChannelType.PRIVATE_THREAD
-        ]
+    async def _open_threads(self, channel_id: int) -> list[JsonObject]:
+        threads = await self._active_threads()
+        return [each for each in threads if get_int(each, "parent_id") == channel_id]
 
     async def get_thread(self, thread_id: int) -> ForeignChannel:
-        return self._parser.parse_thread(await self._api.get_object("/channels/{}", thread_id))
+        data = await self._api.get_object("/channels/{}", thread_id)
+        thread = self._parser.parse_thread(data)
+        if thread.type == ChannelType.PRIVATE_THREAD:
+            self._cache_channel(data)
+            await self._fetch_thread_members(data)
+            thread.member_ids = self._thread_members.pop(thread_id)[1]
+        return thread
+
+    async def rename_thread(self, thread_id: int, name: str | None) -> None:
+        method, body = ("PATCH", {"name": name, "archived": False}) if name else ("DELETE", None)
+        await self._api.request(
+            method, "/channels/{}", (thread_id,), {}, body, max_wait_s=MAX_POST_WAIT_S
+        )
 
     async def start_thread(self, channel: ForeignChannel, name: str, message_id: int) -> int:
         if message_id:
@@ -170,7 +202,7 @@ class DiscordBridge(DiscordSource):
                     return message_id
                 if denied.code != UNKNOWN_MESSAGE:
                     raise
-        for each in await self._public_threads(channel.id):
+        for each in await self._open_threads(channel.id):
             is_ours = (get_int(each, "owner_id"), each.get("name")) == (self.bot_id, name)
             if is_ours and not each.get("last_message_id"):
                 return get_id(each)
@@ -182,9 +214,24 @@ class DiscordBridge(DiscordSource):
     async def _create(self, route: str, channel_id: int, body: JsonObject) -> JsonObject:
         return as_object(await self._api.request("POST", route, (channel_id,), {}, body, once=True))
 
-    async def read_page(self, stream_id: int, **query: int) -> list[ForeignMessage]:
-        page = await self._api.get_list(MESSAGES_ROUTE, stream_id, limit=PAGE_SIZE, **query)
-        return await self._parse_page(stream_id, sorted(page, key=get_id), with_marks=False)
+    async def read_page(
+        self, stream_id: int, *, before: int = 0, after: int | None = None, with_marks: bool = False
+    ) -> list[ForeignMessage]:
+        query = {"before": before} if before else {} if after is None else {"after": after}
+        data = await self._api.get_list(MESSAGES_ROUTE, stream_id, limit=PAGE_SIZE, **query)
+        page = await self._parse_page(stream_id, sorted(data, key=get_id), with_marks=with_marks)
+        if with_marks and any(message.pinned for message in page):
+            times = await self._fetch_pin_times(stream_id)
+            for message in page:
+                message.pinned_at = times.get(message.id)
+        return page
+
+    async def read_on(self, stream_id: int, after: int) -> list[ForeignMessage]:
+        while data := await self._fetch_page(stream_id, after):
+            if page := await self._parse_page(stream_id, data, with_marks=False):
+                return page
+            after = get_id(data[-1])
+        return []
 
     async def read_message(self, stream_id: int, message_id: int) -> ForeignMessage | None:
         try:
@@ -222,7 +269,16 @@ class DiscordBridge(DiscordSource):
 
     async def post(self, target: WebhookTarget, body: dict[str, Any], files: Files) -> int:
         query = {"wait": "true", **_thread_query(target)}
-        sent = self._api.request("POST", _WEBHOOK_ROUTE, target[:2], query, body, files, once=True)
+        sent = self._api.request(
+            "POST",
+            _WEBHOOK_ROUTE,
+            target[:2],
+            query,
+            body,
+            files,
+            once=True,
+            max_wait_s=MAX_POST_WAIT_S,
+        )
         return get_id(as_object(await sent))
 
     async def change(
@@ -237,6 +293,19 @@ class DiscordBridge(DiscordSource):
                 raise
             await request("PATCH", "/channels/{}", (target.thread_id,), {}, {"archived": False})
             await request(method, route, parts, _thread_query(target), body, files)
+
+
+def _message_event(event: RemoteEvent, name: str, data: JsonObject) -> RemoteEvent:
+    if name == "MESSAGE_CREATE":
+        return event._replace(new_id=get_id(data), webhook_id=get_int(data, "webhook_id") or None)
+    ids = parse_as(list[int], data.get("ids") or [data.get("id")])
+    if name == "MESSAGE_UPDATE":
+        return event._replace(changed_ids=ids)
+    return event._replace(deleted_ids=ids)
+
+
+def _last_id(thread: JsonObject) -> int:
+    return get_int(thread, "last_message_id") or get_id(thread)
 
 
 def _thread_query(target: WebhookTarget) -> dict[str, int]:

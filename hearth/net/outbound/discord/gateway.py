@@ -18,8 +18,8 @@ from hearth.runtime.periodic import Backoff, RetryLaterError, supervise
 
 logger = logging.getLogger(__name__)
 
-INTENTS = 1 << 0 | 1 << 9
-"""GUILDS and GUILD_MESSAGES. Events only say what to fetch, so they need no content."""
+INTENTS = 1 << 0 | 1 << 1 | 1 << 2 | 1 << 9
+"""Guilds, members, bans and messages. Messages are fetched, so events need no content."""
 
 RESERVED_SESSIONS = 100
 """Daily sessions that stay unused. Discord resets the token of a bot that exceeds its 1,000."""

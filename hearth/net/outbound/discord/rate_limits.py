@@ -11,7 +11,7 @@ from contextlib import asynccontextmanager
 from math import isfinite
 from time import monotonic
 
-from hearth.core.imports.ports import ImportSourceError
+from hearth.core.imports.ports import RateLimitedError
 
 MAX_INVALID_REQUESTS, INVALID_WINDOW_S = 1000, 600.0
 """Budget for 401, 403 and 429 responses per window. Discord bans IP addresses at 10,000."""
@@ -121,7 +121,7 @@ class DiscordRateLimiter:
             if until <= now:
                 return
             if until - now > max_wait_s:
-                raise ImportSourceError("rate_limited")
+                raise RateLimitedError(until - now)
             await asyncio.sleep(until - now)
 
 

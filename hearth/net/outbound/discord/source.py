@@ -157,21 +157,21 @@ class DiscordSource:
             self._api.get_list, "/guilds/{}/members", self._guild_id, limit=MEMBER_PAGE_SIZE
         )
         try:
-            async for page in _paginate(fetch, _user_id):
+            async for page in paginate(fetch, get_user_id):
                 yield [self._parser.parse_member(member) for member in page]
         except DiscordRejectedError:
             await self.get_guild()  # Raises a more specific error if there is one.
             raise ImportSourceError("members_intent_missing") from None
 
     async def iter_bans(self) -> AsyncIterator[list[ForeignBan]]:
-        await self._get_cached_guild()
+        await self.get_cached_guild()
         if not self._can_read_bans():
             return
         fetch = partial(
             self._api.get_list, "/guilds/{}/bans", self._guild_id, limit=MEMBER_PAGE_SIZE
         )
         try:
-            async for page in _paginate(fetch, _user_id):
+            async for page in paginate(fetch, get_user_id):
                 yield [self._parser.parse_ban(ban) for ban in page]
         except DiscordRejectedError:
             self._report_loss_once("bans_unreadable")
@@ -184,7 +184,7 @@ class DiscordSource:
         self, channel_id: int, after: int
     ) -> AsyncIterator[list[ForeignMessage]]:
         """Yield message pages. A channel that was just listed as unchanged costs no request."""
-        guild = await self._get_cached_guild()
+        guild = await self.get_cached_guild()
         listed = self._newest.pop(channel_id, None)
         if listed is not None and listed <= after:
             self._unread.pop(channel_id, None)
@@ -228,7 +228,8 @@ class DiscordSource:
     async def close(self) -> None:
         await self._api.close()
 
-    async def _get_cached_guild(self) -> ForeignGuild:
+    async def get_cached_guild(self) -> ForeignGuild:
+        """Return the guild as it was last fetched."""
         return self._guild or await self.get_guild()
 
     def _readable_channels(self, guild: ForeignGuild) -> list[ForeignChannel]:
@@ -255,7 +256,7 @@ class DiscordSource:
     async def _all_threads(self) -> AsyncIterator[list[JsonObject]]:
         """Yield each thread once, even if it is archived or opened while the lists are read."""
         seen: set[int] = set()
-        async for page in self._thread_lists(await self._get_cached_guild()):
+        async for page in self._thread_lists(await self.get_cached_guild()):
             new = {get_id(thread): thread for thread in page if get_id(thread) not in seen}
             seen.update(new)
             for thread in new.values():
@@ -343,7 +344,7 @@ class DiscordSource:
         )
         key, joined = partial(get_id, key="user_id"), list[int]()
         try:
-            async for page in _paginate(fetch, key, count):
+            async for page in paginate(fetch, key, count):
                 joined += map(key, page)
         except DiscordRejectedError:
             self._report_loss_once("thread_members_unreadable", self._names[thread_id])
@@ -448,7 +449,7 @@ class DiscordSource:
         self, channel_id: int, fetch: "Fetch", count: int | None
     ) -> list[ForeignUser]:
         """Fetch the users for one reaction or poll answer. Discord rejects some old emojis."""
-        pages = _paginate(fetch, get_id, count)
+        pages = paginate(fetch, get_id, count)
         try:
             return [self._parser.parse_user(user) async for page in pages for user in page]
         except DiscordRejectedError as denied:
@@ -462,7 +463,7 @@ Fetch = Callable[..., Awaitable[list[JsonObject]]]
 """Return the page of a list that follows the ID `after`."""
 
 
-async def _paginate(
+async def paginate(
     fetch: Fetch, key: Callable[[JsonObject], int], expected: int | None = None
 ) -> AsyncIterator[list[JsonObject]]:
     """Yield all pages of a list. It ends with `expected` entries, or else with two empty pages."""
@@ -480,7 +481,8 @@ async def _paginate(
             return
 
 
-def _user_id(data: JsonObject) -> int:
+def get_user_id(data: JsonObject) -> int:
+    """Return the user ID of a member or a ban."""
     return get_id(as_object(data.get("user")))
 
 

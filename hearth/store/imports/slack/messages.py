@@ -14,6 +14,7 @@ from hearth.core.imports.foreign import (
     ForeignReaction,
 )
 from hearth.core.imports.giphy import is_giphy
+from hearth.core.imports.messages import missing_file_line
 from hearth.core.imports.slack_ids import parse_slack_ts
 from hearth.core.serialization import timestamp
 from hearth.core.text.shortcodes import emoji_for_shortcode
@@ -160,11 +161,13 @@ class SlackMessageConverter:
         url, saved = file.url_private_download or file.url_private, self._saved.get(file.id or "")
         if file.mode == "tombstone":
             losses.add("download_gone", conversation.name)
+            _add_name(message, file)
             return
         if file.is_external and not saved:
             link = valid_url(EXPORT_TOKEN.sub(b"", (file.url_private or "").encode()).decode())
             if not link or (self._can_fetch(link) and not is_giphy(link)):
                 losses.add("file_not_in_export", conversation.name)
+                _add_name(message, file)
             elif link not in message.content:
                 message.content = _join_lines(message.content, link)
             return
@@ -198,6 +201,13 @@ class SlackMessageConverter:
             else:
                 losses.add("slack_custom_emojis", count=count)
         return [*result.values()]
+
+
+def _add_name(message: ForeignMessage, file: SlackFile) -> None:
+    """Name a file that no run can fetch. Slack often removes the name of a deleted file."""
+    if name := file.name or file.title:
+        line = missing_file_line(ForeignAttachment(id=0, filename=name))
+        message.content = _join_lines(message.content, line)
 
 
 def _join_lines(*texts: str) -> str:

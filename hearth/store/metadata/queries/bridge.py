@@ -1,6 +1,7 @@
 """SQL storage for the bridge."""
 
 from collections.abc import Collection
+from typing import Literal
 
 from hearth.core.imports.bridge.models import (
     FINISHED,
@@ -11,6 +12,7 @@ from hearth.core.imports.bridge.models import (
     BridgeMember,
     BridgePair,
     BridgeStream,
+    BridgeTitle,
 )
 from hearth.store.metadata.base import BaseQueries
 from hearth.store.metadata.tables import Table
@@ -24,8 +26,19 @@ PAIRS = Table(BridgePair, "bridge_pairs", ["channel_id", "id"], parents=_OF_CHAN
 CHANGES = Table(BridgeChange, "bridge_changes", ids=["id"], parents=_OF_CHANNEL)
 CONSENTS = Table(BridgeConsent, "bridge_consents", ["guild_id", "user_id"], parents=_OF_GUILD)
 MEMBERS = Table(BridgeMember, "bridge_members", parents=[("imported_authors", "id")])
+TITLES = Table(BridgeTitle, "bridge_titles", parents=_OF_CHANNEL)
 
-BRIDGE_TABLES = (CHANNELS, STREAMS, PAIRS, CHANGES, CONSENTS, MEMBERS)
+BRIDGE_TABLES = (CHANNELS, STREAMS, PAIRS, CHANGES, CONSENTS, MEMBERS, TITLES)
+
+_HAS_PAIR = (
+    "EXISTS (SELECT 1 FROM bridge_pairs p WHERE p.channel_id = bridge_changes.channel_id"
+    " AND p.id = bridge_changes.message_id)"
+)
+_QUEUES = {
+    "removals": "is_removal = 1",
+    "edits": f"is_removal = 0 AND {_HAS_PAIR}",
+    "posts": f"is_removal = 0 AND NOT {_HAS_PAIR}",
+}
 
 
 class BridgeQueries(BaseQueries):
@@ -65,12 +78,32 @@ class BridgeQueries(BaseQueries):
         where = f"channel_id = ? AND {'remote_id' if remote else 'id'} = ?"
         return await self._one(STREAMS, where, channel_id, id)
 
-    async def get_bridge_pair(
-        self, channel_id: int, id: int, *, remote: bool = False
-    ) -> BridgePair | None:
-        """Return a pair by its local or remote ID."""
-        where = f"channel_id = ? AND {'remote_id' if remote else 'id'} = ?"
-        return await self._one(PAIRS, where, channel_id, id)
+    async def get_bridge_title(self, stream_id: int) -> BridgeTitle | None:
+        """Return what is known about a thread's title."""
+        return await self._one(TITLES, "id = ?", stream_id)
+
+    async def list_outbound_titles(self, channel_id: int) -> list[BridgeTitle]:
+        """Return the titles of a channel's threads that were started in Hearth."""
+        clause = "WHERE channel_id = ? AND outbound = 1 ORDER BY id"
+        return await self._many(TITLES, clause, channel_id)
+
+    async def list_untitled_streams(self, channel_id: int) -> list[BridgeStream]:
+        """Return the threads that crossed before their side was recorded."""
+        clause = (
+            "WHERE channel_id = ? AND id <> remote_id AND NOT EXISTS"
+            " (SELECT 1 FROM bridge_titles t WHERE t.id = bridge_streams.id) ORDER BY id"
+        )
+        return await self._many(STREAMS, clause, channel_id)
+
+    async def get_bridge_pair(self, channel_id: int, id: int) -> BridgePair | None:
+        """Return a local message's pair."""
+        return await self._one(PAIRS, "channel_id = ? AND id = ?", channel_id, id)
+
+    async def list_bridge_pairs(self, channel_id: int, remote_id: int) -> list[BridgePair]:
+        """Return a remote message's pairs, oldest first."""
+        # The plus keeps SQLite from walking through all pairs of the channel in their order.
+        clause = "WHERE channel_id = ? AND remote_id = ? ORDER BY +id"
+        return await self._few(PAIRS, clause, channel_id, remote_id)
 
     async def list_orphaned_pairs(self, channel_id: int) -> list[BridgePair]:
         """Return the remote copies of messages in deleted threads, which the journal omits."""
@@ -87,22 +120,21 @@ class BridgeQueries(BaseQueries):
         clause = f"WHERE channel_id = ? AND version = '{UNDELETED}' ORDER BY id"
         return await self._many(PAIRS, clause, channel_id)
 
-    async def next_bridge_change(self, channel_id: int) -> BridgeChange | None:
-        """Return a queued change of a channel's oldest message."""
-        return await self._one(CHANGES, "channel_id = ? ORDER BY message_id LIMIT 1", channel_id)
-
-    async def next_bridge_post(self, channel_id: int) -> BridgeChange | None:
-        """Return a queued change of the oldest message after the last one that was posted."""
-        where = (
-            "channel_id = ? AND message_id > (SELECT p.id FROM bridge_pairs p"
-            " WHERE p.channel_id = ? AND p.outbound = 1 ORDER BY p.id DESC LIMIT 1)"
-            " ORDER BY message_id LIMIT 1"
-        )
-        return await self._one(CHANGES, where, channel_id, channel_id)
+    async def list_bridge_changes(
+        self, channel_id: int, queue: Literal["removals", "edits", "posts"], limit: int
+    ) -> list[BridgeChange]:
+        """Return a channel's queued changes of one kind, from the oldest message on."""
+        clause = f"WHERE channel_id = ? AND {_QUEUES[queue]} ORDER BY message_id LIMIT ?"
+        return await self._few(CHANGES, clause, channel_id, limit)
 
     async def get_bridge_member(self, author_id: int) -> BridgeMember | None:
         """Return how an author was last seen on Discord."""
         return await self._one(MEMBERS, "id = ?", author_id)
+
+    async def list_claimed_bridge_members(self, guild_id: int) -> list[BridgeMember]:
+        """Return how a guild's claimed authors were last seen on Discord."""
+        clause = "WHERE id IN (SELECT author_id FROM claims WHERE guild_id = ?) ORDER BY id"
+        return await self._many(MEMBERS, clause, guild_id)
 
     async def measure_bridge_queue(self, channel_id: int) -> tuple[int, int | None]:
         """Return the number of a channel's queued changes, and the ID of the oldest."""

@@ -5,8 +5,8 @@ import type { Id } from "../../core/api/types.ts";
 
 export const getBridge = (guildId: Id): Promise<BridgeObject> => request("GET", `/guilds/${guildId}/bridge`);
 
-export const setChannelBridge = (channelId: Id, enabled: boolean): Promise<void> =>
-  request("PUT", `/channels/${channelId}/bridge`, { body: { enabled } });
+export const setChannelBridge = (channelId: Id, enabled: boolean, dropsBacklog: boolean): Promise<void> =>
+  request("PUT", `/channels/${channelId}/bridge`, { body: { enabled, drop_backlog: dropsBacklog } });
 
 export const finishBridge = (guildId: Id, notice: string, force: boolean): Promise<void> =>
   request("POST", `/guilds/${guildId}/bridge/finish`, { body: { notice, force } });

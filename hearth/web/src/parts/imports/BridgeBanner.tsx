@@ -3,6 +3,7 @@ import { createMemo, createSignal, type JSX } from "solid-js";
 import { getBridgeConsent, setBridgeConsent } from "../../actions/imports/bridge.ts";
 import type { Channel } from "../../core/api/types.ts";
 import { bridge as text } from "../../i18n/bridge.ts";
+import { composer } from "../../i18n/composer.ts";
 import { consentVersion } from "../../store/community/archive.ts";
 import { signedName } from "../../store/guilds/channels.ts";
 import { Switch } from "../../ui/Field.tsx";
@@ -25,7 +26,8 @@ export function BridgeBanner(props: { channel: Channel }): JSX.Element {
     if (await attempt(() => setBridgeConsent(guildId(), enabled))) mutate({ enabled });
     setUnsaved();
   };
-  const notice = () => (isEnabled() ? text.notice : text.optedOut)({ channel: <bdi>{signedName(props.channel)}</bdi> });
+  const notice = () =>
+    (isEnabled() ? composer.audience.discord : text.optedOut)({ channel: <bdi>{signedName(props.channel)}</bdi> });
   return (
     <AudienceBanner icon="link" notice={notice()}>
       <Switch label={text.consent} hint={text.consentHint} checked={unsaved() ?? isEnabled()} onChange={(on) => void save(on)} />

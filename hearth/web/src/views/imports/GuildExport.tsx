@@ -11,7 +11,7 @@ import { ProofDialog } from "../../parts/users/Proof.tsx";
 import { guilds } from "../../store/guilds/guilds.ts";
 import { myId } from "../../store/users/session.ts";
 import { Button } from "../../ui/Button.tsx";
-import { saveFrom } from "../../ui/saveFile.ts";
+import { saveFile } from "../../parts/shell/saveFile.ts";
 import { attempt } from "../../ui/toast.tsx";
 import { createLoad, Loaded } from "../console/pieces.tsx";
 import styles from "../settings/Settings.module.css";
@@ -46,7 +46,7 @@ function Last(props: { guildId: Id }): JSX.Element {
   // The address on this page may have expired.
   const download = async () => {
     const url = (await lastGuildExport(props.guildId))?.download_url;
-    if (url) saveFrom(url);
+    if (url) saveFile(url);
     else await last.reload();
   };
   return (

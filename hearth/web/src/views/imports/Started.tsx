@@ -11,7 +11,7 @@ import { guilds } from "../../store/guilds/guilds.ts";
 import { today } from "../../store/time/clock.ts";
 import { Button } from "../../ui/Button.tsx";
 import { navigate } from "../../ui/router.ts";
-import { saveFile } from "../../ui/saveFile.ts";
+import { saveFile } from "../../parts/shell/saveFile.ts";
 import { sending } from "../../ui/sending.ts";
 import { ask, Buttons, Part } from "../console/pieces.tsx";
 import { Again } from "./Again.tsx";

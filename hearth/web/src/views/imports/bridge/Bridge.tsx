@@ -15,7 +15,7 @@ import { Button } from "../../../ui/Button.tsx";
 import { navigate } from "../../../ui/router.ts";
 import { Buttons, createLoad, Loaded } from "../../console/pieces.tsx";
 import page from "../../settings/Settings.module.css";
-import { Bar, Note, Problem } from "../pieces.tsx";
+import { Bar, Losses, Note, Problem } from "../pieces.tsx";
 import { ChannelRow } from "./ChannelRow.tsx";
 import { Finish } from "./Finish.tsx";
 
@@ -49,18 +49,26 @@ export default function Bridge(props: { guildId: Id }): JSX.Element {
                 </p>
               )}
             </Show>
-            <Show when={bridge().problem}>{(problem) => <Problem of={problem()} />}</Show>
+            <Show when={!bridge().gaps.some((gap) => gap.reason === bridge().problem?.reason) && bridge().problem}>
+              {(problem) => <Problem of={problem()} />}
+            </Show>
+            <Show when={bridge().gaps.length}>
+              <section class={styles.stack}>
+                <h2>{text.gaps}</h2>
+                <Losses losses={bridge().gaps} />
+              </section>
+            </Show>
             <Show when={!bridge().connected && isIn("running") && bridge().channels.some(({ state }) => state === "live")}>
               <Note>{text.disconnected}</Note>
             </Show>
             <Show when={!isIn("unavailable")}>
               <Arrivals guildId={props.guildId} bridge={bridge()} />
             </Show>
-            <Show when={isIn("ready", "running", "stopped")}>
+            <Show when={isIn("ready", "running", "stopped", "finish_failed")}>
               <Channels guildId={props.guildId} bridge={bridge()} canEdit={isOwner()} onChange={call.reload} />
             </Show>
             <Show when={isOwner() && isIn("running", "stopped", "finishing", "finish_failed")}>
-              <Finish guildId={props.guildId} state={bridge().state} onChange={call.reload} />
+              <Finish guildId={props.guildId} bridge={bridge()} onChange={call.reload} />
             </Show>
           </>
         )}
@@ -113,7 +121,16 @@ function Channels(props: { guildId: Id; bridge: BridgeObject; canEdit: boolean; 
         )}
       </Show>
       <ul>
-        <For each={rows}>{(row) => <ChannelRow channel={row} canEdit={props.canEdit} onChange={props.onChange} />}</For>
+        <For each={rows}>
+          {(row) => (
+            <ChannelRow
+              channel={row}
+              canEdit={props.canEdit}
+              canConnect={props.bridge.state !== "finish_failed"}
+              onChange={props.onChange}
+            />
+          )}
+        </For>
       </ul>
     </section>
   );

@@ -1,5 +1,5 @@
 // A channel of the bridge: its state, its lag, and what the owner can do about it.
-import { createUniqueId, type JSX, Show } from "solid-js";
+import { createSignal, createUniqueId, type JSX, Show } from "solid-js";
 import { setChannelBridge } from "../../../actions/imports/bridge.ts";
 import type { BridgeChannelObject } from "../../../core/api/schema.ts";
 import { roughly } from "../../../core/imports/imports.ts";
@@ -10,6 +10,7 @@ import { titleIcon } from "../../../parts/guilds/channels/ChannelTree.tsx";
 import { confirm } from "../../../parts/shell/dialogs.ts";
 import { channels } from "../../../store/guilds/channels.ts";
 import { Button } from "../../../ui/Button.tsx";
+import { Switch } from "../../../ui/Field.tsx";
 import { Icon } from "../../../ui/Icon.tsx";
 import { Buttons, Tag } from "../../console/pieces.tsx";
 import styles from "./ChannelRow.module.css";
@@ -29,6 +30,7 @@ function formatLag(lagMs: number): string {
 export function ChannelRow(props: {
   channel: BridgeChannelObject;
   canEdit: boolean;
+  canConnect: boolean;
   onChange: () => Promise<void>;
 }): JSX.Element {
   const nameId = createUniqueId();
@@ -38,12 +40,16 @@ export function ChannelRow(props: {
   const missing = () => props.channel.missing_permissions.map((name) => permissionNames[name] ?? name).join(", ");
   const confirmChange = (enabled: boolean) => {
     const { channel, onChange } = props;
+    const [delivers, setDelivers] = createSignal(true);
+    const choice = () => <Switch label={text.deliver} hint={text.deliverHint} checked={delivers()} onChange={setDelivers} />;
+    const connectTitle = state() === "paused" ? text.resumeTitle : text.connectTitle;
     confirm({
-      title: (enabled ? text.connectTitle : text.disconnectTitle)({ channel: `#${channel.name}` }),
-      text: enabled ? text.connectText : text.disconnectText,
+      title: (enabled ? connectTitle : text.disconnectTitle)({ channel: `#${channel.name}` }),
+      text: enabled ? text.connectText : text.disconnectEffect,
+      details: enabled && channel.has_backlog ? choice : undefined,
       action: enabled ? (state() === "paused" ? text.resume : text.connect) : text.disconnect,
       harmless: enabled,
-      run: () => setChannelBridge(channel.id, enabled).then(onChange),
+      run: () => setChannelBridge(channel.id, enabled, !delivers()).then(onChange),
     });
   };
   return (
@@ -66,9 +72,9 @@ export function ChannelRow(props: {
           <Show when={props.channel.queued}>{(count) => <span>{text.queued({ count: count() })}</span>}</Show>
         </p>
       </div>
-      <Show when={props.canEdit}>
+      <Show when={props.canEdit && (props.canConnect || isPicked())}>
         <Buttons>
-          <Show when={state() === "paused" && props.channel.reason !== "channel_deleted"}>
+          <Show when={props.canConnect && state() === "paused" && props.channel.reason !== "channel_deleted"}>
             <Button kind="primary" aria-describedby={nameId} onClick={() => confirmChange(true)}>
               {text.resume}
             </Button>
@@ -79,6 +85,7 @@ export function ChannelRow(props: {
         </Buttons>
       </Show>
       <Show when={explain(props.channel.reason ?? "")}>{(reason) => <p class="small">{reason()}</p>}</Show>
+      <Show when={props.channel.one_sided.join(", ")}>{(names) => <p class="small">{text.oneSided({ names: names() })}</p>}</Show>
       <Show when={props.channel.undeleted}>{(count) => <p class="small">{text.undeleted({ count: count() })}</p>}</Show>
       <Show when={missing()}>
         <p class="small">{text.missing({ permissions: missing() })}</p>
