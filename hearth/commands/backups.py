@@ -99,7 +99,7 @@ def run(operator: AdminClient, take_over: bool) -> None:
 @setup_command
 def list_backups(operator: AdminClient, place: str | None) -> None:
     """List the backups at the destination, oldest first. No key is needed."""
-    config = _load_backup_config(operator, place)
+    config = load_backup_config(operator, place)
     with report_errors(config), tempfile.TemporaryDirectory(prefix="hearth-backups-") as work:
         contents = with_repository(config, Path(work), lambda repository: repository.list_backups())
     unreadable = contents.unreadable()
@@ -142,15 +142,15 @@ def test(
         return
     from hearth.server.backups.verify import VerificationResult, verify_backup
 
-    config = _load_backup_config(operator, place)
+    config = load_backup_config(operator, place)
     with (
         report_errors(config),
         tempfile.TemporaryDirectory(None, "hearth-backups-", scratch) as work,
     ):
-        keys = _read_private_keys(key)
+        keys = read_key_file(key)
 
         async def verify(repository: "BackupRepository") -> tuple[str, VerificationResult]:
-            chosen = await _select_backup(repository, name, keys)
+            chosen = await select_backup(repository, name, keys)
             folder = Path(work, "scratch")
             result = await verify_backup(
                 repository, chosen, folder, config.storage, keys, lambda _: keys
@@ -185,10 +185,10 @@ def restore(
     revive_accounts: bool,
 ) -> None:
     """Restore the backup NAME, or the newest one, into an empty data directory."""
-    config = _load_backup_config(operator, place)
+    config = load_backup_config(operator, place)
     data = config.server.data
     with report_errors(config):
-        keys = _read_private_keys(key)
+        keys = read_key_file(key)
         with preserve_ownership(data), lock_empty_directory(data):
             later = find_newer_data(operator, newer, revive=revive_accounts)
             chosen, result = _restore(
@@ -248,7 +248,7 @@ def _restore(
 
         async def fetch(repository: "BackupRepository") -> tuple[str, BackupManifest, list[str]]:
             nonlocal newer
-            chosen = await _select_backup(repository, name, keys)
+            chosen = await select_backup(repository, name, keys)
             manifest = await fetch_stores(repository, chosen, stage, keys, copier)
             newer = select_newer(stage, manifest, newer, required=require_newer)
             needed = manifest.counts.blob_bytes - fetched_bytes(stage) + storage.reserve_bytes
@@ -305,7 +305,7 @@ def with_repository(
         logging.disable(logging.NOTSET)
 
 
-def _load_backup_config(operator: AdminClient, place: str | None) -> Config:
+def load_backup_config(operator: AdminClient, place: str | None) -> Config:
     """Return the configuration with `--place` applied. Exit if no destination is set."""
     config = load_stored_settings(operator.config)
     if place is not None:
@@ -324,13 +324,13 @@ def _load_backup_config(operator: AdminClient, place: str | None) -> Config:
     return config
 
 
-def _read_private_keys(file: BinaryIO) -> list[str]:
+def read_key_file(file: BinaryIO) -> list[str]:
     from hearth.store.backups.age import read_private_keys
 
     return read_private_keys(file, "the --key file")
 
 
-async def _select_backup(repository: "BackupRepository", name: str | None, keys: list[str]) -> str:
+async def select_backup(repository: "BackupRepository", name: str | None, keys: list[str]) -> str:
     """Return the name of the wanted backup. Exit if there is none, or if no key fits it."""
     from hearth.store.backups.age import derive_public_key
 

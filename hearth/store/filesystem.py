@@ -1,6 +1,7 @@
 """File system helpers: streaming copies with hashing and space checks, and durable writes."""
 
 import ctypes
+import errno
 import hashlib
 import os
 from collections.abc import Callable, Iterable, Iterator
@@ -15,6 +16,9 @@ SPACE_CHECK_BYTES = 16 << 20
 
 FLUSH_BYTES = 32 << 20
 """Fsync a copy this often. A larger backlog would stall the server's own fsyncs."""
+
+DAMAGE_ERRNOS = frozenset({errno.EIO, errno.EBADMSG, 117})
+"""How reads report a bad block. ext4 and XFS use the last two (117 is EUCLEAN) for bad inodes."""
 
 
 class FileCopier:
@@ -36,8 +40,11 @@ class FileCopier:
         self._check_canceled = check_canceled
         self._bytes_until_check = 0
 
-    def write(self, chunks: Iterable[bytes], target: Path) -> FileDigest:
-        """Write `chunks` into the new file `target`. Return its size and hash."""
+    def write(self, chunks: Iterable[bytes], target: Path, *, durable: bool = False) -> FileDigest:
+        """Write `chunks` into the new file `target`. Return its size and hash.
+
+        With `durable`, even a small file is flushed.
+        """
         digest, size, unflushed = hashlib.sha256(), 0, 0
         try:
             with os.fdopen(os.open(target, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "wb") as f:
@@ -52,7 +59,7 @@ class FileCopier:
                         os.fdatasync(f.fileno())
                         unflushed = 0
                 f.flush()
-                if size >= CHUNK_BYTES:
+                if durable or size >= CHUNK_BYTES:
                     os.fsync(f.fileno())
         except OSError as error:
             if error.errno in NO_SPACE_ERRNOS:
@@ -60,9 +67,9 @@ class FileCopier:
             raise
         return FileDigest(size, digest.hexdigest())
 
-    def copy(self, source: Path, target: Path) -> FileDigest:
+    def copy(self, source: Path, target: Path, *, durable: bool = False) -> FileDigest:
         """Copy a file. Return the size and hash of the copy."""
-        return self.write(read_chunks(source), target)
+        return self.write(read_chunks(source), target, durable=durable)
 
     def checkpoint(self, count: int) -> None:
         """Raise if the copy must stop, or if the disk has no room for `count` more bytes."""
@@ -79,6 +86,16 @@ def read_chunks(path: Path) -> Iterator[bytes]:
     with path.open("rb", buffering=0) as file:
         while chunk := file.read(CHUNK_BYTES):
             yield chunk
+
+
+def read_or_empty(path: Path) -> bytes:
+    """Return the bytes of a small file, or none if it is missing or on a bad block."""
+    try:
+        return path.read_bytes()
+    except OSError as error:
+        if error.errno not in (errno.ENOENT, *DAMAGE_ERRNOS):
+            raise
+        return b""
 
 
 def digest_file(path: Path, check_canceled: Callable[[], None] = lambda: None) -> FileDigest:

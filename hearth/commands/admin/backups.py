@@ -153,8 +153,7 @@ def _describe_file_location(config: Config, bucket: str) -> list[str]:
             f"The files stay in {bucket}, and their sizes were verified. Run `hearth admin check`"
             " to verify their contents.",
             "The server that made the backup still owns this bucket, so the restored one deletes"
-            " no files there. If it replaces the other, first run: hearth files copy --to"
-            f" {bucket}",
+            " no files there. If it replaces the other, run `hearth admin confirm-data`.",
         ]
     if config.storage.files != "disk":
         return [

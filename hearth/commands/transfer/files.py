@@ -132,6 +132,8 @@ async def _prepare(config: Config, current: str, to: str) -> str:
                 data, claim
             )  # First, so that the bucket is still ours after a crash.
         if not await claim_bucket(S3Bucket(get_bucket_location(config.storage, to)), claim.owner):
+            if to == current:
+                return _describe_foreign_bucket(to)
             return f"Another server has used {to}, and this server is running. {stop}"
     if to == current:
         return f"The files are in {to}. There is nothing left to do."
@@ -142,15 +144,25 @@ async def _prepare(config: Config, current: str, to: str) -> str:
     )
 
 
+def _describe_foreign_bucket(url: str) -> str:
+    return (
+        f"Another server owns {url}, and can delete this one's files there. If that server is"
+        " gone, run `hearth admin confirm-data` with this bucket in the settings."
+    )
+
+
 async def _finish(config: Config, to: str) -> None:
-    """Remember the new backend, so that the next start expects it in the settings."""
+    """Remember the new backend, so that the next start expects it in the settings.
+
+    A bucket stays with its owner, because this server may be a trial restore.
+    """
     from hearth.server.storage.files import get_bucket_location
     from hearth.store.files.bucket import S3Bucket
     from hearth.store.files.bucket_claim import (
         claim_bucket,
         deactivate_bucket_claim,
         delete_bucket_claims,
-        new_bucket_claim,
+        get_or_create_claim,
         read_bucket_claim,
         save_bucket_claim,
         save_inactive_claim,
@@ -159,8 +171,9 @@ async def _finish(config: Config, to: str) -> None:
     from hearth.store.transfer.files import reset_copy_state
 
     data = config.server.data
+    known = read_bucket_claim(data)
     if to == DISK:
-        if (known := read_bucket_claim(data)) is not None:
+        if known is not None:
             deactivate_bucket_claim(
                 data
             )  # First, so that a crash never leaves the bucket as the only backend.
@@ -169,10 +182,14 @@ async def _finish(config: Config, to: str) -> None:
         if known is not None:
             save_inactive_claim(data, known)
     else:
-        claim = new_bucket_claim(to)
-        await claim_bucket(
-            S3Bucket(get_bucket_location(config.storage, to)), claim.owner, force=True
-        )
+        claim = get_or_create_claim(data, to)
+        if claim != known:
+            save_inactive_claim(data, claim)  # The bucket must still be ours after a crash.
+        bucket = S3Bucket(get_bucket_location(config.storage, to))
+        if not await claim_bucket(bucket, claim.owner):
+            click.echo(_describe_foreign_bucket(to))
         save_bucket_claim(data, claim)
+        if known is not None and known != claim:
+            save_inactive_claim(data, known)
         end_transfer(data)
     reset_copy_state(data)

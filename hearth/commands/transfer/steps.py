@@ -22,7 +22,7 @@ from hearth.store.messages.backend import read_keyspace_id, require_driver
 from hearth.store.sql.database import SqlConnection
 from hearth.store.transfer.file_state import DISK
 from hearth.store.transfer.state import PRE_TRANSFER_DIR, TRANSFER_DIR
-from hearth.store.upgrades.metadata import open_writable
+from hearth.store.upgrades.metadata import StoredMetadata, open_writable
 
 if TYPE_CHECKING:
     from hearth.store.transfer.files import TransferEndpoint
@@ -102,7 +102,7 @@ class StorageTransfer:
         """
         self._prepare()
         if "messages" in self._parts:
-            self._transfer_messages().sync()
+            self._sync_messages()
         if "files" in self._parts:
             asyncio.run(self._copy_files())
 
@@ -178,6 +178,14 @@ class StorageTransfer:
             map_size_bytes=self._target.map_size_bytes,
             reserve_bytes=self._target.reserve_bytes,
         )
+
+    def _sync_messages(self) -> None:
+        transfer = self._transfer_messages()
+        from hearth.store.cassandra.stamp import read_stamp_history
+
+        with StoredMetadata(self._data, self._source.metadata).connect() as sql:
+            history = read_stamp_history(sql)
+        transfer.sync(history)
 
     def _complete_messages(self, sql: SqlConnection) -> TransferComparison:
         result = self._transfer_messages().complete(sql)
@@ -256,7 +264,7 @@ class StorageTransfer:
                 else BucketClaim(self._target.files, owner)
             )
             save_bucket_claim(self._staging_dir, claim)
-            await claim_bucket(bucket, claim.owner, force=True)
+            await claim_bucket(bucket, claim.owner)
         except StorageUnavailableError as error:
             fault = bucket.fault or classify_bucket_error(bucket.location, error)
             raise StorageOpenError(f"{fault.text} {fault.todo}") from error

@@ -42,6 +42,11 @@ class BackupRecord(Struct, frozen=True, kw_only=True):
         return not self.faults and not self.archive_damaged
 
     @property
+    def is_good(self) -> bool:
+        """Whether neither the backup nor the data that it was made from has known damage."""
+        return self.is_intact and not self.damaged
+
+    @property
     def is_verified(self) -> bool:
         """Whether the backup has passed a test restore."""
         return self.tested_at is not None and self.is_intact
@@ -85,7 +90,5 @@ def find_expired(records: Sequence[BackupRecord], policy: RetentionPolicy) -> li
             last.setdefault(period_of(record.made_at), record.name)
         retained.update(list(last.values())[:count])
     retained.update([record.name for record in newest_first if record.is_verified][:1])
-    retained.update(
-        [record.name for record in newest_first if record.is_intact and not record.damaged][:1]
-    )
+    retained.update([record.name for record in newest_first if record.is_good][:1])
     return [record for record in newest_first if record.name not in retained]

@@ -7,6 +7,7 @@ from msgspec import Struct
 from hearth.core.backups.manifest import BackupCounts
 from hearth.core.backups.retention import BackupRecord
 from hearth.core.operator.maintenance import BackupsState
+from hearth.core.operator.stamps import Stamp
 
 
 class BackupProblem(Struct, frozen=True):
@@ -20,7 +21,8 @@ class BackupReport(Struct, kw_only=True):
     """The result of one run: backup, test restore and pruning, each with its own problem field.
 
     `backup` is None if none was created. `sent_files` and `sent_bytes` count new uploads. `removed`
-    names the pruned backups, and `kept` are the remaining ones.
+    names the pruned backups, and `kept` are the remaining ones. `stamp` is what the run wrote to
+    the destination.
     """
 
     backup: BackupRecord | None = None
@@ -32,6 +34,7 @@ class BackupReport(Struct, kw_only=True):
     backup_trouble: BackupProblem | None = None
     test_trouble: BackupProblem | None = None
     place_trouble: BackupProblem | None = None
+    stamp: Stamp | None = None
 
 
 class BackupSchedule(Protocol):

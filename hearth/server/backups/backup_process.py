@@ -38,6 +38,8 @@ from hearth.store.files.bucket import S3Bucket
 from hearth.store.filesystem import FileCopier, digest_file, make_private_dirs
 from hearth.store.retry import Retrier
 from hearth.util.parent_process import init_child
+from hearth.util.shared_uplink import SharedUplink
+from hearth.util.socket_pacing import ANY_PORT, SocketPacer
 
 MAX_REPORTED_FAULTS = 3
 """Maximum number of problems listed in a record or an alert."""
@@ -58,7 +60,8 @@ async def run_backup(
         async with open_repository(
             request.settings, work, request.storage.reserve_bytes
         ) as repository:
-            await _BackupRun(request, repository, now, report).run(snapshot)
+            with SocketPacer(SharedUplink(request.uplink_descriptor)).pacing([ANY_PORT]):
+                await _BackupRun(request, repository, now, report).run(snapshot)
     except BACKUP_ERRORS as error:
         if report.backup is None:
             report.backup_trouble = describe_backup_error(error)
@@ -100,8 +103,13 @@ class _BackupRun:
 
     async def run(self, snapshot: Callable[[], None]) -> None:
         request, repository, report = self._request, self._repository, self._report
-        await repository.claim(
-            self._keys.server, request.marks, used=request.used, force=request.take_over
+        report.stamp = await repository.claim(
+            self._keys.server,
+            request.marks,
+            request.stamp_history,
+            request.stamp_value,
+            used=request.used,
+            force=request.take_over,
         )
         # Back up even if the destination rejects deletions. The last step reports that.
         with suppress(RepositoryError):
@@ -203,8 +211,10 @@ class _BackupRun:
 
     async def _prune(self, spare: Collection[str] = ()) -> list[str]:
         """Delete expired backups, and return the problems found in the others."""
+        self._repository.require_undisputed()
         contents = await self._repository.list_backups()
-        names = [record.name for record in find_expired(contents.records, self._retention)]
+        expired = find_expired(contents.records, self._retention) if self._request.may_prune else []
+        names = [record.name for record in expired]
         await self._repository.remove(names)
         self._report.removed += names
         self._report.kept = [record for record in contents.records if record.name not in names]

@@ -16,8 +16,8 @@ SNAPSHOT = "snapshot"
 class BackupRequest(Struct, frozen=True, kw_only=True):
     """The input of `backup_process`.
 
-    `marks`, `used` and `take_over` are passed to `BackupRepository.claim`. The run is skipped if
-    the destination has a backup newer than `due_at`, because another node has created it.
+    `marks`, `used`, `take_over` and the stamps are passed to `BackupRepository.claim`. The run is
+    skipped if the destination has a backup newer than `due_at`, because another node created it.
     """
 
     settings: BackupsConfig
@@ -28,3 +28,9 @@ class BackupRequest(Struct, frozen=True, kw_only=True):
     take_over: bool
     test: bool
     due_at: float | None
+    uplink_descriptor: int = -1
+    """The inherited file of the server's `SharedUplink`."""
+    stamp_history: dict[int, int] = {}
+    stamp_value: int = 0
+    """0 if the request comes from an earlier version, which is still running."""
+    may_prune: bool = True

@@ -25,16 +25,19 @@ from hearth.core.backups.manifest import BackupError
 from hearth.core.backups.retention import BackupRecord
 from hearth.core.backups.schedule import BackupProblem, BackupReport
 from hearth.core.operator.maintenance import BackupsState
+from hearth.core.operator.stamps import BACKUP_STAMPS
 from hearth.core.ports.errors import StorageFullError
 from hearth.core.serialization import timestamp
 from hearth.runtime.periodic import Backoff, supervise
 from hearth.runtime.runtime import Runtime
+from hearth.runtime.stamps import StampLedger
 from hearth.server.backups.request import BACKUP_WORK_DIR, SNAPSHOT, BackupRequest
 from hearth.server.operator.stored_settings import LiveSettings
 from hearth.store.data_directory import POSTGRES_ID_FILE
 from hearth.store.filesystem import FileCopier, fsync_dir
 from hearth.util import child_process
 from hearth.util.metrics import Metrics
+from hearth.util.shared_uplink import uplink_descriptor
 
 logger = logging.getLogger(__name__)
 
@@ -63,6 +66,10 @@ RETRY_DELAY_S = 3600.0
 STALL_TIMEOUT_S = 86_400.0
 """A backup that takes longer raises an alert. A lost network share can block forever."""
 
+MOVE_GRACE_S = 2 * 86_400.0
+"""How long a moved data directory prunes nothing. If it is a copy, the original can object."""
+
+_MACHINE_ID_FILE = Path("/etc/machine-id")
 _MAX_REPORT_BYTES = 64 << 20
 _RETRY_HINT = "Fix the cause, then run: hearth backups run"
 
@@ -70,7 +77,8 @@ _RETRY_HINT = "Fix the cause, then run: hearth backups run"
 class SchedulerState(Struct):
     """The data directory's random ID (`mark`), and what it knows of its backups at `place`.
 
-    Times are Unix seconds, and 0 means never.
+    `location` identifies where the directory was accepted last, and `moved_at` is its first run
+    elsewhere. Times are Unix seconds, and 0 means never.
     """
 
     mark: str
@@ -79,6 +87,8 @@ class SchedulerState(Struct):
     passed_at: float = 0
     count: int = 0
     kept: list[BackupRecord] = []
+    location: str = ""
+    moved_at: float = 0
 
 
 def last_due(times: Sequence[str], wall: float) -> float:
@@ -162,6 +172,15 @@ async def _disable(runtime: Runtime, data: Path) -> None:
                 await asyncio.to_thread((data / DISABLED_MARKER).touch, 0o600)
 
 
+def _identify_location(data: Path) -> str:
+    """Return a hash that differs for a copy of the directory, unless the whole machine is one."""
+    machine_id = b""
+    with suppress(OSError):
+        machine_id = _MACHINE_ID_FILE.read_bytes()
+    identity = machine_id, str(data.resolve()), data.stat().st_ino
+    return hashlib.sha256(repr(identity).encode()).hexdigest()[:32]
+
+
 class BackupScheduler:
     """Implements the `BackupSchedule` port."""
 
@@ -170,6 +189,7 @@ class BackupScheduler:
         self.destination = config.backups.place
         self._data = config.server.data.absolute()
         self._state = self._load()
+        self._stamps = StampLedger(runtime.metadata, BACKUP_STAMPS)
         self._lock = asyncio.Lock()
         self._process: Process | None = None
         self._closed = False
@@ -273,6 +293,7 @@ class BackupScheduler:
             watch = self._runtime.tasks.start(self._alert_if_stalled(), name="long-backup")
             try:
                 await self._clean()
+                await self._track_location(take_over=take_over)
                 # Persist the ID before the destination sees it.
                 await asyncio.to_thread(self._save)
                 request = BackupRequest(
@@ -284,6 +305,10 @@ class BackupScheduler:
                     take_over=take_over,
                     test=test,
                     due_at=due_at,
+                    uplink_descriptor=uplink_descriptor(),
+                    stamp_value=await self._stamps.reserve(),
+                    stamp_history=await self._stamps.load(),
+                    may_prune=await self._may_prune(),
                 )
                 report = await self._run_process(request)
             except (BackupError, StorageFullError, OSError) as error:
@@ -305,10 +330,36 @@ class BackupScheduler:
             await self._update_alerts(report, quiet=quiet)
             return report
 
+    async def _track_location(self, *, take_over: bool) -> None:
+        """Start or end the grace period of a moved data directory.
+
+        Further moves don't extend it, because a container may look different at each start.
+        """
+        state, wall = self._state, self._runtime.clock.wall()
+        location = await asyncio.to_thread(_identify_location, self._data)
+        is_settled = state.moved_at and abs(wall - state.moved_at) >= MOVE_GRACE_S
+        if take_over or is_settled or state.location in ("", location):
+            state.location = location
+            state.moved_at = 0
+        elif not state.moved_at:
+            logger.info("backups not pruned for two days, because the data directory has moved")
+            state.moved_at = wall
+
+    async def _may_prune(self) -> bool:
+        """Return False if this data may be a copy, whose retention settings are not the owner's."""
+        if self._state.moved_at:
+            return False
+        try:
+            return all([await guard.is_current() for guard in self._runtime.stamps.guards()])
+        except StorageFullError:
+            return False
+
     async def _run_process(self, request: BackupRequest) -> BackupReport:
         """Run the child process, take the snapshot when it asks, and return its report."""
         process = self._process = await child_process.start_module(
-            "hearth.server.backups.backup_process", limit=_MAX_REPORT_BYTES
+            "hearth.server.backups.backup_process",
+            limit=_MAX_REPORT_BYTES,
+            pass_fds=(request.uplink_descriptor,),
         )
         assert process.stdin is not None
         assert process.stdout is not None
@@ -360,6 +411,12 @@ class BackupScheduler:
 
     async def _record(self, report: BackupReport) -> None:
         """Write a report into the log, the metrics and the state."""
+        # This waits, so it comes first: the metrics must agree with the log.
+        if report.stamp is not None:
+            with suppress(StorageFullError):  # The history already has the value.
+                if report.kept and not self._state.made_at:  # The destination has changed.
+                    await self._stamps.pin_latest()
+                await self._stamps.record(report.stamp)
         problems = report.backup_trouble, report.test_trouble, report.place_trouble
         for step, problem in zip(self._failures, problems, strict=True):
             self._failures[step] += problem is not None
@@ -422,7 +479,11 @@ class BackupScheduler:
             )
         except (OSError, ValueError):
             state = SchedulerState(secrets.token_hex(16))
-        return state if state.place == destination else SchedulerState(state.mark, destination)
+        if state.place == destination:
+            return state
+        return SchedulerState(
+            state.mark, destination, location=state.location, moved_at=state.moved_at
+        )
 
     def _save(self) -> None:
         path = self._data / BACKUP_STATE_FILE

@@ -18,6 +18,7 @@ from hearth.core.encryption import AEAD_MIGRATION, NONCE_BYTES
 from hearth.core.imports.authors import ALL_GUILDS, hash_author_id
 from hearth.core.imports.claims.models import ANONYMIZED
 from hearth.core.operator.models import OperatorLogEntry
+from hearth.core.operator.stamps import STAMP_MARKER
 from hearth.core.operator.stored_settings import decrypt_settings, encrypt_settings
 from hearth.core.users.auth.login_methods import RESTORED
 from hearth.core.users.auth.models import DELETED, SUSPENDED
@@ -248,15 +249,35 @@ def pause_bridges(restored: Path) -> list[str]:
             if not _columns(sql, "bridged_channels"):
                 return []
             sql.execute("UPDATE channels SET bridge = NULL WHERE bridge NOT NULL")
+            sql.execute(
+                "UPDATE bridged_channels SET reason = 'restored'"
+                " WHERE state = 'off' AND first_id > 0"
+            )
             paused = sql.execute(
                 "UPDATE bridged_channels SET state = 'paused', reason = 'restored'"
-                " WHERE state IN ('starting', 'live')"
+                " WHERE state IN ('starting', 'live', 'paused') AND reason <> 'channel_deleted'"
             ).rowcount
     except sqlite3.DatabaseError as error:
         tolerate_corruption(error, "list of bridged channels")
         return []
     text = "The bridge to Discord is paused. Ask the community's owner to resume its channels."
     return [text] if paused else []
+
+
+def carry_stamps(newer: str, older: Path) -> None:
+    """Let data that an operator has restored in place keep its bucket and backup destination.
+
+    If damage prevents this, the operator gets an alert for each. Raises OSError.
+    """
+    selected = f"consumer, n FROM cursors WHERE consumer LIKE '{STAMP_MARKER}%'"
+    try:
+        with closing(_open(newer)) as new:
+            rows = _select(new, "cursors", selected)
+        if rows:
+            with closing(_open(f"{older.absolute().as_uri()}?mode=rw")) as old, old:
+                old.executemany("INSERT OR REPLACE INTO cursors (consumer, n) VALUES (?, ?)", rows)
+    except sqlite3.DatabaseError as error:
+        tolerate_corruption(error, "list of stamps")
 
 
 def carry_refresh_tokens(restored: Path, *newer: str) -> list[str]:

@@ -12,7 +12,7 @@ from hearth.core.backups.manifest import BLOBS_DIR
 from hearth.store.files.scrub import Scrubber, is_intact
 from hearth.store.filesystem import FileCopier, make_private_dirs
 from hearth.store.metadata.queries.assets import referenced_blobs
-from hearth.store.sql.sqlite import SqliteConnection
+from hearth.store.sql.database import SqlConnection
 
 if TYPE_CHECKING:
     from hearth.store.files.bucket import S3Bucket
@@ -182,7 +182,7 @@ class BucketFileBackup:
             yield f"{name} {size}\n".encode()
 
 
-def list_blobs(sql: SqliteConnection, more: Iterable[bytes]) -> Iterator[str]:
+def list_blobs(sql: SqlConnection, more: Iterable[bytes]) -> Iterator[str]:
     """Yield the names of all referenced blobs and of `more`, each once, ascending."""
 
     def referenced() -> Iterator[bytes]:

@@ -20,9 +20,11 @@ from typing import TypeVar
 
 import msgspec
 from msgspec import Struct
+from msgspec.structs import replace
 
 from hearth.core.backups.retention import RECORD_FORMAT, BackupRecord, parse_backup_number
 from hearth.core.backups.takeover import TAKEOVER_REMEDIES
+from hearth.core.operator.stamps import Stamp, StampHistory, Standing, get_standing, next_stamp
 from hearth.store.backups.destinations import BackupDestination
 from hearth.store.backups.errors import RepositoryError
 
@@ -48,12 +50,14 @@ class RepositoryClaim(Struct, frozen=True):
     """Identifies the only writer of a repository.
 
     A restored copy of a server has the same `server` but different `marks`, the random IDs of its
-    data directory and its database. `run` is unique to each backup.
+    data directory and its database. A snapshot or a plain copy has those too, but not the latest
+    `stamp`. `run` is unique to each backup.
     """
 
     server: str
     marks: tuple[str, ...]
     run: str
+    stamp: Stamp | None = None
 
 
 class RepositoryListing(Struct):
@@ -173,11 +177,21 @@ class BackupRepository:
 
     # Writing
 
-    async def claim(self, server: str, marks: tuple[str, ...], *, used: bool, force: bool) -> None:
+    async def claim(
+        self,
+        server: str,
+        marks: tuple[str, ...],
+        history: StampHistory,
+        stamp_value: int,
+        *,
+        used: bool,
+        force: bool,
+    ) -> Stamp | None:
         """Become the repository's only writer, which fences off a run in any other process.
 
         `used` means that this server has backed up here before. `force` overrides every check but
-        one: a repository never passes to a different server. Raises `RepositoryError`.
+        one: a repository never passes to a different server. Return the new stamp. Raises
+        `RepositoryError`.
         """
         name = self.destination.name
         content = await self.read(_CLAIM_KEY)
@@ -188,12 +202,8 @@ class BackupRepository:
                 "Set backups.place to another directory or prefix.",
             )
         if not force:
-            if claim is not None and not set(claim.marks) & set(marks):
-                raise RepositoryError(
-                    f"Another copy of this server writes its backups to {name}. Before taking"
-                    " over, check how long this copy keeps backups.",
-                    TAKEOVER_REMEDIES["other_copy"],
-                )
+            if claim is not None:
+                await self._require_last_writer(claim, marks, history)
             if claim is None and (content is not None or (await self.list_backups()).names):
                 raise RepositoryError(
                     f"{_CLAIM_KEY} in {name} is damaged or missing.",
@@ -204,19 +214,51 @@ class BackupRepository:
                     f"The earlier backups are no longer in {name}.",
                     TAKEOVER_REMEDIES["backups_missing"],
                 )
-        self._claim = RepositoryClaim(server, marks, secrets.token_hex(16))
+        previous = None if claim is None or force else claim.stamp
+        stamp = next_stamp(previous, stamp_value) if stamp_value else None
+        self._claim = RepositoryClaim(server, marks, secrets.token_hex(16), stamp)
         await self.write(_CLAIM_KEY, msgspec.json.encode(self._claim))
+        return stamp
+
+    async def _require_last_writer(
+        self, claim: RepositoryClaim, marks: tuple[str, ...], history: StampHistory
+    ) -> None:
+        """Raise `RepositoryError` if another copy wrote `claim`, and keep a twin from pruning."""
+        is_restored = not set(claim.marks) & set(marks)
+        standing = Standing.FOREIGN if is_restored else get_standing(claim.stamp, history)
+        if standing in (Standing.CURRENT, Standing.DISPUTED):
+            return
+        if standing is Standing.FORKED and claim.stamp and not claim.stamp.is_disputed:
+            disputed = replace(claim, stamp=replace(claim.stamp, is_disputed=True))
+            await self.write(_CLAIM_KEY, msgspec.json.encode(disputed))
+        raise RepositoryError(
+            f"Another copy of this server writes its backups to {self.destination.name}, or this"
+            " one's data went back to an earlier state. Before taking over, check how long this"
+            " copy keeps backups.",
+            TAKEOVER_REMEDIES["other_copy"],
+        )
+
+    def require_undisputed(self) -> None:
+        """Raise `RepositoryError` if another copy may need what this one would prune."""
+        assert self._claim is not None
+        if self._claim.stamp is not None and self._claim.stamp.is_disputed:
+            raise RepositoryError(
+                f"Another copy of this server has tried to back up to {self.destination.name}.",
+                TAKEOVER_REMEDIES["other_copy"],
+            )
 
     async def require_claim(self) -> None:
         """Raise `RepositoryError` if another process has claimed the destination since this one
         did.
         """
         assert self._claim is not None
-        if _try_decode(await self.read(_CLAIM_KEY), RepositoryClaim) != self._claim:
+        stored = _try_decode(await self.read(_CLAIM_KEY), RepositoryClaim)
+        if stored is None or stored.run != self._claim.run:
             raise RepositoryError(
                 f"Another process has begun to write backups to {self.destination.name}.",
                 "Make sure that only one server uses this destination.",
             )
+        self._claim = stored  # Another copy may have disputed it.
 
     async def save(self, record: BackupRecord) -> None:
         """Write the record of a backup whose objects are all stored."""

@@ -19,6 +19,7 @@ from msgspec import Struct
 from hearth.store.backups.destinations import temp_key
 from hearth.store.backups.errors import RepositoryError
 from hearth.store.retry import Retrier, ServiceError
+from hearth.util.socket_pacing import upload_timeout
 
 T = TypeVar("T")
 
@@ -352,10 +353,9 @@ class _Session:
     @asynccontextmanager
     async def _with_timeout(self) -> AsyncGenerator[Callable[[], None]]:
         """Apply the request timeout to the block, and yield a function that resets it."""
-        now = asyncio.get_running_loop().time
         with _translate_errors(self._login):
-            async with asyncio.timeout(REQUEST_TIMEOUT_S) as limit:
-                yield lambda: limit.reschedule(now() + REQUEST_TIMEOUT_S)
+            async with upload_timeout(REQUEST_TIMEOUT_S) as reset:
+                yield reset
 
 
 def _mode(permissions: int) -> asyncssh.SFTPAttrs:

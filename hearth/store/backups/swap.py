@@ -25,6 +25,7 @@ from hearth.store.backups.carry_over import (
     carry_deletions,
     carry_operator_log,
     carry_refresh_tokens,
+    carry_stamps,
     get_shared_key,
     pause_bridges,
     postpone_retention,
@@ -188,6 +189,7 @@ def commit(data: Path, plan: RecoveryPlan) -> None:
         keep_choices(stores[1], data / STAGING_DIR / MESSAGES_FILE, newer, expects_newer=True)
     carry_refresh_tokens(stores[1], *([] if key is None else [stores[0]]))
     postpone_retention(stores[1], *([] if key is None else [stores[0]]))
+    carry_stamps(*stores)
     pause_bridges(stores[1])
     unpublish_channels(stores[1], *([] if key is None else [stores[0]]))
     if updated != plan:

@@ -7,7 +7,7 @@ from itertools import groupby
 from typing import Any
 
 from hearth.core.cluster.partitions import partition_of
-from hearth.core.messages.log import ADDITIONS, EntryKind, LogEntry, nonce_ttl_ms
+from hearth.core.messages.log import ADDITIONS, EntryKind, LogEntry
 from hearth.core.messages.log_rules import ChannelState, MessageState
 from hearth.core.messages.record import add_checksum
 from hearth.store.cassandra.heads import Head, next_version
@@ -107,7 +107,7 @@ class ChannelEdit:
         if kind in ADDITIONS:
             self.index.add(id)
             if entry.nonce:
-                self._nonces[entry.nonce] = id, wall_ms + nonce_ttl_ms(entry.nonce)
+                self._nonces[entry.nonce] = id, wall_ms + entry.nonce_ttl_ms
         elif kind is EntryKind.DELETE:
             self.index.discard(id)
         elif kind is EntryKind.MARK:

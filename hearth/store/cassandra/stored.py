@@ -27,6 +27,7 @@ from hearth.store.cassandra.keyspace import explain_open_errors, has_tables, rea
 from hearth.store.cassandra.legacy.migration import delete_first_format, migrate_keyspace
 from hearth.store.cassandra.legacy.refill import refill_keyspace
 from hearth.store.cassandra.legacy.replica import sync_replica
+from hearth.store.cassandra.stamp import has_current_stamp, read_stamp_history
 from hearth.store.cassandra.tables import FORMAT
 from hearth.store.cassandra.url import parse_cassandra_url
 from hearth.store.data_directory import CASSANDRA_ID_FILE, POSTGRES_ID_FILE, delete_search_index
@@ -111,6 +112,17 @@ class StoredKeyspace:
             StartupHistory(self._data / STARTS_FILE).check(connection, state.get("start"))
         return state
 
+    def require_current(self, sql: SqlConnection) -> None:
+        """Raise `StorageOpenError` if `sql` may be outdated or copied. Call it before `fence`."""
+        with self.connect() as connection:
+            state = self.require_own(connection, any_format=True)
+        if state.get("stamp") and not has_current_stamp(state, read_stamp_history(sql)):
+            raise StorageOpenError(
+                f"Other data has been used with {self._location.name}, so the messages stay as they"
+                " are. Run this command on the server with the newest data. If that is gone, run"
+                " `hearth admin confirm-data` here, and try again."
+            )
+
     # Changes
 
     def fence(self) -> None:
@@ -151,6 +163,7 @@ class StoredKeyspace:
                 " be writing them. Stop all nodes, remove the [cluster] section, and start Hearth"
                 " once on this machine. Then stop it and run the command again."
             )
+        self.require_current(sql)
         self.fence()
         data, copier = self._data, FileCopier(self._data, reserve_bytes=reserve_bytes)
         result = self.export(data / NEW_LOG_DIR, sql, copier.checkpoint)

@@ -41,7 +41,7 @@ import msgspec
 from msgspec import Struct
 
 from hearth.core.ids import MAX_ID
-from hearth.core.messages.log import NONCE_TTL_MS, STEP_NONCE_TTL_MS
+from hearth.core.messages.log import LASTING_NONCE_TTL_MS, STEP_NONCE_TTL_MS
 from hearth.core.messages.log_rules import Tally
 from hearth.core.messages.models import Message
 from hearth.core.messages.outlines import OUTLINE_TTL_S
@@ -163,7 +163,7 @@ def _statement(table: str, columns: str, key: str, rest: str = "", ttl: str = ""
 _BUCKET, _MESSAGE = "channel_id bucket", "id = ? AND item = 0x"
 _HEAD, _MARK = "aggregate_id = ? AND channel_id = ?", "name = ? AND user_id = ?"
 _PLACE = "channel_id = ? AND id = ?"
-_NONCE_TTL = f" AND TTL {NONCE_TTL_MS // 1000}"
+_NONCE_TTL = f" AND TTL {LASTING_NONCE_TTL_MS // 1000}"  # `expires_ms` can be earlier.
 _OUTLINE_TTL = f" AND TTL {OUTLINE_TTL_S}"
 
 WRITES = {

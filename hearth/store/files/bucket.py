@@ -29,6 +29,7 @@ from hearth.core.service_health import ServiceHealth
 from hearth.store.files.bucket_errors import BucketFault, classify_bucket_error, is_missing_object
 from hearth.store.files.bucket_location import BucketLocation
 from hearth.store.retry import Retrier, ServiceError
+from hearth.util.socket_pacing import MIN_PACED_BYTES_PER_S, server_socket_pacer, upload_timeout
 
 if TYPE_CHECKING:
     from obstore import ListStream, ObjectMeta
@@ -170,7 +171,8 @@ class S3Bucket:
                 },
             )
 
-        upload_s = REQUEST_TIMEOUT_S + PART_BYTES / MIN_BYTES_PER_S
+        # The library's timeout can't be extended, so it allows for a call. `_request` is stricter.
+        upload_s = REQUEST_TIMEOUT_S + 1.1 * PART_BYTES / MIN_PACED_BYTES_PER_S
         return _Clients(
             store(REQUEST_TIMEOUT_S, RETRIES),
             store(upload_s, RETRIES),
@@ -194,7 +196,9 @@ class S3Bucket:
         if backoff is not None and (remaining_s := backoff.until - time.monotonic()) > 0:
             raise BucketError(backoff.fault, remaining_s)
 
-    async def put(self, key: str, chunks: AsyncIterable[bytes], size: int) -> None:
+    async def put(
+        self, key: str, chunks: AsyncIterable[bytes], size: int, *, clears_alert: bool = True
+    ) -> None:
         """Store an object of `size` bytes, or nothing if `chunks` raises an error."""
         source_errors: list[Exception] = []
 
@@ -240,7 +244,10 @@ class S3Bucket:
             body = b"".join([chunk async for chunk in chunks])
         elif self._tries > 1:
             await self.head(key)  # Parts cannot be replayed, so find a responsive endpoint first.
-        await self._request("write", send, size, source_errors, once=multipart)
+        with server_socket_pacer().pacing(self.location.ports):
+            await self._request(
+                "write", send, size, source_errors, once=multipart, clears_alert=clears_alert
+            )
 
     async def _is_duplicate(self, key: str, size: int, fault: BucketFault) -> bool:
         """Return whether a rejected write was for a blob that the bucket already has.
@@ -347,18 +354,20 @@ class S3Bucket:
         source_errors: Sequence[Exception] = (),
         *,
         once: bool = False,
+        clears_alert: bool = True,
     ) -> T:
         """Run a request. `source_errors` collects errors that are not the server's fault.
 
         With `once`, the request cannot be retried on another endpoint.
         """
         timeout_s = REQUEST_TIMEOUT_S + upload_bytes / MIN_BYTES_PER_S
-        with self._circuit_breaker(access, source_errors):
+        timeout = upload_timeout if upload_bytes else asyncio.timeout
+        with self._circuit_breaker(access, source_errors, clears_alert=clears_alert):
             for _ in range(0 if once else self._tries - 1):
                 with self._failover():
-                    async with asyncio.timeout(timeout_s):
+                    async with timeout(timeout_s):
                         return await work()
-            async with asyncio.timeout(timeout_s):
+            async with timeout(timeout_s):
                 return await work()
 
     @contextmanager
@@ -379,7 +388,7 @@ class S3Bucket:
 
     @contextmanager
     def _circuit_breaker(
-        self, access: Access, source_errors: Sequence[Exception] = ()
+        self, access: Access, source_errors: Sequence[Exception], *, clears_alert: bool
     ) -> Generator[None]:
         """Start backing off if the block fails, and stop if it succeeds."""
         self.require_available(access)
@@ -395,7 +404,8 @@ class S3Bucket:
                 self._record_success(access)
                 raise
             raise self._record_failure(access, error) from None
-        self._record_success(access)
+        if clears_alert:
+            self._record_success(access)
 
     def _record_success(self, access: Access) -> None:
         # Any response proves that the server is reachable for every kind of access.

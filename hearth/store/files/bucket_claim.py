@@ -1,7 +1,8 @@
 """Records which bucket holds a data directory's files, and which server owns that bucket.
 
 Only the owner deletes unused files. A second server on the same bucket, such as a backup restored
-on another machine, has different messages and would delete files that the first needs.
+on another machine, has different messages and would delete files that the first needs. A copy of
+the data directory has the same owner ID, so the claim also holds a stamp.
 """
 
 import secrets
@@ -13,6 +14,7 @@ from typing import TYPE_CHECKING
 import msgspec
 from msgspec import Struct
 
+from hearth.core.operator.stamps import FOREIGN_STAMP, Stamp
 from hearth.store.filesystem import fsync_dir, write_durably
 
 if TYPE_CHECKING:
@@ -34,6 +36,12 @@ class BucketClaim(Struct, frozen=True):
 
     place: str
     owner: str
+
+
+class StampedClaim(BucketClaim, frozen=True, omit_defaults=True):
+    """The content of `CLAIM_KEY`."""
+
+    stamp: Stamp | None = None
 
 
 def read_bucket_claim(data: Path) -> BucketClaim | None:
@@ -95,18 +103,51 @@ def new_bucket_claim(url: str) -> BucketClaim:
     return BucketClaim(url, secrets.token_hex(16))
 
 
-async def claim_bucket(bucket: "S3Bucket", owner: str, *, force: bool = False) -> bool:
-    """Claim the bucket if it is unowned or `force` is set. Return whether this server owns it."""
-    stored = None if force else await bucket.get(CLAIM_KEY)
+async def claim_bucket(bucket: "S3Bucket", owner: str) -> bool:
+    """Claim the bucket if it is unowned. Return whether this server owns it."""
+    stored = await bucket.get(CLAIM_KEY)
     if stored is None:
-        content = msgspec.json.encode(BucketClaim(bucket.location.name, owner))
-
-        async def chunks() -> AsyncIterator[bytes]:
-            yield content
-
-        await bucket.put(CLAIM_KEY, chunks(), len(content))
+        await _put_claim(bucket, owner, None)
         return True
+    return _decode_stamp(stored, owner) != FOREIGN_STAMP
+
+
+class BucketStamp:
+    """Implements the `StampedStore` port for the server `owner`."""
+
+    def __init__(self, bucket: "S3Bucket", owner: str) -> None:
+        self._bucket = bucket
+        self._owner = owner
+        self._has_failed = False
+        self.name = bucket.location.name
+
+    async def read_stamp(self) -> Stamp | None:
+        stored = await self._bucket.get(CLAIM_KEY)
+        return None if stored is None else _decode_stamp(stored, self._owner)
+
+    async def write_stamp(self, stamp: Stamp) -> None:
+        # A stamp fits where files don't, so it only clears an alert that it may have raised.
+        self._bucket.require_available("write")
+        is_retry = self._has_failed
+        self._has_failed = True
+        await _put_claim(self._bucket, self._owner, stamp, clears_alert=is_retry)
+        self._has_failed = False
+
+
+def _decode_stamp(stored: bytes, owner: str) -> Stamp | None:
     try:
-        return msgspec.json.decode(stored, type=BucketClaim).owner == owner
+        claim = msgspec.json.decode(stored, type=StampedClaim)
     except msgspec.DecodeError:
-        return False
+        return FOREIGN_STAMP
+    return claim.stamp if claim.owner == owner else FOREIGN_STAMP
+
+
+async def _put_claim(
+    bucket: "S3Bucket", owner: str, stamp: Stamp | None, *, clears_alert: bool = True
+) -> None:
+    content = msgspec.json.encode(StampedClaim(bucket.location.name, owner, stamp))
+
+    async def chunks() -> AsyncIterator[bytes]:
+        yield content
+
+    await bucket.put(CLAIM_KEY, chunks(), len(content), clears_alert=clears_alert)

@@ -1,5 +1,7 @@
 """The location and credentials of an S3 bucket."""
 
+from urllib.parse import urlsplit
+
 from msgspec import Struct
 
 
@@ -22,3 +24,9 @@ class BucketLocation(Struct, frozen=True):
     def endpoints(self) -> list[str]:
         """Equivalent endpoint URLs for this bucket."""
         return self.endpoint.split(",")
+
+    @property
+    def ports(self) -> set[int]:
+        """The TCP ports of the endpoints."""
+        urls = map(urlsplit, self.endpoints)
+        return {url.port or (80 if url.scheme == "http" else 443) for url in urls}

@@ -26,7 +26,7 @@ _STORED_BYTES = PART_BYTES + _OVERHEAD_BYTES
 class S3ExportStore:
     """Implements the `ExportFileStore` port.
 
-    `may_delete` says whether this server owns the bucket.
+    `may_delete` says whether this data may delete in the bucket.
     """
 
     def __init__(

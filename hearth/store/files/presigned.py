@@ -110,7 +110,8 @@ class S3DirectAccess:
                 raise BlobNotFoundError from None
 
     async def delete(self, name: str) -> None:
-        await self._buckets[0].delete(f"{UPLOADS_PREFIX}/{name}")
+        if await self._may_delete():
+            await self._buckets[0].delete(f"{UPLOADS_PREFIX}/{name}")
 
     async def names(self) -> AsyncIterator[str]:
         if await self._may_delete():

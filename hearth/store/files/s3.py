@@ -208,6 +208,8 @@ class S3BlobStore:
         }
 
     async def delete(self, hash: bytes, cutoff: float) -> bool:
+        if not await self.may_delete():
+            return False
         item = await self.bucket.head(blob_key(hash.hex()))
         if item is None or cutoff <= self._opened_at or self._touched_at(hash, item) >= cutoff:
             return False

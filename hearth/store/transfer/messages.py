@@ -9,14 +9,15 @@ from collections.abc import Callable, Generator
 from contextlib import closing, contextmanager
 from pathlib import Path
 
+from hearth.core.operator.stamps import StampHistory
 from hearth.core.ports.errors import StorageOpenError
 from hearth.store.cassandra.bulk.content import CopyResult
 from hearth.store.cassandra.bulk.export import KeyspaceExport
 from hearth.store.cassandra.bulk.load import KeyspaceLoader, ProgressCallback
 from hearth.store.cassandra.bulk.log_file import LogFile
-from hearth.store.cassandra.bulk.ownership import bind_keyspace, reserve_keyspace
+from hearth.store.cassandra.bulk.ownership import bind_keyspace, open_state, reserve_keyspace
 from hearth.store.cassandra.bulk.scan import last_rows, read_states, scan_journals, trimmed_rows
-from hearth.store.cassandra.keyspace import get_keyspace_id
+from hearth.store.cassandra.stamp import has_current_stamp, read_stamp_history
 from hearth.store.cassandra.stored import LEDGER_DIR, StoredKeyspace
 from hearth.store.data_directory import CASSANDRA_ID_FILE
 from hearth.store.filesystem import FileCopier, fsync_dir, write_durably
@@ -52,11 +53,11 @@ class MessageTransfer:
         self._path = (data if source is None else data / TRANSFER_DIR) / MESSAGES_DIR
         self._checkpoint = FileCopier(data, reserve_bytes=reserve_bytes).checkpoint
 
-    def sync(self) -> None:
+    def sync(self, history: StampHistory) -> None:
         """Fill the target keyspace, if there is one, while the server may write."""
         if self._target is None:
             return
-        with self._reserve(self._target) as loader:
+        with self._reserve(self._target, history) as loader:
             if self._source is not None:
                 shutil.rmtree(self._path, ignore_errors=True)
                 with (
@@ -72,13 +73,14 @@ class MessageTransfer:
         """Copy the rest, verify it, and add the target's cursors to the stopped server's `sql`."""
         source = self._source
         if source is not None:
+            source.require_current(sql)
             source.fence()
         if self._target is None:
             assert source is not None
             result = source.export(self._staging_dir / MESSAGES_DIR, sql, self._checkpoint)
             fsync_dir(self._staging_dir / MESSAGES_DIR)
             return result
-        with self._reserve(self._target) as loader:
+        with self._reserve(self._target, read_stamp_history(sql)) as loader:
             if source is None:
                 with self._open_file() as (file, on_progress):
                     result = loader.complete(file, sql, on_progress)
@@ -93,7 +95,7 @@ class MessageTransfer:
         return result
 
     @contextmanager
-    def _reserve(self, target: StoredKeyspace) -> Generator[KeyspaceLoader]:
+    def _reserve(self, target: StoredKeyspace, history: StampHistory) -> Generator[KeyspaceLoader]:
         """Claim the target. It may be the keyspace that this server used before its last move."""
         self._checkpoint(_LEDGER_BATCH_BYTES)
         current = read_keyspace_id(self._data)
@@ -102,10 +104,13 @@ class MessageTransfer:
             id = former or secrets.token_hex(16)
             write_durably(self._staging_dir / CASSANDRA_ID_FILE, f"{id}\n".encode())
         with target.connect() as connection:
-            if current and get_keyspace_id(connection) == current:
+            state = open_state(connection)
+            if current and state.get("id") == current:
                 raise StorageOpenError("Both config files specify the same Cassandra keyspace.")
             ledger = self._data / TRANSFER_DIR / LEDGER_DIR
-            with reserve_keyspace(connection, ledger, self._map_size_bytes, id, former) as loader:
+            # A copy of this data directory has the same IDs, and may have moved there since.
+            own_ids = (id, former) if has_current_stamp(state, history) else ()
+            with reserve_keyspace(connection, ledger, self._map_size_bytes, *own_ids) as loader:
                 yield loader
 
     @contextmanager

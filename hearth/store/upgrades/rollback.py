@@ -32,6 +32,7 @@ from hearth.core.ports.errors import StorageFullError, StorageOpenError
 from hearth.store.backups.carry_over import (
     carry_deletions,
     carry_refresh_tokens,
+    carry_stamps,
     immutable_uri,
     pause_bridges,
     postpone_retention,
@@ -167,7 +168,8 @@ def prepare(stores: RollbackStores, upgrade: UpgradeRecord, reserve_bytes: int) 
     metadata, keyspace, nodes = stores.metadata, stores.keyspace, stores.nodes
     epoch = None if nodes is None else nodes.require_stopped()
     if keyspace is not None:
-        with metadata.connect(claim=True):
+        with metadata.connect(claim=True) as sql:
+            keyspace.require_current(sql)
             keyspace.fence()
     rollback = _back_up_and_plan(stores, upgrade, reserve_bytes)
     if nodes is not None:
@@ -201,6 +203,7 @@ def _back_up_and_plan(
         is_lost = carry_deletions(newer, older, (data / KEY_FILE).read_bytes()) is None
         choices = keep_choices(older, snapshot / MESSAGES_FILE, [newer], expects_newer=True)
         choices += carry_refresh_tokens(older, newer)
+        carry_stamps(newer, older)
         retention = postpone_retention(older, newer) + unpublish_channels(older, newer)
         retention = choices + retention + pause_bridges(older)
         try:

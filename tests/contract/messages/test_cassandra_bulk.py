@@ -10,6 +10,7 @@ from collections.abc import AsyncGenerator, Callable, Iterable, Iterator, Sequen
 from contextlib import AsyncExitStack, asynccontextmanager, closing, suppress
 from itertools import count
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import msgspec
@@ -18,9 +19,10 @@ import pytest
 from hearth.core.messages.log import CONSUMERS, EntryKind, LogEntry, MessageLog
 from hearth.core.messages.models import Attachment, Message, MessageReference
 from hearth.core.messages.record import add_checksum, decode_record, encode_record
+from hearth.core.operator.stamps import Stamp
 from hearth.core.ports.errors import StorageOpenError
 from hearth.store.backups import keyspace as backup
-from hearth.store.cassandra import writer
+from hearth.store.cassandra import stamp, writer
 from hearth.store.cassandra.bulk import export, load, log_file, scan
 from hearth.store.cassandra.bulk.content import MismatchError
 from hearth.store.cassandra.connection import CassandraConnection
@@ -31,6 +33,7 @@ from hearth.store.cassandra.log import CassandraLog
 from hearth.store.cassandra.stored import StoredKeyspace
 from hearth.store.cassandra.tables import BUCKET_BITS, EPOCH_BITS, Write
 from hearth.store.cassandra.url import parse_cassandra_url
+from hearth.store.data_directory import CASSANDRA_ID_FILE
 from hearth.store.filesystem import FileCopier
 from hearth.store.messages.log import LmdbLog
 from hearth.store.messages.tables import message_key
@@ -254,7 +257,7 @@ async def test_a_move_between_keyspaces_keeps_the_cursors_valid_for_both(
     async with AsyncExitStack() as stack:
         stack.callback(shared.execute_ddl, "DROP KEYSPACE {}x")
         async with opened() as log:
-            await asyncio.to_thread(transfer.sync)
+            await asyncio.to_thread(transfer.sync, {})
             await churn(log, 1)
             await log.trim(3, partition=1)
             set_cursors(sql, {"unread/1": 4})
@@ -265,6 +268,47 @@ async def test_a_move_between_keyspaces_keeps_the_cursors_valid_for_both(
             stack.push_async_callback(log.close)
             await log.load_heads(AGGREGATES)
             assert (await view(log), await backlog(log, sql, "unread")) == expected
+
+
+async def test_a_copy_of_the_data_leaves_the_keyspace_to_the_newer_data(
+    tmp_path: Path, sql: SqlConnection, keyspace: StoredKeyspace
+) -> None:
+    def transfer(data: Path, source: str | None, target: str | None) -> MessageTransfer:
+        return MessageTransfer(
+            data, source, target, lambda *_: None, map_size_bytes=MAP_BYTES, reserve_bytes=0
+        )
+
+    await populate(tmp_path)
+    keyspace.move_from_disk(sql)
+    staged = tmp_path / "snapshot/move.part/new"  # From the middle of a move to this keyspace.
+    staged.mkdir(parents=True)
+    shutil.copy(tmp_path / CASSANDRA_ID_FILE, staged)
+    async with opened() as log:
+        await stamp.KeyspaceStamp(log.session).write_stamp(Stamp(5, 5))
+        with pytest.raises(StorageOpenError, match="confirm-data"):
+            keyspace.move_to_disk(sql, 0)
+        with pytest.raises(StorageOpenError, match="confirm-data"):
+            transfer(tmp_path, cassandra.address(), None).complete(sql)
+        with pytest.raises(StorageOpenError, match="another server"):
+            transfer(tmp_path / "snapshot", None, cassandra.address()).sync({})
+        await commit(log, LogEntry(EntryKind.CREATE, 10, 1, record(10, 1, "not fenced")))
+        assert log.last_id(10) is not None
+    set_cursors(sql, {"stamp/keyspace/5": 5})
+    assert keyspace.move_to_disk(sql, 0).messages
+
+
+async def test_a_stamp_replaces_one_from_a_clock_that_was_ahead(
+    keyspace: StoredKeyspace, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async with opened() as log:
+        store = stamp.KeyspaceStamp(log.session)
+        await store.write_stamp(Stamp(9, 9))
+        monkeypatch.setattr(stamp, "time", SimpleNamespace(time_ns=lambda: 1000))
+        stamp.clear_stamp(cassandra.shared_connection())
+        assert await store.read_stamp() is None
+        for value in 2, 1:
+            await store.write_stamp(Stamp(value, value))
+            assert await store.read_stamp() == Stamp(value, value)
 
 
 def append_changes(n: int, at: int, changes: schema.Changes) -> None:

@@ -30,7 +30,6 @@ from hearth.store.cassandra.log import CassandraLog
 from hearth.store.cassandra.session import Statement, unavailable_error
 from hearth.store.cassandra.tables import AUTHOR_SHARDS, BUCKET_BITS, TABLES
 from hearth.util.clock import SystemClock
-from tests.conformance.tcp_proxy import TcpProxy
 from tests.support.actions import app as harness
 from tests.support.contract.cassandra_log import (
     ANN,
@@ -44,6 +43,7 @@ from tests.support.contract.cassandra_log import (
     resolve,
 )
 from tests.support.harness import WAIT_TIMEOUT_S, reserve_port, wait_until
+from tests.support.link.tcp import TcpProxy
 from tests.support.memory_log import LogData, MemoryLog, PartitionedMemoryLog
 from tests.support.services import cassandra
 from tests.support.sizes import SOAK, size

@@ -53,7 +53,7 @@ from tests.support.paths import GOLDEN_FORMATS, ROOT
 from tests.support.services.s3 import S3Server, settings
 from tests.support.setup_server import SetupServer
 from tests.support.sizes import size
-from tests.support.variants import every_third, rotating, variants
+from tests.support.variants import every_third, variants
 
 __all__ = ["start"]
 
@@ -389,7 +389,7 @@ def test_a_killed_swap_leaves_the_old_or_the_new_data(tmp_path: Path, offset: in
 
 
 @pytest.mark.parametrize(
-    ("workers", "migration"), [(1, MIGRATION), (1, ""), rotating((2, MIGRATION))]
+    ("workers", "migration"), variants((1, MIGRATION), (1, ""), (2, MIGRATION))
 )
 async def test_the_console_rolls_an_upgrade_back(
     tmp_path: Path, workers: int, migration: str
@@ -437,7 +437,7 @@ async def test_the_console_rolls_an_upgrade_back(
         assert server.stop() == 0
 
 
-@pytest.mark.parametrize("killed", ["before", "within", "after", "by hand"])
+@pytest.mark.parametrize("killed", variants("within", "before", "after", "by hand"))
 async def test_a_start_completes_a_killed_rollback_of_the_console(
     tmp_path: Path, killed: str
 ) -> None:

@@ -20,10 +20,10 @@ from hearth.store.cassandra import keyspace
 from hearth.store.cassandra.connection import CassandraConnection
 from hearth.store.cassandra.tables import TABLES
 from hearth.store.cassandra.url import parse_cassandra_url
-from tests.conformance.tcp_proxy import TcpProxy
 from tests.support.cli import hearth
 from tests.support.harness import Client, Server, poll_until, wait_until
 from tests.support.integration.transfer import refusal
+from tests.support.link.tcp import TcpProxy
 from tests.support.services import cassandra
 from tests.support.services.coturn import free_port
 from tests.support.sizes import size
@@ -328,6 +328,15 @@ async def test_a_directory_that_was_replaced_does_not_start(server: Server, ann:
     assert "Another data directory has taken over the messages" in refusal(old, own)
     server.start()
     assert await contents(ann, created) == ["hello"]
+    assert server.admin_call("list_alerts")["alerts"] == []
+    server.stop()
+    for path in server.data.glob("metadata.db-*"):
+        path.unlink()
+    shutil.copy(old / "metadata.db", server.data)
+    server.start()
+    await wait_until(lambda: "deletions by age are paused" in server.log.read_text())
+    server.admin_call("confirm_data")
+    assert "alert cleared key=other-copy" in server.log.read_text()
 
 
 async def test_only_the_operator_deletes_orphans(server: Server, ann: Client) -> None:

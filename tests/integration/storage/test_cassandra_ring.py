@@ -19,6 +19,7 @@ from tests.support.harness import Client, Server
 from tests.support.services import cassandra
 from tests.support.services.coturn import free_port
 from tests.support.sizes import SOAK, size
+from tests.support.variants import variants
 
 pytestmark = [pytest.mark.timeout(3600 if SOAK else 900)]
 
@@ -117,10 +118,18 @@ def ring(shared_ring: Ring) -> Ring:
     return shared_ring
 
 
+@pytest.fixture(params=variants("one node", "ring"))
+def address(request: pytest.FixtureRequest) -> str:
+    """Return an empty keyspace on the node that all tests share, or on the ring."""
+    if request.param == "ring":
+        return request.getfixturevalue("ring").address
+    return cassandra.reset_keyspace()
+
+
 async def test_leader_faults_lose_double_and_reorder_nothing(
-    ring: Ring, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+    address: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    await check_faults(Leaders(tmp_path, parse_cassandra_url(ring.address)), capsys)
+    await check_faults(Leaders(tmp_path, parse_cassandra_url(address)), capsys)
 
 
 class Poster:

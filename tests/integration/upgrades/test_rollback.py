@@ -212,9 +212,7 @@ def test_the_snapshot_is_a_backup(data: Path, tmp_path: Path) -> None:
 @pytest.mark.parametrize("data_format", variants(*earlier_versions.OLDER_FORMATS))
 async def test_the_earlier_program_opens_the_data_again(tmp_path: Path, data_format: int) -> None:
     old, new = Server(tmp_path / "data"), Server(tmp_path / "data")
-    old.prefix = earlier_versions.check_out(
-        earlier_versions.RELEASES[data_format], tmp_path / "code"
-    )
+    old.prefix = earlier_versions.check_out(earlier_versions.RELEASES[data_format])
     is_text_only = data_format == earlier_versions.TEXT_ONLY_FORMAT
     files = [] if is_text_only else FILES
     lived = await earlier_versions.populate(old.start(), files)

@@ -84,7 +84,7 @@ async def test_one_machine_goes_there_and_back_whatever_step_is_killed(
 ) -> None:
     data, env = tmp_path / "data", {"HEARTH_STORAGE_MESSAGES": cassandra.reset_keyspace()}
     cassandra.allow_first_format()
-    oldest = earlier_versions.check_out(FIRST_WITH_CASSANDRA, tmp_path / "oldest")
+    oldest = earlier_versions.check_out(FIRST_WITH_CASSANDRA)
     server = Server(data, **env)
     stack.callback(end, server)
     server.prefix = oldest
@@ -152,7 +152,7 @@ async def test_a_single_leader_cluster_survives_a_killed_migration_and_rolls_bac
 ) -> None:
     holder, other = nodes = await cluster(tmp_path, s3, count=2)
     cassandra.allow_first_format()
-    older = earlier_versions.check_out(earlier_versions.RELEASES[50], tmp_path / "older")
+    older = earlier_versions.check_out(earlier_versions.RELEASES[50])
 
     async def start(prefix: tuple[str, ...], *some: Node) -> None:
         for item in some:

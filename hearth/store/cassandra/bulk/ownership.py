@@ -15,6 +15,7 @@ from hearth.core.ports.errors import StorageOpenError, StorageUnavailableError
 from hearth.store.cassandra.bulk.load import KeyspaceLoader
 from hearth.store.cassandra.connection import CassandraConnection
 from hearth.store.cassandra.keyspace import create_tables, find_keyspace_problems, read_server_table
+from hearth.store.cassandra.stamp import clear_stamp
 from hearth.store.cassandra.tables import FORMAT, TABLES
 
 _PERMANENT_TABLES = "server", "epochs", "fenced"
@@ -63,6 +64,7 @@ def empty_keyspace(connection: CassandraConnection, timestamp: int) -> None:
     for table in TABLES.keys() - _PERMANENT_TABLES:
         connection.execute_ddl(f"TRUNCATE {{}}.{table}")
     set_values(connection, format=None, migrating=None, cluster=None, start=None)
+    clear_stamp(connection)
 
 
 def drop_change_log(connection: CassandraConnection, timestamp: int) -> None:
@@ -98,4 +100,5 @@ def reserve_keyspace(
 
 def bind_keyspace(connection: CassandraConnection, id: str) -> None:
     """Let the server `id` use a loaded keyspace. The load stays resumable until it has started."""
+    clear_stamp(connection)
     set_values(connection, start=None, format=FORMAT, id=id)

@@ -1,0 +1,111 @@
+"""Watches the stamps in the bucket and the keyspace, and asks the operator if they are wrong."""
+
+import asyncio
+import logging
+from collections.abc import Awaitable, Callable
+from contextlib import suppress
+
+from hearth.actions.operator.alerts import clear_alert, raise_alert
+from hearth.actions.operator.operator_log import log_operator_action
+from hearth.core.operations import operation
+from hearth.core.operator.stamps import Standing
+from hearth.core.ports.errors import StorageFullError, failure_reason
+from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import OperatorScope
+from hearth.runtime.stamps import StoreGuard
+
+logger = logging.getLogger(__name__)
+
+ALERT_KEY = "other-copy"
+
+POLL_INTERVAL_S = 60.0
+
+IDLE_RENEWAL_INTERVAL_S = 3600.0
+"""Renewals are rare while SQL gets no new IDs, because a bucket may keep every version."""
+
+STOP_TIMEOUT_S = 2.0
+
+
+async def watch_stamps(runtime: Runtime) -> float | None:
+    """Update the alert, renew the stamps if that is due, and return the seconds to wait."""
+    try:
+        await _verify(runtime)
+        if not runtime.stamps.guards():
+            return None
+        await _renew_if_due(runtime)
+    except StorageFullError as error:  # The database has its own alerts.
+        logger.debug("stamps not renewed reason=%s", failure_reason(error))
+    return POLL_INTERVAL_S
+
+
+async def renew_at_stop(runtime: Runtime) -> None:
+    """Make the snapshots of this server's last minute outdated too.
+
+    In a cluster, the next coordinator does that, and may already be running.
+    """
+    if runtime.stamps.renewed_at is None or runtime.has_peers:
+        return
+    with suppress(TimeoutError):
+        async with asyncio.timeout(STOP_TIMEOUT_S):
+            await _try_each(runtime, StoreGuard.renew)
+
+
+@operation(name="confirm_data")
+async def confirm_data(scope: OperatorScope) -> None:
+    """Accept this data as the current one, so that it deletes in its bucket and keyspace again."""
+    await log_operator_action(scope, "confirm_data")
+    errors = await _try_each(scope.runtime, StoreGuard.confirm)
+    await _verify(scope.runtime)
+    if errors:
+        raise errors[0].to_api_error()
+
+
+async def _try_each(
+    runtime: Runtime, action: Callable[[StoreGuard], Awaitable[None]]
+) -> list[StorageFullError]:
+    """Run an action for all guards, so that one store's outage spares the other. Return errors."""
+    errors: list[StorageFullError] = []
+
+    async def attempt(guard: StoreGuard) -> None:
+        try:
+            await action(guard)
+        except StorageFullError as error:  # Outages and full disks have their own alerts.
+            logger.debug("stamp skipped store=%s reason=%s", guard.store.name, error.reason)
+            errors.append(error)
+
+    await asyncio.gather(*map(attempt, runtime.stamps.guards()))
+    return errors
+
+
+async def _verify(runtime: Runtime) -> None:
+    await _try_each(runtime, StoreGuard.verify)
+    state = runtime.stamps
+    held = [guard for guard in state.guards() if guard.standing not in (None, Standing.CURRENT)]
+    if not held:
+        if all(guard.standing is not None for guard in state.guards()):
+            await clear_alert(runtime, ALERT_KEY)
+        return
+    effects = ["No files are deleted, and no backups are pruned."]
+    if state.keyspace in held:
+        effects.append("Retention and other deletions by age are paused.")
+    names = " and ".join(guard.store.name for guard in held)
+    text = (
+        f"Other data has been used with {names}. Either this server's data went back to an earlier"
+        f" state, or a second server uses the same storage. {' '.join(effects)}"
+    )
+    remedy = (
+        "Stop the server that is a copy, or bring back the newest data. On the server to keep, run"
+        " `hearth admin confirm-data`."
+    )
+    await raise_alert(runtime, ALERT_KEY, text, remedy)
+
+
+async def _renew_if_due(runtime: Runtime) -> None:
+    state, now = runtime.stamps, runtime.clock.now()
+    greatest_id = await runtime.metadata.greatest_id(keys_only=True)
+    is_recent = state.renewed_at is not None and now - state.renewed_at < IDLE_RENEWAL_INTERVAL_S
+    if is_recent and greatest_id == state.renewed_id:
+        return
+    errors = await _try_each(runtime, StoreGuard.renew)
+    state.renewed_at = now
+    state.renewed_id = None if errors else greatest_id

@@ -1,0 +1,82 @@
+"""Stamps, which show whether an external store was last used with this copy of the data.
+
+The server keeps replacing a random stamp in its bucket, keyspace and backup destination, and first
+adds each one to a history in SQL. A snapshot or a second copy of the data lacks the later stamps.
+"""
+
+from collections.abc import Mapping
+from enum import Enum, auto
+from typing import Protocol
+
+from msgspec import Struct
+
+STAMP_MARKER = "stamp/"
+"""The prefix of all histories among the cursors."""
+
+BUCKET_STAMPS, KEYSPACE_STAMPS, BACKUP_STAMPS = "bucket", "keyspace", "backups"
+
+StampHistory = Mapping[int, int]
+"""The term of each known stamp, or 0 until the store has accepted it."""
+
+
+class Stamp(Struct, frozen=True):
+    """`term` is the first `value` since the store was claimed, or an operator confirmed the data.
+
+    `is_disputed` is set by another copy from the same term, which needs the store's contents too.
+    """
+
+    term: int
+    value: int
+    is_disputed: bool = False
+
+
+FOREIGN_STAMP = Stamp(-1, -1)
+"""Stands for the stamp of another server, or an unreadable one. No history has it."""
+
+
+class Standing(Enum):
+    """How a copy of the data relates to a store."""
+
+    CURRENT = auto()
+    """Only this copy has used the store, so it may delete there."""
+    DISPUTED = auto()
+    """This copy has written the last stamp, but another one has objected."""
+    FORKED = auto()
+    """Another copy has written a later stamp. No operator has chosen between them."""
+    FOREIGN = auto()
+    """The store belongs to another server, or to a copy that an operator has chosen."""
+
+
+class StampedStore(Protocol):
+    """An external store with a stamp. Both methods can raise `StorageUnavailableError`."""
+
+    @property
+    def name(self) -> str:
+        """The store's name in alerts."""
+        ...
+
+    async def read_stamp(self) -> Stamp | None:
+        """Return the stamp, or None if the store is new or an earlier version has used it."""
+        ...
+
+    async def write_stamp(self, stamp: Stamp) -> None:
+        """Replace the stamp, even that of another server."""
+        ...
+
+
+def get_standing(stamp: Stamp | None, history: StampHistory) -> Standing:
+    """Compare a store's stamp with the history of this data."""
+    if stamp is None:
+        return Standing.CURRENT
+    if stamp.value in history:
+        return Standing.DISPUTED if stamp.is_disputed else Standing.CURRENT
+    if stamp.term in history or stamp.term in history.values():
+        return Standing.FORKED
+    return Standing.FOREIGN
+
+
+def next_stamp(previous: Stamp | None, value: int) -> Stamp:
+    """Return the successor of a stamp, or without one, the start of a new term."""
+    if previous is None:
+        return Stamp(value, value)
+    return Stamp(previous.term, value, previous.is_disputed)

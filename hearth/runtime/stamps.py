@@ -1,0 +1,112 @@
+"""Keeps the history of stamps in SQL, and decides whether this data may delete in a store."""
+
+import asyncio
+import secrets
+from contextlib import suppress
+
+from msgspec.structs import replace
+
+from hearth.core.operator.stamps import (
+    STAMP_MARKER,
+    Stamp,
+    StampedStore,
+    Standing,
+    get_standing,
+    next_stamp,
+)
+from hearth.core.ports.errors import StorageUnavailableError
+from hearth.runtime.metadata import MetadataStore
+
+HISTORY_SIZE = 8
+"""Stamps to keep per term. A write that timed out can still arrive after a later one."""
+
+_PINNED = -2
+"""Replaces the term of a stamp that must stay in the history."""
+
+
+class StampLedger:
+    """The stamps that this data has written to one kind of store."""
+
+    def __init__(self, metadata: MetadataStore, kind: str) -> None:
+        self._metadata = metadata
+        self._prefix = f"{STAMP_MARKER}{kind}/"
+        self._reserved = 0
+
+    async def load(self) -> dict[int, int]:
+        """Return the `StampHistory`."""
+        return await self._metadata.markers(self._prefix)
+
+    async def reserve(self) -> int:
+        """Return the next value, which is in the history before any store can have it."""
+        if not self._reserved:  # Retries reuse it, so that an outage adds only one row.
+            value = max(await self.load(), default=0) + 1 + secrets.randbits(32)
+            await self._metadata.set_cursors({f"{self._prefix}{value}": 0})
+            self._reserved = value
+        return self._reserved
+
+    async def record(self, stamp: Stamp, previous: Stamp | None = None) -> None:
+        """Note that a store has accepted the reserved value. It may still return `previous`."""
+        self._reserved = 0
+        await self._metadata.set_cursors({f"{self._prefix}{stamp.value}": stamp.term})
+        # Other terms stay, because the server may return to an earlier bucket or destination.
+        history = await self.load()
+        values = sorted(value for value, term in history.items() if term in (0, stamp.term))
+        kept = None if previous is None else previous.value
+        outdated = [value for value in values[:-HISTORY_SIZE] if value != kept]
+        await self._metadata.delete_markers(self._prefix, outdated)
+
+    async def pin_latest(self) -> None:
+        """Keep the stamp of the store that this data leaves, whose clone may continue the term."""
+        history = await self.load()
+        if accepted := [value for value, term in history.items() if term]:
+            await self._metadata.set_cursors({f"{self._prefix}{max(accepted)}": _PINNED})
+
+
+class StoreGuard:
+    """Guards a bucket or a keyspace. Every method can raise `StorageFullError`.
+
+    Any process may call `is_current`. Only the coordinator calls the other methods.
+    """
+
+    def __init__(self, store: StampedStore, ledger: StampLedger) -> None:
+        self.store = store
+        self._ledger = ledger
+        self._lock = asyncio.Lock()
+        self.standing: Standing | None = None
+        """The last result of `verify`, or None if the store has never responded to it."""
+
+    async def is_current(self) -> bool:
+        """Return whether this data may delete. It writes nothing, so it works in a full bucket."""
+        _, standing = await self._read()
+        return standing is Standing.CURRENT
+
+    async def verify(self) -> None:
+        """Update `standing`, and stop a copy that has taken the store from this one."""
+        async with self._lock:
+            stamp, standing = await self._read()
+            self.standing = standing
+            if stamp is not None and standing is Standing.FORKED and not stamp.is_disputed:
+                with suppress(StorageUnavailableError):  # The next call tries again.
+                    await self.store.write_stamp(replace(stamp, is_disputed=True))
+
+    async def renew(self) -> None:
+        """If this data is current, make all its existing snapshots and copies outdated."""
+        async with self._lock:
+            stamp, standing = await self._read()
+            if standing is Standing.CURRENT:
+                await self._write_after(stamp)
+
+    async def confirm(self) -> None:
+        """Make this data current. Other copies can't dispute the new term."""
+        async with self._lock:
+            await self._write_after(None)
+
+    async def _read(self) -> tuple[Stamp | None, Standing]:
+        # In this order, the history has the stamp even if it was renewed in between.
+        stamp = await self.store.read_stamp()
+        return stamp, get_standing(stamp, await self._ledger.load())
+
+    async def _write_after(self, previous: Stamp | None) -> None:
+        stamp = next_stamp(previous, await self._ledger.reserve())
+        await self.store.write_stamp(stamp)
+        await self._ledger.record(stamp, previous)
