@@ -55,8 +55,8 @@ function rnnoise(): Plugin {
   };
 }
 
-/** Files that the client can do without while there is no server. */
-const LATER = /\.(wasm|txt)$|^assets\/(prism|dave\.worker|twemoji)-|^assets\/inter-(?!latin-wght)|^(badge|icon)-(?!192)/;
+/** Files that the client can do without while there is no server, or while transfers take all connections. */
+const LATER = /\.(wasm|txt)$|^assets\/(prism|twemoji)-|^assets\/inter-(?!latin-wght)|^(badge|icon)-(?!192)/;
 
 const TRANSLATION = new RegExp(`^/assets/(${LANGUAGES.join("|")})-`);
 const CONSTANTS = { LANGUAGES: JSON.stringify(["en", ...LANGUAGES]) };

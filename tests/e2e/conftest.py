@@ -2,7 +2,7 @@
 
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
 from pathlib import Path
-from shutil import copytree, which
+from shutil import copytree, disk_usage, which
 
 import pytest
 import pytest_asyncio
@@ -70,6 +70,13 @@ async def clients(server: Server) -> AsyncIterator[Callable[[str], Client]]:
         await item.close()
 
 
+def _costly_default_args() -> list[str]:
+    """Playwright puts shared memory on the disk, which only a container's small /dev/shm needs."""
+    if Path("/dev/shm").is_dir() and disk_usage("/dev/shm").free > 2 << 30:
+        return ["--disable-dev-shm-usage"]
+    return []
+
+
 @pytest_asyncio.fixture(scope="session", loop_scope="session")
 async def launch() -> AsyncIterator[Launch]:
     """Return a function that starts a browser once. All tests share it, because that is slow."""
@@ -85,7 +92,9 @@ async def launch() -> AsyncIterator[Launch]:
                 missing("Chromium")
             if program not in running:
                 running[program] = await playwright.chromium.launch(
-                    executable_path=program, args=LOW_CPU_ARGS
+                    executable_path=program,
+                    args=LOW_CPU_ARGS,
+                    ignore_default_args=_costly_default_args(),
                 )
             return running[program]
 

@@ -126,11 +126,13 @@ test.each([
   ["POST /guilds/templates/code", async () => (await createFromTemplate("code", "Den")).id],
 ])("a retry of %s returns the first community", async (route, create) => {
   logIn();
-  const requested = serve({ [route]: [LOST], "GET /users/@me/guilds": [[], [{ id: GUILD, name: "Den", owner: true }]] });
+  serve({ [route]: [LOST, LOST, { id: GUILD }] });
+  const { calls } = vi.spyOn(globalThis, "fetch").mock;
   await expect(create()).rejects.toThrow();
   await expect(create()).rejects.toThrow();
   expect(await create()).toBe(GUILD);
-  expect(requested.filter((other) => other === route)).toHaveLength(2);
+  const keys = calls.slice(0, 3).map(([, init]) => new Headers(init?.headers).get("Idempotency-Key"));
+  expect([...new Set(keys)]).toEqual([expect.any(String)]);
 });
 
 test("an invite is accepted again after a lost response", async () => {

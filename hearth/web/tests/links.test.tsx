@@ -1,13 +1,15 @@
 // @vitest-environment happy-dom
 // Links to this server's objects: expired ones, and those under Discord's hosts.
 import { cleanup, configure, fireEvent, render, screen, waitFor } from "@solidjs/testing-library";
-import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { watchSharedUrls } from "../src/actions/messages/media/fileUrls.ts";
+import { channels } from "../src/store/guilds/channels.ts";
 import { Embeds } from "../src/parts/messages/embeds/Embeds.tsx";
-import { Link } from "../src/parts/messages/markup/Markdown.tsx";
+import { Link, Markdown } from "../src/parts/messages/markup/Markdown.tsx";
 import { shownProfile } from "../src/parts/users/profile.ts";
+import { publicOrigin } from "../src/store/shell/origins.ts";
 import { connectionIs } from "../src/store/users/session.ts";
-import { GUILD, logIn, message, TEXT } from "./support/session.ts";
+import { GUILD, logIn, M1, message, NEW, ready, receive, TEXT, thread } from "./support/session.ts";
 
 configure({ asyncUtilTimeout: 30_000 });
 
@@ -43,6 +45,43 @@ test.each([
   render(() => [<Link url="https://discord.gg/other">foreign</Link>, <Link url={url}>local</Link>]);
   await waitFor(() => expect(href("local")).toBe(target));
   expect(href("foreign")).toBe("https://discord.gg/other");
+});
+
+const hrefs = () => screen.getAllByRole("link").map((link) => link.getAttribute("href"));
+
+test.each(["https://discord.com", "https://old.example"])(
+  "links under %s open closed posts here, in every form",
+  async (host) => {
+    replies.set(`/channels/${NEW}`, thread(NEW, { thread_metadata: { archived: true } }));
+    const [post, missing] = [`/channels/${GUILD}/${NEW}/${M1}`, `${host}/channels/${GUILD}/404`];
+    const text = `${host}${post} <${host}${post}> [masked](${host}${post}) ${missing}`;
+    render(() => [<Markdown text={text} />, <Embeds list={[{ title: "title", url: host + post, description: text }]} />]);
+    await waitFor(() => expect(hrefs()).toEqual([post, post, post, missing, post, post, post, post, missing]));
+    expect(channels[NEW]).toBeDefined();
+  },
+);
+
+test("the bridge's link to Discord leaves Hearth", () => {
+  const place = `/channels/${GUILD}/${TEXT}/${M1}`;
+  const url = `https://discord.com${place}`;
+  render(() => (
+    <Markdown text={`Seen on Discord: <${url}>\n-# Log in on Discord: <${url}>\n-# File on Discord: <${url}>\n-# Sent`} />
+  ));
+  expect(hrefs()).toEqual([place, place, url]);
+});
+
+test.each([
+  ["http://192.168.1.5", "https://chat.example", "https://chat.example"],
+  ["http://192.168.1.5", null, "http://192.168.1.5"],
+  ["http://192.168.1.5", "http://localhost:8080", "http://192.168.1.5"],
+  ["http://127.0.0.1:8080", "http://localhost:8080", "http://localhost:8080"],
+])("a page at %s with the public URL %s links to %s", (origin, configured, shared) => {
+  receive("READY", ready({ server_config: { public_url: configured } }));
+  const spy = vi.spyOn(location, "origin", "get").mockReturnValue(origin);
+  onTestFinished(() => spy.mockRestore());
+  expect(publicOrigin()).toBe(shared);
+  render(() => <Link url={`${shared}/invite/a?b#c`}>invite</Link>);
+  expect(href("invite")).toBe(`${origin}/invite/a?b#c`);
 });
 
 test("a user link opens the profile", async () => {

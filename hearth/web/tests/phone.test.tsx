@@ -11,18 +11,19 @@ import { attention } from "../src/parts/messages/timeline/attention.ts";
 import { draftOf } from "../src/parts/shell/drafts.ts";
 import Forum from "../src/parts/threads/forum/Forum.tsx";
 import { setLastMessage } from "../src/store/guilds/channels.ts";
-import { draft } from "../src/store/messages/outbox.ts";
+import { draft, leave, outbox } from "../src/store/messages/outbox.ts";
 import { replyingTo, setReplyingTo } from "../src/store/messages/targets.ts";
+import { uploads } from "../src/store/messages/uploads.ts";
 import { hasVoiceDrafts } from "../src/store/messages/voiceDrafts.ts";
 import { setPane } from "../src/store/shell/place.ts";
 import { connectionIs } from "../src/store/users/session.ts";
 import { settle } from "./support/history.ts";
 import { ann, bob, FORUM, GROUP, logIn, M1, M2, message, receive, storedChannel } from "./support/session.ts";
 
-const { endRecording, upload } = await vi.hoisted(async () => {
+const { endRecording } = await vi.hoisted(async () => {
   vi.stubGlobal("matchMedia", () => Object.assign(new EventTarget(), { matches: true }));
   (await import("./support/history.ts")).stubHistory();
-  return { endRecording: vi.fn<() => Promise<object>>(), upload: vi.fn<() => Promise<object>>() };
+  return { endRecording: vi.fn<() => Promise<object>>() };
 });
 vi.mock("../src/store/shell/settled.ts", async (original) => ({ ...(await original()), whenSettled() {} }));
 vi.mock("../src/actions/messages/media/recording.ts", () => ({
@@ -30,7 +31,6 @@ vi.mock("../src/actions/messages/media/recording.ts", () => ({
     report(3, []);
     return Promise.resolve({ end: endRecording, stopped: new Promise(() => {}) });
   },
-  sendRecorded: upload,
 }));
 
 const server = vi.fn<(url: string, init: { body?: string }) => Promise<Response>>();
@@ -89,8 +89,8 @@ test("a preview loads once it is in view, and omits a message that is deleted me
   await vi.waitFor(() => expect(line?.textContent).toBe("bob: hello"), 30_000);
 });
 
-async function showRecorder(onSend = () => {}): Promise<void> {
-  render(() => <Recorder channelId={GROUP} onSend={onSend} onClose={cleanup} />);
+async function showRecorder(): Promise<void> {
+  render(() => <Recorder channelId={GROUP} onSend={() => {}} onClose={cleanup} />);
   await settle();
 }
 
@@ -105,18 +105,6 @@ test("leaving stops a recording, and keeps it until it is discarded", async () =
   expect(hasVoiceDrafts()).toBe(false);
 });
 
-test("leaving during its upload sends a recording, or keeps it if that fails", async () => {
-  const onSend = vi.fn<() => void>();
-  upload.mockRejectedValueOnce(new Error("offline")).mockResolvedValueOnce({});
-  for (const sent of [0, 1]) {
-    await showRecorder(onSend);
-    tap("Send voice message");
-    cleanup();
-    await settle();
-    expect([onSend.mock.calls.length, hasVoiceDrafts()]).toEqual([sent, !sent]);
-  }
-});
-
 const showComposer = () => render(() => <Composer channel={storedChannel(GROUP)} name="group" />);
 
 async function startRecording(): Promise<void> {
@@ -126,41 +114,26 @@ async function startRecording(): Promise<void> {
   await settle();
 }
 
-async function leaveDuringUpload(): Promise<PromiseWithResolvers<object>> {
-  const pending = Promise.withResolvers<object>();
-  upload.mockReturnValueOnce(pending.promise);
+test("a voice message uploads from the outbox, and the composer is free at once", async () => {
+  await startRecording();
+  tap("Send voice message");
+  await settle();
+  screen.getByRole("button", { name: "Record a voice message" });
+  expect(uploads).toMatchObject([{ nonce: outbox[0]?.nonce, state: "sending", spoken: { seconds: 3 } }]);
+  leave();
+});
+
+test("leaving right after Send keeps a voice message's reply, and leaves a later one open", async () => {
+  setReplyingTo(GROUP, inGroup(M1));
   await startRecording();
   tap("Send voice message");
   cleanup();
-  return pending;
-}
-
-test("a slow voice message keeps its own reply, and leaves a later one open", async () => {
-  setReplyingTo(GROUP, inGroup(M1));
-  const pending = await leaveDuringUpload();
   setReplyingTo(GROUP, inGroup(M2));
-  pending.resolve({});
-  const bodies = () => server.mock.calls.map(([, init]) => init.body).join();
-  await vi.waitFor(() => expect(bodies()).toContain("message_reference"), 30_000);
-  expect(bodies()).toContain(`"message_id":"${M1}"`);
-  expect(replyingTo(GROUP)?.id).toBe(M2);
-});
-
-test.each(["open", "left"])("a failed upload waits behind a newer recording that is %s", async (newer) => {
-  const pending = await leaveDuringUpload();
-  endRecording.mockResolvedValue({ file: new File([], "voice.webm"), seconds: 7, waveform: "" });
-  await startRecording();
-  if (newer === "left") cleanup();
-  pending.reject(new Error("offline"));
   await settle();
-  cleanup();
-  const { container } = showComposer();
-  for (const length of ["0:07", "0:03"]) {
-    await settle();
-    expect(container.textContent).toContain(length);
-    tap("Discard");
-  }
+  expect(outbox.at(-1)).toMatchObject({ replyTo: M1, uploading: true });
+  expect(replyingTo(GROUP)?.id).toBe(M2);
   expect(hasVoiceDrafts()).toBe(false);
+  leave();
 });
 
 function reopenForum(): void {

@@ -23,7 +23,44 @@ afterAll(() => {
 vi.resetModules();
 if (typeof document !== "undefined") {
   document.body.replaceChildren();
+  getSelection()?.removeAllRanges();
   history.replaceState(null, "", "/");
   localStorage.clear();
   sessionStorage.clear();
+}
+
+// A retry that outlives its file would otherwise call the next file's `fetch` stub.
+const timers: Parameters<typeof clearTimeout>[0][] = [];
+const realTimers = { setTimeout, setInterval };
+const tracking: ProxyHandler<typeof setTimeout> = {
+  apply(start, self, args) {
+    const timer = Reflect.apply(start, self, args) as ReturnType<typeof setTimeout>;
+    timers.push(timer);
+    return timer;
+  },
+};
+Object.assign(globalThis, {
+  setTimeout: new Proxy(setTimeout, tracking),
+  setInterval: new Proxy(setInterval as typeof setTimeout, tracking),
+});
+afterAll(() => {
+  vi.useRealTimers();
+  for (const timer of timers) clearTimeout(timer);
+  Object.assign(globalThis, realTimers);
+});
+
+// Files share a window, so an earlier file's modules would otherwise react to the next file's `pagehide`.
+if (typeof document !== "undefined") {
+  const listeners: Parameters<typeof removeEventListener>[] = [];
+  const realAdd = addEventListener;
+  globalThis.addEventListener = new Proxy(realAdd, {
+    apply(add, self, args: Parameters<typeof removeEventListener>) {
+      listeners.push(args);
+      Reflect.apply(add, self, args);
+    },
+  });
+  afterAll(() => {
+    for (const args of listeners) removeEventListener(...args);
+    globalThis.addEventListener = realAdd;
+  });
 }

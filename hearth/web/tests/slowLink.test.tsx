@@ -3,9 +3,10 @@
 import { cleanup, render } from "@solidjs/testing-library";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { attach, cancelUpload } from "../src/actions/messages/media/uploads.ts";
+import { send } from "../src/actions/messages/send.ts";
 import { serverNow } from "../src/core/time/serverClock.ts";
 import { Pending } from "../src/parts/messages/Pending.tsx";
-import { enqueue, leave } from "../src/store/messages/outbox.ts";
+import { enqueue, leave, outbox } from "../src/store/messages/outbox.ts";
 import { uploads } from "../src/store/messages/uploads.ts";
 import { connectionIs } from "../src/store/users/session.ts";
 
@@ -63,4 +64,16 @@ test("a message without a response is marked after two seconds", async () => {
   expect(view.container.textContent).not.toContain("Sending");
   await vi.advanceTimersByTimeAsync(500);
   expect(view.container.textContent).toContain("Sending");
+  connectionIs("waiting");
+  expect(view.container.textContent).toContain("Not sent yet");
+});
+
+test("offline, a message with a file is marked like any other, and can be canceled", async () => {
+  connectionIs("ready");
+  await attachFiles("a");
+  send("1", {}, true);
+  const view = render(() => <Pending nonce={outbox[0]?.nonce ?? ""} channelId="1" head reachable onFocus={() => {}} />);
+  expect(view.getByRole("status").textContent).toBe("Uploading a: 0% Cancel");
+  connectionIs("waiting");
+  expect(view.getByRole("status").textContent).toBe("Not sent yet. Cancel");
 });

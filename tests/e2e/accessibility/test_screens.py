@@ -431,7 +431,7 @@ async def _settings(visit: Visit, path: str) -> None:
     await visit.eye.look(page, path)
 
 
-@pytest.mark.parametrize("size", ["wide", "middle", "narrow"])
+@pytest.mark.parametrize("size", variants("wide", "middle", "narrow"))
 async def test_every_layout_shows_all_panes(server: Server, browser: Browser, size: str) -> None:
     """Panes are on screen, or open with a button and close with Escape."""
     width, scheme = WIDTHS[size]

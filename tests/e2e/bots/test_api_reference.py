@@ -9,6 +9,7 @@ import pytest_asyncio
 from playwright.async_api import Browser, Page, expect
 
 from tests.support.harness import Server
+from tests.support.variants import variants
 
 
 @pytest.fixture(scope="module")
@@ -21,7 +22,7 @@ def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
 
 @pytest_asyncio.fixture(
     loop_scope="session",
-    params=[(1440, "light"), (390, "dark")],
+    params=variants(pytest.param((1440, "light")), pytest.param((390, "dark"))),
     ids=["wide", "narrow"],
 )
 async def page(

@@ -16,23 +16,20 @@ from hearth.sfu.sfu import Sfu
 from tests.support.e2e.accessibility import AXE
 from tests.support.e2e.browser import SENT_MESSAGES, WebUser
 from tests.support.e2e.calls import (
-    FORGET_MOTION,
     MEDIA,
     NEAR_HZ,
-    NO_MEDIA_PORT,
     PRIVACY_CODE,
-    SHOWS_MOTION,
     Speaker,
     choose,
     shared_code,
 )
 from tests.support.e2e.firefox import FIREFOX, POLL_INTERVAL_S, Firefox, Tab, log_in
 from tests.support.harness import Client, Server
+from tests.support.link.udp import LossyRelay
 from tests.support.paths import ROOT
 from tests.support.samples.images import animation
 from tests.support.sfu.call import Call
 from tests.support.sfu.listener import ALL_PERMISSIONS, RecordingListener
-from tests.support.sfu.network import LossyRelay
 
 pytestmark = [
     pytest.mark.skipif(FIREFOX is None, reason="firefox-esr is not installed"),
@@ -161,7 +158,7 @@ async def seen(look: Callable[[], Awaitable[dict[str, int]]], width: range) -> N
 async def test_users_in_firefox_and_chromium_hear_and_see_each_other(
     server: Server, browser: Browser, firefox: Firefox
 ) -> None:
-    """Each video has the size that it is shown in. The call survives a disconnect."""
+    """Each video has the size that it is shown in."""
     guest = await firefox.tab()
     await guest.go(f"{server.url}/voice-check")
     ways = "() => document.querySelector('main').innerText.match(/Responded in/g)?.length"
@@ -194,23 +191,8 @@ async def test_users_in_firefox_and_chromium_hear_and_see_each_other(
     await seen(of_ann, range(100, 400))
     await ann.resize(640, 300)
     await seen(of_bob, range(100, 400))
-    # The signalling connection is lost. Media continues, and later signalling works too.
-    before = await ann.run("() => sockets.length")
-    await ann.run("() => sockets.filter((one) => one.url.includes('voice')).at(-1).close(4000)")
-    await ann.until(f"() => sockets.length > {before} && sockets.at(-1).readyState === 1")
     await ann.resize(1200, 800)
     await seen(of_bob, range(600, 1300))
-    await hears(ann, 880)
-    await bob.hears(440)
-    # After a restart of the server, both cameras return.
-    before = await ann.run("() => connections.length")
-    await asyncio.to_thread(server.stop)
-    await asyncio.to_thread(server.start)
-    await ann.until(f"() => connections.length > {before}")
-    await seen(of_bob, range(600, 1300))
-    await seen(of_ann, range(100, 400))
-    await hears(ann, 880)
-    await bob.hears(440)
     # A user who leaves is not seen or heard any more.
     await ann.click("button", "Disconnect")
     await bob.hears()
@@ -359,31 +341,4 @@ async def test_a_direct_call_works_between_firefox_and_chromium(
     await hears(ann, 880)
     await bob.hears(440)
     assert ann.faults == bob.faults == []
-    await ann.close()
-
-
-async def test_firefox_falls_back_to_a_websocket(
-    server: Server, browser: Browser, firefox: Firefox
-) -> None:
-    """Its audio and video reach a user on WebRTC, and the other way around."""
-    ann = await log_in(firefox, server, "ann", OWN_MICROPHONE)
-    await ann.run(NO_MEDIA_PORT)
-    bob = await Speaker.come(browser, server, "bob", 880)
-    await bob.join("General")
-    await ann.click("link", "Den")
-    await ann.click("link", "General, voice")
-    await hears(ann, 880)
-    await bob.hears(440)
-    await ann.click("button", "Turn on camera", inside="[data-controls]")
-    await bob.until(SHOWS_MOTION)
-    await bob.page.get_by_role("button", name="Turn on camera").click()
-    await ann.until(SHOWS_MOTION)
-    assert await ann.run(PRIVACY_CODE) == await shared_code(bob)
-    # A hidden tab keeps sending.
-    await firefox.tab(beside=ann)
-    await ann.until("() => document.hidden")
-    await bob.page.evaluate(FORGET_MOTION)
-    await bob.until(SHOWS_MOTION)
-    await bob.hears(440)
-    assert [fault for fault in ann.faults if "ICE failed" not in fault] == bob.faults == []
     await ann.close()

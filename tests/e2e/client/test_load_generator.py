@@ -16,7 +16,17 @@ from perf.support.evening.wire import Connection, Link
 from tests.support.e2e.browser import TIMEOUT_MS, visitor
 from tests.support.harness import Client, Server
 
-VOLATILE_FIELDS = {"token", "nonce", "session_id", "seq", "read_at", "os", "user_ids", "message_id"}
+VOLATILE_FIELDS = {
+    "last_read_id",
+    "token",
+    "nonce",
+    "session_id",
+    "seq",
+    "read_at",
+    "os",
+    "user_ids",
+    "message_id",
+}
 
 VIEWPORT = {"width": 1280, "height": 1080}
 """The client loads older messages if few screens of them are left, and the rows' heights vary with

@@ -3,23 +3,19 @@
 The seed fixes the choices, but background jobs can make two runs differ. The requests are printed.
 """
 
-import asyncio
 import random
-import re
-from collections import Counter
-from difflib import unified_diff
+from functools import partial
 
 import pytest
 from playwright.async_api import Browser, Page
 
-from tests.support.e2e.browser import TIMEOUT_MS, WebUser
+from tests.support.e2e.browser import WebUser
 from tests.support.harness import Server
+from tests.support.page_walk.comparison import PROBE, differences
 from tests.support.page_walk.steps import DM, FORUM, GROUP, VOICE, Walk
-from tests.support.paths import ROOT
 from tests.support.sizes import seeds, size
 from tests.support.variants import variants
 
-PROBE = (ROOT / "tests/support/page_walk/probe.js").read_text()
 WRONG_CLOCK = "{ const now = Date.now; Date.now = () => now() + 26 * 3600e3; }"
 PANELS = ["Members", "Mentions", "Pinned messages", "Unread", "Threads", "Saved", "Members"]
 OUTAGES = [None, "resume", None, "identify", None]
@@ -34,20 +30,6 @@ SEEMS_LARGE = """{
 The count is just above the client's threshold, because recounts wait longer with each member.
 """
 
-VISIT_ONLY = re.compile(r"|new|.*new messages? since.*|Mark as read|.*(seconds? ago|now)", re.I)
-"""Lines that depend on when the user arrived."""
-
-
-async def shown(page: Page) -> list[str]:
-    lines, author = [], None
-    for line in map(str.strip, await page.evaluate("walk.lines()")):
-        if line.startswith(("Today at", "Yesterday at")):
-            # The "New" divider repeats the author's name.
-            author = lines.pop() if lines[-1] == author else lines[-1]
-        elif not VISIT_ONLY.fullmatch(line):
-            lines.append(line)
-    return lines
-
 
 async def open_panel(page: Page, name: str) -> None:
     """Open a side panel, if the channel has it. The member list shows unless another is open."""
@@ -61,21 +43,6 @@ async def open_panel(page: Page, name: str) -> None:
         await page.evaluate("walk.closePanel()")
     if is_tab and await button.count():
         await panel.get_by_role("radio", name=name).check()
-
-
-async def differences(live: Page, fresh: Page, panel: str, *, ordered: bool) -> str:
-    """Wait until two pages agree. Return a diff if they never do."""
-    deadline = asyncio.get_running_loop().time() + TIMEOUT_MS / 1000
-    interval_s = 0.5
-    while True:
-        await asyncio.sleep(interval_s)
-        interval_s *= 1.3
-        await asyncio.gather(open_panel(live, panel), open_panel(fresh, panel))
-        a, b = await asyncio.gather(shown(live), shown(fresh))
-        if a == b or (not ordered and Counter(a) == Counter(b)):
-            return ""
-        if asyncio.get_running_loop().time() > deadline:
-            return "\n".join(unified_diff(a, b, "open", "reloaded", n=2, lineterm=""))
 
 
 @pytest.mark.parametrize("is_large", variants(False, True), ids={False: "small", True: "large"}.get)
@@ -129,7 +96,8 @@ async def test_an_open_page_equals_a_reloaded_one(
         await fresh.connected()
         # Threads keep their place in an open list, so that none moves away under the pointer.
         ordered = panel != "Threads" and kind != FORUM
-        if diff := await differences(live.page, fresh.page, panel, ordered=ordered):
+        prepare = partial(open_panel, name=panel)
+        if diff := await differences(live.page, fresh.page, prepare, ordered=ordered):
             failures.append(f"{label}\n{diff}")
             await live.page.reload()
             await live.connected()

@@ -8,6 +8,7 @@ from playwright.async_api import Browser, Locator, Page, expect
 
 from tests.support.e2e.browser import WebUser
 from tests.support.harness import Client, Server
+from tests.support.variants import variants
 
 NEAR_PX = 12
 """Maximum space between a pop-up and what opened it."""
@@ -83,7 +84,7 @@ class Opener:
             await expect(shown).to_have_count(before)
 
 
-@pytest.mark.parametrize("width", [1440, 390])
+@pytest.mark.parametrize("width", variants(1440, 390))
 async def test_pop_ups_open_beside_their_button(
     server: Server, browser: Browser, clients: Callable[[str], Client], width: int
 ) -> None:

@@ -25,6 +25,7 @@ from tests.support.samples.dce_export import (
     user,
     write_channel,
 )
+from tests.support.variants import variants
 
 
 @axe_widths
@@ -80,11 +81,11 @@ async def test_the_counts_of_an_import_say_whom_they_count(
 
 @pytest.mark.parametrize(
     ("doubt", "words"),
-    [
+    variants(
         ("other_copy", "belongs to another copy"),
         ("owner_missing", "names the owner is damaged or missing"),
         ("backups_missing", "Check that the disk is mounted, then"),
-    ],
+    ),
 )
 @axe_widths
 async def test_each_take_over_has_a_button_and_no_command(

@@ -96,7 +96,7 @@ async def test_uploads_wait_with_their_message(
     await page.reload()
     await reader.connected()
     await expect(described).to_have_value("Notes")
-    # The browser kept a copy of the other one, whose upload begins again.
+    # The browser kept a copy of the other one, whose upload continues.
     await expect(page.get_by_role("progressbar", name="Uploading large.bin")).to_be_visible()
     await page.get_by_role("button", name="Remove large.bin").click()
     await page.get_by_role("button", name="Send", exact=True).click()

@@ -47,7 +47,7 @@ async def test_files_go_straight_to_the_bucket_and_back(
         return {upload.partition("/upload")[0] for upload in uploads if "/upload" in upload}
 
     # Without a CORS rule, the server takes the file.
-    assert await send("a.wav", audio_video.wav()) == {f"PUT {server.url}"}
+    assert await send("a.wav", audio_video.wav()) == {f"PATCH {server.url}"}
     await expect(page.locator("audio")).to_have_js_property("duration", 1.5)
     assert all("CORS" in fault for fault in reader.faults)
     reader.faults.clear()
@@ -58,7 +58,7 @@ async def test_files_go_straight_to_the_bucket_and_back(
     image = still(width=400, height=300)
     bucket = f"{weed.url}/{place.bucket}/{place.prefix}"
     assert await send("b.wav", audio_video.wav()) == {f"PUT {bucket}", f"POST {server.url}"}
-    assert await send("kiln.png", image) == {f"PUT {server.url}"}
+    assert await send("kiln.png", image) == {f"PATCH {server.url}"}
     small = page.get_by_role("article").get_by_role("img", name="kiln.png")
     await expect(small).to_have_js_property("naturalWidth", 400)
 

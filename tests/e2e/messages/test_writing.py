@@ -122,7 +122,7 @@ async def test_text_written_after_a_slow_send_later_stays(server: Server, browse
 
 
 async def test_a_lost_answer_schedules_nothing_twice(server: Server, browser: Browser) -> None:
-    """The second attempt finds the message, and gives it the time that was chosen last."""
+    """The second attempt finds the message of the first."""
     reader = await WebUser.open(browser, server, "ann")
     page, left = reader.page, {"GET": 2, "POST": 1}
 

@@ -111,8 +111,7 @@ async def test_two_users_chat(server: Server, browser: Browser) -> None:
     await ann.page.evaluate("new Promise((done) => requestIdleCallback(() => done()))")
     await walker.rest()
     async with ann.page.expect_response("**/auth/logout"):
-        await ann.page.get_by_role("button", name="Log out").click()
-    await expect(ann.page.get_by_label("Username", exact=True)).to_be_visible()
+        await ann.log_out()
     # Only the ID stays by which the server tells a new device from a known one.
     assert await ann.page.evaluate("Object.keys(localStorage)") == ["hearth-device"]
     assert ann.faults == bob.faults == []
@@ -181,8 +180,8 @@ async def test_files_are_chosen_pasted_dropped_and_cancelled(
     slow = {"offline": False, "latency": 0, "downloadThroughput": -1, "uploadThroughput": 5_000}
     await line.send("Network.emulateNetworkConditions", slow)
     long = {"name": "long.bin", "mimeType": "application/octet-stream", "buffer": bytes(500_000)}
-    async with page.expect_event("requestfailed", lambda request: request.method == "PUT"):
-        async with page.expect_event("request", lambda request: request.method == "PUT"):
+    async with page.expect_event("requestfailed", lambda request: request.method == "PATCH"):
+        async with page.expect_event("request", lambda request: request.method == "PATCH"):
             await picker.set_input_files(files=[long])
         await expect(files.get_by_role("progressbar", name="Uploading long.bin")).to_be_visible()
         await files.get_by_role("button", name="Remove long.bin").click()

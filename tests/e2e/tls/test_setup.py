@@ -12,7 +12,6 @@ from PIL import Image
 from playwright.async_api import Browser, Error, expect
 
 from hearth.net.rest.static import DIST
-from tests.conformance.tcp_proxy import TcpProxy
 from tests.support.e2e.console import prove
 from tests.support.e2e.setup_page import (
     browser_with_ca,
@@ -21,6 +20,7 @@ from tests.support.e2e.setup_page import (
     expect_call_test,
     visit,
 )
+from tests.support.link.tcp import TcpProxy
 from tests.support.setup_server import SetupServer, setup_codes
 
 PROGRAM = Path("/proc/self/comm").read_text().strip()

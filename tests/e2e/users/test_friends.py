@@ -3,6 +3,7 @@
 import re
 from collections.abc import Callable
 from typing import Any
+from urllib.parse import urljoin
 
 from playwright.async_api import Browser, Route, expect
 
@@ -44,7 +45,9 @@ async def test_a_custom_status_is_shown_until_its_end(
     row: Any = await members.get_by_role("button", name="ann").element_handle()
     # The status and "Do not disturb" survive a new session.
     await own.click()
-    await page.get_by_role("menuitemradio", name="Do not disturb").click()
+    # A reload would cancel a request that hasn't left yet.
+    async with page.expect_response("**/users/@me/settings"):
+        await page.get_by_role("menuitemradio", name="Do not disturb").click()
     await page.reload()
     await ann.connected()
     await expect(own).to_contain_text("Do not disturb")
@@ -98,17 +101,21 @@ async def test_friends_have_notes_and_nicknames_and_join_groups(
     await profile.get_by_role("button", name="Close").click()
     await page.get_by_role("button", name="Add people").click()
     await page.get_by_role("checkbox", name="cat").check()
-    # The answer is lost. The second attempt finds the group that the first one created.
+    # The answer is lost. The second attempt reports that the first one went through.
     await page.route("**/users/@me/channels", _without_answer, times=1)
     await page.get_by_role("dialog").get_by_role("button", name="Add people").click()
     await expect(page.get_by_text("Can't reach the server")).to_be_visible()
     await page.get_by_role("dialog").get_by_role("button", name="Add people").click()
+    await expect(page.get_by_text("already went through")).to_be_visible()
+    private = (await clients("ann").get("/users/@me/channels")).body
+    (group,) = [item for item in private if item["type"] == ChannelType.GROUP_DM]
+    await page.goto(urljoin(page.url, f"/channels/@me/{group['id']}"))
+    await ann.connected()
+    ann.faults[:] = [fault for fault in ann.faults if "status of 409" not in fault]
     await expect(page.get_by_role("heading", level=1)).to_have_text("Bobby, cat")
     members = page.get_by_role("complementary", name="Members")
     await expect(members.get_by_role("button")).to_contain_text(["ann", "Bobby", "cat"])
     await expect(members.get_by_role("button", name="Group owner")).to_contain_text("ann")
-    private = (await clients("ann").get("/users/@me/channels")).body
-    assert len([item for item in private if item["type"] == ChannelType.GROUP_DM]) == 1
     await page.get_by_role("button", name="Group settings").click()
     dialog = page.get_by_role("dialog")
     await expect(dialog.get_by_role("button", name="Add people")).to_be_visible()

@@ -83,7 +83,9 @@ LOW_CPU_ARGS = [
     # This replaces Playwright's list, which has the second feature.
     "--enable-features=NetworkServiceInProcess2,CDPScreenshotNewSurface",
     # A page lives for seconds, so optimizing pays off only for the hottest code, such as audio.
-    "--js-flags=--invocation-count-for-maglev=3000 --invocation-count-for-turbofan=50000",
+    # Nor is a core free for compiling the whole bundle ahead of its use.
+    "--js-flags=--invocation-count-for-maglev=3000 --invocation-count-for-turbofan=50000"
+    " --max-lazy",
     "--v8-cache-options=none",
 ]
 """Arguments for a browser with less overhead. It's unlike a user's, so benchmarks avoid them."""
@@ -175,6 +177,13 @@ class WebUser:
         start = len(self.faults)
         await self.page.get_by_role("button", name="Log out").click()
         await expect(self.page.get_by_label("Username", exact=True)).to_be_visible()
+        # The form appears before the server has revoked the token.
+        await self.page.evaluate("""async () => {
+          for (let waits = 0; localStorage["hearth.revoking"]; waits += 1) {
+            if (waits > 1000) throw new Error("The server hasn't confirmed the logout");
+            await new Promise((done) => setTimeout(done, 20));
+          }
+        }""")
         self.faults[start:] = [text for text in self.faults[start:] if "status of 401" not in text]
 
     async def connected(self) -> None:

@@ -307,10 +307,12 @@ class Tab:
         await self.firefox.call("browsingContext.setViewport", context=self.context, viewport=size)
 
 
-async def log_in(firefox: Firefox, server: Server, name: str, script: str = "") -> Tab:
-    """Log in in a new tab, using only the keyboard."""
+async def log_in(
+    firefox: Firefox, server: Server, name: str, script: str = "", url: str = ""
+) -> Tab:
+    """Log in in a new tab, using only the keyboard. `url` is the address of a proxy."""
     tab = await firefox.tab(script)
-    await tab.go(server.url)
+    await tab.go(url or server.url)
     await tab.until("() => document.activeElement?.name === 'username'")
     await tab.type(name)
     await tab.press("Tab")

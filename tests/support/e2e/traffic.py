@@ -5,7 +5,7 @@ import re
 
 from playwright.async_api import Page
 
-from tests.conformance.tcp_proxy import TcpProxy
+from tests.support.link.tcp import TcpProxy
 
 MAX_FIRST_VISIT_REQUESTS = 80
 MAX_FIRST_VISIT_BYTES = 1_200_000

@@ -2,11 +2,13 @@
 //
 // Browsers may cache a failed import until the page reloads, including that of a dependency. They never cache a failed
 // `fetch`, so a chunk and its dependencies are fetched first, and then imported from the HTTP cache.
+import { urgentCredentials } from "../core/api/pools.ts";
 import { Refusal } from "../core/api/refusal.ts";
 import { common } from "../i18n/common.ts";
 import { loadRemainingTexts } from "../i18n/index.ts";
-import { fetchAsset } from "../i18n/loading/assets.ts";
+import { fetchAsset, STALL_TIMEOUT_MS } from "../i18n/loading/assets.ts";
 import { sendRepeatable } from "./interruption.ts";
+import { watchedFetch } from "./watchedFetch.ts";
 
 /** Share a load between its callers, and forget it if it fails. */
 function cached<T>(load: (name: string) => Promise<T>): (name: string) => Promise<T> {
@@ -19,8 +21,14 @@ function cached<T>(load: (name: string) => Promise<T>): (name: string) => Promis
   };
 }
 
+function fetchChunk(url: string): Promise<Response> {
+  // Firefox caches requests without credentials separately, so the import would download the file again.
+  const credentials = /firefox/i.test(navigator.userAgent) ? "same-origin" : urgentCredentials();
+  return watchedFetch(url, { credentials }, { repeat: "alongside", stallMs: STALL_TIMEOUT_MS });
+}
+
 const download = cached(async (name) => {
-  const response = await sendRepeatable(() => fetchAsset(name)).catch(() => Response.error());
+  const response = await sendRepeatable(() => fetchAsset(name, fetchChunk)).catch(() => Response.error());
   // A captive portal responds with a page of its own.
   const isScript = response.headers.get("Content-Type")?.includes("javascript");
   if (response.ok && isScript) return;

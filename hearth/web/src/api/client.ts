@@ -1,19 +1,25 @@
 // Requests to the API. They carry the token, wait when the server says so, and throw refusals as errors.
 import { type Blocked, blockedWords } from "../core/moderation/blocked.ts";
 import { deviceId } from "../core/shell/device.ts";
+import { urgentCredentials } from "../core/api/pools.ts";
 import { Refusal } from "../core/api/refusal.ts";
 import { fieldWords, wordsOf } from "../core/api/refusals.ts";
 import { sampleClock } from "../core/time/serverClock.ts";
 import { chosenLanguage } from "../i18n/index.ts";
 import { media } from "../i18n/media.ts";
 import { refusals } from "../i18n/refusals.ts";
+import { abandonChange, changeHeader } from "./abandoned.ts";
+import { newKey, takesKey, withKey } from "./idempotency.ts";
 import { sendChange, sendRepeatable } from "./interruption.ts";
+import { type Watch, watchedFetch } from "./watchedFetch.ts";
 
 const BASE = "/api/v10";
-const TIMEOUT_MS = 20_000;
 const MOST_WAITS = 5;
+/** A larger body, such as an avatar, takes seconds on a slow link. */
+const LARGE_CHARS = 30_000;
 /** Browsers finish small requests after the page has closed, but refuse large ones. */
 const SMALL_CHARS = 4000;
+const LARGE_TIMEOUT_MS = 120_000;
 /** People notice waits from this number of seconds on. */
 const NOTICED_S = 1.5;
 /** Requests that the client sends by itself. */
@@ -26,6 +32,14 @@ let voided: () => void = () => {};
 export function useToken(next: string | null, onVoid: () => void = () => {}): void {
   token = next;
   voided = onVoid;
+}
+
+let sessionChanges = new AbortController();
+
+/** Abort the session's unfinished changes, except those that outlive the page. The server may already have some. */
+export function abortChanges(): void {
+  sessionChanges.abort();
+  sessionChanges = new AbortController();
 }
 
 let slowed: (seconds: number) => void = () => {};
@@ -49,18 +63,29 @@ export interface Options {
   signal?: AbortSignal;
   reason?: string;
   headers?: Record<string, string>;
-  /** Time for the whole request, if it has large files. */
+  /** Time until the response, if the request has large files or takes the server long. */
   timeoutMs?: number;
-  /** Whether the request outlives the page. */
+  /** Whether the request outlives the page. Chromium may then send it again after an abort, so a late arrival must be harmless. */
   keepalive?: boolean;
   /** Whether the caller keeps the order itself, and a second attempt has no second effect. */
   isRepeatable?: boolean;
+  /** The idempotency key of a POST. By default, equal requests share one until the server has answered. */
+  key?: string;
+  /** Whether the key is that of an earlier submission. If that took effect, this one fails, because it may mean a second effect. */
+  isResubmitted?: boolean;
+  /** The ID of a PUT, PATCH or DELETE, if the caller stores it so that a later page can abandon the change. */
+  changeId?: string;
+  /** Called before each attempt, which it can prevent by aborting `signal`. */
+  beforeAttempt?: () => void;
   /** Called when the server asks to wait for so many seconds, with its reason. */
   limited?: (seconds: number, why: Refusal) => void;
 }
 
 /** Send a request and return its reply, or null for a reply without a body. Waits after a 429; throws `Refusal`. */
 export async function request<T = unknown>(method: string, path: string, options: Options = {}): Promise<T> {
+  if (!options.key && !options.isRepeatable && !options.keepalive && takesKey(method, path)) {
+    return withKey([path, options.query, options.body, options.reason], (key, isResubmitted) => request<T>(method, path, { ...options, key, isResubmitted }));
+  }
   const query = new URLSearchParams();
   for (const [key, value] of Object.entries(options.query ?? {})) {
     if (Array.isArray(value)) for (const each of value) query.append(key, each);
@@ -68,11 +93,14 @@ export async function request<T = unknown>(method: string, path: string, options
   }
   const url = `${BASE}${path}${query.size ? `?${query}` : ""}`;
   const headers: Record<string, string> = { "X-Hearth-Lean": "1", ...options.headers };
-  if (token) headers.Authorization = token;
+  const sent = token;
+  if (sent) headers.Authorization = sent;
   // Without a choice, the browser names its own languages.
   const language = chosenLanguage();
   if (language) headers["Accept-Language"] = language;
   if (path.startsWith("/auth/")) headers["X-Fingerprint"] = deviceId();
+  if (options.key) headers["Idempotency-Key"] = options.key;
+  if (options.isResubmitted) headers["X-Hearth-No-Replay"] = "1";
   if (options.reason) headers["X-Audit-Log-Reason"] = encodeURIComponent(options.reason);
   let body: BodyInit | undefined;
   if (options.body instanceof FormData || options.body instanceof Blob) body = options.body;
@@ -80,23 +108,42 @@ export async function request<T = unknown>(method: string, path: string, options
     headers["Content-Type"] = "application/json";
     body = JSON.stringify(options.body);
   }
-  // A change counts even if the person closes the page right after the click. The outbox repeats messages.
-  const keepalive = method !== "GET" && method !== "POST" && (!body || (typeof body === "string" && body.length < SMALL_CHARS));
+  const signals = options.signal ? [options.signal] : [];
+  if (sent && method !== "GET" && !options.keepalive) signals.push(sessionChanges.signal);
+  const signal = signals.length > 1 ? AbortSignal.any(signals) : signals[0];
+  const isUnordered = method === "GET" || options.isRepeatable;
+  const canRepeat = method !== "POST" || options.key !== undefined;
+  // A fetch doesn't report the progress of its upload.
+  const isLarge = typeof body === "string" ? body.length > LARGE_CHARS : body !== undefined;
+  const watch: Watch = { repeat: canRepeat ? "after" : "never", stallMs: options.timeoutMs, isLong: isLarge || options.timeoutMs !== undefined };
+  if (isUnordered) watch.repeat = "alongside";
+  if (isLarge) watch.stallMs ??= LARGE_TIMEOUT_MS;
+  // A file would hold up all later changes until it has arrived, and its key makes a late attempt harmless.
+  const skipsQueue = isUnordered || (isLarge && options.key !== undefined);
+  const setsState = method !== "GET" && method !== "POST";
+  // A change counts even if the person closes the page right after the click. The next page sends a stored one.
+  const isSmall = body === undefined || (typeof body === "string" && body.length < SMALL_CHARS);
+  const keepalive = options.keepalive ?? (setsState && isSmall && !options.changeId);
   for (let waits = 0; ; waits += 1) {
-    const sent = token;
     let reply: Response;
     let data: unknown = null;
+    let [sentAt, attempts] = [0, 0];
+    let isSettled = false;
+    // An earlier round may have abandoned its ID.
+    const changeId = (waits === 0 && options.changeId) || newKey();
     try {
-      let [sentAt, attempts] = [0, 0];
       const send = () => {
-        const timeout = AbortSignal.timeout(options.timeoutMs ?? TIMEOUT_MS);
-        const signal = options.signal ? AbortSignal.any([options.signal, timeout]) : timeout;
+        options.beforeAttempt?.();
         sentAt = performance.now();
         attempts += 1;
-        return fetch(url, { method, headers, body, signal, keepalive: options.keepalive ?? keepalive });
+        if (setsState) headers["X-Hearth-Change"] = changeHeader(changeId);
+        const credentials = isLarge ? "same-origin" : urgentCredentials();
+        return watchedFetch(url, { method, headers, body, credentials, signal, keepalive }, watch);
       };
       // A page that is closing can't wait.
-      reply = await (options.keepalive ? send() : method === "GET" || options.isRepeatable ? sendRepeatable(send) : sendChange(send, method !== "POST"));
+      reply = await (options.keepalive ? send() : skipsQueue ? sendRepeatable(send) : sendChange(send, { path, isRepeatable: canRepeat, isLarge }));
+      // A proxy that reports an error may still deliver the request.
+      isSettled = attempts === 1 && reply.status < 500;
       // Only the response to the first attempt was lost.
       if (attempts > 1 && method === "DELETE" && reply.status === 404) return null as T;
       // The header drops up to a second. An error page may come from a proxy with another clock.
@@ -107,6 +154,8 @@ export async function request<T = unknown>(method: string, path: string, options
     } catch (error) {
       if (options.signal?.aborted) throw error;
       throw new Refusal(0, 0, refusals.silent);
+    } finally {
+      if (setsState && attempts > 0 && !isSettled) abandonChange(changeId);
     }
     if (reply.status < 500) answered();
     if (reply.ok) return data as T;

@@ -1,68 +1,159 @@
-// Upload of a file, with its progress and a way to cancel it.
+// Sends a file's bytes with tus 1.0, in chunks that follow the link's speed.
+import { DeadConnection, doubt, onLink } from "../core/api/link.ts";
+import { urgentCredentials } from "../core/api/pools.ts";
 import { Refusal } from "../core/api/refusal.ts";
 import { refusals } from "../i18n/refusals.ts";
 import { refusalOf } from "./client.ts";
+import { watchedFetch } from "./watchedFetch.ts";
 
-/** An upload without progress for this long has lost its connection, as after a change of network. */
-const STALL_MS = 60_000;
-/** The server may need long to check and store a large file. Without a limit, a lost response would block the queue. */
-const RESPONSE_MS = 600_000;
+const TUS = { "Tus-Resumable": "1.0.0" };
+const BINARY = { "Content-Type": "application/octet-stream" };
 
-/** The address for a file's bytes, and the server's name for the file. */
-export interface Place {
-  upload_url: string;
-  upload_filename: string;
+/** A chunk fills the link's queue for about this long, which bounds the delay of a message behind it. */
+const CHUNK_MS = 700;
+const MIN_CHUNK_BYTES = 32 << 10;
+const MAX_CHUNK_BYTES = 16 << 20;
+/** A cut can waste a whole chunk: a proxy may have buffered it, or the browser repeats it at its old offset. */
+const MAX_CHUNK_SHARE = 0.08;
+
+/** A request without progress for this long is a reason to doubt the connection. */
+const LATE_MS = 3000;
+/** After this long, it's replaced. The time doubles with each stall in a row, for very slow links and servers. */
+const STALL_MS = 9000;
+const MAX_STALL_MS = 600_000;
+/** The server checks and stores the whole file before its last response. */
+const PROCESSED_BYTES_PER_MS = 2000;
+
+/** The state of one file's upload, across its attempts. */
+export interface Transfer {
+  file: Blob;
+  signal: AbortSignal;
+  /** The bytes that the server has confirmed. */
+  offset: number;
+  stalls: number;
+  /** Receives a number from 0 to 1. */
+  onProgress: (share: number) => void;
 }
 
-/** Upload a file's bytes to the place that the server named; `progress` goes from 0 to 1. Throws `Refusal`. */
-export async function put(place: Place, file: Blob, progress: (part: number) => void, signal: AbortSignal): Promise<void> {
-  // The server may know itself by another address than this page does.
-  const own = `/upload/${place.upload_filename}`;
-  if (new URL(place.upload_url, location.origin).searchParams.has("X-Amz-Signature")) {
-    const sent = await send("PUT", place.upload_url, file, progress, signal).then(() => true, () => false);
-    // The server checks the file now, so that the composer can show a refusal.
-    if (sent) return send("POST", own, null, () => {}, signal);
+interface Reply {
+  status: number;
+  response: unknown;
+  getResponseHeader(name: string): string | null;
+}
+
+/** The server doesn't know an upload, which has probably expired. */
+export const isUnknownUpload = (error: unknown): boolean => error instanceof Refusal && error.status === 404;
+
+// The server may know itself by another address than this page does.
+const pathOf = (name: string) => `/upload/${name}`;
+
+/** Ask the server where an upload continues. Throws `Refusal`. */
+export async function fetchOffset(name: string, signal: AbortSignal): Promise<number> {
+  const init = { method: "HEAD", headers: TUS, credentials: urgentCredentials(), signal };
+  const response = await watchedFetch(pathOf(name), init, { repeat: "alongside" }).catch(() => null);
+  if (response && !response.ok) throw refusalOf(response.status, null);
+  return parseOffset(response?.headers.get("Upload-Offset"));
+}
+
+function parseOffset(header: string | null | undefined): number {
+  // A captive portal responds with a page of its own.
+  if (!header) throw new Refusal(0, 0, refusals.silent);
+  return Number(header);
+}
+
+/** Send a file from its offset on. Throws `Refusal`, or `DeadConnection` if it's worth resuming at once. */
+export async function sendRest(name: string, transfer: Transfer): Promise<void> {
+  const { file } = transfer;
+  const maxBytes = Math.min(file.size * MAX_CHUNK_SHARE, MAX_CHUNK_BYTES);
+  let chunkBytes = MIN_CHUNK_BYTES;
+  /** An upper bound for the time that a request takes apart from its bytes. */
+  let fastestMs = Infinity;
+  do {
+    const startedAt = performance.now();
+    const chunk = file.slice(transfer.offset, transfer.offset + chunkBytes);
+    const headers = { ...TUS, "Content-Type": "application/offset+octet-stream", "Upload-Offset": String(transfer.offset) };
+    const response = await send("PATCH", pathOf(name), headers, chunk, transfer);
+    if (response.status === 404 && !response.getResponseHeader("Tus-Resumable")) {
+      // During a rolling upgrade, a node may not speak tus yet.
+      transfer.offset = 0;
+      return requireSuccess(await send("PUT", pathOf(name), BINARY, file, transfer));
+    }
+    requireSuccess(response);
+    transfer.offset = parseOffset(response.getResponseHeader("Upload-Offset"));
+    transfer.stalls = 0;
+
+    const tookMs = Math.max(1, performance.now() - startedAt);
+    fastestMs = Math.min(fastestMs, tookMs);
+    const fittingBytes = (chunkBytes * (fastestMs + CHUNK_MS)) / tookMs;
+    chunkBytes = Math.ceil(Math.max(MIN_CHUNK_BYTES, Math.min(fittingBytes, maxBytes)));
+  } while (transfer.offset < file.size);
+}
+
+/** Send a whole file to its URL if that is a bucket's, and return whether it arrived. */
+export async function sendToBucket(name: string, url: string, transfer: Transfer): Promise<boolean> {
+  if (!new URL(url, location.origin).searchParams.has("X-Amz-Signature")) return false;
+  const response = await send("PUT", url, BINARY, transfer.file, transfer).catch(() => null);
+  if (!response || response.status >= 300) return false;
+  // The server checks the file now, so that the composer can show a refusal.
+  requireSuccess(await send("POST", pathOf(name), BINARY, null, transfer));
+  return true;
+}
+
+function requireSuccess(response: Reply): void {
+  if (response.status >= 300) throw refusalOf(response.status, response.response);
+}
+
+/** Send one request. Unlike `fetch`, this reports the progress of its body. */
+async function send(
+  method: string,
+  url: string,
+  headers: Record<string, string>,
+  body: Blob | null,
+  transfer: Transfer,
+): Promise<Reply> {
+  const { file, offset, signal } = transfer;
+  signal.throwIfAborted();
+  const { promise, resolve, reject } = Promise.withResolvers<Reply>();
+  const request = new XMLHttpRequest();
+  request.open(method, url);
+  request.responseType = "json";
+  for (const [name, value] of Object.entries(headers)) request.setRequestHeader(name, value);
+
+  let isAllSent = !body;
+  /** Counted in checks rather than time, so that a frozen page doesn't blame the connection. */
+  let idleMs = 0;
+  request.upload.onprogress = ({ loaded }) => {
+    idleMs = 0;
+    isAllSent = offset + loaded >= file.size;
+    if (loaded) transfer.onProgress((offset + loaded) / file.size);
+  };
+  request.onload = () => resolve(request);
+  request.onerror = () => {
+    doubt("failed request");
+    reject(new Refusal(0, 0, refusals.silent));
+  };
+  const abandon = () => reject(new DeadConnection());
+  const cancel = () => reject(signal.reason);
+  const watchdog = setInterval(() => {
+    idleMs += 1000;
+    if (idleMs === LATE_MS) doubt("late request");
+    const processingMs = isAllSent ? file.size / PROCESSED_BYTES_PER_MS : 0;
+    if (idleMs < Math.min((STALL_MS + processingMs) * 2 ** transfer.stalls, MAX_STALL_MS)) return;
+    transfer.stalls += 1;
+    abandon();
+  }, 1000);
+  const subscriptions = [onLink("dead", abandon), onLink("stale", () => idleMs >= LATE_MS && abandon())];
+  signal.addEventListener("abort", cancel);
+
+  request.send(body);
+  try {
+    return await promise;
+  } catch (error) {
+    request.abort();
+    throw error;
+  } finally {
+    clearInterval(watchdog);
+    for (const unsubscribe of subscriptions) unsubscribe();
+    signal.removeEventListener("abort", cancel);
   }
-  // The server also takes files that could not reach the bucket.
-  return send("PUT", own, file, progress, signal);
-}
-
-function send(method: string, url: string, file: Blob | null, progress: (part: number) => void, signal: AbortSignal): Promise<void> {
-  return new Promise((done, fail) => {
-    signal.throwIfAborted();
-    const request = new XMLHttpRequest();
-    request.open(method, url);
-    request.setRequestHeader("Content-Type", "application/octet-stream");
-    let watchdog: ReturnType<typeof setTimeout> | undefined;
-    const giveUp = () => {
-      fail(new Refusal(0, 0, refusals.silent));
-      request.abort();
-    };
-    request.upload.onloadstart = request.upload.onprogress = (event) => {
-      clearTimeout(watchdog);
-      watchdog = setTimeout(giveUp, STALL_MS);
-      if (event.total) progress(event.loaded / event.total);
-    };
-    request.upload.onloadend = () => {
-      clearTimeout(watchdog);
-      // An early refusal can end the request first.
-      if (request.readyState !== request.DONE) watchdog = setTimeout(giveUp, RESPONSE_MS);
-    };
-    request.onloadend = () => clearTimeout(watchdog);
-    if (!file) watchdog = setTimeout(giveUp, RESPONSE_MS);
-    request.onload = () => {
-      if (request.status < 300) return done();
-      let data: unknown = null;
-      try {
-        data = JSON.parse(request.responseText);
-      } catch {
-        // A proxy in front of the server may answer in another form.
-      }
-      fail(refusalOf(request.status, data));
-    };
-    request.onerror = () => fail(new Refusal(0, 0, refusals.silent));
-    request.onabort = () => fail(new DOMException("cancelled", "AbortError"));
-    signal.addEventListener("abort", () => request.abort());
-    request.send(file);
-  });
 }

@@ -3,6 +3,7 @@
 // On a slow line, the connection and the first messages take as long as the scripts. All of them load at the
 // same time. The client works without this script, so a failure here needs no report.
 import { type Early, GATEWAY_FORM, gatewayUrl, introduction, PAGE, storedParts } from "../core/api/early.ts";
+import { isMultiplexed } from "../core/api/pools.ts";
 
 /** After this time, the client asks again itself. */
 const TIMEOUT_MS = 10_000;
@@ -20,7 +21,9 @@ function start(token: string): Early {
   const path: string = location.pathname === "/" ? kept("places")?.[""] : location.pathname;
   const [, channelId] = /^\/channels\/[^/]+\/(\d+)\/?$/.exec(path) ?? [];
   if (!channelId) return { token, opened };
-  const options = { headers: { Authorization: token, "X-Hearth-Lean": "1" }, signal: AbortSignal.timeout(TIMEOUT_MS) };
+  // Another tab's transfers may fill the usual pool. If a proxy insists on its cookie, the client asks again.
+  const credentials: RequestCredentials = isMultiplexed() ? "same-origin" : "omit";
+  const options = { credentials, headers: { Authorization: token, "X-Hearth-Lean": "1" }, signal: AbortSignal.timeout(TIMEOUT_MS) };
   const reply = fetch(`/api/v10/channels/${channelId}/messages?limit=${PAGE}`, options)
     .then((answer) => (answer.ok ? answer.json() : null))
     .catch(() => null);

@@ -21,7 +21,7 @@ export interface Payload {
   t?: string | null;
 }
 
-const OP = { DISPATCH: 0, HEARTBEAT: 1, IDENTIFY: 2, RESUME: 6, RECONNECT: 7, INVALID: 9, HELLO: 10, ACK: 11 };
+export const OP = { DISPATCH: 0, HEARTBEAT: 1, IDENTIFY: 2, RESUME: 6, RECONNECT: 7, INVALID: 9, HELLO: 10, ACK: 11 };
 export const READ_MARKS = 100;
 const UNKNOWN_OPCODE = 4001;
 const LONGEST_WAIT_MS = 15_000;
@@ -169,6 +169,11 @@ export class Machine {
     return [...this.turn("connecting"), { do: "connect", url: this.url + GATEWAY_FORM }];
   }
 
+  /** Start over with short pauses. The first attempt on a new network often comes too early. */
+  resetBackoff(): void {
+    this.line.tries = 0;
+  }
+
   /** Return how long a crowd may delay this page's return. */
   crowdMs(): number {
     return this.spreadMs * (this.isHidden ? 3 : 1);
@@ -203,7 +208,7 @@ export class Machine {
     return out;
   }
 
-  private beat(): Output {
+  beat(): Output {
     return { do: "send", op: OP.HEARTBEAT, d: this.seq };
   }
 

@@ -1,25 +1,44 @@
-// Tests the gateway whenever the browser hints that its socket may have died without a reset.
-import type { Connection } from "./socket.ts";
-import { Spare } from "./spare.ts";
+// Turns the browser's events into doubts about the connection.
+import { type Doubt, doubt, setMonitor } from "../core/api/link.ts";
+import { deviceNow } from "../core/time/serverClock.ts";
+import { checkWithoutGateway, type Monitor } from "./monitor.ts";
 
-/** The new network's round trip is unknown. If this is too short, it only costs an unused socket. */
-const ASSUMED_ROUND_TRIP_MS = 400;
+const TICK_MS = 1000;
+/** A longer gap between two ticks means that the device slept. Browsers may wake a hidden page only once a minute. */
+const MAX_GAP_MS = { visible: 4000, hidden: 90_000 };
 
-/** Watch the network and the page's visibility. `current` returns nothing while the user is logged out. */
-export function watchNetwork(current: () => Connection | null): void {
-  const check = (cause: "new network" | "hint") => {
-    const connection = current();
-    if (connection) Spare.of(connection).check(cause, ASSUMED_ROUND_TRIP_MS);
+/** Watch the network, the page's lifecycle and the clock. `current` returns nothing while the user is logged out. */
+export function watchNetwork(current: () => Monitor | undefined): void {
+  const check = (cause: Doubt) => {
+    const monitor = current();
+    if (monitor) monitor.check(cause);
+    else checkWithoutGateway(cause);
   };
-  addEventListener("online", () => check("new network"));
-  document.addEventListener("visibilitychange", () => {
-    if (document.visibilityState === "visible") check("hint");
-  });
+  setMonitor({ check, verdict: () => current()?.verdict });
+
+  addEventListener("online", () => doubt("new network"));
+  addEventListener("offline", () => doubt("hint"));
   // A switch from Wi-Fi to cellular never goes offline. Chromium reports it here, along with each new speed estimate.
   const network = (navigator as { connection?: EventTarget & { type?: string } }).connection;
   let type = network?.type;
   network?.addEventListener("change", () => {
-    check(network.type === type ? "hint" : "new network");
+    const isNew = network.type !== type && network.type !== "none";
     type = network.type;
+    doubt(isNew ? "new network" : "hint");
   });
+
+  // The monotonic clock stands still while some devices sleep.
+  let tickedAt = deviceNow();
+  const wake = () => {
+    tickedAt = deviceNow();
+    doubt("wake");
+  };
+  document.addEventListener("visibilitychange", () => document.visibilityState === "visible" && wake());
+  document.addEventListener("resume", wake);
+  addEventListener("pageshow", (event) => event.persisted && wake());
+  setInterval(() => {
+    if (Math.abs(deviceNow() - tickedAt) > MAX_GAP_MS[document.visibilityState]) wake();
+    tickedAt = deviceNow();
+    current()?.tick();
+  }, TICK_MS);
 }

@@ -3,6 +3,7 @@ import { gatewayUrl, introduction, storedParts, takeSocket } from "../core/api/e
 import { Driver, type Wire } from "./driver.ts";
 import { mergeParts, type SplitReady, storeParts } from "./guildParts.ts";
 import { Machine, type Output, type Payload, READ_MARKS, type State } from "./machine.ts";
+import { Monitor } from "./monitor.ts";
 
 const VOICE_STATE = 4;
 const RECONNECT = 7;
@@ -19,6 +20,7 @@ export class Connection {
   readonly machine: Machine;
   private readonly listener: Listener;
   readonly driver: Driver<Payload, Output>;
+  readonly monitor = new Monitor(this);
 
   constructor(token: string, listener: Listener) {
     const early = takeSocket(token);
@@ -27,6 +29,7 @@ export class Connection {
     this.machine = new Machine(gatewayUrl(), identify, Math.random);
     this.driver = new Driver<Payload, Output>(this.machine, (output) => this.obtain(output), early);
     this.driver.onPayload = (payload) => {
+      this.monitor.heard(payload.op);
       // GUILD_DELETE has no parts, and so empties the cache: nothing of that community may stay on this device.
       if (payload.t !== "READY" && payload.t !== "GUILD_DELETE") return;
       try {
@@ -40,7 +43,6 @@ export class Connection {
       setTimeout(storeParts, 0, token, parts);
     };
     this.listener = listener;
-    addEventListener("online", this.hurry);
     document.addEventListener("visibilitychange", this.hurry);
     this.hurry();
   }
@@ -60,15 +62,14 @@ export class Connection {
 
   /** End the connection for good. */
   stop(): void {
-    removeEventListener("online", this.hurry);
     document.removeEventListener("visibilitychange", this.hurry);
     this.driver.run(this.machine.stop());
   }
 
-  /** Connect now if the page is visible. A hidden page cuts a pause short only when its network is back. */
-  readonly hurry = (event?: Event): void => {
+  /** Connect now if the page is visible. */
+  readonly hurry = (): void => {
     this.machine.isHidden = document.visibilityState !== "visible";
-    if (!this.machine.isHidden || (event?.type === "online" && this.machine.wakeAt() !== null)) this.connect();
+    if (!this.machine.isHidden) this.connect();
   };
 
   /** Connect now, even if the page is hidden. */
@@ -90,7 +91,8 @@ export class Connection {
       case "dispatch":
         return this.listener.dispatch(output.name, output.d);
       case "state":
-        return this.listener.state(output.state);
+        this.listener.state(output.state);
+        return this.monitor.stateChanged(output.state);
       case "void":
         return this.listener.void(output.reason);
     }

@@ -11,6 +11,7 @@ export const app = texts("app", {
     title: "Install %server%",
     hint: "%server% gets its own icon and window, and you can share to it from other apps.",
     appleHint: "In Safari, tap {share}\u00a0Share, then Add to Home Screen. Notifications work in the installed app only.",
+    appleStorage: "The app has its own storage, so you'll log in once more. Unlike Safari, it keeps you logged in after weeks without a visit.",
     menu: "Look for Install or Add to Home Screen in your browser's menu.",
     done: "You're using the installed app.",
   },

@@ -16,7 +16,6 @@ export const archive = texts("archive", {
   disabled: "Public archives are turned off on this server. Ask its operator.",
   paused:
     "This channel is hidden from the web. It must be a forum or announcement channel that @everyone can read, without an age restriction.",
-  notice: "{channel} is public. Anyone can read your messages on the web.",
   optedOut: "{channel} is public. Your messages are hidden on the web.",
   change: "Change",
   choice: "Show on the web",

@@ -6,6 +6,10 @@ export const composer = texts("composer", {
   /** The placeholder on phones, where the header has the name of the channel. */
   short: "Message",
   send: "Send",
+  audience: {
+    web: "{channel} is public. Anyone can read your messages on the web.",
+    discord: "Messages in {channel} also go to Discord.",
+  },
   later: "Send later",
   emoji: "Emoji",
   stickers: "Stickers",
@@ -60,6 +64,7 @@ export const composer = texts("composer", {
     lost: "{name}: the page was closed before the upload finished. Attach the file again.",
     closed: "The page was closed before the files were uploaded. Attach them again.",
     lostHere: "A page reload interrupted this upload. Attach the file again.",
+    original: "Original",
     noPlace: "The server doesn't have enough space for this file.",
   },
 });

@@ -213,6 +213,7 @@ export const consoleServer = texts("consoleServer", {
     main: "Main process",
     port: "UDP port",
     video: "Video (kbit/s)",
+    uploadLimit: "Detected upload limit (kbit/s)",
     restarts: "Restarts",
     check: "Voice check",
     checkIntro: "The server tests its ports, addresses and relays. It can't see a firewall in front of it, so also test from another network.",

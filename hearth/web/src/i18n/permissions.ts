@@ -93,7 +93,7 @@ export const permissions = texts("permissions", {
     USE_VAD: "Talk without holding a key. Without it, members must use push to talk.",
     STREAM: "Share their camera and screen.",
     REQUEST_TO_SPEAK: "Raise their hand on a stage.",
-    PRIORITY_SPEAKER: "Lower everyone else's volume while they speak.",
+    PRIORITY_SPEAKER: "Lower everyone else's volume by holding a key while they speak.",
     SET_VOICE_CHANNEL_STATUS: "Set the status shown below a voice channel's name.",
     MUTE_MEMBERS: "Mute other members for everyone.",
     DEAFEN_MEMBERS: "Stop other members from hearing the channel.",

@@ -5,6 +5,10 @@ export const settings = texts("settings", {
   title: "Settings",
   close: "Close settings",
   logOut: "Log out",
+  unsent: {
+    title: "Log out and delete unsent messages?",
+    text: "Some of your messages haven't been sent yet. Logging out deletes them from this device. A message that is already on its way may still arrive.",
+  },
   save: "Save",
   saved: "Saved.",
   cancel: "Cancel",

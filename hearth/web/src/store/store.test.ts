@@ -10,7 +10,7 @@ import { enqueue, outgoingIn } from "./messages/outbox.ts";
 import { guildBadge, hasNews, isKeptUnread, mentionsIn, readingIs } from "./notifications/reads.ts";
 import { customStatusOf } from "./users/users.ts";
 import { calls, own, ownEnded, ownIs, ringing, server, voiceOf, voicesIn } from "./voice/voice.ts";
-import { hasLeft, popped, roomEnded, setPopped, setWatched, streamsAre, watched, watchNothing } from "./voice/voiceRoom.ts";
+import { hasLeft, popped, roomBegan, roomEnded, setPopped, setWatched, streamsAre, watched, watchNothing } from "./voice/voiceRoom.ts";
 import { channels } from "./guilds/channels.ts";
 
 const me = { id: "1", username: "ann", global_name: null, avatar: null };
@@ -259,6 +259,7 @@ test("whose screen was watched is watched again, but not for long, and not elsew
   expect(watched()).toEqual([]);
   setWatched([10]);
   roomEnded();
+  roomBegan();
   vi.advanceTimersByTime(60_000);
   shows(11);
   expect(watched()).toEqual([]);

@@ -1,6 +1,7 @@
 // A picture of a person or community, or initials on a colour. The online status is a shape, not only a colour.
-import { createSignal, type JSX, Show } from "solid-js";
+import { type JSX, Show } from "solid-js";
 import { shell } from "../i18n/shell.ts";
+import { createImageFailure } from "./loading/images.ts";
 import styles from "./Avatar.module.css";
 import { Icon, type IconName } from "./Icon.tsx";
 
@@ -61,7 +62,7 @@ export function StatusSign(props: { status: Status; class?: string }): JSX.Eleme
 }
 
 export function Avatar(props: AvatarProps): JSX.Element {
-  const [broken, setBroken] = createSignal<string>();
+  const [broken, setBroken] = createImageFailure<string | undefined>();
   return (
     <span
       class={styles.avatar}

@@ -5,6 +5,8 @@ import { common } from "../i18n/common.ts";
 import { unsaved } from "../i18n/unsaved.ts";
 import { backCloses } from "./back.ts";
 import { Button, IconButton } from "./Button.tsx";
+import { coverPage } from "./cover.ts";
+import { narrow } from "./media.ts";
 import styles from "./Dialog.module.css";
 import { holdPage, trackTyping } from "./unsaved/typing.ts";
 import { navigation } from "../i18n/navigation.ts";
@@ -71,6 +73,7 @@ export function Dialog(props: {
   const id = createUniqueId();
   let dialog!: HTMLDialogElement;
   let hasText = () => false;
+  coverPage(() => narrow() || Boolean(props.wide));
   onMount(() => {
     if (!props.keepsDraft) hasText = trackTyping(dialog);
     dialog.showModal();

@@ -1,5 +1,6 @@
 // Installing this page as an app: the browser's offer, and whether the page runs as an app already.
 import { createSignal } from "solid-js";
+import { isApplePhone } from "../core/shell/ios.ts";
 import { media } from "./media.ts";
 
 /** The event of Chromium that stands for its offer. Its dialog opens once for each event. */
@@ -22,6 +23,12 @@ const standalone = media("(display-mode: standalone)");
 
 /** Return whether the page runs as an installed app. Older iPhones say so in a field of their own. */
 export const isApp = (): boolean => standalone() || (navigator as { standalone?: boolean }).standalone === true;
+
+/** Return whether the page runs from the Home Screen of an iPhone or iPad. */
+export const isAppleApp = (): boolean => isApp() && isApplePhone(navigator.userAgent, navigator.maxTouchPoints);
+
+// WebKit spares an installed app's login and unsent messages when the disk fills up, but only on request. It never prompts.
+if (isAppleApp()) navigator.storage?.persist?.().catch(() => {});
 
 /** Open the browser's dialog. Return whether the person installed the app. Call this in the handler of a click only. */
 export async function install(): Promise<boolean> {

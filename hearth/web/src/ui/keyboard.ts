@@ -13,18 +13,40 @@ function revealField(): void {
   if (view && view.scale < 1.05 && field?.matches(":read-write")) field.scrollIntoView({ block: "nearest" });
 }
 
-function fit(): void {
+/** Return the height that the keyboard covers. WebKit's `innerHeight` shrinks as iOS pushes the page up. */
+function coveredPx(): number {
   // A person who zooms in sees a part of the page, without a keyboard.
-  const covered = view && view.scale < 1.05 ? innerHeight - view.height : 0;
+  return view && view.scale < 1.05 ? pageHeight() - view.height : 0;
+}
+
+/** `clientHeight` leaves out the room that Safari gains by hiding its bars. */
+const pageHeight = () => Math.max(document.documentElement.clientHeight, innerHeight);
+
+/** Undo the scrolling by which iOS reveals a field. It can come before or after the resize, and outlast the keyboard. */
+function unscroll(): void {
+  if (view && view.scale < 1.05 && (scrollY || view.offsetTop)) scrollTo(0, 0);
+}
+
+function fit(): void {
+  const root = document.documentElement;
+  const covered = coveredPx();
   const open = covered >= LEAST_PX;
-  document.documentElement.style.setProperty("--keyboard", `${open ? Math.round(covered) : 0}px`);
-  document.documentElement.toggleAttribute("data-keyboard", open);
-  document.documentElement.toggleAttribute("data-short", innerHeight - covered < SHORT_PX);
+  const wasOpen = root.hasAttribute("data-keyboard");
+  root.style.setProperty("--keyboard", `${open ? Math.round(covered) : 0}px`);
+  root.toggleAttribute("data-keyboard", open);
+  root.toggleAttribute("data-short", pageHeight() - covered < SHORT_PX);
   revealField();
   // The timeline keeps its end in view as it shrinks, which would push an edited message out.
   requestAnimationFrame(() => requestAnimationFrame(revealField));
-  // The browser has moved the page up to show the field. The smaller page shows it by itself.
-  if (open) scrollTo(0, 0);
+  if (open || wasOpen) unscroll();
+}
+
+/** Fit the page again if a keyboard is or was open. */
+function refit(): void {
+  if (coveredPx() >= LEAST_PX || document.documentElement.hasAttribute("data-keyboard")) fit();
 }
 
 view?.addEventListener("resize", fit);
+view?.addEventListener("scroll", refit);
+// The keyboard can close while the page is suspended.
+document.addEventListener("visibilitychange", refit);

@@ -46,9 +46,32 @@ test("buttons mark a message as read, and reply to it", async () => {
   await click(PATH, { action: "reply" });
   expect(log).toEqual([
     "closed", ["/api/v10/channels/2/messages/3/ack", "secret", { token: null }],
-    "closed", ["/api/v10/channels/2/messages", "secret", { content: "on my way", message_reference: { message_id: "3", fail_if_not_exists: false }, archive_consent: false }],
+    "closed", ["/api/v10/channels/2/messages", "secret", { content: "on my way", message_reference: { message_id: "3", fail_if_not_exists: false }, archive_consent: false, nonce: expect.any(String), enforce_nonce: true, last_read_id: "3" }],
     "closed", [0, { open: PATH, reply: true }], [0, "focus"],
   ]);
+});
+
+test("a push is shown even if the storage hangs", async () => {
+  vi.useFakeTimers();
+  const { log, scope } = browser([true]);
+  vi.stubGlobal("caches", { open: () => new Promise(() => {}) });
+  void show(scope, JSON.stringify({ notification: { title: "Ann", body: "hi" } }));
+  await vi.advanceTimersByTimeAsync(2000);
+  vi.useRealTimers();
+  expect(log).toEqual([["Ann", "hi"]]);
+});
+
+test("a message makes one sound, and closes its predecessor on an iPhone", async () => {
+  const { log, scope } = browser([]);
+  vi.stubGlobal("navigator", { userAgent: "iPhone" });
+  const open = [1, 2].map((at) => ({ data: { at }, close: () => log.push(at) }));
+  Object.assign(scope.registration, { getNotifications: async () => open });
+  const shown = vi.spyOn(scope.registration, "showNotification").mockResolvedValue();
+  const push = JSON.stringify({ notification: { navigate: PATH, tag: "c2", timestamp: 2 } });
+  await show(scope, push);
+  expect(log).toEqual([1]);
+  await show(scope, push);
+  expect(shown.mock.calls.map(([, options]) => options?.silent)).toEqual([false, true]);
 });
 
 test("a call has buttons only while it rings", async () => {
@@ -65,4 +88,42 @@ test("a reply that the server refuses is shown again", async () => {
   const { log, click } = browser([], 403);
   await click(PATH, { action: "reply", reply: "hi" });
   expect(log.at(-1)).toEqual(["Ann", "failed\nhi"]);
+});
+
+test("opening a failed reply keeps its text on screen", async () => {
+  const { click, scope } = browser([], 403);
+  const shown = vi.spyOn(scope.registration, "showNotification");
+  await click(PATH, { action: "reply", reply: "hi" });
+  const close = vi.fn<() => void>();
+  await clicked(scope, { notification: { ...shown.mock.calls[0]?.[1], close }, action: "" } as unknown as ClickEvent);
+  expect(close).not.toHaveBeenCalled();
+});
+
+test.each([
+  [1, []],
+  [Infinity, [{ body: "failed\nhi", tag: "" }]],
+])("a reply that meets %d silent connections is posted once, or shown where no push replaces it", async (silent, notices) => {
+  vi.useFakeTimers();
+  const { click, scope } = browser([]);
+  const shown = vi.spyOn(scope.registration, "showNotification");
+  // Fake timers don't drive the real one.
+  const timeout = vi.spyOn(AbortSignal, "timeout").mockImplementation((ms) => {
+    const controller = new AbortController();
+    setTimeout(() => controller.abort(), ms);
+    return controller.signal;
+  });
+  const bodies: unknown[] = [];
+  vi.stubGlobal("fetch", (_: string, { body, signal }: RequestInit) => {
+    bodies.push(body);
+    if (bodies.length > silent) return Promise.resolve(new Response());
+    return new Promise((_done, fail) => signal?.addEventListener("abort", fail));
+  });
+  const ended = vi.fn<() => void>();
+  void click(PATH, { action: "reply", reply: "hi" }).then(ended);
+  await vi.advanceTimersByTimeAsync(30_000);
+  timeout.mockRestore();
+  vi.useRealTimers();
+  expect(ended).toHaveBeenCalled();
+  expect(new Set(bodies).size).toBe(1);
+  expect(shown.mock.calls.map(([, options]) => options)).toMatchObject(notices);
 });

@@ -1,4 +1,5 @@
 // Shows the notifications of pushes and pages, and acts on a click.
+import { makeNonce } from "../core/api/snowflake.ts";
 import { storedPerson } from "../core/notifications/person.ts";
 import { messageOf, pathOf, type Pushed } from "../core/notifications/pushed.ts";
 import type { ClickEvent, Scope, Shown } from "./types.ts";
@@ -7,6 +8,22 @@ import { saveAnswer } from "../core/notifications/answer.ts";
 const API = "/api/v10";
 const RING_VIBRATION_MS = [600, 300, 600, 300, 600, 300, 600];
 
+/** WebKit ends a subscription after three pushes that show nothing in time, so no step may hold one up for longer. */
+const MAX_WAIT_MS = 2000;
+
+/** All attempts of a request end within 30 seconds, because the browser may then stop the worker. */
+const MAX_ATTEMPTS = 3;
+const ATTEMPT_TIMEOUT_MS = 8000;
+const RETRY_MS = 2000;
+
+/** Return the result of some work, or null if it fails or hangs. */
+export function unlessStuck<T>(work: Promise<T>): Promise<T | null> {
+  return Promise.race([work.catch(() => null), new Promise<null>((done) => setTimeout(done, MAX_WAIT_MS, null))]);
+}
+
+/** The last message that was shown. An idle page and a push can both tell of it. */
+let lastShown = "";
+
 /**
  * Show the notification of a push.
  *
@@ -14,13 +31,16 @@ const RING_VIBRATION_MS = [600, 300, 600, 300, 600, 300, 600];
  * silent push all the same, so the server sends few of them, and names the other read tags in the next push.
  */
 export async function show(scope: Scope, text: string | undefined): Promise<void> {
-  const person = await storedPerson();
+  const person = await unlessStuck(storedPerson());
   const here = scope.registration.scope;
   const pushed = read(text);
   const told: Partial<Pushed["notification"]> = pushed?.notification ?? {};
   const path = pathOf(told.navigate, here);
   const done = told.data?.kind === "read";
-  const silent = done || told.silent === true;
+  const isRepeat = messageOf(path) !== null && lastShown === `${told.tag} ${path}`;
+  lastShown = `${told.tag} ${path}`;
+  const silent = done || isRepeat || told.silent === true;
+  const at = told.timestamp ?? Date.now();
   const options: Shown = {
     body: told.body ?? (told.title ? "" : person?.words.news),
     tag: told.tag ?? "",
@@ -29,8 +49,8 @@ export async function show(scope: Scope, text: string | undefined): Promise<void
     silent,
     // Without this, a notification that replaces another one makes no sound. It needs a tag.
     renotify: !silent && Boolean(told.tag),
-    timestamp: told.timestamp ?? Date.now(),
-    data: { path, at: told.timestamp ?? Date.now() },
+    timestamp: at,
+    data: { path, at },
   };
   if (told.data?.kind === "call") {
     options.requireInteraction = true;
@@ -48,6 +68,8 @@ export async function show(scope: Scope, text: string | undefined): Promise<void
   }
   await scope.registration.showNotification(told.title || (person?.words.app ?? new URL(here).host), options);
   if (done) await close(scope, options.tag as string);
+  // On iOS, a tag replaces nothing. Workers can't tell an iPad from a Mac.
+  if (told.tag && /iPhone|iPad|Macintosh/.test(navigator.userAgent)) await close(scope, told.tag, at - 1);
   for (const [tag, readAt] of Object.entries(told.data?.dismiss ?? {})) await close(scope, tag, readAt);
   await badge(pushed?.app_badge);
 }
@@ -78,8 +100,9 @@ async function badge(count: number | undefined): Promise<void> {
 /** Open the page of a notification, or do what its button says. */
 export async function clicked(scope: Scope, event: ClickEvent): Promise<void> {
   const { notification, action, reply } = event;
-  notification.close();
-  const path = String((notification.data as { path?: string } | null)?.path ?? "/");
+  const data = notification.data as { path?: string; hasReply?: boolean } | null;
+  if (!data?.hasReply) notification.close();
+  const path = String(data?.path ?? "/");
   const dm = /^\/channels\/@me\/(\d+)/.exec(path)?.[1];
   if (dm && action === "decline") return tell(scope, notification, `/channels/${dm}/call/stop-ringing`, {});
   if (dm && action === "answer") await saveAnswer(dm).catch(() => {});
@@ -87,20 +110,29 @@ export async function clicked(scope: Scope, event: ClickEvent): Promise<void> {
   if (about && action === "read") return tell(scope, notification, `/channels/${about.channel}/messages/${about.message}/ack`, { token: null });
   if (about && reply?.trim()) {
     const message_reference = { message_id: about.message, fail_if_not_exists: false };
-    return tell(scope, notification, `/channels/${about.channel}/messages`, { content: reply, message_reference, archive_consent: false });
+    const nonce = makeNonce(Date.now(), Math.random);
+    return tell(scope, notification, `/channels/${about.channel}/messages`, { content: reply, message_reference, archive_consent: false, nonce, enforce_nonce: true, last_read_id: about.message });
   }
   await open(scope, path, action === "reply");
 }
 
-/** Send a request for the person. If it fails, show the notification again, with the text that the person wrote. */
+/** Send a request that is safe to repeat. If it fails, show the notification again, with the text that the person wrote. */
 async function tell(scope: Scope, about: Notification, path: string, body: { content?: string; [field: string]: unknown }): Promise<void> {
   const person = await storedPerson();
   if (!person) return open(scope, String(about.data.path), false);
   const headers = { Authorization: person.token, "Content-Type": "application/json" };
-  const answer = await fetch(API + path, { method: "POST", headers, body: JSON.stringify(body) }).catch(() => null);
-  if (answer?.ok) return;
+  for (let attempt = 1; attempt <= MAX_ATTEMPTS; attempt += 1) {
+    if (attempt > 1) await new Promise((done) => setTimeout(done, RETRY_MS));
+    const signal = AbortSignal.timeout(ATTEMPT_TIMEOUT_MS);
+    const answer = await fetch(API + path, { method: "POST", headers, body: JSON.stringify(body), signal }).catch(() => null);
+    if (answer?.ok) return;
+    if (answer && answer.status < 500) break;
+  }
   const failed = [person.words.failed, body.content].filter(Boolean).join("\n");
-  await scope.registration.showNotification(about.title, { body: failed, tag: about.tag, icon: about.icon, data: about.data });
+  // This is the only copy of a reply, so nothing replaces or closes it but its author.
+  const hasReply = Boolean(body.content);
+  const tag = hasReply ? "" : about.tag;
+  await scope.registration.showNotification(about.title, { body: failed, tag, icon: about.icon, data: { ...about.data, hasReply } });
 }
 
 /** Show a path in a window that is open, or in a new one. */

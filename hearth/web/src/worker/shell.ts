@@ -3,6 +3,7 @@
 // The server's answer always comes first for a page, so an updated server shows its new client at once. Names of
 // scripts, styles and fonts contain a hash of their content, so a kept copy is as good as the server's. Pictures
 // never change either. Pages keep some of them (actions/messages/media/pictures.ts).
+import { precache } from "./precache.ts";
 import { type FetchEvent, type Route, scope } from "./types.ts";
 
 /** The paths of all files that the client needs, and a hash of their content. The build sets both. */
@@ -37,11 +38,7 @@ async function keep(): Promise<void> {
   await mine.add(new Request("/", { cache: "no-cache" }));
   const left = [...files, ...translations.filter((file) => file.startsWith(`/assets/${location.search.slice(1)}-`))];
   const lane = async () => {
-    for (let file = left.shift(); file; file = left.shift()) {
-      const had = await caches.match(file);
-      if (had && file.startsWith("/assets/")) await mine.put(file, had);
-      else await mine.add(file);
-    }
+    for (let file = left.shift(); file; file = left.shift()) await precache(mine, file);
   };
   // Three at a time: a page may be loading too, and browsers open six connections to a server.
   await Promise.all([lane(), lane(), lane()]);

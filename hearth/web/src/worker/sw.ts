@@ -7,13 +7,13 @@
 // A part with requests of its own is one more import here. It adds a listener for "fetch" to `scope`, and calls
 // `respondWith` for its own requests only. The browser sends all others to the server.
 import "./shell.ts";
-import { clicked, show } from "./notices.ts";
+import { clicked, show, unlessStuck } from "./notices.ts";
 import "./share.ts";
 import { scope } from "./types.ts";
 
 /** Show notifications one after the other, so that an older one never replaces a newer one. */
 let last: Promise<void> = Promise.resolve();
-const queue = (text: string | undefined): Promise<void> => (last = last.catch(() => {}).then(() => show(scope, text)));
+const queue = (text: string | undefined): Promise<void> => (last = unlessStuck(last).then(() => show(scope, text)));
 
 scope.addEventListener("install", (event) => event.waitUntil(scope.skipWaiting()));
 scope.addEventListener("activate", (event) => event.waitUntil(scope.clients.claim()));

@@ -59,8 +59,11 @@ const describeFetch: Describe = ([url, options]) => {
 function requests(): Usage[] {
   return [
     ...importedCalls("request", ([method, path]) => possibleStrings(method, " /api/v10", path)),
+    ...importedCalls("requestDurably", ([method, path]) => possibleStrings(method, " /api/v10", path)),
+    ...importedCalls("postMessage", () => ["POST /api/v10/channels/{}/messages"]),
     ...importedCalls("requestOnce", ([path, body]) => possibleStrings(body ? "POST " : "GET ", path)),
     ...importedCalls("download", ([path]) => possibleStrings("GET ", path)),
+    ...importedCalls("watchedFetch", describeFetch),
     ...["consoleCall", "createCall", "createList"].flatMap((wrapper) =>
       importedCalls(wrapper, ([name]) => possibleStrings("POST /api/v10/console/calls/", name)),
     ),

@@ -2,15 +2,14 @@
 import { request } from "../../api/client.ts";
 import { fullName, InteractionType, type Invocation, type Modal, type Suggestion } from "../../core/bots/interactions.ts";
 import { Refusal, reasonOf } from "../../core/api/refusal.ts";
-import { makeNonce } from "../../core/api/snowflake.ts";
 import type { Id, Message } from "../../core/api/types.ts";
-import { serverNow } from "../../core/time/serverClock.ts";
 import { language } from "../../i18n/index.ts";
 import { interactions as words } from "../../i18n/interactions.ts";
 import { channels } from "../../store/guilds/channels.ts";
 import { accepted, type Attempt, awaitOutcome, begin, closeModal, conclude, dismiss, fail, isBusy, modal, type Outcome } from "../../store/bots/interactions.ts";
 import { session } from "../../store/users/session.ts";
 import { sawNotice } from "../../store/community/notice.ts";
+import { newKey, withKey } from "../../api/idempotency.ts";
 
 /** The person's language, with the region that the browser names. */
 const LOCALE = navigator.languages.find((one) => one.split("-")[0] === language) ?? language;
@@ -19,8 +18,6 @@ const SLOW_MODE = 20016;
 /** The codes for a bot or a message that is gone. */
 const GONE = [10002, 10008];
 const UPLOAD_MS = 30 * 60_000;
-
-const newNonce = () => makeNonce(serverNow(), Math.random);
 
 interface Sent {
   type: number;
@@ -46,17 +43,32 @@ function limited(_seconds: number, why: Refusal): void {
   if (why.code === SLOW_MODE) throw why;
 }
 
+/** The interactions that this page is sending, as JSON. */
+const running = new Set<string>();
+
 /** Send an interaction. Throws `Refusal`; otherwise the result has the promise of the bot's answer. */
-async function send(sent: Sent, files: File[] = [], signal?: AbortSignal): Promise<{ outcome: Promise<Outcome> }> {
-  const nonce = newNonce();
+function send(sent: Sent, files: File[] = []): Promise<{ outcome: Promise<Outcome> }> {
+  const identity = JSON.stringify(sent);
+  // Nothing has failed yet, so the user means a second one, such as another roll of the dice.
+  if (running.has(identity)) return sendAs(newKey(), sent, files);
+  running.add(identity);
+  return withKey([sent, files], (key, isResubmitted) => sendAs(key, sent, files, undefined, isResubmitted)).finally(() => running.delete(identity));
+}
+
+/** The outcomes of requests without a response. A retry doesn't reach the bot again, so it gets no events. */
+const unconfirmed = new Map<string, Promise<Outcome>>();
+
+async function sendAs(nonce: string, sent: Sent, files: File[], signal?: AbortSignal, isResubmitted = false): Promise<{ outcome: Promise<Outcome> }> {
   // The answer can arrive before the reply to the request.
-  const outcome = new Promise<Outcome>((done) => awaitOutcome(nonce, done));
+  const outcome = unconfirmed.get(nonce) ?? new Promise<Outcome>((done) => awaitOutcome(nonce, done));
+  unconfirmed.delete(nonce);
   const place = { guild_id: channels[sent.channel_id]?.guild_id, session_id: session.sessionId, locale: LOCALE };
   const body = { ...sent, ...place, nonce };
   try {
-    await request("POST", "/interactions", { signal, limited, ...(files.length ? { body: withFiles(body, files), timeoutMs: UPLOAD_MS } : { body }) });
+    await request("POST", "/interactions", { key: nonce, isResubmitted, signal, limited, ...(files.length ? { body: withFiles(body, files), timeoutMs: UPLOAD_MS } : { body }) });
   } catch (error) {
-    conclude(nonce, { answered: false });
+    if (error instanceof Refusal && error.passing) unconfirmed.set(nonce, outcome);
+    else conclude(nonce, { answered: false });
     throw error;
   }
   accepted(nonce);
@@ -90,7 +102,7 @@ function commandRequest(type: number, { channelId, command, options, targetId, c
  * The channel shows the command until the bot answers. If the bot does not, the person can try again, or `edit` the command.
  */
 export async function runCommand(invocation: Invocation, edit?: () => void): Promise<void> {
-  const key = newNonce();
+  const key = newKey();
   const sent = commandRequest(InteractionType.COMMAND, invocation);
   const command = { name: fullName(invocation), type: invocation.command.type };
   const run = () => follow({ key, channelId: invocation.channelId, command, retry, edit }, sent, invocation.files);
@@ -119,7 +131,7 @@ export function useComponent(message: Message, component: { type: number; custom
     data: { component_type: component.type, custom_id: component.custom_id, values },
   };
   const retry = () => useComponent(message, component, values);
-  follow({ key: newNonce(), channelId: message.channel_id, messageId: message.id, customId: component.custom_id, retry }, sent).catch(() => {});
+  follow({ key: newKey(), channelId: message.channel_id, messageId: message.id, customId: component.custom_id, retry }, sent).catch(() => {});
 }
 
 /**
@@ -140,7 +152,7 @@ export async function submitModal(open: Modal, components: unknown[], files?: Fi
 
 /** Return the bot's suggestions for the option that is `focused`. Throws if the bot does not answer. */
 export async function autocomplete(invocation: Invocation, signal?: AbortSignal): Promise<Suggestion[]> {
-  const { outcome } = await send(commandRequest(InteractionType.AUTOCOMPLETE, invocation), [], signal);
+  const { outcome } = await sendAs(newKey(), commandRequest(InteractionType.AUTOCOMPLETE, invocation), [], signal);
   const end = await outcome;
   signal?.throwIfAborted();
   if (!end.choices) throw new Error(silenceWords(end));

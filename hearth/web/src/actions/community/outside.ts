@@ -1,7 +1,7 @@
 // Actions that show a guild to people outside of it: discovery, its template and its widget.
 import { request } from "../../api/client.ts";
 import type { Channel, Guild, Id, Stage, User } from "../../core/api/types.ts";
-import { arrival, createGuildOnce, changeGuild } from "../guilds/guilds.ts";
+import { arrival, changeGuild } from "../guilds/guilds.ts";
 
 const LISTED = "DISCOVERABLE";
 
@@ -62,7 +62,7 @@ export async function setListed(guildId: Id, on: boolean): Promise<void> {
 export const lookUpTemplate = (code: string): Promise<Template> => request("GET", `/guilds/templates/${encodeURIComponent(code)}`);
 
 export async function createFromTemplate(code: string, name: string): Promise<{ id: Id }> {
-  const made = await createGuildOnce(name, () => request("POST", `/guilds/templates/${encodeURIComponent(code)}`, { body: { name } }));
+  const made = await request<{ id: Id }>("POST", `/guilds/templates/${encodeURIComponent(code)}`, { body: { name } });
   await arrival(made.id);
   return made;
 }

@@ -7,7 +7,8 @@ import { locale } from "../../i18n/index.ts";
 import { guilds } from "../../store/guilds/guilds.ts";
 import { myId } from "../../store/users/session.ts";
 import { settings } from "../../store/users/settings.ts";
-import { arrival, createGuildOnce, createInvite } from "./guilds.ts";
+import { publicOrigin } from "../../store/shell/origins.ts";
+import { arrival, createInvite } from "./guilds.ts";
 import { changeSettings } from "../users/settings.ts";
 import { ownAuthority } from "../console/setup.ts";
 
@@ -18,7 +19,7 @@ const otherChecklists = (guildId: Id) => settings.guild_checklists.filter((id) =
 
 /** Create a community with its channels and roles in one request, and start its checklist. Return its ID. */
 export async function createCommunity(form: { name: string; [field: string]: unknown }): Promise<Id> {
-  const { id } = await createGuildOnce(form.name, () => request("POST", "/guilds", { body: { preferred_locale: commandLocale([locale]), ...form } }));
+  const { id } = await request<{ id: Id }>("POST", "/guilds", { body: { preferred_locale: commandLocale([locale]), ...form } });
   // The community exists now. An error here would make the person create a second one.
   await Promise.all([arrival(id), changeSettings({ guild_checklists: [...otherChecklists(id), id] }).catch(() => {})]);
   return id;
@@ -30,7 +31,7 @@ export const endChecklist = (guildId: Id): Promise<void> => changeSettings({ gui
 /** Return an invite that is valid for a week. */
 export async function firstInvite(channelId: Id): Promise<{ code: string; link: string }> {
   const [{ code }, authority] = await Promise.all([createInvite(channelId, { max_age: INVITE_S, max_uses: 0 }), ownAuthority()]);
-  return { code, link: inviteLink(code, location.origin, authority) };
+  return { code, link: inviteLink(code, publicOrigin(), authority) };
 }
 
 /** Return whether the search finds a message of the person in a community, or undefined while it has no index. */

@@ -4,7 +4,6 @@ import { batch, createEffect, createRoot } from "solid-js";
 import { request } from "../../api/client.ts";
 import { Refusal } from "../../core/api/refusal.ts";
 import type { ChannelSettingsForm } from "../../core/api/settings.ts";
-import { idAt } from "../../core/api/snowflake.ts";
 import { followers } from "../../core/guilds/channels/sync.ts";
 import type { ThreadDefaults } from "../../core/threads/threads.ts";
 import { type Channel, type Id, type Invite, type Overwrite, type Role, type User } from "../../core/api/types.ts";
@@ -14,7 +13,6 @@ import { guilds } from "../../store/guilds/guilds.ts";
 import { apply } from "../../store/index.ts";
 import { leaving } from "../../store/shell/place.ts";
 import { learn } from "../../store/users/users.ts";
-import { sendOnce } from "../shell/once.ts";
 
 const ARRIVAL_MS = 5000;
 
@@ -30,17 +28,6 @@ export function arrival(guildId: Id): Promise<void> {
       const timer = setTimeout(end, ARRIVAL_MS);
       createEffect(() => guilds[guildId] && queueMicrotask(end));
     });
-  });
-}
-
-/** The error in this device's estimate of the server's time. */
-const CLOCK_ERROR_MS = 2000;
-
-/** Create a guild with `send`. A retry after a lost response returns the guild of the first attempt. */
-export function createGuildOnce(name: string, send: () => Promise<{ id: Id }>): Promise<{ id: Id }> {
-  return sendOnce("guild", name, send, async (sentAt) => {
-    const newer = await request<{ id: Id; name: string; owner: boolean }[]>("GET", "/users/@me/guilds", { query: { after: idAt(sentAt - CLOCK_ERROR_MS) } });
-    return newer.find((guild) => guild.owner && guild.name === name.trim());
   });
 }
 

@@ -4,11 +4,12 @@ import { duration } from "../../core/time/duration.ts";
 import type { Id, Message, User } from "../../core/api/types.ts";
 import { copies } from "../../i18n/copies.ts";
 import { apply } from "../../store/index.ts";
+import { postMessage } from "./post.ts";
 
-/** Forward a message. A repetition with the same `nonce` posts no second one. */
-export async function forward(message: Message, channelId: Id, nonce: string, consent: boolean): Promise<void> {
+/** Forward a message. */
+export async function forward(message: Message, channelId: Id, consent: boolean): Promise<void> {
   const message_reference = { type: 1, channel_id: message.channel_id, message_id: message.id };
-  apply("MESSAGE_CREATE", await request<Message>("POST", `/channels/${channelId}/messages`, { body: { message_reference, nonce, enforce_nonce: true, archive_consent: consent } }));
+  apply("MESSAGE_CREATE", await postMessage(channelId, { message_reference, archive_consent: consent }));
 }
 
 export async function publish(message: Message): Promise<void> {

@@ -20,6 +20,7 @@ import { nameAllEmoji } from "./emojiNames.ts";
 import { afterCrowd, command, connection } from "../users/session.ts";
 import type { AttachmentRequest } from "../../core/api/schema.ts";
 import { whenIdle } from "../../core/time/idle.ts";
+import { requestDurably } from "./unfinished.ts";
 
 /** Maximum pages that bring a loaded part up to date. If more are missing, only the newest are loaded. */
 const MOST_PAGES = 4;
@@ -174,7 +175,8 @@ export async function getMessage(channelId: Id, messageId: Id): Promise<Message>
 
 export async function edit(message: Message, content: string, consent: boolean): Promise<void> {
   const named = await nameAllEmoji(content, channels[message.channel_id]?.guild_id);
-  apply("MESSAGE_UPDATE", await request<Message>("PATCH", path(message), { body: { content: named, archive_consent: consent } }));
+  const edited = await requestDurably<Message>("PATCH", path(message), { body: { content: named, archive_consent: consent }, editedAt: message.edited_timestamp ?? null });
+  if (edited) apply("MESSAGE_UPDATE", edited);
 }
 
 /** Keep only the given attachments of a message, with their new descriptions and spoiler marks. */
@@ -182,8 +184,9 @@ export async function editAttachments(message: Message, attachments: AttachmentR
   apply("MESSAGE_UPDATE", await request<Message>("PATCH", path(message), { body: { attachments, archive_consent: consent } }));
 }
 
-export async function remove(message: Message): Promise<void> {
-  await request("DELETE", path(message));
+/** Delete a message. The request of a closing page can outlive it, because a late deletion overwrites nothing. */
+export async function remove(message: Message, isPageClosing = false): Promise<void> {
+  await requestDurably("DELETE", path(message), { keepalive: isPageClosing });
   apply("MESSAGE_DELETE", { id: message.id, channel_id: message.channel_id });
 }
 
@@ -195,7 +198,7 @@ export async function showEmbeds(message: Message, on: boolean): Promise<void> {
 
 export async function pin(message: Message, on: boolean): Promise<void> {
   const { id, channel_id } = message;
-  await request(on ? "PUT" : "DELETE", `/channels/${channel_id}/messages/pins/${id}`);
+  await requestDurably(on ? "PUT" : "DELETE", `/channels/${channel_id}/messages/pins/${id}`);
   apply("MESSAGE_UPDATE", { id, channel_id, pinned: on });
 }
 
@@ -209,7 +212,7 @@ export async function newest(channelId: Id, limit: number): Promise<Message[]> {
 export const emojiPath = (emoji: Emoji) => encodeURIComponent(emoji.id ? `${emoji.name}:${emoji.id}` : (emoji.name ?? ""));
 
 export async function sendReaction(change: ReactionChange): Promise<void> {
-  await request(change.on ? "PUT" : "DELETE", `${path(change)}/reactions/${emojiPath(change.emoji)}/@me`);
+  await requestDurably(change.on ? "PUT" : "DELETE", `${path(change)}/reactions/${emojiPath(change.emoji)}/@me`);
   if (change.on) recordReaction(change.emoji);
 }
 
@@ -228,7 +231,7 @@ export async function react({ id, channel_id }: Message, emoji: Emoji, on: boole
   try {
     await sendReaction(change);
   } catch (error) {
-    if (error instanceof Refusal && error.passing && session.connection !== "ready" && enqueue()) return;
+    if (error instanceof Refusal && error.passing && (session.connection !== "ready" || !seemsConnected()) && enqueue()) return;
     reactAtOnce(id, emoji, !on);
     throw error;
   }

@@ -6,6 +6,8 @@ import { apply } from "../../store/index.ts";
 import { messages, voteAtOnce } from "../../store/messages/messages.ts";
 import { learn } from "../../store/users/users.ts";
 import { inTurn } from "../shell/inTurn.ts";
+import { postMessage } from "./post.ts";
+import { requestDurably } from "./unfinished.ts";
 
 export interface PollForm {
   question: string;
@@ -17,11 +19,11 @@ export interface PollForm {
 const path = (message: Message) => `/channels/${message.channel_id}/polls/${message.id}`;
 const turn = inTurn();
 
-/** Post a poll. A repetition with the same `nonce` posts no second one. */
-export async function createPoll(channelId: Id, form: PollForm, nonce: string, consent: boolean): Promise<void> {
+/** Post a poll. */
+export async function createPoll(channelId: Id, form: PollForm, consent: boolean): Promise<void> {
   const answers = form.answers.map((poll_media) => ({ poll_media }));
   const poll = { question: { text: form.question }, answers, duration: form.hours, allow_multiselect: form.multiple };
-  apply("MESSAGE_CREATE", await request<Message>("POST", `/channels/${channelId}/messages`, { body: { poll, nonce, enforce_nonce: true, archive_consent: consent } }));
+  apply("MESSAGE_CREATE", await postMessage(channelId, { poll, archive_consent: consent }));
 }
 
 /** Replace the person's votes. They show at once, and are undone if the server refuses. */
@@ -29,7 +31,7 @@ export async function vote(message: Message, answerIds: number[]): Promise<void>
   const before = myAnswers(messages[message.id]?.poll);
   voteAtOnce(message.id, answerIds);
   try {
-    await turn(() => request("PUT", `${path(message)}/answers/@me`, { body: { answer_ids: answerIds } }));
+    await turn(() => requestDurably("PUT", `${path(message)}/answers/@me`, { body: { answer_ids: answerIds } }));
   } catch (error) {
     voteAtOnce(message.id, before);
     throw error;

@@ -1,12 +1,10 @@
 // Sends the reactions that were made offline.
-import { reasonOf, Refusal } from "../../core/api/refusal.ts";
+import { reasonOf } from "../../core/api/refusal.ts";
 import { reactions as text } from "../../i18n/reactions.ts";
 import { reactAtOnce } from "../../store/messages/messages.ts";
 import { findQueued, queuedReactions, setQueued } from "../../store/messages/reactions/queue.ts";
 import { sendReaction } from "./messages.ts";
-
-/** After these, the same request can succeed later or with a new session. */
-const RETRIED_STATUSES = [401, 429];
+import { isTemporary } from "./unfinished.ts";
 
 let sending: Promise<void> | undefined;
 
@@ -16,7 +14,7 @@ async function sendAll(report: (text: string) => void): Promise<void> {
     try {
       await sendReaction(change);
     } catch (error) {
-      if (error instanceof Refusal && (error.passing || RETRIED_STATUSES.includes(error.status))) throw error;
+      if (isTemporary(error)) throw error;
       isOn = !isOn;
       report(text.notSent({ reason: reasonOf(error) }));
     }

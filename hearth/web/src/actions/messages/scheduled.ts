@@ -1,8 +1,6 @@
 // Messages that the server sends later: schedule, change, send now, delete.
 import { createEffect, createRoot } from "solid-js";
-import { request } from "../../api/client.ts";
-import { Refusal } from "../../core/api/refusal.ts";
-import { makeNonce } from "../../core/api/snowflake.ts";
+import { refusalOf, request } from "../../api/client.ts";
 import type { Id, StickerItem } from "../../core/api/types.ts";
 import { deviceNow } from "../../core/time/serverClock.ts";
 import { composer } from "../../i18n/composer.ts";
@@ -16,19 +14,15 @@ import { fresh } from "../shell/fresh.ts";
 import { attachmentsOf, sent } from "./send.ts";
 import { sawNotice } from "../../store/community/notice.ts";
 import { draftConsent } from "../../store/messages/outbox.ts";
+import { withKey } from "../../api/idempotency.ts";
 
 const PATH = "/users/@me/scheduled-messages";
+const ALREADY_DONE = 990401;
 
 /** Time after which the addresses of files are loaded again. They expire after a day. */
 const FRESH_MS = 12 * 3_600_000;
 
-/** Time in which the server recognises a repeated request. */
-const NONCE_MS = 600_000;
-
 let loadedMs = 0;
-
-/** The last message without an answer. Another attempt has the same nonce, so that it is not scheduled twice. */
-let unanswered: { message: string; nonce: string; ms: number } | null = null;
 
 export async function loadScheduled(): Promise<void> {
   noteScheduled(await fresh(() => request<ScheduledMessage[]>("GET", PATH), scheduledChanges));
@@ -66,22 +60,15 @@ export async function schedule(planned: Planned, atMs: number, givenUp?: AbortSi
     attachments: attachmentsOf(files.map(sent)),
     sticker_ids: stickers?.map((one) => one.id),
   };
-  const message = JSON.stringify({ ...body, scheduled_at: null });
-  const again = unanswered?.message === message && deviceNow() - unanswered.ms < NONCE_MS ? unanswered.nonce : null;
-  const nonce = again ?? makeNonce(deviceNow(), Math.random);
-  let made: ScheduledMessage;
-  try {
-    made = await request<ScheduledMessage>("POST", PATH, { body: { ...body, nonce, enforce_nonce: true, archive_consent } });
-  } catch (error) {
-    if (error instanceof Refusal && error.passing) unanswered = { message, nonce, ms: deviceNow() };
-    throw error;
-  }
-  if (!again) apply("SCHEDULED_MESSAGE_UPDATE", made);
-  else if (Date.parse(made.scheduled_at) !== atMs) await reschedule(made, { atMs });
-  // The first attempt may have scheduled the message, and the server may have sent it since.
-  else await loadScheduled().catch(() => null);
-  // If the new time was not set, another attempt needs the same nonce and files.
-  unanswered = null;
+  // A retry can have another time, such as "in an hour".
+  await withKey([PATH, { ...body, scheduled_at: null }], async (key, isResubmitted) => {
+    const made = await request<ScheduledMessage>("POST", PATH, { key, body: { ...body, nonce: key, enforce_nonce: true, archive_consent } });
+    if (!isResubmitted) return apply("SCHEDULED_MESSAGE_UPDATE", made);
+    // The first attempt may have scheduled the message, and the server may have sent it since.
+    await loadScheduled().catch(() => null);
+    // Only its author knows whether another time means a second message.
+    if (Date.parse(made.scheduled_at) !== atMs) throw refusalOf(409, { code: ALREADY_DONE });
+  });
   for (const one of files) dropUpload(one.key);
   return true;
 }

@@ -1,47 +1,73 @@
 // A message's way to the server: shown at once, sent in order, and sent again until the server has it.
-import { batch, createEffect, createRoot, untrack } from "solid-js";
+import { batch, createEffect, createMemo, createRoot, onCleanup, untrack } from "solid-js";
 import { request } from "../../api/client.ts";
 import { Refusal } from "../../core/api/refusal.ts";
-import { makeNonce } from "../../core/api/snowflake.ts";
+import { createdMs, makeNonce, newer } from "../../core/api/snowflake.ts";
 import { type Id, type Message, MessageFlag } from "../../core/api/types.ts";
-import { serverNow } from "../../core/time/serverClock.ts";
+import { lastServerTime, serverNow } from "../../core/time/serverClock.ts";
 import { composer } from "../../i18n/composer.ts";
 import { bridgedChannel, channels } from "../../store/guilds/channels.ts";
+import { isKeptUnread, lastRead } from "../../store/notifications/reads.ts";
 import { setReplyingTo } from "../../store/messages/targets.ts";
 import { apply } from "../../store/index.ts";
-import { messages } from "../../store/messages/messages.ts";
-import { draft, draftConsent, draftOf, enqueue, failed, filesReady, type Outgoing, outbox, type SentFile, settle, waits } from "../../store/messages/outbox.ts";
+import { isViewed, messages, stretches } from "../../store/messages/messages.ts";
+import { amend, draftConsent, enqueue, failed, filesReady, type Outgoing, outbox, outgoingIn, returnToDraft, type SentFile, settle, waits } from "../../store/messages/outbox.ts";
+import { isOnScreen } from "../../store/shell/place.ts";
 import { session } from "../../store/users/session.ts";
-import { addUpload, changeUpload, dropUpload, type Upload, uploads, uploadsIn, uploadsOf } from "../../store/messages/uploads.ts";
+import { addUpload, changeUpload, claimAbandonedUploads, claimUploads, dropUpload, type Upload, uploads, uploadsIn, uploadsOf } from "../../store/messages/uploads.ts";
 import { resolveNames } from "./editor/mentions.ts";
 import { nameEmoji } from "./emojiNames.ts";
-import { cancelUpload, retryUpload } from "./media/uploads.ts";
-import { noteWriting, sawNotice } from "../../store/community/notice.ts";
+import type { Recorded } from "./media/recording.ts";
+import { addFile, cancelUpload, startUpload } from "./media/uploads.ts";
+import { sawNotice } from "../../store/community/notice.ts";
 
 const FIRST_WAIT_MS = 300;
 const LONGEST_WAIT_MS = 4000;
 /** A full disk is not emptied within seconds. */
 const FULL_WAIT_MS = 20_000;
 
+/** No event tells that another tab has closed. */
+const TAB_CHECK_INTERVAL_MS = 5000;
+
+const DAY_MS = 86_400_000;
+
+const UNKNOWN_MESSAGE = 10008;
+const OUTCOME_UNKNOWN = 990402;
 const SLOW_MODE = 20016;
 const STORAGE_FULL = 130000;
 
 /** Channels whose messages are being sent: one message after the other. */
 const running = new Set<Id>();
 const aborts = new Map<string, AbortController>();
+/** Messages whose files were uploaded a second time. A third time is up to the author. */
+const reuploaded = new Set<string>();
 let wake: (() => void)[] = [];
 
 /** The parts of a message that a person chooses. */
-export type Written = Partial<Pick<Outgoing, "content" | "files" | "stickers" | "replyTo" | "ping" | "silent" | "consent">>;
+export type Written = Partial<Pick<Outgoing, "content" | "files" | "stickers" | "replyTo" | "ping" | "silent" | "consent">> & { recording?: Recorded };
+
+/** Messages that are written offline keep their order only behind uploads that take about a second. */
+const BRIEF_UPLOAD_BYTES = 64_000;
+
+const unsentBytes = () => uploads.reduce((sum, one) => sum + (one.state === "sending" ? one.size : 0), 0);
+
+/** Return whether a message's files are in another tab, which may be frozen or closed. */
+const uploadsElsewhere = (message: Outgoing) => Boolean(message.uploading) && !message.failed && !uploadsOf(message.nonce).length;
 
 /** Queue a message. With `attached`, the files in the channel's composer go with it. */
-export function send(channelId: Id, written: Written, attached = false): void {
+export function send(channelId: Id, { recording, ...written }: Written, attached = false): void {
   const at = serverNow();
   const nonce = makeNonce(at, Math.random);
   const files = attached ? uploadsIn(channelId) : [];
   const content = nameEmoji(written.content ?? "", channels[channelId]?.guild_id);
   const consent = written.consent ?? (attached ? draftConsent(channelId) : sawNotice(channelId));
-  enqueue({ ...written, content, consent, bridged: bridgedChannel(channels[channelId])?.bridged, nonce, channel_id: channelId, at, uploading: files.length > 0 || undefined, inOrder: session.connection !== "ready" || undefined });
+  const inOrder = session.connection !== "ready" && unsentBytes() <= BRIEF_UPLOAD_BYTES && !outgoingIn(channelId).some(uploadsElsewhere);
+  const isOffScreen = !isOnScreen(channelId) && !isViewed(channelId);
+  // A cached timeline has messages that the author never saw.
+  const stretch = isOffScreen ? undefined : stretches[channelId];
+  const writtenAfter = stretch?.gapAfter ?? stretch?.ids.at(-1);
+  enqueue({ ...written, writtenAfter, isOffScreen: isOffScreen || undefined, content, consent, bridged: bridgedChannel(channels[channelId])?.bridged, nonce, channel_id: channelId, at, uploading: files.length > 0 || Boolean(recording) || undefined, inOrder: inOrder || undefined });
+  if (recording) addFile(channelId, recording.file, { nonce, consent, spoken: { seconds: recording.seconds, waveform: recording.waveform } });
   // In one step: the message must not leave with the first file alone.
   batch(() => {
     for (const one of files) changeUpload(one.key, { nonce });
@@ -57,8 +83,15 @@ export function flush(): void {
 
 /** Send a message again that the server refused, or whose files failed. */
 export function retry(nonce: string): void {
+  reuploaded.delete(nonce);
   failed(nonce, undefined);
-  for (const one of uploadsOf(nonce)) if (one.state === "failed") retryUpload(one.channel_id, one.key);
+  claimUploads(nonce);
+  if (outbox.some((one) => one.nonce === nonce && uploadsElsewhere(one))) {
+    // No tab has the files, so the message would wait forever.
+    amend(nonce, { uploading: undefined });
+    return failed(nonce, composer.files.closed);
+  }
+  for (const one of uploadsOf(nonce)) if (one.state === "failed") startUpload(one.key);
   const files = uploadsOf(nonce);
   if (files.length && files.every((one) => one.state !== "sending")) uploaded(nonce);
   flush();
@@ -74,16 +107,23 @@ export function discard(nonce: string): void {
 /** Move a message that is not sent yet back into the composer, with its files and its reply. */
 export function takeBack(nonce: string): void {
   aborts.get(nonce)?.abort();
-  for (const one of uploadsOf(nonce)) changeUpload(one.key, { nonce: undefined });
+  // In one step: finished files from another tab would send the message.
+  const local = batch(() => {
+    claimUploads(nonce);
+    const files = uploadsOf(nonce);
+    for (const one of files) changeUpload(one.key, { nonce: undefined, spoken: undefined });
+    return files;
+  });
   const message = outbox.find((one) => one.nonce === nonce);
   if (!message) return;
   const channelId = message.channel_id;
   const text = message.silent ? `@silent ${message.content}` : message.content;
-  draft(channelId, [text, draftOf(channelId)].filter(Boolean).join("\n"));
-  if (text && !message.consent) noteWriting(channelId, "draft", true, true, false);
+  returnToDraft(channelId, text, message.consent);
   const repliedTo = messages[message.replyTo ?? ""];
   if (repliedTo) setReplyingTo(channelId, repliedTo, message.ping);
-  for (const file of message.files ?? []) if (!file.spoken) addUpload({ ...unsent(file, channelId), consent: Boolean(message.consent) });
+  if (!local.length) {
+    for (const file of message.files ?? []) addUpload({ ...unsent(file, channelId), consent: Boolean(message.consent) });
+  }
   settle(nonce);
 }
 
@@ -97,16 +137,44 @@ createRoot(() => {
   });
 });
 
+// A message whose files are in another tab continues here once that tab has closed.
+createRoot(() => {
+  const isWaiting = createMemo(() => outbox.some(uploadsElsewhere));
+  createEffect(() => {
+    if (!isWaiting()) return;
+    const timer = setInterval(() => {
+      for (const { nonce } of outbox.filter(uploadsElsewhere)) void claimAbandonedUploads(nonce);
+    }, TAB_CHECK_INTERVAL_MS);
+    onCleanup(() => clearInterval(timer));
+  });
+});
+
 function uploaded(nonce: string): void {
   const files = uploadsOf(nonce);
+  const message = outbox.find((one) => one.nonce === nonce);
+  // Another tab has sent or discarded it.
+  if (!message) for (const one of files) dropUpload(one.key);
+  if (!message?.uploading) return;
   const bad = files.filter((one) => one.state !== "there");
   if (bad.length) {
     const names = bad.map((one) => one.filename).join(", ");
     return failed(nonce, bad[0]?.error ? `${names}: ${bad[0].error}` : composer.files.lost({ name: names }));
   }
   filesReady(nonce, files.map(sent));
-  for (const one of files) dropUpload(one.key);
   flush();
+}
+
+/** Upload a message's files again if it was refused because they have expired. Return whether that has started. */
+function reupload(nonce: string, refusal: Refusal): boolean {
+  const files = uploadsOf(nonce);
+  const hasExpired = Object.keys(refusal.fields).some((field) => field.endsWith(".uploaded_filename"));
+  if (!hasExpired || !files.length || reuploaded.has(nonce)) return false;
+  reuploaded.add(nonce);
+  batch(() => {
+    amend(nonce, { uploading: true });
+    for (const one of files) startUpload(one.key);
+  });
+  return true;
 }
 
 /** Return an uploaded file as a message names it. */
@@ -114,6 +182,7 @@ export const sent = (one: Upload): SentFile => ({
   uploaded: one.uploaded as string,
   filename: one.spoiler ? `SPOILER_${one.filename}` : one.filename,
   description: one.description || undefined,
+  spoken: one.spoken,
 });
 
 /** Return a file of a message as it was in the composer. */
@@ -139,29 +208,41 @@ async function pump(channelId: Id): Promise<void> {
       const first = queue.findIndex((one) => one.uploading);
       const next = queue.find((one, at) => !one.uploading && !(one.inOrder && first >= 0 && first < at));
       if (!next || session.phase !== "in") return;
+      // A page that started offline has only the device's clock to date an attempt. READY sends the message.
+      if (lastServerTime() === undefined && session.connection !== "ready") return;
       const abort = new AbortController();
       aborts.set(next.nonce, abort);
       try {
         const content = await resolveNames(next.content, channelId);
         const message = await request<Message>("POST", `/channels/${channelId}/messages`, {
-          body: form({ ...next, content }),
+          body: { ...form({ ...next, content }), first_attempt_ms: dateAttempt(next) },
+          // With a key, the nonce lasts a week, even for an attempt that has no date.
+          key: next.nonce,
           signal: abort.signal,
           isRepeatable: true,
+          // A logout or another tab can withdraw the message during a wait.
+          beforeAttempt: () => {
+            if (!outbox.some((one) => one.nonce === next.nonce)) abort.abort();
+          },
           limited: (seconds, why) => waits(next.nonce, why.code === SLOW_MODE ? "slow" : "limit", serverNow() + seconds * 1000),
         });
-        apply("MESSAGE_CREATE", { ...message, nonce: next.nonce });
+        apply("MESSAGE_CREATE", { keeps_unread: false, ...message, nonce: next.nonce });
         settle(next.nonce);
         wait = FIRST_WAIT_MS;
       } catch (error) {
         if (abort.signal.aborted) continue;
         if (!(error instanceof Refusal)) throw error;
         if (error.status === 401) return;
-        if (error.passing || error.status === 429) {
+        if (error.code === OUTCOME_UNKNOWN) amend(next.nonce, { triedAt: null });
+        if (error.code === UNKNOWN_MESSAGE) {
+          // An earlier attempt has arrived, and its message was deleted since.
+          settle(next.nonce);
+        } else if (error.passing || error.status === 429) {
           const full = error.code === STORAGE_FULL;
           waits(next.nonce, full ? "full" : error.status ? "trouble" : "silence");
           await pause(full ? FULL_WAIT_MS : wait);
           wait = Math.min(wait * 2, LONGEST_WAIT_MS);
-        } else failed(next.nonce, error.message);
+        } else if (!reupload(next.nonce, error)) failed(next.nonce, error.message);
       } finally {
         aborts.delete(next.nonce);
       }
@@ -169,6 +250,18 @@ async function pump(channelId: Id): Promise<void> {
   } finally {
     running.delete(channelId);
   }
+}
+
+/** Return when a message was first tried, or record that it's now. The server needs that once the nonce has expired. */
+function dateAttempt(one: Outgoing): number | undefined {
+  if (one.triedAt) return one.triedAt;
+  const newest = channels[one.channel_id]?.last_message_id;
+  const now = Math.floor(Math.max(lastServerTime() ?? serverNow(), newest ? createdMs(newest) + 1 : 0));
+  // Another tab or an earlier release may have tried an old message.
+  const isOld = one.triedAt === undefined && one.at < now - DAY_MS;
+  const triedAt = isOld ? Math.floor(one.at) : now;
+  amend(one.nonce, { triedAt });
+  return isOld ? triedAt : undefined;
 }
 
 /** Wait for so long, or until the connection is back. */
@@ -196,6 +289,9 @@ export function attachmentsOf(files: SentFile[]): Record<string, unknown>[] {
 
 function form(one: Outgoing): Record<string, unknown> {
   const body: Record<string, unknown> = { content: one.content, nonce: one.nonce, enforce_nonce: true, archive_consent: Boolean(one.consent), bridge_consent: Boolean(one.bridged) };
+  const channel = channels[one.channel_id];
+  // Replying inside a conversation ends its manual unread mark.
+  if (channel && (one.isOffScreen || !isKeptUnread(channel.id))) body.last_read_id = newer(lastRead(channel), one.writtenAfter);
   if (one.stickers) body.sticker_ids = one.stickers.map((each) => each.id);
   if (one.files?.length) {
     body.attachments = attachmentsOf(one.files);

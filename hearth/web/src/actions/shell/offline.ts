@@ -80,7 +80,11 @@ function world(most: number): string {
     user_guild_settings: Object.values(unwrap(notifications)),
     user_settings: settings,
     // The GIF provider is left out, because the consent may be withdrawn on another device.
-    server_config: { limits: serverConfig().limits, public_archive: serverConfig().public_archive },
+    server_config: {
+      limits: serverConfig().limits,
+      public_archive: serverConfig().public_archive,
+      public_url: serverConfig().public_url,
+    },
   });
 }
 

@@ -18,7 +18,7 @@ async function tryLogin(login: string, password: string): Promise<LoggedIn | und
 /** Create an account, and log in. `extra` has the claim link or invite, unless registration is open. */
 export async function register(username: string, password: string, extra: object): Promise<Ticket | null> {
   const send = () => request<LoggedIn>("POST", "/auth/register", { body: { username, password, ...extra } });
-  return enter(await sendOnce("account", username, send, () => tryLogin(username, password)));
+  return enter(await sendOnce(username, send, () => tryLogin(username, password)));
 }
 
 /** Return the username whose password a reset link can set, or null if the link no longer works. */
@@ -30,5 +30,5 @@ export async function checkResetLink(token: string): Promise<string | null> {
 export async function resetPassword(token: string, username: string, password: string, code: string): Promise<Ticket | null> {
   const send = () => request<LoggedIn>("POST", "/auth/reset", { body: { token, password, ...(code && { code }) } });
   const recover = async () => (username && !(await checkResetLink(token)) ? tryLogin(username, password) : undefined);
-  return enter(await sendOnce("account", username, send, recover));
+  return enter(await sendOnce(username, send, recover));
 }

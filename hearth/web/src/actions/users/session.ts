@@ -1,8 +1,9 @@
 // Logging in and out, the gateway connection in between, and the own account.
 import { batch } from "solid-js";
-import { request, useToken, whenAnswered } from "../../api/client.ts";
+import { abortChanges, request, useToken, whenAnswered } from "../../api/client.ts";
 import { type Link, setLink } from "../../api/interruption.ts";
-import { Refusal } from "../../core/api/refusal.ts";
+import { revoke } from "../../api/revocation.ts";
+import { onLink } from "../../core/api/link.ts";
 import { resyncClock, sampleClock } from "../../core/time/serverClock.ts";
 import { Connection } from "../../gateway/socket.ts";
 import type { AuthSession, OwnUser } from "../../core/api/types.ts";
@@ -10,10 +11,11 @@ import { gateway } from "../../i18n/gateway.ts";
 import { ALERT_DEVICE, wanted } from "../../store/notifications/alertPrefs.ts";
 import { apply } from "../../store/index.ts";
 import { carried } from "../../store/shell/carried.ts";
-import { forget, keep, read } from "../../store/shell/kept.ts";
+import { forget, keep, read, watchOtherTabs } from "../../store/shell/kept.ts";
 import * as outbox from "../../store/messages/outbox.ts";
 import { DEVICE } from "../../store/shell/prefs.ts";
 import { serverConfig } from "../../store/shell/serverConfig.ts";
+import { detectFreeze } from "../../store/users/idle.ts";
 import * as store from "../../store/users/session.ts";
 import { VOICE_DEVICE } from "../../store/voice/voiceDevice.ts";
 import { flushMarks, reconcileMarks, resetMarks } from "../notifications/readMarks.ts";
@@ -23,6 +25,7 @@ import "./strangers.ts";
 import { dropFiles } from "../../store/messages/files.ts";
 import { dropShared } from "../../core/messages/shared.ts";
 import { watchNetwork } from "../../gateway/network.ts";
+import { reservePool } from "../../gateway/pool.ts";
 
 export let connection: Connection | null = null;
 
@@ -31,7 +34,14 @@ whenAnswered(() => connection?.hurry());
 
 /** Log in with the token that this browser has stored, if any. */
 export function resume(): void {
-  watchNetwork(() => connection);
+  watchNetwork(() => connection?.monitor);
+  reservePool();
+  onLink("silent", () => store.setSilent(true));
+  onLink("recovered", () => {
+    store.setSilent(false);
+    flush();
+  });
+  for (const token of revoking()) void finishLogout(token);
   const kept = store.token();
   if (kept) start(kept);
   else void forgetEnded();
@@ -84,6 +94,7 @@ function start(token: string): void {
   let isFirst = true;
   connection = new Connection(token, {
     dispatch(name, d) {
+      detectFreeze();
       const mayHaveRestarted = name === "READY" ? !isFirst : name === "RESUMED" && !(d as { now?: number }).now;
       if (mayHaveRestarted && connection) crowd = connection.afterCrowd();
       isFirst &&= name !== "READY";
@@ -139,13 +150,16 @@ async function forgetEnded(): Promise<void> {
 
 /** Delete drafts, unsent messages and files, and all settings that do not belong to the device. */
 async function clean(): Promise<void> {
-  forget(...DEVICE, ...VOICE_DEVICE, ...ALERT_DEVICE);
+  forget(REVOKING, ...DEVICE, ...VOICE_DEVICE, ...ALERT_DEVICE);
   await dropFiles(() => true);
   await dropShared();
 }
 
 function end(reason: string): void {
   const refused = reason ? store.token() : null;
+  const stored = read<string | null>(store.TOKEN, null);
+  // A frozen tab may hear of its session's end only after another tab has logged in or changed the password.
+  const isReplaced = stored !== store.token();
   connection?.stop();
   connection = null;
   resetMarks(null);
@@ -154,6 +168,7 @@ function end(reason: string): void {
     outbox.leave();
     store.ended(reason);
   });
+  if (isReplaced) keep(store.TOKEN, stored);
   if (!refused) return;
   keep(REFUSED, refused);
   void forgetEnded();
@@ -219,18 +234,37 @@ export function registration(): Promise<Registration> {
 /** Set after a logout. Otherwise the provider's session would let the next person in with one click. */
 export const LOGGED_OUT = "loggedOut";
 
-/** Log out, and delete drafts and unsent messages of this browser. `ended` means that the server has ended the session. */
+/** The tokens of logouts that the server hasn't confirmed. They are never used for anything else. */
+const REVOKING = "revoking";
+const revoking = () => read<string[]>(REVOKING, []);
+
+async function finishLogout(token: string): Promise<void> {
+  await revoke(token);
+  const others = revoking().filter((each) => each !== token);
+  keep(REVOKING, others.length ? others : null);
+}
+
+// Without a connection, the server can't tell the other tabs.
+watchOtherTabs(() => REVOKING, () => {
+  const token = store.token();
+  if (!token || !revoking().includes(token)) return;
+  abortChanges();
+  end("");
+  void finishLogout(token);
+});
+
+/** Log out at once, and delete drafts and unsent messages of this browser. `ended` means that the server has ended the session. */
 export async function logOut(ended = false): Promise<void> {
-  if (!ended) await flushMarks();
-  if (wanted()) await (await import("../notifications/push.ts")).turnOff();
-  try {
-    if (!ended) await request("POST", "/auth/logout", { body: {} });
-  } catch (error) {
-    if (!(error instanceof Refusal)) throw error;
-  }
+  const token = ended ? null : store.token();
+  const hadNotifications = wanted();
+  if (token) void flushMarks().then(() => finishLogout(token));
+  abortChanges();
   end("");
   const cleaned = clean();
+  // This follows the cleanup, which makes room in a full storage.
+  if (token) keep(REVOKING, [...revoking(), token]);
   if (serverConfig().has_sso) keep(LOGGED_OUT, true);
+  if (hadNotifications) import("../notifications/push.ts").then((push) => push.unsubscribe()).catch(() => {});
   await cleaned;
 }
 

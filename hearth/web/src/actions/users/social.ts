@@ -1,59 +1,24 @@
 // Actions on DMs, friends and blocked users.
 import { request } from "../../api/client.ts";
-import { Refusal } from "../../core/api/refusal.ts";
 import { type Channel, ChannelType, type Id, type User } from "../../core/api/types.ts";
 import { channels, noteChannel } from "../../store/guilds/channels.ts";
 import { apply } from "../../store/index.ts";
+import { postMessage } from "../messages/post.ts";
 
 type Told = Channel & { recipients: User[] };
 
 const OWN = "/users/@me/channels";
 
-/** Requests for new groups, by the people in them. */
-const running = new Map<string, Promise<Id>>();
-/** Requests whose answer was lost, and the private channels that there were before. */
-const unanswered = new Map<string, Set<Id>>();
-
-const keyOf = (userIds: Id[]) => [...userIds].sort().join();
-
 /** Open the DM with one person, or create a group with several. Return its ID. */
-export function openDm(userIds: Id[]): Promise<Id> {
-  const key = keyOf(userIds);
-  const now = running.get(key) ?? (userIds.length > 1 ? newGroup(userIds, key) : create(userIds)).finally(() => running.delete(key));
-  running.set(key, now);
-  return now;
-}
-
-async function create(userIds: Id[]): Promise<Id> {
+export async function openDm(userIds: Id[]): Promise<Id> {
   const channel = await request<Told>("POST", OWN, { body: { recipients: userIds } });
   noteChannel(channel);
   return channel.id;
 }
 
-/** Create a group, or return the one that an earlier request created without an answer. */
-async function newGroup(userIds: Id[], key: string): Promise<Id> {
-  const before = unanswered.get(key) ?? new Set(Object.keys(channels));
-  if (unanswered.has(key)) {
-    const made = (await request<Told[]>("GET", OWN)).find(
-      (one) => one.type === ChannelType.GROUP_DM && !before.has(one.id) && keyOf(one.recipients.map((user) => user.id)) === key,
-    );
-    unanswered.delete(key);
-    if (made) {
-      noteChannel(made);
-      return made.id;
-    }
-  }
-  try {
-    return await create(userIds);
-  } catch (error) {
-    if (error instanceof Refusal && error.passing) unanswered.set(key, before);
-    throw error;
-  }
-}
-
-/** Send a user a direct message, and wait until the server has it. Repeating a nonce sends no duplicate. */
-export async function sendDm(userId: Id, content: string, nonce: string): Promise<void> {
-  await request("POST", `/channels/${await openDm([userId])}/messages`, { body: { content, nonce, enforce_nonce: true } });
+/** Send a user a direct message, and wait until the server has it. */
+export async function sendDm(userId: Id, content: string): Promise<void> {
+  await postMessage(await openDm([userId]), { content });
 }
 
 export async function addFriendByName(username: string): Promise<void> {

@@ -1,5 +1,6 @@
 // Lists, creates, changes and deletes webhooks.
 import { request } from "../../api/client.ts";
+import { newKey } from "../../api/idempotency.ts";
 import type { Id } from "../../core/api/types.ts";
 import type { Webhook } from "../../core/webhooks/webhooks.ts";
 import { noteWebhookChange } from "../../store/webhooks/webhooks.ts";
@@ -19,8 +20,8 @@ export function listWebhooks(guildId: Id, channelId?: Id): Promise<Webhook[]> {
 export const getWebhook = (id: Id): Promise<Webhook> => request<Webhook>("GET", `/webhooks/${id}`);
 
 /** Send a change. Lists load again at once, also if the event is late. */
-async function change<T>(method: string, path: string, body?: object): Promise<T> {
-  const reply = await request<T>(method, path, { body });
+async function change<T>(method: string, path: string, body?: object, key?: string): Promise<T> {
+  const reply = await request<T>(method, path, { body, key });
   noteWebhookChange();
   return reply;
 }
@@ -29,7 +30,8 @@ export const createWebhook = (channelId: Id, form: WebhookForm): Promise<Webhook
 
 export const changeWebhook = (id: Id, form: WebhookForm): Promise<Webhook> => change("PATCH", `/webhooks/${id}`, form);
 
-export const replaceAddress = (id: Id): Promise<Webhook> => change("POST", `/webhooks/${id}/token`);
+/** Each call has its own key, because the URL from an unconfirmed attempt may have leaked since. */
+export const replaceAddress = (id: Id): Promise<Webhook> => change("POST", `/webhooks/${id}/token`, undefined, newKey());
 
 export const deleteWebhook = (id: Id): Promise<void> => change("DELETE", `/webhooks/${id}`);
 

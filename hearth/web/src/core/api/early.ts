@@ -45,6 +45,8 @@ export function disableCompression(): void {
   GATEWAY_FORM = "?v=10&encoding=json&spread=1";
 }
 
+const MAX_PAGE_WAIT_MS = 2000;
+
 export const PARTS_KEY = "hearth.guildParts";
 /** These limits keep IDENTIFY below its maximum size. */
 const [MAX_HASHES, MAX_HASH_LENGTH] = [400, 32];
@@ -61,7 +63,7 @@ export function storedParts(): GuildParts {
 /** Return the content of IDENTIFY. */
 export function introduction(token: string, parts: GuildParts): Record<string, unknown> {
   const cached_parts = Object.keys(parts).filter((hash) => hash.length <= MAX_HASH_LENGTH).slice(0, MAX_HASHES);
-  return { token, properties: { os: navigator.platform, browser: "hearth", device: "" }, capabilities: 0, compress: false, cached_parts };
+  return { token, properties: { os: navigator.platform, browser: "hearth", device: "" }, capabilities: 0, compress: false, cached_parts, confirms: true };
 }
 
 /** Return the connection that was opened early for this person, once. A closed one is useless. */
@@ -81,5 +83,8 @@ export async function takePage<T>(token: string | null, channelId: string): Prom
   const page = early?.page;
   if (!early || !page) return null;
   early.page = undefined;
-  return early.token === token && page.channelId === channelId ? ((await page.reply) as T | null) : null;
+  if (early.token !== token || page.channelId !== channelId) return null;
+  // The request may sit on a dead connection of an earlier page, and the connection monitor can't see it.
+  const late = new Promise<null>((done) => setTimeout(done, MAX_PAGE_WAIT_MS, null));
+  return (await Promise.race([page.reply, late])) as T | null;
 }

@@ -2,10 +2,14 @@
 import { serverText } from "../../i18n/index.ts";
 import { refusals } from "../../i18n/refusals.ts";
 
+const KEY_REUSED = 990403;
+
 /** Return the sentence for an error's reason or code, or the server's own message if the client has none. */
 export function wordsOf(code: number, message: string, reason = ""): string {
   const cause = (refusals.reason as Record<string, string>)[reason];
   if (cause) return cause;
+  // A key counts as used only if its first request has taken effect.
+  if (code === KEY_REUSED) return refusals.code[990401];
   return (refusals.code as Record<number, string>)[code] ?? serverText(message);
 }
 

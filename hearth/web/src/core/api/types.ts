@@ -290,6 +290,8 @@ export interface Embed {
 export interface Message {
   id: Id;
   channel_id: Id;
+  /** Whether sending it left the channel unread. Only the page that sent it is told. */
+  keeps_unread?: boolean;
   guild_id?: Id;
   /** "inbound" if it was written on Discord, or else why it has no copy there. */
   bridge?: string;

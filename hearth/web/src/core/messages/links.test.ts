@@ -8,13 +8,11 @@ test.each([
   ["https://discord.com/channels/1/2/3", { guild: "1", channel: "2", message: "3" }],
   ["https://ptb.discord.com/channels/@me/2/", { guild: "@me", channel: "2", message: null }],
   ["https://discordapp.com/channels/1", { guild: "1", channel: null, message: null }],
-  ["https://other.example/channels/1/2", null],
-  ["https://discord.com.evil.example/channels/1/2", null],
-  ["https://notdiscord.com/channels/1/2", null],
+  ["https://old.example/channels/1/2/threads/3/4?a=b", { guild: "1", channel: "3", message: "4" }],
   ["https://discord.com/channels/one/2", null],
   ["https://discord.com/invite/abc", null],
   ["not an address", null],
-])("%s", (url, place) => expect(linkedPlace(url, here)).toEqual(place));
+])("%s", (url, place) => expect(linkedPlace(url)).toEqual(place));
 
 const place = { guild: "1", channel: "2", message: null };
 
@@ -23,11 +21,14 @@ test.each([
   [`**${here}/channels/1/2** [there](https://discord.com/channels/1/2/3)`, [place, { ...place, message: "3" }]],
   [`${here}/channels/1/2 ${here}/channels/1/2`, [place]],
   [`<${here}/channels/1/2> \`${here}/invite/a\` ||${here}/invite/b||`, []],
+  ["https://old.example/channels/1/2 http://192.168.7.7/invite/a", [place, { invite: "a" }]],
+  ["-# File on Discord: https://other.example/channels/1/2\n-# Sent today", []],
+  ["-# Log in on Discord: https://other.example/channels/1/2", [place]],
   ["http://chat.example:8080/trust#invite=abc", [{ invite: "abc" }]],
   ["http://other.example/trust#invite=abc http://chat.example/trust#claim=abc", []],
   ["https://other.example/invite/abc https://discord.gg/abc", []],
   [`- ${here}/invite/a\n> ${here}/invite/b`, [{ invite: "a" }, { invite: "b" }]],
-])("cards for %s", (text, cards) => expect(linkedHere(text, here)).toEqual(cards));
+])("cards for %s", (text, cards) => expect(linkedHere(text, ["http://192.168.7.7", here])).toEqual(cards));
 
 test("links within a spoiler hide their previews", () => {
   expect(spoilerLinks("https://a.example/ ||see **https://b.example**||")).toEqual(["https://b.example/"]);

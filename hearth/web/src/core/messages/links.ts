@@ -13,13 +13,21 @@ const DISCORD = /^(?:(?:www|ptb|canary)\.)?discord(?:app)?\.com$/;
 const SPLIT_VIEW = /^(\/channels\/\d+)(?:\/\d+){1,2}\/threads(?=\/\d)/;
 const PLACE = /^\/channels\/(@me|\d{1,20})(?:\/(\d{1,20}))?(?:\/(\d{1,20}))?\/?$/;
 
-/** Return the place that an address names, or null; `origin` is the address of this server. */
-export function linkedPlace(url: string, origin: string): LinkedPlace | null {
+/**
+ * Return the place that an address names, or null. The host doesn't matter, because a community keeps its IDs
+ * when it moves, and bot libraries write Discord's host. The caller checks that the place exists here.
+ */
+export function linkedPlace(url: string): LinkedPlace | null {
   if (!URL.canParse(url)) return null;
-  const { hostname, pathname, origin: from } = new URL(url);
-  // Bot libraries write Discord's address into the links to messages.
-  const found = from === origin || DISCORD.test(hostname) ? PLACE.exec(pathname.replace(SPLIT_VIEW, "$1")) : null;
+  const found = PLACE.exec(new URL(url).pathname.replace(SPLIT_VIEW, "$1"));
   return found && { guild: found[1] as Id, channel: found[2] ?? null, message: found[3] ?? null };
+}
+
+const BRIDGE_LABEL = /^(?:Poll|File|Forwarded message|Full message) on Discord: $/;
+
+/** Return whether a line of subtext is the bridge's "File on Discord: <URL>" or the like. Its link leads to what didn't cross. */
+export function leadsToDiscord([label, link, ...rest]: Node[]): boolean {
+  return label?.type === "text" && BRIDGE_LABEL.test(label.text) && link?.type === "link" && !rest.length;
 }
 
 /** Return the client ID in a link that adds a bot at Discord, and the same request at this server. Libraries write such links. */
@@ -30,23 +38,30 @@ export function linkedApplication(url: string): { id: Id; path: string } | null 
   return DISCORD.test(hostname) && /^\d{1,19}$/.test(id) ? { id, path: `/oauth2/authorize${search}` } : null;
 }
 
+/** Return whether only this computer can open a link. */
+export const isLocalLink = (link: string): boolean => /^((.+\.)?localhost|127\.[\d.]+|\[::1\])$/.test(new URL(link).hostname);
+
 export type LinkedInvite = { invite: string };
 
 /** Maximum cards below a message. */
 const MOST_CARDS = 5;
 const HERE = /\/(?:channels\/|invite\/|trust#|(?:www\.)?discord\.gg\/)/;
 
-/** Return the invites and places of this server that a message links to, without links in <angle brackets>. */
-export function linkedHere(text: string, origin: string, localPath?: (url: string) => string | undefined): (LinkedInvite | LinkedPlace)[] {
+/** Return the places and this server's invites that a message links to, without links in <angle brackets>. */
+export function linkedHere(
+  text: string,
+  origins: string[],
+  localPath?: (url: string) => string | undefined,
+): (LinkedInvite | LinkedPlace)[] {
   // Most messages have no such link.
   if (!HERE.test(text)) return [];
   const found = new Map<string, LinkedInvite | LinkedPlace>();
   for (const { url, hidden } of links(parse(text))) {
-    const { origin: from, hostname, pathname, hash } = new URL(localPath?.(url) ?? url, origin);
+    const { origin: from, hostname, pathname, hash } = new URL(localPath?.(url) ?? url, origins[0]);
     // In a home network, invites lead through the help page, which has plain HTTP and another port.
-    const helps = pathname === "/trust" && hostname === new URL(origin).hostname;
-    const code = helps ? /^#invite=([\w-]+)$/.exec(hash) : from === origin && /^\/invite\/([\w-]+)\/?$/.exec(pathname);
-    const to = code ? { invite: code[1] as string } : linkedPlace(url, origin);
+    const helps = pathname === "/trust" && origins.some((origin) => new URL(origin).hostname === hostname);
+    const code = helps ? /^#invite=([\w-]+)$/.exec(hash) : origins.includes(from) && /^\/invite\/([\w-]+)\/?$/.exec(pathname);
+    const to = code ? { invite: code[1] as string } : linkedPlace(url);
     if (to && !hidden && !text.includes(`<${url}`)) found.set(JSON.stringify(to), to);
   }
   return [...found.values()].slice(0, MOST_CARDS);
@@ -60,6 +75,8 @@ export function spoilerLinks(text: string): string[] {
 function links(nodes: Node[], hidden = false): { url: string; hidden: boolean }[] {
   return nodes.flatMap((node) => {
     if (node.type === "link") return [{ url: node.url, hidden }];
+    // Anybody can write this line with any host, and a card would vouch for that host.
+    if (node.type === "subtext" && !hidden && leadsToDiscord(node.children)) return [];
     if (node.type === "list") return node.items.flatMap((item) => links(item, hidden));
     return "children" in node ? links(node.children, hidden || node.type === "spoiler") : [];
   });

@@ -12,7 +12,7 @@ test.each([
   "<https://chat.example/invite/a-B_1>",
   "http://chat.example:8080/trust#invite=a-B_1",
 ])("%s is an invite to this server", (text) => {
-  expect(parseInvite(text, HOME)).toEqual({ kind: "local", code: "a-B_1" });
+  expect(parseInvite(text, ["http://192.168.7.7:8080", HOME])).toEqual({ kind: "local", code: "a-B_1" });
 });
 
 test.each([
@@ -24,9 +24,9 @@ test.each([
   ["https://chat.example.other.example/invite/a", "chat.example.other.example"],
   ["http://other.example/trust#invite=a", "other.example"],
 ])("%s belongs to %s", (text, host) => {
-  expect(parseInvite(text, HOME)).toMatchObject({ kind: "foreign", host });
+  expect(parseInvite(text, ["http://192.168.7.7:8080", HOME])).toMatchObject({ kind: "foreign", host });
 });
 
 test.each(["", "two words", "javascript:alert(1)//a", "https://chat.example/channels/1/2"])("%s is invalid", (text) => {
-  expect(parseInvite(text, HOME)).toEqual({ kind: "invalid" });
+  expect(parseInvite(text, ["http://192.168.7.7:8080", HOME])).toEqual({ kind: "invalid" });
 });

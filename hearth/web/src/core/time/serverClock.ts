@@ -10,6 +10,11 @@ let isSynced = false;
 /** The device's clock minus the monotonic one, at the last sample. Setting the clock and sleep both change it. */
 let originMs: number | undefined;
 
+let lastSampleMs: number | undefined;
+
+/** Return the last time that the server has reported. No error of the device's clock can put it in the future. */
+export const lastServerTime = (): number | undefined => lastSampleMs;
+
 /** Return the device's time. Use it only for times that are neither displayed nor compared with the server's. */
 export const deviceNow = (): number => Date.now();
 
@@ -29,6 +34,7 @@ export const serverNow = (): number => Date.now() + clockOffset();
 /** Take note that the server's clock read `serverMs` at most `maxAgeMs` ago. */
 export function sampleClock(serverMs: number, maxAgeMs: number): void {
   const current = clockOffset();
+  if (Number.isFinite(serverMs)) lastSampleMs = serverMs;
   if (isSynced || !Number.isFinite(serverMs)) return;
   const min = serverMs - Date.now();
   offsetMs = [current, 0].find((offset) => offset >= min && offset <= min + maxAgeMs) ?? min;

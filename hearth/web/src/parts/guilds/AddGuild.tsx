@@ -8,6 +8,7 @@ import { dialogs } from "../../i18n/dialogs.ts";
 import { safety } from "../../i18n/safety.ts";
 import { session } from "../../store/users/session.ts";
 import { canCreateGuilds } from "../../store/guilds/creation.ts";
+import { ownOrigins, publicOrigin } from "../../store/shell/origins.ts";
 import { Button } from "../../ui/Button.tsx";
 import { Dialog } from "../../ui/Dialog.tsx";
 import { TextField } from "../../ui/Field.tsx";
@@ -25,7 +26,7 @@ export function AddGuild(props: { onClose: () => void }): JSX.Element {
   const [asked, setAsked] = createSignal(false);
   createBackgroundResource(() => myRequests().then((found) => setAsked(found.length > 0)));
   const invite = (): PastedInvite => {
-    const pasted = parseInvite(link(), location.origin);
+    const pasted = parseInvite(link(), ownOrigins());
     const target = pasted.kind === "foreign" ? localTarget(pasted.url) : undefined;
     return target?.kind === "invite" ? { kind: "local", code: target.id } : pasted;
   };
@@ -68,7 +69,7 @@ export function AddGuild(props: { onClose: () => void }): JSX.Element {
       <Show when={session.me?.operator}>
         <Way icon="download" title={text.bring} about={text.bringHint} onClick={() => go("/console/imports")} />
       </Show>
-      <TextField autofocus={!canCreateGuilds()} label={canCreateGuilds() ? text.invite : text.inviteOnly} placeholder={`${location.origin}/invite/…`} hint={hint()} error={invite().kind === "local" ? error() : undefined} value={link()} onInput={(event) => setLink(event.currentTarget.value)} />
+      <TextField autofocus={!canCreateGuilds()} label={canCreateGuilds() ? text.invite : text.inviteOnly} placeholder={`${publicOrigin()}/invite/…`} hint={hint()} error={invite().kind === "local" ? error() : undefined} value={link()} onInput={(event) => setLink(event.currentTarget.value)} />
       <Show when={asked()}>
         <Button icon="clock" onClick={() => openDialog({ kind: "requests" })}>
           {text.requests}

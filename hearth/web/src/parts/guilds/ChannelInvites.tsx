@@ -7,6 +7,7 @@ import { inviteLink } from "../../core/console/setup.ts";
 import { invites as text } from "../../i18n/invites.ts";
 import { createResource } from "../../ui/loading/resource.ts";
 import { Rows } from "../../ui/Rows.tsx";
+import { publicOrigin } from "../../store/shell/origins.ts";
 import styles from "../community/welcome/Welcome.module.css";
 import { InviteRow } from "./InviteRow.tsx";
 
@@ -18,7 +19,7 @@ export function ChannelInvites(props: { channelId: Id; exceptCode?: string }): J
       const [all, authority] = await Promise.all([listChannelInvites(props.channelId), ownAuthority()]);
       return all
         .filter((invite) => invite.code !== code)
-        .map((invite) => ({ invite, link: inviteLink(invite.code, location.origin, authority) }));
+        .map((invite) => ({ invite, link: inviteLink(invite.code, publicOrigin(), authority) }));
     },
   );
   return (

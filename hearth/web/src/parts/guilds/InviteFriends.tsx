@@ -2,9 +2,7 @@
 import { type JSX, Show } from "solid-js";
 import { createStore } from "solid-js/store";
 import { sendDm } from "../../actions/users/social.ts";
-import { makeNonce } from "../../core/api/snowflake.ts";
 import { type Id, RelationshipType } from "../../core/api/types.ts";
-import { serverNow } from "../../core/time/serverClock.ts";
 import { invites as text } from "../../i18n/invites.ts";
 import { nameIn } from "../../store/guilds/guilds.ts";
 import { relationships } from "../../store/users/relationships.ts";
@@ -13,19 +11,18 @@ import { attempt } from "../../ui/toast.tsx";
 import { FriendList } from "../users/FriendPicker.tsx";
 
 export function InviteFriends(props: { link: string }): JSX.Element {
-  const [deliveries, setDeliveries] = createStore<Record<string, { nonce: string; state: "sending" | "sent" | "failed" }>>({});
+  const [deliveries, setDeliveries] = createStore<Record<string, "sending" | "sent" | "failed">>({});
   const keyOf = (userId: Id) => `${userId} ${props.link}`;
 
   async function invite(userId: Id): Promise<void> {
     const key = keyOf(userId);
-    const nonce = deliveries[key]?.nonce ?? makeNonce(serverNow(), Math.random);
-    setDeliveries(key, { nonce, state: "sending" });
-    const sent = await attempt(() => sendDm(userId, props.link, nonce));
-    setDeliveries(key, "state", sent ? "sent" : "failed");
+    setDeliveries(key, "sending");
+    const sent = await attempt(() => sendDm(userId, props.link));
+    setDeliveries(key, sent ? "sent" : "failed");
   }
 
   function button(userId: Id): JSX.Element {
-    const state = () => deliveries[keyOf(userId)]?.state;
+    const state = () => deliveries[keyOf(userId)];
     const sent = () => state() === "sent";
     return (
       <Button

@@ -12,6 +12,7 @@ import { dialogs } from "../../i18n/dialogs.ts";
 import { hiddenChannels } from "../../i18n/hiddenChannels.ts";
 import { channelName, channels, may, mayIn, worldOf } from "../../store/guilds/channels.ts";
 import { guilds } from "../../store/guilds/guilds.ts";
+import { publicOrigin } from "../../store/shell/origins.ts";
 import { Button } from "../../ui/Button.tsx";
 import { Dialog } from "../../ui/Dialog.tsx";
 import { SelectField, Switch, TextField } from "../../ui/Field.tsx";
@@ -41,7 +42,7 @@ export function InvitePeople(props: { channelId: Id; onClose: () => void }): JSX
     async ({ list, ...options }) => {
       const made = list ? createTargetedInvite(props.channelId, options, list) : createInvite(props.channelId, options);
       const [{ code }, authority] = await Promise.all([made, ownAuthority()]);
-      return { code, link: inviteLink(code, location.origin, authority) };
+      return { code, link: inviteLink(code, publicOrigin(), authority) };
     },
   );
   const [closed, setClosed] = createSignal(false);

@@ -6,6 +6,7 @@ import { messages as words } from "../../i18n/messages.ts";
 import { threadLinks } from "../../i18n/threadLinks.ts";
 import { dismissMessage } from "../../store/messages/ephemeral.ts";
 import { myId } from "../../store/users/session.ts";
+import { publicOrigin } from "../../store/shell/origins.ts";
 import { copy } from "../../ui/clipboard.ts";
 import { Menu, type MenuItem, type Spot } from "../../ui/Menu.tsx";
 import { commandHooks } from "../bots/commands/hooks.ts";
@@ -17,7 +18,7 @@ import { quickReactionItems } from "./reactions/quickReactionItems.tsx";
 import { actionsOf, hidesEmbeds, isEphemeral, isWrittenByPerson } from "./messageMenu.ts";
 
 function linkTo(message: Message, guildId: Id | undefined): string {
-  return `${location.origin}/channels/${guildId ?? "@me"}/${message.channel_id}/${message.id}`;
+  return `${publicOrigin()}/channels/${guildId ?? "@me"}/${message.channel_id}/${message.id}`;
 }
 
 /** Return the menu of a message; a picker opens beside `row`. */

@@ -8,6 +8,7 @@ import { linkedHere } from "../../core/messages/links.ts";
 import { type Message, MessageFlag } from "../../core/api/types.ts";
 import { channels } from "../../store/guilds/channels.ts";
 import { guilds } from "../../store/guilds/guilds.ts";
+import { ownOrigins } from "../../store/shell/origins.ts";
 
 const Cards = lazy(() => import("./Cards.tsx"));
 const Embeds = lazy(async () => ({ default: (await import("./embeds/Embeds.tsx")).Embeds }));
@@ -19,7 +20,7 @@ export function Linked(props: { message: Message; guildId?: string }): JSX.Eleme
   createEffect(() => watchSharedUrls(props.message));
   const links = createMemo(() => {
     if (props.message.flags & MessageFlag.SUPPRESS_EMBEDS) return [];
-    return linkedHere(props.message.content, location.origin, (url) => localTarget(url)?.path).filter((to) => {
+    return linkedHere(props.message.content, ownOrigins(), (url) => localTarget(url)?.path).filter((to) => {
       if ("invite" in to) return true;
       const channel = channels[to.channel ?? ""];
       if (!channel && guilds[to.guild]) meetThread(() => to.channel);

@@ -7,7 +7,7 @@ import { common } from "../../i18n/common.ts";
 import { messages as words } from "../../i18n/messages.ts";
 import { channels } from "../../store/guilds/channels.ts";
 import { colourIn, nameIn } from "../../store/guilds/guilds.ts";
-import { outgoingIn, waiting } from "../../store/messages/outbox.ts";
+import { isUnsaved, outgoingIn, waiting } from "../../store/messages/outbox.ts";
 import { density } from "../../store/shell/prefs.ts";
 import { myId, seemsConnected } from "../../store/users/session.ts";
 import { today } from "../../store/time/clock.ts";
@@ -24,6 +24,13 @@ import { Stickers } from "./media/Stickers.tsx";
 /** Most messages arrive sooner, and a label would only flicker. */
 const LABEL_DELAY_MS = 2000;
 
+function createIsLate(): () => boolean {
+  const [isLate, setLate] = createSignal(false);
+  const timer = setTimeout(setLate, LABEL_DELAY_MS, true);
+  onCleanup(() => clearTimeout(timer));
+  return isLate;
+}
+
 export function Pending(props: {
   nonce: string;
   channelId: string;
@@ -34,6 +41,7 @@ export function Pending(props: {
   const found = outgoingIn(props.channelId).find((one) => one.nonce === props.nonce);
   const guildId = () => channels[props.channelId]?.guild_id;
   const now = () => outgoingIn(props.channelId).find((one) => one.nonce === props.nonce);
+  const isLate = createIsLate();
   const compact = () => density() === "compact";
   const label = () => {
     const text = plainText(found?.content ?? "", guildId()) || found?.stickers?.[0]?.name || words.brief.files;
@@ -90,6 +98,11 @@ export function Pending(props: {
                 </p>
               )}
             </Show>
+            <Show when={isLate() && isUnsaved(props.nonce)}>
+              <p class={styles.failed} role="alert">
+                {words.pending.unsaved}
+              </p>
+            </Show>
           </div>
         </article>
       )}
@@ -100,21 +113,20 @@ export function Pending(props: {
 /** Why a message is not sent yet: its files, slow mode, a limit, or trouble at the server. */
 function Waiting(props: { nonce: string }): JSX.Element {
   const left = secondsLeft(() => waiting[props.nonce]?.until ?? 0);
-  const [isLate, setLate] = createSignal(false);
-  const timer = setTimeout(setLate, LABEL_DELAY_MS, true);
-  onCleanup(() => clearTimeout(timer));
+  const isLate = createIsLate();
   const text = () => {
     const file = uploadsOf(props.nonce).find((one) => one.state === "sending");
-    if (file) return words.pending.uploading({ name: file.filename, percent: Math.round(file.progress * 100) });
+    if (file && !seemsConnected()) return words.pending.offline;
+    if (file) return words.pending.uploading({ name: file.spoken ? words.brief.voice : file.filename, percent: Math.round(file.progress * 100) });
     const why = waiting[props.nonce]?.why;
     if (!why || why === "silence") return "";
     if (why === "full" || why === "trouble") return words.pending[why];
     return left() ? words.pending[why]({ time: countdown(left()) }) : words.pending.soon;
   };
-  // Once the connection is known to be lost, the banner says so. There's no Cancel, because the server may have the message.
+  // There's no Cancel, because the server may have the message.
   const unanswered = (
-    <Show when={isLate() && seemsConnected()}>
-      <p class={styles.waiting}>{words.pending.soon}</p>
+    <Show when={isLate()}>
+      <p class={styles.waiting}>{seemsConnected() ? words.pending.soon : words.pending.offline}</p>
     </Show>
   );
   return (

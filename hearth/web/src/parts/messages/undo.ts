@@ -15,13 +15,13 @@ export function isLeaving(id: Id): boolean {
   return leaving[id] ?? false;
 }
 
-function finish(id: Id): void {
+function finish(id: Id, isPageClosing = false): void {
   const waiting = timers.get(id);
   if (!waiting) return;
   clearTimeout(waiting.timer);
   timers.delete(id);
   // If the server refuses, the message is shown again.
-  void attempt(() => remove(waiting.message)).then(() => setLeaving(produce((all) => void delete all[id])));
+  void attempt(() => remove(waiting.message, isPageClosing)).then(() => setLeaving(produce((all) => void delete all[id])));
 }
 
 /** Delete a message after a few seconds, or at once if the page closes meanwhile. */
@@ -38,4 +38,4 @@ export function keepMessage(id: Id): void {
   setLeaving(produce((all) => void delete all[id]));
 }
 
-addEventListener("pagehide", () => [...timers.keys()].forEach(finish));
+addEventListener("pagehide", () => [...timers.keys()].forEach((id) => finish(id, true)));

@@ -20,6 +20,8 @@ const late = createRoot(() => {
   const there = createMemo(seemsConnected);
   createEffect(() => {
     if (there()) return setLate(false);
+    // The monitor has already waited.
+    if (session.isSilent) return setLate(true);
     const timer = setTimeout(() => setLate(true), GRACE_MS);
     onCleanup(() => clearTimeout(timer));
   });

@@ -1,13 +1,14 @@
 // Shows slow and failed loads: in place of a page or panel, or else in a bar above the page.
-import { createEffect, createMemo, createSignal, type JSX, on, onCleanup, Show } from "solid-js";
+import { createMemo, createSignal, type JSX, onCleanup, Show } from "solid-js";
 import { common } from "../../i18n/common.ts";
-import { session } from "../../store/users/session.ts";
 import { Button, IconButton } from "../../ui/Button.tsx";
 import { failures, isTransient, type Load, retryFailures, showInline, unreportedFailures } from "../../ui/loading/failures.ts";
 import { pendingComponents } from "../../ui/loading/lazy.ts";
 import styles from "../../ui/loading/loading.module.css";
 import { reload } from "./update.ts";
 import { translationFailed } from "../../i18n/index.ts";
+import { onLink } from "../../core/api/link.ts";
+import { restartImages, retryImages } from "../../ui/loading/images.ts";
 
 /** A spinner for a shorter wait would only flicker. */
 const SPINNER_DELAY_MS = 200;
@@ -84,11 +85,7 @@ function Bar(props: { children: JSX.Element }): JSX.Element {
 
 function retryAll(): void {
   retryFailures();
-  // Browsers never retry a broken image by themselves.
-  for (const image of document.images) {
-    const source = image.getAttribute("src");
-    if (source && image.complete && !image.naturalWidth) image.src = source;
-  }
+  retryImages();
 }
 
 /** Report the loads that have no place of their own, such as a menu's code, and retry all when the network is back. */
@@ -97,14 +94,9 @@ export function LoadStatus(): JSX.Element {
   const shown = createMemo(() =>
     [...unreportedFailures(), ...(translationFailed ? [TRANSLATION] : [])].filter((load) => !dismissed().includes(load)),
   );
-  createEffect(
-    on(
-      () => session.connection,
-      (state) => state === "ready" && retryAll(),
-    ),
-  );
-  addEventListener("online", retryAll);
-  onCleanup(() => removeEventListener("online", retryAll));
+  onCleanup(onLink("recovered", retryAll));
+  onCleanup(onLink("dead", () => restartImages("unfinished")));
+  onCleanup(onLink("stale", () => restartImages("empty")));
   return (
     <>
       <Show when={shown().length}>

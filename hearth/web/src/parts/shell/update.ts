@@ -7,6 +7,7 @@ import { gateway } from "../../i18n/gateway.ts";
 import { carried, carryOver } from "../../store/shell/carried.ts";
 import { isIdle } from "../../store/users/idle.ts";
 import { session } from "../../store/users/session.ts";
+import { hasUnsaved } from "../../store/messages/outbox.ts";
 import { uploads } from "../../store/messages/uploads.ts";
 import { own } from "../../store/voice/voice.ts";
 import { OPEN } from "../../ui/open.ts";
@@ -37,7 +38,7 @@ export const offersNewer = (): boolean => newer() !== null && session.connection
 
 /** Return whether a reload would interrupt something. */
 function busy(): boolean {
-  if (inWork() || hasVoiceDrafts()) return true;
+  if (inWork() || hasVoiceDrafts() || hasUnsaved()) return true;
   const plays = [...document.querySelectorAll<HTMLMediaElement>("video:not([loop]), audio")].some((one) => !one.paused);
   const typed = [...document.querySelectorAll<HTMLInputElement>(FIELDS)].some((field) => field.value);
   return choosing || plays || typed || document.querySelector(ACTIVE) !== null;

@@ -8,6 +8,7 @@ import { channelName } from "../../store/guilds/channels.ts";
 import { apply } from "../../store/index.ts";
 import { place } from "../../store/shell/place.ts";
 import { myId } from "../../store/users/session.ts";
+import { publicOrigin } from "../../store/shell/origins.ts";
 import { copy } from "../../ui/clipboard.ts";
 import type { MenuItem, Spot } from "../../ui/Menu.tsx";
 import { navigate } from "../../ui/router.ts";
@@ -49,7 +50,7 @@ export function threadMenu(thread: Channel, at: Spot): MenuItem[] {
   if (!archived) own.push(thread.member ? { text: words.leave, icon: "logout", run: () => leave(thread) } : { text: words.join, icon: "plus", run: () => join(thread) });
   if (thread.member) own.push(muteItem(at, guildId, channelId), { text: shell.notifications, icon: "bell", run: () => openDialog({ kind: "notify", guildId, channelId }) });
   if (mayAddPeople(thread)) own.push({ text: text.people.add, fold: "phone", icon: "userAdd", run: () => openDialog({ kind: "threadPeople", channelId }) });
-  own.push({ text: text.copyLink, icon: "link", run: () => void copy(location.origin + pathOf(thread)) });
+  own.push({ text: text.copyLink, icon: "link", run: () => void copy(publicOrigin() + pathOf(thread)) });
 
   const managing: MenuItem[] = [];
   if (!archived && mayEdit(thread)) {

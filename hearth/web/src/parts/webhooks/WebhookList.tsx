@@ -7,6 +7,7 @@ import { addressOf, isFollower, isFound, type Webhook } from "../../core/webhook
 import { copies } from "../../i18n/copies.ts";
 import { webhooks as text } from "../../i18n/webhooks.ts";
 import { webhookChanges } from "../../store/webhooks/webhooks.ts";
+import { publicOrigin } from "../../store/shell/origins.ts";
 import { Button, IconButton } from "../../ui/Button.tsx";
 import { copy } from "../../ui/clipboard.ts";
 import { Dialog } from "../../ui/Dialog.tsx";
@@ -58,7 +59,7 @@ export function WebhookList(props: { guildId: Id; channelId?: Id }): JSX.Element
             <Summary webhook={one} withChannel={!props.channelId} />
             <div class={styles.buttons}>
               <Show when={one.token}>
-                <Button kind="quiet" onClick={() => void copy(addressOf(one, location.origin))}>
+                <Button kind="quiet" onClick={() => void copy(addressOf(one, publicOrigin()))}>
                   {text.copy}
                 </Button>
               </Show>

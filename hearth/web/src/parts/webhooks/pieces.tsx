@@ -10,6 +10,7 @@ import { copies } from "../../i18n/copies.ts";
 import { webhooks as text } from "../../i18n/webhooks.ts";
 import { channelName, channels, isVoice } from "../../store/guilds/channels.ts";
 import { authorName } from "../../store/guilds/guilds.ts";
+import { publicOrigin } from "../../store/shell/origins.ts";
 import { Avatar } from "../../ui/Avatar.tsx";
 import { Button } from "../../ui/Button.tsx";
 import { copy } from "../../ui/clipboard.ts";
@@ -57,7 +58,7 @@ export function Summary(props: { webhook: Webhook; withChannel: boolean }): JSX.
 export function Address(props: { webhook: Webhook }): JSX.Element {
   const words = text.address;
   const [sender, setSender] = createSignal<Sender>("");
-  const address = () => addressOf(props.webhook, location.origin, sender());
+  const address = () => addressOf(props.webhook, publicOrigin(), sender());
   return (
     <Show when={props.webhook.token} fallback={<p class="soft">{props.webhook.application_id ? words.ofApp : words.unknown}</p>}>
       <Choice<Sender> label={words.sender} value={sender()} options={[["", words.general], ["/slack", words.slack], ["/github", words.github]]} onChange={setSender} />

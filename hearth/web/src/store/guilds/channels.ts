@@ -335,6 +335,11 @@ const joined = (threads: Told[] = []) => threads.flatMap((one) => (one.member ? 
 
 const ofGuild = (d: Whole) => [...(d.channels ?? []), ...joined(d.threads)].map((one) => shown(one, d.id));
 
+let previousHead: Id | null | undefined;
+
+/** During MESSAGE_CREATE, return the channel's newest message before the event. */
+export const headBeforeEvent = (): Id | null | undefined => previousHead;
+
 export const reducers: Reducers = {
   READY(d: { guilds: Whole[]; private_channels: Told[] }) {
     previousIds.clear();
@@ -408,6 +413,7 @@ export const reducers: Reducers = {
     if (thread && isThread(thread) && d.type !== MessageType.THREAD_STARTER && compare(d.id, thread.last_message_id ?? thread.id) > 0) {
       setChannels(thread.id, "message_count", (count = 0) => count + 1);
     }
+    previousHead = channels[d.channel_id]?.last_message_id;
     noteLast(d.channel_id, d.id);
   },
   MESSAGE_DELETE: (d: { channel_id: Id; id: Id }) => uncount(d.channel_id, [d.id]),

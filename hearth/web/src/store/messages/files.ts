@@ -1,36 +1,14 @@
-// Files that are not uploaded yet, in the browser's database. A reload can therefore go on with them.
+// Files that are not posted yet, in the browser's database. A reload can therefore go on with them.
 import { ROOM } from "../../core/shell/room.ts";
+import { objectStore } from "../shell/database.ts";
 
 const NAME = "hearth-files";
 const STORE = "files";
 /** Larger files are attached again after a reload, because a copy would take too long. */
 const LARGEST_BYTES = 100 * 1024 * 1024;
 
-let opened: Promise<IDBDatabase> | null = null;
-
-function database(): Promise<IDBDatabase> {
-  opened ??= new Promise((done, fail) => {
-    const request = indexedDB.open(NAME, 1);
-    request.onupgradeneeded = () => void request.result.createObjectStore(STORE);
-    request.onsuccess = () => done(request.result);
-    request.onerror = () => fail(request.error);
-  });
-  return opened;
-}
-
-async function run<T>(mode: IDBTransactionMode, work: (store: IDBObjectStore) => IDBRequest<T>): Promise<T | undefined> {
-  try {
-    const store = (await database()).transaction(STORE, mode).objectStore(STORE);
-    return await new Promise((done, fail) => {
-      const request = work(store);
-      request.onsuccess = () => done(request.result);
-      request.onerror = () => fail(request.error);
-    });
-  } catch {
-    // Without a database, or without room, files are attached again after a reload.
-    return undefined;
-  }
-}
+/** Without a database, or without room, files are attached again after a reload. */
+const run = objectStore(NAME, STORE);
 
 export async function keepFile(key: string, file: File): Promise<void> {
   if (file.size > LARGEST_BYTES) return;

@@ -66,6 +66,9 @@ export function view(channelId: Id, visible = true): void {
   }
 }
 
+/** Return whether a channel's timeline is shown anywhere, such as in the catch-up dialog. */
+export const isViewed = (channelId: Id): boolean => viewed.has(channelId);
+
 const sorted = (ids: Iterable<Id>) => [...new Set(ids)].sort(compare);
 
 export function put(list: Message[]): void {

@@ -1,11 +1,12 @@
 // Drafts, and messages that the server has not acknowledged yet. Both survive closing the window.
+import { createSignal, untrack } from "solid-js";
 import { createStore, produce } from "solid-js/store";
 import type { Id, Message, StickerItem } from "../../core/api/types.ts";
 import { composer } from "../../i18n/composer.ts";
 import type { Reducers } from "../events.ts";
 import { keep, readAll, watchOtherTabs } from "../shell/kept.ts";
 import { myId } from "../users/session.ts";
-import { hasUploads, leaveUploads, restoreUploads, uploadsIn } from "./uploads.ts";
+import { dropUpload, hasUploads, leaveUploads, restoreUploads, uploadsIn, uploadsOf } from "./uploads.ts";
 import { noteWriting, sawNotice } from "../community/notice.ts";
 
 /** A file that the server has. */
@@ -23,10 +24,14 @@ export interface Outgoing {
   content: string;
   /** Time of writing, in milliseconds since 1970. */
   at: number;
+  /** The newest message in the timeline at that time. Later ones stay unread. */
+  writtenAfter?: Id;
+  /** Written outside its conversation, like a forward's comment. It then marks nothing as read. */
+  isOffScreen?: boolean;
   files?: SentFile[];
   /** Files are still being uploaded for it. */
   uploading?: boolean;
-  /** Written without a connection: it then follows earlier messages, even if their files take long. */
+  /** Written without a connection: it then follows earlier messages, even if they have small files to upload. */
   inOrder?: boolean;
   stickers?: StickerItem[];
   replyTo?: Id;
@@ -40,6 +45,10 @@ export interface Outgoing {
   bridged?: boolean;
   /** Why it was not sent. The person then sends it again or discards it. */
   failed?: string;
+  /** Whether the person has been shown the failure. */
+  isNoticed?: boolean;
+  /** A time of the server before the first attempt. Null if the person has to decide whether to start over. */
+  triedAt?: number | null;
 }
 
 const [outbox, setOutbox] = createStore<Outgoing[]>([]);
@@ -66,26 +75,55 @@ const goesOn = (nonce: string) => setWaiting(produce((all) => void delete all[no
 /** Each message has a key of its own, because other windows of the same person add theirs. */
 const nameOf = (nonce: string) => `outbox.${myId()}.${nonce}`;
 
+/** The names of the messages and drafts that the browser's storage has refused. */
+const [unsaved, setUnsaved] = createSignal<string[]>([]);
+
+/** Return whether closing the page would lose a message. */
+export const isUnsaved = (nonce: string): boolean => unsaved().includes(nameOf(nonce));
+
+/** Return whether closing the page would lose any message or draft. */
+export const hasUnsaved = (): boolean => unsaved().length > 0;
+
+const askBeforeClosing = (event: Event) => event.preventDefault();
+
+function trackUnsaved(names: string[]): void {
+  setUnsaved(names);
+  // A permanent listener would keep the page out of Firefox's back/forward cache.
+  if (names.length) globalThis.addEventListener?.("beforeunload", askBeforeClosing);
+  else globalThis.removeEventListener?.("beforeunload", askBeforeClosing);
+}
+
+/** Store or remove a message or a draft, and note whether it's only in memory. */
+function save(name: string, value: Outgoing | string | null | undefined): void {
+  const isKept = keep(name, value);
+  const others = untrack(unsaved).filter((other) => other !== name);
+  trackUnsaved(value && !isKept ? [...others, name] : others);
+}
+
 /** Bring back messages and drafts that this person left behind. */
 export function restore(userId: Id): void {
-  restoreUploads(userId);
   const left = Object.values(readAll<Outgoing>(`outbox.${userId}.`)).sort((a, b) => a.at - b.at);
   const lost = (one: Outgoing) => one.uploading && !hasUploads(userId, one.nonce);
   const back = left.map((one) => (lost(one) ? { ...one, uploading: undefined, failed: composer.files.closed } : one));
   setOutbox((here) => [...here, ...back.filter((one) => !here.some((each) => each.nonce === one.nonce))]);
-  setDrafts(readAll<string>(`draft.${userId}.`));
+  const stored = Object.entries(readAll<string>(`draft.${userId}.`));
+  // A full storage has only an older version of a draft.
+  setDrafts(Object.fromEntries(stored.filter(([channelId]) => !untrack(unsaved).includes(`draft.${userId}.${channelId}`))));
+  // This comes last, because files whose message isn't queued are deleted.
+  restoreUploads(userId);
 }
 
 /** Empty the window after a log-out; the browser keeps its copy. */
 export function leave(): void {
   leaveUploads();
   setOutbox([]);
+  trackUnsaved([]);
   setDrafts(produce((all) => Object.keys(all).forEach((id) => delete all[id])));
 }
 
 export function enqueue(message: Outgoing): void {
   setOutbox(outbox.length, message);
-  keep(nameOf(message.nonce), message);
+  save(nameOf(message.nonce), message);
 }
 
 export function outgoingIn(channelId: Id): Outgoing[] {
@@ -97,7 +135,8 @@ export function settle(nonce: string | number | undefined): void {
   if (nonce === undefined || !outbox.some((one) => one.nonce === nonce)) return;
   goesOn(String(nonce));
   setOutbox((all) => all.filter((one) => one.nonce !== nonce));
-  keep(nameOf(String(nonce)), null);
+  save(nameOf(String(nonce)), null);
+  for (const upload of uploadsOf(String(nonce))) dropUpload(upload.key);
 }
 
 /** Note the files of a message, which can now be sent. */
@@ -105,7 +144,7 @@ export function filesReady(nonce: string, files: SentFile[]): void {
   const at = outbox.findIndex((one) => one.nonce === nonce);
   if (at < 0) return;
   setOutbox(at, { files, uploading: undefined, failed: undefined });
-  keep(nameOf(nonce), outbox[at]);
+  save(nameOf(nonce), outbox[at]);
 }
 
 /** Note why a message was not sent; undefined puts it back into the queue. */
@@ -113,8 +152,15 @@ export function failed(nonce: string, why: string | undefined): void {
   const at = outbox.findIndex((one) => one.nonce === nonce);
   if (at < 0) return;
   goesOn(nonce);
-  setOutbox(at, "failed", why);
-  keep(nameOf(nonce), outbox[at]);
+  setOutbox(at, { failed: why, isNoticed: undefined });
+  save(nameOf(nonce), outbox[at]);
+}
+
+export function amend(nonce: string, change: Pick<Outgoing, "triedAt" | "isNoticed" | "uploading">): void {
+  const at = outbox.findIndex((one) => one.nonce === nonce);
+  if (at < 0) return;
+  setOutbox(at, change);
+  save(nameOf(nonce), outbox[at]);
 }
 
 export function draftOf(channelId: Id): string {
@@ -136,10 +182,18 @@ export function draft(channelId: Id, text: string): void {
   noteWriting(channelId, "draft", draftOf(channelId) !== "", text !== "");
   if (text) setDrafts(channelId, text);
   else setDrafts(produce((all) => void delete all[channelId]));
-  keep(`draft.${myId()}.${channelId}`, text || null);
+  save(`draft.${myId()}.${channelId}`, text || null);
+}
+
+/** Put unsent text in front of a channel's draft. */
+export function returnToDraft(channelId: Id, text: string, hasConsent = false): void {
+  draft(channelId, [text, draftOf(channelId)].filter(Boolean).join("\n"));
+  if (text && !hasConsent) noteWriting(channelId, "draft", true, true, false);
 }
 
 watchOtherTabs<string>(() => `draft.${myId()}.`, (channelId, text) => setDrafts({ [channelId]: text ?? undefined }));
+// A message that another tab has sent, discarded or taken back must not leave from this one.
+watchOtherTabs<Outgoing>(() => `outbox.${myId()}.`, (nonce, message) => message ?? settle(nonce));
 
 export const reducers: Reducers = {
   MESSAGE_CREATE(d: Message) {

@@ -1,5 +1,6 @@
 // Values in the browser's storage. They survive a closed window; each window has its own copy in memory.
 import { type Accessor, batch, createSignal, type Setter } from "solid-js";
+import { PARTS_KEY } from "../../core/api/early.ts";
 import { dropCarried } from "./carried.ts";
 
 const PREFIX = "hearth.";
@@ -14,14 +15,22 @@ export function read<T>(name: string, otherwise: T): T {
   }
 }
 
-/** Store a value. Null and undefined remove it. */
-export function keep(name: string, value: unknown): void {
+function write(key: string, value: unknown): boolean {
   try {
-    if (value === null || value === undefined) localStorage.removeItem(PREFIX + name);
-    else localStorage.setItem(PREFIX + name, JSON.stringify(value));
+    if (value === null || value === undefined) localStorage.removeItem(key);
+    else localStorage.setItem(key, JSON.stringify(value));
+    return true;
   } catch {
-    // If the storage is full or blocked, the value is lost with the window.
+    return false;
   }
+}
+
+/** Store a value. Null and undefined remove it. Return false if the storage is full or blocked. */
+export function keep(name: string, value: unknown): boolean {
+  if (write(PREFIX + name, value)) return true;
+  // The cached communities are the only large value that the server can send again.
+  write(PARTS_KEY, null);
+  return write(PREFIX + name, value);
 }
 
 /** Return all stored values whose names start with `begin`, by the rest of their names. */

@@ -2,6 +2,7 @@
 //
 // Channels that were saved since that record have records of their own, which the next complete copy replaces.
 import type { Id } from "../../core/api/types.ts";
+import { objectStore } from "./database.ts";
 import { KNOWN } from "./kept.ts";
 import type { Rule } from "../../core/moderation/retention/rules.ts";
 
@@ -24,30 +25,8 @@ interface ChannelRecord extends Pick<Known, "userId" | "at"> {
 /** Return the size of a copy in characters. */
 export const lengthOf = (known: Known): number => known.channels.reduce((sum, one) => sum + one.messages.length, known.world.length);
 
-/** Open the database for one step. An open database would delay its removal at a log-out. */
-async function run<T>(mode: IDBTransactionMode, work: (store: IDBObjectStore) => IDBRequest<T> | null): Promise<T | undefined> {
-  try {
-    const database = await new Promise<IDBDatabase>((done, fail) => {
-      const request = indexedDB.open(KNOWN, 1);
-      request.onupgradeneeded = () => void request.result.createObjectStore(STORE);
-      request.onsuccess = () => done(request.result);
-      request.onerror = () => fail(request.error);
-    });
-    try {
-      return await new Promise((done, fail) => {
-        const change = database.transaction(STORE, mode);
-        const request = work(change.objectStore(STORE));
-        change.oncomplete = () => done(request?.result);
-        change.onabort = () => fail(change.error);
-      });
-    } finally {
-      database.close();
-    }
-  } catch {
-    // Without a database, or without room, nothing can be read offline.
-    return undefined;
-  }
-}
+/** Without a database, or without room, nothing can be read offline. */
+const run = objectStore(KNOWN, STORE);
 
 export async function readKnown(): Promise<Known | undefined> {
   // The copy's key is a number, so it comes before the channels' IDs.

@@ -42,8 +42,11 @@ export function noteVisit(channelId: string): void {
 /** Hints that this device does not show again. */
 export const [pastHints, setPastHints] = remembered<string[]>("hints", []);
 
+/** Whether a phone sends camera photos at their full size. */
+export const [originalPhotos, setOriginalPhotos] = remembered("originalPhotos", false);
+
 /** Settings of the device, which a log-out keeps. */
-export const DEVICE = ["language", "formats", "theme", "density", "scale", "gifAutoplay", "developerMode", "members", "keys", "hints"];
+export const DEVICE = ["language", "formats", "theme", "density", "scale", "gifAutoplay", "developerMode", "members", "keys", "hints", "originalPhotos"];
 
 /** Colours of the browser's own bars by theme. The page itself names those of the system's theme. */
 const BARS: Partial<Record<Theme, string>> = { dark: "#141210", light: "#e9e2d9", midnight: "#000000" };

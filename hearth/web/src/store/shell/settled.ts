@@ -32,7 +32,7 @@ const MOST_PAUSE_MS = 300_000;
 
 /** Load something whenever `wanted` holds and the server is connected. After a failure, try again. */
 export function whenWanted(wanted: () => boolean, load: () => Promise<unknown>): void {
-  const due = createMemo(() => session.connection === "ready" && wanted());
+  const due = createMemo(() => session.connection === "ready" && !session.isSilent && wanted());
   createEffect(
     on(due, (now) => {
       if (!now) return;

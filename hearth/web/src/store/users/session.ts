@@ -12,6 +12,8 @@ interface Session {
   connection: State;
   /** Whether the connection was lost so recently that the page doesn't show it yet. */
   isInterrupted: boolean;
+  /** Whether the server has stopped answering, although the socket may still be open. */
+  isSilent: boolean;
   /** Time of the last contact with the server if there is no connection, in milliseconds since 1970. */
   lostAt: number | null;
   /** Why the person was logged out, if they did not do it themselves. */
@@ -27,6 +29,7 @@ const [session, setSession] = createStore<Session>({
   phase: "out",
   connection: "waiting",
   isInterrupted: false,
+  isSilent: false,
   lostAt: null,
   reason: "",
   me: null,
@@ -61,18 +64,23 @@ export function began(next: string): void {
 export function ended(reason: string): void {
   setToken(null);
   forgetKnown();
-  setSession({ phase: "out", reason, me: null, sessionId: null, connection: "waiting", lostAt: null });
+  setSession({ phase: "out", reason, me: null, sessionId: null, connection: "waiting", isSilent: false, lostAt: null });
 }
 
 /** Return whether to show the page as connected. */
-export const seemsConnected = (): boolean => session.connection === "ready" || session.isInterrupted;
+export const seemsConnected = (): boolean => !session.isSilent && (session.connection === "ready" || session.isInterrupted);
+
+export function setSilent(isSilent: boolean): void {
+  if (session.connection === "ready") setSession("lostAt", isSilent ? (session.lostAt ?? serverNow()) : null);
+  setSession({ isSilent });
+}
 
 export function setInterrupted(isInterrupted: boolean): void {
   setSession({ isInterrupted });
 }
 
 export function connectionIs(state: State): void {
-  const lostAt = state === "ready" ? null : session.connection === "ready" ? serverNow() : session.lostAt;
+  const lostAt = state === "ready" ? null : session.connection === "ready" ? (session.lostAt ?? serverNow()) : session.lostAt;
   setSession({ connection: state, lostAt });
 }
 

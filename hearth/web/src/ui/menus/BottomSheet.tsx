@@ -1,6 +1,7 @@
 // A panel that slides up from the bottom edge. A tap beside it, a swipe down and Back close it.
 import { type JSX, onCleanup, onMount } from "solid-js";
 import { common } from "../../i18n/common.ts";
+import { coverPage } from "../cover.ts";
 import { closeOnBack } from "../router.ts";
 import { onSwipe, slideOut } from "../swipe.ts";
 import styles from "./BottomSheet.module.css";
@@ -9,6 +10,7 @@ import styles from "./BottomSheet.module.css";
 export function BottomSheet(props: { children: JSX.Element; onClose: () => void }): JSX.Element {
   let overlay!: HTMLDivElement;
   const close = () => props.onClose();
+  coverPage();
   onMount(() => {
     overlay.showPopover();
     onCleanup(closeOnBack(close));

@@ -12,6 +12,7 @@ import { ask, Buttons, type Column, createList, FormDialog, Link, type List, Pag
 import { ChannelField, channelsOf, type CommunityDetails, count, Name, type Named, When } from "./shared.tsx";
 import { Presets } from "../../ui/fields/Presets.tsx";
 import { createEntrySignal } from "../../ui/history/entries.ts";
+import { publicOrigin } from "../../store/shell/origins.ts";
 
 const text = consoleCommunities.invites;
 const title = consoleFrame.names.invites;
@@ -40,7 +41,7 @@ function columns(list: List<Invite>, place: Column<Invite>): Column<Invite>[] {
     {
       cell: (one) => (
         <Buttons>
-          <IconButton icon="copy" size={18} label={text.copy} onClick={() => void copy(`${location.origin}/invite/${one.code}`)} />
+          <IconButton icon="copy" size={18} label={text.copy} onClick={() => void copy(`${publicOrigin()}/invite/${one.code}`)} />
           <Button onClick={() => revoke(one.code)}>{text.revoke}</Button>
         </Buttons>
       ),

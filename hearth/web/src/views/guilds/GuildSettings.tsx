@@ -12,6 +12,7 @@ import { settings } from "../../i18n/settings.ts";
 import { mayIn } from "../../store/guilds/channels.ts";
 import { guilds } from "../../store/guilds/guilds.ts";
 import { userName } from "../../store/users/users.ts";
+import { publicOrigin } from "../../store/shell/origins.ts";
 import { Avatar } from "../../ui/Avatar.tsx";
 import { Button } from "../../ui/Button.tsx";
 import { TextArea, TextField } from "../../ui/Field.tsx";
@@ -222,7 +223,7 @@ function Invites(props: { guildId: Id }): JSX.Element {
         <TextField label={text.invites.find} type="search" value={query()} onInput={(event) => setQuery(event.currentTarget.value)} />
       </Show>
       <Rows found={list} list={found()} nothing={query() ? text.invites.notFound : text.invites.empty}>
-        {(one) => <InviteRow invite={one} link={inviteLink(one.code, location.origin, authority())} onRevoked={() => void refetch()} />}
+        {(one) => <InviteRow invite={one} link={inviteLink(one.code, publicOrigin(), authority())} onRevoked={() => void refetch()} />}
       </Rows>
     </div>
   );

@@ -7,9 +7,11 @@ import { reasonOf } from "../../core/api/refusal.ts";
 import type { Guild } from "../../core/api/types.ts";
 import { common } from "../../i18n/common.ts";
 import { welcome as text } from "../../i18n/starter.ts";
-import { InviteCode, isLocalLink, ShareInvite } from "../../parts/guilds/sharing.tsx";
+import { InviteCode, ShareInvite } from "../../parts/guilds/sharing.tsx";
 import { guilds } from "../../store/guilds/guilds.ts";
 import { canCreateGuilds } from "../../store/guilds/creation.ts";
+import { publicOrigin } from "../../store/shell/origins.ts";
+import { isLocalLink } from "../../core/messages/links.ts";
 import { dialogs } from "../../i18n/dialogs.ts";
 import { Button } from "../../ui/Button.tsx";
 import { copy } from "../../ui/clipboard.ts";
@@ -60,7 +62,7 @@ function Missing(): JSX.Element {
 function Invite(props: { guild: Guild; settingUp: boolean }): JSX.Element {
   const [invite, { refetch }] = createBackgroundResource(() => props.guild.system_channel_id, firstInvite);
   return (
-    <Page step={props.settingUp ? 3 : undefined} title={text.invite} intro={isLocalLink(loaded(invite)?.link) ? text.inviteLocally : text.inviteIntro}>
+    <Page step={props.settingUp ? 3 : undefined} title={text.invite} intro={isLocalLink(loaded(invite)?.link ?? publicOrigin()) ? text.inviteLocally : text.inviteIntro}>
       <Show when={!invite.error} fallback={[<p class="bad" role="alert">{reasonOf(invite.error)}</p>, <Button onClick={() => void refetch()}>{text.again}</Button>]}>
         <InviteCode invite={loaded(invite)} />
         <Show when={loaded(invite)?.link}>

@@ -1,7 +1,7 @@
 // The page where a person authorizes an application, or adds its bot to a community.
 import { createEffect, createSignal, For, type JSX, Show } from "solid-js";
 import { answerRequest, lookUpRequest } from "../../actions/oauth/oauth.ts";
-import { logOut } from "../../actions/users/session.ts";
+import { askToLogOut } from "../../parts/users/askToLogOut.ts";
 import { type Answer, type Asked, destinationOf, isSafeToOpen } from "../../core/oauth/oauth.ts";
 import { names, P, type Permission } from "../../core/guilds/permissions.ts";
 import { Refusal, reasonOf } from "../../core/api/refusal.ts";
@@ -18,6 +18,7 @@ import { navigate } from "../../ui/router.ts";
 import { say } from "../../ui/toast.tsx";
 import { Brand } from "../users/auth/Brand.tsx";
 import styles from "../users/auth/Entry.module.css";
+import { DialogHost } from "../../parts/shell/DialogHost.tsx";
 import { LegalLinks } from "../../parts/shell/LegalLinks.tsx";
 import { serverName } from "../../store/shell/identity.ts";
 
@@ -208,9 +209,10 @@ function Request(props: { asked: Asked; link: URLSearchParams; answer: (body: An
           </Button>
         </div>
       </div>
-      <Button kind="quiet" onClick={() => void logOut()}>
+      <Button kind="quiet" onClick={askToLogOut}>
         {text.notYou({ name: asked.user.username })}
       </Button>
+      <DialogHost />
     </>
   );
 }

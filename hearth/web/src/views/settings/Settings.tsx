@@ -1,7 +1,7 @@
 // The settings window: personal settings, and those of a community or an application.
 import { createEffect, type JSX, Match, onCleanup, Show, Suspense, Switch } from "solid-js";
 import { lazy } from "../../ui/loading/lazy.ts";
-import { logOut } from "../../actions/users/session.ts";
+import { askToLogOut } from "../../parts/users/askToLogOut.ts";
 import { settings as text } from "../../i18n/settings.ts";
 import { shell } from "../../i18n/shell.ts";
 import { DialogHost } from "../../parts/shell/DialogHost.tsx";
@@ -70,7 +70,7 @@ export default function Settings(): JSX.Element {
           {shell.console}
         </Button>
       </Show>
-      <Button kind="quiet" icon="logout" onClick={() => void logOut()}>
+      <Button kind="quiet" icon="logout" onClick={askToLogOut}>
         {text.logOut}
       </Button>
     </Show>

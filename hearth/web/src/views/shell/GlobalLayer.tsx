@@ -14,6 +14,7 @@ import { say } from "../../ui/toast.tsx";
 import styles from "./GlobalLayer.module.css";
 import { Ringing } from "../../parts/voice/Ringing.tsx";
 import { sendQueuedReactions } from "../../actions/messages/queuedReactions.ts";
+import { hasFailedEdits, sendFailedEdits, sendUnfinished } from "../../actions/messages/unfinished.ts";
 
 const Switcher = lazy(async () => ({ default: (await import("../../parts/shell/keyboard/Switcher.tsx")).Switcher }));
 const Keys = lazy(() => import("../../parts/shell/keyboard/Keys.tsx"));
@@ -23,6 +24,8 @@ const VoiceStrip = lazy(() => import("../../parts/voice/VoiceStrip.tsx"));
 export function GlobalLayer(): JSX.Element {
   useShortcuts();
   whenSettled(Switcher.preload);
+  whenSettled(() => sendUnfinished((text) => say(text, true)));
+  whenWanted(hasFailedEdits, () => sendFailedEdits((text) => say(text, true)));
   whenWanted(
     () => queuedReactions().length > 0,
     () => sendQueuedReactions((text) => say(text, true)),

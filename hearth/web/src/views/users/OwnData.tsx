@@ -13,7 +13,7 @@ import { isFuture } from "../../store/time/clock.ts";
 import { Button } from "../../ui/Button.tsx";
 import { TextField } from "../../ui/Field.tsx";
 import { sending } from "../../ui/sending.ts";
-import { saveFile } from "../../ui/saveFile.ts";
+import { saveFile } from "../../parts/shell/saveFile.ts";
 import { say } from "../../ui/toast.tsx";
 import { createResource } from "../../ui/loading/resource.ts";
 import styles from "../settings/Settings.module.css";

@@ -1,11 +1,17 @@
-// Finds out whether a link under one of Discord's hosts names something on this server.
+// Finds out whether a link under one of Discord's hosts, or a former one, names something on this server.
+import { type Accessor, createMemo } from "solid-js";
 import { createStore } from "solid-js/store";
 import { request } from "../../../api/client.ts";
 import { Refusal } from "../../../core/api/refusal.ts";
 import type { User } from "../../../core/api/types.ts";
 import { type DiscordLink, parseDiscordLink } from "../../../core/messages/discordLinks.ts";
+import { type LinkedPlace, linkedPlace } from "../../../core/messages/links.ts";
+import { channels } from "../../../store/guilds/channels.ts";
+import { guilds } from "../../../store/guilds/guilds.ts";
+import { ownOrigins } from "../../../store/shell/origins.ts";
 import { session } from "../../../store/users/session.ts";
 import { learn, users } from "../../../store/users/users.ts";
+import { isUnmet, meetThread } from "../../threads/meeting.ts";
 
 const [found, setFound] = createStore<Record<string, boolean>>({});
 const requested = new Set<string>();
@@ -38,4 +44,26 @@ export function localTarget(url: string): DiscordLink | undefined {
     queue = queue.then(() => lookUp(link));
   }
   return undefined;
+}
+
+/** Follow the path of a link to an event or a place on this server. It is undefined for all other links. */
+export function createPathHere(url: Accessor<string>): Accessor<string | undefined> {
+  const place = createMemo(() => linkedPlace(url()));
+  const isOwn = () => ownOrigins().includes(new URL(url()).origin);
+  // Closed threads and posts aren't loaded, so only the server can tell them from those that never came here.
+  meetThread(() => (guilds[place()?.guild ?? ""] && !isOwn() ? place()?.channel : null));
+  return () => {
+    const event = /^https?:\/\/[^/]+(\/events\/(\d+)\/\d+)/.exec(url());
+    if (event) return guilds[event[2] ?? ""] && event[1];
+    const to = place();
+    if (!to || !(isOwn() || mayExist(to))) return undefined;
+    return `/${["channels", to.guild, to.channel, to.message].filter(Boolean).join("/")}`;
+  };
+}
+
+/** Return whether a place exists here. A channel of a known guild counts until the server denies it. */
+function mayExist({ guild, channel }: LinkedPlace): boolean {
+  const loaded = channels[channel ?? ""];
+  if (loaded) return (loaded.guild_id ?? "@me") === guild;
+  return guilds[guild] !== undefined && (!channel || isUnmet(channel));
 }

@@ -1,9 +1,6 @@
-// Voice messages: record, upload as a file, and send.
-import type { Id } from "../../../core/api/types.ts";
-import type { SentFile } from "../../../store/messages/outbox.ts";
+// Records voice messages.
 import { echo, gain, microphone, noise } from "../../../store/voice/voiceDevice.ts";
 import type { Recorded, Recorder } from "../../../voice/recorder.ts";
-import { upload } from "./uploads.ts";
 
 export type { Recorded, Recorder };
 
@@ -17,11 +14,4 @@ export async function record(told: (seconds: number, levels: number[]) => void, 
     over = true;
     full();
   });
-}
-
-/** Upload a recording; return the file for a message. */
-export async function sendRecorded(channelId: Id, recorded: Recorded): Promise<SentFile> {
-  const { file, seconds, waveform } = recorded;
-  const uploaded = await upload(channelId, file, () => {}, new AbortController().signal);
-  return { uploaded, filename: file.name, spoken: { seconds, waveform } };
 }

@@ -1,108 +1,169 @@
 // Files go to the server as soon as they are in the composer. The message names them afterwards.
 import { createEffect, createRoot, untrack } from "solid-js";
 import { request } from "../../../api/client.ts";
-import { type Place, put } from "../../../api/upload.ts";
-import { Refusal, reasonOf } from "../../../core/api/refusal.ts";
+import { reasonOf } from "../../../core/api/refusal.ts";
 import { makeNonce, nonceMs } from "../../../core/api/snowflake.ts";
 import type { Id } from "../../../core/api/types.ts";
 import { deviceNow } from "../../../core/time/serverClock.ts";
-import { composer } from "../../../i18n/composer.ts";
-import { media } from "../../../i18n/media.ts";
 import { dropFile, dropFiles, keepFile, keptFile } from "../../../store/messages/files.ts";
-import { session } from "../../../store/users/session.ts";
-import { addUpload, changeUpload, dropUpload, uploads, uploadsIn } from "../../../store/messages/uploads.ts";
+import {
+  addUpload,
+  changeUpload,
+  dropUpload,
+  isQueuedFile,
+  type Upload,
+  uploads,
+  uploadsIn,
+} from "../../../store/messages/uploads.ts";
+import { originalPhotos, setOriginalPhotos } from "../../../store/shell/prefs.ts";
+import { isMobile, transferFile } from "./transfer.ts";
 
 /** Maximum files per message. */
 export const MOST_FILES = 10;
 
-/** Files that are not uploaded are deleted after this time. */
+/** Files that no queued message needs are deleted after this time. */
 const KEPT_MS = 7 * 86_400_000;
-/** Pause before another attempt, if the server did not answer. */
-const AGAIN_MS = 1000;
-/** Maximum further attempts while there is a connection. */
-const MOST_TRIES = 2;
 
-/** A browser has six connections to a server, and messages need some of them. One large file must not block all others. */
+/** More would only share the same bandwidth. With fewer, one large file would block all others. */
 const MAX_PARALLEL_UPLOADS = 2;
 
 let activeUploads = 0;
 const queue: (() => void)[] = [];
 
-const running = new Map<string, { file: File; abort: AbortController }>();
-
-interface Places {
-  attachments: Place[];
+/** The page's part of an upload. After a reload, the files come from the browser's database. */
+interface Job {
+  abort: AbortController;
+  original?: File;
+  scaled?: File;
 }
 
-function showThumbnail(key: string, file: File): void {
-  if (!file.type.startsWith("image/") && !/\.hei[cf]$/i.test(file.name)) return;
-  import("./thumbnails.ts").then(({ addThumbnail }) => addThumbnail(key, file), () => {});
-}
+const jobs = new Map<string, Job>();
 
-// After a reload, uploads go on with the browser's copies of their files.
+const makeKey = () => makeNonce(deviceNow(), Math.random);
+const findUpload = (key: string) => uploads.find((upload) => upload.key === key);
+
 createRoot(() => {
   createEffect(() => {
-    const left = uploads.filter((one) => one.state === "sending" && !running.has(one.key)).map((one) => [one.channel_id, one.key] as const);
-    untrack(() => left.forEach(([channelId, key]) => void resume(channelId, key)));
+    const restored = uploads.filter((upload) => upload.state === "sending" && !jobs.has(upload.key));
+    untrack(() => {
+      // After a logout, a file must not go out under the next user's name.
+      for (const [key, job] of jobs) {
+        if (findUpload(key)) continue;
+        job.abort.abort();
+        jobs.delete(key);
+      }
+      for (const upload of restored) startUpload(upload.key);
+    });
   });
 });
-void dropFiles((key) => deviceNow() - nonceMs(key) > KEPT_MS);
-
-async function resume(channelId: Id, key: string): Promise<void> {
-  const abort = new AbortController();
-  running.set(key, { file: new File([], ""), abort });
-  const file = await keptFile(key);
-  if (abort.signal.aborted) return;
-  if (!file) {
-    running.delete(key);
-    return changeUpload(key, { state: "lost" });
-  }
-  running.set(key, { file, abort });
-  showThumbnail(key, file);
-  void run(channelId, key);
-}
+void dropFiles((key) => deviceNow() - nonceMs(key) > KEPT_MS && !isQueuedFile(key));
 
 /** Put files into a channel's composer and upload them; return how many exceed the limit of a message. */
 export function attach(channelId: Id, files: Iterable<File>): number {
   let left = 0;
   for (const file of files) {
-    if (uploadsIn(channelId).length >= MOST_FILES) {
-      left += 1;
-      continue;
-    }
-    const key = makeNonce(deviceNow(), Math.random);
-    running.set(key, { file, abort: new AbortController() });
-    void keepFile(key, file);
-    addUpload({
-      key,
-      channel_id: channelId,
-      filename: file.name || "file",
-      size: file.size,
-      progress: 0,
-      state: "sending",
-      description: "",
-      spoiler: false,
-    });
-    showThumbnail(key, file);
-    void run(channelId, key);
+    if (uploadsIn(channelId).length >= MOST_FILES) left += 1;
+    else addFile(channelId, file, { mayScale: !originalPhotos() });
   }
   return left;
 }
 
-/** Upload a file again that failed. */
-export function retryUpload(channelId: Id, key: string): void {
-  const known = running.get(key);
-  if (!known) return;
-  known.abort = new AbortController();
-  void run(channelId, key);
+/** Upload a file, for the composer or for the queued message that `details` names. */
+export function addFile(channelId: Id, file: File, details: Partial<Upload>): void {
+  const key = makeKey();
+  jobs.set(key, { original: file, abort: new AbortController() });
+  void keepFile(key, file);
+  addUpload({
+    key,
+    channel_id: channelId,
+    filename: file.name || "file",
+    size: file.size,
+    progress: 0,
+    state: "sending",
+    description: "",
+    spoiler: false,
+    ...details,
+  });
+  startUpload(key);
+}
+
+/** Start an upload, or continue one that has failed. */
+export function startUpload(key: string): void {
+  const upload = findUpload(key);
+  if (!upload) return;
+  jobs.get(key)?.abort.abort();
+  const job = { ...jobs.get(key), abort: new AbortController() };
+  jobs.set(key, job);
+  changeUpload(key, { state: "sending", error: undefined });
+  run(upload, job).catch((error: unknown) => {
+    if (!job.abort.signal.aborted) changeUpload(key, { state: "failed", error: reasonOf(error) });
+  });
 }
 
 /** Remove a file, however much of it is uploaded. */
 export function cancelUpload(key: string): void {
-  running.get(key)?.abort.abort();
-  running.delete(key);
-  void dropFile(key);
+  const upload = findUpload(key);
+  if (upload) discardSentBytes(upload);
   dropUpload(key);
+}
+
+/** Choose between original and scaled photos, for later ones and for those in the composers. */
+export function chooseOriginals(isOriginal: boolean): void {
+  setOriginalPhotos(isOriginal);
+  for (const upload of uploads.filter((each) => !each.nonce)) {
+    changeUpload(upload.key, { mayScale: !isOriginal });
+    if (upload.isPhoto) startUpload(upload.key);
+  }
+}
+
+/** Free the user's quota. If that fails, the upload expires. */
+function discardSentBytes({ key, uploaded }: Upload): void {
+  if (!uploaded) return;
+  request("DELETE", `/attachments/${uploaded}`, { isRepeatable: true, limited: () => {} }).catch(() => {});
+  changeUpload(key, { uploaded: undefined, progress: 0 });
+}
+
+async function run(upload: Upload, job: Job): Promise<void> {
+  const { signal } = job.abort;
+  job.original ??= await keptFile(upload.key);
+  if (upload.scaledKey) job.scaled ??= await keptFile(upload.scaledKey);
+  const file = await chooseFile(upload, job);
+  signal.throwIfAborted();
+  if (!file) return changeUpload(upload.key, { state: "lost" });
+  changeUpload(upload.key, { filename: file.name || "file", size: file.size });
+  if (isImage(file) && !upload.preview) void loadPhotos().then((photos) => photos?.addThumbnail(upload.key, file));
+
+  const transfer = () => transferFile(upload, file, signal);
+  // A voice message is part of the conversation, and doesn't wait for photos.
+  await (upload.spoken ? transfer() : inSlot(transfer));
+  signal.throwIfAborted();
+  changeUpload(upload.key, { state: "there", progress: 1 });
+}
+
+const isImage = (file: File) => file.type.startsWith("image/") || /\.(hei[cf]|jpe?g)$/i.test(file.name);
+const loadPhotos = () => import("./photos.ts").catch(() => null);
+
+/** Return the version of a file to send. Bytes of another version are discarded, because no two encodings are alike. */
+async function chooseFile(upload: Upload, job: Job): Promise<File | undefined> {
+  const { original, abort } = job;
+  if (upload.mayScale && job.scaled) return job.scaled;
+
+  let scaled: File | undefined;
+  const photos = original && isImage(original) && isMobile() && (await loadPhotos());
+  if (photos && (await photos.isScalable(original))) {
+    changeUpload(upload.key, { isPhoto: true });
+    if (upload.mayScale) scaled = await photos.scalePhoto(original, abort.signal);
+  }
+  abort.signal.throwIfAborted();
+  if (scaled || upload.scaledKey) {
+    discardSentBytes(upload);
+    if (upload.scaledKey) void dropFile(upload.scaledKey);
+    const scaledKey = makeKey();
+    if (scaled) void keepFile(scaledKey, scaled);
+    job.scaled = scaled;
+    changeUpload(upload.key, { scaledKey: scaled && scaledKey });
+  }
+  return scaled ?? original;
 }
 
 /** Run an upload once a slot is free. */
@@ -116,68 +177,4 @@ async function inSlot<T>(transfer: () => Promise<T>): Promise<T> {
     if (next) next();
     else activeUploads -= 1;
   }
-}
-
-async function run(channelId: Id, key: string, tries = 0): Promise<void> {
-  const known = running.get(key);
-  if (!known) return;
-  const { file, abort } = known;
-  changeUpload(key, { state: "sending", progress: 0, error: undefined });
-  try {
-    const uploaded = await inSlot(() => {
-      // After a logout, the file must not go out under the next user's name. It resumes at its owner's next login.
-      if (!uploads.some((one) => one.key === key)) {
-        running.delete(key);
-        abort.abort();
-      }
-      abort.signal.throwIfAborted();
-      return upload(channelId, file, (progress) => changeUpload(key, { progress }), abort.signal);
-    });
-    // The state comes first: an upload that is "sending" and not running would begin again.
-    changeUpload(key, { state: "there", progress: 1, uploaded });
-    running.delete(key);
-    void dropFile(key);
-  } catch (error) {
-    if (abort.signal.aborted) return;
-    // A lost connection costs no file. If only the upload breaks off, the cause may be the file.
-    const away = session.connection !== "ready";
-    // While the server restarts, its proxy answers with 502 to 504 and no error code.
-    const isCutOff = error instanceof Refusal && !error.code && [0, 502, 503, 504].includes(error.status);
-    if (isCutOff && (away || tries < MOST_TRIES)) {
-      changeUpload(key, { progress: 0 });
-      await connected();
-      return abort.signal.aborted ? undefined : run(channelId, key, away ? 0 : tries + 1);
-    }
-    changeUpload(key, { state: "failed", error: await explainFailure(error, file) });
-  }
-}
-
-/** Browsers report an unreadable file, and a proxy that hangs up on a large one, as network errors. */
-async function explainFailure(error: unknown, file: File): Promise<string> {
-  if (!(error instanceof Refusal) || error.status !== 0) return reasonOf(error);
-  return file.slice(0, 1).arrayBuffer().then(() => media.interrupted, () => media.unreadable);
-}
-
-/** Wait for a moment, and until there is a connection. */
-async function connected(): Promise<void> {
-  await new Promise((done) => setTimeout(done, AGAIN_MS));
-  await new Promise<void>((done) =>
-    createRoot((end) => createEffect(() => {
-      if (session.connection !== "ready") return;
-      done();
-      queueMicrotask(end);
-    })),
-  );
-}
-
-/** Upload a file for a message in a channel; return the server's name for it. */
-export async function upload(channelId: Id, file: File, progress: (part: number) => void, signal: AbortSignal): Promise<string> {
-  const { attachments } = await request<Places>("POST", `/channels/${channelId}/attachments`, {
-    body: { files: [{ id: "0", filename: file.name || "file", file_size: file.size }] },
-    signal,
-  });
-  const place = attachments[0];
-  if (!place) throw new Refusal(500, 0, composer.files.noPlace);
-  await put(place, file, progress, signal);
-  return place.upload_filename;
 }

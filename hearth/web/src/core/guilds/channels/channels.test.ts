@@ -51,7 +51,7 @@ test.each([
 
 test("a copied split-view URL links to the thread", () => {
   const origin = "https://chat.example";
-  expect(linkedPlace(`${origin}/channels/1/2/threads/4`, origin)).toEqual({ guild: "1", channel: "4", message: null });
+  expect(linkedPlace(`${origin}/channels/1/2/threads/4`)).toEqual({ guild: "1", channel: "4", message: null });
 });
 
 test("a typed name loses its outer hyphens, unless it has nothing else", () => {

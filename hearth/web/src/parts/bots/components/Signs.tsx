@@ -1,13 +1,14 @@
 // Small pictures in buttons and selects.
-import { createSignal, type JSX, Show } from "solid-js";
+import { type JSX, Show } from "solid-js";
 import { emojiUrl } from "../../../core/api/cdn.ts";
 import type { ComponentEmoji } from "../../../core/bots/components.ts";
 import { components as words } from "../../../i18n/components.ts";
+import { createImageFailure } from "../../../ui/loading/images.ts";
 import styles from "./Controls.module.css";
 
 /** An emoji. If this server lacks a custom one, its name stands in for it where it is `alone`. */
 export function Emoji(props: { of?: ComponentEmoji; alone?: boolean }): JSX.Element {
-  const [missing, setMissing] = createSignal<string>();
+  const [missing, setMissing] = createImageFailure<string>();
   return (
     <Show when={props.of}>
       {(emoji) => (

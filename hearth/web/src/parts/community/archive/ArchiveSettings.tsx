@@ -6,6 +6,7 @@ import { archive as text } from "../../../i18n/archive.ts";
 import { dialogs } from "../../../i18n/dialogs.ts";
 import { may, publicChannel } from "../../../store/guilds/channels.ts";
 import { serverConfig } from "../../../store/shell/serverConfig.ts";
+import { publicOrigin } from "../../../store/shell/origins.ts";
 import { Button } from "../../../ui/Button.tsx";
 import { copy } from "../../../ui/clipboard.ts";
 import { Switch, TextField } from "../../../ui/Field.tsx";
@@ -28,7 +29,7 @@ export function ArchiveSettings(props: { channel: Channel }): JSX.Element {
     setEdits({});
     say(text.saved);
   });
-  const link = () => `${location.origin}/archive/${props.channel.id}`;
+  const link = () => `${publicOrigin()}/archive/${props.channel.id}`;
   return (
     <>
       <Switch label={text.publish} hint={text.publishHint} checked={values().published} onChange={edit("published")} />

@@ -2,6 +2,7 @@
 import { type JSX, Show } from "solid-js";
 import type { Channel } from "../../../core/api/types.ts";
 import { archive as text } from "../../../i18n/archive.ts";
+import { composer } from "../../../i18n/composer.ts";
 import { signedName } from "../../../store/guilds/channels.ts";
 import { AudienceBanner } from "../AudienceBanner.tsx";
 import { ConsentField, createConsents } from "./Consent.tsx";
@@ -15,7 +16,10 @@ export function PublicBanner(props: { channel: Channel }): JSX.Element {
     </a>
   );
   return (
-    <AudienceBanner icon="globe" notice={(consent()?.choice === "none" ? text.optedOut : text.notice)({ channel: link() })}>
+    <AudienceBanner
+      icon="globe"
+      notice={(consent()?.choice === "none" ? text.optedOut : composer.audience.web)({ channel: link() })}
+    >
       <Show when={consent()}>{(current) => <ConsentField label={text.choice} consent={current()} />}</Show>
       <p class="soft small">{text.choiceHint}</p>
     </AudienceBanner>

@@ -1,15 +1,25 @@
-// Loads the notice for writers if their channel is on the web or on Discord.
-import { type JSX, Show } from "solid-js";
+// Tells writers that their channel is on the web or on Discord. The controls for that load later.
+import { type JSX, Show, Suspense } from "solid-js";
 import type { Channel } from "../../../core/api/types.ts";
-import { bridgedChannel, publicChannel } from "../../../store/guilds/channels.ts";
-import { later } from "../../bots/AnswerHosts.tsx";
+import { composer } from "../../../i18n/composer.ts";
+import { bridgedChannel, publicChannel, signedName } from "../../../store/guilds/channels.ts";
+import { lazy } from "../../../ui/loading/lazy.ts";
 
-const AudienceBanners = later(() => import("../AudienceBanners.tsx"));
+const AudienceBanners = lazy(() => import("../AudienceBanners.tsx"));
 
 export function PublicNotice(props: { channel?: Channel }): JSX.Element {
+  // Sending implies consent, so the notice must not depend on a download.
+  const plain = (channel: Channel | undefined, audience: "web" | "discord") =>
+    channel && (
+      <p role="note" class="soft small">
+        {composer.audience[audience]({ channel: <bdi>{signedName(channel)}</bdi> })}
+      </p>
+    );
   return (
     <Show when={publicChannel(props.channel) ?? bridgedChannel(props.channel)}>
-      <AudienceBanners channel={props.channel} />
+      <Suspense fallback={[plain(publicChannel(props.channel), "web"), plain(bridgedChannel(props.channel), "discord")]}>
+        <AudienceBanners channel={props.channel} />
+      </Suspense>
     </Show>
   );
 }

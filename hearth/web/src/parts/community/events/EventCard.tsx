@@ -7,6 +7,7 @@ import { coverUrl, type Planned, rhythmOf, Status } from "../../../core/communit
 import { events as text } from "../../../i18n/events.ts";
 import { shell } from "../../../i18n/shell.ts";
 import { channels, channelTree, isWritten, may } from "../../../store/guilds/channels.ts";
+import { publicOrigin } from "../../../store/shell/origins.ts";
 import { Button, IconButton } from "../../../ui/Button.tsx";
 import { copy } from "../../../ui/clipboard.ts";
 import { Icon } from "../../../ui/Icon.tsx";
@@ -39,10 +40,10 @@ export function EventCard(props: { event: Planned; whole: boolean; reload: () =>
   const door = () => [channel(), ...channelTree(event.guild_id).flatMap((branch) => branch.channels)].find((one) => isWritten(one) && may(one, "CREATE_INSTANT_INVITE"));
   const invite = async (channelId: string) => {
     const { code } = await createInvite(channelId, { max_age: WEEK_S, max_uses: 0 });
-    await copy(`${location.origin}/invite/${code}?event=${event.id}`);
+    await copy(`${publicOrigin()}/invite/${code}?event=${event.id}`);
   };
   const items = (): MenuItem[] => {
-    const list: MenuItem[] = [{ text: text.copyLink, icon: "link", run: () => void copy(`${location.origin}/events/${event.guild_id}/${event.id}`) }];
+    const list: MenuItem[] = [{ text: text.copyLink, icon: "link", run: () => void copy(`${publicOrigin()}/events/${event.guild_id}/${event.id}`) }];
     const entrance = door();
     if (entrance) list.push({ text: text.copyInvite, icon: "mail", run: () => void attempt(() => invite(entrance.id)) });
     if (!mayChange(event)) return list;

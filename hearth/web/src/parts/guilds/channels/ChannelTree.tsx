@@ -31,6 +31,7 @@ import { muteItem } from "../../notifications/muting.ts";
 import { readChannels } from "../../notifications/reading.ts";
 import { UnreadPill } from "./UnreadPill.tsx";
 import { isAgeGated } from "../../../store/moderation/ageGate.ts";
+import { publicOrigin } from "../../../store/shell/origins.ts";
 import { later } from "../../bots/AnswerHosts.tsx";
 import { touch } from "../../../ui/media.ts";
 
@@ -158,7 +159,7 @@ function Entry(props: { channel: Channel }): JSX.Element {
     if (guildId && mayIn(guildId, "MANAGE_CHANNELS")) {
       list.push({ text: text.duplicate, fold: "phone", icon: "plus", run: () => openDialog({ kind: "channel", guildId, sourceId: id }) });
     }
-    list.push({ text: text.copyLink, fold: "phone", icon: "link", apart: true, run: () => void copy(`${location.origin}/channels/${guildId}/${id}`) });
+    list.push({ text: text.copyLink, fold: "phone", icon: "link", apart: true, run: () => void copy(`${publicOrigin()}/channels/${guildId}/${id}`) });
     return [...list, copyIdItem("channel", id)];
   };
   /** The label for screen readers: the name, the type, and what is new. */

@@ -176,8 +176,14 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
   };
   const run = async (action: ActionIntent) => {
     const [source, to, consent] = [text(), reply(), draftConsent(id)];
-    write("");
-    const succeeded = await attempt(() => runAction(action, props.channel, consent, to));
+    let isTaken = false;
+    const takeText = () => {
+      isTaken = text() === source;
+      if (isTaken) write("");
+      return isTaken;
+    };
+    const succeeded = await attempt(() => runAction(action, props.channel, consent, takeText, to));
+    if (!isTaken) return;
     if (!succeeded) write([source, text()].filter(Boolean).join("\n"));
     else if (to && to === reply()) setReplyingTo(id, null);
   };
@@ -261,8 +267,7 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
               onSend={(written) => send(id, written)}
               onClose={() => {
                 setRecording(false);
-                if (voiceDrafts[id]) setRecording(true);
-                else area()?.focus();
+                area()?.focus();
               }}
             />
           </Suspense>

@@ -1,6 +1,6 @@
 // In place of the composer while a person records a voice message: listen first, then send or discard it.
 import { createEffect, createRoot, createSignal, type JSX, onCleanup, onMount, Show } from "solid-js";
-import { record, type Recorded, type Recorder as Running, sendRecorded } from "../../../actions/messages/media/recording.ts";
+import { record, type Recorded, type Recorder as Running } from "../../../actions/messages/media/recording.ts";
 import type { Written } from "../../../actions/messages/send.ts";
 import { reasonOf } from "../../../core/api/refusal.ts";
 import type { Id } from "../../../core/api/types.ts";
@@ -27,7 +27,7 @@ export default function Recorder(props: { channelId: Id; onSend: (written: Writt
   const [taken, setTaken] = createSignal<{ recorded: Recorded; url: string } | null>(null);
   const [busy, setBusy] = createSignal(false);
   const { channelId, onSend, onClose } = props;
-  const draft = voiceDrafts[channelId]?.[0];
+  const draft = voiceDrafts[channelId];
   const sawNotice = watchNotice(channelId);
   const consent = () => sawNotice() && (draft?.consent ?? true);
   const userId = session.me?.id;
@@ -43,10 +43,9 @@ export default function Recorder(props: { channelId: Id; onSend: (written: Writt
     if (recorded && !closed && !taken()) setTaken({ recorded, url: URL.createObjectURL(recorded.file) });
     return recorded;
   };
-  const keepDraft = (position: "first" | "last") => {
+  const keepDraft = () => {
     if (!result || !isWanted()) return;
-    const kept = { recorded: result, consent: consent() };
-    setVoiceDrafts(channelId, (others = []) => (position === "first" ? [kept, ...others] : [...others, kept]));
+    setVoiceDrafts(channelId, { recorded: result, consent: consent() });
   };
   const finish = () => {
     isFinished = true;
@@ -58,7 +57,7 @@ export default function Recorder(props: { channelId: Id; onSend: (written: Writt
   addEventListener("beforeunload", warn);
   onMount(async () => {
     box.focus();
-    if (draft) setVoiceDrafts(channelId, (all = []) => (all.length > 1 ? all.slice(1) : undefined));
+    if (draft) setVoiceDrafts(channelId, undefined);
     if (draft) return void stop();
     try {
       const begun = await record(
@@ -80,31 +79,26 @@ export default function Recorder(props: { channelId: Id; onSend: (written: Writt
     closed = true;
     removeEventListener("beforeunload", warn);
     void stop();
-    if (!busy()) keepDraft("first");
+    if (!busy()) keepDraft();
     const old = taken();
     if (old) URL.revokeObjectURL(old.url);
   });
   const send = async () => {
     if (busy()) return;
     setBusy(true);
-    // The upload can outlive this component.
+    // The encoder can outlive this component.
     const [replyTo, ping] = [replyingTo(channelId)?.id, replyPings(channelId)];
-    const warnOfUpload = (event: Event) => event.preventDefault();
-    addEventListener("beforeunload", warnOfUpload);
     try {
       const recorded = await stop();
       if (!recorded) return;
-      const file = await sendRecorded(channelId, recorded);
       if (isWanted()) {
-        onSend({ files: [file], consent: consent(), ...(replyTo && { replyTo, ping }) });
+        onSend({ recording: recorded, consent: consent(), ...(replyTo && { replyTo, ping }) });
         if (replyingTo(channelId)?.id === replyTo) setReplyingTo(channelId, null);
       }
       finish();
     } catch (error) {
-      if (closed) keepDraft("last");
       failed(error);
     } finally {
-      removeEventListener("beforeunload", warnOfUpload);
       setBusy(false);
     }
   };

@@ -1,10 +1,11 @@
 // The files in the composer, each with its progress, a description, and a way to remove it.
 import { createSignal, For, type JSX, Match, Show, Switch } from "solid-js";
-import { cancelUpload, retryUpload } from "../../../actions/messages/media/uploads.ts";
+import { cancelUpload, chooseOriginals, startUpload } from "../../../actions/messages/media/uploads.ts";
 import { bytes } from "../../../core/time/duration.ts";
 import type { Id } from "../../../core/api/types.ts";
 import { composer } from "../../../i18n/composer.ts";
 import { changeUpload, type Upload, uploadsIn } from "../../../store/messages/uploads.ts";
+import { originalPhotos } from "../../../store/shell/prefs.ts";
 import { IconButton } from "../../../ui/Button.tsx";
 import { Icon } from "../../../ui/Icon.tsx";
 import { narrow } from "../../../ui/media.ts";
@@ -13,12 +14,20 @@ import styles from "./UploadTray.module.css";
 export function UploadTray(props: { channelId: Id }): JSX.Element {
   return (
     <ul class={styles.tray} data-tray aria-label={composer.files.list}>
-      <For each={uploadsIn(props.channelId)}>{(one) => <Entry one={one} channelId={props.channelId} />}</For>
+      <Show when={uploadsIn(props.channelId).some((one) => one.isPhoto)}>
+        <li class={styles.original}>
+          <label class="small">
+            <input type="checkbox" checked={originalPhotos()} onChange={(event) => chooseOriginals(event.currentTarget.checked)} />
+            {composer.files.original}
+          </label>
+        </li>
+      </Show>
+      <For each={uploadsIn(props.channelId)}>{(one) => <Entry one={one} />}</For>
     </ul>
   );
 }
 
-function Entry(props: { one: Upload; channelId: Id }): JSX.Element {
+function Entry(props: { one: Upload }): JSX.Element {
   const percent = () => Math.round(props.one.progress * 100);
   const name = () => props.one.filename;
   const words = composer.files;
@@ -68,7 +77,7 @@ function Entry(props: { one: Upload; channelId: Id }): JSX.Element {
       </Switch>
       <div class={styles.tools}>
         <Show when={props.one.state === "failed"}>
-          <IconButton icon="send" size={16} label={words.retry({ name: name() })} onClick={() => retryUpload(props.channelId, props.one.key)} />
+          <IconButton icon="send" size={16} label={words.retry({ name: name() })} onClick={() => startUpload(props.one.key)} />
         </Show>
         <Show when={props.one.state !== "lost"}>
           <IconButton

@@ -1,7 +1,7 @@
 // Text that is typed while no field has the focus goes into the composer.
 import { onCleanup } from "solid-js";
 import { pressed } from "../../../core/shell/keys.ts";
-import { FIELDS, printableTalkKey } from "../../shell/keyboard/focus.ts";
+import { FIELDS, printableTalkKeys } from "../../shell/keyboard/focus.ts";
 
 /** Places whose keys have a meaning of their own. */
 const OWN_KEYS = "dialog:not([data-catch-up]), [popover], [data-controls]";
@@ -18,7 +18,7 @@ function writes(event: KeyboardEvent): boolean {
 /** Move the focus to the composer when a person starts to type elsewhere. */
 export function typeAnywhere(area: () => HTMLElement | undefined): void {
   const onKeyDown = (event: KeyboardEvent) => {
-    if (event.defaultPrevented || !writes(event) || event.code === printableTalkKey() || document.querySelector("dialog[open]:not([data-catch-up])")) return;
+    if (event.defaultPrevented || !writes(event) || printableTalkKeys().includes(event.code) || document.querySelector("dialog[open]:not([data-catch-up])")) return;
     const at = document.activeElement;
     const nowhere = !at || at === document.body || at.matches("[data-timeline], [data-thread]");
     // A space presses a button or opens a link's menu, wherever the focus came from.

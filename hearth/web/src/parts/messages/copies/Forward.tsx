@@ -4,9 +4,7 @@ import { forward } from "../../../actions/messages/copies.ts";
 import { send } from "../../../actions/messages/send.ts";
 import { parseMessage } from "../../../core/messages/editor/shorthand.ts";
 import { reasonOf } from "../../../core/api/refusal.ts";
-import { makeNonce } from "../../../core/api/snowflake.ts";
 import type { Channel, Id, Message } from "../../../core/api/types.ts";
-import { serverNow } from "../../../core/time/serverClock.ts";
 import { copies } from "../../../i18n/copies.ts";
 import { language } from "../../../i18n/index.ts";
 import { channelName, channels, isPrivate } from "../../../store/guilds/channels.ts";
@@ -35,7 +33,6 @@ export function Forward(props: { message: Message; onClose: () => void }): JSX.E
   const { message } = props;
   const [chosen, setChosen] = createSignal<Channel[]>([]);
   const [comment, setComment] = createSignal("");
-  const nonce = makeNonce(serverNow(), Math.random);
   const ids = (): Id[] => chosen().map((one) => one.id);
   const without = (channel: Channel) => setChosen(chosen().filter((one) => one.id !== channel.id));
   const toggle = (channel: Channel) => (ids().includes(channel.id) ? without(channel) : chosen().length < MOST ? setChosen([...chosen(), channel]) : say(text.intro({ count: MOST }), true));
@@ -48,7 +45,7 @@ export function Forward(props: { message: Message; onClose: () => void }): JSX.E
     const noticed = all.filter((channel) => sawNotice(channel.id));
     for (const channel of all) {
       const consent = noticed.includes(channel);
-      await forward(message, channel.id, nonce, consent).catch((failure: unknown) => {
+      await forward(message, channel.id, consent).catch((failure: unknown) => {
         throw new Error(text.failed({ place: nameOf(channel), reason: reasonOf(failure) }));
       });
       if (written.content) send(channel.id, { ...written, consent });

@@ -1,6 +1,7 @@
 // A message while its author edits it. Enter saves the change, Escape cancels it.
 import { createSignal, type JSX, onMount, Show } from "solid-js";
 import { edit } from "../../../actions/messages/messages.ts";
+import { withdrawEdit } from "../../../actions/messages/unfinished.ts";
 import { convertEmoticons } from "../../../core/messages/editor/shorthand.ts";
 import type { Message } from "../../../core/api/types.ts";
 import { composer } from "../../../i18n/composer.ts";
@@ -22,10 +23,15 @@ import { askToDiscard } from "../../../ui/Dialog.tsx";
 
 /** Unsaved changes by message ID. They survive a visit to another channel. */
 const unsaved: Map<string, string> = new Map<string, string>(carried("edits", () => [...unsaved]));
+/** The messages whose editor has tried to save. Other stored edits aren't the editor's to withdraw. */
+const attempted = new Set<string>();
 
 export function MessageEditor(props: { message: Message; onDone: () => void }): JSX.Element {
   const { id, channel_id: channelId, content: original } = props.message;
   const [text, setText] = createSignal(unsaved.get(id) ?? original);
+  // Text typed during a request can be saved before that request ends.
+  const [runningSaves, setRunningSaves] = createSignal(0);
+  const isSaving = () => runningSaves() > 0;
   let editor!: EditorModel;
   // The editor fills its textarea in an effect of its own, which leaves the caret at the end.
   onMount(() => {
@@ -36,6 +42,7 @@ export function MessageEditor(props: { message: Message; onDone: () => void }): 
 
   function close(): void {
     unsaved.delete(id);
+    if (attempted.delete(id)) withdrawEdit(channelId, id);
     noteWriting(channelId, `edit.${id}`, true, false);
     props.onDone();
   }
@@ -58,16 +65,22 @@ export function MessageEditor(props: { message: Message; onDone: () => void }): 
     const converts = emoticons() && convertEmoticons(original) === original;
     const content = (converts ? convertEmoticons(text()) : text()).trim();
     const count = Array.from(content).length;
-    if (count > maxMessageLength(message.content)) return say(composer.tooLong({ count, limit: maxMessageLength(message.content) }), true);
+    if (count > maxMessageLength(message.content))
+      return say(composer.tooLong({ count, limit: maxMessageLength(message.content) }), true);
     const submitted = unsaved.get(id);
+    attempted.add(id);
     await edit(message, content, consent);
     // Text typed during the request is not saved yet.
     if (unsaved.get(id) === submitted) close();
   }
 
-  const submit = () => void attempt(save);
+  function submit(): void {
+    setRunningSaves((count) => count + 1);
+    void attempt(save).then(() => setRunningSaves((count) => count - 1));
+  }
+
   const saveButton = () => (
-    <button type="button" onClick={submit}>
+    <button type="button" aria-busy={isSaving() ? "true" : undefined} onClick={submit}>
       {messages.editor.save}
     </button>
   );
@@ -77,7 +90,7 @@ export function MessageEditor(props: { message: Message; onDone: () => void }): 
     </button>
   );
   return (
-    <div class={styles.edit} data-free>
+    <div class={styles.edit} data-saving={isSaving() ? "" : undefined} data-free>
       <Editor
         ref={(model) => (editor = model)}
         channel={channels[props.message.channel_id]}
@@ -99,9 +112,7 @@ export function MessageEditor(props: { message: Message; onDone: () => void }): 
         <EditedFiles message={props.message} />
       </Show>
       <p class={styles.actions} onMouseDown={keepFocus}>
-        {touch()
-          ? [cancelButton(), saveButton()]
-          : messages.editor.keys({ save: saveButton(), cancel: cancelButton() })}
+        {touch() ? [cancelButton(), saveButton()] : messages.editor.keys({ save: saveButton(), cancel: cancelButton() })}
       </p>
     </div>
   );

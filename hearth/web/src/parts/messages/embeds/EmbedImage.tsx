@@ -1,5 +1,5 @@
 // An image in an embed. Without a copy on this server it is only linked, because its host would learn who reads.
-import { createSignal, type JSX, Show } from "solid-js";
+import { type JSX, Show } from "solid-js";
 import { hostedUrl } from "../../../core/api/cdn.ts";
 import { displaySize, embedImageUrl, isSmall } from "../../../core/messages/embeds/images.ts";
 import { embedGif } from "../../../core/messages/gifs/collect.ts";
@@ -15,6 +15,7 @@ import { setViewing } from "../media/viewer.ts";
 import { directProvider } from "../../../store/messages/gifs/consent.ts";
 import { isProviderGif } from "../../../core/messages/gifs/providerLinks.ts";
 import { ProviderGif } from "../gifs/ProviderGif.tsx";
+import { createImageFailure } from "../../../ui/loading/images.ts";
 
 function fileNameIn(url: string): string {
   const name = url.split("?")[0]?.split("/").at(-1) ?? "";
@@ -35,7 +36,9 @@ export function EmbedImage(props: { embed: Embed; image: EmbedPicture | undefine
   const name = fileNameIn(url);
   const small = isSmall(embed, image);
   // The file may be deleted. Without a signature, this reader has no access to it.
-  const [failed, setFailed] = createSignal(/\/attachments\/[^?]*$/.test(image.proxy_url ?? url));
+  const isUnsigned = /\/attachments\/[^?]*$/.test(image.proxy_url ?? url);
+  const [isBroken, setFailed] = createImageFailure();
+  const failed = () => isUnsigned || isBroken();
   const open = (event: MouseEvent) => {
     if (event.ctrlKey || event.metaKey || event.shiftKey) return;
     event.preventDefault();

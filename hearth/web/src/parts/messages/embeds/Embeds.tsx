@@ -14,6 +14,7 @@ import { EmbedImage } from "./EmbedImage.tsx";
 import { EmbedMedia } from "./EmbedMedia.tsx";
 import { EmojiText, Link, Markdown } from "../markup/Markdown.tsx";
 import { plainText } from "../markup/plainText.ts";
+import { createImageFailure } from "../../../ui/loading/images.ts";
 
 const hasCard = (embed: Embed) => !isBareMedia(embed) && (embed.type !== "video" || Boolean(embed.title ?? embed.description));
 
@@ -145,7 +146,7 @@ function Linked(props: { url?: string; children: JSX.Element }): JSX.Element {
 }
 
 function SmallIcon(props: { url?: string }): JSX.Element {
-  const [failed, setFailed] = createSignal(false);
+  const [failed, setFailed] = createImageFailure();
   return (
     <Show when={!failed() && props.url}>
       {(url) => <img class={styles.icon} loading="lazy" src={url()} alt="" onError={() => setFailed(true)} {...ICON_SIZE} />}

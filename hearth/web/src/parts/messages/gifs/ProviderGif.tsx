@@ -5,6 +5,7 @@ import { gifPicker } from "../../../i18n/gifPicker.ts";
 import { gifs as text } from "../../../i18n/gifs.ts";
 import { allowedProvider, directProvider } from "../../../store/messages/gifs/consent.ts";
 import { Button } from "../../../ui/Button.tsx";
+import { createImageFailure } from "../../../ui/loading/images.ts";
 import { GifFrame } from "./GifFrame.tsx";
 import styles from "./Provider.module.css";
 import { ProviderConsent } from "./ProviderConsent.tsx";
@@ -12,7 +13,7 @@ import { ProviderMedia } from "./ProviderMedia.tsx";
 
 export function ProviderGif(props: { url: string }): JSX.Element {
   const [gif, setGif] = createSignal(linkedGif(props.url));
-  const [failed, setFailed] = createSignal(false);
+  const [failed, setFailed] = createImageFailure();
   const [credit, setCredit] = createSignal<HTMLAnchorElement>();
   return (
     <div class={styles.gif}>

@@ -1,10 +1,10 @@
 // Markdown as elements. Text that people write becomes elements only here, and never HTML.
 import { createMemo, createSignal, For, type JSX, Show, untrack } from "solid-js";
-import { localTarget } from "../../../actions/messages/markup/localLinks.ts";
+import { createPathHere, localTarget } from "../../../actions/messages/markup/localLinks.ts";
 import { currentUrl } from "../../../actions/messages/media/fileUrls.ts";
 import { withEmoji } from "../../../actions/messages/emojiNames.ts";
 import { emojiUrl } from "../../../core/api/cdn.ts";
-import { linkedPlace, shorten } from "../../../core/messages/links.ts";
+import { leadsToDiscord, shorten } from "../../../core/messages/links.ts";
 import { isBlock, type Node, onlyEmoji, parse, parseInline, safeUrl } from "../../../core/messages/markup/markdown.ts";
 import { flatten, parseEmoji } from "../../../core/messages/markup/inline.ts";
 import { classifyLink, type LinkNode, needsConfirmation } from "../../../core/messages/markup/linkSafety.ts";
@@ -12,15 +12,15 @@ import { styled } from "../../../core/time/time.ts";
 import type { Message } from "../../../core/api/types.ts";
 import { markup } from "../../../i18n/markup.ts";
 import { messages as words } from "../../../i18n/messages.ts";
-import { channels } from "../../../store/guilds/channels.ts";
-import { guilds } from "../../../store/guilds/guilds.ts";
 import { trustedHosts } from "../../../store/messages/trustedHosts.ts";
 import { isBlocked } from "../../../store/users/relationships.ts";
 import { now } from "../../../store/time/clock.ts";
+import { withPageOrigin } from "../../../store/shell/origins.ts";
 import { attempt } from "../../../ui/toast.tsx";
 import { CodeBlock } from "./CodeBlock.tsx";
 import styles from "./Markdown.module.css";
 import { showProfile } from "../../users/profile.ts";
+import { createImageFailure } from "../../../ui/loading/images.ts";
 import { followInternalLink, leaveDialog } from "./leaveDialog.ts";
 import { Mention } from "./Mention.tsx";
 import { previewSource } from "./plainText.ts";
@@ -41,6 +41,8 @@ interface How {
   form?: "inline" | "line" | "preview";
   /** Whether the text stands inside a link or button, so that its own links and mentions are not clickable. */
   linked?: boolean;
+  /** Whether its links lead to their own host, even if they name a place that exists here. */
+  external?: boolean;
 }
 
 export function Markdown(props: How & { text: string; class?: string }): JSX.Element {
@@ -106,7 +108,7 @@ function one(node: Node, how: How): JSX.Element {
     case "subtext":
       return (
         <small class={styles.subtext} dir="auto">
-          {inner(node.children)}
+          {each(node.children, leadsToDiscord(node.children) ? { ...how, external: true } : how)}
         </small>
       );
     case "heading":
@@ -139,7 +141,7 @@ function one(node: Node, how: How): JSX.Element {
       return link(node, how);
     case "emoji": {
       // An emoji without a picture, as after an import, shows its name.
-      const [lost, setLost] = createSignal(false);
+      const [lost, setLost] = createImageFailure();
       const name = `:${node.name}:`;
       return <>{lost() ? name : <img class={styles.emoji} src={emojiUrl(node)} alt={name} title={name} loading="lazy" onError={() => setLost(true)} />}</>;
     }
@@ -163,7 +165,7 @@ function link(node: LinkNode, how: How): JSX.Element {
     isPassive(how) ? (
       <bdi class={styles.link}>{content}</bdi>
     ) : (
-      <Link url={node.url} bare={kind === "bare"}>
+      <Link url={node.url} bare={kind === "bare"} external={how.external}>
         {content}
       </Link>
     );
@@ -192,25 +194,20 @@ function items(list: Extract<Node, { type: "list" }>, how: How): JSX.Element {
   });
 }
 
-/** Return the path of a link to a place that this account knows here; undefined for all other links. */
-function pathHere(url: string): string | undefined {
-  const event = /^https?:\/\/[^/]+(\/events\/(\d+)\/\d+)/.exec(url);
-  if (event) return guilds[event[2] ?? ""] && event[1];
-  // A community keeps its IDs when it moves, so links with its former address lead here too.
-  const to = URL.canParse(url) && linkedPlace(url, new URL(url).origin);
-  if (!to) return undefined;
-  const own = new URL(url).origin === location.origin;
-  const known = to.channel ? (channels[to.channel]?.guild_id ?? "@me") === to.guild && channels[to.channel] : guilds[to.guild];
-  return own || known ? `/${["channels", to.guild, to.channel, to.message].filter(Boolean).join("/")}` : undefined;
-}
-
 /**
  * A link. Places in Hearth open in this window; other pages open beside it and learn nothing about this page.
  * Other sites need a confirmation, unless the link is `bare`: its text is its URL.
  */
-export function Link(props: { url: string; bare?: boolean; class?: string; children: JSX.Element }): JSX.Element {
+export function Link(props: {
+  url: string;
+  bare?: boolean;
+  external?: boolean;
+  class?: string;
+  children: JSX.Element;
+}): JSX.Element {
   const target = createMemo(() => localTarget(props.url));
-  const href = createMemo(() => target()?.path ?? currentUrl(props.url));
+  const href = createMemo(() => target()?.path ?? withPageOrigin(currentUrl(props.url)));
+  const pathHere = createPathHere(() => (props.external ? "" : props.url));
   const openProfile = ({ currentTarget }: { currentTarget: Element }) => {
     showProfile(target()?.id ?? "", undefined, currentTarget);
     leaveDialog(currentTarget);
@@ -225,7 +222,7 @@ export function Link(props: { url: string; bare?: boolean; class?: string; child
   };
   return (
     <Show
-      when={pathHere(props.url)}
+      when={pathHere()}
       fallback={
         <Show when={target()?.kind !== "user"} fallback={<button type="button" class={props.class ?? styles.link} onClick={openProfile}>{props.children}</button>}>
           <a class={props.class ?? styles.link} href={href()} target="_blank" rel="noreferrer noopener" title={href()} dir={props.bare ? "ltr" : undefined} onClick={confirm} onAuxClick={confirm}>

@@ -6,12 +6,13 @@ import { fileName } from "../../../core/messages/media/files.ts";
 import type { Attachment } from "../../../core/api/types.ts";
 import { files as text } from "../../../i18n/files.ts";
 import { Icon } from "../../../ui/Icon.tsx";
+import { saveLink } from "../../shell/saveFile.ts";
 import styles from "./Attachments.module.css";
 
 /** `note` says why the file is not shown, or not in full. */
 export function FileLink(props: { file: Attachment; note?: string }): JSX.Element {
   return (
-    <a class={styles.file} href={saveUrl(props.file.url)} download={fileName(props.file)}>
+    <a class={styles.file} {...saveLink(saveUrl(props.file.url), fileName(props.file))}>
       <Icon name="clip" />
       <span class="unseen">{text.download}</span>
       <span class={styles.name}>

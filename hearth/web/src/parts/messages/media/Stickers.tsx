@@ -1,8 +1,9 @@
 // The stickers of a message.
-import { createSignal, For, type JSX, Show } from "solid-js";
+import { For, type JSX, Show } from "solid-js";
 import { stickerUrl } from "../../../core/api/cdn.ts";
 import type { StickerItem } from "../../../core/api/types.ts";
 import { pickers } from "../../../i18n/pickers.ts";
+import { createImageFailure } from "../../../ui/loading/images.ts";
 import styles from "./Stickers.module.css";
 
 /** `size` is the longest side in CSS pixels. The space is reserved before the picture arrives. */
@@ -18,7 +19,7 @@ export function Stickers(props: { list: StickerItem[] | undefined; size?: number
 
 function Sticker(props: { sticker: StickerItem; size: number }): JSX.Element {
   // Messages keep the name of a deleted sticker.
-  const [gone, setGone] = createSignal(false);
+  const [gone, setGone] = createImageFailure();
   return (
     <Show when={!gone()} fallback={<p class={styles.gone}>{pickers.stickers.gone({ name: props.sticker.name })}</p>}>
       <img

@@ -4,11 +4,13 @@ import { saveUrl } from "../../../core/api/cdn.ts";
 import { common } from "../../../i18n/common.ts";
 import { files as words } from "../../../i18n/files.ts";
 import { IconButton } from "../../../ui/Button.tsx";
+import { coverPage } from "../../../ui/cover.ts";
 import { Icon } from "../../../ui/Icon.tsx";
 import { closeOnBack } from "../../../ui/router.ts";
 import { type Direction, onSwipe, slideOut, type Swipe } from "../../../ui/swipe.ts";
 import { ViewerImage } from "./ViewerImage.tsx";
 import styles from "./Viewer.module.css";
+import { saveLink } from "../../shell/saveFile.ts";
 import type { Picture, Viewing } from "./viewer.ts";
 
 /** Where there is no further picture, the stage moves by this fraction of a swipe. */
@@ -83,6 +85,7 @@ export default function Viewer(props: { viewing: Viewing; onClose: () => void })
     zoom((event.clientX - box.left) / box.width, (event.clientY - box.top) / box.height);
   };
 
+  coverPage();
   onMount(() => {
     dialog.showModal();
     onSwipe(dialog, (direction, target) => (stage.contains(target) ? swipe(direction) : undefined));
@@ -113,7 +116,7 @@ export default function Viewer(props: { viewing: Viewing; onClose: () => void })
         </Show>
         <IconButton icon={zoomed() ? "zoomOut" : "zoomIn"} label={zoomed() ? words.zoomOut : words.zoomIn} onClick={() => zoom()} />
         <Show when={!props.viewing.hideDownload}>
-          <a class={styles.save} href={saveUrl(one().url)} download={one().name} aria-label={words.save} data-tip={words.save}>
+          <a class={styles.save} {...saveLink(saveUrl(one().url), one().name)} aria-label={words.save} data-tip={words.save}>
             <Icon name="download" />
           </a>
         </Show>

@@ -3,7 +3,7 @@ import { saveUrl } from "../../../core/api/cdn.ts";
 import { previewUrl } from "../../../core/messages/media/preview.ts";
 import { common } from "../../../i18n/common.ts";
 import { messages } from "../../../i18n/messages.ts";
-import { saveFrom } from "../../../ui/saveFile.ts";
+import { saveFile } from "../../shell/saveFile.ts";
 import { say } from "../../../ui/toast.tsx";
 import type { Section } from "../../shell/sections.ts";
 
@@ -33,7 +33,7 @@ export function imageItems(row: Element, pressed?: Element): Section {
   const [url, name] = [link?.getAttribute("href"), link?.dataset.image];
   if (!url || !name) return [];
   return [
-    { text: messages.saveImage, icon: "download", run: () => saveFrom(saveUrl(url), name) },
+    { text: messages.saveImage, icon: "download", run: () => saveFile(saveUrl(url), name) },
     "ClipboardItem" in window && { text: messages.copyImage, icon: "picture", fold: "phone", run: () => copyImage(url) },
   ];
 }

@@ -2,9 +2,7 @@
 import { For, type JSX, Show } from "solid-js";
 import { createStore } from "solid-js/store";
 import { createPoll, type PollForm } from "../../../actions/messages/polls.ts";
-import { makeNonce } from "../../../core/api/snowflake.ts";
 import type { Id } from "../../../core/api/types.ts";
-import { serverNow } from "../../../core/time/serverClock.ts";
 import { polls } from "../../../i18n/polls.ts";
 import { channels } from "../../../store/guilds/channels.ts";
 import { Button, IconButton } from "../../../ui/Button.tsx";
@@ -25,11 +23,10 @@ const HOURS = [1, 4, 8, 24, 72, 168, 336];
 export function NewPoll(props: { channelId: Id; onClose: () => void }): JSX.Element {
   const blank = () => ({ text: "", emoji: null });
   const [form, setForm] = createStore<PollForm>({ question: "", answers: [blank(), blank()], hours: 24, multiple: false });
-  const nonce = makeNonce(serverNow(), Math.random);
   const given = () => form.answers.filter((one) => one.text.trim() || one.emoji);
   const ready = () => form.question.trim() !== "" && given().length > 0;
   const consent = watchNotice(props.channelId);
-  const post = sending(() => createPoll(props.channelId, { ...form, answers: given() }, nonce, consent()).then(props.onClose));
+  const post = sending(() => createPoll(props.channelId, { ...form, answers: given() }, consent()).then(props.onClose));
   let list!: HTMLDivElement;
   const focus = (index: number) => [...list.querySelectorAll<HTMLElement>("input[maxlength]")].at(index)?.focus();
   const add = () => {

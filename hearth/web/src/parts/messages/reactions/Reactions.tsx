@@ -9,6 +9,7 @@ import { type Box, boxOf } from "../../../ui/beside.ts";
 import { IconButton } from "../../../ui/Button.tsx";
 import { attempt } from "../../../ui/toast.tsx";
 import styles from "../Message.module.css";
+import { createImageFailure } from "../../../ui/loading/images.ts";
 
 const ReactorsTip = lazy(() => import("./ReactorsTip.tsx"));
 
@@ -17,7 +18,7 @@ const SHOW_AFTER_MS = 350;
 const HIDE_AFTER_MS = 150;
 
 export function EmojiImage(props: { emoji: Emoji }): JSX.Element {
-  const [lost, setLost] = createSignal<Emoji["id"]>();
+  const [lost, setLost] = createImageFailure<Emoji["id"]>();
   return (
     <Show when={props.emoji.id} fallback={<span class={styles.glyph}>{props.emoji.name}</span>}>
       {lost() === props.emoji.id ? `:${props.emoji.name}:` : <img class={styles.glyph} src={emojiUrl(props.emoji)} alt="" loading="lazy" onError={() => setLost(props.emoji.id)} />}

@@ -7,7 +7,6 @@ import type { Channel } from "../../../core/api/types.ts";
 import { messages as texts } from "../../../i18n/messages.ts";
 import { channels, isLive, hasMessageAccess, may } from "../../../store/guilds/channels.ts";
 import { withEphemeral } from "../../../store/messages/ephemeral.ts";
-import { isIdle } from "../../../store/users/idle.ts";
 import { stretches, view } from "../../../store/messages/messages.ts";
 import { outgoingIn } from "../../../store/messages/outbox.ts";
 import { place } from "../../../store/shell/place.ts";
@@ -79,7 +78,7 @@ export function createVisit(opened: Channel, { list, setList, made, shown, first
   const [stuck, setStuck] = createSignal(!away);
   const focused = isReview ? () => false : attention();
   const [failure, setFailure] = createSignal("");
-  const isOnline = () => session.connection === "ready";
+  const isOnline = () => session.connection === "ready" && !session.isSilent;
   // Without a connection, the banner above says what is wrong.
   const trouble = () => isOnline() && failure();
   const [marked, setMarked] = createSignal<string | null>(null);
@@ -325,7 +324,7 @@ export function createVisit(opened: Channel, { list, setList, made, shown, first
       jumpToPresent: present,
       jumpToUnread: async () => (newAfter() ? toFirstNew(false) : undefined),
     });
-    readingIs(id, () => stuck() && focused() && !isIdle());
+    readingIs(id, () => stuck() && focused());
     const sizes = new ResizeObserver(() => {
       anchor.settle();
       if (!away && !making && !anchor.stuck && scroller.clientHeight) stickAtEnd();
@@ -370,7 +369,7 @@ export function createVisit(opened: Channel, { list, setList, made, shown, first
     );
     createEffect(() => {
       const channel = channels[id];
-      if (!channel || isKeptUnread(id) || !focused() || isIdle() || !stretch()?.atEnd) return;
+      if (!channel || isKeptUnread(id) || !focused() || !stretch()?.atEnd) return;
       // The channel's newest ID may be that of a deleted message, which only a current history can tell.
       const isCurrent = isOnline() && isLive(id) && !stretch()?.stale;
       const seen = !stuck() ? cachedEnd() : isCurrent ? channel.last_message_id : lastLoaded();

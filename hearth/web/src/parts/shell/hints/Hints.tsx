@@ -10,6 +10,7 @@ import { Button, IconButton } from "../../../ui/Button.tsx";
 import { Icon } from "../../../ui/Icon.tsx";
 import { install } from "../../../ui/install.ts";
 import { attempt, say } from "../../../ui/toast.tsx";
+import { UnsentNotice } from "../../messages/UnsentNotice.tsx";
 import { CaseNotices } from "../../moderation/reports/Notices.tsx";
 import { offersNewer, reload } from "../update.ts";
 import styles from "./Hints.module.css";
@@ -27,6 +28,7 @@ export default function Hints(): JSX.Element {
   return (
     <>
       <Hint />
+      <UnsentNotice />
       <CaseNotices />
       <Show when={young()} keyed>
         {(guild) => (

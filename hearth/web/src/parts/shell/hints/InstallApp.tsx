@@ -13,7 +13,7 @@ export function InstallApp(): JSX.Element {
   const way = () => {
     if (isApp()) return text.done;
     if (!isApplePhone(navigator.userAgent, navigator.maxTouchPoints)) return canInstall() ? text.hint : text.menu;
-    return text.appleHint({ share: <Icon name="share" size={16} class={styles.icon} /> });
+    return [text.appleHint({ share: <Icon name="share" size={16} class={styles.icon} /> }), " ", text.appleStorage];
   };
   return (
     <section class={styles.part}>

@@ -24,6 +24,8 @@ import { place } from "../../../store/shell/place.ts";
 import { backCloses } from "../../../ui/back.ts";
 import { Badge } from "../../../ui/Badge.tsx";
 import offered from "../../../ui/Choices.module.css";
+import { coverPage } from "../../../ui/cover.ts";
+import { narrow } from "../../../ui/media.ts";
 import { Icon } from "../../../ui/Icon.tsx";
 import { attempt } from "../../../ui/toast.tsx";
 import { channelIcon } from "../../guilds/channels/ChannelTree.tsx";
@@ -131,6 +133,7 @@ export function Switcher(props: { onClose: () => void }): JSX.Element {
     return search() === "pending" ? common.loading : text.nothing;
   };
 
+  coverPage(narrow);
   // `showModal` would restyle the whole page to make it inert. The field keeps the focus by itself.
   onMount(() => {
     if (document.querySelector(":modal")) return dialog.showModal();

@@ -1,5 +1,5 @@
 // Puts the keyboard focus where the user continues, and keeps the open channel's row in view.
-import { usesPushToTalk } from "../../../actions/voice/voiceTalk.ts";
+import { talkKeys } from "../../../actions/voice/voiceTalk.ts";
 import { isForum } from "../../../core/threads/threads.ts";
 import { common } from "../../../i18n/common.ts";
 import { channels } from "../../../store/guilds/channels.ts";
@@ -7,8 +7,6 @@ import { draft, draftOf } from "../../../store/messages/outbox.ts";
 import { isAgeGated } from "../../../store/moderation/ageGate.ts";
 import { chatting, place } from "../../../store/shell/place.ts";
 import { touch } from "../../../ui/media.ts";
-import { own } from "../../../store/voice/voice.ts";
-import { pushKey } from "../../../store/voice/voiceDevice.ts";
 import { isRestored } from "../../../ui/history/entries.ts";
 import { queryAllShown, queryShown } from "../../../ui/queryShown.ts";
 
@@ -27,11 +25,8 @@ const ENTRANCES = [
   '[tabindex="0"]',
 ];
 
-/** Return the code of the push-to-talk key while it is in use, if a focused field would type it instead. */
-export function printableTalkKey(): string | undefined {
-  const isInUse = own.phase !== "none" && usesPushToTalk();
-  return isInUse && !/^(F\d|Control|Shift|Alt|Meta|Caps)/.test(pushKey()) ? pushKey() : undefined;
-}
+/** Return the codes of the push-to-talk keys in use that a focused field would type instead. */
+export const printableTalkKeys = (): string[] => talkKeys().filter((code) => !/^(F\d|Control|Shift|Alt|Meta|Caps)/.test(code));
 
 const visible = (parent: ParentNode, selector: string) =>
   queryAllShown(parent, selector).filter((element) => element.getClientRects().length);
@@ -93,7 +88,11 @@ export function focusConversation(typed = ""): void {
     return bufferTyping(main, content, (text) => deliver(typed + text));
   }
   deliver(typed);
-  if (inForum ? focusFirst(main, [FORUM_FIELD]) : !printableTalkKey() && focusFirst(main, ["[data-edit]", "[data-composer]"]))
+  if (
+    inForum
+      ? focusFirst(main, [FORUM_FIELD])
+      : !printableTalkKeys().length && focusFirst(main, ["[data-edit]", "[data-composer]"])
+  )
     return;
   // Never a button: the next space would join a call, or confirm the user's age.
   const heading = queryShown(main, channels[id] && isAgeGated(id) ? "[data-fills] h2" : "h1");

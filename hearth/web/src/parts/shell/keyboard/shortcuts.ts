@@ -22,7 +22,7 @@ import { timelines } from "../../messages/timeline/controls.ts";
 import { answerCall, showCall } from "../../voice/showCall.ts";
 import { closeDialog, dialog, openDialog } from "../dialogs.ts";
 import { toggleMembers } from "../Header.tsx";
-import { FIELDS, focusConversation, focusNextRegion, printableTalkKey } from "./focus.ts";
+import { FIELDS, focusConversation, focusNextRegion, printableTalkKeys } from "./focus.ts";
 import {
   adjacentChannel,
   adjacentCommunity,
@@ -68,7 +68,7 @@ function markRead(): boolean {
   if (!openChannel()) return false;
   read(activeChannelId());
   void timelines.get(activeChannelId())?.jumpToPresent();
-  if (!touch() && !printableTalkKey()) focusComposer();
+  if (!touch() && !printableTalkKeys().length) focusComposer();
   return true;
 }
 

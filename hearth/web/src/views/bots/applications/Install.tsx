@@ -9,6 +9,7 @@ import { draftOf } from "../../../parts/shell/drafts.ts";
 import { GROUPS, hintOf, wordsOf } from "../../../parts/guilds/roles/permissionWords.ts";
 import { Button } from "../../../ui/Button.tsx";
 import styles from "../../settings/Settings.module.css";
+import { publicOrigin, withPageOrigin } from "../../../store/shell/origins.ts";
 import own from "./Applications.module.css";
 import { Copyable, type Page, saveNow } from "./pieces.tsx";
 
@@ -17,7 +18,7 @@ const text = applications.install;
 /** Opens the link in another tab, so that a token on this page stays visible. */
 export function OpenLink(props: { href: string }): JSX.Element {
   return (
-    <Button icon="popOut" onClick={() => open(props.href, "_blank", "noopener")}>
+    <Button icon="popOut" onClick={() => open(withPageOrigin(props.href), "_blank", "noopener")}>
       {text.open}
     </Button>
   );
@@ -26,8 +27,9 @@ export function OpenLink(props: { href: string }): JSX.Element {
 export function Install({ application }: Page): JSX.Element {
   const chosen = draftOf(`application.${application.id}.permissions`, () => String(installPermissions(application)));
   const bits = () => BigInt(chosen());
-  const link = () => installLink(location.origin, application.id, bits());
-  const keep = () => changeApplication(application.id, { install_params: { scopes: INSTALL_SCOPES, permissions: chosen() } }).then(chosen.clear);
+  const link = () => installLink(publicOrigin(), application.id, bits());
+  const keep = () =>
+    changeApplication(application.id, { install_params: { scopes: INSTALL_SCOPES, permissions: chosen() } }).then(chosen.clear);
   return (
     <>
       <h1>{settings.applicationTabs.add}</h1>

@@ -6,6 +6,7 @@ import { settings } from "../../../i18n/settings.ts";
 import { draftOf } from "../../../parts/shell/drafts.ts";
 import { TextArea } from "../../../ui/Field.tsx";
 import styles from "../../settings/Settings.module.css";
+import { publicOrigin } from "../../../store/shell/origins.ts";
 import { Copyable, type Page, SavedForm, Secret } from "./pieces.tsx";
 
 const text = applications.oauth;
@@ -39,9 +40,9 @@ export function OAuth({ application }: Page): JSX.Element {
       </SavedForm>
       <section class={styles.part}>
         <h2>{text.addresses}</h2>
-        <Copyable label={text.authorize} value={`${location.origin}/oauth2/authorize`} />
-        <Copyable label={text.token} value={`${location.origin}/api/v10/oauth2/token`} />
-        <Copyable label={text.user} value={`${location.origin}/api/v10/users/@me`} />
+        <Copyable label={text.authorize} value={`${publicOrigin()}/oauth2/authorize`} />
+        <Copyable label={text.token} value={`${publicOrigin()}/api/v10/oauth2/token`} />
+        <Copyable label={text.user} value={`${publicOrigin()}/api/v10/users/@me`} />
       </section>
     </>
   );

@@ -10,20 +10,23 @@ import { draftOf } from "../../../parts/shell/drafts.ts";
 import { SelectField } from "../../../ui/Field.tsx";
 import { follow } from "../../../ui/router.ts";
 import styles from "../../settings/Settings.module.css";
+import { publicOrigin } from "../../../store/shell/origins.ts";
 import own from "./Applications.module.css";
 import { BotStatus } from "./BotStatus.tsx";
 import { OpenLink } from "./Install.tsx";
 import { BASE, type Page, Token } from "./pieces.tsx";
 
 const text = applications.start;
-const code = codeOf(location.origin);
-const relay = relayCommands(location.origin);
+const code = () => codeOf(publicOrigin());
+const relay = () => relayCommands(publicOrigin());
 
 function placeOf({ place }: Library): JSX.Element {
-  if (place === "preload") return text.preload({ file: <code>{code.preload.file}</code>, command: <code>{code.preload.command}</code> });
-  if (place === "beside") return text.beside({ file: <code>{code.beside.file}</code>, variable: <code>{code.beside.variable}</code> });
-  if (place === "builder") return text.builder({ name: <code>{code.builder}</code> });
-  if (place === "replace") return text.replace({ name: <code>{code.replace}</code> });
+  if (place === "preload")
+    return text.preload({ file: <code>{code().preload.file}</code>, command: <code>{code().preload.command}</code> });
+  if (place === "beside")
+    return text.beside({ file: <code>{code().beside.file}</code>, variable: <code>{code().beside.variable}</code> });
+  if (place === "builder") return text.builder({ name: <code>{code().builder}</code> });
+  if (place === "replace") return text.replace({ name: <code>{code().replace}</code> });
   return text.before;
 }
 
@@ -42,18 +45,26 @@ function renderSnippet(snippet: Snippet): JSX.Element {
 /** Return the ways to connect a bot: the relay for ready-made ones, then each library. */
 function connectionMethods(): [Method, ...Method[]] {
   const command = [
-    { language: "sh", lines: relay.standIn, hint: () => text.standInHint({ file: <code>{relay.file}</code> }) },
-    { language: "sh", lines: relay.run, hint: () => text.commandHint({ example: <code>{relay.example}</code> }) },
+    { language: "sh", lines: relay().standIn, hint: () => text.standInHint({ file: <code>{relay().file}</code> }) },
+    { language: "sh", lines: relay().run, hint: () => text.commandHint({ example: <code>{relay().example}</code> }) },
   ];
   const compose = [
-    { language: "yaml", lines: composeFile(location.origin), hint: () => text.composeHint({ file: <code>{relay.composeFile}</code> }) },
-    { language: "sh", lines: relay.variables, hint: () => text.variablesHint({ file: <code>{relay.variablesFile}</code> }) },
-    { language: "sh", lines: relay.composeUp, hint: () => text.composeUpHint },
+    {
+      language: "yaml",
+      lines: composeFile(publicOrigin()),
+      hint: () => text.composeHint({ file: <code>{relay().composeFile}</code> }),
+    },
+    { language: "sh", lines: relay().variables, hint: () => text.variablesHint({ file: <code>{relay().variablesFile}</code> }) },
+    { language: "sh", lines: relay().composeUp, hint: () => text.composeUpHint },
   ];
   return [
     { name: text.command, setup: command.slice(0, -1), start: command.slice(-1) },
     { name: text.compose, setup: compose.slice(0, -1), start: compose.slice(-1) },
-    ...libraries(location.origin).map((library) => ({ name: text.ownCode({ library: library.name }), setup: [{ ...library, hint: () => placeOf(library) }], start: [] })),
+    ...libraries(publicOrigin()).map((library) => ({
+      name: text.ownCode({ library: library.name }),
+      setup: [{ ...library, hint: () => placeOf(library) }],
+      start: [],
+    })),
   ];
 }
 
@@ -81,17 +92,24 @@ export function Start(props: Page): JSX.Element {
           <h2>{text.add}</h2>
           <p class="soft">{text.addHint({ link: link("add", text.permissions) })}</p>
           <div class={styles.actions}>
-            <OpenLink href={installLink(location.origin, id, installPermissions(props.application))} />
+            <OpenLink href={installLink(publicOrigin(), id, installPermissions(props.application))} />
           </div>
         </li>
         <li class={styles.part}>
           <h2>{text.connect}</h2>
-          <SelectField label={text.method} options={all.map((one) => [one.name, one.name])} value={method().name} onChange={(event) => chosen.set(event.currentTarget.value)} />
-          <Show when={relay.isLoopback && method() === all[1]}>
-            <p class={own.once}>{text.loopback({ address: <code>{location.origin}</code> })}</p>
+          <SelectField
+            label={text.method}
+            options={all.map((one) => [one.name, one.name])}
+            value={method().name}
+            onChange={(event) => chosen.set(event.currentTarget.value)}
+          />
+          <Show when={relay().isLoopback && method() === all[1]}>
+            <p class={own.once}>{text.loopback({ address: <code>{publicOrigin()}</code> })}</p>
           </Show>
           <For each={method().setup}>{renderSnippet}</For>
-          <p class="soft small">{text.others({ api: <code>{code.api}</code>, link: <a href="/api/docs">{text.reference}</a> })}</p>
+          <p class="soft small">
+            {text.others({ api: <code>{code().api}</code>, link: <a href="/api/docs">{text.reference}</a> })}
+          </p>
         </li>
         <li class={styles.part}>
           <h2>{text.run}</h2>

@@ -11,6 +11,7 @@ import { settings } from "../../../i18n/settings.ts";
 import { confirm } from "../../../parts/shell/dialogs.ts";
 import { draftOf } from "../../../parts/shell/drafts.ts";
 import { guilds } from "../../../store/guilds/guilds.ts";
+import { publicOrigin } from "../../../store/shell/origins.ts";
 import { Button } from "../../../ui/Button.tsx";
 import { copy } from "../../../ui/clipboard.ts";
 import { TextField } from "../../../ui/Field.tsx";
@@ -29,7 +30,7 @@ export default function OwnTemplate(props: { guildId: Id }): JSX.Element {
   const template = () => loaded(found);
   const name = draftOf(`${guildId}.template.name`, () => template()?.name ?? guilds[guildId]?.name ?? "");
   const description = draftOf(`${guildId}.template.description`, () => template()?.description ?? "");
-  const link = () => `${location.origin}/template/${template()?.code}`;
+  const link = () => `${publicOrigin()}/template/${template()?.code}`;
   const { busy, error, send } = sending(async () => {
     mutate(await saveTemplate(guildId, template()?.code, { name: name(), description: description().trim() || null }));
     name.clear();

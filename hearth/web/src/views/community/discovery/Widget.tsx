@@ -8,6 +8,7 @@ import { outside } from "../../../i18n/discovery.ts";
 import { settings } from "../../../i18n/settings.ts";
 import { channelTree, may } from "../../../store/guilds/channels.ts";
 import { guilds } from "../../../store/guilds/guilds.ts";
+import { publicOrigin } from "../../../store/shell/origins.ts";
 import { Button } from "../../../ui/Button.tsx";
 import { copy } from "../../../ui/clipboard.ts";
 import { SelectField, Switch, TextArea, TextField } from "../../../ui/Field.tsx";
@@ -35,7 +36,7 @@ export default function Widget(props: { guildId: Id }): JSX.Element {
   const picture = () => `${path}.png?style=${style()}`;
   const name = () => guilds[guildId]?.name ?? "";
   const html = () => {
-    const image = `<img src="${location.origin}${picture()}" alt="${escaped(name())}">`;
+    const image = `<img src="${publicOrigin()}${picture()}" alt="${escaped(name())}">`;
     return loaded(invite) ? `<a href="${loaded(invite)}">${image}</a>` : image;
   };
   return (
@@ -70,7 +71,7 @@ export default function Widget(props: { guildId: Id }): JSX.Element {
                   </Button>
                 </div>
               </section>
-              <TextField label={text.json} hint={text.jsonHint} readonly value={`${location.origin}${path}.json`} onFocus={(event) => event.currentTarget.select()} />
+              <TextField label={text.json} hint={text.jsonHint} readonly value={`${publicOrigin()}${path}.json`} onFocus={(event) => event.currentTarget.select()} />
             </Show>
           </>
         )}

@@ -16,6 +16,7 @@ import { loaded } from "../../../ui/loaded.ts";
 import { sending } from "../../../ui/sending.ts";
 import { say } from "../../../ui/toast.tsx";
 import settings from "../../settings/Settings.module.css";
+import { publicOrigin } from "../../../store/shell/origins.ts";
 
 const text = welcoming.vanity;
 addFieldWords(welcoming.refusals);
@@ -30,7 +31,7 @@ export default function Vanity(props: { guildId: Id }): JSX.Element {
     say(community.saved);
   });
   const [authority] = createResource(ownAuthority);
-  const link = () => inviteLink(code().trim().toLowerCase(), location.origin, loaded(authority));
+  const link = () => inviteLink(code().trim().toLowerCase(), publicOrigin(), loaded(authority));
   return (
     <form
       class={settings.part}

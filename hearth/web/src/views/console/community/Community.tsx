@@ -8,7 +8,7 @@ import { consoleFrame } from "../../../i18n/console.ts";
 import { consoleCommunities as text } from "../../../i18n/consoleCommunities.ts";
 import { Button } from "../../../ui/Button.tsx";
 import { follow, navigate } from "../../../ui/router.ts";
-import { saveFrom } from "../../../ui/saveFile.ts";
+import { saveFile } from "../../../parts/shell/saveFile.ts";
 import { say } from "../../../ui/toast.tsx";
 import { InvitesOf } from "../Invites.tsx";
 import { ask, Buttons, createCall, Facts, FormDialog, Loaded, Page, Part } from "../pieces.tsx";
@@ -87,7 +87,7 @@ function Overview(props: { of: CommunityDetails; onChange: () => void }): JSX.El
   const [heir, setHeir] = createSignal<string>();
   const erase = () => ask({ ...text.erase, title: text.erase.title({ name }), run: () => consoleCall("erase_deleted_as_operator", { guild }, LONG).then(() => say(text.erase.done)) });
   const remove = () => ask({ ...text.delete, title: text.delete.title({ name }), typed: name, run: () => consoleCall("delete_guild_as_operator", { guild }, LONG).then(() => navigate("/console/communities", { replace: true })) });
-  const download = () => consoleCall<{ download_url: string }>("export_guild_for_download", { guild }, LONG).then((made) => saveFrom(made.download_url));
+  const download = () => consoleCall<{ download_url: string }>("export_guild_for_download", { guild }, LONG).then((made) => saveFile(made.download_url));
   const transfer = () => consoleCall("transfer_guild", { guild, user: heir() }).then(props.onChange);
   return (
     <>

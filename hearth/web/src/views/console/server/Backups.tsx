@@ -8,7 +8,7 @@ import { consoleServer } from "../../../i18n/consoleServer.ts";
 import { today } from "../../../store/time/clock.ts";
 import { Button } from "../../../ui/Button.tsx";
 import { Choice, Switch } from "../../../ui/Field.tsx";
-import { saveFile } from "../../../ui/saveFile.ts";
+import { saveFile } from "../../../parts/shell/saveFile.ts";
 import { attempt } from "../../../ui/toast.tsx";
 import { Buttons, FormDialog, Loaded, Page, Part, Table, Tag } from "../pieces.tsx";
 import type { Name, Settings } from "./fields.ts";

@@ -45,6 +45,7 @@ export default function Voice(): JSX.Element {
                     { title: text.port, number: true, cell: (one) => one.port },
                     { title: text.people, number: true, cell: (one) => one.peers },
                     { title: text.video, number: true, cell: (one) => Math.round((one.video_bitrate ?? 0) / 1000) },
+                    { title: text.uploadLimit, number: true, cell: (one) => (one.upload_limit ? Math.round(one.upload_limit / 1000) : "–") },
                     { title: figures.lag, number: true, cell: (one) => `${Math.round(one.lag_s * 1000)} ms` },
                     { title: figures.memory, number: true, cell: (one) => bytes(one.resident_bytes) },
                     { title: text.restarts, number: true, cell: (one) => one.restarts },

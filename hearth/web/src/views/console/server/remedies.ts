@@ -40,6 +40,7 @@ const OF_ALERT: Record<string, Remedy[]> = {
   "retention": [{ words: "retention", page: "retention" }],
   "public-archive": [],
   "restore": [],
+  "other-copy": [],
   "undo-period": [{ words: "settings", page: "settings" }],
   "expiry-clock": [{ words: "guide", guide: "clock", manual: "operate/deletion.md#wrong-clocks-and-downtime" }],
   "orphaned-messages": [{ words: "guide", guide: "orphans", manual: "operate/restore.md#orphaned-messages" }],

@@ -94,7 +94,7 @@ export interface ServerState {
       kept: string[];
       last: { at: string; backup: string; version: string; failure: string; returned: string[]; returned_count: number; authors_returned: boolean; log_lost: boolean; settings_lost: boolean } | null;
     };
-    voice_processes: { process: string; port: number; peers: number; lag_s: number; resident_bytes: number; restarts: number; video_bitrate?: number }[];
+    voice_processes: { process: string; port: number; peers: number; lag_s: number; resident_bytes: number; restarts: number; video_bitrate?: number; upload_limit?: number }[];
     nodes: ClusterNode[];
   };
 }

@@ -8,6 +8,7 @@ import { Button } from "../../../ui/Button.tsx";
 import { Choice } from "../../../ui/Field.tsx";
 import { hash } from "../../../ui/router.ts";
 import styles from "./Setup.module.css";
+import { saveLink } from "../../../parts/shell/saveFile.ts";
 import { Page } from "./SetupParts.tsx";
 
 export default function Trust(): JSX.Element {
@@ -34,7 +35,7 @@ function Steps(props: { authority: Authority }): JSX.Element {
       </div>
       <ol class={styles.steps}>
         <li>
-          <a href={device() === "ios" ? "/trust/hearth.mobileconfig" : "/trust/hearth.crt"} download={device() === "ios" ? undefined : ""}>
+          <a {...(device() === "ios" ? { href: "/trust/hearth.mobileconfig" } : saveLink("/trust/hearth.crt"))}>
             {text.download}
           </a>
         </li>

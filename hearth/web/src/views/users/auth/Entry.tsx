@@ -30,7 +30,7 @@ type Step = "log" | "create" | "claim" | "reset" | "second" | "closed";
 
 export default function Entry(props: { kind: Kind; code: string }): JSX.Element {
   /** The account of a registration or reset whose response this browser never got. */
-  const unconfirmedName = unconfirmed("account")?.name;
+  const unconfirmedName = unconfirmed()?.name;
   const [ticket, setTicket] = createSignal<Ticket | null>(null);
   const [known, setKnown] = createSignal(props.kind === "login");
   const [username, setUsername] = createSignal(unconfirmedName ?? movingBy(props.code)?.username ?? "");

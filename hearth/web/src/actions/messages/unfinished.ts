@@ -1,0 +1,166 @@
+// Sends the changes to messages that were under way when their page closed, and the edits that got no response.
+import { createSignal } from "solid-js";
+import { abandonChange } from "../../api/abandoned.ts";
+import { type Options, request } from "../../api/client.ts";
+import { newKey } from "../../api/idempotency.ts";
+import { reasonOf, Refusal } from "../../core/api/refusal.ts";
+import { CHANGE_ABANDONED } from "../../core/api/schema.ts";
+import { nonceMs } from "../../core/api/snowflake.ts";
+import type { Id, Message } from "../../core/api/types.ts";
+import { serverNow } from "../../core/time/serverClock.ts";
+import { messages as words } from "../../i18n/messages.ts";
+import { returnToDraft } from "../../store/messages/outbox.ts";
+import { keep, read, readAll } from "../../store/shell/kept.ts";
+import { myId } from "../../store/users/session.ts";
+
+/** After these, the same request can succeed later or with a new session. */
+const RETRIED_STATUSES = [401, 429];
+/** Long enough for a reload. Later, a vote, pin or reaction could undo a choice made on another device. */
+const MAX_CHOICE_AGE_MS = 60_000;
+/** The path of an edit or a deletion. */
+const MESSAGE_PATH = /^\/channels\/(\d+)\/messages\/\d+$/;
+
+interface Change {
+  id: string;
+  method: "PUT" | "PATCH" | "DELETE";
+  body?: { content?: string; archive_consent?: boolean; answer_ids?: unknown[] };
+  /** For an edit, when the message was edited before. */
+  editedAt?: string | null;
+}
+
+/** The changes of this page, whose callers report their failure. */
+const running = new Set<string>();
+
+/** The stored changes that are on their way again, by name. A newer change must not overtake them. */
+const replays = new Map<string, Promise<unknown>>();
+
+/** Aborts the requests of a message's edit, by name. */
+const withdrawals = new Map<string, AbortController>();
+
+/** The number of this page's edits that got no response and wait for the connection. */
+const [failedEdits, setFailedEdits] = createSignal(0);
+export const hasFailedEdits = (): boolean => failedEdits() > 0;
+
+const prefix = () => `unfinished.${myId()}.`;
+
+/** Return whether a change is still the newest one of its path. */
+const isCurrent = (name: string, id: string) => read<Change | null>(name, null)?.id === id;
+
+function withdrawalSignal(name: string, method: Change["method"]): AbortSignal | undefined {
+  if (method !== "PATCH") return undefined;
+  const controller = withdrawals.get(name) ?? new AbortController();
+  withdrawals.set(name, controller);
+  return controller.signal;
+}
+
+/** Return whether any tab has an edit that the server hasn't confirmed. */
+export const hasStoredEdits = (): boolean => Object.values(readAll<Change>(prefix())).some(({ method }) => method === "PATCH");
+
+/** Return whether a request that failed with this error should be sent again later. */
+export function isTemporary(error: unknown): boolean {
+  return error instanceof Refusal && (error.passing || RETRIED_STATUSES.includes(error.status));
+}
+
+/**
+ * Send a change, and keep it in the browser's storage meanwhile. An edit stays there if it gets no response.
+ *
+ * Return undefined if the change is withdrawn, or another tab takes it over.
+ */
+export async function requestDurably<T>(
+  method: Change["method"],
+  path: string,
+  { keepalive, ...details }: Pick<Change, "body" | "editedAt"> & Pick<Options, "keepalive"> = {},
+): Promise<T | undefined> {
+  const name = prefix() + path;
+  const id = newKey();
+  const signal = withdrawalSignal(name, method);
+  const finish = () => {
+    running.delete(id);
+    if (isCurrent(name, id)) keep(name, null);
+  };
+  const earlier = read<Change | null>(name, null);
+  if (earlier && !running.has(earlier.id)) abandonChange(earlier.id);
+  running.add(id);
+  keep(name, { id, method, ...details } satisfies Change);
+  try {
+    if (replays.has(name) && !keepalive) await Promise.allSettled([replays.get(name)]);
+    const result = await request<T>(method, path, { body: details.body, keepalive, signal, changeId: id });
+    finish();
+    return result;
+  } catch (error) {
+    const isTakenOver = error instanceof Refusal && error.code === CHANGE_ABANDONED;
+    if (isTakenOver || signal?.aborted) {
+      running.delete(id);
+      return undefined;
+    }
+    const isUnanswered = error instanceof Refusal && error.status === 0;
+    // Other changes are visibly undone, and repeating them takes no typing.
+    if (method === "PATCH" && isUnanswered) {
+      running.delete(id);
+      setFailedEdits((count) => count + 1);
+    } else {
+      // A closing page can fail its requests, but it runs no more timers.
+      setTimeout(finish, 100);
+    }
+    throw error;
+  }
+}
+
+/** Stop sending the edit of a message, because its author has canceled it. */
+export function withdrawEdit(channelId: Id, messageId: Id): void {
+  const name = `${prefix()}/channels/${channelId}/messages/${messageId}`;
+  if (read<Change | null>(name, null)?.method === "PATCH") keep(name, null);
+  withdrawals.get(name)?.abort();
+  withdrawals.delete(name);
+}
+
+/** Send a stored change unless it could overwrite a newer one. Return what to tell its author, if anything. */
+async function replay(name: string, path: string, { id, method, body, editedAt }: Change): Promise<string | undefined> {
+  const ageMs = Math.abs(serverNow() - nonceMs(id));
+  if (!MESSAGE_PATH.test(path) && ageMs > MAX_CHOICE_AGE_MS) return words.pending.choiceUnknown;
+  try {
+    if (editedAt !== undefined) {
+      const current = await request<Message>("GET", path);
+      if (current.content === body?.content?.trim()) return undefined;
+      if (current.edited_timestamp !== editedAt) return words.pending.changeFailed({ reason: words.pending.editConflict });
+    }
+    if (!isCurrent(name, id)) return undefined;
+    const sent = request(method, path, { body, signal: withdrawalSignal(name, method), changeId: newKey() });
+    replays.set(name, sent);
+    await sent.finally(() => replays.delete(name));
+  } catch (error) {
+    if (isTemporary(error)) throw error;
+    const isGone = method === "DELETE" && error instanceof Refusal && error.status === 404;
+    if (!isGone) return words.pending.changeFailed({ reason: reasonOf(error) });
+  }
+  return undefined;
+}
+
+/** Send the stored changes, and report those that aren't saved. Throw if it has to be tried again. */
+export async function sendUnfinished(report: (text: string) => void): Promise<void> {
+  const start = prefix();
+  for (const [path, change] of Object.entries(readAll<Change>(start))) {
+    if (running.has(change.id)) continue;
+    abandonChange(change.id);
+    const name = start + path;
+    const problem = await replay(name, path, change);
+    // After a logout, the text must not end up in the next user's draft.
+    if (prefix() !== start) return;
+    if (!isCurrent(name, change.id)) continue;
+    if (problem) {
+      const channelId = MESSAGE_PATH.exec(path)?.[1];
+      if (channelId && change.body?.content) returnToDraft(channelId, change.body.content, change.body.archive_consent);
+      report(problem);
+    }
+    keep(name, null);
+  }
+}
+
+/** Send the edits that got no response, including those that fail meanwhile. Throw if it has to be tried again. */
+export async function sendFailedEdits(report: (text: string) => void): Promise<void> {
+  while (hasFailedEdits()) {
+    const count = failedEdits();
+    await sendUnfinished(report);
+    if (failedEdits() === count) setFailedEdits(0);
+  }
+}

@@ -1,0 +1,26 @@
+// The only way to save a file. In the installed iPhone app, a download would open a preview that has no way back.
+import { isAppleApp } from "../../ui/install.ts";
+import { openSaveDialog } from "./SaveDialog.tsx";
+
+/** Time for the browser to begin saving a file. */
+const SAVE_MS = 60_000;
+
+/** Save some data, or the file at a URL. Without `name`, the server names it. */
+export function saveFile(source: Blob | string, name = ""): void {
+  if (isAppleApp() && "share" in navigator) return openSaveDialog(source, name);
+  const href = typeof source === "string" ? source : URL.createObjectURL(source);
+  // Without HTTPS, the app has no share sheet.
+  if (isAppleApp()) window.open(href, "_blank", "noopener");
+  else Object.assign(document.createElement("a"), { href, download: name }).click();
+  if (href !== source) setTimeout(() => URL.revokeObjectURL(href), SAVE_MS);
+}
+
+/** Return the attributes of a link that saves a file. */
+export function saveLink(href: string, name = ""): { href: string; download: string; onClick: (event: Event) => void } {
+  const onClick = (event: Event) => {
+    if (!isAppleApp()) return;
+    event.preventDefault();
+    saveFile(href, name);
+  };
+  return { href, download: name, onClick };
+}

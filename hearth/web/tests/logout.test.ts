@@ -1,0 +1,98 @@
+// @vitest-environment happy-dom
+// A logout takes effect at once on any link, reaches the server eventually, and loses no message without asking.
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { request, useToken } from "../src/api/client.ts";
+import { logOut, lost, resume } from "../src/actions/users/session.ts";
+import { dropQuestion, question } from "../src/parts/shell/dialogs.ts";
+import { askToLogOut } from "../src/parts/users/askToLogOut.ts";
+import { enqueue } from "../src/store/messages/outbox.ts";
+import { keep, read } from "../src/store/shell/kept.ts";
+import { began, myId, session } from "../src/store/users/session.ts";
+import { logIn, TEXT } from "./support/session.ts";
+
+vi.mock("../src/gateway/network.ts");
+vi.mock("../src/gateway/pool.ts");
+
+const http = vi.fn<(url: string, init: RequestInit) => Promise<Response>>();
+const tokensSent = () => http.mock.calls.map(([, init]) => new Headers(init.headers).get("Authorization"));
+
+beforeEach(() => {
+  vi.useFakeTimers();
+  vi.stubGlobal("fetch", http);
+  http.mockReset().mockReturnValue(new Promise(() => {}));
+  localStorage.clear();
+  began("old");
+  useToken("old");
+  logIn();
+});
+
+afterEach(() => void vi.clearAllTimers());
+
+test("a silent server doesn't delay a logout, and the next page revokes the token", async () => {
+  void logOut();
+  expect([session.phase, read("token", null)]).toEqual(["out", null]);
+  await vi.advanceTimersByTimeAsync(1);
+  http.mockClear().mockResolvedValue(new Response(null, { status: 204 }));
+  resume();
+  await vi.advanceTimersByTimeAsync(1);
+  expect([tokensSent(), read("revoking", null)]).toEqual([["old"], null]);
+});
+
+test("only the server's own answer ends the retries, which never use the next user's token", async () => {
+  http.mockRejectedValueOnce(new TypeError("offline"));
+  http.mockResolvedValueOnce(new Response(null, { status: 503 }));
+  http.mockResolvedValueOnce(new Response("Log in to the proxy", { status: 401 }));
+  http.mockResolvedValueOnce(Response.json({ code: 0 }, { status: 401 }));
+  void logOut();
+  useToken("new");
+  await vi.advanceTimersByTimeAsync(60_000);
+  expect([tokensSent(), read("revoking", null)]).toEqual([["old", "old", "old", "old"], null]);
+});
+
+test("other tabs follow without the server", async () => {
+  keep("token", null);
+  keep("revoking", ["old"]);
+  dispatchEvent(new StorageEvent("storage", { key: "hearth.revoking" }));
+  await vi.advanceTimersByTimeAsync(200);
+  expect(session.phase).toBe("out");
+});
+
+test("a tab that wakes up with an ended session leaves the next login and its drafts alone", async () => {
+  keep("token", "new");
+  keep("draft.2.11", "half a thought");
+  http.mockResolvedValue(Response.json({ ended: true }));
+  lost();
+  await vi.advanceTimersByTimeAsync(200);
+  expect([session.phase, read("token", null), read("draft.2.11", null)]).toEqual(["out", "new", "half a thought"]);
+});
+
+test("a logout aborts the changes that are on their way, but not the last read marks", () => {
+  void request("POST", `/channels/${TEXT}/messages`, { key: "5", isRepeatable: true });
+  void request("POST", "/read-states/ack-bulk", { keepalive: true });
+  void logOut();
+  void request("POST", "/auth/login");
+  expect(http.mock.calls.map(([, init]) => init.signal?.aborted)).toEqual([true, false, false]);
+});
+
+test("a stored edit counts as unsent", () => {
+  keep(`unfinished.${myId()}./channels/1/messages/2`, { id: "a", method: "PATCH" });
+  askToLogOut();
+  expect(question()).toBeTruthy();
+  expect(session.phase).not.toBe("out");
+  dropQuestion();
+});
+
+test("nothing is asked without unsent messages", () => {
+  askToLogOut();
+  expect([session.phase, question()]).toEqual(["out", null]);
+});
+
+test.each(["this", "another"])("an unsent message of %s tab needs a confirmation", (tab) => {
+  const message = { nonce: "5", channel_id: TEXT, content: "On my way", at: 0 };
+  if (tab === "this") enqueue(message);
+  else keep("outbox.1.5", message);
+  askToLogOut();
+  expect(session.phase).toBe("in");
+  void question()?.run();
+  expect([session.phase, question(), read("outbox.1.5", null)]).toEqual(["out", null, null]);
+});
