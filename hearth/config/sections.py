@@ -639,9 +639,9 @@ class VoiceConfig(Struct, frozen=True, kw_only=True):
     """
 
     upload_kbps: Kbps = 0
-    """Maximum video bandwidth to all users together, in kbit/s, for a server on a home connection.
-    It is shared equally among the viewers, and bandwidth that one does not need goes to the others.
-    0 means no limit. Audio is never limited: leave about 100 kbit/s for each user in a call. With
+    """Maximum video bandwidth to all users together, in kbit/s. The server also finds its own
+    [upload limit](../install/voice.md#limit-the-video-upload), and the lower one applies. 0 means
+    no ceiling. Audio is never limited: leave about 100 kbit/s for each user in a call. With
     several `processes`, each gets an equal part.
     """
 
@@ -657,7 +657,7 @@ class PushConfig(Struct, frozen=True, kw_only=True):
 
     contact: ContactAddress | None = None
     """Your email address, which push services get with each notification. They write to it if this
-    server causes problems. Apple rejects notifications without a contact. If `http.public_url`
+    server causes problems. Apple may reject notifications without a contact. If `http.public_url`
     is an `https` address with a domain, that address is the default.
     """
 

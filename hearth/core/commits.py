@@ -34,6 +34,7 @@ from hearth.core.guilds.members import Departure, Member
 from hearth.core.guilds.models import Guild, Snapshot
 from hearth.core.guilds.partial import CommitMembers, keep_rows, next_summary
 from hearth.core.guilds.roles import Role
+from hearth.core.idempotency import Receipt
 from hearth.core.imports.bridge.models import (
     BridgeChange,
     BridgeConsent,
@@ -41,6 +42,7 @@ from hearth.core.imports.bridge.models import (
     BridgeMember,
     BridgePair,
     BridgeStream,
+    BridgeTitle,
 )
 from hearth.core.imports.claims.models import (
     AuthorClaim,
@@ -60,7 +62,7 @@ from hearth.core.messages.erasure.models import ErasedMessage, Erasure, MessageC
 from hearth.core.messages.expressions.emojis import Emoji, EmojiImage
 from hearth.core.messages.expressions.stickers import Sticker
 from hearth.core.messages.files.assets import Asset
-from hearth.core.messages.files.attachments import PendingUpload, StoredFile
+from hearth.core.messages.files.attachments import PendingUpload, StoredFile, UploadPart
 from hearth.core.messages.mentions import Mention
 from hearth.core.messages.polls.models import OpenPoll
 from hearth.core.messages.saved.models import SavedMessage
@@ -206,6 +208,7 @@ Entity = (
     | BridgeChange
     | BridgeConsent
     | BridgeMember
+    | BridgeTitle
     | JoinSource
     | FormerName
     | MemberFlag
@@ -253,6 +256,7 @@ Entity = (
     | Asset
     | StoredFile
     | PendingUpload
+    | UploadPart
     | VoiceState
     | VoiceChannel
     | StageInstance
@@ -264,6 +268,7 @@ Entity = (
     | KnownDevice
     | OutboxEntry
     | StreamPosition
+    | Receipt
 )
 """Every type that can be stored or published. A new stored type needs a row here."""
 

@@ -67,6 +67,27 @@ UNKNOWN_UPLOAD = ErrorSpec(
     "Unknown Upload",
     "Request a new upload URL. It expires after a day, and after the file was sent.",
 )
+UPLOAD_CONFLICT = ErrorSpec(
+    0,
+    409,
+    "The upload is at another offset, or a newer request has taken it over",
+    "Read `Upload-Offset` with a `HEAD` request, and continue from there.",
+)
+UPLOAD_STALLED = ErrorSpec(
+    0, 408, "The upload has stalled", "Resume it. The server has kept what arrived."
+)
+INVALID_UPLOAD_OFFSET = ErrorSpec(
+    0, 400, "Upload-Offset is missing or invalid", "Send the offset as a whole number of bytes."
+)
+UNSUPPORTED_TUS_VERSION = ErrorSpec(
+    0, 412, "Tus-Resumable must be 1.0.0", "Send this header with every tus request."
+)
+UNSUPPORTED_UPLOAD_TYPE = ErrorSpec(
+    0,
+    415,
+    "Content-Type must be application/offset+octet-stream",
+    "Send this type with every tus `PATCH` request, whatever the file's own type is.",
+)
 UNKNOWN_ACTION = ErrorSpec(
     0, 404, "Unknown Action", "Check the ID. The time in which it could be undone may be over."
 )
@@ -791,6 +812,32 @@ GIF_SEARCH_IS_DIRECT = ErrorSpec(
     403,
     "This server does not relay GIF searches",
     "Call the provider yourself, with `direct_gifs` from `GET /users/@me/server-config`.",
+)
+
+# Retries
+ALREADY_DONE = ErrorSpec(
+    990401,
+    409,
+    "This request has already taken effect",
+    "Its response is no longer available. Use a new `Idempotency-Key` only to do it again.",
+)
+OUTCOME_UNKNOWN = ErrorSpec(
+    990402,
+    409,
+    "An earlier attempt may have taken effect",
+    "Check whether it did. If not, send the request as a new one.",
+)
+KEY_REUSED = ErrorSpec(
+    990403,
+    422,
+    "This idempotency key belongs to another request",
+    "Send the same body as before, or use a new `Idempotency-Key`.",
+)
+CHANGE_ABANDONED = ErrorSpec(
+    990404,
+    409,
+    "A later request has abandoned this change",
+    "It had no effect. To make the change after all, send it with a new ID.",
 )
 
 ERRORS: dict[str, ErrorSpec] = {

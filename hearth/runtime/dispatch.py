@@ -9,7 +9,8 @@ operation gets the same checks in the same order:
 4. Read the request. This precedes locking, so a slow upload blocks no other call.
 5. Lock the aggregate if the operation commits, and authorize again if the aggregate has changed.
 6. Enforce sanctions such as timeouts and blocks.
-7. Run the handler, and roll back its partial work if it raises `ApiError`.
+7. Reject a change that its client has abandoned, and answer a retry from its receipt.
+8. Run the handler, and roll back its partial work if it raises `ApiError`.
 
 These steps run in the aggregate's leader. Any other process reads the request and forwards it there
 over RPC, unless the operation is a read that a worker can serve from its own replica.
@@ -27,6 +28,7 @@ from msgspec import Raw, Struct
 from hearth.core.cluster.partitions import partition_of
 from hearth.core.errors import MISSING_SCOPE, UNAUTHORIZED, ApiError
 from hearth.core.guilds.partial import PARTIAL_READS
+from hearth.core.idempotency import CHANGE_PARAM, POLICIES
 from hearth.core.messages.files.attachments import Upload
 from hearth.core.operations import (
     ANY_SCOPE,
@@ -43,6 +45,7 @@ from hearth.core.ports.workers import LeaderChangedError, RpcClient
 from hearth.core.rate_limits import RateLimitStatus
 from hearth.core.unsupported_params import reject_unsupported_params
 from hearth.runtime.aggregate import UNCONFIRMED, Aggregate
+from hearth.runtime.idempotency import run_once
 from hearth.runtime.moderation.sanctions import enforce_sanctions
 from hearth.runtime.overload import is_sheddable
 from hearth.runtime.rate_limits import count_call
@@ -495,6 +498,8 @@ async def _run(call: _Call, aggregate: Aggregate, scope: Scope | None) -> object
             scope = cast("GuildScope", _authorize(call, aggregate))
             await enforce_sanctions(scope, operation, content.body)
     reject_unsupported_params(operation.name, content.body)
+    if CHANGE_PARAM in call.params:
+        call.runtime.abandoned_changes.admit(call.caller.user_id, str(call.params[CHANGE_PARAM]))
 
     scope.reason = content.reason
     scope.uploads = content.uploads
@@ -503,9 +508,13 @@ async def _run(call: _Call, aggregate: Aggregate, scope: Scope | None) -> object
         arguments["body"] = content.body
     if operation.query is not None:
         arguments["query"] = content.query
+    policy = POLICIES.get(operation.name)
     with call.runtime.load:
         try:
-            return await operation.handler(scope, **arguments)
+            if policy is None:
+                return await operation.handler(scope, **arguments)
+            run = partial(operation.handler, scope, **arguments)
+            return await run_once(scope, operation, policy, content.body, run)
         except ApiError:
             await scope.rollback.run()
             raise

@@ -71,10 +71,11 @@ from hearth.core.notifications.push.models import StoredDevice
 from hearth.core.outbox import OutboxEntry
 from hearth.core.ports.clock import Clock
 from hearth.core.ports.errors import ConflictError, DatabaseUnavailableError, StorageFullError
-from hearth.core.ports.preconditions import Precondition
+from hearth.core.ports.preconditions import Insert, Precondition
 from hearth.core.ports.workers import CommitBus, LocalPlacement, Placement
 from hearth.core.users.models import ReadState, User
 from hearth.core.visibility import VisibilityIndex
+from hearth.runtime.abandoned_changes import AbandonedChanges
 from hearth.runtime.aggregate import UNCONFIRMED, Aggregate
 from hearth.runtime.caches.applications import ApplicationCache
 from hearth.runtime.caches.archived_threads import ArchivedThreadCache
@@ -95,6 +96,7 @@ from hearth.runtime.outbox import Outbox
 from hearth.runtime.overload import LoadShedder
 from hearth.runtime.partitions import LedPartitions
 from hearth.runtime.presence.directory import PresenceDirectory
+from hearth.runtime.receipts import pending_receipt
 from hearth.runtime.replica_demand import ReplicaDemand
 from hearth.runtime.settings import RuntimeSettings
 from hearth.runtime.state.activity import ActivityTracker
@@ -113,6 +115,7 @@ from hearth.runtime.state.messages import MessageState
 from hearth.runtime.state.notifications import NotificationState
 from hearth.runtime.state.operator import OperatorState
 from hearth.runtime.state.search import SearchState
+from hearth.runtime.state.stamps import StampState
 from hearth.runtime.state.voice import VoiceServices
 from hearth.util.tasks import BackgroundTasks
 
@@ -214,6 +217,7 @@ class Runtime:
 
         # Feature state (runtime/state). A new lock or queue belongs in its feature's class.
         self.activity = ActivityTracker(clock)
+        self.abandoned_changes = AbandonedChanges()
         self.alerts = AlertState()
         self.auth = AuthState()
         self.backups = BackupState(backups)
@@ -228,6 +232,7 @@ class Runtime:
         self.messages = MessageState()
         self.notifications = NotificationState()
         self.operator = OperatorState()
+        self.stamps = StampState()
         self.search = SearchState(search, search_shards)
         self.voice = VoiceServices()
 
@@ -627,8 +632,15 @@ class Runtime:
 
         Like every write method, it raises a 503 if the disk is full.
         """
+        pending = pending_receipt.get()
+        receipt = None if pending is None else pending.match(save)
         try:
-            await self.metadata.commit(save, delete)
+            if pending is None or receipt is None:
+                await self.metadata.commit(save, delete)
+            else:
+                # An insert fails the transaction if another leader has run the same request.
+                await self.metadata.commit([*save, Insert(receipt)], delete)
+                pending.is_open = False
         except StorageFullError as error:
             raise error.to_api_error() from error
         finally:

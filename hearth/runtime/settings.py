@@ -46,6 +46,8 @@ class RuntimeSettings(Struct, kw_only=True):
     """The Discord OAuth2 client ID and secret, for claiming imported messages."""
     origin: str = "http://localhost"
     """The server's base URL for links and files."""
+    public_url: str | None = None
+    """The `origin`, if the operator has set it. Otherwise, each client links to its own."""
     listening: list[str] = []
     """The URLs at which this process accepts connections."""
     data: Path | None = None

@@ -8,17 +8,20 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from hearth.actions.imports.tasks import stop_import_tasks
+from hearth.actions.operator.stamps import renew_at_stop
 from hearth.actions.users.auth.sessions import flush_token_uses
 from hearth.config import Config
 from hearth.core.backups.manifest import MESSAGES_FILE, METADATA_FILE
 from hearth.core.ids import SnowflakeGenerator
 from hearth.core.messages.log import CommitCallback, LogEntry
+from hearth.core.operator.stamps import KEYSPACE_STAMPS
 from hearth.core.ports.clock import Clock
 from hearth.core.ports.workers import CommitBus, LocalPlacement, Placement
 from hearth.runtime.bus import MemoryBus
 from hearth.runtime.future_ids import starting_id
 from hearth.runtime.partitions import LedPartitions
 from hearth.runtime.runtime import Runtime
+from hearth.runtime.stamps import StampLedger, StoreGuard
 from hearth.server.backups.schedule import BackupScheduler
 from hearth.server.imports.sources import configure_imports
 from hearth.server.operator.stored_settings import LiveSettings
@@ -38,7 +41,7 @@ from hearth.store.messages.log import LmdbLog
 from hearth.store.metadata.backends import open_metadata
 from hearth.store.search.fts import FtsIndex
 from hearth.store.search.shards import ShardDirectory
-from hearth.store.secret_key import load_secret_key
+from hearth.store.secret_key import load_secret_key, verify_secret_key
 from hearth.store.transfer.state import get_storage_layout, require_no_transfer
 from hearth.store.upgrades.snapshot import write_data_version
 from hearth.util.clock import SystemClock
@@ -86,6 +89,7 @@ async def open_runtime(
             directory = await open_metadata(data, metadata, fence)
         stack.push_async_callback(directory.close)
         await asyncio.to_thread(addresses.record, "metadata")
+        await verify_secret_key(data, key, directory)
         greatest_id = await directory.greatest_id()
         index = await FtsIndex.open(data / "search.db")
         stack.push_async_callback(run_optional, index.close)
@@ -166,6 +170,7 @@ async def open_runtime(
             compacted[MESSAGES_FILE] = log.compact
         else:
             compacted["search/*.db"] = shards.compact
+            runtime.stamps.keyspace = _create_keyspace_guard(runtime, log)
         compacted["search.db"] = index.compact
         if metadata is None:
             compacted[METADATA_FILE] = directory.compact
@@ -178,8 +183,15 @@ async def open_runtime(
             partial(flush_token_uses, runtime),
             runtime.interactions.flush,
             runtime.read_states.flush,
+            partial(renew_at_stop, runtime),
         )
         yield runtime
+
+
+def _create_keyspace_guard(runtime: Runtime, log: "CassandraLog") -> StoreGuard:
+    from hearth.store.cassandra.stamp import KeyspaceStamp
+
+    return StoreGuard(KeyspaceStamp(log.session), StampLedger(runtime.metadata, KEYSPACE_STAMPS))
 
 
 def _register_cassandra_metrics(metrics: Metrics, log: "CassandraLog") -> None:

@@ -30,6 +30,7 @@ from hearth.actions.operator.account_deletion import finish_deletions
 from hearth.actions.operator.dm_reports import update_report_alert
 from hearth.actions.operator.exports import prune_exports, resume_exports
 from hearth.actions.operator.sso_checks import recheck_identities
+from hearth.actions.operator.stamps import watch_stamps
 from hearth.actions.threads import auto_archive
 from hearth.actions.users import email_queue
 from hearth.actions.users.auth.revoked_sessions import prune_revocations
@@ -44,6 +45,7 @@ from hearth.net.gateway.connection import Gateway
 from hearth.net.gateway.session import RESUME_TIMEOUT_S
 from hearth.net.rest.http_server import HttpServer
 from hearth.runtime import follow_ups, future_ids
+from hearth.runtime.idempotency import prune_receipts
 from hearth.runtime.maintenance import resume_purges, scan_for_orphans, trim_journal
 from hearth.runtime.periodic import run_periodically
 from hearth.runtime.runtime import Runtime
@@ -77,6 +79,7 @@ async def _delete_old_rows(runtime: Runtime) -> None:
     await delete_orphaned_settings(runtime)
     await prune_revocations(runtime)
     await prune_spent_tickets(runtime)
+    await prune_receipts(runtime)
     await prune_stream_positions(runtime)
     await delete_expired_interactions(runtime)
     await delete_expired_reports(runtime)
@@ -94,6 +97,7 @@ LOG_JOBS = (
     Job("imports", _PARTITIONS, supervise_imports),
     Job("alerts", _COORDINATOR, run_alerts),
     # Timers.
+    Job("stamps", _COORDINATOR, watch_stamps),
     Job("polls", _PARTITIONS, end_due_polls),
     Job("threads", _PARTITIONS, auto_archive.maintain_threads, auto_archive.POLL_INTERVAL_S,
         delay_s=STARTUP_DELAY_S),

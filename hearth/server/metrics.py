@@ -121,11 +121,14 @@ def register_voice_metrics(metrics: Metrics, voice: VoiceGateway) -> None:
     each("hearth_voice_resident_bytes", "gauge", "Resident memory of the process.",
          "resident_bytes")  # fmt: skip
     each("hearth_voice_drops_total", "counter",
-         "Datagrams that the system dropped because a buffer was full.", "drops")  # fmt: skip
+         "Datagrams that the media socket failed to send or receive.", "drops")  # fmt: skip
     each("hearth_voice_video_bits_per_second", "gauge", "Video sent to all viewers.",
          "video_bitrate")  # fmt: skip
     each("hearth_voice_capped_viewers", "gauge",
-         "Viewers who get less video because of a configured limit.", "capped_viewers")  # fmt: skip
+         "Viewers who get less video because of a server limit.", "capped_viewers")  # fmt: skip
+    each("hearth_voice_upload_limit_bits_per_second", "gauge",
+         "The machine's upload limit as last found, or 0 if there is none.",
+         "upload_limit")  # fmt: skip
     each("hearth_voice_restarts_total", "counter", "Restarts of the process after it died.",
          "restarts")  # fmt: skip
 

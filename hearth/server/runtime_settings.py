@@ -35,6 +35,7 @@ def build_runtime_settings(config: Config, key: bytes) -> RuntimeSettings:
         reserve_bytes=config.storage.reserve_bytes,
         search_bytes=config.storage.search_bytes,
         origin=_origin(config),
+        public_url=config.http.public_url,
         media=_media_limits(config),
         limits=ContentLimits(
             message_length=config.limits.message_length,

@@ -163,6 +163,7 @@ EXCLUDED_OPERATIONS: dict[str, str] = {
     "show_stats": "takes long; `start_task` runs it",
     "check_storage": "takes long; `start_task` does the same",
     "confirm_clock": "the system time must be checked on the machine",
+    "confirm_data": "the consoles of two copies look alike, so the machine must be checked",
     "confirm_sso_removals": "the group map must be checked in the config file",
     "compact_storage": "takes long; `start_task` does the same",
     "rebuild_search": "`start_task` does the same",

@@ -92,8 +92,11 @@ class InviteeScope(GuildScope):
 
     @classmethod
     async def locate(cls, runtime: Runtime, caller: Principal, params: Params) -> int:
-        with suppress(ApiError):
+        try:
             return await _resolve_guild_id(runtime, params)
+        except ApiError as error:
+            if error.error is not UNKNOWN_INVITE:
+                raise
         invite, _ = await _require_accepted_invite(runtime, caller, str(params["code"]))
         return invite.guild_id
 
@@ -446,6 +449,14 @@ async def _load_active_invites(scope: GuildScope) -> list[Invite]:
         for invite in existing
         if not invite.is_expired(now) and invite.channel_id in channels
     ]
+
+
+async def replay_invite(scope: GuildScope, code: str, body: object) -> InviteObject | None:
+    """Return the invite that an earlier attempt has created, if it still works."""
+    invite = await scope.runtime.metadata.invite(code)
+    if invite is None or invite.is_expired(scope.runtime.wall_ms()):
+        return None
+    return await _render_for_member(scope, invite)
 
 
 async def _render_for_member(

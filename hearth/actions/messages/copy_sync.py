@@ -27,6 +27,7 @@ from hearth.core.errors import ApiError
 from hearth.core.guilds.channels import Channel
 from hearth.core.guilds.models import Guild
 from hearth.core.ids import MAX_ID
+from hearth.core.imports.bridge.models import INBOUND
 from hearth.core.messages.erasure.models import MessageCopy
 from hearth.core.messages.erasure.redaction import as_copy, redact_copy
 from hearth.core.messages.events import MessageUpdate
@@ -130,7 +131,11 @@ async def _record_copies(runtime: Runtime, messages: Iterable[Message]) -> None:
 
 async def _is_imported(runtime: Runtime, row: MessageCopy) -> bool:
     pages = await runtime.metadata.list_imported_pages(row.channel_id, row.id, row.id)
-    return any((row.id,) in struct.iter_unpack(">q", page.ids) for page in pages)
+    if any((row.id,) in struct.iter_unpack(">q", page.ids) for page in pages):
+        return True
+    # The ledger has a bridged message under its ID on Discord.
+    copy = await try_fetch_message(runtime, row.channel_id, row.id)
+    return copy is not None and copy.bridge == INBOUND
 
 
 # On a crash: a job repeats the step.

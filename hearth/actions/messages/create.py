@@ -10,8 +10,6 @@ Webhooks, interactions and forum posts compose and send in separate calls. A sid
 not outlast a rejected request registers its inverse in `scope.rollback`.
 """
 
-import asyncio
-import hashlib
 from collections.abc import Mapping
 
 from msgspec import UnsetType
@@ -39,15 +37,14 @@ from hearth.actions.messages.polls.create import compose_poll, schedule_poll_end
 from hearth.actions.messages.raid_detection import count_newcomer_message
 from hearth.actions.messages.render import (
     WEBHOOK_AUTHOR,
-    await_authorized,
     can_read_content,
     fetch_referenced,
     load_message_users,
     preload_messages,
     render_message,
     try_decode_message,
-    try_load_message,
 )
+from hearth.actions.messages.retries import find_original, get_retry_key, has_lasting_nonce
 from hearth.actions.messages.slow_mode import check_slow_mode, enforce_slow_mode
 from hearth.actions.messages.thread_activity import prepare_thread_for_message, require_unlocked
 from hearth.core.bots.components.messages import get_requested_text, with_components
@@ -89,6 +86,7 @@ from hearth.core.messages.record import encode_record
 from hearth.core.operations import operation
 from hearth.core.permissions import P
 from hearth.core.rate_limits import Rate
+from hearth.runtime.idempotency import check_replay, claim_key
 from hearth.runtime.scopes import ChannelScope, MessageScope
 
 SETTABLE_FLAGS = (
@@ -128,8 +126,7 @@ async def write_message(
     """
     _validate_message(scope, body, files)
     nonce = body.nonce or None
-    if nonce is not None and body.enforce_nonce:
-        key = _nonce_key(scope, nonce)
+    key = key or get_retry_key(scope, body)
     if key is not None:
         return await _write_once(scope, body, files, nonce, key)
     message, referenced = await _compose(scope, body, files)
@@ -145,33 +142,16 @@ async def _write_once(
 ) -> MessageObject:
     """Send a message, or return the one that an earlier request with this nonce created."""
     # Serialize requests with the same nonce, so that a retry finds the first one's message.
-    while (pending := scope.aggregate.call_state.inflight.get(key)) is not None:
-        await asyncio.wait([pending])
-    # Look this up only now: the aggregate may have replaced its call state during the wait.
-    inflight = scope.aggregate.call_state.inflight
-    inflight[key] = asyncio.get_running_loop().create_future()
+    inflight = await claim_key(scope.aggregate, key)
     try:
-        original = await _find_by_nonce(scope, key)
+        original = await find_original(scope, body, key)
         if original is not None:
+            check_replay(scope)
             return await _render_for_author(scope, original, nonce, is_new=False)
         message, referenced = await _compose(scope, body, files)
         return await send_message(scope, message, referenced, nonce, key)
     finally:
         inflight.pop(key).set_result(None)
-
-
-def _nonce_key(scope: ChannelScope, nonce: str | int) -> bytes:
-    identity = f"{scope.channel.id}/{scope.caller.user_id}/{nonce}"
-    return hashlib.blake2b(identity.encode(), digest_size=16).digest()
-
-
-async def _find_by_nonce(scope: ChannelScope, key: bytes) -> Message | None:
-    log = scope.runtime.log
-    await await_authorized(scope, log.preload_nonce(scope.aggregate.id, key))
-    message_id = log.find_nonce(key, scope.runtime.wall_ms())
-    if message_id is None:
-        return None
-    return await try_load_message(scope, message_id)
 
 
 # Validate
@@ -263,8 +243,13 @@ async def _compose(
         scope.runtime.require_log_space()
     if (forwarded := _forward_reference(body)) is not None:
         forward = await compose_forward(scope, body, forwarded)
-        public = writes_in_public(scope, body) or None
-        return replace(forward, public=public, bridge=bridge_mark(scope, body)), None
+        forward = replace(
+            forward,
+            public=writes_in_public(scope, body) or None,
+            bridge=bridge_mark(scope, body),
+            keeps_unread=_follows_unseen(scope, body) or None,
+        )
+        return forward, None
 
     voice = validate_voice_message(scope, body)
     content = await with_usable_emojis(scope, strip_content(body.content))
@@ -319,10 +304,18 @@ async def _compose(
         poll=poll,
         public=writes_in_public(scope, body) or None,
         bridge=bridge_mark(scope, body),
+        keeps_unread=_follows_unseen(scope, body) or None,
     )
     if previews:
         message = with_previews(message, previews)
     return with_components(message, body, interactive=is_interactive(message)), referenced
+
+
+def _follows_unseen(scope: ChannelScope, body: MessageCreateForm) -> bool:
+    """Return whether a message lands behind others that its author never saw."""
+    if body.last_read_id is None:
+        return False
+    return (scope.aggregate.last_id(scope.channel.id) or 0) > int(body.last_read_id)
 
 
 def _resolve_reply(
@@ -399,7 +392,10 @@ async def send_message(
         message.reference or message.mentions or message.attachments or message.interaction
     )
     if author is not None and not needs_lookups:
-        return message_object(message, author, nonce=nonce)  # Fast path for plain text.
+        rendered = message_object(message, author, nonce=nonce)  # Fast path for plain text.
+        if message.keeps_unread:
+            rendered.keeps_unread = True
+        return rendered
     return await _render_for_author(scope, message, nonce, is_new=True)
 
 
@@ -423,11 +419,12 @@ async def store_message(
         await open_dm_for_all(scope)
     elif scope.channel.id not in scope.snapshot.channels:
         await prepare_thread_for_message(scope, message)
-    if message.poll is not None:
+    if message.poll is not None and message.poll.counts is None:  # A bridged one may have ended.
         await schedule_poll_end(runtime, message, message.poll.ends_at_ms)
 
     record = encode_record(message)
     entry = LogEntry(EntryKind.CREATE, message.channel_id, message.id, record, nonce=nonce_key)
+    entry.has_lasting_nonce = has_lasting_nonce(scope)
     event = MessageCreate(message, referenced, nonce)
     if violations := scope.automod_matches:
         location, scope.automod_matches = ViolationLocation(scope.channel, message.id), ()
@@ -454,4 +451,6 @@ async def _render_for_author(
     rendered = render_message(scope, message, referenced, marks, full_content=full_content)
     if nonce is not None:
         rendered.nonce = nonce
+    if message.keeps_unread:
+        rendered.keeps_unread = True
     return rendered

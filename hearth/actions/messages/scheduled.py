@@ -22,7 +22,6 @@ from hearth.actions.messages.files.attachments import (
     prepare_attachments,
 )
 from hearth.actions.messages.render import decode_messages
-from hearth.actions.messages.scheduled_nonces import NonceHistory
 from hearth.core.cluster.partitions import PartitionFilter
 from hearth.core.commits import Entity
 from hearth.core.errors import INVALID_TOKEN, SLOWMODE, UNKNOWN_MESSAGE, ApiError, invalid_form
@@ -115,14 +114,6 @@ async def schedule_message(scope: HumanScope, body: ScheduleCreate) -> Scheduled
     """Schedule a message in a channel where the caller can write."""
     runtime, caller_id = scope.runtime, scope.caller.user_id
     pending = await runtime.metadata.scheduled_messages(caller_id)
-    nonces = await NonceHistory.load(runtime, caller_id)
-    earlier = nonces.find(body)
-    if earlier is not None:
-        # The message may have been sent already. Its files are in the channel then.
-        duplicates = [item for item in pending if item.id == earlier]
-        return render_scheduled_message(
-            runtime, duplicates[0] if duplicates else _from_form(earlier, caller_id, body)
-        )
     runtime.settings.limits.check_message(scope.caller, body.content)
     if len(pending) >= MAX_SCHEDULED_MESSAGES:
         text = f"Must be {MAX_SCHEDULED_MESSAGES} or fewer scheduled messages."
@@ -139,9 +130,23 @@ async def schedule_message(scope: HumanScope, body: ScheduleCreate) -> Scheduled
     # One transaction: a crash leaves either the uploads or the scheduled message.
     rows = [replace(item, scheduled_id=message.id) for item in files.rows]
     async with claim_uploads(runtime, files.used):
-        return await _save_scheduled(
-            scope, message, [*rows, *nonces.add(body, message.id)], files.used
-        )
+        return await _save_scheduled(scope, message, rows, files.used)
+
+
+def get_enforced_nonce(body: ScheduleCreate) -> str | None:
+    """Return the idempotency key that a request's nonce stands for."""
+    return f"{body.channel_id}/{body.nonce}" if body.nonce and body.enforce_nonce else None
+
+
+async def replay_scheduled(
+    scope: HumanScope, id: str, body: ScheduleCreate
+) -> ScheduledMessageObject:
+    """Return the message that an earlier attempt has scheduled."""
+    for message in await scope.runtime.metadata.scheduled_messages(scope.caller.user_id):
+        if message.id == int(id):
+            return render_scheduled_message(scope.runtime, message)
+    # The message may have been sent already. Its files are in the channel then.
+    return render_scheduled_message(scope.runtime, _from_form(int(id), scope.caller.user_id, body))
 
 
 def _from_form(id: int, user_id: int, body: ScheduleCreate) -> ScheduledMessage:
@@ -201,7 +206,7 @@ async def _save_scheduled(
     extra_rows: Sequence[Entity] = (),
     used: Sequence[Entity] = (),
 ) -> ScheduledMessageObject:
-    """Store a message with files and nonce, and delete the uploads that became these files."""
+    """Store a message with its files, and delete the uploads that became these files."""
     rendered = render_scheduled_message(scope.runtime, message)
     events = [ScheduledMessageUpdate(message.user_id, rendered)]
     if scope.caller.token:
@@ -356,8 +361,10 @@ async def post_scheduled(scope: MessageScope, body: ScheduledMessage) -> None:
     started = runtime.make_id()
     try:
         await write_message(scope, form, body.files, key=b"schedule" + body.id.to_bytes(8))
-    except ApiError:
-        raise
+    except ApiError as error:
+        # An interrupted attempt may have posted a message that is deleted by now.
+        if error.error is not UNKNOWN_MESSAGE:
+            raise
     except Exception:
         if not await _is_sent(scope, body, started):
             raise

@@ -138,6 +138,14 @@ async def delete_moderator_note(scope: ModeratorScope, user_id: int, note_id: in
     )
 
 
+async def replay_note(scope: GuildScope, id: str, body: object) -> ModeratorNoteObject | None:
+    """Return the note that an earlier attempt has created."""
+    for note in await _load_notes(scope, int(scope.params["user_id"])):
+        if note.id == int(id):
+            return moderator_note_object(note)
+    return None
+
+
 async def _load_notes(scope: GuildScope, user_id: int) -> list[ModeratorNote]:
     """Return the notes about a user. Raises 50013 if that user is the caller."""
     if user_id == scope.caller.user_id:

@@ -191,18 +191,28 @@ async def _submit(scope: GuildScope, report: Report) -> FiledReportObject:
         )
         raise invalid_form((("category",), "REPORTS_MAX_OPEN", text))
     if report.guild_id is None:
-        return await _submit_to_operators(scope, report)
-    await scope.commit(
-        store_only=[report], events=[ReportsUpdate(ReportSubject.from_report(report))]
-    )
-    fields = asdict(my_report_object(report, scope.guild.name))
-    return FiledReportObject(**fields, has_reader=_has_reviewer(scope, report))
+        async with follow_up(scope, Step("announce_direct_reports", {})) as entries:
+            await scope.runtime.write([report, *entries])
+    else:
+        await scope.commit(
+            store_only=[report], events=[ReportsUpdate(ReportSubject.from_report(report))]
+        )
+    return await _render_filed(scope, report)
 
 
-async def _submit_to_operators(scope: GuildScope, report: Report) -> FiledReportObject:
+async def replay_report(scope: GuildScope, id: str, body: object) -> FiledReportObject | None:
+    """Return the report that an earlier attempt has filed."""
+    for report in await scope.runtime.metadata.list_reports_by_user(scope.caller.user_id):
+        if report.id == int(id):
+            return await _render_filed(scope, report)
+    return None
+
+
+async def _render_filed(scope: GuildScope, report: Report) -> FiledReportObject:
+    if report.guild_id is not None:
+        fields = asdict(my_report_object(report, scope.guild.name))
+        return FiledReportObject(**fields, has_reader=_has_reviewer(scope, report))
     operators = await scope.runtime.metadata.operators()
-    async with follow_up(scope, Step("announce_direct_reports", {})) as entries:
-        await scope.runtime.write([report, *entries])
     has_reader = any(operator.id != report.user_id for operator in operators)
     return FiledReportObject(**asdict(my_report_object(report, "")), has_reader=has_reader)
 

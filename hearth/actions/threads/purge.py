@@ -5,6 +5,7 @@ A thread in which nobody else wrote is deleted. Any other one stays, without its
 
 from collections.abc import Collection, Sequence
 from contextlib import suppress
+from typing import Any
 
 from msgspec import Struct
 from msgspec.structs import replace
@@ -89,6 +90,13 @@ async def remove_thread(scope: GuildScope, id: int, body: ThreadSweep) -> None:
         purge_channels(runtime, [id])
     with suppress(ApiError):  # The disk is full. A flag without a thread is harmless.
         await set_thread_flag(scope, channel.parent_id or 0, id, has_thread=False)
+
+
+async def change_thread(scope: GuildScope, id: int, **fields: Any) -> None:
+    """Set a thread's fields, unless it is gone. The caller holds the guild's lock."""
+    if thread := await _load_thread(scope, id):
+        channel = replace(thread.channel, **fields)
+        await _save_thread(scope, _with_title(channel, channel.name))
 
 
 async def restore_threads(scope: GuildScope, action_ids: Collection[int]) -> None:

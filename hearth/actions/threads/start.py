@@ -5,6 +5,7 @@ from contextlib import AbstractContextManager
 from functools import partial
 from typing import Any
 
+from hearth.actions.messages.bridge import title_mark
 from hearth.actions.messages.thread_activity import (
     MAX_MEMBERS_PER_THREAD,
     eligible_thread_members,
@@ -12,6 +13,7 @@ from hearth.actions.messages.thread_activity import (
     new_thread_members,
 )
 from hearth.actions.threads.update import thread_audit
+from hearth.core.cluster.partitions import partition_of
 from hearth.core.commits import Entity
 from hearth.core.errors import (
     SLOWMODE,
@@ -35,6 +37,7 @@ from hearth.core.threads.models import (
     searchable_name,
 )
 from hearth.runtime.outbox import Step
+from hearth.runtime.receipts import pending_receipt
 from hearth.runtime.scopes import ChannelScope
 
 
@@ -61,6 +64,7 @@ def new_thread(
         auto_archive_duration=minutes or DEFAULT_ARCHIVE_MINUTES,
         archive_changed_ms=now_ms,
         created_at_ms=now_ms,
+        bridged_title_ms=title_mark(scope),
         **fields,
     )
 
@@ -91,7 +95,7 @@ async def start_thread(
         save=save, audit=[thread_audit(None, thread)], events=events, store_only=store_only
     )
     if starter_id:
-        scope.rollback.append(partial(_discard, scope, thread))
+        scope.rollback.append(partial(_discard, scope, thread, _get_receipt_hash()))
     if slowed:
         interval_s, now = scope.channel.rate_limit_per_user, scope.runtime.clock.now()
         scope.runtime.counters.slow_mode.use(_slow_mode_key(scope), 1, 1, now, interval_s)
@@ -104,7 +108,7 @@ def discard_if_interrupted(
     scope: ChannelScope, thread: Channel
 ) -> AbstractContextManager[list[OutboxEntry]]:
     """Surround the creation of a thread and of its first message."""
-    step = Step("discard_empty_thread", {"channel_id": thread.id})
+    step = Step("discard_empty_thread", {"channel_id": thread.id, "receipt": _get_receipt_hash()})
     return scope.runtime.outbox.on_failure(scope.aggregate.id, step)
 
 
@@ -112,14 +116,32 @@ def discard_if_interrupted(
 async def discard_empty_thread(scope: ChannelScope) -> None:
     """Delete a thread whose first message was lost in a crash."""
     await scope.runtime.log.load_heads([scope.channel.id])
-    await _discard(scope, scope.channel)
+    await _discard(scope, scope.channel, str(scope.params.get("receipt", "")))
 
 
-async def _discard(scope: ChannelScope, thread: Channel) -> None:
+async def awaits_discard(scope: ChannelScope, thread_id: int) -> bool:
+    """Return whether a crash has left a thread without its first message."""
+    runtime = scope.runtime
+    for entry in await runtime.metadata.outbox_entries({partition_of(scope.aggregate.id)}):
+        if entry.operation == "discard_empty_thread" and entry.params["channel_id"] == thread_id:
+            return not await runtime.log.page(thread_id, 1)
+    return False
+
+
+def _get_receipt_hash() -> str:
+    pending = pending_receipt.get()
+    return "" if pending is None else pending.receipt.hash.hex()
+
+
+async def _discard(scope: ChannelScope, thread: Channel, receipt_hash: str) -> None:
     """Delete a new thread whose first message the log has failed to store."""
     runtime = scope.runtime
     if runtime.log.last_id(thread.id) is None:
         entries = await runtime.metadata.audit_entries(scope.guild.id, 1, target_id=thread.id)
+        # Without its receipt, a retry creates the thread again.
+        receipt = await runtime.metadata.receipt(bytes.fromhex(receipt_hash))
+        if receipt is not None and receipt.result == str(thread.id):
+            await runtime.write([], [receipt])
         await scope.commit(delete=[thread, *entries], events=[ThreadDelete(thread.id, thread, ())])
 
 

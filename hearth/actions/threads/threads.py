@@ -1,6 +1,6 @@
 """Starts threads, from a message or without one (Discord reference, "Channel resource")."""
 
-from msgspec.structs import replace
+from msgspec.structs import asdict, replace
 
 from hearth.actions.messages.automod import screen_title
 from hearth.actions.messages.render import (
@@ -15,16 +15,18 @@ from hearth.actions.messages.system_messages import (
     step_nonce,
 )
 from hearth.actions.messages.thread_activity import eligible_thread_members
-from hearth.actions.threads.forum_posts import compose_post, publish_post
+from hearth.actions.threads.forum_posts import compose_post, first_messages, publish_post
 from hearth.actions.threads.start import (
+    awaits_discard,
     check_thread_slow_mode,
     discard_if_interrupted,
     new_thread,
     render_new_thread,
     start_thread,
 )
-from hearth.actions.threads.update import set_thread_flag
+from hearth.actions.threads.update import render_current_thread, set_thread_flag
 from hearth.core.errors import (
+    SHUTTING_DOWN,
     SYSTEM_MESSAGE,
     THREAD_EXISTS,
     WRONG_CHANNEL_TYPE,
@@ -138,6 +140,21 @@ async def create_thread_from_message(
             )
             await _post(scope, starter)
     return render_new_thread(scope, thread)
+
+
+async def replay_thread(scope: MessageScope, id: str, body: object) -> ThreadObject | None:
+    """Return the thread or post that an earlier attempt has created."""
+    thread_id = int(id)
+    if await awaits_discard(scope, thread_id):
+        raise ApiError(SHUTTING_DOWN, headers={"Retry-After": "1"})
+    await scope.runtime.archived_threads.load(scope.aggregate, thread_id)
+    inside = MessageScope(scope.runtime, scope.aggregate, scope.caller, {"channel_id": thread_id})
+    inside.authorize()
+    thread = await render_current_thread(inside)
+    if scope.channel.type not in FORUM_TYPES:
+        return thread
+    messages = await first_messages(scope, [thread_id])
+    return PostObject(**asdict(thread), message=messages[0]) if messages else None
 
 
 def _resolve_thread_type(scope: ChannelScope, requested: int | None) -> ChannelType:

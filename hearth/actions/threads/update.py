@@ -8,6 +8,7 @@ from msgspec.structs import replace
 
 from hearth.actions.messages.archive import writes_in_public
 from hearth.actions.messages.automod import screen_title
+from hearth.actions.messages.bridge import title_mark
 from hearth.actions.messages.consumers.unread import catch_up
 from hearth.actions.messages.copy_sync import sync_copies
 from hearth.actions.messages.render import (
@@ -96,6 +97,7 @@ async def update_thread(scope: ChannelScope, body: ChannelPatch) -> ThreadObject
         await screen_title(scope, after)
         in_public = writes_in_public(scope, body)
         after = replace(after, renamed_by=scope.caller.user_id, renamed_in_public=in_public)
+        after = replace(after, bridged_title_ms=title_mark(scope))
     if after.archived and not before.archived:
         after = as_archived(replace(thread, channel=after), now_ms)
     elif "archived" in values or "auto_archive_duration" in values:

@@ -20,6 +20,7 @@ class ServerConfigObject(Struct, kw_only=True):
     public_archive: bool = False
     guild_creators: str = "everyone"
     has_sso: bool = False
+    public_url: str | None = None
 
 
 def server_config_object(settings: RuntimeSettings) -> ServerConfigObject:
@@ -32,6 +33,7 @@ def server_config_object(settings: RuntimeSettings) -> ServerConfigObject:
         public_archive=settings.public_archive,
         guild_creators=settings.guild_creators,
         has_sso=settings.has_sso,
+        public_url=settings.public_url,
     )
 
 

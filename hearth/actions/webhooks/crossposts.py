@@ -6,7 +6,7 @@ from itertools import groupby
 from msgspec import Struct
 from msgspec.structs import replace
 
-from hearth.actions.messages.bridge import derive_bridge_changes
+from hearth.actions.messages.bridge import queue_bridge_changes
 from hearth.actions.messages.consumers.journal import consume_batch, run_consumer
 from hearth.actions.messages.copies import copy_files, with_content_of
 from hearth.actions.messages.copy_sync import follow_journal
@@ -77,6 +77,7 @@ async def step(runtime: Runtime) -> int:
 
 async def derive(runtime: Runtime, rows: list[JournalRow]) -> tuple[list[Entity], list[Entity]]:
     """Bring the copies of all changed messages up to date. Each delivery stores its own row."""
+    await queue_bridge_changes(runtime, rows)  # First, because another guild's delivery can fail.
     changed = {id for row in rows for kind, _, id in row.entries if kind not in _IGNORED_KINDS}
     copies = await runtime.metadata.list_crossposts(sorted(changed))
     for source, group in groupby(copies, lambda item: (item.source_channel_id, item.message_id)):
@@ -87,7 +88,7 @@ async def derive(runtime: Runtime, rows: list[JournalRow]) -> tuple[list[Entity]
             for start in range(0, len(deliveries), DELIVERY_BATCH_SIZE):
                 await _deliver(runtime, deliveries[start : start + DELIVERY_BATCH_SIZE])
     await follow_journal(runtime, rows)
-    return await derive_bridge_changes(runtime, rows), []
+    return [], []
 
 
 # On a crash: a job repeats the step.

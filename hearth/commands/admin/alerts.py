@@ -39,6 +39,16 @@ def confirm_clock(operator: AdminClient, yes: bool) -> None:
     operator.show({}, "Ages now count from the system time.")
 
 
+@click.command("confirm-data")
+@yes_option
+@admin_command
+def confirm_data(operator: AdminClient, yes: bool) -> None:
+    """Accept this server's data after a return to a snapshot, or after a copy has run."""
+    confirm("Permanently delete the files that only newer data or another server uses?", yes)
+    operator.call("confirm_data")
+    operator.show({}, "This server deletes unused files and expired messages again.")
+
+
 @click.command("confirm-removals")
 @click.argument("guild", metavar="COMMUNITY")
 @yes_option

@@ -1,6 +1,12 @@
 """`hearth admin` with all its subcommands."""
 
-from hearth.commands.admin.alerts import alert, confirm_clock, confirm_removals, operators
+from hearth.commands.admin.alerts import (
+    alert,
+    confirm_clock,
+    confirm_data,
+    confirm_removals,
+    operators,
+)
 from hearth.commands.admin.appeals import appeal
 from hearth.commands.admin.authors import author
 from hearth.commands.admin.backups import backup, restore
@@ -20,6 +26,7 @@ from hearth.commands.admin.users import user
 for command in (
     alert,
     confirm_clock,
+    confirm_data,
     confirm_removals,
     operators,
     appeal,

@@ -150,7 +150,7 @@ def _check_clock(location: BucketLocation, started_at: float, written_at: float)
 
 
 async def _check_claim(location: BucketLocation, config: Config) -> list[Finding]:
-    """Check that this server may delete unused files."""
+    """Check who owns the bucket. An outdated copy of the owner raises an alert instead."""
     known = read_bucket_claim(config.server.data)
     if known is None:
         return []
@@ -159,12 +159,9 @@ async def _check_claim(location: BucketLocation, config: Config) -> list[Finding
     try:
         mark = await S3Bucket(location).get(CLAIM_KEY)
         if mark is None or msgspec.json.decode(mark, type=BucketClaim).owner == known.owner:
-            return [Finding("owner", "ok", "This server owns the bucket and deletes unused files.")]
+            return [Finding("owner", "ok", "This server owns the bucket.")]
     except (StorageUnavailableError, msgspec.DecodeError):
         pass
     text = f"Another server owns {location.name}, so this one never deletes unused files."
-    remedy = (
-        "If the other server is gone, stop this server and run: hearth files copy --to"
-        f" {location.name}"
-    )
+    remedy = "If the other server is gone, run `hearth admin confirm-data`."
     return [Finding("owner", "warning", text, remedy)]

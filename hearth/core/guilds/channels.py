@@ -9,6 +9,7 @@ from msgspec import UNSET, Meta, Struct, UnsetType
 from hearth.core.guilds.display_names import name_limits, text_channel_name
 from hearth.core.guilds.member_lists import member_list_id, visibility_key
 from hearth.core.guilds.settings import Setting, requested_values
+from hearth.core.imports.bridge.models import Agreement
 from hearth.core.serialization import Bits, Form, Snowflake, documented_as, timestamp
 from hearth.core.threads.forums import (
     AppliedTags,
@@ -110,10 +111,12 @@ class Overwrite(Struct, frozen=True, gc=False):
 
 
 class ChannelBridge(Struct, frozen=True, gc=False):
-    """The digest of a bridged channel's audience, and an ID from when it went live."""
+    """An ID from when a channel's bridge went live, and the audience that it needs."""
 
     audience: str
+    """Only earlier versions use this digest."""
     since_id: int
+    agreement: Agreement | None = None
 
 
 @wire_name("Channel")
@@ -175,6 +178,8 @@ class Channel(Struct, frozen=True, gc=False, kw_only=True):
     """The user who last renamed a thread. The public archive needs their consent."""
     renamed_in_public: bool = False
     bridge: ChannelBridge | None = None
+    bridged_title_ms: int | None = None
+    """When a thread's title was written, or 0 if its channel wasn't bridged then."""
 
     @property
     def is_thread(self) -> bool:

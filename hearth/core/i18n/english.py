@@ -193,6 +193,8 @@ ENGLISH: Final = Translations(
     ),
     bridge_paused="**The Discord bridge is paused in {channel}.** Messages don't cross until the "
     "owner resumes it under Community settings → Discord bridge.",
+    bridge_attention="**The Discord bridge needs attention in {channel}.** Permissions have "
+    "changed on one side. See Community settings → Discord bridge.",
     claim_code="Your code: **{code}**\n"
     "The account `{account}` at <{server}> asks for your old messages. If this account is yours,"
     " enter the code there within 15 minutes.\n"

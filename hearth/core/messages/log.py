@@ -52,13 +52,11 @@ REMOVALS = frozenset({EntryKind.DELETE, EntryKind.UNMARK, EntryKind.CLEAR, Entry
 NONCE_TTL_MS = 600_000
 """How long a nonce finds its message."""
 
+LASTING_NONCE_TTL_MS = 7 * 86_400_000
+"""The same for a user's message, which a phone can retry days later."""
+
 STEP_NONCE_PREFIX, STEP_NONCE_TTL_MS = b"step/", 90 * 86_400_000
 """The nonce of an outbox step must outlast any delay of its retry."""
-
-
-def nonce_ttl_ms(nonce: bytes) -> int:
-    """Return how long the log keeps a nonce."""
-    return STEP_NONCE_TTL_MS if nonce.startswith(STEP_NONCE_PREFIX) else NONCE_TTL_MS
 
 
 class LogEntry(Struct, gc=False):
@@ -99,6 +97,14 @@ class LogEntry(Struct, gc=False):
     """Whether a full disk accepts this entry, because it frees space or completes a change."""
     has_next: bool = False
     """Whether the next entry shares its transaction. Queue that at once, with `uses_reserve`."""
+    has_lasting_nonce: bool = False
+
+    @property
+    def nonce_ttl_ms(self) -> int:
+        """How long the log keeps the nonce."""
+        if self.nonce is not None and self.nonce.startswith(STEP_NONCE_PREFIX):
+            return STEP_NONCE_TTL_MS
+        return LASTING_NONCE_TTL_MS if self.has_lasting_nonce else NONCE_TTL_MS
 
     def pin_time_ms(self, pins: Sequence[tuple[int, int]]) -> int:
         """Return a timestamp that is unique among `pins`, because clients paginate by it."""

@@ -208,6 +208,8 @@ class Message(Struct, frozen=True, gc=False, cache_hash=True, array_like=True, k
     """True if it was written, and each time edited, while its channel was on the web."""
     bridge: str | None = None
     """Its direction across the bridge to Discord, or the reason why it didn't cross."""
+    keeps_unread: bool | None = None
+    """True if it doesn't mark its channel as read. Only its author may learn this."""
 
     @property
     def by_webhook(self) -> bool:
@@ -293,6 +295,8 @@ class MessageObject(Struct, gc=False, kw_only=True):
     message_snapshots: list[SnapshotObject] | UnsetType = UNSET
     bridge: str | UnsetType = UNSET
     """`inbound` if it came from Discord. Any other value says why it isn't on Discord."""
+    keeps_unread: bool | UnsetType = UNSET
+    """True if sending it left the channel unread. Only the response to its author has this."""
 
 
 NO_EMBEDS = Raw(b"[]")
@@ -550,10 +554,14 @@ class MessageCreateForm(FieldsWithPoll, kw_only=True):
     tts: bool | None = None
     message_reference: ReferenceRequest | None = None
     shared_client_theme: Any = UNSET
+    last_read_id: Snowflake | None = None
+    """The author's read position. If the channel has a newer message, it stays unread."""
     archive_consent: bool = True
     """False if the author saw no notice of a public archive, which then needs their opt-in."""
     bridge_consent: bool = True
     """False keeps the message from crossing a bridge to Discord."""
+    first_attempt_ms: Annotated[int, Meta(ge=0, le=1 << 42)] | None = None
+    """For a retry, the server's time before the first attempt. It covers an expired nonce."""
 
 
 class MessageEdit(MessageFields, kw_only=True):

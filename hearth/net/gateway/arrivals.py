@@ -84,6 +84,7 @@ def dump_session(
         hub.focus.sessions.get(session),
         marks,
         hub.detached.get(session, False),
+        session.confirms,
     )
     if hub.restoration is not None:
         hub.restoration.complete_dump(session, saved)
@@ -105,6 +106,7 @@ def load_session(saved: SavedSession) -> Session:
     session.base, session.sent = saved.base, saved.sent
     session.large_threshold = saved.large_threshold
     session.presence = saved.presence or ONLINE
+    session.confirms = saved.confirms
     return session
 
 

@@ -1,6 +1,7 @@
 """Gateway commands: dispatches each client opcode to its operation and sends the result."""
 
 from contextlib import suppress
+from http import HTTPStatus
 from typing import Any
 
 import msgspec
@@ -19,7 +20,7 @@ from hearth.core.errors import ApiError
 from hearth.core.operations import OPERATIONS, Operation, Principal, operation_of
 from hearth.core.users.presence import PresencePut, parse_presence
 from hearth.core.users.subscriptions import GuildSubscription, SubscribeGuilds
-from hearth.core.voice.models import UpdateVoiceState
+from hearth.core.voice.models import RejoinRefusal, UpdateVoiceState
 from hearth.net.gateway import ready
 from hearth.net.gateway.hub import Hub
 from hearth.net.gateway.protocol import (
@@ -117,6 +118,10 @@ async def handle_command(
     guild_ids = requested_guild_ids(body)
     if isinstance(body, UpdateVoiceState):
         params["endpoint"] = endpoint
+        home_id = body.guild_id or body.channel_id or 0
+        if body.rejoin_session_id and hub.voice.is_elsewhere(session.user_id, home_id):
+            _refuse_rejoin(hub, session, body, "elsewhere")
+            return True
         if not guild_ids:
             await _handle_dm_call(hub, session, caller, params, body)
             return True
@@ -163,7 +168,7 @@ async def _dispatch(
 ) -> bool:
     """Run an operation and send its result. Return False on error.
 
-    Only rate limit errors are reported to the client.
+    Only rate limit errors and refused rejoins are reported to the client.
     """
     op = operation.op or 0
     try:
@@ -205,6 +210,19 @@ def _report_error(
     payload = ready.build_rate_limited(operation.op or 0, body, params.get("guild_id"), exc)
     if payload is not None:
         hub.send(session, payload)
+    if isinstance(body, UpdateVoiceState) and body.rejoin_session_id:
+        if reason := exc.extra.get("rejoin_refusal"):
+            _refuse_rejoin(hub, session, body, reason)
+        elif exc.error.status == HTTPStatus.FORBIDDEN:
+            _refuse_rejoin(hub, session, body, "permission")
+
+
+def _refuse_rejoin(
+    hub: Hub, session: Session, body: UpdateVoiceState, reason: RejoinRefusal
+) -> None:
+    """Tell a client to stop trying."""
+    d = {"session_id": body.rejoin_session_id, "reason": reason}
+    hub.send(session, Payload.from_json("VOICE_REJOIN_REFUSED", _encode(d)))
 
 
 async def _send_members(hub: Hub, session: Session, request: MemberRequestResult) -> None:

@@ -31,6 +31,7 @@ from hearth.net.gateway.login_queue import (
     LoginQueue,
     rank_login,
 )
+from hearth.net.gateway.presence.confirmations import Confirmations
 from hearth.net.gateway.protocol import (
     DECODE_ERROR,
     HEARTBEAT_ACK,
@@ -105,6 +106,7 @@ class Gateway:
         self.rescale(scale)
         self.login_queue = LoginQueue()
         self.read_marks = ReadMarkQueue(runtime)
+        self.confirmations = Confirmations(self.hub, self._request_heartbeat, self.spread_ms)
         self.connections: dict[GatewayConnection, None] = {}
         self.by_session: dict[str, GatewayConnection] = {}
         self.on_close: Callable[[str], None] = lambda key: None
@@ -196,6 +198,7 @@ class Gateway:
 
     def drop(self, session: Session) -> None:
         """End a session permanently. Its user goes offline with the last session."""
+        self.confirmations.on_leave(session)
         self.by_session.pop(session.id, None)
         self.hub.voice.leave(session)
         self.hub.voice.forget(session)
@@ -205,6 +208,7 @@ class Gateway:
 
     def release(self, session: Session) -> list[int]:
         """Release a session to another process. Return the aggregates where it is in voice."""
+        self.confirmations.on_leave(session)
         connection = self.by_session.pop(session.id, None)
         if connection is not None:
             connection.session = None
@@ -261,6 +265,7 @@ class Gateway:
                 self.drop(session)
             elif session.present and away_s > delay_s and not self._is_expected(session, away_s):
                 self.hub.voice.leave(session)
+                self.confirmations.report_silence(session)
                 self.announce(session, gone=True)
                 session.present = False
         self.runtime.presence.sweep()
@@ -270,6 +275,15 @@ class Gateway:
         batch = self._sweep_queue[-self._sweep_size :]
         del self._sweep_queue[-self._sweep_size :]
         self._check(batch)
+
+    def _request_heartbeat(self, session: Session) -> bool:
+        """Send opcode 1 behind a session's events. Return False if it has no connection."""
+        connection = self.by_session.get(session.id)
+        if connection is None:
+            return False
+        self.hub.pump.flush(session)
+        connection.send_control(protocol.HEARTBEAT, b"null")
+        return True
 
     def _is_expected(self, session: Session, away_s: float) -> bool:
         """Return whether a moved session may still resume, as its client hasn't logged in anew."""
@@ -485,6 +499,8 @@ class GatewayConnection(WebSocketConnection):
         elif session is not None and not session.trim():
             logger.info("send buffer overrun session=%s unsent=%d", session.id, session.unsent)
             self.abort()
+        elif session is not None and session.confirms:
+            self.gateway.confirmations.request_if_overdue(session, now - grace_s)
 
     def _end(self, frame: bytes, *, ended: bool) -> None:
         self.transport.write(frame)
@@ -506,6 +522,8 @@ class GatewayConnection(WebSocketConnection):
                 self.send_control(HEARTBEAT_ACK, self._encode_spread(self.gateway.spread_ms()))
                 if session is not None and session.unsent:
                     self.gateway.hub.pump.mark_dirty(session)
+                if session is not None and session.confirms and seq is not None:
+                    self.gateway.confirmations.on_heartbeat(session, seq)
             else:
                 self.close(protocol.INVALID_SEQ)
         elif isinstance(output, ReadMarks):
@@ -536,9 +554,12 @@ class GatewayConnection(WebSocketConnection):
 
     async def _run_command(self, session: Session, command: GatewayCommand) -> bool:
         endpoint = self.gateway.voice_endpoint(session)
+        was_afk = session.presence.afk
         is_valid = self.gateway.delay_presence(session, command) or await handle_command(
             self.gateway.hub, session, command, endpoint
         )
+        if was_afk != session.presence.afk:
+            self.gateway.confirmations.on_sign_of_life(session)
         self.gateway.on_session_changed(session)
         return is_valid
 
@@ -614,6 +635,7 @@ class GatewayConnection(WebSocketConnection):
         )
         session.is_restored = False
         session.large_threshold = request.large_threshold
+        session.confirms = request.confirms and not bot
         presence = request.presence or ONLINE
         if request.compress and self.coding is PLAIN:
             # Libraries also send `compress` beside a transport compression, where it has no effect.
@@ -706,6 +728,7 @@ class GatewayConnection(WebSocketConnection):
         gateway.by_session[session.id] = self
         is_shown = gateway.hub.detached.pop(session, None) is False and session.present
         session.present = True
+        gateway.confirmations.on_attach(session)
         return gateway.hub.presences.attach(session, is_shown=is_shown)
 
     async def _resume(self, request: Resume) -> None:

@@ -103,6 +103,8 @@ class Identify(Struct, frozen=True):
     """Hearth's own field, which orders a crowd's logins: "call", "visible" or "hidden"."""
     cached_parts: frozenset[str] | None = None
     """The hashes of the guild parts that the client has. None if it doesn't cache them."""
+    confirms: bool = False
+    """Whether the client answers heartbeat requests, and sets `afk` when its user is away."""
 
 
 class Resume(Struct, frozen=True):
@@ -183,6 +185,7 @@ class _IdentifyFields(Struct, frozen=True):
     presence: Any = None
     priority: str = ""
     cached_parts: frozenset[str] | None = None
+    confirms: bool = False
 
 
 _identify = msgspec.json.Decoder(_IdentifyFields)
@@ -210,6 +213,7 @@ def parse_identify(d: bytes) -> Identify:
         decoded.capabilities,
         decoded.priority,
         decoded.cached_parts,
+        decoded.confirms,
     )
 
 

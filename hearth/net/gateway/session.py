@@ -164,12 +164,15 @@ class Session:
         "client",
         "coding",
         "cohorts",
+        "confirmed_at",
+        "confirms",
         "detached_at",
         "dirty",
         "events",
         "id",
         "intents",
         "is_restored",
+        "is_silent",
         "is_user",
         "large_threshold",
         "presence",
@@ -219,6 +222,12 @@ class Session:
         """Whether the session counts for its user's presence."""
         self.detached_at = 0.0
         """When the session lost its connection, in monotonic seconds."""
+        self.confirms = False
+        """Whether the client has offered to confirm its events on request."""
+        self.confirmed_at = 0.0
+        """The client is known to have the events before this time, in monotonic seconds."""
+        self.is_silent = False
+        """Whether leaders were told that the client has failed to confirm."""
 
     @property
     def guilds(self) -> list[int]:

@@ -33,6 +33,7 @@ class SavedSession(Struct, array_like=True):
     """The channels whose unread marks were still unsent, with their guilds. None if unknown."""
     has_dropped: bool = False
     """Whether the client lost its connection, as opposed to being asked to reconnect."""
+    confirms: bool = False
 
 
 class RemainingRecords(Protocol):

@@ -9,6 +9,7 @@ here. Permissions and per-route rate limits are checked in `hearth/runtime/dispa
 """
 
 import asyncio
+import re
 from collections.abc import Callable, Mapping
 from functools import lru_cache, partial
 from typing import Any
@@ -23,6 +24,17 @@ from hearth.core.errors import (
     UNAUTHORIZED,
     ApiError,
     invalid_form,
+)
+from hearth.core.idempotency import (
+    CHANGE_HEADER,
+    CHANGE_PARAM,
+    CHANGE_PATTERN,
+    KEY_HEADER,
+    KEY_PARAM,
+    KEY_PATTERN,
+    NO_REPLAY_HEADER,
+    NO_REPLAY_PARAM,
+    takes_key,
 )
 from hearth.core.operations import (
     ANONYMOUS,
@@ -137,6 +149,12 @@ class RestApi:
             params = route.params.copy()  # Cached routes are shared between requests.
         for name in route.context_params:
             params[name] = self._context_param(request, name)
+        if takes_key(operation.name) and (key := request.headers.get(KEY_HEADER)):
+            params[KEY_PARAM] = _parse_idempotency_key(key)
+            if request.headers.get(NO_REPLAY_HEADER) == "1":
+                params[NO_REPLAY_PARAM] = 1
+        if caller.user_id and (change_ids := request.headers.get(CHANGE_HEADER)):
+            params[CHANGE_PARAM] = _parse_change_ids(change_ids)
         read = partial(self._read_request, request, route, caller, params)
         result = await dispatch_request(self._runtime, operation, caller, params, read=read)
         return await self._list_threads(caller, result) if route.lists_threads else result
@@ -274,6 +292,20 @@ def _context_params_for(operation: Operation) -> tuple[str, ...]:
     elif operation.method != "GET" and operation.path.startswith(_ACCOUNT_PATHS):
         names += ["address", "agent", "properties", "language", "fingerprint"]
     return tuple(dict.fromkeys(names))
+
+
+def _parse_idempotency_key(header: str) -> str:
+    if not re.fullmatch(KEY_PATTERN, header):
+        message = "Must be 1 to 255 ASCII characters without spaces."
+        raise invalid_form(((KEY_HEADER,), "STRING_TYPE_REGEX", message))
+    return header
+
+
+def _parse_change_ids(header: str) -> str:
+    if not re.fullmatch(CHANGE_PATTERN, header):
+        message = "Must be 1 to 17 comma-separated IDs of up to 36 letters, digits or hyphens."
+        raise invalid_form(((CHANGE_HEADER,), "STRING_TYPE_REGEX", message))
+    return header
 
 
 def _parse_audit_reason(header: str) -> str:

@@ -16,8 +16,6 @@ from aiohttp.http_exceptions import HttpProcessingError
 from aiohttp.web_protocol import RequestHandler
 from msgspec.structs import replace
 
-from hearth.actions.messages.files.attachments import put_upload, upload_reader
-from hearth.actions.messages.files.direct_uploads import ingest_upload
 from hearth.core.errors import (
     BODY_TOO_LARGE,
     INTERNAL,
@@ -30,24 +28,23 @@ from hearth.core.errors import (
 )
 from hearth.core.i18n.negotiation import get_translations
 from hearth.core.operations import (
-    ANONYMOUS,
     FileDownload,
     OperationResult,
     PngImage,
     Principal,
-    operation_of,
 )
 from hearth.core.ports.errors import OUTAGE_REASONS
 from hearth.core.serialization import encode
 from hearth.net.gateway.connection import Gateway, GatewayConnection
 from hearth.net.gateway.websocket.handshake import parse_handshake, upgrade_connection
 from hearth.net.proxies import FORWARDED_FOR, TrustedProxies, is_local, normalize_ip, rate_limit_key
-from hearth.net.rest import companion, oauth, qr, unsubscribe
+from hearth.net.rest import companion, oauth, qr, unsubscribe, uploads
 from hearth.net.rest.api import RestApi, Route, header_text
 from hearth.net.rest.files import FileRoutes, png_response
 from hearth.net.rest.http_server import ConnectionLimiter
 from hearth.net.rest.identity import IconRoutes
 from hearth.net.rest.invite_preview import INVITE_PATH, load_preview
+from hearth.net.rest.pacing import PacedWriter
 from hearth.net.rest.reference import DOCUMENT_PATHS, cached_document
 from hearth.net.rest.request_log import record_failed_request
 from hearth.net.rest.responses import ApiResponse, error_response, parse_headers, rate_limit_headers
@@ -55,7 +52,6 @@ from hearth.net.rest.static import DIST, SHARE_PATH, StaticRoutes
 from hearth.net.rest.trust_page import TrustPage
 from hearth.net.rest.versions import API_PATH, downgrade_error
 from hearth.net.voice.protocol import VoiceClientInfo
-from hearth.runtime.dispatch import dispatch_operation
 from hearth.runtime.runtime import Runtime
 from hearth.util.addresses import local_ipv4
 from hearth.util.hosts import has_labels
@@ -182,6 +178,8 @@ class HttpApp:
         task: asyncio.Task[None],
     ) -> web.BaseRequest:
         """Create a request with Hearth's body size limit. This is aiohttp's request factory."""
+        if message.method == "GET":
+            writer = PacedWriter(protocol, task.get_loop(), self._proxies, message.headers)
         return web.BaseRequest(
             message,
             payload,
@@ -249,8 +247,9 @@ class HttpApp:
                 return await self._handle_readyz(request.query.get("role")), name
             if path == "/metrics":
                 return await self._handle_metrics(request), name
-            if path.startswith("/upload/") and request.method in ("PUT", "POST"):
-                return await self._handle_upload(request, path.removeprefix("/upload/")), "upload"
+            if path.startswith(uploads.PREFIX):
+                address = rate_limit_key(self.client_ip(request))
+                return await uploads.respond(self.runtime, request, address), "upload"
             if path.startswith(("/cdn/", "/media/")) and request.method in ("GET", "HEAD"):
                 return await self._files.respond(request, path.split("/", 2)[2]), "file"
             if path.startswith(unsubscribe.PREFIX) and request.method in ("GET", "HEAD", "POST"):
@@ -297,7 +296,9 @@ class HttpApp:
     async def page(self, path: str, request: web.BaseRequest) -> web.Response | None:
         """Return a file of the web client, or one that its pages show. Return None for others."""
         if path.startswith(qr.PREFIX):
-            return qr.respond(path, self.runtime.settings.origin, self.trust)
+            peer = normalize_ip(request.remote)
+            used = self._proxies.origin(peer, request.headers, request.scheme, request.host)
+            return qr.respond(path, qr.link_origin(self._public_url, used), self.trust)
         if (page := self.trust.respond(path)) is not None:
             return page
         if (icon := await self._icons.respond(request)) is not None:
@@ -345,18 +346,6 @@ class HttpApp:
         if isinstance(value, PngImage):
             return png_response(value, headers)
         return web.Response(text=value, content_type=route.operation.text_type, headers=headers)
-
-    async def _handle_upload(self, request: web.BaseRequest, name: str) -> web.Response:
-        """Store a reserved upload. A POST confirms that it went directly to the bucket."""
-        if request.method == "POST":
-            await ingest_upload(self.runtime, name)
-            return web.Response(status=200)
-        params = {"upload_filename": name, "address": rate_limit_key(self.client_ip(request))}
-        read = upload_reader(self.runtime, name, request.content.iter_any())
-        await dispatch_operation(
-            self.runtime, operation_of(put_upload), ANONYMOUS, params, read=read
-        )
-        return web.Response(status=200)
 
     # The gateway
 
@@ -493,4 +482,4 @@ def _mark_for_setup(log: str, page: str) -> str:
 
 def _redact_path(path: str) -> str:
     """Return a path without IDs and tokens, for the log."""
-    return re.sub(r"[\w.-]{40,}|\d{6,}", "#", path)
+    return re.sub(r"(?<=^/upload/).+|[\w.-]{40,}|\d{6,}", "#", path)

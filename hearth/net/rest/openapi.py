@@ -12,6 +12,7 @@ import hearth.actions.all  # noqa: F401  # pyright: ignore[reportUnusedImport]
 from hearth import __version__
 from hearth.core.errors import ERRORS
 from hearth.core.events.base import EVENTS, NO_INTENT_REQUIRED, Intent
+from hearth.core.idempotency import KEY_HEADER, KEY_PATTERN, takes_key
 from hearth.core.messages.search.models import SearchResultsObject
 from hearth.core.operations import OPERATIONS, FileDownload, Operation, PngImage, RawBody
 from hearth.core.permissions import permission_names
@@ -40,6 +41,13 @@ REASON_HEADER: Json = {
     "schema": {"type": "string", "maxLength": 4608, "pattern": "^[ -~]*$"},
 }
 
+IDEMPOTENCY_HEADER: Json = {
+    "name": KEY_HEADER,
+    "in": "header",
+    "description": "A random value. A retry with the same value has no second effect.",
+    "schema": {"type": "string", "pattern": KEY_PATTERN},
+}
+
 LIMIT_HEADERS: dict[str, tuple[str, str]] = {
     "X-RateLimit-Limit": ("integer", "Maximum requests in one window of time."),
     "X-RateLimit-Remaining": ("integer", "Remaining requests in this window."),
@@ -64,7 +72,9 @@ ERROR_RESPONSES: dict[int, tuple[str, str]] = {
     401: ("Unknown", "The token is missing or invalid."),
     403: ("Forbidden", "The caller is not allowed to do this. `code` says why."),
     404: ("NotFound", "The object does not exist, or the caller cannot see it."),
+    409: ("Conflict", "An earlier attempt took effect, or may have. `code` says which."),
     413: ("TooLarge", "The body is too large."),
+    422: ("KeyReused", "The idempotency key was used with another body."),
     429: ("RateLimited", "Too many requests. Wait for `retry_after` seconds."),
     503: ("Overloaded", "The server is starting or stopping, or its disk is full. Try again."),
 }
@@ -105,7 +115,7 @@ def build_document() -> Json:
         "components": {
             "schemas": dict(sorted((schemas.named | _error_schemas()).items())),
             "responses": _error_responses(),
-            "parameters": {"Reason": REASON_HEADER},
+            "parameters": {"Reason": REASON_HEADER, "IdempotencyKey": IDEMPOTENCY_HEADER},
             "headers": {
                 name: {"description": description, "schema": {"type": kind}}
                 for name, (kind, description) in (LIMIT_HEADERS | RETRY_HEADERS).items()
@@ -158,6 +168,8 @@ def _operation(operation: Operation, schemas: SchemaBuilder) -> Json:
     }
     if operation.commits and scope.has_snapshot:
         spec["parameters"].append({"$ref": "#/components/parameters/Reason"})
+    if takes_key(operation.name):
+        spec["parameters"].append({"$ref": "#/components/parameters/IdempotencyKey"})
     if operation.body is not None:
         schema = schemas.request_schema(operation.body)
         resolved = schemas.named.get(schema.get("$ref", "").rpartition("/")[2], {})
@@ -227,6 +239,8 @@ def _responses(operation: Operation, schemas: SchemaBuilder) -> Json:
             "content": {"application/json": {"schema": schema}},
         }
     possible = {400, 403, 404, 429, 503}
+    if takes_key(operation.name):
+        possible |= {409, 422}
     own_secret = operation.scope.token_in_path or operation.name in TOKEN_ROUTES
     if own_secret or not issubclass(operation.scope, PublicScope):
         possible.add(401)

@@ -2,10 +2,12 @@
 
 import io
 import re
+from urllib.parse import urlsplit
 
 from aiohttp import web
 
 from hearth.net.rest.trust_page import TrustPage
+from hearth.util.hosts import loopback_address
 
 PREFIX = "/qr/"
 
@@ -16,6 +18,20 @@ _HEADERS = {
     "Content-Security-Policy": "default-src 'none'",
     "X-Content-Type-Options": "nosniff",
 }
+
+
+def link_origin(public_url: str | None, used: str) -> str:
+    """Return the origin of links for other people. The client's `publicOrigin` must agree."""
+    if public_url is None or (_is_loopback(public_url) and not _is_loopback(used)):
+        return used
+    return public_url
+
+
+def _is_loopback(origin: str) -> bool:
+    try:
+        return loopback_address(urlsplit(origin).hostname or "") is not None
+    except ValueError:  # The Host header has brackets around something that is no address.
+        return False
 
 
 def respond(path: str, origin: str, trust: TrustPage) -> web.Response | None:

@@ -7,6 +7,9 @@ from hearth.core.ports.clock import Clock
 RECONNECT_GRACE_S = 5.0
 """A disconnected user counts as away after this long. A page reload takes less."""
 
+MAX_UNCONFIRMED_USE_S = 45.0
+"""How long after its last confirmation a client can be in use: just over a heartbeat interval."""
+
 WRITE_METHODS = frozenset({"POST", "PUT", "PATCH", "DELETE"})
 """HTTP methods that indicate user activity."""
 
@@ -22,7 +25,7 @@ class ActivityTracker:
         self.day = 0
         """The last day on which everyone with a connection was added to `visitors`."""
         self.hooks: list[Callable[[int, float], None]] = []
-        """Called with the user and the last-seen time of a dropped client."""
+        """Called with the user and the last-seen time of a dropped or silent client."""
         self.on_record: Callable[[int], None] | None = None
         """In a cluster, passes activity on to the user's leader."""
 
@@ -40,6 +43,15 @@ class ActivityTracker:
         used.
         """
         self.active_at.pop(user_id, None)
+        self.on_client_silent(user_id, last_seen)
+
+    def on_client_silent(self, user_id: int, last_seen: float) -> None:
+        """Record that a client has confirmed nothing since `last_seen`.
+
+        An action that may have been this client's doesn't prove that another one is in use.
+        """
+        if self.active_at.get(user_id, last_seen) < last_seen + MAX_UNCONFIRMED_USE_S:
+            self.active_at.pop(user_id, None)
         for hook in self.hooks:
             hook(user_id, last_seen)
 

@@ -10,11 +10,13 @@ from msgspec import Struct
 from hearth.config import Config
 from hearth.config.sections import StorageConfig
 from hearth.core.messages.files.blobs import BlobStore
+from hearth.core.operator.stamps import BUCKET_STAMPS
 from hearth.core.ports.errors import (
     StorageOpenError,
     StorageUnavailableError,
     StorageUnreachableError,
 )
+from hearth.runtime.stamps import StampLedger, StoreGuard
 from hearth.store.files.disk import DiskBlobStore
 from hearth.store.files.dual_write import DualWriteBlobStore
 from hearth.store.known_addresses import KnownAddresses
@@ -42,11 +44,15 @@ STARTUP_TIMEOUT_S = 5.0
 
 
 class FileStorage(Struct, frozen=True):
-    """A process's file storage. `previous` is the old backend during a transfer."""
+    """A process's file storage. `previous` is the old backend during a transfer.
+
+    `guard` belongs to `current`, if that is a bucket.
+    """
 
     blobs: BlobStore
     current: "DiskBlobStore | S3BlobStore"
     previous: "DiskBlobStore | S3BlobStore | None" = None
+    guard: StoreGuard | None = None
 
     @property
     def bucket(self) -> "S3Bucket | None":
@@ -56,6 +62,7 @@ class FileStorage(Struct, frozen=True):
     def attach(self, runtime: "Runtime", storage: StorageConfig) -> None:
         """Set up the bucket-only features: export storage, alerts and presigned URLs."""
         current, blobs, previous = self.current, self.blobs, self.previous
+        runtime.stamps.bucket = self.guard
         if not isinstance(current, DiskBlobStore):
             from hearth.server.operator.service_alerts import alert_reporter
 
@@ -111,16 +118,17 @@ async def open_files(
         if transfer is None:
             await _require_disk(config, metadata)
         current = DiskBlobStore(data / "blobs", wall=wall, reserve_bytes=storage.reserve_bytes)
+        guard = None
     else:
-        current = await _open_bucket(
+        current, guard = await _open_bucket(
             config, metadata, wall, keep_until, moving=transfer is not None
         )
     if previous is None:
-        return FileStorage(current, current)
+        return FileStorage(current, current, guard=guard)
     old = _open_secondary(config, previous, metadata, wall, "tmp-former")
     if begins:
         begin_transfer(data)
-    return FileStorage(DualWriteBlobStore(current, old, data), current, old)
+    return FileStorage(DualWriteBlobStore(current, old, data), current, old, guard)
 
 
 def open_worker_files(
@@ -130,7 +138,7 @@ def open_worker_files(
     temp_dir: str,
     hold: Callable[[bytes], Awaitable[None]],
 ) -> FileStorage:
-    """Open the file storage in a worker. Only the leader deletes files."""
+    """Open the file storage in a worker. Only the leader collects unused files."""
     data, files = config.server.data, config.storage.files
     current = _open_secondary(config, files, metadata, wall, temp_dir, hold)
     transfer = get_active_transfer(data)
@@ -183,7 +191,7 @@ def _open_secondary(
     temp_dir: str,
     hold: Callable[[bytes], Awaitable[None]] | None = None,
 ) -> "DiskBlobStore | S3BlobStore":
-    """Open a backend for a process that never deletes files."""
+    """Open a backend for a process that collects no unused files."""
     data, storage = config.server.data, config.storage
     reserve_bytes = storage.reserve_bytes
     if backend == DISK:
@@ -191,22 +199,27 @@ def _open_secondary(
             data / "blobs", wall=wall, reserve_bytes=reserve_bytes, temp_dir=temp_dir
         )
     from hearth.store.files.bucket import S3Bucket
-    from hearth.store.files.bucket_claim import BUCKET_STATE_DIR
+    from hearth.store.files.bucket_claim import BUCKET_STATE_DIR, get_or_create_claim
     from hearth.store.files.s3 import S3BlobStore
 
-    async def never() -> bool:
-        return False
-
+    bucket = S3Bucket(get_bucket_location(storage, backend))
+    guard = _create_guard(bucket, get_or_create_claim(data, backend).owner, metadata)
     return S3BlobStore(
-        S3Bucket(get_bucket_location(storage, backend)),
+        bucket,
         DiskBlobStore(data / "recent", wall=wall, reserve_bytes=reserve_bytes, temp_dir=temp_dir),
         data / BUCKET_STATE_DIR,
         metadata.referenced_blobs,
         wall=wall,
-        may_delete=never,
+        may_delete=guard.is_current,
         cache_bytes=config.media.cache_bytes,
         hold=hold,
     )
+
+
+def _create_guard(bucket: "S3Bucket", owner: str, metadata: SqlMetadataStore) -> StoreGuard:
+    from hearth.store.files.bucket_claim import BucketStamp
+
+    return StoreGuard(BucketStamp(bucket, owner), StampLedger(metadata, BUCKET_STAMPS))
 
 
 def register_bucket_metrics(metrics: Metrics, bucket: "S3Bucket") -> None:
@@ -240,7 +253,7 @@ async def _open_bucket(
     keep_until: float,
     *,
     moving: bool,
-) -> "S3BlobStore":
+) -> tuple["S3BlobStore", StoreGuard]:
     from hearth.store.files.bucket import S3Bucket
     from hearth.store.files.bucket_claim import (
         BUCKET_STATE_DIR,
@@ -260,10 +273,9 @@ async def _open_bucket(
     claim = get_or_create_claim(data, storage.files)
     bucket = S3Bucket(get_bucket_location(storage, storage.files))
     addresses = KnownAddresses(data, storage)
-    owned: bool | None = None
     try:
         async with asyncio.timeout(None if is_new else STARTUP_TIMEOUT_S):
-            owned = await claim_bucket(bucket, claim.owner)
+            await claim_bucket(bucket, claim.owner)
     except (StorageUnavailableError, TimeoutError) as error:
         fault = bucket.fault or classify_bucket_error(bucket.location, error)
         # A server that used the bucket before starts without it: messages need no files.
@@ -277,31 +289,20 @@ async def _open_bucket(
         await asyncio.to_thread(addresses.record, "s3_endpoint")
     if is_new:
         save_bucket_claim(data, claim)
-
-    async def may_delete() -> bool:
-        nonlocal owned
-        if owned is None:
-            owned = await claim_bucket(bucket, claim.owner)
-        if not owned:
-            logger.warning(
-                "unused files not deleted, because another server owns the bucket; if it is gone,"
-                " stop this one and run: hearth files copy --to %s",
-                storage.files,
-            )
-        return owned
-
+    guard = _create_guard(bucket, claim.owner, metadata)
     recent = DiskBlobStore(data / "recent", wall=wall, reserve_bytes=storage.reserve_bytes)
-    return S3BlobStore(
+    blobs = S3BlobStore(
         bucket,
         recent,
         data / BUCKET_STATE_DIR,
         metadata.referenced_blobs,
         wall=wall,
-        may_delete=may_delete,
+        may_delete=guard.is_current,
         # A rollback needs files that were deleted since.
         keeps_all=lambda: wall() < keep_until or (data / SNAPSHOT_DIR).exists(),
         cache_bytes=config.media.cache_bytes,
     )
+    return blobs, guard
 
 
 def _wrong_backend_error(known: str, configured: str) -> StorageOpenError:

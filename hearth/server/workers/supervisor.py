@@ -39,6 +39,7 @@ from hearth.server.workers.reexec import SupervisorHandover, WorkerProcess
 from hearth.server.workers.watchdog import TICK_S, Watchdog, wait_for_signal
 from hearth.util.parent_process import exit_with_parent
 from hearth.util.shared_counters import SharedCounter, create_shared_counters, create_shared_int
+from hearth.util.shared_uplink import uplink_descriptor
 
 logger = logging.getLogger(__name__)
 
@@ -165,6 +166,7 @@ class Supervisor:
         self._watchdogs = [Watchdog() for _ in range(max_children)]
         self._tls_context = create_context()
         self._crashes = create_shared_int()
+        uplink_descriptor()  # It must exist before the first fork.
         self._failures = 0
         self._replaced: list[int] = []
         """The workers whose replacements are ready, during a rolling restart."""

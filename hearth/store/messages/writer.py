@@ -2,6 +2,7 @@
 
 import asyncio
 import logging
+import secrets
 import struct
 import threading
 import time
@@ -22,7 +23,6 @@ from hearth.core.messages.log import (
     EntryKind,
     EntryNotFoundError,
     LogEntry,
-    nonce_ttl_ms,
 )
 from hearth.core.messages.record import add_checksum
 from hearth.core.ports.errors import StorageFullError
@@ -112,7 +112,8 @@ class LogWriter:
         """Set this to end the current commit delay, or to skip the next one."""
         self._running = True
         self._next_disk_check = self._next_reader_check = self._next_full_log = 0.0
-        self._prune_cursor = b""
+        # A full scan takes days. With a fixed start, restarts would keep it from reaching the end.
+        self._prune_cursor = secrets.token_bytes(2)
         """The nonce at which the next search for expired ones begins."""
         self._unpruned = 0
         """Nonces that were added since expired ones were deleted."""
@@ -329,7 +330,7 @@ class LogWriter:
                     done = put(key, add_checksum(key, value), overwrite=False, db=messages)
                     if done and entry.nonce is not None:
                         wall_ms = wall_ms or int(self._wall() * 1000)
-                        expires_ms = wall_ms + nonce_ttl_ms(entry.nonce)
+                        expires_ms = wall_ms + entry.nonce_ttl_ms
                         put(entry.nonce, _pack(entry.id, expires_ms), db=tables.nonces)
                         self._unpruned += 1
                 elif done := txn.get(key, db=messages) is not None:

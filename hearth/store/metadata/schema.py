@@ -21,7 +21,7 @@ from hearth.store.metadata.queries.applications import (
 )
 from hearth.store.metadata.queries.archive import ARCHIVE_CONSENTS
 from hearth.store.metadata.queries.assets import ASSETS
-from hearth.store.metadata.queries.attachments import ATTACHMENTS, UPLOADS
+from hearth.store.metadata.queries.attachments import ATTACHMENTS, UPLOAD_PARTS, UPLOADS
 from hearth.store.metadata.queries.audit_log import AUDIT_LOG
 from hearth.store.metadata.queries.automod import AUTOMOD_RULES
 from hearth.store.metadata.queries.bans import BAN_SWEEPS, BANS
@@ -59,6 +59,7 @@ from hearth.store.metadata.queries.operator import ALERTS, OPERATOR_LOG, STATIST
 from hearth.store.metadata.queries.outbox import OUTBOX, STREAM_POSITIONS
 from hearth.store.metadata.queries.polls import OPEN_POLLS
 from hearth.store.metadata.queries.read_states import MENTIONS, READ_STATES
+from hearth.store.metadata.queries.receipts import RECEIPTS
 from hearth.store.metadata.queries.relationships import (
     DISMISSED_MENTIONS,
     NOTES,
@@ -167,6 +168,7 @@ TABLES: tuple[Table[Any], ...] = (
     ASSETS,
     ATTACHMENTS,
     UPLOADS,
+    UPLOAD_PARTS,
     DECISIONS,
     EMAIL_ADDRESSES,
     QUEUED_EMAILS,
@@ -177,6 +179,7 @@ TABLES: tuple[Table[Any], ...] = (
     VOICE_REMOTES,
     OUTBOX,
     STREAM_POSITIONS,
+    RECEIPTS,
 )
 
 _TABLE_BY_TYPE: dict[type[Struct], Table[Any]] = {table.struct: table for table in TABLES}

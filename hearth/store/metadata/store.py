@@ -48,6 +48,7 @@ from hearth.store.metadata.queries.read_states import (
     ReadStateQueries,
 )
 from hearth.store.metadata.queries.ready import ReadyQueries
+from hearth.store.metadata.queries.receipts import ReceiptQueries
 from hearth.store.metadata.queries.relationships import RelationshipQueries
 from hearth.store.metadata.queries.reports import ReportQueries
 from hearth.store.metadata.queries.retention import RetentionQueries
@@ -59,6 +60,7 @@ from hearth.store.metadata.queries.stickers import StickerQueries
 from hearth.store.metadata.queries.templates import TemplateQueries
 from hearth.store.metadata.queries.threads import ThreadQueries
 from hearth.store.metadata.queries.undo import UndoQueries
+from hearth.store.metadata.queries.user_lookup import UserLookupQueries
 from hearth.store.metadata.queries.users import UserQueries
 from hearth.store.metadata.queries.voice_remotes import VoiceRemoteQueries
 from hearth.store.metadata.queries.webhooks import WebhookQueries
@@ -116,6 +118,7 @@ class SqlMetadataStore(
     PollQueries,
     DmQueries,
     ReadStateQueries,
+    ReceiptQueries,
     ReportQueries,
     RetentionQueries,
     SanctionQueries,
@@ -128,6 +131,7 @@ class SqlMetadataStore(
     ThreadQueries,
     TemplateQueries,
     UndoQueries,
+    UserLookupQueries,
     UserQueries,
     WebhookQueries,
     WelcomeQueries,

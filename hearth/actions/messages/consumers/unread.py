@@ -109,7 +109,8 @@ async def derive(runtime: Runtime, rows: list[JournalRow]) -> tuple[list[Entity]
             if aggregate_id is None:
                 continue
             is_local = message.via is None and message.bridge != INBOUND
-            if key in created and is_local and message.type != MessageType.POLL_RESULT:
+            marks_read = is_local and not message.keeps_unread
+            if key in created and marks_read and message.type != MessageType.POLL_RESULT:
                 read[message.author_id, channel_id] = message.id
             targets = message.mentions + message.mention_roles
             is_written = message.type in USER_MESSAGE_TYPES

@@ -31,6 +31,8 @@ async def collect_files(runtime: Runtime) -> int:
     Attachments are collected only in partitions whose journal consumer has caught up, because until
     then they can look unattached.
     """
+    if not await runtime.stamps.matches_messages():
+        return 0
     before_ms = runtime.expiry_clock.now_ms() - int(UPLOAD_TTL_S * 1000)
     deleted = 0
     while expired := await runtime.metadata.expired_uploads(before_ms, _BATCH_SIZE):
@@ -67,6 +69,8 @@ async def collect_blobs(runtime: Runtime) -> int:
     if not runtime.partitions.coordinating.is_set():
         return 0
     if await runtime.metadata.markers(ORPHAN_MARKER):  # SQL lacks their files too.
+        return 0
+    if not await runtime.stamps.matches_messages():
         return 0
     cutoff = await _references_complete_until(runtime) - BLOB_GRACE_S
     deleted, snapshots = 0, await search_snapshot_blobs(runtime)

@@ -124,4 +124,5 @@ class EventReminder(UserEvent):
             "title": notice.title,
             "body": notice.body,
             "silent": notice.silent,
+            "sent_at": notice.at_ms,
         }

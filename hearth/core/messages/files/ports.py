@@ -38,9 +38,9 @@ class DirectTransfer(Protocol):
         ...
 
     async def delete(self, name: str) -> None:
-        """Delete an uploaded object, if it exists."""
+        """Delete an uploaded object, if it exists and this data may delete in the bucket."""
         ...
 
     def names(self) -> AsyncIterator[str]:
-        """Yield the names of all uploads in the bucket; none if another server owns the bucket."""
+        """Yield the names of all uploads in the bucket; none if this data may not delete there."""
         ...

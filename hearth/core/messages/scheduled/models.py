@@ -15,7 +15,7 @@ MAX_SCHEDULED_MESSAGES = 100
 """Maximum waiting messages per user."""
 
 NONCES_SETTING = 17
-"""The kind of `UserSetting` with a user's recent nonces of scheduled messages."""
+"""The kind of `UserSetting` in which earlier versions stored the nonces of scheduled messages."""
 
 
 @wire_name("ScheduledMessage")

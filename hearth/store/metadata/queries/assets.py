@@ -16,7 +16,10 @@ BLOB_COLUMNS = (
     ("kept_blobs", "blob"),
     ("report_files", "blob"),
 )
-"""Every table and column that refers to a blob."""
+"""Every table and column that refers to a lasting blob."""
+
+_TEMPORARY_BLOB_COLUMNS = (("upload_parts", "blob"),)
+"""Garbage collection spares these blobs. Backups and checks omit them: they can go at any time."""
 
 
 def referenced_blobs(connection: SqlConnection, after: bytes, limit: int) -> list[bytes]:
@@ -48,7 +51,7 @@ class AssetQueries(BaseQueries):
             return {
                 blob
                 for blob in requested
-                for table, column in BLOB_COLUMNS
+                for table, column in (*BLOB_COLUMNS, *_TEMPORARY_BLOB_COLUMNS)
                 if connection.one(f"SELECT 1 FROM {table} WHERE {column} = ? LIMIT 1", (blob,))  # noqa: S608
             }
 

@@ -129,6 +129,15 @@ class ClaimQueries(BaseQueries):
 
         return await self._database.read(read)
 
+    async def list_former_members(self, thread_id: int) -> list[FormerAccess]:
+        """Return the authors who belonged to a private thread at the source."""
+        clause = "WHERE channel_id = ? AND thread = 1 ORDER BY author_id"
+        return await self._many(FORMER_ACCESS, clause, thread_id)
+
+    async def list_guild_claims(self, guild_id: int) -> list[AuthorClaim]:
+        """Return all claims in a guild."""
+        return await self._many(CLAIMS, "WHERE guild_id = ? ORDER BY author_id", guild_id)
+
     async def list_former_access(self, author_id: int) -> list[FormerAccess]:
         """Return an author's overwrites and private threads."""
         return await self._many(FORMER_ACCESS, "WHERE author_id = ? ORDER BY channel_id", author_id)
