@@ -35,7 +35,7 @@ help:
 	@echo "make test-slow  run the slow tests; a selection: SUBJECT='voice cluster'"
 	@echo "make test-rotation  run one turn of the tests' further variants; another: TURN=3"
 	@echo "make quick   run tests of any tier, installing no programs: ARGS='tests/unit/server/test_config.py'"
-	@echo "make format  format the Python code"
+	@echo "make format  format the server and the web client"
 	@echo "make check   check format, lint, style and types"
 	@echo "make tables  write the generated pages of the documentation"
 	@echo "make translations  update the catalogs; list what a language lacks: ARGS=ru"
@@ -101,7 +101,7 @@ test-slow: $(DEV) $(WEB)
 test-rotation:
 	@$(MAKE) --no-print-directory test-slow OPTIONS='--rotation $(TURN:%=--turn=%) $(OPTIONS)'
 
-quick: $(DEV)
+quick: $(DEV) $(if $(findstring tests/e2e,$(ARGS)),$(WEB))
 	@$(BIN)/pytest -q $(or $(ARGS),--tier=fast tests/unit tests/actions --ignore=tests/unit/tooling/test_web_client.py)
 
 format: $(DEV) $(WEB)

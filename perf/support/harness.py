@@ -186,11 +186,12 @@ class Server(PinnedProcess):
         port: int,
         speaks: bool = True,
         cores: Sequence[int] = (SERVER_CORE,),
+        host: str = "127.0.0.1",
         **options: Any,
     ) -> None:
         self.begun = time.monotonic()
         super().__init__(command, *cores, **options)
-        self.name, self.host, self.port = name, "127.0.0.1", port
+        self.name, self.host, self.port = name, host, port
         try:
             while speaks and not self.line(60).startswith("ready http"):
                 pass

@@ -39,6 +39,7 @@ _RESTART = "a clean restart with 10,000 online"
 _CRASH = "kill -9 with 10,000 online"
 _UPGRADE = "a restart with a new client, 10,000 online"
 _VISIT = "a first visit until it is quiet, with the offline copy"
+_UPLINK = "audio lost or late, and frame rate, worst viewer"
 _YEAR = "1 million messages, 10,000 files"
 _COSTS = "CPU of leaders / workers / Cassandra / PostgreSQL / Valkey"
 _TUNNEL = "HTTPS only, {}: Chromium / Firefox"
@@ -144,11 +145,44 @@ METRICS = {
     "stream.audio": MetricLabel(
         VOICE, "stream on a full uplink, with a limit", "audio lost or late", "%"
     ),
-    "stream.audio_unlimited": MetricLabel(
-        VOICE, "stream on a full uplink, without a limit", "audio lost or late", "%"
+    "stream.uplink_long": MetricLabel(
+        VOICE, "full uplink that queues 300 ms, no setting: first 15 s / later", _UPLINK, ""
+    ),
+    "stream.uplink_short": MetricLabel(
+        VOICE, "full uplink that queues 20 ms, no setting: first 15 s / later", _UPLINK, ""
+    ),
+    "stream.uplink_halved": MetricLabel(
+        VOICE, "full uplink that halves for 30 s, no setting: first 15 s / later", _UPLINK, ""
+    ),
+    "stream.uplink_fast": MetricLabel(
+        VOICE, "fast uplink, two viewers with 1 Mbit/s", "the others' stream", ""
     ),
     "restart.browser": MetricLabel(
         VOICE, "clean restart, 10,000 online: WebRTC / WebSocket", "silence in Chromium", "s"
+    ),
+    "speech.pesq": MetricLabel(
+        VOICE, "10% loss in bursts: at Chromium / at Firefox", "speech quality", "PESQ"
+    ),
+    "speech.concealed": MetricLabel(
+        VOICE,
+        "10% loss in bursts: at Chromium / at Firefox / at the talker",
+        "concealed audio",
+        "%",
+    ),
+    "speech.delay": MetricLabel(
+        VOICE, "speech on a clean link", "delay added to a bare call", "ms"
+    ),
+    "speech.delay.loss": MetricLabel(
+        VOICE,
+        "10% loss in bursts, at the listener / the talker",
+        "delay added to a bare call",
+        "ms",
+    ),
+    "speech.sync": MetricLabel(
+        VOICE, "cameras and a stream, the worst of six cases", "sound behind the picture", "ms"
+    ),
+    "speech.silence": MetricLabel(
+        VOICE, "a change of network: Chromium / Firefox / WebSocket", "silence", "s"
     ),
     "tunnel.join": MetricLabel(VOICE, _TUNNEL.format("first join"), "click to first sound", "s"),
     "tunnel.delay": MetricLabel(
@@ -184,6 +218,18 @@ METRICS = {
     "interactions.heap": MetricLabel(
         CLIENT, "500 channel switches, compared with 50", "JavaScript heap", "×"
     ),
+    **{
+        f"commute.{key}": MetricLabel(CLIENT, f"phone on the move: {case}", *label)
+        for key, case, *label in (
+            ("network", "change of network", "until a new message shows", "s"),
+            ("locked", "just locked, DM / call", "until the push", "s"),
+            ("text", "eight photos uploading at 1 Mbit/s", "until a text arrives", "s"),
+            ("photo", "camera photo", "bytes sent, relative to the file", "×"),
+            ("resume", "upload cut twice", "bytes sent, relative to the file", "×"),
+            ("unsent", "silent link", "until a message is marked as unsent", "s"),
+            ("once", "lost response, reopened 11 minutes later", "copies posted", "messages"),
+        )
+    },
     "scroll.task": MetricLabel(CLIENT, "fast scroll through 12,000 messages", "longest task", "ms"),
     **{
         f"crowd.{key}": MetricLabel(WORKERS, f"100,000 people on six workers, {phase}", *label)

@@ -7,7 +7,6 @@ from hearth.actions.bots.interactions.http_endpoints import _Pong
 from hearth.actions.bots.interactions.payloads import ResolvedData
 from hearth.actions.imports import remote_source
 from hearth.actions.messages.automod_actions import PendingAction
-from hearth.actions.messages.scheduled_nonces import NonceRecord
 from hearth.actions.users.auth.security_emails import LoginFacts
 from hearth.actions.users.auth.sso import SsoFlowTicket, SsoSignupTicket
 from hearth.commands.doctor.findings import Finding
@@ -126,6 +125,7 @@ from hearth.store.backups.swap import RecoveryPlan
 from hearth.store.cassandra.bulk.ownership import Filling
 from hearth.store.cassandra.legacy.schema import ReplicaPosition
 from hearth.store.cassandra.tables import StoredBatch
+from hearth.store.files.bucket_claim import StampedClaim
 from hearth.store.files.bucket_location import BucketLocation
 from hearth.store.files.scrub import ScrubState
 from hearth.store.identity import ServerIdentity
@@ -274,6 +274,7 @@ FORMATS: dict[str, object] = {
     "search_change": IndexChange,
     "search_download": Download,
     "search_download_bucket": BucketLocation,
+    "bucket_owner": StampedClaim,
     "search_document": SearchDocument,
     "search_embed": _Embed,
     "search_progress": IndexProgress,
@@ -301,7 +302,6 @@ FORMATS: dict[str, object] = {
     "stored_journal_entry_type": EntryKind,
     "stored_locale": _LocaleSetting,
     "stored_login": LoginFacts,
-    "stored_nonce": NonceRecord,
     "stored_preferences": NotificationPreferences,
     "stored_shared_preferences": _ClientSettings,
     "network_status": NetworkStatus,

@@ -1,6 +1,5 @@
 """Creates the demo community through the API, for `make demo`, screenshots and browser tests."""
 
-import asyncio
 import json
 import time
 from collections.abc import AsyncIterator
@@ -16,10 +15,8 @@ from hearth.core.permissions import P
 from tests.demo import content, media
 from tests.demo.content import BOT, MEMBER, OWNER
 from tests.demo.history import import_history
-from tests.support.harness import PASSWORD, Client, Gateway, Server
+from tests.support.harness import PASSWORD, Client, Server
 from tests.support.samples.images import data_uri
-
-HEARTBEAT_INTERVAL_S = 20
 
 
 @dataclass
@@ -72,25 +69,14 @@ class Demo:
     @asynccontextmanager
     async def online(self) -> AsyncIterator[None]:
         """Keep some members connected, and close all clients afterward."""
-        heartbeats: list[asyncio.Task[None]] = []
         try:
             for name, (status, activity) in content.ACTIVITIES.items():
                 presence = {"status": status, "activities": [activity], "afk": False, "since": 0}
-                gateway = await self.clients[name].connect(intents=0, presence=presence)
-                heartbeats.append(asyncio.create_task(_send_heartbeats(gateway)))
+                await self.clients[name].connect(intents=0, presence=presence)
             yield
         finally:
-            for task in heartbeats:
-                task.cancel()
-            await asyncio.gather(*heartbeats, return_exceptions=True)
             for client in self.clients.values():
                 await client.close()
-
-
-async def _send_heartbeats(gateway: Gateway) -> None:
-    while True:
-        await asyncio.sleep(HEARTBEAT_INTERVAL_S)
-        await gateway.send(1, gateway.seq)
 
 
 async def create_demo(server: Server) -> Demo:

@@ -47,10 +47,13 @@ def ci(tmp_path: Path) -> Checkout:
     return checkout
 
 
-def steps(ci: Checkout) -> list[list[str]]:
-    """Return the target and options of each call of make, apart from setup."""
-    calls = ci.calls("bin/make")
-    return [call.split()[1:] for call in calls if not re.search("setup-dev|stamp-run", call)]
+def steps(ci: Checkout, *, with_checks: bool = False) -> list[list[str]]:
+    """Return the target and options of each call of make, apart from setup.
+
+    The checks run in the background, so their place in the order varies.
+    """
+    left_out = "setup-dev|stamp-run|collect-only" + ("" if with_checks else "| check$")
+    return [call.split()[1:] for call in ci.calls("bin/make") if not re.search(left_out, call)]
 
 
 @pytest.mark.parametrize("failing", ["nothing", "check", "test", "test-slow", "test-rotation"])
@@ -62,16 +65,32 @@ def test_ci_runs_every_tier_but_soak(ci: Checkout, failing: str) -> None:
         target = command.removeprefix("make ")
         recipe = makefile.partition(f"\n{target}:")[2].partition("\n\n")[0]
         assert f"--tier={tier}" in recipe
-        assert [step[0] for step in steps(ci)].count(target) == (tier != "soak")
+        runs = 2 if target == failing == "check" else int(tier != "soak")
+        assert [step[0] for step in steps(ci, with_checks=True)].count(target) == runs
+
+
+def test_ci_runs_the_checks_at_idle_priority_beside_the_tests(ci: Checkout) -> None:
+    check = "timeout 900 sh -c 'until [ -e tested ]; do sleep 0.05; done' && chrt -p $$"
+    ci.fake("bin/make", f"case $2 in check) {check} ;; test-slow) touch tested ;; esac")
+    done = ci.run(".ci/run")
+    assert done.returncode == 0
+    assert "SCHED_IDLE" in done.stdout
+
+
+def test_ci_ends_after_a_failed_setup(ci: Checkout) -> None:
+    ci.fake("bin/make", '[ "$2" != setup-dev ]')
+    assert ci.run(".ci/run").returncode == 1
+    assert steps(ci, with_checks=True) == []
 
 
 def test_ci_tests_the_oldest_and_newest_documented_python(ci: Checkout) -> None:
     manual = (ROOT / "docs/install/index.md").read_text()
     oldest, newest = re.findall(r"Python (3\.\d+) to (3\.\d+)", manual)[0]
     ci.run(".ci/run")
-    check, fast, slow, _ = steps(ci)
+    fast, slow, _ = steps(ci)
     assert ci.calls("bin/make")[0].endswith(f"/python{oldest}")
-    assert (check, slow) == (["check"], ["test-slow"])
+    assert ["check"] in steps(ci, with_checks=True)
+    assert slow == ["test-slow"]
     assert re.match(rf"test EXTRA_VENV=\w+ PYTHON=\S+/python{newest} ", " ".join(fast))
 
 
@@ -114,7 +133,9 @@ def test_the_full_matrix_needs_no_rotation(ci: Checkout) -> None:
 
 def test_ci_records_both_tiers_before_it_checks_their_costs(ci: Checkout) -> None:
     ci.run(".ci/run", HEARTH_TEST_RECORD_COSTS="1")
-    recording = [(step[0], "OPTIONS=--record-costs" in step) for step in steps(ci)]
+    recording = [
+        (step[0], "OPTIONS=--record-costs" in step) for step in steps(ci, with_checks=True)
+    ]
     assert recording == [
         ("test", True),
         ("test-slow", True),
@@ -132,8 +153,9 @@ def test_the_workflow_jobs_add_up_to_all_of_ci(ci: Checkout) -> None:
     workflow = yaml.safe_load((ROOT / ".github/workflows/test.yml").read_text())
     for parts in workflow["jobs"]["test"]["strategy"]["matrix"]["parts"]:
         assert ci.run(".ci/run", *parts.split()).returncode == 0
-    check, fast, *slow = steps(ci)
-    assert (check[0], fast[0]) == ("check", "test")
+    fast, *slow = steps(ci)
+    assert steps(ci, with_checks=True).count(["check"]) == 1
+    assert fast[0] == "test"
     assert slow
     count = len(slow) // 2
     assert [step[:2] for step in slow] == [

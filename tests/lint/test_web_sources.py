@@ -31,6 +31,29 @@ FORBIDDEN = re.compile(
 )
 SOLID_LOADERS = re.compile(r'import \{[^}]*\b(lazy|createResource)\b[^}]*\} from "solid-js"')
 DEVICE_CLOCK = re.compile(r"Date\.now\b|new Date\b(?!\([^)])|Temporal\.Now")
+PAGE_ADDRESS = re.compile(
+    r"\blocation\.(?:origin|host|hostname|href|toString)\b|\$\{(?:window\.)?location\}"
+    r"|\b(?:window|self)\.origin\b|\bdocument\.(?:URL|baseURI|documentURI)\b"
+)
+
+PAGE_ADDRESS_USES = {
+    "actions/messages/media/fileUrls.ts": (1, "this page loads the file"),
+    "actions/users/signIn.ts": (1, "a login must return to this page"),
+    "actions/voice/voice.ts": (1, "this page connects"),
+    "api/loadFile.ts": (1, "parses a relative URL"),
+    "api/setup.ts": (1, "there is no public URL yet"),
+    "api/upload.ts": (1, "parses a relative URL"),
+    "core/api/early.ts": (1, "this page connects"),
+    "core/users/passkeys.ts": (1, "a passkey belongs to one origin"),
+    "parts/messages/markup/Markdown.tsx": (2, "links to this page need no confirmation"),
+    "parts/notifications/alerts.ts": (1, "parses a relative URL"),
+    "store/shell/origins.ts": (4, "decides which address a link gets"),
+    "ui/router.ts": (2, "parses a relative URL"),
+    "views/console/setup/Trust.tsx": (3, "explains the address that the visitor has opened"),
+    "views/users/WaysIn.tsx": (1, "a passkey belongs to one origin"),
+    "worker/shell.ts": (1, "caches this origin's files"),
+}
+"""How often each file reads the page's own address, and why that makes no link for others."""
 
 
 def _layer(path: Path) -> str:
@@ -50,6 +73,7 @@ def _violations(path: Path, text: str, all_sources: str) -> Iterator[str]:
         yield f"uses {found[0]}"
     # Workers and worklets have no connection from which to learn the server's time.
     has_own_clock = layer == "worker" or path.name.endswith(("serverClock.ts", ".worklet.ts"))
+    has_own_clock |= path.match("voice/gate.ts")
     has_own_clock |= path.match("notifications/answer.ts")  # It compares with the worker's time.
     if not has_own_clock and DEVICE_CLOCK.search(text):
         yield "reads the device's clock; use serverNow from core/time/serverClock.ts"
@@ -76,6 +100,16 @@ def test_the_sources_follow_the_rules() -> None:
         for violation in _violations(path, text, all_sources)
     ]
     assert not found, "\n".join(found)
+
+
+def test_links_for_other_people_use_the_public_url() -> None:
+    found = {
+        path.relative_to(WEB / "src").as_posix(): count
+        for path in SOURCES
+        if ".test." not in path.name and (count := len(PAGE_ADDRESS.findall(path.read_text())))
+    }
+    expected = {path: count for path, (count, _) in PAGE_ADDRESS_USES.items()}
+    assert found == expected, "Use publicOrigin() from store/shell/origins.ts, or list the use."
 
 
 def test_no_stylesheet_uses_has_on_the_whole_page() -> None:

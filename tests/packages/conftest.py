@@ -39,8 +39,8 @@ def cross_forms(request: pytest.FixtureRequest) -> set[str]:
     """Return the packages of the other architecture that the selected tests need."""
     forms = {"executable", "image"}
     for item in request.session.items:
-        if "emulated" in item.fixturenames:
-            forms.add(item.callspec.params["emulated"].__name__)
+        if "install" in item.fixturenames and item.callspec.params["build"] == "cross_built":
+            forms.add(item.callspec.params["install"].__name__)
     return forms
 
 

@@ -39,7 +39,7 @@ time.sleep(3600)
 async def test_an_earlier_clone_upgrades_to_the_release_and_rolls_back(
     engine: Engine, published: None, release: Release, place: Path
 ) -> None:
-    derive_image(engine, IMAGE, f"{IMAGE}:earlier", place / "source")
+    derive_image(engine, IMAGE, f"{IMAGE}:earlier")
     engine.podman("tag", f"{IMAGE}:earlier", "docker.io/library/hearth-hearth")
     compose = output("git", "show", f"{COMMIT}:packaging/compose.yaml", cwd=ROOT)
     (place / "compose.yaml").write_text(compose)

@@ -15,6 +15,7 @@ import pytest
 from tests.packages.chroot import output, require_programs
 from tests.support.paths import ROOT
 from tests.support.requirements import require_chown
+from tests.support.variants import variants
 
 DYNAMIC_ID, STRANGER = 62_345, 1234
 CONFIG = "etc/hearth/config.toml"
@@ -31,7 +32,7 @@ def package(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return importlib.import_module("release.deb").write(build, tmp_path)
 
 
-@pytest.fixture(params=["systemd-sysusers", "useradd"])
+@pytest.fixture(params=variants("systemd-sysusers", "useradd"))
 def root(request: pytest.FixtureRequest, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     """Return the root of a system that creates users with one of these programs."""
     require_programs("dpkg", request.param)

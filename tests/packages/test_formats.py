@@ -9,16 +9,37 @@ from pathlib import Path
 import pytest
 
 from hearth import __version__
-from tests.packages.chroot import Chroot, ChrootServer, Release, output, require_programs
-from tests.support.packages.formats import deb, dpkg, executable, use
+from tests.packages.chroot import NATIVE, Chroot, ChrootServer, Release, output, require_programs
+from tests.support.packages.formats import deb, dpkg, executable, image, use
+from tests.support.variants import rotating
 
 
-@pytest.mark.parametrize("install", [executable, deb])
+@pytest.fixture
+def build(request: pytest.FixtureRequest) -> Release:
+    """Return the build whose fixture the parameter names."""
+    return request.getfixturevalue(request.param)
+
+
+@pytest.mark.parametrize(
+    ("build", "install"),
+    [
+        ("release", executable),
+        ("release", deb),
+        *(rotating(("cross_built", install)) for install in (image, executable, deb)),
+    ],
+    indirect=["build"],
+)
 async def test_a_package_works_in_an_empty_root(
-    release: Release, tree: Path, place: Path, install: Callable[[Release, Chroot], ChrootServer]
+    build: Release, tree: Path, place: Path, install: Callable[[Release, Chroot], ChrootServer]
 ) -> None:
-    root = Chroot(place / "root")
-    await use(install(release, root), with_relay=True)
+    """The other architecture runs in an emulator."""
+    root = Chroot(place / "root", build.architecture)
+    if build.architecture != NATIVE:
+        # qemu keeps a record for each mapped page, so it cannot map the usual terabyte.
+        root.variables["HEARTH_STORAGE_MAP_SIZE_BYTES"] = str(2**30)
+        await use(install(build, root))
+        return
+    await use(install(build, root), with_relay=True)
     (installed,) = root.folder.glob("**/libexec")
     output("diff", "--recursive", "--brief", tree, installed.parent)
     if install is deb:

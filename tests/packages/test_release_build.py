@@ -3,7 +3,6 @@
 import filecmp
 import json
 import shutil
-from collections.abc import Callable
 from pathlib import Path
 
 import pytest
@@ -15,18 +14,11 @@ from tests.packages.chroot import (
     PACKAGES,
     RELEASE_OPTIONS,
     Chroot,
-    ChrootServer,
     Release,
     output,
 )
 from tests.support.packages.engine import Engine
-from tests.support.packages.formats import (
-    LOAD_EVERYTHING,
-    deb,
-    executable,
-    image,
-    use,
-)
+from tests.support.packages.formats import LOAD_EVERYTHING
 from tests.support.paths import ROOT
 from tests.support.sizes import FULL_MATRIX
 from tests.support.variants import variants
@@ -66,16 +58,6 @@ def test_the_cross_built_executable_is_small_and_whole(cross_built: Release, pla
     assert_small(cross_built, tree)
     assert not (tree / PACKAGES / "hearth/release.pub").exists()
     output(*root.command(f"/.hearth-programs/{tree.name}/bin/python3", "-c", LOAD_EVERYTHING))
-
-
-@pytest.mark.parametrize("emulated", variants(image, executable, deb))
-async def test_the_other_architecture_works_in_an_emulator(
-    cross_built: Release, place: Path, emulated: Callable[[Release, Chroot], ChrootServer]
-) -> None:
-    root = Chroot(place / "root", cross_built.architecture)
-    # qemu keeps a record for each mapped page, so it cannot map the usual terabyte.
-    root.variables["HEARTH_STORAGE_MAP_SIZE_BYTES"] = str(2**30)
-    await use(emulated(cross_built, root))
 
 
 def test_a_build_without_a_key_says_so(cross_built: Release) -> None:

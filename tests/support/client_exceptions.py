@@ -22,7 +22,7 @@ OPERATIONS_LEFT_OUT = {
     "The gateway delivers the same data.": """
         get_guild list_guild_channels list_guild_roles get_guild_role get_guild_emoji
         get_guild_sticker get_stage_instance get_self_voice_state get_voice_state get_call
-        get_my_guild_member list_guild_members get_my_user
+        get_my_guild_member list_guild_members get_my_user list_my_guilds list_private_channels
         list_notes get_note list_relationships get_mention_count""",
     "The client has the item from a list or message.": """
         get_application get_application_emoji get_application_command get_sticker get_sticker_pack
@@ -35,7 +35,6 @@ OPERATIONS_LEFT_OUT = {
     "Only other clients read this state.": """
         get_proto_settings update_proto_settings ack_pins delete_ack""",
     "It has no effect, because the server places calls.": "update_call",
-    "Unused uploads expire.": "delete_attachment",
     "To change who can accept an invite, revoke it and create another.": """
         get_invite_target_users get_invite_target_users_job_status update_invite_target_users""",
     "Attendees are named per series, not per date.": "list_guild_scheduled_event_exception_users",

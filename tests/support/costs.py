@@ -22,10 +22,11 @@ RECORDS = "tests/costs.csv"
 MIN_LISTED_S = 2
 MAX_LISTED_FILES = 10
 
-MAX_FIXED_CPU_S = 2 * 50 * 60
-"""The budget of the tests that run on every commit: 50 minutes of two cores.
+MAX_FIXED_CPU_S = 6_540
+"""The budget of the tests that run on every commit, on the busy 2 GHz Xeon that recorded them.
 
-The rest of CI's hour is for installation, checks, the uncounted engines, retries and the rotation.
+With installation, checks and the uncounted engines, CI's hour needs cores about 1.4 times as fast.
+Scale the budget if you record all files on another machine.
 """
 
 _PARTIAL_OPTIONS = (

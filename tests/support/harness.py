@@ -11,9 +11,10 @@ import socket
 import time
 import weakref
 import zlib
+from collections import deque
 from collections.abc import Awaitable, Callable, Iterator
 from pathlib import Path
-from typing import Any, Self
+from typing import Any, Literal, Self
 
 import aiohttp
 import zstandard
@@ -30,6 +31,10 @@ STOP_TIMEOUT_S = 60.0
 WAIT_TIMEOUT_S = 20.0
 """Timeout for results that normally come at once, in seconds. It allows for a slow disk."""
 POLL_INTERVAL_S, MAX_POLL_INTERVAL_S = 0.01, 0.5
+_PAUSE_PER_CHECK, _MAX_PAUSE_S = 20, 0.1
+"""Polling a condition may take about a twentieth of a core."""
+HEARTBEAT_INTERVAL_S = 20.0
+"""Half of what the server asks for, because a test can block its event loop."""
 
 
 def is_running(pid: int) -> bool:
@@ -41,11 +46,13 @@ def is_running(pid: int) -> bool:
 
 
 async def wait_until(check: Callable[[], object]) -> None:
-    """Poll until a condition holds."""
-    turns = 0
-    while not check():
-        turns += 1
-        await asyncio.sleep(0 if turns < 100 else POLL_INTERVAL_S)
+    """Poll until a condition holds. An expensive check runs less often."""
+    for turn in itertools.count(1):
+        before_s = time.thread_time()
+        if check():
+            return
+        pause_s = min(_PAUSE_PER_CHECK * (time.thread_time() - before_s), _MAX_PAUSE_S)
+        await asyncio.sleep(0 if turn < 100 else max(POLL_INTERVAL_S, pause_s))
 
 
 def backoff(delay_s: float = POLL_INTERVAL_S) -> Iterator[float]:
@@ -295,7 +302,10 @@ class Client:
 
 
 class Gateway:
-    """A gateway connection that keeps all received events: `dispatches` as (s, t, d)."""
+    """A gateway connection that keeps all received events: `dispatches` as (s, t, d).
+
+    It sends regular heartbeats. Only the ACKs of a test's own heartbeats appear in `others`.
+    """
 
     def __init__(
         self,
@@ -311,7 +321,10 @@ class Gateway:
         self.others: list[dict[str, Any]] = []
         self._waiting: list[tuple[str, Any]] = []
         self._news = asyncio.Event()
+        self._unanswered: deque[Literal["regular", "test"]] = deque()
         self._reader = asyncio.create_task(self._read())
+        heartbeats = asyncio.create_task(self._send_heartbeats())
+        self._reader.add_done_callback(lambda _: heartbeats.cancel())
 
     @classmethod
     async def open(cls, server: Server, query: str = "?v=10&encoding=json") -> "Gateway":
@@ -339,6 +352,8 @@ class Gateway:
                 if data is None:
                     continue
             payload = json.loads(data)
+            if payload["op"] == 11 and self._unanswered and self._unanswered.popleft() == "regular":
+                continue
             if payload["op"] == 0:
                 self.dispatches.append((payload["s"], payload["t"], payload["d"]))
                 self._waiting.append((payload["t"], payload["d"]))
@@ -347,8 +362,17 @@ class Gateway:
             self._news.set()
         self._news.set()
 
+    async def _send_heartbeats(self) -> None:
+        with contextlib.suppress(aiohttp.ClientError, ConnectionError):
+            while True:
+                await asyncio.sleep(HEARTBEAT_INTERVAL_S)
+                self._unanswered.append("regular")
+                await self.socket.send_json({"op": 1, "d": None})
+
     async def send(self, op: int, d: Any) -> None:
         """Send one payload."""
+        if op in (1, 40):  # A heartbeat, or one with QoS data.
+            self._unanswered.append("test")
         await self.socket.send_json({"op": op, "d": d})
 
     async def event(self, name: str, within: float = WAIT_TIMEOUT_S) -> Any:

@@ -19,7 +19,6 @@ from hearth.core.messages.log import (
     MarkCount,
     MessageMarks,
     NotLoadedError,
-    nonce_ttl_ms,
 )
 from hearth.core.messages.log_rules import ChannelState, replaces_record
 from hearth.core.messages.models import Message
@@ -352,7 +351,7 @@ class MemoryLog:
             data.aggregate_ids[channel] = entry.aggregate_id
             data.max_id = max(data.max_id, id)
             if entry.nonce is not None:
-                data.nonces[entry.nonce] = id, int(self._wall() * 1000) + nonce_ttl_ms(entry.nonce)
+                data.nonces[entry.nonce] = id, int(self._wall() * 1000) + entry.nonce_ttl_ms
         elif entry.kind is EntryKind.DELETE:
             ids = data.ids[channel]
             del ids[bisect_left(ids, id)]

@@ -50,6 +50,7 @@ FAST_PATHS = (
     "tests/integration/rest/test_operations.py",
     "tests/integration/users/auth/test_login.py",
     "tests/sfu/test_algorithms.py",
+    "tests/sfu/test_audio_repair.py",
     "tests/sfu/test_room.py",
     "tests/sfu/test_rtp.py",
     "tests/sfu/test_sdp.py",

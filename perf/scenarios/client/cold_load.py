@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import json
-from collections.abc import Awaitable, Callable
+import math
 from typing import Any
 
 from playwright.async_api import Browser, async_playwright
@@ -14,9 +14,10 @@ from perf.support import servers
 from perf.support.harness import format_spread, median, progress
 from perf.support.registry import Result, Scale, scenario, seed_guild
 from tests.support.e2e.browser import CHROMIUM, CHROMIUM_ARGS
+from tests.support.link.tcp import TcpProxy
 
 RTT_S = 0.170
-BYTES_PER_S = 9_000_000 / 8
+BITS_PER_S = 9_000_000
 CPU_SLOWDOWN = 4
 GOAL_MS = 2000
 
@@ -31,54 +32,17 @@ WATERFALL_JS = """() => performance.getEntriesByType("resource").map((one) =>
   [one.name.replace(location.origin, "").slice(0, 60), one.startTime, one.responseEnd])"""
 
 
-class ThrottlingProxy:
-    """A local proxy that simulates a slow network.
+def throttle(port: int) -> TcpProxy:
+    """Return a proxy that simulates a slow network, whose downloads share the bandwidth.
 
     Unlike Chromium's emulation, it also delays WebSockets and connection setup.
     """
-
-    def __init__(self, port: int) -> None:
-        self._port = port
-        self._free_at = 0.0
-        self._tasks: set[asyncio.Task[None]] = set()
-
-    async def accept(self, down: asyncio.StreamReader, up: asyncio.StreamWriter) -> None:
-        """Carry one connection in both directions."""
-        # The handshake of TCP takes one round trip before the first byte.
-        await asyncio.sleep(RTT_S)
-        reader, writer = await asyncio.open_connection("127.0.0.1", self._port)
-        for work in (self._carry(down, writer, False), self._carry(reader, up, True)):
-            task = asyncio.create_task(work)
-            self._tasks.add(task)
-            task.add_done_callback(self._tasks.discard)
-
-    async def _carry(
-        self, source: asyncio.StreamReader, target: asyncio.StreamWriter, shared: bool
-    ) -> None:
-        """Deliver each piece after half a round trip. Downloads share the bandwidth."""
-        loop = asyncio.get_running_loop()
-        waiting: asyncio.Queue[tuple[float, bytes]] = asyncio.Queue()
-
-        async def deliver() -> None:
-            while True:
-                at, data = await waiting.get()
-                await asyncio.sleep(at - loop.time())
-                if not data:
-                    target.close()
-                    return
-                target.write(data)
-
-        delivery = asyncio.create_task(deliver())
-        try:
-            while data := await source.read(8192):
-                now = loop.time()
-                if shared:
-                    self._free_at = max(now, self._free_at) + len(data) / BYTES_PER_S
-                waiting.put_nowait(((self._free_at if shared else now) + RTT_S / 2, data))
-        except ConnectionError:
-            pass
-        waiting.put_nowait((loop.time() + RTT_S / 2, b""))
-        await delivery
+    proxy = TcpProxy(port)
+    proxy.up.delay_s = RTT_S / 2
+    proxy.down.delay_s = RTT_S / 2
+    proxy.down.rate = BITS_PER_S
+    proxy.down.queue_s = math.inf
+    return proxy
 
 
 @scenario("load.cold")
@@ -95,21 +59,16 @@ def cold(scale: Scale) -> list[Result]:
 
 async def _rounds(rounds: int, port: int, path: str, token: str) -> list[float]:
     times: list[float] = []
-    link = ThrottlingProxy(port)
-    accept: Callable[..., Awaitable[None]] = link.accept
-    proxy = await asyncio.start_server(accept, "127.0.0.1", 0)
-    address = f"http://127.0.0.1:{proxy.sockets[0].getsockname()[1]}"
-    async with async_playwright() as playwright:
+    async with throttle(port) as proxy, async_playwright() as playwright:
         browser = await playwright.chromium.launch(executable_path=CHROMIUM, args=CHROMIUM_ARGS)
         waterfall: list[Any] = []
         for number in range(rounds):
-            took, waterfall = await open_channel(browser, address, path, token)
+            took, waterfall = await open_channel(browser, proxy.url, path, token)
             times.append(took)
             progress(f"  round {number + 1}: {took:.0f} ms")
         for name, start, end in waterfall:
             progress(f"    {start:5.0f} to {end:5.0f} ms  {name}")
         await browser.close()
-    proxy.close()
     return times
 
 

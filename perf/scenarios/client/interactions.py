@@ -11,13 +11,13 @@ import sys
 import urllib.request
 from collections import defaultdict
 from collections.abc import Awaitable, Generator
-from contextlib import closing, contextmanager
+from contextlib import contextmanager
 from dataclasses import dataclass, field
 from typing import Any
 
 from playwright.async_api import Browser, Page, async_playwright
 
-from perf.scenarios.client.cold_load import CPU_SLOWDOWN, ThrottlingProxy, open_channel
+from perf.scenarios.client.cold_load import CPU_SLOWDOWN, open_channel, throttle
 from perf.scenarios.client.switching import ROW_PAIRS, measure_switching
 from perf.support.harness import BenchmarkError, format_spread, free_port, median, progress
 from perf.support.registry import Result, Scale, scenario
@@ -191,12 +191,10 @@ async def _interact(page: Page, server: DemoServer, count: int) -> list[Result]:
 
 async def _cold_loads(browser: Browser, server: DemoServer, rounds: int, kind: str) -> Result:
     times: list[float] = []
-    proxy = await asyncio.start_server(ThrottlingProxy(server.port).accept, "127.0.0.1", 0)
-    with closing(proxy):
-        url = f"http://127.0.0.1:{proxy.sockets[0].getsockname()[1]}"
+    async with throttle(server.port) as proxy:
         for _ in range(rounds + 1):
             took, _ = await open_channel(
-                browser, url, server.paths["general"], server.token, LOCALES[kind]
+                browser, proxy.url, server.paths["general"], server.token, LOCALES[kind]
             )
             times.append(took)
             progress(f"  cold load in {LOCALES[kind]}: {took:.0f} ms")

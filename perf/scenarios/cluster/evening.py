@@ -18,13 +18,13 @@ from hearth.store.metadata.backends import open_metadata
 from perf.scenarios.cluster.scaleout import total_cpu_ns
 from perf.support.evening import dataset
 from perf.support.evening.crowd import Crowd, connect
-from perf.support.evening.deployment import issue_certificate
 from perf.support.harness import progress, rss_bytes
 from perf.support.population import create_cluster, store_rows
 from perf.support.registry import Result, Scale, scenario
 from perf.support.year_dataset import BatchWriter
 from tests.support.cluster.nodes import Node, shared_valkey, wait_balanced
 from tests.support.cluster.outages import START_TIMEOUT_S, start_all
+from tests.support.local_tls import issue_certificate
 from tests.support.services import cassandra
 
 SPEEDUP = 4

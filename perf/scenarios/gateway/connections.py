@@ -26,13 +26,13 @@ from perf.support.evening.dataset import (
     Population,
     random_text,
 )
-from perf.support.evening.deployment import issue_certificate
 from perf.support.evening.page import p99_ms
 from perf.support.full_server import dataset
 from perf.support.full_server.pages import Tally, Visitor, open_pages
 from perf.support.harness import BenchmarkError, Server, progress
 from perf.support.memory_sampler import pss_by_process
 from perf.support.registry import Result, Scale, scenario
+from tests.support.local_tls import issue_certificate
 
 PEOPLE, PEOPLE_PER_WATCHER = 100_000, 100
 WORKERS = 6

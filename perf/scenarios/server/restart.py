@@ -22,13 +22,14 @@ import uvloop
 from hearth.core.guilds.channels import Channel, ChannelType
 from hearth.store.metadata.store import SqlMetadataStore
 from perf.support import harness, seed, servers
-from perf.support.evening import dataset, deployment
+from perf.support.evening import dataset
 from perf.support.evening.call import Call
 from perf.support.evening.client_files import list_upgraded_files
 from perf.support.evening.crowd import assemble
 from perf.support.evening.page import Page, wait_for
 from perf.support.harness import BenchmarkError, progress
 from perf.support.registry import Result, Scale, scenario
+from tests.support.local_tls import issue_certificate
 
 OUTAGES = "restart", "crash", "upgrade"
 CALLERS = 10
@@ -110,7 +111,7 @@ class Run:
         self._population = dataset.copy_cached(self._data, online)
         self._club = next(c for c in self._population.communities if len(c.online) == CALLERS)
         self._room = asyncio.run(_add_voice_channel(self._data, self._club))
-        self._settings, self._context = deployment.issue_certificate(directory)
+        self._settings, self._context = issue_certificate(directory)
         self._port = harness.free_port()
         os.sync()
         self._start_server()

@@ -5,21 +5,10 @@ import ssl
 from contextlib import closing
 from pathlib import Path
 
-from hearth.net.tls.local_ca import LocalCa
 from perf.support import seed, servers
 from perf.support.evening.crowd import Crowd
 from perf.support.harness import BenchmarkError, Server
-
-
-def issue_certificate(directory: Path) -> tuple[dict[str, str], ssl.SSLContext]:
-    """Return a server's TLS settings, and a client context that trusts it."""
-    ca, certificate, key = (directory / f"{name}.pem" for name in ("ca", "certificate", "key"))
-    pems = LocalCa.create(ca, "127.0.0.1").issue(["127.0.0.1"])
-    for path, pem in zip((certificate, key), pems, strict=True):
-        path.write_bytes(pem)
-        path.chmod(0o600)
-    settings = {"HEARTH_TLS_CERTIFICATE": str(certificate), "HEARTH_TLS_KEY": str(key)}
-    return settings, ssl.create_default_context(cafile=ca)
+from tests.support.local_tls import issue_certificate
 
 
 def start(data: Path) -> tuple[Server, ssl.SSLContext]:

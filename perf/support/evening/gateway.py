@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import random
+import time
 import zlib
 from functools import cache, lru_cache
 from typing import TYPE_CHECKING
@@ -25,6 +26,10 @@ SUDDEN_RETURN = {"call": (0, 0), "visible": (0, 0), "hidden": (1.5, 3.5)}
 
 HIDDEN_TIMER_S = 1
 """Browsers run the timers of a hidden page only this often, unless it is in a call."""
+
+PHONE_QUIET_S = 5
+DESKTOP_QUIET_S = 15
+"""A visible page tests a gateway that has been quiet for this long (gateway/monitor.ts)."""
 
 SEQUENCE_BYTES = 10
 MAX_SHARED_BYTES = 800
@@ -68,6 +73,7 @@ class Gateway(ReconnectingSocket):
         self._page, self._recorder = page, page.recorder
         self._session_id, self._sequence, self._dictionary = "", 0, b""
         self._spread_s = 0.0
+        self._heard_at = 0.0
 
     @property
     def crowd_s(self) -> float:
@@ -95,7 +101,17 @@ class Gateway(ReconnectingSocket):
     def _send_heartbeat(self) -> None:
         self.send(1, self._sequence)
 
+    def _test_if_quiet(self) -> None:
+        if not self.is_ready:
+            return
+        limit_s = PHONE_QUIET_S if self._page.is_phone else DESKTOP_QUIET_S
+        quiet_s = time.monotonic() - self._heard_at
+        if self._page.is_watching and limit_s <= quiet_s < 2 * limit_s:
+            self._send_heartbeat()
+        self._timers.set(self._test_if_quiet, limit_s - quiet_s % limit_s)
+
     def _on_message(self, opcode: int, frame: bytes) -> None:
+        self._heard_at = time.monotonic()
         if opcode == Opcode.TEXT:
             payload = _decode(frame)
             sequence = payload.s
@@ -123,6 +139,7 @@ class Gateway(ReconnectingSocket):
             self._session_id = msgspec.json.decode(data, type=_Session).session_id
         if name in ("READY", "RESUMED"):
             self.is_ready, self._tries = True, 0
+            self._test_if_quiet()
         self._page.dispatch(name, data)
 
     def _on_command(self, op: int, data: Raw) -> None:
@@ -171,4 +188,4 @@ class Gateway(ReconnectingSocket):
         else:
             properties = {"os": "Linux x86_64", "browser": "hearth", "device": ""}
             options = {"capabilities": 0, "compress": False, "cached_parts": [*self._page.parts]}
-            self.send(2, {**common, "properties": properties, **options})
+            self.send(2, {**common, "properties": properties, "confirms": True, **options})

@@ -241,7 +241,8 @@ class Page:
         self._reset()
         self.channel, self.is_watching = channel, True
         early_page = self._get(f"/channels/{channel}/messages?limit=50")
-        _, body = await asyncio.gather(self._connect(), early_page)
+        pool_probe = self._exchange("HEAD", "/", dict(FETCH_HEADERS), b"")
+        _, body, _ = await asyncio.gather(self._connect(), early_page, pool_probe)
         self._cache_page(channel, body)
         self._update_subscriptions()
         await asyncio.gather(
@@ -273,6 +274,7 @@ class Page:
     async def post(self, content: str, nonce: str) -> None:
         body = {"content": content, "nonce": nonce, "enforce_nonce": True}
         body |= {"archive_consent": False, "bridge_consent": False}
+        body["last_read_id"] = str(self._read.get(self.channel, 0))
         await self._persist(POST_RETRY_S, "POST", f"/channels/{self.channel}/messages", body)
 
     async def react(self, emoji: str) -> None:
@@ -320,6 +322,10 @@ class Page:
             headers |= {"Authorization": self.token, "X-Hearth-Lean": "1"}
         if json is not None:
             headers["Content-Type"], body = "application/json", msgspec.json.encode(json)
+        if method == "PUT":
+            headers["X-Hearth-Change"] = f"{random.getrandbits(64):016x}"
+        if isinstance(json, dict) and "nonce" in json:
+            headers["Idempotency-Key"] = json["nonce"]
         if method != "GET":
             headers |= {"Content-Length": str(len(body)), "Origin": self.link.origin}
         if path in self._etags:
@@ -693,6 +699,7 @@ class Page:
         self._newest[channel] = message_id
 
     def _on_message(self, message: Message) -> None:
+        was_read = self._read.get(message.channel_id, 0) >= self._newest.get(message.channel_id, 0)
         if self._guilds[message.channel_id].large:
             self._note_head(message.channel_id, int(message.id))
         if message.nonce in self._nonces:
@@ -702,7 +709,7 @@ class Page:
         if sent_at := self.expected.pop(message.nonce, None):
             self.recorder.delays_s.append(self._gateway.arrived_at - sent_at)
         self._newest[message.channel_id] = int(message.id)
-        if message.author.id == self.user_id:
+        if message.author.id == self.user_id and was_read:
             self._read[message.channel_id] = int(message.id)
         elif message.channel_id == self.channel:
             self._mark_read(any(user.id == self.user_id for user in message.mentions))

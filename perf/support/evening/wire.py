@@ -131,7 +131,7 @@ class Connection:
         await self._wait(lambda: b"\r\n\r\n" in self._buffer)
         first, *lines = self._take(self._buffer.index(b"\r\n\r\n") + 4).decode().splitlines()
         fields = {name.lower(): text for name, _, text in (line.partition(": ") for line in lines)}
-        length = int(fields.get("content-length", 0))
+        length = 0 if method == "HEAD" else int(fields.get("content-length", 0))
         await self._wait(lambda: len(self._buffer) >= length)
         if self._tls and self._needs_session:  # The server's ticket has arrived by now.
             self._link.session, self._needs_session = self._tls.get_session(), False

@@ -177,6 +177,8 @@ class _Page:
             case 0:
                 self._count(payload["s"])
                 self._on_event(text)
+            case 1:
+                self._send(1, self._sequence)
             case 7:
                 self._reconnect(data.get("spread_ms", 0) / 1000)
             case 9:
@@ -222,7 +224,9 @@ class _Page:
             self._send(6, {**common, "session_id": self._session_id, "seq": self._sequence})
         else:
             properties = {"os": "Linux x86_64", "browser": "hearth", "device": ""}
-            self._send(2, {**common, "properties": properties, "cached_parts": []})
+            self._send(
+                2, {**common, "properties": properties, "cached_parts": [], "confirms": True}
+            )
 
     def _heartbeat(self) -> None:
         if self._is_upgraded:

@@ -26,6 +26,7 @@ from hearth.core.guilds.channels import Channel, ChannelType
 from hearth.core.guilds.invites import Invite
 from hearth.core.operations import ANONYMOUS, OPERATIONS, SYSTEM, Principal
 from hearth.core.permissions import P
+from hearth.core.ports.errors import DatabaseUnavailableError
 from hearth.core.users.models import User
 from hearth.core.users.presence import PresencePut
 from hearth.runtime.dispatch import dispatch_operation
@@ -347,3 +348,13 @@ async def test_resolving_invites_is_limited_per_unknown_address(app: AppHarness)
         assert (await resolve("")).limit is None
     app.clock.seconds += operation.rate.per
     assert (await resolve("192.0.2.1")).limit
+
+
+async def test_a_database_outage_is_no_unknown_invite(app: AppHarness, monkeypatch) -> None:
+    async def fail(*_):
+        raise DatabaseUnavailableError("away", retry_s=1)
+
+    monkeypatch.setattr(type(app.leader.metadata), "invite", fail)
+    with pytest.raises(ApiError) as raised:
+        await app.call("accept_invite", ANN, code="abc")
+    assert raised.value.error.status == 503

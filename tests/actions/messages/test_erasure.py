@@ -288,7 +288,8 @@ OUTLASTS_ACCOUNTS = {
     " invite_targets vanity_addresses welcomes automod_rules scheduled_events templates"
     " bridged_channels",
     "belongs to the operator": "operator_log alerts imports origins",
-    "has no text of people": "imported_things objections retention_rules bridge_pairs",
+    "has no text of people": "imported_things objections retention_rules bridge_pairs receipts"
+    " bridge_titles",
 }
 """Why a table with text needs no foreign key that deletes its rows with an account."""
 

@@ -11,7 +11,7 @@ from hearth.actions.notifications.notifier import Notifier
 from hearth.actions.webhooks import crossposts
 from hearth.core.messages.log import EntryKind, LogEntry
 from hearth.core.messages.models import Message
-from hearth.core.messages.record import encode_record
+from hearth.core.messages.record import decode_record, encode_record
 from hearth.runtime.maintenance import check_stores, purge_orphans, trim_journal
 from tests.support.actions.app import ANN, BOB, CAT, GUILD, MODS, TEXT, AppHarness
 from tests.support.actions.undo import expire
@@ -87,6 +87,37 @@ async def test_deleting_a_message_removes_its_mentions(app: AppHarness):
 async def test_sending_a_message_marks_the_channel_as_read(app: AppHarness):
     await say(app, ANN, f"<@{BOB}>")
     await say(app, BOB, "yes?")
+    assert await badge(app, BOB) == 0
+
+
+async def test_a_delayed_message_leaves_unseen_ones_unread(app: AppHarness):
+    async def reply(last_read_id: str, *, keeps_unread: bool = False) -> str:
+        body = {"content": "on my way", "last_read_id": last_read_id}
+        own = await app.call("create_message", BOB, body, channel_id=TEXT)
+        public = await app.call("get_message", ANN, channel_id=TEXT, message_id=int(own["id"]))
+        assert own["flags"] == public["flags"] == 0
+        # During a reload, a worker of the previous version shows the stored flags as they are.
+        assert decode_record(app.leader.log.get(TEXT, int(own["id"])) or b"").flags == 0
+        assert "keeps_unread" not in public
+        assert own.get("keeps_unread", False) == keeps_unread
+        return own["id"]
+
+    seen = await reply("0")
+    await say(app, ANN, f"<@{BOB}>")
+    delayed = await reply(seen, keeps_unread=True)
+    assert await badge(app, BOB) == 1
+    await reply(delayed)
+    assert await badge(app, BOB) == 0
+
+
+async def test_a_forward_leaves_unseen_messages_unread(app: AppHarness):
+    await say(app, ANN, f"<@{BOB}>")
+    reference = {"type": 1, "message_id": str(app.leader.log.last_id(TEXT))}
+    body = {"message_reference": reference, "last_read_id": "0"}
+    own = await app.call("create_message", BOB, body, channel_id=TEXT)
+    assert await badge(app, BOB) == 1
+    assert own["keeps_unread"]
+    await app.call("create_message", BOB, body | {"last_read_id": own["id"]}, channel_id=TEXT)
     assert await badge(app, BOB) == 0
 
 

@@ -36,6 +36,7 @@ DECIDED = {
         execute_github_compatible_webhook add_group_dm_user create_interaction_response""",
     "nobody reads the strings": """
         create_channel_invite update_invite_target_users update_self_voice_state update_call
+        request_voice_state
         create_guild_scheduled_event_exception update_guild_scheduled_event_exception
         create_guild_export request_guild_members request_channel_statuses request_channel_info
         subscribe_guilds""",

@@ -7,20 +7,24 @@ import pytest
 
 from hearth.actions.moderation.undo.expiry import erase_expired
 from hearth.actions.operator.expiry_alerts import update_expiry_alerts
+from hearth.actions.operator.stamps import watch_stamps
 from hearth.actions.users.auth.revoked_sessions import REVOKED_LINK_KIND
 from hearth.actions.users.auth.tickets import SPENT_LINK_KIND
 from hearth.core.imports.models import ImportRun
 from hearth.core.moderation.retention.forms import ServerRetentionForm
 from hearth.core.operations import OPERATIONS, OPERATOR
+from hearth.core.operator.stamps import FOREIGN_STAMP, KEYSPACE_STAMPS
 from hearth.core.serialization import timestamp
 from hearth.core.users.auth.models import OneTimeLink
 from hearth.runtime.dispatch import dispatch_operation
 from hearth.runtime.expiry_clock import ExpiryClock
+from hearth.runtime.stamps import StampLedger, StoreGuard
 from hearth.server.jobs import CLEANUP_JOBS, EMAIL_JOBS, LOG_JOBS
 from hearth.store.metadata.schema import TABLES
 from tests.support.actions.accounts import operate
 from tests.support.actions.app import ANN, BOB, GUILD, HIDDEN, TEXT, AppHarness
 from tests.support.actions.retention import DAY_S, post, run_for, set_rule, texts
+from tests.support.fakes.keyspace import FakeKeyspace
 
 JOBS = {job.name: job for job in (*LOG_JOBS, *CLEANUP_JOBS, *EMAIL_JOBS)}
 
@@ -42,6 +46,7 @@ OTHER_JOBS = {
     "erases no content": [
         "unread", "search", "crossposts", "notifications", "alerts", "expiry-alerts", "scrub",
         "token-uses", "digests", "report-alert", "expression-limits", "search-shards", "sso-checks",
+        "stamps",
     ],
 }
 # fmt: on
@@ -106,6 +111,29 @@ async def test_a_clock_ahead_erases_nothing_until_it_is_confirmed(
     after = await run_jobs(app)
     for table in ("deleted_channels", "audit_log", "links", "scheduled_events"):
         assert after[table] != before[table], table
+    assert (await texts(app), await alerts(app)) == ([], {})
+
+
+async def test_a_database_behind_its_keyspace_erases_nothing_until_it_is_confirmed(
+    app: AppHarness,
+) -> None:
+    await post(app, "old")
+    await run_for(app, 3)
+    await set_rule(app, GUILD, message_days=1)  # Newer data may have undone these two.
+    await app.call("delete_channel", ANN, channel_id=HIDDEN)
+    keyspace = FakeKeyspace(FOREIGN_STAMP)
+    for leader in app.leaders:
+        leader.stamps.keyspace = StoreGuard(keyspace, StampLedger(leader.metadata, KEYSPACE_STAMPS))
+    deleted = (await run_jobs(app))["deleted_channels"]
+    await run_for(app, 400)
+    await dispatch_operation(app.entry, OPERATIONS["confirm_clock"], OPERATOR, {})
+    assert (await run_jobs(app))["deleted_channels"] == deleted, "even before the first check"
+    await watch_stamps(app.coordinator)
+    await run_for(app, 3)
+    assert app.coordinator.expiry_clock.skew_ms() == 0, "single sign-on needs the clock"
+    assert (await texts(app), (await alerts(app)).keys()) == (["old"], {"other-copy"})
+    await dispatch_operation(app.entry, OPERATIONS["confirm_data"], OPERATOR, {})
+    assert (await run_jobs(app))["deleted_channels"] != deleted
     assert (await texts(app), await alerts(app)) == ([], {})
 
 

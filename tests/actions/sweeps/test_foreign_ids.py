@@ -37,7 +37,7 @@ NAMED_PARENTS = {"bot", "channel", "stage", "thread"}
 LOOKUPS = (
     "refresh_attachment_urls|request_(last_messages|guild_members)|act_on_guild_members",
     "guild_search query.channel_id|ack_bulk body.read_states.channel_id",
-    "global_search query.(channel|guild)_id",
+    "(global_search|look_up_search_users) query.(channel|guild)_id",
     "invite_resolve query.guild_scheduled_event_id",
 )
 """These succeed with any ID, so the control must also have a different outcome."""

@@ -6,9 +6,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.conformance.tcp_proxy import TcpProxy
 from tests.support.conformance.discord_js import JsGuildEnv
 from tests.support.harness import Server, SocketActivatedServer
+from tests.support.link.tcp import TcpProxy
 
 
 async def test_login_fills_the_caches(guild_env: JsGuildEnv) -> None:

@@ -7,7 +7,6 @@ import aiohttp
 import discord
 import pytest
 
-from tests.conformance.tcp_proxy import TcpProxy
 from tests.support.conformance.discord_py import (
     RESTART_TIMEOUT_S,
     Bot,
@@ -15,6 +14,7 @@ from tests.support.conformance.discord_py import (
     point_library_at,
 )
 from tests.support.harness import Server
+from tests.support.link.tcp import TcpProxy
 
 
 @pytest.fixture

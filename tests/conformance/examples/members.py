@@ -8,14 +8,13 @@ from typing import Any
 
 import aiohttp
 
-from tests.support.harness import Client, Gateway
+from tests.support.harness import Client
 
 Json = dict[str, Any]
 
 TIMEOUT_S = 90.0
 """Timeout for a bot's start or answer, in seconds."""
 POLL_INTERVAL_S = 0.05
-HEARTBEAT_S = 20.0
 COMMAND, COMPONENT, AUTOCOMPLETE, MODAL = 2, 3, 4, 5
 EPHEMERAL, LOADING = 1 << 6, 1 << 7
 TEXT_DISPLAY, LABEL = 10, 18
@@ -77,19 +76,15 @@ class MemberClient:
         self._since = 0
         self._used: str | None = None
         """The message with the component that was used last. The bot can answer by an edit."""
-        self._heart: asyncio.Task[None] | None = None
 
     async def connect(self) -> None:
         """Open a new gateway session."""
         await self.close()
-        self._heart = asyncio.create_task(_send_heartbeats(await self.client.connect()))
+        await self.client.connect()
         self._since = 0
 
     async def close(self) -> None:
         """Close all connections."""
-        if self._heart is not None:
-            self._heart.cancel()
-            await asyncio.gather(self._heart, return_exceptions=True)
         await self.client.close()
 
     async def call(self, method: str, path: str, body: Any = None) -> Any:
@@ -280,13 +275,6 @@ class MemberClient:
             return cause == outcome["id"] or updated
 
         return await self.notices(answers, "INTERACTION_MODAL_CREATE", *MESSAGE_EVENTS)
-
-
-async def _send_heartbeats(gateway: Gateway) -> None:
-    """Send heartbeats, without which the server ends a session after a minute."""
-    while True:
-        await asyncio.sleep(HEARTBEAT_S)
-        await gateway.send(1, gateway.seq)
 
 
 def _command_reference(command: Json) -> Json:

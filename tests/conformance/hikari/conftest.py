@@ -4,9 +4,9 @@ from collections.abc import AsyncIterator, Iterator
 
 import pytest
 
-from tests.conformance.tcp_proxy import TcpProxy
 from tests.support.conformance.hikari import HikariGuildEnv
 from tests.support.harness import Server
+from tests.support.link.tcp import TcpProxy
 
 
 @pytest.fixture(scope="package")

@@ -3,8 +3,8 @@
 import hikari
 import pytest
 
-from tests.conformance.tcp_proxy import TcpProxy
 from tests.support.conformance.hikari import Bot, HikariGuildEnv
+from tests.support.link.tcp import TcpProxy
 from tests.support.samples.images import still
 
 

@@ -185,6 +185,7 @@ def test_only_known_code_stores_bytes_as_they_are():
     assert found == {
         "actions/messages/files/assets.py",  # Defines `store_blob`.
         "actions/messages/expressions/emojis.py",  # Moves the emojis of early versions unchanged.
+        "actions/messages/files/resumable_uploads.py",  # Encrypted parts, never served.
         "actions/messages/indexing/snapshots.py",  # Encrypted search indexes.
         "actions/voice/soundboard.py",  # MP3, Ogg and WAV only.
         "actions/webhooks/avatars.py",  # A smaller copy of a cleaned image.

@@ -81,10 +81,13 @@ async def test_check_reports_invalid_text(
     populated: SqlMetadataStore, table: str, column: str
 ) -> None:
     """The check reports the table and column of the text instead of failing."""
-    # The code of an invite is a foreign key, so both of its tables change at once.
-    linked = ["invites", "invite_targets"]
-    tables = linked if table in linked and column == "code" else [table]
-    changes = [f"UPDATE {table} SET {column} = CAST(x'ff' AS TEXT) || {column}" for table in tables]
+    # Both sides of a foreign key change at once.
+    links = [
+        [("invites", "code"), ("invite_targets", "code")],
+        [("uploads", "name"), ("upload_parts", "upload_name")],
+    ]
+    targets = next((link for link in links if (table, column) in link), [(table, column)])
+    changes = [f"UPDATE {name} SET {key} = CAST(x'ff' AS TEXT) || {key}" for name, key in targets]
     await populated._database.write(lambda c: [c.execute(change) for change in changes])
     found = await populated.check()
     assert any(f"{column} is not valid UTF-8" in item and table in item for item in found), found

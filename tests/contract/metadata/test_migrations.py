@@ -27,10 +27,14 @@ from hearth.store.sql.migrate import (
 from hearth.store.sql.sqlite import SqliteConnection, SqliteEngine
 from tests.contract.dumps import write_missing_dump
 from tests.contract.samples.entities import ANN, BOB, BOT, CHANNEL, ENTITIES, GUILD, stored_entities
+from tests.support.earlier_versions import RELEASES
 from tests.support.memory_metadata import new_database
 from tests.support.paths import GOLDEN_SCHEMAS
+from tests.support.variants import rotating
 
 NAMES = [migration.name for migration in load_migrations()]
+MAIN_DUMPS = {NAMES[0], *(name for name in NAMES if int(name[:4]) >= max(RELEASES))}
+"""The oldest dump passes through every migration. Users have the last release's, or a later one."""
 WORDS = SqliteEngine.keywords
 
 
@@ -71,7 +75,7 @@ async def test_a_dump_is_written_once(tmp_path: Path) -> None:
     assert dump.read_text() == "released"
 
 
-@pytest.fixture(params=NAMES)
+@pytest.fixture(params=[name if name in MAIN_DUMPS else rotating(name) for name in NAMES])
 def golden(request: pytest.FixtureRequest, tmp_path: Path) -> tuple[Path, list[Any]]:
     """Create a database from a dump, and return it with its expected records."""
     dump = GOLDEN_SCHEMAS / f"{request.param}.sql"

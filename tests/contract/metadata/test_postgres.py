@@ -18,9 +18,9 @@ from hearth.store.sql import postgres_connection
 from hearth.store.sql.database import SqlConnection
 from hearth.store.sql.postgres import number_placeholders
 from hearth.store.sql.postgres_copy import PostgresSnapshot
-from tests.conformance.tcp_proxy import TcpProxy
 from tests.support.cluster.standbys import RESUME_TIMEOUT_S
 from tests.support.harness import WAIT_TIMEOUT_S, wait_until
+from tests.support.link.tcp import TcpProxy
 from tests.support.services.postgres import PostgresServer, open_store, server
 
 ANN = User(id=1, username="ann")

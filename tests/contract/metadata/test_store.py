@@ -129,6 +129,7 @@ async def test_saving_a_record_again_replaces_it(populated: SqlMetadataStore) ->
         *[replace(asset, blob=b"\x06", type="png") for asset in entities.ASSETS],
         replace(entities.stored_file, size=7),
         replace(entities.upload, blob=None),
+        replace(entities.upload_part, blob=b"other"),
         replace(entities.sticker, available=True),
         replace(entities.webhook, avatar=None),
         *CHANGED_POLLS,
@@ -152,6 +153,7 @@ async def test_saving_a_record_again_replaces_it(populated: SqlMetadataStore) ->
         replace(entities.device_use, fault=None),
         replace(entities.outbox_entry, body=b""),
         replace(entities.stream_position, last_offset=4),
+        replace(entities.receipt, result=None),
         replace(entities.voice_remote, hash=b"paired", expires_at_ms=None),
     ]
     await populated.commit(changed, [])
@@ -231,6 +233,7 @@ async def test_deleting_a_guild_deletes_its_records(populated: SqlMetadataStore)
     left += [entities.alert, entities.dm_icon, *entities.MAIL, *entities.MAINTENANCE]
     left += [entities.device, entities.device_use, visit, stopped_import, objection, erasure]
     left += [entities.voice_remote, entities.outbox_entry, entities.stream_position, erased]
+    left += [entities.receipt]
     assert has_same_items(await stored_entities(populated), left)
     assert {name for name, found in (await rows(populated)).items() if found} == {
         "application_emojis",
@@ -244,7 +247,7 @@ async def test_deleting_a_guild_deletes_its_records(populated: SqlMetadataStore)
         "passkeys", "used_challenges", "identities",
         "authorizations", "authorization_codes", "access_tokens", "signing_keys",
         "devices", "device_uses", "visits", "imports", "objections", "erasures", "scheduled_logins",
-        "voice_remotes", "outbox", "stream_positions", "erased_messages",
+        "voice_remotes", "outbox", "stream_positions", "erased_messages", "receipts",
     }  # fmt: skip
 
 
@@ -316,6 +319,7 @@ async def test_owners_cannot_be_deleted_before_their_guilds(populated: SqlMetada
         entities.dm_icon,
     ]
     left += [*entities.MAINTENANCE, entities.outbox_entry, entities.stream_position]
+    left += [entities.receipt]
     left += [entities.signing_key, visit, objection, erasure, erased, stopped_import]
     assert has_same_items(await stored_entities(populated), left)
 

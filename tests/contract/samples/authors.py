@@ -59,7 +59,7 @@ secret = ClaimSecret(
 )
 sweep = AuthorSweep(id=91, author_id=CY, guild_id=GUILD, user_id=ANN)
 objection = Objection(mark="cd34", state=1)
-on_discord = BridgeMember(id=CY, roles=(1 << 62,), timeout_until_ms=1 << 41)
+on_discord = BridgeMember(id=CY, roles=(1 << 62,), timeout_until_ms=1 << 41, is_banned=True)
 
 AUTHORS: list[Struct] = [
     user,

@@ -24,12 +24,13 @@ from hearth.core.guilds.invites import Invite
 from hearth.core.guilds.members import Departure, Member
 from hearth.core.guilds.models import Guild
 from hearth.core.guilds.roles import Role
+from hearth.core.idempotency import Receipt
 from hearth.core.ids import EPOCH_MS
 from hearth.core.messages.dms.models import Recipient
 from hearth.core.messages.expressions.emojis import Emoji, EmojiImage
 from hearth.core.messages.expressions.stickers import Sticker, StickerItem
 from hearth.core.messages.files.assets import Asset
-from hearth.core.messages.files.attachments import Attachment, PendingUpload, StoredFile
+from hearth.core.messages.files.attachments import Attachment, PendingUpload, StoredFile, UploadPart
 from hearth.core.messages.mentions import Mention
 from hearth.core.messages.saved.models import SavedMessage
 from hearth.core.messages.scheduled.models import ScheduledLogin, ScheduledMessage
@@ -196,6 +197,7 @@ channel = Channel(
     archive_invite="readers",
     renamed_by=ANN,
     renamed_in_public=True,
+    bridged_title_ms=1 << 41,
     default_auto_archive_duration=60,
     default_thread_rate_limit_per_user=9,
     flags=1 << 15,
@@ -423,7 +425,10 @@ upload = PendingUpload(
     placeholder="AAAA",
     duration_ms=1500,
     animated=True,
+    received_bytes=8,
+    epoch=2,
 )
+upload_part = UploadPart(upload_name="xyz", start=4, blob=b"\x07\xfa")
 ASSETS = [ann_avatar, role_icon, dm_icon, emoji_asset, sticker_asset]
 ban = Ban(guild_id=GUILD, user_id=BOB, reason="spam", id=930, reason_shown=True)
 invite = Invite(
@@ -554,6 +559,7 @@ outbox_entry = OutboxEntry(
     params={"guild_id": GUILD},
     body=b"\xc0",
 )
+receipt = Receipt(hash=b"\x01\xfe", fingerprint=b"\x02", at_ms=1 << 41, result="7")
 stream_position = StreamPosition(user_id=ANN, generation=1 << 51, last_offset=3, at_ms=1 << 41)
 voice_remote = VoiceRemote(
     id=997,
@@ -605,6 +611,7 @@ ENTITIES: list[Struct] = [
     voice_remote,
     outbox_entry,
     stream_position,
+    receipt,
     harvest,
     guild_export,
     ban_sweep,
@@ -619,6 +626,7 @@ ENTITIES: list[Struct] = [
     *ASSETS,
     stored_file,
     upload,
+    upload_part,
     *UNDOS,
     *IMPORTS,
     *WELCOMES,
@@ -729,6 +737,7 @@ async def stored_entities(directory: SqlMetadataStore) -> list[Struct]:
     found += [await directory.emoji_image(1004), *await directory.bans(GUILD, 10)]
     found += [await directory.asset(asset.path) for asset in ASSETS]
     found += [await directory.upload("xyz"), *await directory.message_files([501])]
+    found += await directory.upload_parts("xyz")
     found += [*await stored_undos(directory), *await stored_imports(directory)]
     found += [*await directory.guild_invites(GUILD), *await stored_welcomes(directory)]
     for private in await directory.open_dms(ANN):
@@ -771,6 +780,7 @@ async def stored_entities(directory: SqlMetadataStore) -> list[Struct]:
         if row.choice != "new"
     ]
     found += [*await directory.outbox_entries(), *await directory.stream_positions([ANN])]
+    found += filter(None, [await directory.receipt(receipt.hash)])
     found += [*await directory.list_devices(ANN), *(await directory.get_device_uses(ANN)).values()]
     return [entity for entity in found if entity is not None]
 

@@ -155,17 +155,19 @@ async def posting(ann: Client, channels: list[int]) -> AsyncIterator[None]:
             posted[channel].append(response.body["id"])
             await asyncio.sleep(0.1)
 
-    async with asyncio.TaskGroup() as group:
-        for channel in posted:
-            group.create_task(post(channel))
-        yield
-        done.set()
-    received = {channel: list[str]() for channel in posted}
-    for _ in range(sum(map(len, posted.values()))):
-        event = await gateway.event("MESSAGE_CREATE")
-        received[event["channel_id"]].append(event["id"])
-    assert received == posted
-    await ann.close()
+    try:
+        async with asyncio.TaskGroup() as group:
+            for channel in posted:
+                group.create_task(post(channel))
+            yield
+            done.set()
+        received = {channel: list[str]() for channel in posted}
+        for _ in range(sum(map(len, posted.values()))):
+            event = await gateway.event("MESSAGE_CREATE")
+            received[event["channel_id"]].append(event["id"])
+        assert received == posted
+    finally:
+        await ann.close()  # Leaked sockets would fail whichever test runs next.
 
 
 async def test_a_node_joins_and_leaves_without_a_refused_post(

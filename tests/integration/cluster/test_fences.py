@@ -1,4 +1,7 @@
-"""The fences in PostgreSQL and Cassandra stop a leader that has been replaced."""
+"""The fences in PostgreSQL and Cassandra stop a leader that has been replaced.
+
+`storage/test_cassandra_ring.py` runs the same check with the fences in place.
+"""
 
 from pathlib import Path
 
@@ -9,7 +12,7 @@ from tests.support.cluster.bare_leaders import (
     CHANNELS,
     STORES,
 )
-from tests.support.cluster.leader_faults import Leaders, check_faults
+from tests.support.cluster.leader_faults import Leaders
 from tests.support.services import cassandra
 from tests.support.sizes import SOAK
 
@@ -19,12 +22,6 @@ pytestmark = [pytest.mark.timeout(3600 if SOAK else 900)]
 @pytest.fixture
 def leaders(tmp_path: Path) -> Leaders:
     return Leaders(tmp_path, parse_cassandra_url(cassandra.reset_keyspace()))
-
-
-async def test_faults_lose_double_and_reorder_nothing(
-    leaders: Leaders, capsys: pytest.CaptureFixture[str]
-) -> None:
-    await check_faults(leaders, capsys)
 
 
 async def test_both_stores_fail_the_check_without_their_fences(leaders: Leaders) -> None:

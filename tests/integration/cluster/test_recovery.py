@@ -12,12 +12,19 @@ from tests.support.requirements import probe, require_program
 from tests.support.services import cassandra, postgres, valkey
 from tests.support.variants import variants
 
-DEFAULT_KINDS = "freeze-cassandra:8 kill-node+promote-postgres:1"
-KINDS = "kill-leader:2", "kill-worker:2", "freeze-node:5", "promote-valkey:2", "skew-node:2"
+KINDS = (
+    "freeze-cassandra:8",
+    "freeze-cassandra:8 kill-node+promote-postgres:1",
+    "kill-leader:2",
+    "kill-worker:2",
+    "freeze-node:5",
+    "promote-valkey:2",
+    "skew-node:2",
+)
 
 
 @pytest.mark.timeout(900)
-@pytest.mark.parametrize("kinds", variants(DEFAULT_KINDS, *KINDS))
+@pytest.mark.parametrize("kinds", variants(*KINDS))
 def test_full_servers_recover(tmp_path: Path, kinds: str) -> None:
     cassandra.require_programs()
     postgres.require_programs()

@@ -8,10 +8,10 @@ from urllib.parse import urlsplit
 import psycopg
 import pytest
 
-from tests.conformance.tcp_proxy import TcpProxy
 from tests.support.cluster.nodes import assignment, cluster, guild_led_by, wait_balanced
 from tests.support.cluster.outages import kill, start_all
 from tests.support.harness import poll_until, wait_until
+from tests.support.link.tcp import TcpProxy
 from tests.support.services.s3 import S3Server
 
 pytestmark = [pytest.mark.timeout(300)]

@@ -193,6 +193,13 @@ def masked(opcode: int, payload: bytes) -> bytes:
     )
 
 
+@pytest.fixture(scope="module", autouse=True)
+def _freeze_heap() -> None:
+    """Each test collects garbage, which would otherwise visit all that earlier files have left."""
+    gc.collect()
+    gc.freeze()
+
+
 @pytest.fixture(scope="session")
 def certificate(tmp_path_factory: pytest.TempPathFactory) -> tuple[ssl.SSLContext, ssl.SSLContext]:
     """Return the TLS contexts of server and client."""

@@ -11,6 +11,7 @@ from pathlib import Path
 import pytest
 
 from tests.support.harness import Gateway, Server, wait_until
+from tests.support.variants import variants
 
 PROGRAM = """
 import pkgutil, signal, sys, time
@@ -98,7 +99,7 @@ async def test_failing_optional_steps_cost_neither_the_restart_nor_a_session(tmp
     assert server.stop() == 0
 
 
-@pytest.mark.parametrize("fault", ["fail", "block"])
+@pytest.mark.parametrize("fault", variants("fail", "block"))
 async def test_a_restart_returns_even_if_a_required_step_fails(tmp_path, fault):
     faults = {
         "runtime.runtime.Runtime.end_commits": fault,
@@ -189,7 +190,7 @@ async def test_the_old_process_goes_on_if_the_new_one_could_not_start(tmp_path):
     assert server.stop() == 0
 
 
-@pytest.mark.parametrize("workers", [1, 2])
+@pytest.mark.parametrize("workers", variants(1, 2))
 async def test_a_failing_task_raises_an_alert_until_it_recovers(
     tmp_path: Path, workers: int
 ) -> None:

@@ -99,6 +99,33 @@ async def test_repeating_an_enforced_nonce_creates_no_second_message(guild_env: 
     assert len({one.body["id"], other.body["id"], third.body["id"]}) == 3
 
 
+async def test_an_idempotency_key_is_validated_and_enforced(guild_env: GuildEnv) -> None:
+    path = f"/channels/{guild_env.channel}/messages"
+    one, two, invalid = [
+        await guild_env.ann.post(path, {"content": "x"}, headers={"Idempotency-Key": key})
+        for key in ("k", "k", "k" * 256)
+    ]
+    assert one.body["id"] == two.body["id"]
+    assert invalid.code == 50035
+    headers = {"Idempotency-Key": "k", "X-Hearth-No-Replay": "1"}
+    assert (await guild_env.ann.post(path, {"content": "x"}, headers=headers)).code == 990401
+
+
+async def test_an_abandoned_edit_does_not_undo_a_newer_one(guild_env: GuildEnv) -> None:
+    path = f"/channels/{guild_env.channel}/messages"
+    path += "/" + (await guild_env.ann.post(path, {"content": "first"})).body["id"]
+
+    async def edit(content, change_ids):
+        headers = {"X-Hearth-Change": change_ids}
+        return await guild_env.ann.patch(path, {"content": content}, headers=headers)
+
+    assert (await edit("new", "2,1")).status == 200
+    assert (await edit("old", "1")).code == 990404
+    assert (await edit("too many", ",".join("3" * 18))).code == 50035
+    assert (await guild_env.ann.get(path)).body["content"] == "new"
+    assert (await edit("enough", ",".join("3" * 17))).status == 200
+
+
 async def test_tts_and_embeds_need_a_permission(guild_env: GuildEnv) -> None:
     path = f"/channels/{guild_env.channel}/messages"
     assert (await guild_env.bob.post(path, {"content": "x", "tts": True})).code == 50013

@@ -17,6 +17,7 @@ from hearth.util.network_status import NETWORK_STATUS_FILE, read_network_status
 from tests.support.harness import Server
 from tests.support.paths import SITECUSTOMIZE_DIR
 from tests.support.services.router import HOME, NEXT_WAN, WAN, HomeNetwork
+from tests.support.variants import variants
 
 PORT = 8443
 
@@ -55,7 +56,9 @@ def run_doctor(server: Server) -> list[dict[str, str]]:
     return json.loads(subprocess.check_output(command, env=env))["findings"]
 
 
-@pytest.mark.parametrize("later", ["", "enable_upnp=no\nenable_natpmp=yes"], ids=["UPnP", "PCP"])
+@pytest.mark.parametrize(
+    "later", variants("", "enable_upnp=no\nenable_natpmp=yes"), ids=["UPnP", "PCP"]
+)
 async def test_mappings_follow_the_router_until_shutdown(
     network: HomeNetwork, tmp_path: Path, later: str
 ):

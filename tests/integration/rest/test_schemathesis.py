@@ -43,11 +43,14 @@ NAMES = [name for name, each in OPERATIONS.items() if each.path]
 RIGHT = WRONG = size(3, 300)
 """Number of requests of each kind per operation."""
 
-MAIN_PATHS = "/auth/", "/channels/{channel_id}/messages"
-FUZZED = [
-    name if OPERATIONS[name].path.startswith(MAIN_PATHS) else rotating(name) for name in NAMES
-]
-"""Generating requests takes long, so all operations but those for logins and messages rotate."""
+MAIN_PATHS = (
+    "/auth/login",
+    "/auth/register",
+    "/channels/{channel_id}/messages",
+    "/channels/{channel_id}/messages/{message_id}",
+)
+FUZZED = [name if OPERATIONS[name].path in MAIN_PATHS else rotating(name) for name in NAMES]
+"""Generating requests takes long, so the operations on all other paths rotate."""
 
 MAX_URL = 16 << 10
 """The HTTP parser rejects longer request lines."""

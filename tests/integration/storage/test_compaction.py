@@ -15,6 +15,7 @@ from tests.support.cli import hearth
 from tests.support.contract.leftovers import files_with
 from tests.support.harness import Server, wait_until
 from tests.support.integration.guilds import GuildEnv
+from tests.support.variants import every_third, variants
 
 
 async def regret(guild_env: GuildEnv) -> None:
@@ -39,7 +40,7 @@ async def history(guild_env: GuildEnv) -> list[str]:
     return [message["content"] for message in response.body if message["content"]]
 
 
-@pytest.mark.parametrize("workers", ["1", "2"])
+@pytest.mark.parametrize("workers", variants("1", "2"))
 async def test_no_file_of_a_running_server_keeps_deleted_text(tmp_path: Path, workers: str):
     server = Server(tmp_path / "data", HEARTH_SERVER_WORKERS=workers).start()
     await regret(guild_env := GuildEnv(server))
@@ -91,12 +92,13 @@ async def test_the_schedule_retries_and_remembers_its_last_run(
 
 
 @pytest.mark.timeout(600)
-async def test_a_kill_at_any_step_loses_nothing(tmp_path: Path):
+@pytest.mark.parametrize("offset", variants(0, 1, 2))
+async def test_a_kill_at_any_step_loses_nothing(tmp_path: Path, offset: int):
     server = Server(tmp_path / "data").start()
     await regret(guild_env := GuildEnv(server))
     server.stop()
     admin = "admin", "--data", server.data
-    for step in count(1):
+    for step in every_third(count(1), offset):
         kill = {
             crash_injection.STEP_VARIABLE: str(step),
             crash_injection.DIRECTORY_VARIABLE: "compacting",

@@ -255,13 +255,13 @@ class _Clock:
         return 1_800_000_000.0 + self.seconds
 
 
-async def test_a_nonce_is_kept_for_ten_minutes(tmp_path: Path) -> None:
-    """Restart the server on a test clock. After ten minutes the nonce can be used again."""
+async def test_a_nonce_with_a_key_is_kept_for_a_week(tmp_path: Path) -> None:
+    """Restart the server on a test clock. After seven days the nonce can be used again."""
     clock = _Clock()
     config = Config(server=ServerConfig(data=tmp_path / "data"))
     who = channel = 0
     ids: list[int] = []
-    for seconds in (0.0, 599.0, 601.0):
+    for seconds in (0.0, 7 * 86_400 - 1, 7 * 86_400 + 1):
         clock.seconds = seconds
         async with open_runtime(config, clock=clock) as runtime:
             if not who:
@@ -280,7 +280,7 @@ async def test_a_nonce_is_kept_for_ten_minutes(tmp_path: Path) -> None:
                 runtime,
                 OPERATIONS["create_message"],
                 Principal(kind="user", user_id=who),
-                {"channel_id": channel},
+                {"channel_id": channel, "idempotency_key": "n"},
                 MessageCreateForm(content="hello", nonce="n", enforce_nonce=True),
             )
             ids.append(int(reply.value.id))

@@ -204,7 +204,7 @@ async def test_a_backup_has_a_list_and_a_restore_compares_it(
     assert "Another server owns" in received
     # If the first server is gone, the restored one takes its place.
     assert server.stop() == 0
-    done = hearth("files", "copy", "--to", place.name, "--data", again, **settings(place))
+    done = hearth("admin", "--data", again, "confirm-data", "--yes", **settings(place))
     assert done.returncode == 0, done.stderr
     received = hearth("doctor", "files", "--data", again, **settings(place)).stdout
     assert "This server owns the bucket" in received

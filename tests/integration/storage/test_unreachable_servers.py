@@ -14,11 +14,12 @@ from tests.support.cluster.nodes import cluster, wait_connected
 from tests.support.harness import Server, reserve_port, wait_until
 from tests.support.services import cassandra, postgres
 from tests.support.services.s3 import SECRET, S3Server, settings
+from tests.support.variants import variants
 
 SETTINGS = "metadata", "messages", "s3_endpoint"
 
 
-@pytest.fixture(scope="module", params=["server", "node"])
+@pytest.fixture(scope="module", params=variants("server", "node"))
 def used(
     request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory, s3: S3Server
 ) -> Server:

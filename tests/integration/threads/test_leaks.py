@@ -29,6 +29,7 @@ from tests.support.integration.event_oracle import (
 from tests.support.integration.focused_twin import play_with_focus
 from tests.support.integration.random_actions import BOTS, GUILDS, RandomActions, game, guilds_shown
 from tests.support.sizes import size
+from tests.support.variants import variants
 
 assert guilds_shown
 
@@ -263,7 +264,7 @@ class RandomThreadActions(RandomActions):
         return hidden
 
 
-@pytest.mark.parametrize("runtimes", [1, 2])
+@pytest.mark.parametrize("runtimes", variants(1, 2))
 async def test_private_threads_stay_invisible_to_outsiders(
     runtimes: int, guilds_shown: list[str]
 ) -> None:

@@ -14,13 +14,16 @@ from hearth.net.rest.static import DIST
 from tests.support.harness import PASSWORD, Client, Server, reserve_port
 from tests.support.integration.tls import connect
 from tests.support.services.proxies import Proxy, ProxyCommand, caddy, haproxy, nginx, program
+from tests.support.variants import variants
 
 pytestmark = [
     pytest.mark.skipif(shutil.which("openssl") is None, reason="the openssl command is missing"),
 ]
 
 
-@pytest.fixture(scope="module", params=[nginx, caddy, haproxy], ids=lambda each: each.__name__)
+@pytest.fixture(
+    scope="module", params=variants(nginx, caddy, haproxy), ids=lambda each: each.__name__
+)
 def recipe(request: pytest.FixtureRequest) -> ProxyCommand:
     """Return each configuration whose program is installed."""
     program(request.param)
@@ -169,7 +172,7 @@ def versions(tmp_path_factory: pytest.TempPathFactory) -> Iterator[list[Server]]
         yield servers
 
 
-@pytest.mark.parametrize("balancer", [nginx, haproxy], ids=lambda each: each.__name__)
+@pytest.mark.parametrize("balancer", variants(nginx, haproxy), ids=lambda each: each.__name__)
 async def test_files_of_a_new_version_are_found_during_an_update(
     balancer: ProxyCommand, versions: list[Server], tmp_path: Path
 ) -> None:

@@ -35,12 +35,10 @@ WITH_BACKUPS = [
 
 
 @pytest.fixture(scope="module")
-def previous(
-    request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory
-) -> tuple[str, ...]:
+def previous(request: pytest.FixtureRequest) -> tuple[str, ...]:
     """The prefix that runs the last release, or the commit that is the parameter."""
     commit = getattr(request, "param", LAST_RELEASE)
-    return earlier_versions.check_out(commit, tmp_path_factory.mktemp("previous") / "code")
+    return earlier_versions.check_out(commit)
 
 
 async def test_the_last_release_upgrades_and_takes_its_data_back(
@@ -82,7 +80,7 @@ async def test_a_backup_is_restored(tmp_path: Path, previous: tuple[str, ...]) -
 
 
 @pytest.mark.parametrize("previous", variants(LAST_RELEASE, RELEASES[66]), indirect=True)
-@pytest.mark.parametrize("workers", ["1", "2"])
+@pytest.mark.parametrize("workers", variants("1", "2"))
 async def test_an_upgrade_keeps_sessions_and_loses_no_event(
     tmp_path: Path, previous: tuple[str, ...], workers: str
 ) -> None:

@@ -38,8 +38,8 @@ AEAD, LEGACY = 33, 48
 
 
 @pytest.fixture(scope="module")
-def old(tmp_path_factory: pytest.TempPathFactory) -> Prefix:
-    return check_out(RELEASES[58], tmp_path_factory.mktemp("old") / "code")
+def old() -> Prefix:
+    return check_out(RELEASES[58])
 
 
 @pytest.fixture

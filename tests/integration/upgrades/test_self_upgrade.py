@@ -22,7 +22,7 @@ from tests.support.harness import Server, SocketActivatedServer, wait_until
 from tests.support.integration.maintenance import change_settings, run_task, wait_for_state
 from tests.support.integration.rollback import expect_error, good, kill_at
 from tests.support.integration.self_upgrade import MIGRATION, Machine, Signer
-from tests.support.variants import variants
+from tests.support.variants import every_third, variants
 
 
 @pytest.fixture
@@ -136,10 +136,11 @@ def test_a_program_that_somebody_has_exchanged_is_not_put_back(machine: Machine)
     assert "nothing to roll back" in expect_error(machine.run("rollback"))
 
 
-def test_a_killed_upgrade_leaves_one_whole_program(machine: Machine) -> None:
+@pytest.mark.parametrize("offset", variants(0, 1, 2))
+def test_a_killed_upgrade_leaves_one_whole_program(machine: Machine, offset: int) -> None:
     good(machine.run("admin", "user", "create", "ann", "--link"))
     file = machine.script(saying("9.0.0"))
-    for step in range(3, 100):
+    for step in every_third(range(3, 100), offset):
         done = machine.run("upgrade", file, **kill_at(step, machine.program.parent))
         assert machine.program.read_bytes() in (machine.first, file.read_bytes())
         good(machine.run("upgrade", file))

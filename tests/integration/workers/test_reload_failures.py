@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from hearth.server.upgrades import restart
+from tests.support.variants import variants
 
 SERVER = """
 import asyncio, logging, os, pathlib, signal, sys, time
@@ -51,7 +52,7 @@ supervisor.Supervisor(addresses, 3, work, handover).run(
 """
 
 
-@pytest.mark.parametrize("fault", ["start", "crash", "hang"])
+@pytest.mark.parametrize("fault", variants("crash", "start", "hang"))
 def test_a_reload_ends_with_new_workers_in_all_slots(tmp_path: Path, fault: str) -> None:
     command = sys.executable, "-c", SERVER, fault, tmp_path / "restarted"
     log = ""

@@ -221,7 +221,7 @@ async def follow(guild_env: GuildEnv, session: Gateway, last: asyncio.Future[str
     heard: list[Any] = []
 
     def ended() -> bool:
-        reported = [d["content"] for _, name, d in session.dispatches if name == "MESSAGE_CREATE"]
+        reported = (d["content"] for _, name, d in session.dispatches if name == "MESSAGE_CREATE")
         return last.done() and last.result() in reported
 
     while True:
@@ -281,7 +281,7 @@ async def test_released_workers_hand_their_sessions_to_this_version(tmp_path: Pa
     server = Server(
         tmp_path / "data", HEARTH_SERVER_WORKERS=str(WORKERS), HEARTH_EXECUTABLE=program
     )
-    server.prefix = check_out(RELEASES[58], tmp_path / "old")
+    server.prefix = check_out(RELEASES[58])
     guild_env = GuildEnv(server.start())
     try:
         await check_reload(guild_env)

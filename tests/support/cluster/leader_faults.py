@@ -19,7 +19,6 @@ import pytest
 from hearth.core.cluster.partitions import PARTITIONS
 from hearth.store.cassandra.log import CassandraLog
 from hearth.store.cassandra.url import KeyspaceLocation
-from tests.conformance.tcp_proxy import TcpProxy
 from tests.support.cluster.bare_leaders import (
     CHANNELS,
     LEASE_S,
@@ -30,6 +29,7 @@ from tests.support.cluster.bare_leaders import (
 )
 from tests.support.cluster.outages import log_progress
 from tests.support.harness import wait_until
+from tests.support.link.tcp import TcpProxy
 from tests.support.services import postgres
 from tests.support.sizes import SOAK, seeds
 

@@ -76,8 +76,6 @@ class Crowd:
             for listener in self.listeners:
                 while (texts := listener.texts()) is not None and self.posted[-1] not in texts:  # noqa: ASYNC110
                     await asyncio.sleep(0.05)
-                if texts is not None and not listener.gateway.socket.closed:
-                    await listener.gateway.send(1, None)
         return sum(listener.texts() == self.posted for listener in self.listeners)
 
     async def _post(self, count: int) -> None:

@@ -46,7 +46,7 @@ FLAGS = 1 << 12 | 1 << 14 | 1 << 18
 """Application flags that allow a bot to use every privileged intent."""
 
 ALL_INTENTS = 0x3FFFFFF & ~(1 << 17 | 1 << 18 | 1 << 19 | 1 << 22 | 1 << 23)
-TIMER_TASKS = ("read-marks", "member-lists")
+TIMER_TASKS = ("read-marks", "member-lists", "confirmations")
 """Tasks that only wait for time to pass."""
 
 

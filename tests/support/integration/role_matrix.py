@@ -1078,6 +1078,7 @@ REST: dict[str, Row] = {
     "update_call": Row(in_channel(50024, 50024), body={}, prepare=a_channel),
     "ring_call": Row(in_channel(50024, 50024), body={}, prepare=a_channel),
     "stop_ringing": Row(in_channel(50024, 50024), body={}, prepare=a_channel),
+    "look_up_search_users": Row(people(200)),
     "global_search": Row(people(200), query={"content": "x"}),
     "guild_search": Row(in_guild(200, 200), query={"content": "x"}),
     "channel_search": Row(in_channel(200), READ, prepare=a_channel, query={"content": "x"}),

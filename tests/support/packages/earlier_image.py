@@ -1,17 +1,15 @@
 """Derives an earlier version's image from the current one, which is much cheaper than a build."""
 
-from pathlib import Path
-
 from tests.packages.chroot import PACKAGES
-from tests.support.earlier_versions import RELEASES, check_out
+from tests.support.earlier_versions import RELEASES, cached_source
 from tests.support.packages.engine import Engine
 
 COMMIT = RELEASES[66]
 
 
-def derive_image(engine: Engine, current: str, name: str, folder: Path) -> None:
+def derive_image(engine: Engine, current: str, name: str) -> None:
     """Tag an image with the server of `COMMIT`, and the current libraries and web client."""
-    check_out(COMMIT, folder)
+    folder = cached_source(COMMIT)
     engine.shell(f"""
         podman create --name earlier --image-volume=ignore {current}
         cd "$(podman mount earlier)"
@@ -19,7 +17,8 @@ def derive_image(engine: Engine, current: str, name: str, folder: Path) -> None:
         chmod 700 data
         cd usr/lib/hearth
         find {PACKAGES}/hearth -mindepth 1 -maxdepth 1 ! -name web -exec rm -r {{}} +
-        tar -c -C {folder} --exclude=hearth/web --mode=a+rX hearth | tar -x -C {PACKAGES}
+        tar -c -C {folder} --exclude=hearth/web --exclude=__pycache__ --mode=a+rX hearth |
+            tar -x -C {PACKAGES}
         bin/python3 -m compileall -q --invalidation-mode unchecked-hash {PACKAGES}/hearth
         cd /
         podman commit --quiet --pause=false --include-volumes earlier {name}

@@ -1,5 +1,6 @@
-"""A real Keycloak in its own network namespace."""
+"""A real Keycloak in its own network namespace, and a mock that starts in a second."""
 
+import asyncio
 import json
 import re
 import subprocess
@@ -16,6 +17,7 @@ from yarl import URL
 from tests.support.cluster.namespaces import NamespaceBridge
 from tests.support.harness import PASSWORD, reserve_port
 from tests.support.requirements import CACHE, missing, probe, require_java
+from tests.support.services.oidc import OidcProvider, provider
 
 PROGRAM = CACHE / "keycloak-26.7.3" / "keycloak-26.7.3"
 START_TIMEOUT_S, TIMEOUT_S = 600, 120
@@ -69,6 +71,22 @@ class Keycloak:
         )
         return response.raise_for_status().content and response.json()
 
+    def enable_realm(self, is_enabled: bool) -> None:
+        self.admin("PUT", "", {"enabled": is_enabled})
+
+    def set_secret(self, secret: str) -> None:
+        (client,) = self.admin("GET", "/clients?clientId=hearth")
+        self.admin("PUT", f"/clients/{client['id']}", {"secret": secret})
+
+    def set_membership(self, name: str, group: str, is_member: bool) -> None:
+        self.admin("PUT" if is_member else "DELETE", f"/users/{name}/groups/{group}")
+
+    def enable_user(self, name: str, is_enabled: bool) -> None:
+        self.admin("PUT", f"/users/{name}", {"enabled": is_enabled})
+
+    def delete_user(self, name: str) -> None:
+        self.admin("DELETE", f"/users/{name}")
+
     def visit(self, started: dict[str, Any], name: str) -> dict[str, str]:
         """Fill in the login form, and return the body that finishes the flow."""
         self._http.cookies.clear()
@@ -78,6 +96,61 @@ class Keycloak:
         form = {"username": name, "password": PASSWORD}
         back = self._http.post(action, data=form, headers={"Cookie": cookies}).headers["location"]
         return {"ticket": started["ticket"], "provider": "club", **URL(back).query}
+
+
+class MockKeycloak:
+    """The same realm at the mock provider, which refuses refresh tokens in Keycloak's words."""
+
+    def __init__(self, mock: OidcProvider, users: dict[str, list[str]]) -> None:
+        self._mock, self.issuer = mock, mock.issuer
+        self._groups = {name: {*groups} for name, groups in users.items()}
+        self._realm_error: tuple[dict[str, str], int] | None = None
+        self._user_errors: dict[str, str] = {}
+        mock.app.before_request(self._refuse)
+        for name in users:
+            self._store(name)
+
+    def enable_realm(self, is_enabled: bool) -> None:
+        self._realm_error = None if is_enabled else ({"error": "access_denied"}, 403)
+
+    def set_secret(self, secret: str) -> None:
+        self._realm_error = None if secret == "secret" else ({"error": "unauthorized_client"}, 401)
+
+    def set_membership(self, name: str, group: str, is_member: bool) -> None:
+        self._groups[name].discard(group)
+        if is_member:
+            self._groups[name].add(group)
+        self._store(name)
+
+    def enable_user(self, name: str, is_enabled: bool) -> None:
+        self._user_errors[name] = "" if is_enabled else "User disabled"
+
+    def delete_user(self, name: str) -> None:
+        self._user_errors[name] = "Offline user session not found"
+
+    def visit(self, started: dict[str, Any], name: str) -> dict[str, str]:
+        return asyncio.run(self._mock.visit(started, name))
+
+    def _store(self, name: str) -> None:
+        claims = {"preferred_username": name, "groups": [f"/{each}" for each in self._groups[name]]}
+        httpx.put(f"{self.issuer}/users/{name}", json=claims, trust_env=False).raise_for_status()
+
+    def _refuse(self) -> Any:
+        from flask import g, request
+
+        if "refresh_token" not in request.form:
+            return None
+        token = g.oidc_provider_mock_storage.get_refresh_token(request.form["refresh_token"])
+        if token and (reason := self._user_errors.get(token.user_id)):
+            return {"error": "invalid_grant", "error_description": reason}, 400
+        return self._realm_error
+
+
+@contextmanager
+def mock_keycloak(home: Path, users: dict[str, list[str]]) -> Iterator[MockKeycloak]:
+    """Stand in for `run_keycloak`."""
+    with provider() as mock:
+        yield MockKeycloak(mock, users)
 
 
 @contextmanager

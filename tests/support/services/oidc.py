@@ -26,10 +26,10 @@ class OidcProvider:
             from oidc_provider_mock import app
         from werkzeug.serving import make_server
 
-        self._app = app(require_nonce=True)
-        self._app.before_request(self._check)
-        self._app.after_request(self._change)
-        self.server = make_server("127.0.0.1", 0, self._app)
+        self.app = app(require_nonce=True)
+        self.app.before_request(self._check)
+        self.app.after_request(self._change)
+        self.server = make_server("127.0.0.1", 0, self.app)
         self.issuer = f"http://127.0.0.1:{self.server.server_port}"
         self._challenges: dict[str, str] = {}
         self.reset()
@@ -104,7 +104,7 @@ class OidcProvider:
     def _next_key(self) -> Any:
         from joserfc.jwk import ECKey
 
-        return self._app.config.setdefault("NEXT_KEY", ECKey.generate_key())
+        return self.app.config.setdefault("NEXT_KEY", ECKey.generate_key())
 
 
 @contextmanager

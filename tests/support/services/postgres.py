@@ -47,6 +47,9 @@ class PostgresServer:
             shutil.chown(self.folder, "postgres")
         self.port = free_port()
         self._options = f"{_OPTIONS} -N {connections} -k {self.folder} -p {self.port}"
+        if "PYTEST_VERSION" in os.environ:  # Benchmarks use this server too.
+            # It would visit the database of each finished test once a minute.
+            self._options += " -c autovacuum=off"
         atexit.register(self.delete)
         if follows is None:
             self._run(

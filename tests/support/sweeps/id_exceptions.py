@@ -6,6 +6,7 @@ A key is a regular expression for the first words of "OPERATION FIELD SOURCE KIN
 
 NOT_SWEPT = {
     r"\w+ query.(before|after|min_id|max_id)": "A cursor is only compared.",
+    r"create_(message|thread) \S+last_read_id": "A read position is only compared.",
     r"\w+ \S+(custom_id|(components?|accessory|files|guild_folders).id)": "The client picks it.",
     r"(create_\w+|schedule_message|execute_webhook) \S+attachments.id": "It numbers a new file.",
     r"create_my_guild \S+": "The IDs are placeholders that link the parts of the request.",
@@ -13,6 +14,7 @@ NOT_SWEPT = {
     r"\w+ \S+(team_id|target_application_id|sku_id)": "Hearth has no such objects.",
     r"execute_(slack|github)_compatible_webhook body\S+": "The ID belongs to another service.",
     r"steer_invitation body\S+|(un)?register_device body.token": "It belongs to another service.",
+    r"request_voice_state body.rejoin_session_id": "It is compared only with the caller's own.",
     r"update_guild_vanity_url body.code": "It is a new name.",
     r"delete_favorite_gif path.key": "It is the hash of a URL in the caller's own list.",
     r"get_sticker_pack path.pack_id": "Packs are public.",
@@ -43,7 +45,8 @@ NOT_SWEPT = {
 
 IGNORED = {
     r"(\w+_search|list_(messages|recent_mentions|moderator_actions|guild_audit_log_entries)"
-    r"|invite_resolve|get_user_profile) query\S+|undo_moderator_actions body.user_id"
+    r"|look_up_search_users|invite_resolve|get_user_profile) query\S+"
+    r"|undo_moderator_actions body.user_id"
     r"|delete_recent_messages body.user_id|prune_guild body.include_roles": "It is a filter.",
     r"(refresh_attachment_urls|bulk_delete_messages|act_on_guild_members|decide_raid_queue|ack_bulk"
     r"|request_(guild_members|last_messages)|subscribe_guilds?|ring_call|stop_ringing) body\S+": (

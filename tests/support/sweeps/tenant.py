@@ -70,7 +70,9 @@ class Tenant:
             await self.get(kind)
         return values
 
-    async def send(self, request: Request, replaced: Mapping[Slot, object] = {}) -> Any:
+    async def send(
+        self, request: Request, replaced: Mapping[Slot, object] = {}, **params: str
+    ) -> Any:
         """Run a request with this tenant's objects, except in the `replaced` placeholders."""
         parts = request.fill({**await self.prepare(request), **replaced}.__getitem__)
         caller = await self.id(request.by)
@@ -87,6 +89,7 @@ class Tenant:
             uploads=[await a_file(self.app, request.file, data=FILE)] if request.file else (),
             session_id=f"s{caller}",
             **CONTEXT,
+            **params,
             **parse_path_params(OPERATIONS[request.name], parts["path"]),
         )
 

@@ -43,7 +43,7 @@ SHOWN = {
 
 OMITTED = {
     "Message": "channel_id type flags tts mention_everyone mentions mention_roles call interaction"
-    " forward moves public bridge",
+    " forward moves public bridge keeps_unread",
     "MessageReference": "guild_id type",
     "WebhookOrigin": "webhook_id application_id avatar creator_id",
     "Attachment": "placeholder duration_ms animated waveform",

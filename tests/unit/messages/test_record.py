@@ -117,6 +117,7 @@ WRITTEN = {
     "message-v1-claimed.bin": CLAIMED,
     "message-v1-public.bin": structs.replace(PLAIN, public=True),
     "message-v1-bridged.bin": structs.replace(PLAIN, bridge="inbound"),
+    "message-v1-unread.bin": structs.replace(PLAIN, keeps_unread=True),
     "message-v1-webhook-creator.bin": structs.replace(PLAIN, via=WebhookOrigin(3, creator_id=4)),
     "message-v1-interaction-private.bin": structs.replace(
         PLAIN, interaction=InteractionRecord(id=5, type=5, user_id=9, trigger=ASKED, private=True)
@@ -141,6 +142,7 @@ TODAY = {
     "message-v1-claimed.bin",
     "message-v1-public.bin",
     "message-v1-bridged.bin",
+    "message-v1-unread.bin",
 }
 
 

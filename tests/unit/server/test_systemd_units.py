@@ -1,5 +1,6 @@
 """The systemd units: their syntax, their settings, and how they work together."""
 
+import shlex
 import shutil
 import subprocess
 from pathlib import Path
@@ -9,6 +10,7 @@ import pytest
 from hearth.net.workers.service import DRAIN_TIMEOUT_S
 from hearth.server.cluster.lifecycle import SHUTDOWN_TIMEOUT_S
 from hearth.server.workers.supervisor import HANDOVER_TIMEOUT_S
+from hearth.sfu.transport.udp import RECEIVE_BUFFER_BYTES
 from tests.support.paths import ROOT
 
 PACKAGING = ROOT / "packaging"
@@ -70,6 +72,19 @@ def test_the_service_has_no_privilege_but_low_ports():
     assert {key: service[key] for key in wanted} == {key: [value] for key, value in wanted.items()}
 
 
+@pytest.mark.parametrize(("low", "high"), [("rmem_max", "wmem_max"), ("wmem_max", "rmem_max")])
+def test_the_buffer_limits_are_raised_but_never_lowered(tmp_path: Path, low: str, high: str):
+    assert "hearth-buffers.service" in unit("hearth.service")["Unit"]["Wants"][0].split()
+    (tmp_path / low).write_text("212992\n")
+    (tmp_path / high).write_text("26214400\n")
+    (command,) = unit("hearth-buffers.service")["Service"]["ExecStart"]
+    command = command.removeprefix("-").replace("$$", "$").replace("/proc/sys/net/core/", "")
+    assert "/proc" not in command
+    subprocess.run(shlex.split(command), cwd=tmp_path, check=True)
+    assert int((tmp_path / low).read_text()) == RECEIVE_BUFFER_BYTES
+    assert int((tmp_path / high).read_text()) == 26214400
+
+
 @pytest.mark.skipif(
     shutil.which("systemd-analyze") is None, reason="systemd-analyze is not installed"
 )
@@ -77,7 +92,7 @@ def test_the_service_has_no_privilege_but_low_ports():
 def test_systemd_accepts_the_units(tmp_path: Path):
     """Use a command that exists, because systemd-analyze checks its path."""
     true = shutil.which("true")
-    for name in ("hearth.service", "hearth.socket"):
+    for name in ("hearth.service", "hearth.socket", "hearth-buffers.service"):
         text = (PACKAGING / name).read_text().replace("/opt/hearth/bin/hearth", str(true))
         (tmp_path / name).write_text(text)
     done = subprocess.run(

@@ -248,7 +248,8 @@ def test_blocks_the_loop():
 
 
 def test_timeouts_end_a_hung_teardown_and_a_blocked_loop(tmp_path: Path) -> None:
-    options = "-p", "pytest_timeout", "-p", "tests.support.timeouts", "--timeout=3", "--tb=line"
+    options = "-p", "pytest_timeout", "-p", "tests.support.timeouts", "--timeout=3", "--tb=short"
     _, output = run(tmp_path, *options, source=HUNG)
     assert output.startswith(f"F {FILE}::test_fails\n")
     assert "2 failed, 1 error" in output
+    assert "Stack of Task-1:" in output

@@ -58,24 +58,31 @@ VALUES = re.compile(r"\{([^{}]+)\}")
 OPAQUE = [
     # Wrappers, whose callers are scanned instead.
     ("actions/console/console.ts", CONSOLE + UNKNOWN),
+    *[("actions/messages/unfinished.ts", "{} /api/v10{}")] * 2,
+    ("actions/messages/unfinished.ts", "GET /api/v10{}"),
     ("api/client.ts", "{} /api/v10{}"),
     ("api/client.ts", "{} /api/v10{}?{}"),
     ("api/download.ts", "GET {}"),
     ("api/remotes.ts", "GET {}"),
+    *[("api/watchedFetch.ts", "GET {}")] * 3,
     *[("views/console/calls.ts", CONSOLE + UNKNOWN)] * 2,
     # URLs that the server supplies.
+    ("api/loadFile.ts", "GET {}"),
     ("actions/users/ownData.ts", "GET {}"),
     ("api/attachments.ts", "GET {}&quality=preview"),
     ("api/attachments.ts", "HEAD {}"),
     ("api/gifProvider.ts", "GET {}"),
     ("api/picture.ts", "GET {}"),
     ("api/upload.ts", UNKNOWN),
+    ("api/upload.ts", "GET /upload/{}"),
     # The client's own files, and requests that the service worker passes on.
+    ("api/chunks.ts", "GET {}"),
     ("gateway/bootstrap.ts", "GET {}"),
-    ("i18n/loading/assets.ts", "GET /assets/{}"),
+    ("i18n/loading/assets.ts", "GET {}"),
     ("voice/playback/clip.ts", "GET {}"),
     ("voice/dave/loader.ts", "GET {}"),
     ("voice/suppressor.ts", "GET {}"),
+    ("worker/precache.ts", "GET {}"),
     *[("worker/shell.ts", "GET {}")] * 4,
 ]
 """Calls that name no route of their own."""

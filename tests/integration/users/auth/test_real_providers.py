@@ -12,7 +12,8 @@ from hearth.config import load
 from hearth.core.errors import SSO_GROUP_REQUIRED, SSO_REQUIRED
 from tests.support.cli import hearth as run_hearth
 from tests.support.harness import PASSWORD, Client, Server, reserve_port, wait_until
-from tests.support.services.keycloak import TIMEOUT_S, run_keycloak
+from tests.support.services.keycloak import TIMEOUT_S, mock_keycloak, run_keycloak
+from tests.support.variants import variants
 
 
 def settings(**keys):
@@ -55,10 +56,11 @@ async def expect_logout(client):
 
 
 @pytest.mark.timeout(1200)
-async def test_keycloak_decides_who_has_access(tmp_path: Path) -> None:
+@pytest.mark.parametrize("start", variants(mock_keycloak, run_keycloak), ids=["mock", "real"])
+async def test_keycloak_decides_who_has_access(tmp_path: Path, start) -> None:
     async with AsyncExitStack() as stack:
         users = {"dan": ["members", "board"], "eve": []}
-        club = stack.enter_context(run_keycloak(tmp_path / "keycloak", users))
+        club = stack.enter_context(start(tmp_path / "keycloak", users))
         server = Server(tmp_path / "data").start()
         stack.callback(server.stop)
         ann = server.create_user("ann", PASSWORD)
@@ -84,9 +86,6 @@ async def test_keycloak_decides_who_has_access(tmp_path: Path) -> None:
         async def visit(started, name):
             return await asyncio.to_thread(club.visit, started, name)
 
-        async def admin(*request):
-            return await asyncio.to_thread(club.admin, *request)
-
         async def has_roles(*roles):
             return (await dan.get(f"/users/@me/guilds/{guild}/member")).body["roles"] == [*roles]
 
@@ -101,35 +100,34 @@ async def test_keycloak_decides_who_has_access(tmp_path: Path) -> None:
         findings = await asyncio.to_thread(check_sso, load(None, env))
         assert {finding.state for finding in findings} == {"ok"}, findings
 
-        (hearth,) = await admin("GET", "/clients?clientId=hearth")
-        for path, broken, repaired, error in (
-            ("", {"enabled": False}, {"enabled": True}, "access_denied"),
-            (f"/clients/{hearth['id']}", {"secret": "new"}, {"secret": "secret"}, "unauthorized"),
+        for change, broken, repaired, error in (
+            (club.enable_realm, False, True, "access_denied"),
+            (club.set_secret, "new", "secret", "unauthorized"),
         ):
-            await admin("PUT", path, broken)
+            await asyncio.to_thread(change, broken)
             await eventually(lambda error=error: is_logged(f"responds with {error}"))
-            await admin("PUT", path, repaired)
-        await admin("DELETE", "/users/dan/groups/board")
+            await asyncio.to_thread(change, repaired)
+        await asyncio.to_thread(club.set_membership, "dan", "board", False)
         await eventually(has_roles)
 
         await ann.connect()
         state = {"guild_id": str(guild), "self_mute": False, "self_deaf": False}
         await dan.gateway.send(4, {**state, "channel_id": voice})
         assert (await ann.event("VOICE_STATE_UPDATE", TIMEOUT_S))["channel_id"] == voice
-        await admin("PUT", "/users/dan", {"enabled": False})
+        await asyncio.to_thread(club.enable_user, "dan", False)
         await expect_logout(dan)
         assert (await ann.event("VOICE_STATE_UPDATE", TIMEOUT_S))["channel_id"] is None
 
-        await admin("PUT", "/users/dan", {"enabled": True})
+        await asyncio.to_thread(club.enable_user, "dan", True)
         assert await log_in(dan, visit) is None
-        await admin("DELETE", "/users/dan/groups/members")
+        await asyncio.to_thread(club.set_membership, "dan", "members", False)
         await expect_logout(dan)
         await ann.event("GUILD_MEMBER_REMOVE", TIMEOUT_S)
 
-        await admin("PUT", "/users/dan/groups/members")
+        await asyncio.to_thread(club.set_membership, "dan", "members", True)
         assert await log_in(dan, visit) is None
         assert await has_roles()
-        await admin("DELETE", "/users/dan")
+        await asyncio.to_thread(club.delete_user, "dan")
         await expect_logout(dan)
     assert "Traceback" not in server.log.read_text()
 
