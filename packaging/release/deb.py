@@ -25,7 +25,7 @@ def write(build: Build, out: Path) -> Path:
             f"{_DOC}/changelog.gz",
             archives.gzip_reproducibly((ROOT / "CHANGELOG.md").read_bytes(), 9),
         )
-        for name in ("hearth.service", "hearth.socket"):
+        for name in ("hearth.service", "hearth.socket", "hearth-buffers.service"):
             unit = (PACKAGING / name).read_text().replace("/opt/hearth/bin/", "/usr/bin/")
             files.file(f"lib/systemd/system/{name}", unit)
         files.link("usr/bin/hearth", "../lib/hearth/bin/hearth")
