@@ -8,8 +8,6 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from msgspec import Struct
-
 from hearth.core.backups.manifest import BLOBS_DIR, KEY_FILE
 from hearth.store.data_directory import delete_search_index
 from hearth.store.files.bucket_claim import new_bucket_claim, read_bucket_claim, save_bucket_claim
@@ -17,6 +15,7 @@ from hearth.store.filesystem import read_or_empty, write_durably
 from hearth.store.repair.certificates import FILE_SETS, find_damaged_sets, is_intact_set
 from hearth.store.repair.identity import require_same_server, try_read
 from hearth.store.repair.originals import set_aside
+from hearth.store.repair.report import RepairReport
 from hearth.store.repair.uploads import Uploads, find_intact_copy
 from hearth.store.search.integrity import is_index_intact, list_index_files
 from hearth.store.secret_key import KEY_BYTES, SPARE_KEY_FILE, find_secret_key, read_fingerprint
@@ -30,13 +29,6 @@ if TYPE_CHECKING:
 _CACHE_DIRS = "cache", "recent"
 
 
-class FileReport(Struct):
-    """What a repair did or would do, in sentences. `is_whole` is False if something is lost."""
-
-    lines: list[str] = []
-    is_whole: bool = True
-
-
 def repair_files(
     data: Path,
     backup: Path | None,
@@ -46,7 +38,7 @@ def repair_files(
     progress: Callable[[float], None],
     metadata: str | None = None,
     bucket: "S3Bucket | None" = None,
-) -> FileReport:
+) -> RepairReport:
     """Repair the files of `data`, which the caller has locked, from the plain `backup`.
 
     Damaged files move to `originals`. `metadata` is the `storage.metadata` setting, and `bucket`
@@ -76,14 +68,14 @@ class _FileRepair:
         self._originals = originals
         self._dry_run = dry_run
         self._replaced = "can be replaced" if dry_run else "was replaced"
-        self.report = FileReport()
+        self.report = RepairReport()
 
     def repair_key(self, fingerprint: int) -> None:
         path = self._data / KEY_FILE
         key = find_secret_key(self._data, fingerprint, self._backups)
         if key is None:
             # A new key would disown the backups, which may yet turn up.
-            self._report_loss(
+            self.report.add_loss(
                 f"{path} is damaged or missing, and there is no intact copy. Repair again with a"
                 f" backup. Without one, write the same {KEY_BYTES} random bytes to {KEY_FILE} and"
                 f" {SPARE_KEY_FILE}: authenticators, email addresses and console settings must"
@@ -98,7 +90,7 @@ class _FileRepair:
             subject = f"The damaged or incomplete {' with '.join(names)}"
             source = next((each for each in self._backups if is_intact_set(each, names)), None)
             if source is None:
-                self._report_loss(f"{subject} is lost. {FILE_SETS[names]}")
+                self.report.add_loss(f"{subject} is lost. {FILE_SETS[names]}")
             else:
                 self.report.lines.append(f"{subject} {self._replaced}.")
             for name in names:
@@ -132,7 +124,7 @@ class _FileRepair:
             self.report.lines.append(f"Damaged or missing uploads that {verb}: {count}.")
         for name in lost:
             when = " in an earlier repair" if name in written_off else ""
-            self._report_loss(f"Lost{when}: {uploads.describe(name)}.")
+            self.report.add_loss(f"Lost{when}: {uploads.describe(name)}.")
         if not survey.is_complete:
             self.report.lines.append("Missing uploads show only once the metadata is repaired.")
         if not self._dry_run:
@@ -163,7 +155,3 @@ class _FileRepair:
         set_aside(path, self._originals / name)
         if content:
             write_durably(path, content)
-
-    def _report_loss(self, line: str) -> None:
-        self.report.lines.append(line)
-        self.report.is_whole = False

@@ -16,7 +16,7 @@ from hearth.net.tls.local_ca import LocalCa
 from hearth.server.bootstrap import open_runtime
 from hearth.store.backups.restore import read_manifest
 from hearth.store.files.bucket import blob_key
-from hearth.store.repair.files import FileReport, repair_files
+from hearth.store.repair.files import RepairReport, repair_files
 from tests.support.contract.repository import BackupEnv, flip
 from tests.support.file_damage import KINDS, damage_file
 
@@ -38,7 +38,7 @@ async def back_up(site: BackupEnv) -> Path:
     return Path(shutil.copytree(site.root / "linked", site.root / "backup"))
 
 
-def repair(site: BackupEnv, backup: Path | None, *, dry_run: bool = False) -> FileReport:
+def repair(site: BackupEnv, backup: Path | None, *, dry_run: bool = False) -> RepairReport:
     originals = site.root / "originals"
     return repair_files(site.data, backup, originals, dry_run=dry_run, progress=lambda _: None)
 
@@ -69,12 +69,12 @@ async def test_a_backup_replaces_uploads_with_each_kind_of_damage(site: BackupEn
     for seed, (path, kind) in enumerate(zip(paths, KINDS, strict=True)):
         damage_file(path, kind, seed)
     expected = f"Damaged or missing uploads that can be replaced: {len(KINDS)}."
-    assert repair(site, backup, dry_run=True) == FileReport([expected], True)
+    assert repair(site, backup, dry_run=True) == RepairReport([expected], True)
     assert not (site.root / "originals").exists()
     assert repair(site, backup).is_whole
     assert [path.read_bytes() for path in paths] == contents
     assert len(list((site.root / "originals/blobs").iterdir())) == len(KINDS) - 1
-    assert repair(site, backup) == FileReport([], True)
+    assert repair(site, backup) == RepairReport([], True)
 
 
 async def test_lost_uploads_are_named_and_deleted_ones_stay_deleted(site: BackupEnv) -> None:
@@ -84,7 +84,7 @@ async def test_lost_uploads_are_named_and_deleted_ones_stay_deleted(site: Backup
     upload(site.data, deleted).unlink()
     flip(upload(site.data, lost))
     # A hard link shares the damage.
-    assert repair(site, site.root / "linked") == FileReport(["Lost: the image avatars/1."], False)
+    assert repair(site, site.root / "linked") == RepairReport(["Lost: the image avatars/1."], False)
     assert not upload(site.data, lost).exists()
     assert repair(site, backup).is_whole
     assert upload(site.data, lost).exists()

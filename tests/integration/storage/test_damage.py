@@ -114,7 +114,8 @@ def test_a_truncated_key_is_rejected(lived: Path, tmp_path: Path) -> None:
     data = Path(shutil.copytree(lived, tmp_path / "data"))
     os.truncate(data / "key", 16)
     assert refusal(data) == (
-        f"Error: {data / 'key'} is not a key of 32 bytes. Restore it from a backup."
+        f"Error: {data / 'key'} is not a key of 32 bytes. Restore it from a backup, or run"
+        " `hearth admin repair`."
     )
 
 

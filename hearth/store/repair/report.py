@@ -1,0 +1,15 @@
+"""The outcome of a repair."""
+
+from msgspec import Struct
+
+
+class RepairReport(Struct):
+    """What a repair did or would do, in sentences. `is_whole` is False if something is lost."""
+
+    lines: list[str] = []
+    is_whole: bool = True
+
+    def add_loss(self, line: str) -> None:
+        """Add a line about something that is gone."""
+        self.lines.append(line)
+        self.is_whole = False
