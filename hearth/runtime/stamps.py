@@ -1,4 +1,7 @@
-"""Keeps the history of stamps in SQL, and decides whether this data may delete in a store."""
+"""Keeps the history of stamps in SQL, and decides whether this data may delete in a store.
+
+For a service without a stamp, ask `runtime.stamps.may_be_copy()`.
+"""
 
 import asyncio
 import secrets

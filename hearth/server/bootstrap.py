@@ -35,6 +35,7 @@ from hearth.store.data_directory import require_intact
 from hearth.store.files.disk import DiskBlobStore
 from hearth.store.images.pool import ImagePool
 from hearth.store.known_addresses import KnownAddresses
+from hearth.store.location import LocationFile
 from hearth.store.lock import lock_directory
 from hearth.store.messages.backend import open_messages
 from hearth.store.messages.log import LmdbLog
@@ -175,6 +176,9 @@ async def open_runtime(
         if metadata is None:
             compacted[METADATA_FILE] = directory.compact
         runtime.messages.compactor = DataCompactor(config, runtime, compacted)
+        if agent is None:
+            runtime.stamps.location = await asyncio.to_thread(LocationFile, data, clock.wall())
+            stack.callback(runtime.stamps.location.set_running, False)
         files.attach(runtime, config.storage)
         configure_imports(config, runtime)
         stack.push_async_callback(

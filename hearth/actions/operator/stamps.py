@@ -28,6 +28,8 @@ STOP_TIMEOUT_S = 2.0
 
 async def watch_stamps(runtime: Runtime) -> float | None:
     """Update the alert, renew the stamps if that is due, and return the seconds to wait."""
+    if runtime.stamps.location is not None:
+        await asyncio.to_thread(runtime.stamps.location.set_running, True)
     try:
         await _verify(runtime)
         if not runtime.stamps.guards():
@@ -54,6 +56,8 @@ async def renew_at_stop(runtime: Runtime) -> None:
 async def confirm_data(scope: OperatorScope) -> None:
     """Accept this data as the current one, so that it deletes in its bucket and keyspace again."""
     await log_operator_action(scope, "confirm_data")
+    if scope.runtime.stamps.location is not None:
+        await asyncio.to_thread(scope.runtime.stamps.location.confirm)
     errors = await _try_each(scope.runtime, StoreGuard.confirm)
     await _verify(scope.runtime)
     if errors:

@@ -64,6 +64,31 @@ class StampedStore(Protocol):
         ...
 
 
+class DataLocation(Protocol):
+    """What a data directory knows about its own moves. The methods block."""
+
+    @property
+    def moved_at(self) -> float:
+        """When the data first ran in this place, or 0 if it has never moved or was confirmed."""
+        ...
+
+    def is_copy(self) -> bool:
+        """Return whether there is evidence that the original kept running."""
+        ...
+
+    def set_running(self, is_running: bool) -> None:
+        """Record a server's start or clean stop. Idempotent."""
+        ...
+
+    def mark_as_copy(self) -> None:
+        """Record that an external service has revealed the original."""
+        ...
+
+    def confirm(self) -> None:
+        """Accept this place as the original's."""
+        ...
+
+
 def get_standing(stamp: Stamp | None, history: StampHistory) -> Standing:
     """Compare a store's stamp with the history of this data."""
     if stamp is None:

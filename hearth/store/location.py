@@ -1,0 +1,156 @@
+"""Records where a data directory last ran, so that it can tell a move from a copy.
+
+A move stops the server, and never starts it in the old place again. Data in a new place is
+a copy if it was taken from a running server, or if the directory that it came from has run since.
+"""
+
+import hashlib
+import logging
+import secrets
+from contextlib import suppress
+from pathlib import Path
+from threading import Lock
+
+import msgspec
+from msgspec import Struct
+
+from hearth.store.filesystem import write_durably
+
+logger = logging.getLogger(__name__)
+
+LOCATION_FILE = "location.json"
+"""Backups exclude it, because a restore is the operator's choice."""
+
+MACHINE_ID_FILE = Path("/etc/machine-id")
+BOOT_ID_FILE = Path("/proc/sys/kernel/random/boot_id")
+INTERFACES_DIR = Path("/sys/class/net")
+
+_PERMANENT_ADDRESS = "0"
+
+
+class Location(Struct, frozen=True):
+    """A directory on a machine. It survives reboots and recreated containers."""
+
+    path: str
+    inode: int
+    machine: str
+    mac_addresses: frozenset[str]
+    """A cloned VM often keeps its machine ID, but needs new addresses to join the network."""
+
+    def matches(self, earlier: "Location") -> bool:
+        """Return whether this is the same directory, even if it was renamed."""
+        if (self.inode, self.machine) != (earlier.inode, earlier.machine):
+            return False
+        is_comparable = self.mac_addresses and earlier.mac_addresses
+        if is_comparable and self.mac_addresses.isdisjoint(earlier.mac_addresses):
+            return False
+        if self.path == earlier.path:
+            return True
+        try:  # A cloned file system has the same inode numbers.
+            return Path(earlier.path).samefile(self.path)
+        except OSError:
+            return True
+
+
+class LocationRecord(Struct):
+    """The content of `LOCATION_FILE`. `server` is the same in all copies, and `run` is one start.
+
+    `origin` is the path before the last move, and `origin_run` the last start there.
+    """
+
+    location: Location
+    server: str
+    run: str = ""
+    is_running: bool = False
+    moved_at: float = 0
+    origin: str = ""
+    origin_run: str = ""
+    is_copy: bool = False
+
+
+class LocationFile:
+    """Implements the `DataLocation` port. Opening writes nothing, so commands leave no trace."""
+
+    def __init__(self, data: Path, wall: float) -> None:
+        self._path = data / LOCATION_FILE
+        self._lock = Lock()
+        location = identify_location(data)
+        record = _read_record(data) or LocationRecord(location, secrets.token_hex(16))
+        if not location.matches(record.location):
+            record.is_copy |= record.is_running
+            record.moved_at = wall
+            record.origin = record.location.path
+            record.origin_run = record.run
+        record.location = location
+        record.is_running = False
+        self._record = record
+
+    @property
+    def moved_at(self) -> float:
+        return self._record.moved_at
+
+    def is_copy(self) -> bool:
+        record = self._record
+        if record.is_copy or record.origin in ("", record.location.path):
+            return record.is_copy
+        original = _read_record(Path(record.origin))
+        if original is None or original.server != record.server:
+            return False
+        # Data that arrived there later is a copy of this one.
+        return original.run != record.origin_run and original.moved_at < record.moved_at
+
+    def set_running(self, is_running: bool) -> None:
+        if is_running != self._record.is_running:
+            self._record.is_running = is_running
+            if is_running:
+                self._record.run = secrets.token_hex(8)
+            self._save()
+
+    def mark_as_copy(self) -> None:
+        self._record.is_copy = True
+        self._save()
+
+    def confirm(self) -> None:
+        record = self._record
+        self._record = LocationRecord(record.location, record.server, record.run, record.is_running)
+        self._save()
+
+    def _save(self) -> None:
+        try:
+            with self._lock:
+                write_durably(self._path, msgspec.json.encode(self._record))
+        except OSError as error:  # A full disk has its own alert.
+            logger.info("location not recorded reason=%s", error)
+
+
+def identify_location(data: Path) -> Location:
+    """Return where a directory is now."""
+    addresses = frozenset(
+        _read_text(device.parent / "address")
+        for device in INTERFACES_DIR.glob("*/device")  # Bridges and veth pairs have none.
+        if _read_text(device.parent / "addr_assign_type") == _PERMANENT_ADDRESS
+    )
+    machine = _hash(_read_text(MACHINE_ID_FILE))
+    return Location(str(data.resolve()), data.stat().st_ino, machine, addresses)
+
+
+def identify_instance(data: Path) -> str:
+    """Return an ID that differs for every copy of a directory, but also changes at each reboot."""
+    stat = data.stat()
+    return _hash(f"{_read_text(BOOT_ID_FILE)} {stat.st_dev} {stat.st_ino}")
+
+
+def _read_record(data: Path) -> LocationRecord | None:
+    with suppress(OSError, ValueError):
+        return msgspec.json.decode((data / LOCATION_FILE).read_bytes(), type=LocationRecord)
+    return None
+
+
+def _read_text(path: Path) -> str:
+    with suppress(OSError, ValueError):
+        return path.read_text().strip()
+    return ""
+
+
+def _hash(text: str) -> str:
+    return hashlib.sha256(text.encode()).hexdigest()[:32]

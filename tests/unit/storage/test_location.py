@@ -1,0 +1,83 @@
+"""A data directory tells a copy from a restart, a crash and a move."""
+
+import shutil
+from itertools import count
+from pathlib import Path
+
+import pytest
+
+from hearth.store import location
+from hearth.store.location import LOCATION_FILE, LocationFile
+
+_wall = count(1)
+
+
+@pytest.fixture
+def data(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+    monkeypatch.setattr(location, "MACHINE_ID_FILE", tmp_path / "machine-id")
+    monkeypatch.setattr(location, "INTERFACES_DIR", tmp_path / "net")
+    write(tmp_path, interface("eth0", "aa"))
+    (tmp_path / "data").mkdir()
+    return tmp_path / "data"
+
+
+def interface(name: str, address: str, assigned: str = "0") -> dict[str, str]:
+    files = {"device": "", "address": address, "addr_assign_type": assigned}
+    return {f"net/{name}/{file}": text for file, text in files.items()}
+
+
+def write(root: Path, files: dict[str, str]) -> None:
+    for name, text in files.items():
+        (root / name).parent.mkdir(parents=True, exist_ok=True)
+        (root / name).write_text(text)
+
+
+def start(data: Path) -> LocationFile:
+    file = LocationFile(data, next(_wall))
+    file.set_running(True)
+    return file
+
+
+@pytest.mark.parametrize(
+    ("files", "is_copy"),
+    [
+        pytest.param({}, False, id="crash"),
+        pytest.param(interface("eth1", "bb"), False, id="added card"),
+        pytest.param(interface("eth0", "bb", "1"), False, id="random address"),
+        pytest.param({f"data/{LOCATION_FILE}": "\0"}, False, id="damaged record"),
+        pytest.param(interface("eth0", "bb"), True, id="cloned VM"),
+        pytest.param({"machine-id": "other"}, True, id="other machine"),
+    ],
+)
+def test_data_that_was_not_stopped(data: Path, files: dict[str, str], is_copy: bool) -> None:
+    start(data)
+    write(data.parent, files)
+    assert start(data).is_copy() == is_copy
+
+
+def test_a_crashed_server_can_be_renamed(data: Path) -> None:
+    start(data)
+    assert not start(data.rename(data.with_name("renamed"))).moved_at
+
+
+def test_a_copy_of_a_running_server_stays_one_until_it_is_confirmed(data: Path) -> None:
+    original = start(data)
+    copy = shutil.copytree(data, data.with_name("copy"))
+    start(copy).set_running(False)
+    assert (start(copy).is_copy(), original.is_copy()) == (True, False)
+    LocationFile(copy, 1).confirm()
+    assert not start(copy).is_copy()
+
+
+def test_a_move_becomes_a_copy_only_if_the_original_starts_again(data: Path) -> None:
+    start(data).set_running(False)
+    moved = start(shutil.copytree(data, data.with_name("moved")))
+    LocationFile(data, 1).set_running(False)  # An offline command.
+    assert not moved.is_copy()
+    start(data)
+    assert moved.is_copy()
+    shutil.copy(data.with_name("moved") / LOCATION_FILE, data)
+    assert (start(data).is_copy(), moved.is_copy()) == (True, False)
+    (data / LOCATION_FILE).unlink()
+    start(data)
+    assert not moved.is_copy(), "a new server has the old path"
