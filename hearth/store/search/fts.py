@@ -8,7 +8,7 @@ import asyncio
 import logging
 import sys
 from collections.abc import AsyncGenerator, Awaitable, Callable, Iterable, Sequence
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, TypeVar
 
@@ -17,6 +17,7 @@ from msgspec.structs import replace
 
 from hearth.core.messages.search.index import (
     MAX_RESULTS,
+    IndexDamagedError,
     IndexedAggregate,
     IndexProgress,
     Phrase,
@@ -25,10 +26,12 @@ from hearth.core.messages.search.index import (
     id_word,
 )
 from hearth.core.messages.search.models import SearchHits
-from hearth.core.ports.errors import StorageOpenError
+from hearth.core.ports.errors import StorageFullError
 from hearth.store.search import tables
+from hearth.store.search.integrity import is_damage
 from hearth.store.sql.database import Database, SqlConnection
 from hearth.store.sql.sqlite import SqliteEngine, compact_sqlite
+from hearth.store.suspicion import report_suspicion
 
 if TYPE_CHECKING:
     from hearth.store.search.bulk import BulkWriter
@@ -98,6 +101,9 @@ SELECT json_group_array(json_array(channel_id, id)) FROM hits
 """  # noqa: S608
 """Each step continues below the last hit and skips its author, so all steps make one pass."""
 
+_CHECK_POSTINGS_SQL = "INSERT INTO found (found, rank) VALUES ('integrity-check', 1)"
+"""Compares the postings with the documents. To SQLite's own check, they are opaque blobs."""
+
 
 class FtsIndex:
     """Implements the `SearchIndex` port, and opens its file on demand."""
@@ -114,6 +120,8 @@ class FtsIndex:
         self._write_lock = asyncio.Lock()
         self._shares: dict[int, tuple[int, float]] = {}
         """Number of documents and share of each aggregate, as last counted."""
+        self.is_damaged = False
+        self.on_damage: Callable[[], None] = lambda: None
 
     @classmethod
     async def open(cls, path: Path | None) -> "FtsIndex":
@@ -133,6 +141,8 @@ class FtsIndex:
                 await self._on_use()
             while self._database is None:
                 await asyncio.shield(self._connect())
+            if self.is_damaged:
+                raise IndexDamagedError
             yield self._database
         finally:
             self.users -= 1
@@ -154,6 +164,14 @@ class FtsIndex:
 
     async def replace_file(self, source: Path | None) -> None:
         """Delete the file, and move `source` to its place."""
+        async with self._write_lock:
+            await self._swap_file(source)
+            self.is_damaged = False
+
+    async def _swap_file(self, source: Path | None) -> None:
+        if self._bulk is not None:
+            await self._bulk.close()
+        self._shares.clear()
 
         def swap() -> None:
             if self._path is not None:
@@ -163,12 +181,48 @@ class FtsIndex:
 
         await asyncio.shield(self._disconnect(swap))
 
-    async def _read(self, read: Callable[[SqlConnection], T], *, consistent: bool = False) -> T:
-        async with self._use() as database:
-            return await database.read(read, consistent=consistent)
+    @asynccontextmanager
+    async def discard_on_damage(self, *, is_search: bool = False) -> AsyncGenerator[None]:
+        """Delete the file and raise `IndexDamagedError` if the block meets damage."""
+        try:
+            yield
+        except Exception as error:
+            if not is_damage(error, is_search=is_search):
+                raise
+            await self._discard()
+            raise IndexDamagedError from None
+
+    async def _discard(self) -> None:
+        if self.is_damaged:
+            return
+        # SQLite's reason can quote a message.
+        logger.warning("rebuilding search index reason=damage path=%s", self._path)
+        report_suspicion("damaged search index")  # The disk may have more bad blocks.
+        self.is_damaged = True
+        self.on_damage()
+        async with self._write_lock:
+            await self._swap_file(None)
+
+    async def _read(self, read: Callable[[SqlConnection], T]) -> T:
+        async with self.discard_on_damage(), self._use() as database:
+            return await database.read(read)
+
+    async def _search(self, read: Callable[[SqlConnection], T]) -> T:
+        async with self.discard_on_damage(is_search=True), self._use() as database:
+            return await database.read(read, consistent=True)
+
+    async def _read_number(self, statement: str) -> int:
+        try:
+            row = await self._read(lambda c: c.one(statement))
+        except IndexDamagedError:
+            return 0
+        return 0 if row is None else row[0]
 
     async def progress(self) -> IndexProgress:
-        return await self._read(tables.read_progress)
+        try:
+            return await self._read(tables.read_progress)
+        except IndexDamagedError:
+            return IndexProgress()
 
     async def put(
         self,
@@ -185,7 +239,7 @@ class FtsIndex:
 
             self._bulk = self._bulk or BulkWriter(self._path)
             async with self._write_lock:
-                if await self._bulk.put(change):
+                if not self.is_damaged and await self._bulk.put(change):
                     return
 
         def write(connection: SqlConnection) -> None:
@@ -218,11 +272,10 @@ class FtsIndex:
             "SELECT (page_count - freelist_count) * page_size"
             " FROM pragma_page_count, pragma_freelist_count, pragma_page_size"
         )
-        row = await self._read(lambda c: c.one(statement))
-        return 0 if row is None else row[0]
+        return await self._read_number(statement)
 
     async def _write(self, write: Callable[[SqlConnection], T]) -> T:
-        async with self._write_lock:
+        async with self.discard_on_damage(), self._write_lock:
             if self._bulk is not None:
                 await self._bulk.wait_idle()
             async with self._use() as database:
@@ -252,7 +305,7 @@ class FtsIndex:
             sizes = {id: size for _, id, size in hits if size}
             return SearchHits(tuple(hit[:2] for hit in hits), row[0], sizes)
 
-        return await self._read(read, consistent=True)
+        return await self._search(read)
 
     async def find_newest_of_each(
         self, query: SearchCriteria, groups: Sequence[Sequence[str]], limit: int
@@ -273,9 +326,7 @@ class FtsIndex:
         """Return the expression of a search with each of these further tag groups."""
         by_aggregate = len(query.homes) <= PROBE_AGGREGATE_TAGS
         if by_aggregate:
-            by_aggregate = not await self._read(
-                lambda c: self._is_dominant(c, query), consistent=True
-            )
+            by_aggregate = not await self._search(lambda c: self._is_dominant(c, query))
         narrowed = (replace(query, any_of=[*query.any_of, tags]) for tags in groups)
         return [match_expression(each, by_aggregate=by_aggregate) for each in narrowed]
 
@@ -283,7 +334,7 @@ class FtsIndex:
         self, sql: str, query: SearchCriteria, match: str, limit: int
     ) -> list[tuple[int, int]]:
         parameters = msgspec.json.encode(list(query.channels)).decode(), match, query.below, limit
-        row = await self._read(lambda c: c.one(sql, parameters), consistent=True)
+        row = await self._search(lambda c: c.one(sql, parameters))
         assert row is not None
         return msgspec.json.decode(row[0], type=list[tuple[int, int]])
 
@@ -309,8 +360,7 @@ class FtsIndex:
         return total
 
     async def count(self) -> int:
-        row = await self._read(lambda c: c.one("SELECT documents FROM state"))
-        return 0 if row is None else row[0]
+        return await self._read_number("SELECT documents FROM state")
 
     async def channels(self) -> list[int]:
         rows = await self._read(lambda c: c.all("SELECT id FROM channels ORDER BY id"))
@@ -338,30 +388,34 @@ class FtsIndex:
         return {row[0] for row in await self._read(lambda c: c.all(statement, parameters))}
 
     async def clear(self) -> None:
-        await self._write(tables.recreate)
+        await self.replace_file(None)
+        await self.progress()  # This creates the new file.
 
     async def compact(self, reserve_bytes: int) -> None:
         """Rewrite the file without deleted words, which FTS5 keeps until it merges its segments."""
-        async with self._write_lock:
-            if self._bulk is not None:
-                await self._bulk.wait_idle()
-                await self._bulk.close()
-            async with self._use() as database:
-                await compact_sqlite(database, reserve_bytes, "found")
+        with suppress(IndexDamagedError):  # The words have gone with the file.
+            async with self.discard_on_damage(), self._write_lock:
+                if self._bulk is not None:
+                    await self._bulk.wait_idle()
+                    await self._bulk.close()
+                async with self._use() as database:
+                    await compact_sqlite(database, reserve_bytes, "found")
 
     async def check(self) -> list[str]:
         name = f"search/{self._path.name}" if self._on_use and self._path else "search.db"
 
-        def read(connection: SqlConnection) -> list[str]:
-            faults = [f"{name}: {problem}" for problem in connection.check_integrity()]
-            row = connection.one(
-                "SELECT (SELECT count(*) FROM documents), (SELECT documents FROM state)"
-            )
-            if row is not None and row[0] != row[1]:
-                faults.append(f"{name} counts {row[1]} messages but contains {row[0]}")
-            return faults
+        def is_intact(connection: SqlConnection) -> bool:
+            tables.read_progress(connection)
+            counts = "SELECT (SELECT count(*) FROM documents) = (SELECT documents FROM state)"
+            return not connection.check_integrity() and connection.one(counts) == (1,)
 
-        return await self._read(read)
+        with suppress(IndexDamagedError):
+            if await self._read(is_intact):
+                with suppress(StorageFullError):
+                    await self._write(lambda c: c.execute(_CHECK_POSTINGS_SQL))
+                return []
+        await self._discard()
+        return [f"{name} was damaged. The server rebuilds it by itself."]
 
     async def close(self) -> None:
         if self._bulk is not None:
@@ -378,7 +432,9 @@ def _open_database(path: Path | None) -> Database:
         path.parent.mkdir(0o700, exist_ok=True)
         try:
             return Database(SqliteEngine(path), tables.initialize, niceness=NICENESS)
-        except StorageOpenError as error:
+        except Exception as error:
+            if not is_damage(error):
+                raise
             logger.warning("index recreated reason=%s", error)
             _delete_database(path)
     return Database(SqliteEngine(path), tables.initialize, niceness=NICENESS)

@@ -1,8 +1,26 @@
-"""Finds damaged search index files. It reads them whole, so a server leaves it to a child."""
+"""Recognizes damaged search index files."""
 
 import sqlite3
 from contextlib import closing
 from pathlib import Path
+
+import msgspec
+
+_DAMAGE_CODES = sqlite3.SQLITE_CORRUPT, sqlite3.SQLITE_NOTADB, sqlite3.SQLITE_CONSTRAINT
+
+_READ_FAILURES = sqlite3.SQLITE_IOERR_READ, sqlite3.SQLITE_IOERR_SHORT_READ
+
+
+def is_damage(error: Exception, *, is_search: bool = False) -> bool:
+    """Return whether an error shows that an index file is damaged."""
+    cause = error.__cause__ or error
+    if not isinstance(cause, sqlite3.DatabaseError) or isinstance(cause, sqlite3.ProgrammingError):
+        return isinstance(cause, UnicodeDecodeError | msgspec.DecodeError)
+    code: int = getattr(cause, "sqlite_errorcode", sqlite3.SQLITE_ERROR)
+    if code == sqlite3.SQLITE_ERROR:
+        # Fixed statements fail like this on a changed schema. No query may force a rebuild.
+        return not is_search
+    return code & 0xFF in _DAMAGE_CODES or code in _READ_FAILURES
 
 
 def list_index_files(data: Path) -> list[Path]:

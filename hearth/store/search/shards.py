@@ -13,7 +13,7 @@ from tempfile import mkdtemp
 from typing import TYPE_CHECKING
 
 from hearth.core.cluster.partitions import partition_of
-from hearth.core.messages.search.index import IndexedAggregate, IndexProgress
+from hearth.core.messages.search.index import IndexDamagedError, IndexedAggregate, IndexProgress
 from hearth.core.messages.search.shards import ReadBlob, ShardSnapshot
 from hearth.store.free_space import disk_full_error, free_bytes
 from hearth.store.search.download import Download
@@ -56,20 +56,24 @@ class ShardDirectory:
         async with self._upgrade_lock:
             if self._is_upgraded:
                 return
-            groups = defaultdict[int, list[IndexedAggregate]](list)
-            for entry in await self._legacy.aggregates():
-                if not entry.is_evicting:
-                    groups[partition_of(entry.id)].append(entry)
-            if (
-                free_bytes(self._path.parent)
-                > self._reserve_bytes + await self._legacy.used_bytes()
-            ):
-                for partition, entries in groups.items():
-                    await self._split(partition, entries)
-            if groups or await self._legacy.count():
-                await self._legacy.replace_file(None)
+            try:
+                was_used = await self._split_legacy()
+            except IndexDamagedError:
+                was_used = True
+            if was_used:
                 await self._legacy.clear()  # Upgrades recognize a node that leads by this file.
             self._is_upgraded = True
+
+    async def _split_legacy(self) -> bool:
+        """Copy the legacy file into shards if there is room. Return whether it had anything."""
+        groups = defaultdict[int, list[IndexedAggregate]](list)
+        for entry in await self._legacy.aggregates():
+            if not entry.is_evicting:
+                groups[partition_of(entry.id)].append(entry)
+        if free_bytes(self._path.parent) > self._reserve_bytes + await self._legacy.used_bytes():
+            for partition, entries in groups.items():
+                await self._split(partition, entries)
+        return bool(groups or await self._legacy.count())
 
     async def _split(self, partition: int, entries: list[IndexedAggregate]) -> None:
         await self.delete(partition)
@@ -102,7 +106,7 @@ class ShardDirectory:
     ) -> tuple[int, int]:
         self._require_space(3 * await self.get(partition).used_bytes())
         source, canceled = self._path / f"{partition}.db", threading.Event()
-        async with self._temporary_file() as path:
+        async with self._temporary_file() as path, self.get(partition).discard_on_damage():
             try:
                 totals = await asyncio.to_thread(_copy_compacted, source, path, canceled)
             finally:

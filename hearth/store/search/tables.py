@@ -3,6 +3,7 @@
 The table `documents` keeps the indexed text, because FTS5 needs it again to remove a message.
 """
 
+import sqlite3
 from collections.abc import Sequence
 from itertools import chain
 
@@ -42,6 +43,12 @@ _AGGREGATES = (
     "CREATE TABLE IF NOT EXISTS aggregates (id INTEGER PRIMARY KEY, state TEXT NOT NULL) STRICT"
 )
 
+_PROBE = (
+    "SELECT channel_id, documents.words FROM found CROSS JOIN documents ON id = found.rowid"
+    " WHERE found MATCH 'tags : none AND words : none'"
+)
+"""Fails if the part of the schema that searches use is damaged."""
+
 
 class IndexChange(Struct):
     """Documents to add or replace, the IDs of those to remove, and the progress afterward."""
@@ -54,7 +61,8 @@ class IndexChange(Struct):
 def read_progress(connection: SqlConnection) -> IndexProgress:
     """Return the state of the index."""
     row = connection.one("SELECT cursor, built, channel_id, message_id FROM state")
-    assert row is not None
+    if row is None or not all(isinstance(value, int) for value in row):
+        raise sqlite3.DatabaseError("the state is unreadable")
     return IndexProgress(row[0], row[1] == _BUILT, row[2], row[3], row[1] == _RENEWING)
 
 
@@ -161,6 +169,7 @@ def initialize(connection: SqlConnection) -> None:
     if exists is not None and exists[0]:
         row = connection.one("SELECT format, built FROM state")
         if row is not None and row[0] == INDEX_FORMAT:
+            connection.one(_PROBE)
             return
         needs_reindex = row is not None and row[0] < INDEX_FORMAT and row[1] != _BUILDING
     else:

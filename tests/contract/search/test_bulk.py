@@ -58,7 +58,8 @@ async def test_bulks_and_small_changes_take_turns(index: FtsIndex, tmp_path: Pat
     await index.clear()
     several_frames = [*said("new", *range(10, 2 * bulk.FRAME_DOCUMENTS + 10)), *said("old", 7)]
     await index.put(several_frames, [], IndexProgress(4), bulk=True)
-    assert (await found(index, "old"), writers(tmp_path)) == ([7], [writer])
+    assert await found(index, "old") == [7]
+    assert writer not in writers(tmp_path), "it would write to the deleted file"
     assert await index.count() == len(several_frames)
 
 

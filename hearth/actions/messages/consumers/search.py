@@ -91,7 +91,7 @@ async def _step(runtime: Runtime, *, may_defer: bool) -> tuple[int, bool]:
     shards, started_at = _open_shards(runtime), runtime.clock.now()
     interval_s = len(shards) // SHARDS_PER_S if may_defer else 0
     for shard in shards:
-        if state.is_lazy and not shard.unfinished:
+        if state.is_lazy and not shard.unfinished and not state.index_of(shard.journal).is_damaged:
             if not (rows := _rows_behind(runtime, shard)):
                 continue
             if rows < MAX_DEFERRED_ROWS and started_at < shard.followed_at + interval_s:
@@ -139,7 +139,8 @@ async def prepare_search(runtime: Runtime, aggregate_id: int, max_lag_s: float =
     """Return whether an aggregate can be searched now. If not, its indexing has begun."""
     state, journal = runtime.search, runtime.log.journal_of(aggregate_id)
     if not state.is_lazy:
-        return state.ready and state.lag_s(runtime.clock.now()) <= max_lag_s
+        is_ready = state.ready and not state.index_of(journal).is_damaged
+        return is_ready and state.lag_s(runtime.clock.now()) <= max_lag_s
     shard, until = state.shard(journal), runtime.log.last_row(partition=journal)
     shard.searched_at, now_ms = runtime.clock.now(), runtime.wall_ms()
     if not steps.is_open(runtime, shard):

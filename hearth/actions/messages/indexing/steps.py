@@ -1,7 +1,7 @@
 """Builds a shard from the message log, and updates it from its journal.
 
 Each transaction includes the journal cursor. Messages are indexed in their current state, so
-replays are idempotent. If the journal was trimmed past the cursor, the shard starts over.
+replays are idempotent. A shard starts over if it is damaged, or its journal lacks the next row.
 """
 
 import logging
@@ -78,6 +78,9 @@ async def advance(runtime: Runtime, shard: Shard, searched_id: int = 0) -> tuple
 async def load(runtime: Runtime, shard: Shard) -> IndexProgress:
     """Return the progress to continue from. Clear a shard that cannot follow its journal."""
     index, journal = runtime.search.index_of(shard.journal), shard.journal
+    index.on_damage = runtime.search.wakeup.set
+    if index.is_damaged:
+        await _start_over(runtime, shard)
     last_row = runtime.log.last_row(partition=journal)
     if (progress := shard.progress) is None or progress != await index.progress():
         entries = await index.aggregates() if runtime.search.is_lazy else ()
@@ -92,10 +95,15 @@ async def load(runtime: Runtime, shard: Shard) -> IndexProgress:
         rows = await runtime.log.journal(progress.cursor, 1, partition=journal)
         if not rows or rows[0].n != progress.cursor + 1:
             logger.warning("rebuilding search index reason=journal cursor=%d", progress.cursor)
-            shard.progress, runtime.search.ready = None, runtime.search.is_lazy
-            await index.clear()
+            await _start_over(runtime, shard)
             return await load(runtime, shard)
     return progress
+
+
+async def _start_over(runtime: Runtime, shard: Shard) -> None:
+    shard.progress = None
+    runtime.search.ready = runtime.search.is_lazy
+    await runtime.search.index_of(shard.journal).clear()
 
 
 async def store(
@@ -127,6 +135,10 @@ async def _next_changes(runtime: Runtime, shard: Shard, after: int) -> IndexChan
         rows, changes.has_more = await read_journal_batch(
             runtime, changes.cursor, lambda _: True, low_priority=state.ready, journal=shard.journal
         )
+        if rows and rows[-1].n - rows[0].n >= len(rows):
+            # The journal has lost rows. The cursor stops before them, where `load` notices it.
+            rows = [row for n, row in enumerate(rows, rows[0].n) if row.n == n]
+            changes.has_more = True
         async for chunk in iter_chunks(runtime, rows):
             selected = [await _select_entries(runtime, shard, chunk)] if state.is_lazy else chunk
             await collect_changes(runtime, changes, selected)

@@ -7,13 +7,14 @@ tags.
 
 import hashlib
 import re
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Protocol
 
 import msgspec
 from msgspec import Struct
 from msgspec.structs import replace
 
+from hearth.core.errors import INDEX_NOT_READY, ApiError
 from hearth.core.ids import MAX_ID
 from hearth.core.messages.files.attachments import Attachment
 from hearth.core.messages.models import Message
@@ -125,8 +126,24 @@ class IndexedAggregate(Struct, frozen=True):
     is_evicting: bool = False
 
 
+class IndexDamagedError(ApiError):
+    """The index has lost its file. Clients repeat their search while it is rebuilt."""
+
+    def __init__(self) -> None:
+        super().__init__(INDEX_NOT_READY, {"documents_indexed": 0, "retry_after": 1})
+
+
 class SearchIndex(Protocol):
     """An index of messages. It can be rebuilt from the message log at any time."""
+
+    is_damaged: bool
+    """Whether the file was deleted because of damage.
+
+    Until `clear`, searches and writes raise `IndexDamagedError`. A write that was under way would
+    otherwise mark the empty index as complete.
+    """
+
+    on_damage: Callable[[], None]
 
     async def progress(self) -> IndexProgress:
         """Return the state of the index."""
@@ -203,7 +220,7 @@ class SearchIndex(Protocol):
         ...
 
     async def check(self) -> list[str]:
-        """Return a message for each fault in the stored data."""
+        """Return a message for each fault in the stored data, and delete the file if it has any."""
         ...
 
     async def close(self) -> None:
