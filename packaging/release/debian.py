@@ -41,9 +41,10 @@ SHIPPED = (
     "zlib1g",
 )
 """Packages with code that becomes part of a release."""
-BUILD_ONLY = ("base-files", "gcc-12-base", "libc6-dev", "linux-libc-dev")
-"""Packages with headers for the launchers, and with the texts of licenses."""
-NAMES = tuple(sorted((*SHIPPED, *BUILD_ONLY)))
+BUILD_ONLY = ("base-files", "gcc-12-base", "linux-libc-dev")
+"""Packages with headers for the launchers, and with the texts of licenses. Any version will do."""
+# The launchers contain the static library of libc6-dev, which must match libc6.
+NAMES = tuple(sorted((*SHIPPED, *BUILD_ONLY, "libc6-dev")))
 
 
 class Package(NamedTuple):
@@ -87,7 +88,7 @@ def fetch(architecture: Architecture, *, or_newest: bool) -> None:
     """Download the pinned packages that are not here yet.
 
     Debian removes a version when it publishes the next. With `or_newest`, the newest version takes
-    its place, checked by Debian's signature.
+    its place, checked by Debian's signature. For `BUILD_ONLY` packages, it always does.
     """
     missing = find_mismatches(architecture)
     if not missing:
@@ -96,15 +97,20 @@ def fetch(architecture: Architecture, *, or_newest: bool) -> None:
         offered = apt.offered()
         gone = [each for each in missing if each not in offered]
         names = ", ".join(f"{each.name} {each.version}" for each in gone)
-        if gone and not or_newest:
+        changes_code = any(each.name not in BUILD_ONLY for each in gone)
+        if changes_code and not or_newest:
             raise BuildError(
                 f"Debian no longer offers {names}. Run `make lock-debian`, and commit the result."
                 " To repeat an old build, see docs/develop/releasing.md."
             )
         if gone:
             print(f"dist: Debian no longer offers {names}; using newer versions")
+        if changes_code:
             # Parts of one program must have one version, so all packages move together.
             missing = apt.newest()
+        elif gone:
+            newest = {each.name: each for each in apt.newest()}
+            missing = [newest[each.name] if each in gone else each for each in missing]
         apt.download(missing)
 
 

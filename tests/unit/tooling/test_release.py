@@ -2,8 +2,10 @@
 
 import json
 import re
+from contextlib import nullcontext
 from importlib import import_module
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -149,3 +151,28 @@ def test_a_missing_compiler_is_only_an_error_for_a_requested_architecture(
         assert "apt-get install gcc" in reason
         with pytest.raises(base.BuildError, match="apt-get install gcc"):
             targets.select([name], offline=True)
+
+
+@pytest.mark.parametrize(
+    ("gone", "is_shipped"),
+    [("linux-libc-dev", False), ("base-files", False), ("libc6-dev", True), ("libssl3", True)],
+)
+def test_only_a_shipped_package_needs_its_pinned_version(
+    monkeypatch: pytest.MonkeyPatch, gone: str, is_shipped: bool
+) -> None:
+    debian = import_module("release.debian")
+    architecture = debian.ARCHITECTURES["amd64"]
+    pinned = debian.read_lock(architecture)
+    newest = [each._replace(version="newer") for each in pinned]
+    offered = newest + [each for each in pinned if each.name != gone]
+    fetched: list[Any] = []
+    apt = SimpleNamespace(offered=offered.copy, newest=newest.copy, download=fetched.extend)
+    monkeypatch.setattr(debian, "_apt", lambda _: nullcontext(apt))
+    monkeypatch.setattr(debian, "find_mismatches", debian.read_lock)
+    if is_shipped:
+        with pytest.raises(debian.BuildError, match=f"no longer offers {gone}"):
+            debian.fetch(architecture, or_newest=False)
+    else:
+        debian.fetch(architecture, or_newest=False)
+        assert len(fetched) == len(pinned)
+        assert [each.name for each in fetched if each not in pinned] == [gone]
