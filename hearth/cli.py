@@ -1,6 +1,12 @@
 """The `hearth` command, assembled from the modules in `hearth/commands`."""
 
 import os
+import sys
+
+from hearth.util import signals
+
+if sys.argv[1:2] == ["serve"]:
+    signals.hold()  # Otherwise, a reload during the imports would kill the server.
 
 import click
 

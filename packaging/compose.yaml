@@ -31,7 +31,7 @@ services:
       timeout: 15s
       start_period: 300s # An upgrade may have to snapshot and migrate the data first.
       retries: 3
-    # Reaps orphaned processes, and makes SIGTERM work before Hearth has installed its handler.
+    # Reaps orphaned processes.
     init: true
     # A single server stops within 10 seconds. A cluster node first hands off its sessions.
     stop_grace_period: 300s

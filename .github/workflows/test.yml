@@ -62,11 +62,12 @@ jobs:
         run: |
           curl --fail --silent --show-error --header 'Accept: text/html' http://127.0.0.1:8080/
           docker compose logs | grep 'Setup code'
-      - name: Check that data outlives the container
+      - name: Check that data outlives the container, and that the port still leads to it
         run: |
           openssl rand -hex 16 | docker compose exec -T hearth hearth admin user create smoke --password-stdin
           docker compose up --detach --wait --force-recreate
           docker compose exec -T hearth hearth admin user list | grep smoke
+          curl --fail --silent --show-error http://127.0.0.1:8080/healthz
       - name: Check for a clean shutdown
         run: |
           docker compose stop

@@ -11,7 +11,11 @@ from msgspec.structs import replace
 
 from hearth.commands.file_ownership import owner_name
 from hearth.config import Config, ConfigError
-from hearth.config.container import add_container_advice, find_loopback_settings
+from hearth.config.container import (
+    add_container_advice,
+    apply_image_defaults,
+    find_loopback_settings,
+)
 from hearth.config.derived import ConfigValues
 from hearth.config.load import apply_setup_choice, build_config, read_values
 from hearth.config.normalize import Warn
@@ -27,7 +31,9 @@ def load_config(config: Path | None, data: str | None, listen: str | None = None
     explicit = load_explicit_values(config, data, listen, warnings.append)
     names = frozenset(f"{section}.{key}" for section, table in explicit.items() for key in table)
     try:
-        loaded = build_config(values := apply_setup_choice(explicit))
+        values = apply_setup_choice(explicit)
+        apply_image_defaults(values)
+        loaded = build_config(values)
     except ConfigError as error:
         raise click.ClickException(_advise(str(error), config)) from None
     if (unreachable := find_loopback_settings(values)) and container_networks():

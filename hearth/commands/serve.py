@@ -21,7 +21,7 @@ from hearth.commands.image_hints import find_container_problems
 from hearth.commands.setup_page import serve_with_setup, should_offer_setup
 from hearth.config import Config
 from hearth.config.file_permissions import find_permission_problems
-from hearth.util import kept_sockets, logs
+from hearth.util import kept_sockets, logs, signals
 from hearth.util.memory import gc_paused, import_lean_aiohttp
 
 logger = logging.getLogger(__name__)
@@ -46,9 +46,12 @@ class _Options(NamedTuple):
 )
 def serve(config: Path | None, data: str | None, listen: tuple[str, ...]) -> None:
     """Run the server until SIGTERM or SIGINT."""
+    signals.hold()
     with gc_paused():
         import_lean_aiohttp()
         from hearth.server.upgrades.restart import exec_on_restart
+        from hearth.store.backups.swap import STAGING_DIR
+        from hearth.store.data_directory import PLAN_FILE
 
     options = _Options(config, data, ",".join(listen) or None)
     settings = load_config(*options)
@@ -57,7 +60,9 @@ def serve(config: Path | None, data: str | None, listen: tuple[str, ...]) -> Non
         logger.warning("%s", warning)
     for problem, remedy in find_permission_problems(settings):
         logger.warning("%s %s", problem, remedy)
-    with report_errors(settings), exec_on_restart(), preserve_ownership(settings.server.data):
+    data_dir = settings.server.data
+    plan_file = data_dir / STAGING_DIR / PLAN_FILE
+    with report_errors(settings), exec_on_restart(plan_file), preserve_ownership(data_dir):
         _serve_with_recovery(settings, options)
 
 
@@ -67,7 +72,6 @@ def _serve_with_recovery(config: Config, options: _Options) -> None:
         from hearth.server.backups.apply_recovery import apply_recovery, resume_recovery
         from hearth.server.upgrades.migration import require_expected_data
         from hearth.server.upgrades.restart import (
-            cancel_on_stop_signal,
             continue_after_stop,
             is_recovery_requested,
             request_restart,
@@ -87,7 +91,6 @@ def _serve_with_recovery(config: Config, options: _Options) -> None:
     exit_code = _serve_until_stopped(config, options, is_cold_start=is_cold_start)
     if exit_code:
         sys.exit(exit_code)
-    cancel_on_stop_signal()
     if is_recovery_requested():
         continue_after_stop()
         apply_recovery(config)
@@ -99,6 +102,8 @@ def _serve_until_stopped(config: Config, options: _Options, *, is_cold_start: bo
         from hearth.commands.workers import get_worker_count, serve_with_workers
         from hearth.server.run import run, serve
 
+    if is_cold_start and signals.is_stop_pending():
+        return 0
     if is_cold_start and should_offer_setup(config, load_explicit_values(*options)):
         return serve_with_setup(lambda: load_config(*options), _print_ready, _print_claim_link)
     worker_count = get_worker_count(config)

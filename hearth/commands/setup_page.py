@@ -1,7 +1,6 @@
 """`hearth serve` on a new server: offers the setup page and prints its code."""
 
 import os
-import signal
 from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
@@ -66,7 +65,6 @@ def serve_with_setup(
         if not stops[0].should_reopen:
             return 0
         continue_after_stop()
-        signal.signal(signal.SIGTERM, signal.SIG_DFL)  # The closed loop's handler would swallow it.
         return EXIT_RESTART
 
     while code == EXIT_RESTART:

@@ -35,7 +35,7 @@ def serve_with_workers(
     from hearth.net.rest.static import preload_assets
     from hearth.server.run import run, serve
     from hearth.server.upgrades.dry_run import check_start
-    from hearth.server.upgrades.restart import TAKES_SOCKETS
+    from hearth.server.upgrades.restart import TAKES_SIGNALS, TAKES_SOCKETS
     from hearth.server.workers.reexec import TopologyChangedError, is_dry_run, read_handover
     from hearth.server.workers.worker import serve_worker
     from hearth.store.metadata.backends import import_postgres
@@ -49,6 +49,7 @@ def serve_with_workers(
     if is_dry_run():
         check_start(config, is_cold_start=handoff is None)
         click.echo(TAKES_SOCKETS)
+        click.echo(TAKES_SIGNALS)
         return 0
 
     preload_assets()

@@ -1,10 +1,11 @@
-"""Explains settings in the terms of a container: variables, published ports and mounts."""
+"""Adapts defaults and advice to a container: its variables, published ports and mounts."""
 
 import re
 
 from hearth.config.derived import ConfigValues, is_network_unconfigured
 from hearth.config.load import env_var_name
-from hearth.config.sections import SECTIONS, HttpConfig, SsoConfig
+from hearth.config.sections import SECTIONS, HttpConfig, SetupConfig, SsoConfig
+from hearth.util.containers import container_networks, in_image
 from hearth.util.hosts import loopback_address
 
 _SETTING = re.compile(r"(?<![\w./'-])(sso\.[a-z0-9]+|[a-z]+)\.([a-z0-9_]+)\b")
@@ -35,6 +36,24 @@ def add_container_advice(message: str) -> str:
 def _is_setting(section: str, key: str) -> bool:
     kind = SsoConfig if section.startswith("sso.") else SECTIONS.get(section)
     return kind is not None and key in kind.__struct_fields__
+
+
+def has_published_ports() -> bool:
+    """Return whether this is Hearth's image in its own network, where loopback serves nobody."""
+    return in_image() and bool(container_networks())
+
+
+def apply_image_defaults(values: ConfigValues) -> None:
+    """Listen where a published port leads, unless a setting implies another address."""
+    http = values["http"]
+    setup = SetupConfig(**values["setup"])
+    if "listen" in http or values["tls"].get("names") or setup.host:
+        return
+    proxies = http.get("trusted_proxies", ())
+    if proxies and all(loopback_address(proxy.partition("/")[0]) for proxy in proxies):
+        return  # The proxy shares this container's network, and nobody may bypass it.
+    if has_published_ports():
+        http["listen"] = (f"0.0.0.0:{setup.port}",)
 
 
 def find_loopback_settings(values: ConfigValues) -> list[str]:

@@ -139,7 +139,8 @@ class HttpConfig(Struct, frozen=True, kw_only=True):
     `[::]:8080` means port 8080 of every address, IPv4 included. Port 0 means any free port; the
     `ready` line tells which. `unix:PATH` is a Unix socket for its owner and group, always without
     TLS. `inherited` means the sockets that systemd or another program holds open for Hearth. If
-    there are such sockets and `listen` does not name them, they replace all addresses here."""
+    there are such sockets and `listen` does not name them, they replace all addresses here. The
+    [container image](../install/docker.md#ports) defaults to `0.0.0.0:8080` in its own network."""
 
     public_url: Origin | None = None
     """The external URL of this server. Hearth derives links and the gateway URL from it (`wss://`

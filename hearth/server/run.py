@@ -22,6 +22,7 @@ from hearth.actions.messages.expressions.emojis import migrate_emoji_images
 from hearth.actions.users.auth.sessions import flush_token_uses
 from hearth.config import Config
 from hearth.net.admin_server import AdminServer
+from hearth.net.listeners import Listener, bind_sockets
 from hearth.net.tls.certificate import ServerCertificate
 from hearth.net.workers.voice_relay import VOICE_SOCKET
 from hearth.runtime.bus import MemoryBus
@@ -51,7 +52,7 @@ from hearth.server.voice import get_media_sockets, start_voice
 from hearth.server.workers.media_handover import MEDIA_SOCKET, accept_streams
 from hearth.server.workers.supervisor import LEADER_SLOT, Worker
 from hearth.store.sql.migrate import load_migrations
-from hearth.util import kept_sockets
+from hearth.util import kept_sockets, signals
 from hearth.util.hosts import split_host_port
 from hearth.util.loop import run_loop
 from hearth.util.metrics import Metrics
@@ -99,6 +100,7 @@ async def serve(
     warn_if_network_share(config.server.data)
     bus = _create_bus(worker)
     async with AsyncExitStack() as stack:
+        stack.callback(signals.hold)  # A closed loop's handlers would swallow them.
         runtime = await enter_with_retry(
             stack, lambda: open_runtime(config, metrics, bus=bus), stop
         )
@@ -163,7 +165,9 @@ class _Server:
         if self._leader is not None:
             self._leader.start_serving()
         if self._setup is not None:
-            await self._setup.open(self._app, self._https, self._listeners, self._stop.reopen)
+            await self._setup.open(
+                self._app, self._https, self._listeners, self._stop.reopen, self._add_listener
+            )
         kept_sockets.close_unclaimed()
         await self._https.wait_for_certificate(self._stop)
 
@@ -248,6 +252,13 @@ class _Server:
         settings = self._runtime.settings
         settings.origin = self._config.http.public_url or self._listeners[0].url
         settings.listening = [listener.url for listener in self._listeners]
+
+    async def _add_listener(self, address: str) -> None:
+        with optional_step("add-listener"):
+            for sock in bind_sockets([address], []):
+                listener = Listener(self._http, sock, None)
+                await listener.open()
+                self._listeners.append(listener)
 
     async def _start_network_monitor(self, stack: AsyncExitStack) -> None:
         config, stop, listeners = self._config, self._stop, self._listeners

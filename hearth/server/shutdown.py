@@ -10,7 +10,7 @@ from hearth.net.rest.app import HttpApp
 from hearth.net.rest.http_server import HttpServer
 from hearth.server.upgrades import restart
 from hearth.server.workers.supervisor import LEADER_SLOT, Worker
-from hearth.util import kept_sockets
+from hearth.util import kept_sockets, signals
 
 SIGTERM_GRACE_S = 2.0
 """How long a worker waits after SIGTERM to learn whether the whole server is stopping.
@@ -67,8 +67,7 @@ class StopSignal(asyncio.Event):
         restart.install_handlers(self, self._stop, is_worker=worker is not None)
         if worker is not None:
             self._loop.add_signal_handler(signal.SIGHUP, self._on_sighup)
-            # The supervisor blocks all signals, and the leader inherits that mask.
-            signal.pthread_sigmask(signal.SIG_SETMASK, ())
+        signals.release()
 
     @property
     def is_worker_only(self) -> bool:

@@ -5,12 +5,14 @@ import os
 import random
 import shutil
 import subprocess
+import sys
 import time
 from pathlib import Path
 
 import pytest
 
 from hearth import __version__
+from hearth.util.signals import SERVER_SIGNALS
 from tests.packages.chroot import Release, output
 from tests.support.requirements import probe
 from tests.support.variants import variants
@@ -133,3 +135,13 @@ def test_kills_never_leave_half_a_tree(
             shutil.rmtree(place / tree.name)
     assert output(release.file(), "--version", env=env) == VERSION
     assert [path.name for path in place.iterdir()] == [tree.name]
+
+
+def test_only_a_server_starts_with_its_signals_held(release: Release, tree: Path, place: Path):
+    pretend_unpacked(place, tree, "")
+    # A shell could change the mask.
+    script = "import signal\nprint(sorted(signal.pthread_sigmask(signal.SIG_BLOCK, ())))"
+    (place / tree.name / "bin/hearth").write_text(f"#!{sys.executable}\n{script}\n")
+    env = {"HEARTH_UNPACKED": str(place)}
+    assert output(release.file(), "serve", env=env) == f"{sorted(SERVER_SIGNALS)}\n"
+    assert output(release.file(), "admin", env=env) == "[]\n"

@@ -7,7 +7,7 @@ be corrected.
 
 import asyncio
 import logging
-from collections.abc import Callable, Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from pathlib import Path
 from typing import Annotated, Literal, get_args
 
@@ -18,6 +18,8 @@ from msgspec.structs import replace
 
 from hearth.actions.users.auth.registration import create_one_time_link, require_one_time_link
 from hearth.config import Config
+from hearth.config.container import has_published_ports
+from hearth.config.derived import SETUP_CHOICE_FILE
 from hearth.core.errors import ApiError
 from hearth.core.operator.proxy_config import identify_proxy, render_proxy_configs
 from hearth.core.operator.reachability import Diagnosis, diagnose, is_wan_address
@@ -164,12 +166,18 @@ class SetupPage:
         https: HttpsManager,
         listeners: Sequence[Listener],
         reopen: Callable[[], None],
+        listen: Callable[[str], Awaitable[None]],
     ) -> None:
-        """Offer the page, unless someone has an account. `reopen` begins the next run."""
+        """Offer the page, unless someone has an account.
+
+        `reopen` begins the next run, and `listen` adds an address to this one.
+        """
+        self._listen = listen
         self._rest, self._runtime, self._https, self._reopen = rest, rest.runtime, https, reopen
         if await self._has_ended():
             rest.setup = None
             self._opened.set()
+            await self._stay_reachable()
             self._on_close()
             return
         port = self._config.setup.port
@@ -231,8 +239,19 @@ class SetupPage:
         await supervise("setup-page", check, POLL_INTERVAL_S, until=ended.is_set)
         self._rest.setup = None
         await self._https.setup_ports.close()
+        await self._stay_reachable()
         logger.info("setup page closed")
         self._on_close()
+
+    async def _stay_reachable(self) -> None:
+        """Serve a container's published port, if the first account has preceded any choice.
+
+        A new run would interrupt the script that has created that account.
+        """
+        has_choice = (self._config.server.data / SETUP_CHOICE_FILE).exists()
+        if self._is_published and has_published_ports() and not has_choice:
+            for host in interface_addresses():
+                await self._listen(format_host_port(host, self._config.setup.port))
 
     async def handle(self, request: web.BaseRequest) -> web.Response:
         """Answer a request of the page."""

@@ -16,17 +16,20 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from hearth.server.workers.reexec import dry_run, own_command
-from hearth.util import kept_sockets
+from hearth.util import kept_sockets, signals
 
 logger = logging.getLogger(__name__)
 
 RESTART_SIGNAL = signal.SIGUSR2
 
 RECOVERY_SIGNAL = signal.SIGUSR1
-"""Stops all workers, runs `apply_recovery`, and restarts."""
+"""Stops all workers, runs `apply_recovery`, and restarts. Without a plan, it only restarts."""
 
 TAKES_SOCKETS = "takes-sockets"
 """A line that a dry run prints. Versions that don't would find their own ports in use."""
+
+TAKES_SIGNALS = "takes-signals"
+"""A line that a dry run prints. Versions that don't would never unblock their signals."""
 
 QUEUED_NOTICE = "An earlier reload is still moving clients. The server restarts when it has ended."
 
@@ -37,22 +40,11 @@ STOP_TIMEOUT_S = 60.0
 """A stop that takes longer is cut short. That is as safe as a crash."""
 
 _restart_requested, _recovery_requested = asyncio.Event(), asyncio.Event()
-_restart_deferred = asyncio.Event()
+_successor_takes_signals = asyncio.Event()
+_plan_file: Path | None = None
 _stop_timer: threading.Timer | None = None
 _spare_sockets: list[int] = []
 """Copies of the inherited sockets, which the server closes when it stops."""
-
-
-def _has_terminal() -> bool:
-    try:
-        os.close(os.open(os.ctermid(), os.O_RDONLY))
-    except OSError:
-        return False
-    return True
-
-
-_HAS_TERMINAL = _has_terminal()
-"""Whether SIGHUP means that a terminal has closed. After that, there is no way to tell."""
 
 
 def install_handlers(stopping: asyncio.Event, stop: Callable[[], None], *, is_worker: bool) -> None:
@@ -78,10 +70,14 @@ def install_handlers(stopping: asyncio.Event, stop: Callable[[], None], *, is_wo
         _restart_requested.set()
         if TAKES_SOCKETS in output.splitlines():
             kept_sockets.keep()
+        if TAKES_SIGNALS in output.splitlines():
+            _successor_takes_signals.set()
 
     def recover() -> None:
         if is_worker:
             os.kill(supervisor_pid, RECOVERY_SIGNAL)
+        elif not is_recovery_planned():
+            restart()
         elif not stopping.is_set():
             stop()
             request_restart(recovery=True)
@@ -90,13 +86,15 @@ def install_handlers(stopping: asyncio.Event, stop: Callable[[], None], *, is_wo
     loop.add_signal_handler(RECOVERY_SIGNAL, recover)
     if is_worker:
         return
-    if _restart_deferred.is_set():
-        _restart_deferred.clear()
-        restart()
-    if not _HAS_TERMINAL:
+    if not signals.HAS_TERMINAL:
         loop.add_signal_handler(signal.SIGHUP, restart)  # A reload, as with workers.
-    elif signal.getsignal(signal.SIGHUP) is not signal.SIG_IGN:  # Not under nohup.
+    elif _stops_on_hangup():
         loop.add_signal_handler(signal.SIGHUP, stop)
+
+
+def _stops_on_hangup() -> bool:
+    """Return whether the server runs in a terminal, and not under nohup."""
+    return signals.HAS_TERMINAL and signal.getsignal(signal.SIGHUP) is not signal.SIG_IGN
 
 
 def is_queued(supervisor_pid: int) -> bool:
@@ -108,18 +106,9 @@ def is_queued(supervisor_pid: int) -> bool:
     return False
 
 
-def _ignore_signals(*, defer: bool = False) -> None:
-    """Keep the restart signals from killing a process that has no handlers, also after an exec.
-
-    `defer` saves a restart for `install_handlers`, because the settings have been read already.
-    """
-    blocked = signal.pthread_sigmask(signal.SIG_BLOCK, ())  # A supervisor still has to read these.
-    numbers = {RESTART_SIGNAL, RECOVERY_SIGNAL, *(() if _HAS_TERMINAL else [signal.SIGHUP])}
-    for number in numbers - blocked:
-        if defer and number != RECOVERY_SIGNAL:
-            signal.signal(number, lambda _number, _frame: _restart_deferred.set())
-        else:
-            signal.signal(number, signal.SIG_IGN)
+def is_recovery_planned() -> bool:
+    """Return whether `RECOVERY_SIGNAL` has had its dry run. Log rotators send that signal too."""
+    return _plan_file is not None and os.path.exists(_plan_file)
 
 
 def request_restart(*, recovery: bool = False) -> None:
@@ -141,21 +130,14 @@ def cancel() -> None:
     kept_sockets.release()
 
 
-def cancel_on_stop_signal() -> None:
-    """Let a stop signal cancel the restart. A closed event loop's handlers would swallow it."""
-
-    def on_signal(*_: object) -> None:
-        _restart_requested.clear()
-
-    if _restart_requested.is_set():
-        for number in signal.SIGTERM, signal.SIGINT:
-            signal.signal(number, on_signal)
-
-
 @contextmanager
-def exec_on_restart() -> Generator[None]:
-    """Re-execute this process after the block if a restart was requested, even after an error."""
-    _ignore_signals(defer=True)
+def exec_on_restart(plan_file: Path) -> Generator[None]:
+    """Re-execute this process after the block if a restart was requested, even after an error.
+
+    `plan_file` exists once the console has prepared a restore or a rollback.
+    """
+    global _plan_file
+    _plan_file = plan_file
     kept_sockets.receive()
     is_passed = os.environ.get("LISTEN_PID") == str(os.getpid())
     count = int(os.environ.get("LISTEN_FDS", "0")) if is_passed else 0
@@ -168,9 +150,26 @@ def exec_on_restart() -> Generator[None]:
         logger.exception("stop failed")
     finally:
         kept_sockets.close_unclaimed()
-    _ignore_signals()
+    if _restart_requested.is_set():
+        _reset_handlers()
     _exec_if_requested()
     kept_sockets.release()
+
+
+def _reset_handlers() -> None:
+    """Drop the pending restarts, which this one satisfies, and prepare for any successor."""
+    stops = _get_stop_signals()
+    for number in signals.SERVER_SIGNALS - stops:
+        signal.signal(number, signal.SIG_IGN)
+    if not _successor_takes_signals.is_set():
+        for number in stops:
+            signal.signal(number, signal.SIG_DFL)
+
+
+def _get_stop_signals() -> frozenset[signal.Signals]:
+    if _stops_on_hangup():
+        return signals.STOP_SIGNALS | {signal.SIGHUP}
+    return signals.STOP_SIGNALS
 
 
 def start_stop_timer() -> None:
@@ -194,16 +193,18 @@ def start_stop_timer() -> None:
 def continue_after_stop() -> None:
     """Let a process whose event loop has closed go on with other work."""
     global _stop_timer
-    _ignore_signals()
     if _stop_timer is not None:
         _stop_timer.cancel()
     _stop_timer = None
 
 
 def _exec_if_requested() -> None:
-    if _restart_requested.is_set():
+    if _restart_requested.is_set() and not signal.sigpending() & _get_stop_signals():
         command = own_command()
         logger.info("restarting program=%s", command[0])
         for i, spare in enumerate(_spare_sockets):
             os.dup2(spare, _LISTEN_FDS_START + i)
+        # The mask of this thread survives the exec.
+        held = signals.SERVER_SIGNALS if _successor_takes_signals.is_set() else ()
+        signal.pthread_sigmask(signal.SIG_SETMASK, held)
         os.execve(command[0], command, os.environ | kept_sockets.pass_on())  # noqa: S606

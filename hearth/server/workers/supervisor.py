@@ -40,6 +40,7 @@ from hearth.server.workers.watchdog import TICK_S, Watchdog, wait_for_signal
 from hearth.util.parent_process import exit_with_parent
 from hearth.util.shared_counters import SharedCounter, create_shared_counters, create_shared_int
 from hearth.util.shared_uplink import uplink_descriptor
+from hearth.util.signals import SERVER_SIGNALS, STOP_SIGNALS, is_stop_pending
 
 logger = logging.getLogger(__name__)
 
@@ -74,9 +75,8 @@ EXIT_RESTART = 76
 """Exit code with which a leader that is not ready yet asks for a restart with new settings."""
 
 _READY = "up"
-_STOP_SIGNALS = {signal.SIGTERM, signal.SIGINT}
-_RELOAD_SIGNALS = {signal.SIGHUP, restart.RESTART_SIGNAL}
-_SIGNALS = {*_STOP_SIGNALS, *_RELOAD_SIGNALS, signal.SIGCHLD, restart.RECOVERY_SIGNAL}
+_RELOAD_SIGNALS = SERVER_SIGNALS - STOP_SIGNALS
+_SIGNALS = SERVER_SIGNALS | {signal.SIGCHLD}
 
 
 class Worker(Struct):
@@ -190,10 +190,10 @@ class Supervisor:
             received = wait_for_signal(_SIGNALS)
             if received is signal.SIGALRM:
                 self._kill_hung_workers()
-            if received in _STOP_SIGNALS:
+            if received in STOP_SIGNALS:
                 self._stop_all()
                 return 0
-            if received is restart.RECOVERY_SIGNAL:
+            if received is restart.RECOVERY_SIGNAL and restart.is_recovery_planned():
                 self._stop_all()
                 _request_recovery()
                 return 0
@@ -218,7 +218,7 @@ class Supervisor:
         return True
 
     def _abort_startup(self) -> int:
-        was_stopped = _is_stop_pending()
+        was_stopped = is_stop_pending()
         exit_codes = self._stop_all()
         if was_stopped:
             return 0
@@ -279,6 +279,9 @@ class Supervisor:
             # Ctrl-C reaches the whole process group, but the supervisor coordinates shutdown.
             signal.signal(signal.SIGINT, signal.SIG_IGN)
             signal.signal(signal.SIGHUP, signal.SIG_DFL)  # It retires a worker that is starting.
+            signal.signal(signal.SIGTERM, signal.SIG_DFL)
+            signal.signal(restart.RESTART_SIGNAL, signal.SIG_IGN)
+            signal.signal(restart.RECOVERY_SIGNAL, signal.SIG_IGN)
             # A crashed worker with the same number may have left counts behind.
             worker.requests.clear()
             worker.sessions.clear()
@@ -299,7 +302,7 @@ class Supervisor:
         """
         if slot != LEADER_SLOT:
             self._reap(self._pids_in(LEADER_SLOT))
-        return not _is_stop_pending() and not self._has_given_up()
+        return not is_stop_pending() and not self._has_given_up()
 
     # Rolling restarts
 
@@ -321,7 +324,7 @@ class Supervisor:
         """
         old_children = dict(self._children)
         for slot in range(len(self._slot_sockets)):
-            if _is_stop_pending():
+            if is_stop_pending():
                 return
             # A slot can be empty, because the leader of earlier versions served clients itself.
             old_pids = [pid for pid, child in old_children.items() if child.slot == slot]
@@ -334,7 +337,7 @@ class Supervisor:
                 self._replaced += old_pids
                 if self._is_node:
                     self._retire(old_pids)
-        if not _is_stop_pending():
+        if not is_stop_pending():
             timeout_s = reload_timeout_s(len(self._worker_sockets), self._replaced)
             self._retire(self._replaced, timeout_s)
         self._replaced = []
@@ -467,22 +470,19 @@ def reload_timeout_s(pool_size: int, pids: Iterable[int]) -> float:
     return max(HANDOVER_TIMEOUT_S * pool_size, HANDOVER_S_PER_CONNECTION * connections)
 
 
-def _is_stop_pending() -> bool:
-    return bool(signal.sigpending() & _STOP_SIGNALS)
-
-
 def _is_reload_canceled() -> bool:
     """Return whether all children are about to stop. A rollback can't wait for a crowd to move."""
-    return _is_stop_pending() or restart.RECOVERY_SIGNAL in signal.sigpending()
+    if restart.RECOVERY_SIGNAL in signal.sigpending() and restart.is_recovery_planned():
+        return True
+    return is_stop_pending()
 
 
 def _request_recovery() -> None:
     """Schedule the restore or rollback and a restart, unless a stop signal has arrived."""
     while (pending := signal.sigtimedwait(_SIGNALS, 0)) is not None:
-        if pending.si_signo in _STOP_SIGNALS:
+        if pending.si_signo in STOP_SIGNALS:
             return
     restart.request_restart(recovery=True)
-    signal.pthread_sigmask(signal.SIG_UNBLOCK, _SIGNALS)  # The signal mask survives exec.
 
 
 def _is_alive(pid: int) -> bool:

@@ -2,6 +2,7 @@
 #define _GNU_SOURCE
 #include <errno.h>
 #include <limits.h>
+#include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -44,4 +45,14 @@ static char *cut_name(char *path) {
     char *slash = strrchr(path, '/');
     *slash = '\0';
     return slash + 1;
+}
+
+/* Keep the signals of `hearth serve` pending until it can handle them. See hearth/util/signals.py. */
+static void hold_server_signals(int count, char **words) {
+    static const int NUMBERS[] = {SIGHUP, SIGINT, SIGTERM, SIGUSR1, SIGUSR2};
+    sigset_t held;
+    if (count < 2 || strcmp(words[1], "serve")) return;
+    sigemptyset(&held);
+    for (size_t index = 0; index < sizeof NUMBERS / sizeof *NUMBERS; index++) sigaddset(&held, NUMBERS[index]);
+    sigprocmask(SIG_BLOCK, &held, NULL);
 }

@@ -27,6 +27,7 @@ static void choose_authorities(const char *tree) {
 }
 
 int main(int count, char **given) {
+    hold_server_signals(count, given);
     char *tree = own_path();
     int is_python = !strcmp(cut_name(tree), "python3");
     cut_name(tree);

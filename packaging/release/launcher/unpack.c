@@ -229,6 +229,7 @@ static void hand_on_lock(int tree) {
 }
 
 int main(int count, char **words) {
+    hold_server_signals(count, words);
     executable = own_path();
     place = choose_place();
 

@@ -30,11 +30,6 @@ def terminate():
     if not pkgutil.resolve_name("hearth.server.workers.reexec.is_dry_run")():
         signal.raise_signal(signal.SIGTERM)
 
-def signal_once(data):
-    if not (mark := data.with_name("signaled")).exists():
-        mark.touch()
-        signal.raise_signal(signal.SIGUSR2)
-
 for name, value in {%s}.items():
     owner, _, attribute = name.rpartition(".")
     setattr(pkgutil.resolve_name("hearth." + owner), attribute, value)
@@ -118,13 +113,6 @@ def test_a_stop_signal_cancels_a_restart_after_the_loop_has_closed(tmp_path):
     server.stop()
 
 
-async def test_a_restart_signal_during_the_start_takes_effect(tmp_path):
-    faults = {"server.workers.orphans.wait_for_orphans": "lambda c: signal_once(c.server.data)"}
-    server = faulty_server(tmp_path, faults).start()
-    await wait_for_log(server, "ready listeners=", 2)
-    assert server.stop() == 0
-
-
 def test_the_supervisor_kills_a_process_that_does_not_stop(tmp_path):
     faults = {
         "runtime.runtime.Runtime.end_commits": "block",
@@ -182,9 +170,11 @@ async def test_the_old_process_goes_on_if_the_new_one_could_not_start(tmp_path):
             "Address already in use": f'[http]\nlisten = ["127.0.0.1:{other.getsockname()[1]}"]',
             "broken.pem": '[tls]\ncertificate = "{0}"\nkey = "{0}"'.format(tmp_path / "broken.pem"),
         }
+        # A log rotator's SIGUSR1 must not skip the checks.
+        numbers = iter((signal.SIGUSR2, signal.SIGUSR1))
         for count, (reason, text) in enumerate(changes.items(), 1):
             config.write_text(text)
-            server.process.send_signal(signal.SIGUSR2)
+            server.process.send_signal(next(numbers))
             await wait_for_log(server, "server not restarted", count)
             assert reason in server.log.read_text().splitlines()[-1]
     assert server.stop() == 0

@@ -19,6 +19,7 @@ if reexec.is_dry_run():
 logging.basicConfig(level=logging.INFO, format="%(message)s")
 supervisor.RESTART_DELAY_S, supervisor.HANDOVER_TIMEOUT_S = 0.1, 15
 supervisor.TICK_S = 0.02
+supervisor.restart.is_recovery_planned = lambda: True
 fault, restarted, addresses = sys.argv[1], pathlib.Path(sys.argv[2]), ["127.0.0.1:0"]
 reloads = int(os.environ.get("RELOADS", 0))
 os.environ["RELOADS"] = str(reloads + 1)

@@ -65,8 +65,7 @@ async def restart(server: Server, random: Random) -> None:
 async def stop_during_restart(server: Server, random: Random) -> None:
     _signal(server, signal.SIGUSR2)
     await asyncio.sleep(random.uniform(0, 8))
-    # Right after an exec, the new program has opened nothing and handles no signals.
-    await _stop_and_start(server, {0, -signal.SIGTERM})
+    await _stop_and_start(server, {0})
 
 
 async def kill(server: Server, random: Random) -> None:

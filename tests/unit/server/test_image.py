@@ -2,13 +2,14 @@
 
 import errno
 import os
+from ipaddress import IPv4Interface
 from pathlib import Path
 
 import click
 import pytest
 
 from hearth.commands import image_hints
-from hearth.commands.config import report_errors
+from hearth.commands.config import load_config, report_errors
 from hearth.commands.image_user import _transfer_data, switch_user
 from hearth.config import load
 from hearth.util import containers
@@ -76,3 +77,29 @@ def test_data_that_a_new_container_would_lose_gets_a_warning(
 def test_an_error_names_its_fix(number: int, name: str, message: str) -> None:
     with pytest.raises(click.ClickException, match=message), report_errors(CONFIG):
         raise OSError(number, os.strerror(number), name)
+
+
+@pytest.mark.parametrize(
+    ("driver", "setting", "expected"),
+    [
+        ("veth", "SETUP_ENABLED=false", "0.0.0.0:8080"),
+        ("tun", "HTTP_PUBLIC_URL=https://a.test", "0.0.0.0:8080"),
+        ("veth", "HTTP_TRUSTED_PROXIES=::1,172.18.0.0/16", "0.0.0.0:8080"),
+        ("veth", "SETUP_PORT=3000", "0.0.0.0:3000"),
+        ("veth", "TLS_NAMES=a.example.org", ":443"),
+        ("veth", "HTTP_LISTEN=127.0.0.1:80", "127.0.0.1:80"),
+        ("veth", "HTTP_TRUSTED_PROXIES=::1,127.0.0.0/8", "127.0.0.1:8080"),
+        ("veth", "SETUP_HOST=127.0.0.1", "127.0.0.1:8080"),
+        ("bridge", "HTTP_PUBLIC_URL=https://a.test", "127.0.0.1:8080"),
+        ("e1000", "SETUP_ENABLED=false", "127.0.0.1:8080"),
+    ],
+)
+def test_the_default_address_depends_on_the_network(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, driver: str, setting: str, expected: str
+) -> None:
+    interfaces = [(driver, IPv4Interface("172.18.0.2/16"))]
+    monkeypatch.setattr(containers, "_list_interfaces", interfaces.copy)
+    monkeypatch.setenv("container", "oci")
+    monkeypatch.setenv(*f"HEARTH_{setting}".split("="))
+    [address] = load_config(None, str(tmp_path)).http.listen
+    assert address.endswith(expected)
