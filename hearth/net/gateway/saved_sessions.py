@@ -11,6 +11,7 @@ instead: see `net/cluster/sessions`.
 import asyncio
 import logging
 import os
+import zlib
 from collections.abc import Awaitable, Callable, Iterable, Sequence
 from contextlib import suppress
 from pathlib import Path
@@ -62,9 +63,13 @@ class SessionFile(Struct, array_like=True):
     """How long ago users last did something. Those at their desk get no push notifications."""
     caller_addresses: bytes = b""
     """An encrypted JSON list of IP addresses."""
+    checksum: bytes = b""
+    """The CRC-32 of all bytes before it. A changed ID could give a session to another user."""
 
 
 FORMAT = 1
+
+_CHECKSUM_BYTES = 4
 
 CACHE_GROUP = "sessions"
 
@@ -112,7 +117,9 @@ async def pack(gateway: Gateway, voice: list[SavedVoiceStates], cache: SharedCac
     addresses = gateway.caller_addresses  # Without any, the successor needn't load the cipher.
     callers = _encrypt(key, msgspec.json.encode(addresses)) if addresses else b""
     data = SessionFile(FORMAT, clock.wall(), payloads, sessions, voice, idle_s, callers)
-    content = msgspec.msgpack.encode(data)
+    data.checksum = bytes(_CHECKSUM_BYTES)
+    content = msgspec.msgpack.encode(data)[:-_CHECKSUM_BYTES]
+    content += _checksum(content)
     if cache is not None:
         name = CACHE_POINTER_PREFIX + os.urandom(16)
         with suppress(StorageUnavailableError, TimeoutError):
@@ -120,6 +127,19 @@ async def pack(gateway: Gateway, voice: list[SavedVoiceStates], cache: SharedCac
                 await cache.put(CACHE_GROUP, [CacheEntry(name, content, RESUME_TIMEOUT_S)])
             return name
     return content
+
+
+def _checksum(content: bytes) -> bytes:
+    return zlib.crc32(content).to_bytes(_CHECKSUM_BYTES)
+
+
+def _decode(raw: bytes) -> SessionFile:
+    """Raise ValueError for damaged data. Earlier versions wrote no checksum."""
+    with gc_paused():
+        data = msgspec.msgpack.decode(raw, type=SessionFile)
+    if data.checksum and data.checksum != _checksum(raw[: raw.rindex(data.checksum)]):
+        raise ValueError("wrong checksum")
+    return data
 
 
 def _write(path: Path, content: bytes) -> bool:
@@ -211,9 +231,8 @@ async def _decode_file(
     if raw is None:
         return None
     try:
-        with gc_paused():
-            data = msgspec.msgpack.decode(raw, type=SessionFile)
-    except msgspec.DecodeError:
+        data = _decode(raw)
+    except ValueError:
         logger.warning("saved sessions are unreadable and were dropped")
         return None
     age = gateway.runtime.clock.wall() - data.wall

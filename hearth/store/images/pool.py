@@ -12,9 +12,11 @@ import logging
 import os
 import secrets
 import sys
+import time
 from asyncio.subprocess import DEVNULL, Process
 from collections.abc import AsyncGenerator, AsyncIterable, AsyncIterator
 from contextlib import AbstractAsyncContextManager, asynccontextmanager, nullcontext, suppress
+from math import inf
 from pathlib import Path
 from typing import Any
 
@@ -48,6 +50,9 @@ BYTES_PER_S = 10_000_000
 
 CACHE_VERSION = 2
 """Part of every cache key. Bump it when rendering changes, to invalidate all variants."""
+
+VERIFY_INTERVAL_S = 600.0
+"""A variant is compared with its checksum before it is served, at most this often."""
 
 MAX_CACHED_BANNERS = 64
 """Widget banners kept in memory, a few kilobytes each."""
@@ -86,6 +91,8 @@ class ImagePool:
         self._large_image_lock = asyncio.Lock()
         self._idle: list[Process] = []
         self._pending_variants: dict[bytes, asyncio.Future[None]] = {}
+        self._verified: set[bytes] = set()
+        self._verified_since = time.monotonic()
         self._banners: dict[tuple[WidgetBanner, bytes | None], bytes] = {}
         self._failures: dict[bytes, tuple[str, str]] = {}
         self._convert_lock = asyncio.Lock()
@@ -203,12 +210,11 @@ class ImagePool:
         self._pending_variants[key] = asyncio.get_running_loop().create_future()
         into = self._path / secrets.token_hex(16)
         try:
-            if await self._cache.touch(key):
+            if await self._cache.touch(key) and await self._is_intact(key):
                 return key
             options = {"type": type, "size": size, "moving": animated, "max_bytes": max_bytes}
             await self._process_blob("variant", hash, into=str(into), **options)
-            blob = await self._cache.put(_read_chunks(into), sys.maxsize, under=key)
-            await self._trim_cache(blob.size)
+            await self._store_variant(key, into)
         except InvalidImageError as error:
             if len(self._failures) < MAX_FAILURES:
                 self._failures[key] = str(error), error.cause
@@ -218,6 +224,35 @@ class ImagePool:
             self._pending_variants.pop(key).set_result(None)
             await asyncio.to_thread(into.unlink, missing_ok=True)
         return key
+
+    async def _is_intact(self, key: bytes) -> bool:
+        """Return whether a cached variant matches its checksum."""
+        if time.monotonic() - self._verified_since >= VERIFY_INTERVAL_S:
+            self._verified.clear()
+            self._verified_since = time.monotonic()
+        if key not in self._verified:
+            digest = await self._digest_cached(key)
+            if digest is None or not await self._cache.touch(digest):
+                return False
+            self._verified.add(key)
+        return True
+
+    async def _store_variant(self, key: bytes, file: Path) -> None:
+        """Cache a variant. Its checksum is the name of an empty entry."""
+        digest = await _digest(key, _read_chunks(file))
+        # Another worker may be about to serve its own, equal result.
+        if await self._cache.touch(key) and await self._digest_cached(key) != digest:
+            await self._cache.delete(key, inf)
+        await self._cache.put(_read_chunks(Path(os.devnull)), 0, under=digest)
+        blob = await self._cache.put(_read_chunks(file), sys.maxsize, under=key)
+        await self._trim_cache(blob.size)
+
+    async def _digest_cached(self, key: bytes) -> bytes | None:
+        """Return the checksum of a cached variant, or None if it is unreadable."""
+        try:
+            return await _digest(key, self._cache.read(key))
+        except (BlobNotFoundError, OSError):
+            return None
 
     async def convert(
         self, data: bytes, type: OutputImageType, size: int, *, max_bytes: int, crop: Crop | None
@@ -344,6 +379,13 @@ class ImagePool:
 
 async def _start_worker() -> Process:
     return await child_process.start_module("hearth.store.images.worker", stderr=DEVNULL)
+
+
+async def _digest(key: bytes, chunks: AsyncIterable[bytes]) -> bytes:
+    digest = hashlib.sha256(key)
+    async for chunk in chunks:
+        digest.update(chunk)
+    return digest.digest()
 
 
 async def _peek(chunks: AsyncIterable[bytes]) -> tuple[bytes, AsyncIterator[bytes]]:

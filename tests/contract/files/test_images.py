@@ -16,6 +16,7 @@ from hearth.store.images import pool
 from hearth.store.images.pool import ImagePool
 from tests.support.contract.blobs import FakeWallClock, pieces, put, read
 from tests.support.contract.images import Rig, png
+from tests.support.file_damage import damage_file
 from tests.support.samples import audio_video
 from tests.support.samples.images import (
     SECRET,
@@ -237,6 +238,19 @@ async def test_simultaneous_requests_create_one_variant(rig: Rig) -> None:
     wanted = [rig.pool.make_variant(hash, "webp", 32, animated=False) for _ in range(10)]
     assert len(set(await asyncio.gather(*wanted))) == 1
     assert len(rig.pool._idle) == 1
+
+
+async def test_a_damaged_variant_is_made_again(rig: Rig, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("hearth.store.images.pool.VERIFY_INTERVAL_S", 0)
+    hash = await put(rig.blobs, still("png", 400, 200))
+    key = await rig.pool.make_variant(hash, "webp", 32, animated=False)
+    intact = await read(rig.cache, key)
+    for kind in ("blank", "noise", "flip", "truncate", "delete"):
+        damage_file(Path(await rig.cache.local_path(key)), kind)
+        await rig.pool.make_variant(hash, "webp", 32, animated=False)
+        assert await read(rig.cache, key) == intact, kind
+    await rig.blobs.delete(hash, float("inf"))
+    assert await rig.pool.make_variant(hash, "webp", 32, animated=False) == key, "it is cached"
 
 
 async def test_the_cache_is_limited(tmp_path: Path) -> None:

@@ -159,6 +159,23 @@ async def test_an_unusable_file_is_deleted(
     await saved_sessions.restore(gateway_env.gateway, [path])
 
 
+async def test_no_flipped_bit_reaches_a_session(gateway_env: GatewayEnv) -> None:
+    await gateway_env.connect("token12")
+    await gateway_env.gateway.close()
+    packed = await saved_sessions.pack(gateway_env.gateway, [], None)
+    await gateway_env.stop()
+    anew = GatewayEnv(gateway_env.directory, 1)
+    anew.clock.seconds = gateway_env.clock.seconds + 5
+    for offset in range(len(packed)):
+        damaged = bytearray(packed)
+        damaged[offset] ^= 1 << offset % 8
+        await saved_sessions.unpack(anew.gateway, [bytes(damaged)], None)
+        assert not anew.gateway.sessions, offset
+    await saved_sessions.unpack(anew.gateway, [packed], None)
+    assert anew.gateway.sessions
+    await anew.close()
+
+
 async def test_shared_events_are_saved_once_in_a_private_file(
     gateway_env: GatewayEnv, tmp_path: Path
 ) -> None:
@@ -222,6 +239,7 @@ async def test_a_session_that_cannot_be_saved_or_restored_costs_no_other(tmp_pat
     data = msgspec.msgpack.decode(path.read_bytes(), type=SessionFile)
     assert [saved.id for saved in data.sessions] == [bob.id, cat.id]
     data.sessions[0].events.append(len(data.payloads))
+    data.checksum = b""
     path.write_bytes(msgspec.msgpack.encode(data))
     anew = GatewayEnv(gateway_env.directory, 1)
     anew.clock.seconds = gateway_env.clock.seconds + 5
