@@ -117,7 +117,12 @@ async def open_files(
     if storage.files == DISK:
         if transfer is None:
             await _require_disk(config, metadata)
-        current = DiskBlobStore(data / "blobs", wall=wall, reserve_bytes=storage.reserve_bytes)
+        current = DiskBlobStore(
+            data / "blobs",
+            wall=wall,
+            reserve_bytes=storage.reserve_bytes,
+            list_referenced=metadata.referenced_blobs,
+        )
         guard = None
     else:
         current, guard = await _open_bucket(
@@ -259,6 +264,7 @@ async def _open_bucket(
         BUCKET_STATE_DIR,
         claim_bucket,
         get_or_create_claim,
+        is_claim_lost,
         read_bucket_claim,
         save_bucket_claim,
     )
@@ -269,6 +275,11 @@ async def _open_bucket(
     known = read_bucket_claim(data)
     is_new = not moving and (known is None or known.place != storage.files)
     if is_new and await metadata.referenced_blobs(b"", 1):
+        if is_claim_lost(data):
+            raise StorageOpenError(
+                f"The claim on {storage.files} in {data / BUCKET_STATE_DIR} is damaged or missing."
+                " Run `hearth admin repair`."
+            )
         raise _wrong_backend_error(DISK if known is None else known.place, storage.files)
     claim = get_or_create_claim(data, storage.files)
     bucket = S3Bucket(get_bucket_location(storage, storage.files))

@@ -14,8 +14,10 @@ from typing import TYPE_CHECKING
 import msgspec
 from msgspec import Struct
 
+from hearth.core.backups.manifest import BLOBS_DIR
 from hearth.core.operator.stamps import FOREIGN_STAMP, Stamp
-from hearth.store.filesystem import fsync_dir, write_durably
+from hearth.store.filesystem import fsync_dir, read_or_empty, write_durably
+from hearth.store.transfer.file_state import is_transferring
 
 if TYPE_CHECKING:
     from hearth.store.files.bucket import S3Bucket
@@ -49,10 +51,18 @@ def read_bucket_claim(data: Path) -> BucketClaim | None:
     return _read(data / BUCKET_STATE_DIR / _ACTIVE_FILE)
 
 
+def is_claim_lost(data: Path) -> bool:
+    """Return whether the files must be in a bucket, but the claim no longer says so."""
+    if is_transferring(data) or read_bucket_claim(data) is not None:
+        return False
+    had_claim = (data / BUCKET_STATE_DIR / _ACTIVE_FILE).exists()
+    return had_claim or not any((data / BLOBS_DIR).glob("??/*/*"))
+
+
 def _read(path: Path) -> BucketClaim | None:
     try:
-        return msgspec.json.decode(path.read_bytes(), type=BucketClaim)
-    except (FileNotFoundError, msgspec.DecodeError):
+        return msgspec.json.decode(read_or_empty(path), type=BucketClaim)
+    except ValueError:
         return None
 
 

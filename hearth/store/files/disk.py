@@ -18,7 +18,13 @@ from pathlib import Path
 from typing import TypeVar
 
 from hearth.core.messages.files.blobs import CHUNK_BYTES, Blob, BlobNotFoundError, BlobTooLargeError
-from hearth.store.files.scrub import HASH_PREFIXES, Scrubber, ScrubStoppedError
+from hearth.store.files.scrub import (
+    HASH_PREFIXES,
+    ListReferenced,
+    Scrubber,
+    ScrubStoppedError,
+    find_referenced,
+)
 from hearth.store.filesystem import fsync_dir
 from hearth.store.free_space import NO_SPACE_ERRNOS, disk_full_error, free_bytes
 
@@ -39,7 +45,7 @@ class DiskBlobStore:
     """`BlobStore` under `path`.
 
     Several workers may write there, each with its own `temp_dir`. `put` raises `StorageFullError`
-    while less than `reserve_bytes` is free.
+    while less than `reserve_bytes` is free. With `list_referenced`, scrubs find missing files too.
     """
 
     def __init__(
@@ -49,7 +55,9 @@ class DiskBlobStore:
         wall: Callable[[], float],
         reserve_bytes: int = 0,
         temp_dir: str = "tmp",
+        list_referenced: ListReferenced | None = None,
     ) -> None:
+        self._list_referenced = list_referenced
         self._path = path
         self._wall = wall
         self._reserve_bytes = reserve_bytes
@@ -133,12 +141,21 @@ class DiskBlobStore:
 
     async def verify_all(self) -> None:
         for folder in HASH_PREFIXES:
+            await self._find_missing(folder)
             await asyncio.to_thread(self.scrubber.scrub, folder)
 
     async def verify_batch(self) -> None:
         with suppress(ScrubStoppedError):
             for folder in self.scrubber.oldest(SCRUB_BATCH_SIZE):
+                await self._find_missing(folder)
                 await asyncio.to_thread(self.scrubber.scrub_throttled, folder)
+
+    async def _find_missing(self, folder: str) -> None:
+        referenced: set[str] = set()
+        if self._list_referenced is not None:
+            referenced = await find_referenced(self._list_referenced, folder)
+        files = await asyncio.to_thread(self.scrubber.list_files, folder)
+        self.scrubber.record_missing(folder, referenced, {file.name for file in files})
 
     def damaged(self) -> list[bytes]:
         return [bytes.fromhex(name) for name in self.scrubber.damaged()]

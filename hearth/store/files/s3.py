@@ -27,7 +27,7 @@ from hearth.store.files.bucket import (
 )
 from hearth.store.files.disk import SCRUB_BATCH_SIZE, DiskBlobStore
 from hearth.store.files.exports import S3ExportStore
-from hearth.store.files.scrub import HASH_PREFIXES, Scrubber
+from hearth.store.files.scrub import HASH_PREFIXES, Scrubber, find_referenced
 
 logger = logging.getLogger(__name__)
 
@@ -303,19 +303,11 @@ class S3BlobStore:
         Return the sizes of those that exist.
         """
         started_at = self._wall()
-        referenced: set[str] = set()
-        first = int(folder, 16)
-        after = bytes([first - 1]) + b"\xff" * 31 if first else b""
-        # Query before listing the bucket: a file is stored before anything references it.
-        while batch := await self._list_referenced(after, 500):
-            after = batch[-1]
-            referenced.update(hash.hex() for hash in batch if hash[0] == first)
-            if after[0] != first:
-                break
+        referenced = await find_referenced(self._list_referenced, folder)
         existing = await asyncio.to_thread(listed, folder)
         for name in referenced.difference(existing):
             self._sizes.pop(bytes.fromhex(name), None)
-            self.scrubber.record(name, damaged=True)
+        self.scrubber.record_missing(folder, referenced, set(existing))
         self.scrubber.set_scrubbed_at(folder, started_at)
         self.scrubber.save()
         return existing

@@ -10,9 +10,10 @@ import hashlib
 import logging
 import os
 import threading
-from collections.abc import Callable, Iterable
+from collections.abc import Awaitable, Callable, Iterable, Sequence
 from contextlib import suppress
 from pathlib import Path
+from typing import Annotated
 
 import msgspec
 from msgspec import Struct
@@ -34,6 +35,11 @@ _MAX_BYTES_PER_S = 32 << 20
 _RESOURCE_ERRNOS = frozenset({errno.EMFILE, errno.ENFILE, errno.ENOMEM})
 """Errors that say nothing about the file."""
 
+_Hash = Annotated[str, msgspec.Meta(pattern="^[0-9a-f]{64}$")]
+
+ListReferenced = Callable[[bytes, int], Awaitable[Sequence[bytes]]]
+"""Returns a page of the hashes that the metadata refers to, after the given one."""
+
 
 class ScrubState(Struct):
     """Contents of `compared.json`: epoch seconds by prefix, and the names of corrupt files.
@@ -42,8 +48,8 @@ class ScrubState(Struct):
     """
 
     compared_at: dict[str, float] = {}
-    damaged: set[str] = set()
-    written_off: set[str] = set()
+    damaged: set[_Hash] = set()
+    written_off: set[_Hash] = set()
 
 
 class ScrubStoppedError(Exception):
@@ -77,9 +83,9 @@ class Scrubber:
         return sorted(HASH_PREFIXES, key=lambda prefix: self.scrubbed_at(prefix) or 0.0)[:count]
 
     def damaged(self) -> list[str]:
-        """Return the names of the files that are known to be damaged."""
+        """Return the names of the damaged or missing files that no repair has written off."""
         with self._lock:
-            return sorted(self._state.damaged)
+            return sorted(self._state.damaged - self._state.written_off)
 
     def is_damaged(self, name: str) -> bool:
         """Return whether a file is known to be damaged."""
@@ -98,17 +104,33 @@ class Scrubber:
 
         started_at = self._wall()
         corrupt: set[str] = set()
-        for file in sorted((self.path / folder).glob("*/*")):
+        files = self.list_files(folder)
+        present = {file.name for file in files}
+        for file in files:
             with suppress(FileNotFoundError):  # Deleted in the meantime.
                 if not is_intact(file, watch):
                     corrupt.add(file.name)
         with self._lock:
             for name in sorted(corrupt - self._state.damaged):
                 logger.error("damaged file hash=%s", name)
-            others = {name for name in self._state.damaged if name[:2] != folder}
-            self._state.damaged = others | corrupt
+            self._state.damaged = (self._state.damaged - present) | corrupt
+            self._state.written_off -= present
             self._state.compared_at[folder] = started_at
             self._save()
+
+    def list_files(self, folder: str) -> list[Path]:
+        """Return the files under a prefix."""
+        return sorted((self.path / folder).glob(f"*/{'[0-9a-f]' * 64}"))
+
+    def record_missing(self, folder: str, referenced: set[str], present: set[str]) -> None:
+        """Mark the files that a prefix lacks, and forget those that nothing needs anymore."""
+        marked = {name for name in self.damaged() if name.startswith(folder)}
+        missing = referenced - present - self.written_off()
+        for name in sorted(missing - marked):
+            logger.error("damaged file hash=%s", name)
+        with self._lock:
+            self._state.damaged -= marked - present
+            self._state.damaged |= missing
 
     def scrub_throttled(self, folder: str) -> None:
         """Scrub a prefix at a limited rate."""
@@ -119,6 +141,7 @@ class Scrubber:
         if damaged != (name in self._state.damaged):
             with self._lock:
                 (self._state.damaged.add if damaged else self._state.damaged.discard)(name)
+                self._state.written_off.discard(name)
                 self._save()
             if damaged:
                 logger.error("damaged file hash=%s", name)
@@ -159,6 +182,22 @@ class Scrubber:
         except OSError as error:
             # Harmless: the files will be scrubbed again.
             logger.warning("%s not written reason=%s", STATE_FILE, error.strerror)
+
+
+async def find_referenced(list_referenced: ListReferenced, folder: str) -> set[str]:
+    """Return the referenced files under a prefix.
+
+    Call this before listing them: a file is stored before anything refers to it.
+    """
+    referenced: set[str] = set()
+    first = int(folder, 16)
+    after = bytes([first - 1]) + b"\xff" * 31 if first else b""
+    while batch := await list_referenced(after, 500):
+        after = batch[-1]
+        referenced.update(hash.hex() for hash in batch if hash[0] == first)
+        if after[0] != first:
+            break
+    return referenced
 
 
 def is_intact(file: Path, on_chunk: Callable[[int], object] = lambda count: None) -> bool:

@@ -10,7 +10,11 @@ from typing import TYPE_CHECKING
 
 from hearth.core.backups.manifest import BLOBS_DIR, KEY_FILE
 from hearth.store.data_directory import delete_search_index
-from hearth.store.files.bucket_claim import new_bucket_claim, read_bucket_claim, save_bucket_claim
+from hearth.store.files.bucket_claim import (
+    is_claim_lost,
+    new_bucket_claim,
+    save_bucket_claim,
+)
 from hearth.store.filesystem import read_or_empty, write_durably
 from hearth.store.repair.certificates import FILE_SETS, find_damaged_sets, is_intact_set
 from hearth.store.repair.identity import require_same_server, try_read
@@ -19,7 +23,6 @@ from hearth.store.repair.report import RepairReport
 from hearth.store.repair.uploads import Uploads, find_intact_copy
 from hearth.store.search.integrity import is_index_intact, list_index_files
 from hearth.store.secret_key import KEY_BYTES, SPARE_KEY_FILE, find_secret_key, read_fingerprint
-from hearth.store.transfer.file_state import is_transferring
 from hearth.store.upgrades.snapshot import SNAPSHOT_DIR
 from hearth.util.session_files import delete_session_files
 
@@ -98,8 +101,7 @@ class _FileRepair:
 
     def repair_bucket_claim(self, place: str) -> None:
         """Tie the data to its bucket again, without the right to delete there."""
-        is_on_disk = any((self._data / BLOBS_DIR).glob("??/*/*")) or is_transferring(self._data)
-        if is_on_disk or read_bucket_claim(self._data) is not None:
+        if not is_claim_lost(self._data):
             return
         self.report.lines.append(
             f"The damaged or missing claim on {place} {self._replaced}. The server deletes no files"

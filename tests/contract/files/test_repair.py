@@ -5,6 +5,7 @@ import io
 import shutil
 from collections.abc import AsyncIterator
 from pathlib import Path
+from typing import Any
 
 import pytest
 
@@ -89,6 +90,22 @@ async def test_lost_uploads_are_named_and_deleted_ones_stay_deleted(site: Backup
     assert repair(site, backup).is_whole
     assert upload(site.data, lost).exists()
     assert not upload(site.data, deleted).exists()
+
+
+async def test_scrubs_report_a_missing_upload_while_it_matters(site: BackupEnv) -> None:
+    blobs: Any = site.runtime.blobs
+    lost, deleted, _ = await site.add(), await site.add(), await site.add()
+    for hash in (lost, deleted):
+        upload(site.data, hash).unlink()
+    for _ in range(128):
+        await blobs.verify_batch()
+    assert {hash.hex() for hash in blobs.damaged()} == {lost, deleted}
+    await site.forget(deleted)
+    await blobs.verify_all()
+    assert blobs.damaged() == [bytes.fromhex(lost)]
+    blobs.scrubber.record_repair([], [lost])
+    await blobs.verify_all()
+    assert blobs.damaged() == []
 
 
 @pytest.mark.parametrize("kind", KINDS)

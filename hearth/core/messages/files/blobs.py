@@ -81,7 +81,7 @@ class BlobStore(Protocol):
         ...
 
     def damaged(self) -> list[bytes]:
-        """Return the hashes of the files that were found corrupt, or gone from a bucket, in order.
+        """Return the hashes of the files that were found corrupt or missing, in order.
 
         The next put of the same bytes replaces a corrupt file.
         """
