@@ -77,5 +77,5 @@ class KnownAddresses:
     def _load(self) -> dict[str, str]:
         try:
             return msgspec.json.decode(self._path.read_bytes(), type=dict[str, str])
-        except (OSError, msgspec.DecodeError):
+        except (OSError, ValueError):
             return {}

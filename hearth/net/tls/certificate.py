@@ -120,7 +120,7 @@ class ServerCertificate:
 
         try:
             return x509.load_pem_x509_certificate(self.certificate.read_bytes())
-        except (OSError, ValueError):
+        except (OSError, ValueError, x509.InvalidVersion):
             return None
 
     def _validate(self) -> None:

@@ -6,13 +6,13 @@ permit a whole top-level domain. `hearth admin cert` can name any host, so it ha
 unconstrained root that the trust page never offers.
 """
 
+import errno
 import secrets
 from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Self
 
 from cryptography import x509
-from cryptography.exceptions import UnsupportedAlgorithm
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric.ed448 import Ed448PrivateKey
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
@@ -22,6 +22,7 @@ from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 from hearth.net.tls import x509_util
 from hearth.net.tls.certificate import CertificateError
 from hearth.util.atomic_write import write_atomically
+from hearth.util.certificates import PARSE_ERRORS, is_intact_pair
 from hearth.util.hosts import PRIVATE_DOMAINS, PRIVATE_NETWORKS
 
 CA_VALIDITY_DAYS, CERT_VALIDITY_DAYS = 20 * 365, 397
@@ -48,14 +49,17 @@ class LocalCa:
         try:
             certificate = x509.load_pem_x509_certificate(file.read_bytes())
             key = _read_key(file.with_suffix(".key"), password)
-        except (FileNotFoundError, ValueError, UnsupportedAlgorithm):
-            key = certificate = None
-        if certificate is None or key is None or certificate.public_key() != key.public_key():
-            raise CertificateError(
-                f"The certificate authority {file} or its key is damaged. Restore both from a"
-                " backup, or delete both to create a new authority."
-            )
-        return cls(certificate, key)
+            if key is not None and is_intact_pair(certificate, key.public_key()):
+                return cls(certificate, key)
+        except PARSE_ERRORS:
+            pass
+        except OSError as error:
+            if error.errno not in (errno.ENOENT, errno.EIO):
+                raise
+        raise CertificateError(
+            f"The certificate authority {file} or its key is damaged. Restore both from a backup"
+            " with `hearth admin repair`, or delete both to create a new authority."
+        )
 
     @classmethod
     def create(cls, file: Path, host: str, *, private_only: bool = True) -> Self:

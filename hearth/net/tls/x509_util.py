@@ -4,6 +4,7 @@ from collections.abc import Iterable
 from datetime import UTC, datetime, timedelta
 
 from cryptography import x509
+from cryptography.exceptions import InternalError, UnsupportedAlgorithm
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.hazmat.primitives.asymmetric.types import PrivateKeyTypes
@@ -34,6 +35,8 @@ def read_key(pem: bytes) -> PrivateKey:
         key = serialization.load_pem_private_key(pem, None)
     except TypeError:
         raise ValueError("the key has a password") from None
+    except (UnsupportedAlgorithm, InternalError):
+        raise ValueError("the key is damaged") from None
     if not isinstance(key, PrivateKey):
         raise ValueError("not an elliptic curve key")
     return key

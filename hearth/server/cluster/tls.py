@@ -28,6 +28,7 @@ from hearth.runtime.periodic import supervise
 from hearth.server.cluster.ports import ClusterMembership
 from hearth.server.tls.issuers import ACCOUNT_KEY_FILE, ORDER_TIMEOUT_S
 from hearth.server.tls.plain_http import PlainHttpListeners
+from hearth.store.filesystem import read_or_empty
 from hearth.util.atomic_write import write_atomically
 from hearth.util.tasks import BackgroundTasks
 
@@ -194,7 +195,7 @@ class NodeTls:
     def _store(self, files: dict[str, bytes]) -> None:
         for name in SHARED_FILES:
             path = self._data / name
-            if name in files and not (path.exists() and path.read_bytes() == files[name]):
+            if name in files and read_or_empty(path) != files[name]:
                 write_atomically(path, files[name])
         if FAILURE_FILE not in files:
             (self._data / FAILURE_FILE).unlink(missing_ok=True)

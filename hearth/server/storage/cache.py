@@ -19,6 +19,7 @@ from hearth.net.gateway import saved_sessions
 from hearth.net.gateway.connection import Gateway
 from hearth.runtime.counters import PartitionCounters, adopt_legacy_counts
 from hearth.runtime.runtime import Runtime
+from hearth.store.filesystem import read_or_empty
 from hearth.store.health import StoreHealth
 from hearth.util.metrics import Metrics
 from hearth.util.session_files import list_session_files, session_file
@@ -105,7 +106,7 @@ async def check_cache(config: Config) -> None:
     from hearth.store.cache.url import parse_valkey_url
 
     hosts = ",".join(map(str, parse_valkey_url(address).hosts))
-    is_known = marker.exists() and marker.read_text().strip() == hosts
+    is_known = read_or_empty(marker).strip() == hosts.encode()
     try:
         await probe_cache(address)
         if config.cluster.address is not None:

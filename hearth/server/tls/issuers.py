@@ -18,6 +18,7 @@ from hearth.net.tls import x509_util
 from hearth.net.tls.acme import AcmeClient, AcmeError, ChallengeError
 from hearth.net.tls.challenges import HTTP_01, TLS_ALPN_01, ChallengePublisher
 from hearth.net.tls.local_ca import LocalCa, format_fingerprint
+from hearth.store.filesystem import read_or_empty
 from hearth.util.atomic_write import write_atomically
 
 logger = logging.getLogger(__name__)
@@ -139,8 +140,8 @@ class AcmeIssuer:
             text = f"{root} cannot be read as a certificate."
             raise IssuanceError(text, "Check tls.acme_root.") from None
         try:
-            return x509_util.read_key(file.read_bytes()), trust
-        except (FileNotFoundError, ValueError):
+            return x509_util.read_key(read_or_empty(file)), trust
+        except ValueError:
             # A new account is as good as the lost one.
             key = x509_util.generate_key()
             write_atomically(file, x509_util.key_pem(key))

@@ -1,6 +1,7 @@
 """Gets the certificate for `names`, renews it in time, and alerts the operators if that fails."""
 
 import asyncio
+import hashlib
 import logging
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
@@ -26,6 +27,7 @@ from hearth.runtime.periodic import Backoff, supervise
 from hearth.runtime.runtime import Runtime
 from hearth.server.tls.issuers import AcmeIssuer, IssuanceError, LocalIssuer
 from hearth.util.atomic_write import write_atomically
+from hearth.util.certificates import PARSE_ERRORS
 
 logger = logging.getLogger(__name__)
 
@@ -37,6 +39,18 @@ RENEWAL_INFO_INTERVAL_S = 6 * 3600.0
 
 MIN_RENEWAL_INTERVAL_S = 3600.0
 """Keeps a wrong clock from causing an endless series of orders."""
+
+_CHECKSUM_LABEL = b"SHA-256 of the lines above: "
+
+
+def _add_checksum(pem: bytes) -> bytes:
+    """Append a line that reveals a changed signature, which only clients would notice."""
+    return pem + _CHECKSUM_LABEL + hashlib.sha256(pem).hexdigest().encode() + b"\n"
+
+
+def _matches_checksum(content: bytes) -> bool:
+    pem, label, _ = content.partition(_CHECKSUM_LABEL)
+    return not label or content == _add_checksum(pem)  # Earlier versions wrote none.
 
 
 class CertificateRenewer:
@@ -166,13 +180,14 @@ class CertificateRenewer:
         """Return the stored certificate if it is intact and matches the configuration."""
         try:
             pem = (self._data / ISSUED_CERT_FILE).read_bytes()
+            if not _matches_checksum(pem):
+                return None
             certificate, key = x509.load_pem_x509_certificate(pem), x509_util.read_key(pem)
-        except (OSError, ValueError):
+            hosts = x509_util.certificate_hosts(certificate)
+            fits = pem.startswith(self._header) and {*hosts} == {*self._hosts}
+            return certificate if fits and certificate.public_key() == key.public_key() else None
+        except (OSError, *PARSE_ERRORS):
             return None
-        fits = pem.startswith(self._header) and {*x509_util.certificate_hosts(certificate)} == {
-            *self._hosts
-        }
-        return certificate if fits and certificate.public_key() == key.public_key() else None
 
     async def _refresh_window(self) -> None:
         """Refresh the renewal window. The CA moves it forward before a revocation."""
@@ -188,7 +203,9 @@ class CertificateRenewer:
         try:
             chain, key = await self._issuer.issue(self._certificate)
             await asyncio.to_thread(
-                write_atomically, self._data / ISSUED_CERT_FILE, self._header + chain + key
+                write_atomically,
+                self._data / ISSUED_CERT_FILE,
+                _add_checksum(self._header + chain + key),
             )
         except IssuanceError as error:
             await self._fail(error)

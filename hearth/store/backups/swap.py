@@ -34,7 +34,13 @@ from hearth.store.backups.carry_over import (
 )
 from hearth.store.backups.choices import descends_from, keep_choices, record_gap
 from hearth.store.data_directory import PLAN_FILE, RESTORE_DIR
-from hearth.store.filesystem import fsync_dir, make_private_dirs, sync_filesystem, write_durably
+from hearth.store.filesystem import (
+    fsync_dir,
+    make_private_dirs,
+    read_or_empty,
+    sync_filesystem,
+    write_durably,
+)
 from hearth.store.upgrades.snapshot import (
     ROLLED_BACK_PREFIX,
     SNAPSHOT_DIR,
@@ -96,8 +102,8 @@ class RecoveryPlan(Struct, frozen=True, kw_only=True):
 def read_plan(path: Path) -> RecoveryPlan | None:
     """Return the plan in a file, or None if there is none."""
     try:
-        return msgspec.json.decode(path.read_bytes(), type=RecoveryPlan)
-    except (FileNotFoundError, msgspec.DecodeError):
+        return msgspec.json.decode(read_or_empty(path), type=RecoveryPlan)
+    except ValueError:
         return None
 
 

@@ -9,6 +9,7 @@ A writer's ID is its lease holder's, or outside a cluster, the negative of a new
 
 import asyncio
 import os
+import re
 import secrets
 from collections import defaultdict
 from collections.abc import Collection
@@ -34,6 +35,7 @@ from hearth.store.cassandra.tables import (
     decode_checkpoint,
     encode_value,
 )
+from hearth.store.filesystem import read_or_empty
 
 _MAX_ATTEMPTS = 5
 """Attempts to acquire a new epoch."""
@@ -242,4 +244,10 @@ class StartupHistory:
         return id
 
     def _read(self) -> list[str]:
-        return self._path.read_text().split() if self._path.exists() else []
+        content = read_or_empty(self._path)
+        if self._path.exists() and not re.fullmatch(rb"([0-9a-f]{16}\n)+", content):
+            raise StorageOpenError(
+                f"{self._path} is damaged. If no other data directory has used this server's"
+                " keyspace, delete the file."
+            )
+        return content.decode().split()

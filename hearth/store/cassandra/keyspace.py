@@ -15,8 +15,10 @@ from hearth.core.retry import FailureKind
 from hearth.store.cassandra.connection import SCHEMA_TIMEOUT_S, CassandraConnection
 from hearth.store.cassandra.errors import NO_TABLETS
 from hearth.store.cassandra.fencing import StartupHistory, read_partitions
+from hearth.store.cassandra.heartbeat import require_no_other_server
 from hearth.store.cassandra.tables import FORMAT, TABLES
 from hearth.store.cassandra.url import KeyspaceLocation
+from hearth.store.storage_ids import DAMAGED_ID_HINT
 
 logger = logging.getLogger(__name__)
 
@@ -100,7 +102,7 @@ def prepare_keyspace(
     if stored["id"] != known:
         raise StorageOpenError(
             f"Another data directory belongs to {name}. Start Hearth with that directory, or set"
-            " storage.messages to an empty keyspace."
+            f" storage.messages to an empty keyspace. {DAMAGED_ID_HINT}"
         )
     if stored.get("format") != FORMAT:
         raise StorageOpenError(
@@ -109,6 +111,7 @@ def prepare_keyspace(
         )
     if starts is not None:
         starts.check(connection, stored.get("start"))
+    require_no_other_server(connection, local_log.parent, is_node=may_join)
     if new:
         rows = connection.run(read_partitions(connection.session), SCHEMA_TIMEOUT_S)
         if any(row.checkpoint.count for row in rows.values()):

@@ -29,6 +29,7 @@ from hearth.core.imports.ports import (
     UnknownUploadError,
     UploadSpaceError,
 )
+from hearth.store.filesystem import read_or_empty
 from hearth.store.free_space import NO_SPACE_ERRNOS, free_bytes
 from hearth.store.imports.entries import printable_filename, safe_join
 
@@ -204,10 +205,10 @@ class DiskImportFolder:
         try:
             if not _KEY.fullmatch(key):
                 return None
-            upload = msgspec.json.decode((self._uploads / f"{key}.json").read_bytes(), type=_Upload)
+            upload = msgspec.json.decode(read_or_empty(self._uploads / f"{key}.json"), type=_Upload)
             part = self._uploads / f"{key}.part"
             info = (part if part.exists() else self._folder / upload.name).stat()
-        except (FileNotFoundError, msgspec.DecodeError):
+        except (FileNotFoundError, ValueError):
             return None
         if not part.exists() and info.st_size != upload.size:
             return None

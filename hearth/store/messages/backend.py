@@ -12,6 +12,7 @@ from hearth.core.ports.errors import StorageOpenError, StorageUnreachableError
 from hearth.store.data_directory import CASSANDRA_ID_FILE, require_messages
 from hearth.store.messages.log import LmdbLog
 from hearth.store.metadata.backends import write_database_id
+from hearth.store.storage_ids import read_storage_id
 
 if TYPE_CHECKING:
     from hearth.store.cassandra.log import CassandraLog
@@ -101,8 +102,7 @@ def _prepare_keyspace(
 
 def read_keyspace_id(data: Path) -> str:
     """Return the ID of the data directory's keyspace, or an empty string."""
-    marker = data / CASSANDRA_ID_FILE
-    return marker.read_text().strip() if marker.exists() else ""
+    return read_storage_id(data / CASSANDRA_ID_FILE)
 
 
 def require_driver() -> None:

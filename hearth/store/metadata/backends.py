@@ -11,6 +11,7 @@ from hearth.core.ports.errors import StorageOpenError, StorageUnreachableError
 from hearth.store.data_directory import POSTGRES_ID_FILE, has_messages
 from hearth.store.metadata import SqlMetadataStore
 from hearth.store.sql.sqlite import SqliteEngine
+from hearth.store.storage_ids import read_storage_id
 
 if TYPE_CHECKING:
     from hearth.store.sql.postgres import PostgresEngine
@@ -28,7 +29,7 @@ async def open_metadata(
     if address is None:
         return await SqlMetadataStore.open(data / METADATA_FILE)
     id_file = data / POSTGRES_ID_FILE
-    known = id_file.read_text().strip() if id_file.exists() else ""
+    known = read_storage_id(id_file)
     id = known or secrets.token_hex(16)
 
     def save_id() -> None:

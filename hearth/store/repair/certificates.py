@@ -1,14 +1,13 @@
 """Checks the certificates and keys in `tls/`, as far as their formats can show damage."""
 
 import tomllib
-from contextlib import suppress
 from pathlib import Path
 
 from cryptography import x509
-from cryptography.exceptions import InvalidSignature, UnsupportedAlgorithm
 from cryptography.hazmat.primitives.serialization import load_pem_private_key
 
 from hearth.store.filesystem import read_or_empty
+from hearth.util.certificates import PARSE_ERRORS, is_intact_pair
 
 SETUP_CHOICE = "tls/setup.toml"
 
@@ -28,8 +27,6 @@ FILE_SETS: dict[tuple[str, ...], str] = {
 _OPTIONAL = "tls/ca.key"
 """Operators may keep this key elsewhere."""
 
-_PARSE_ERRORS = ValueError, InvalidSignature, UnsupportedAlgorithm, x509.InvalidVersion
-
 
 def find_damaged_sets(folder: Path) -> list[tuple[str, ...]]:
     """Return the `FILE_SETS` that a data directory or a backup has, but not intact."""
@@ -47,19 +44,10 @@ def is_intact_set(folder: Path, names: tuple[str, ...]) -> bool:
         if names == (SETUP_CHOICE,):
             return bool(tomllib.loads(contents[0].decode()))
         certificate = x509.load_pem_x509_certificate(contents[0])
-        public_key = certificate.public_key()
-        if certificate.issuer == certificate.subject:
-            _verify_own_signature(certificate)
         if names[1] == _OPTIONAL and not (folder / _OPTIONAL).exists():
-            return True
-        return load_pem_private_key(contents[1], None).public_key() == public_key
+            return is_intact_pair(certificate, certificate.public_key())
+        return is_intact_pair(certificate, load_pem_private_key(contents[1], None).public_key())
     except TypeError:  # The key has a password.
         return True
-    except _PARSE_ERRORS:
+    except PARSE_ERRORS:
         return False
-
-
-def _verify_own_signature(certificate: x509.Certificate) -> None:
-    """Raise `InvalidSignature` if a byte of a root certificate has changed."""
-    with suppress(ValueError, TypeError):  # An operator's own root may use any algorithm.
-        certificate.verify_directly_issued_by(certificate)

@@ -10,6 +10,7 @@ from msgspec import Struct
 from hearth.core.cluster.leases import LEASE_S, LeaseState
 from hearth.core.ports.errors import StorageOpenError
 from hearth.store.sql.postgres_connection import RawConnection, describe_database, shares_sessions
+from hearth.store.storage_ids import DAMAGED_ID_HINT
 
 MIN_VERSION = 15
 """The oldest supported PostgreSQL version."""
@@ -242,7 +243,7 @@ class DatabaseClaim:
         if row[0] != self._id:
             raise StorageOpenError(
                 f"Another data directory belongs to {database}. Start Hearth with that directory,"
-                " or set storage.metadata to an empty database."
+                f" or set storage.metadata to an empty database. {DAMAGED_ID_HINT}"
             )
         self._new = False
         return row[1]

@@ -17,7 +17,7 @@ import msgspec
 from msgspec import Struct
 
 from hearth.core.ports.errors import StorageOpenError
-from hearth.store.filesystem import fsync_dir, write_durably
+from hearth.store.filesystem import fsync_dir, read_or_empty, write_durably
 
 DISK = "disk"
 
@@ -44,7 +44,10 @@ def prepare_transfer(data: Path, transfer: FileTransfer) -> None:
 
 def get_prepared_transfer(data: Path) -> FileTransfer | None:
     """Return the transfer that the server may begin, if any."""
-    return _read(data / _PREPARED_FILE)
+    try:
+        return _read(data / _PREPARED_FILE)
+    except StorageOpenError:  # The next copy writes it again.
+        return None
 
 
 def begin_transfer(data: Path) -> None:
@@ -73,10 +76,10 @@ def end_transfer(data: Path) -> None:
 
 def _read(path: Path) -> FileTransfer | None:
     try:
-        return msgspec.json.decode(path.read_bytes(), type=FileTransfer)
-    except FileNotFoundError:
-        return None
-    except msgspec.DecodeError:
+        return msgspec.json.decode(read_or_empty(path), type=FileTransfer)
+    except ValueError:
+        if not path.exists():
+            return None
         raise StorageOpenError(
             f"{path} is damaged. Restore it, or delete it and copy again."
         ) from None

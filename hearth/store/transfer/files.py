@@ -22,6 +22,7 @@ from hearth.store.files.bucket import UNAVAILABLE_REASON, BucketListing, S3Bucke
 from hearth.store.files.disk import DiskBlobStore
 from hearth.store.files.s3 import READ_BYTES, verify_chunks
 from hearth.store.files.scrub import HASH_PREFIXES
+from hearth.store.filesystem import read_or_empty
 from hearth.store.retry import Retrier
 
 STATE_FILE = "copied.json"
@@ -207,8 +208,8 @@ def _save_state(data: Path, state: FileCopyState) -> None:
 
 
 def _load_state(data: Path, to: str) -> FileCopyState:
-    with suppress(FileNotFoundError, msgspec.DecodeError):
-        state = msgspec.json.decode((data / STATE_FILE).read_bytes(), type=FileCopyState)
+    with suppress(ValueError):
+        state = msgspec.json.decode(read_or_empty(data / STATE_FILE), type=FileCopyState)
         if state.to == to:
             return state
     return FileCopyState(to)

@@ -21,7 +21,7 @@ from msgspec import Struct
 
 from hearth.core.ports.errors import StorageOpenError
 from hearth.store.data_directory import CASSANDRA_ID_FILE, POSTGRES_ID_FILE, delete_search_index
-from hearth.store.filesystem import fsync_dir, write_durably
+from hearth.store.filesystem import fsync_dir, read_or_empty, write_durably
 
 TRANSFER_DIR = "move.part"
 PRE_TRANSFER_DIR = "before-move"
@@ -117,21 +117,27 @@ def require_no_transfer(data: Path, current: StorageLayout) -> None:
         raise StorageOpenError(
             f"A move of {data} was interrupted in its last step. Complete it with: {plan.command()}"
         )
-    if (data / _RESULT_FILE).exists():
-        plan = _read_plan(data / _RESULT_FILE)
-        if current == plan.before:
-            raise StorageOpenError(
-                f"This server was moved on {plan.at} and now uses different settings. Start it"
-                f" with {plan.later}. To go back, stop it and run: {plan.command(back=True)}"
-            )
+    plan = _read_result(data)
+    if plan is not None and current == plan.before:
+        raise StorageOpenError(
+            f"This server was moved on {plan.at} and now uses different settings. Start it"
+            f" with {plan.later}. To go back, stop it and run: {plan.command(back=True)}"
+        )
 
 
 def clear_file_transfer(data: Path) -> None:
     """Let a server that has moved only its files start with its earlier settings again."""
-    if (data / _RESULT_FILE).exists():
-        plan = _read_plan(data / _RESULT_FILE)
-        if plan.before.diff(plan.after) == ["files"]:
-            (data / _RESULT_FILE).unlink()
+    plan = _read_result(data)
+    if plan is not None and plan.before.diff(plan.after) == ["files"]:
+        (data / _RESULT_FILE).unlink()
+
+
+def _read_result(data: Path) -> TransferPlan | None:
+    """Return the last move. Without it, each store still rejects the old settings by itself."""
+    try:
+        return _read_plan(data / _RESULT_FILE)
+    except StorageOpenError:
+        return None
 
 
 def save_plan(data: Path, plan: TransferPlan) -> None:
@@ -203,6 +209,6 @@ def switch_stores(data: Path, at: str) -> TransferPlan:
 
 def _read_plan(path: Path) -> TransferPlan:
     try:
-        return msgspec.json.decode(path.read_bytes(), type=TransferPlan)
-    except (FileNotFoundError, msgspec.DecodeError):
+        return msgspec.json.decode(read_or_empty(path), type=TransferPlan)
+    except ValueError:
         raise StorageOpenError(f"{path} is missing or damaged.") from None

@@ -19,6 +19,7 @@ from hearth.store.sql.database import SqlConnection
 from hearth.store.sql.migrate import load_migrations
 from hearth.store.sql.sqlite import SqliteConnection, SqliteEngine, SqliteSnapshot
 from hearth.store.sql.sqlite_tools import sqlite_tools
+from hearth.store.storage_ids import read_storage_id
 
 if TYPE_CHECKING:
     from hearth.store.sql.postgres_claim import FencingToken
@@ -153,8 +154,7 @@ class StoredMetadata:
 
     def id(self) -> str:
         """Return the ID of the PostgreSQL database, or an empty string for SQLite."""
-        id_file = self.data / POSTGRES_ID_FILE
-        return id_file.read_text().strip() if id_file.exists() else ""
+        return read_storage_id(self.data / POSTGRES_ID_FILE)
 
     @property
     def _wal(self) -> Path:
@@ -173,7 +173,9 @@ class StoredMetadata:
         engine = (
             SqliteEngine(self.file, readonly=True)
             if self.address is None
-            else import_postgres()(self.address, self.id(), new=False, fence=self.fence)
+            else import_postgres()(
+                self.address, self.id() if claim else "", new=False, fence=self.fence
+            )
         )
         try:
             with closing(engine.connect(write=claim)) as connection:

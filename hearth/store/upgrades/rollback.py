@@ -45,7 +45,7 @@ from hearth.store.backups.offline import (
     get_bucket_url,
     link_blobs,
 )
-from hearth.store.filesystem import FileCopier, digest_file, fsync_dir, write_durably
+from hearth.store.filesystem import FileCopier, digest_file, fsync_dir, read_or_empty, write_durably
 from hearth.store.messages.backend import read_keyspace_id
 from hearth.store.transfer.file_state import is_transferring
 from hearth.store.upgrades.changes import ChangeCount, find_changes
@@ -105,14 +105,19 @@ class RollbackStores(Struct, frozen=True):
     nodes: ClusterRollback | None
 
 
+def _read_plan(folder: Path) -> RollbackPlan:
+    for path in (folder / REPORT_FILE, folder / "kept" / REPORT_FILE):
+        with suppress(ValueError):
+            return msgspec.json.decode(read_or_empty(path), type=RollbackPlan)
+    raise StorageOpenError(f"{folder / REPORT_FILE} is damaged. {_RESTORE_HINT}")
+
+
 def find_interrupted(stores: RollbackStores) -> RollbackPlan | None:
     """Return a committed but unfinished rollback. Discard an uncommitted one."""
     data = stores.metadata.data
     if not (data / ROLLBACK_DIR / REPORT_FILE).exists():
         return None
-    rollback = msgspec.json.decode(
-        (data / ROLLBACK_DIR / REPORT_FILE).read_bytes(), type=RollbackPlan
-    )
+    rollback = _read_plan(data / ROLLBACK_DIR)
     if stores.keyspace is not None and stores.keyspace.id() == rollback.upgrade.keyspace:
         _abandon(data)  # Other nodes can have written since.
         return None
@@ -241,7 +246,7 @@ def _stage(metadata: StoredMetadata, copier: FileCopier) -> None:
     snapshot = metadata.data / SNAPSHOT_DIR
     try:
         files = msgspec.json.decode(
-            (snapshot / MANIFEST_FILE).read_bytes(), type=BackupManifest
+            read_or_empty(snapshot / MANIFEST_FILE), type=BackupManifest
         ).files
         for name, target in staging_paths(metadata.data).items():
             if name == METADATA_FILE and metadata.address is not None:
@@ -260,7 +265,7 @@ def _stage(metadata: StoredMetadata, copier: FileCopier) -> None:
                 raise StorageOpenError(
                     f"{snapshot / name} is damaged, and nothing was changed. {_RESTORE_HINT}"
                 )
-    except (FileNotFoundError, msgspec.DecodeError) as error:
+    except (FileNotFoundError, ValueError) as error:
         raise StorageOpenError(
             f"{snapshot} is damaged, and nothing was changed. {_RESTORE_HINT}"
         ) from error

@@ -22,7 +22,7 @@ from hearth.core.backups.manifest import MESSAGES_FILE
 from hearth.core.ports.errors import StorageFullError, StorageOpenError, StorageUnreachableError
 from hearth.store.backups.offline import create_offline_backup, estimate_backup_bytes
 from hearth.store.data_directory import delete_search_index, has_messages, require_messages
-from hearth.store.filesystem import fsync_dir, sync_filesystem, write_durably
+from hearth.store.filesystem import fsync_dir, read_or_empty, sync_filesystem, write_durably
 from hearth.store.free_space import NO_SPACE_ERRNOS, disk_full_error, free_bytes
 from hearth.store.messages.backend import read_keyspace_id
 from hearth.store.upgrades.metadata import Schema, StoredMetadata, known_schema
@@ -68,9 +68,9 @@ def read_last_upgrade(data: Path) -> UpgradeRecord | None:
     """Return what the snapshot of a data directory was made for, or None if there is none."""
     try:
         return msgspec.json.decode(
-            (data / SNAPSHOT_DIR / UPGRADE_FILE).read_bytes(), type=UpgradeRecord
+            read_or_empty(data / SNAPSHOT_DIR / UPGRADE_FILE), type=UpgradeRecord
         )
-    except (FileNotFoundError, msgspec.DecodeError):
+    except ValueError:
         return None
 
 
