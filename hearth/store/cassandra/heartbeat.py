@@ -1,0 +1,95 @@
+"""Heartbeats in the `server` table, which keep a copy of the data from fencing a running server.
+
+They compare no clocks: a server is alive if its row changes. Fencing still decides who may write.
+"""
+
+import asyncio
+import time
+from contextlib import suppress
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from hearth.core.ports.errors import StorageOpenError, StorageUnavailableError
+from hearth.store.cassandra.connection import CassandraConnection
+from hearth.store.filesystem import write_durably
+from hearth.store.location import identify_instance
+
+if TYPE_CHECKING:
+    from hearth.store.cassandra.log import CassandraLog
+
+HEARTBEAT_INTERVAL_S = 1.0
+
+WATCH_S = 6.0
+"""A server counts as crashed after its heartbeat has stood still for this long."""
+
+REFUSED_FILE = "messages.refused"
+"""Keeps a copy that retries its start from taking over while the original restarts."""
+
+_POLL_INTERVAL_S = 0.25
+_STOP_TIMEOUT_S = 1.0
+
+_PREFIX = "heartbeat/"
+_NODE, _SERVER = "node", "server"
+
+_INSERT = "INSERT INTO {}.server (name, value) VALUES (?, ?) USING TTL 86400"
+
+
+class Heartbeat:
+    """The heartbeat of the process that has locked the directory `data`."""
+
+    def __init__(self, log: "CassandraLog", data: Path, *, is_node: bool) -> None:
+        self._log = log
+        self._name = _PREFIX + identify_instance(data)
+        self._kind = _NODE if is_node else _SERVER
+
+    async def send(self) -> None:
+        """Show that this process is alive, unless it was fenced. Outages have their own alert."""
+        with suppress(StorageUnavailableError):
+            self._log.require_space()
+            await self._log.session.write((_INSERT, (self._name, self._kind)))
+
+    async def clear(self) -> None:
+        """Spare the next server the wait."""
+        delete = "DELETE FROM {}.server WHERE name = ?"
+        with suppress(StorageUnavailableError, TimeoutError):
+            async with asyncio.timeout(_STOP_TIMEOUT_S):
+                await self._log.session.write((delete, (self._name,)))
+
+
+def require_no_other_server(connection: CassandraConnection, data: Path, *, is_node: bool) -> None:
+    """Raise `StorageOpenError` if another data directory is using the keyspace.
+
+    The caller holds the lock of `data`. Nodes ignore each other, because leases coordinate them.
+    """
+    refused = data / REFUSED_FILE
+    if refused.exists() or _is_other_server_alive(connection, data, is_node=is_node):
+        with suppress(OSError):
+            write_durably(refused, b"")
+        raise StorageOpenError(
+            f"Another server was running with {connection.location.name}, so this data may be a"
+            " copy. To run both, restore a backup into a separate keyspace. To replace the other"
+            f" server, stop it, delete {refused}, and try again."
+        )
+
+
+def _is_other_server_alive(connection: CassandraConnection, data: Path, *, is_node: bool) -> bool:
+    own = _PREFIX + identify_instance(data)
+
+    def read_heartbeats() -> set[tuple[int, str]]:
+        rows = connection.all("SELECT name, value, WRITETIME(value) FROM {}.server")
+        return {
+            (timestamp, name)
+            for name, kind, timestamp in rows
+            if name.startswith(_PREFIX) and name != own and not (is_node and kind == _NODE)
+        }
+
+    first = latest = read_heartbeats()
+    deadline = time.monotonic() + WATCH_S
+    while latest and time.monotonic() < deadline:
+        time.sleep(_POLL_INTERVAL_S)
+        latest = read_heartbeats()
+        if latest - first:
+            return True
+    for crashed in latest:
+        connection.all("DELETE FROM {}.server USING TIMESTAMP ? WHERE name = ?", crashed)
+    return False
