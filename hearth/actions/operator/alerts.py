@@ -15,7 +15,7 @@ from hearth.core.notifications.email.templates import truncate_line
 from hearth.core.operations import SYSTEM, operation
 from hearth.core.operator.events import ServerAlertsUpdate
 from hearth.core.operator.models import Alert, AlertObject, AlertText, alert_object
-from hearth.core.ports.errors import StorageFullError
+from hearth.core.ports.errors import StorageFullError, StorageOpenError
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import OperatorScope, SystemScope
@@ -134,9 +134,9 @@ async def flush_alerts(runtime: Runtime) -> None:
     """Apply, publish and store pending alert changes. The next call retries any failure."""
     alerts = runtime.alerts
     async with alerts.lock:
-        with suppress(ApiError, StorageFullError):
+        with suppress(ApiError, StorageFullError, StorageOpenError):
             if not alerts.loaded:
-                alerts.by_key = {alert.key: alert for alert in await runtime.metadata.alerts()}
+                alerts.by_key = {alert.key: alert for alert in await _load_alerts(runtime)}
                 alerts.loaded = True
             if _apply_pending(runtime):
                 alerts.changed.set()
@@ -146,6 +146,17 @@ async def flush_alerts(runtime: Runtime) -> None:
                 alerts.unsaved -= {
                     alert.key for alert in saved if alerts.by_key[alert.key] is alert
                 }
+
+
+async def _load_alerts(runtime: Runtime) -> list[Alert]:
+    """Return the stored alerts, or none if they are damaged. New ones then live in memory."""
+    try:
+        return await runtime.metadata.alerts()
+    except (ApiError, StorageFullError):
+        raise
+    except Exception as error:  # noqa: BLE001 - damage can cause any error
+        logger.warning("stored alerts are unreadable reason=%s", error)
+        return []
 
 
 def _apply_pending(runtime: Runtime) -> bool:
@@ -189,6 +200,7 @@ def publish_alerts(runtime: Runtime, user_id: int, alerts: list[Alert]) -> None:
 
 
 async def _get_operator_ids(runtime: Runtime) -> list[int]:
-    with suppress(ApiError):  # The database is unavailable, so the operators cannot have changed.
+    # If the database is unavailable or damaged, the operators cannot have changed.
+    with suppress(ApiError, StorageOpenError):
         runtime.alerts.operator_ids = [alert.id for alert in await runtime.metadata.operators()]
     return runtime.alerts.operator_ids

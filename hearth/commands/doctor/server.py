@@ -129,8 +129,10 @@ def _read_offline(config: Config, read: "Callable[[SqlMetadataStore], Awaitable[
     Return None if the database is unavailable, corrupt or from another version.
     """
     from hearth.store.metadata.backends import open_metadata_readonly
+    from hearth.store.sql.wal import require_intact_wal
 
     async def work() -> T:
+        require_intact_wal(config.server.data / "metadata.db")
         metadata = await open_metadata_readonly(config.server.data, config.storage.metadata)
         try:
             return await read(metadata)

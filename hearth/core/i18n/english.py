@@ -195,6 +195,8 @@ ENGLISH: Final = Translations(
     "owner resumes it under Community settings → Discord bridge.",
     bridge_attention="**The Discord bridge needs attention in {channel}.** Permissions have "
     "changed on one side. See Community settings → Discord bridge.",
+    repair_alert="**Parts of this community are locked after a repair of the server's data.** "
+    "Community settings → Audit log says what to check, and how to unlock it.",
     claim_code="Your code: **{code}**\n"
     "The account `{account}` at <{server}> asks for your old messages. If this account is yours,"
     " enter the code there within 15 minutes.\n"

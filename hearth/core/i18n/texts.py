@@ -146,6 +146,7 @@ class Translations(Struct, frozen=True, gc=False, kw_only=True):
     raid_alert: Plural
     bridge_paused: str
     bridge_attention: str
+    repair_alert: str
     claim_code: str
     claim_link: str
     """The import bot's DMs. Their values must never be text that an attacker chooses freely."""

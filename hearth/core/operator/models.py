@@ -9,6 +9,9 @@ from hearth.core.wire_names import wire_name
 UNKNOWN_UID = (1 << 32) - 1
 """The Unix UID that is recorded for an unknown caller."""
 
+REPAIR_FILES_ALERT = "repair-files"
+"""While this alert is raised, no file is deleted as unused."""
+
 
 @wire_name("OperatorEntry")
 class OperatorLogEntry(Struct, frozen=True, gc=False, kw_only=True):

@@ -15,14 +15,14 @@ _BATCH_SIZE = 10_000
 """Number of rows that are read at a time."""
 
 
-def find_problems(connection: SqlConnection) -> list[str]:
+def find_problems(connection: SqlConnection, *, checks_integrity: bool = True) -> list[str]:
     """Return a message for each problem found."""
-    problems = connection.check_integrity()
+    problems = connection.check_integrity() if checks_integrity else []
     if problems:
         return problems  # Further checks on a corrupt file are meaningless.
     problems += connection.check_foreign_keys()
     for table in TABLES:
-        problems += _check_table(connection, table)
+        problems += check_table(connection, table)
     broken = bool(problems)
     for check in (_check_owners, _check_parents, _check_roles, _check_recipients):
         try:
@@ -34,8 +34,9 @@ def find_problems(connection: SqlConnection) -> list[str]:
     return problems
 
 
-def _check_table(connection: SqlConnection, table: Table[Any]) -> list[str]:
+def check_table(connection: SqlConnection, table: Table[Any]) -> list[str]:
     """Report rows with invalid UTF-8, or with JSON that does not match its type."""
+    table.few(connection, "LIMIT 0")  # Raises an error if the schema has lost a column.
     texts = table.text_columns
     keys = [connection.to_hex(name) if name in table.bytes_columns else name for name in table.key]
     order = ", ".join(table.key)
@@ -48,7 +49,7 @@ def _check_table(connection: SqlConnection, table: Table[Any]) -> list[str]:
         start += _BATCH_SIZE
         for row in rows:
             for column, value in zip(texts, row[len(keys) :], strict=True):
-                if (fault := _check_value(table, column, value)) is not None:
+                if (fault := check_value(table, column, value)) is not None:
                     names = zip(table.key, row, strict=False)
                     key = ", ".join(f"{name} {_format_key(value)}" for name, value in names)
                     problems.append(f"Table {table.name}, {key}: {column} is {fault}.")
@@ -70,7 +71,7 @@ def _format_key(key: int | str | bytes) -> int | str:
     return key.decode(errors="backslashreplace") if isinstance(key, bytes) else key
 
 
-def _check_value(table: Table[Any], column: str, value: str | bytes | None) -> str | None:
+def check_value(table: Table[Any], column: str, value: str | bytes | None) -> str | None:
     """Return what is wrong with one text."""
     if value is None:
         return None

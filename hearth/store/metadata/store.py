@@ -1,8 +1,10 @@
 """The metadata store, composed of each subject's queries."""
 
 import asyncio
+import sqlite3
 from collections.abc import Iterable, Mapping
 from contextlib import AbstractAsyncContextManager
+from functools import partial
 from pathlib import Path
 
 from msgspec import Struct
@@ -10,6 +12,7 @@ from msgspec import Struct
 from hearth.core.guilds.models import Snapshot
 from hearth.core.ports.preconditions import Insert, KeepOperator, Precondition
 from hearth.store.metadata import check, schema
+from hearth.store.metadata.damage import check_in_child
 from hearth.store.metadata.queries import consumers, dms, guilds
 from hearth.store.metadata.queries.accounts import AccountQueries, require_other_operator
 from hearth.store.metadata.queries.applications import ApplicationQueries
@@ -138,6 +141,8 @@ class SqlMetadataStore(
 ):
     """All metadata, in an SQL database. Each call is one transaction, and `commit` writes."""
 
+    _file: Path | None = None
+
     @classmethod
     async def open(cls, path: Path | str | None) -> "SqlMetadataStore":
         """Open the SQLite file at `path`, and create or migrate it as needed.
@@ -145,7 +150,10 @@ class SqlMetadataStore(
         None means a database in memory. Raises `StorageFullError`, and `UnknownMigrationError` if a
         newer version has changed the file.
         """
-        return await cls.open_engine(SqliteEngine(None if path is None else Path(path)))
+        file = None if path is None else Path(path)
+        store = await cls.open_engine(SqliteEngine(file))
+        store._file = file
+        return store
 
     @classmethod
     async def open_engine(cls, engine: SqlEngine) -> "SqlMetadataStore":
@@ -234,7 +242,14 @@ class SqlMetadataStore(
 
     async def check(self) -> list[str]:
         """Check the integrity of all data, and describe each problem."""
-        return await self._database.read(check.find_problems, consistent=True)
+        faults = None if self._file is None else await check_in_child(self._file)
+        if faults:
+            return faults
+        find = partial(check.find_problems, checks_integrity=faults is None)
+        try:
+            return await self._database.read(find, consistent=True)
+        except sqlite3.OperationalError as error:
+            return [f"The metadata's schema is damaged: {error}."]
 
     def problem(self) -> str | None:
         """Return the current alert message, if any."""

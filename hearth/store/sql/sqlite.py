@@ -10,6 +10,7 @@ from typing import Any
 
 import msgspec
 
+from hearth.core.backups.manifest import METADATA_FILE
 from hearth.core.ports.errors import (
     ConflictError,
     DatabaseUnavailableError,
@@ -19,7 +20,11 @@ from hearth.core.ports.errors import (
 from hearth.core.retry import FailureKind
 from hearth.store.free_space import disk_full_error, free_bytes
 from hearth.store.sql.database import Database, Row, SqlConnection, Value
+from hearth.store.sql.integrity import find_faults
 from hearth.store.sql.sqlite_tools import sqlite_tools
+from hearth.store.suspicion import report_suspicion
+
+REPAIR_HINT = "Run `hearth admin repair`."
 
 _READONLY_CACHE_KIB = 256
 """Page cache per read-only connection. Every write invalidates it anyway."""
@@ -53,6 +58,11 @@ _UNAVAILABLE_CODES = {
     sqlite3.SQLITE_PERM: FailureKind.OPERATOR,
 }
 """Primary result codes after which the same statement can succeed later."""
+
+_BAD_BLOCK_CODES = frozenset({sqlite3.SQLITE_IOERR_READ, sqlite3.SQLITE_IOERR_CORRUPTFS})
+
+_GARBLED_ERRORS = msgspec.DecodeError, UnicodeDecodeError, sqlite3.OperationalError
+"""What a query raises if a page is well-formed, but a value or the schema on it is not."""
 
 _RETRY_AFTER_S = 5
 
@@ -152,23 +162,7 @@ class SqliteConnection:
 
     def check_integrity(self) -> list[str]:
         """Return a message for each damaged table, or for damage outside of all tables."""
-        if (file_fault := self._integrity("")) is None:
-            return []
-        names = sqlite_tools(self._raw).table_names()
-        damaged = {name: fault for name in names if (fault := self._integrity(name)) is not None}
-        if not damaged:
-            return [f"SQLite reports corruption: {file_fault}."]
-        return [f"Table {name} is damaged: {fault}." for name, fault in damaged.items()]
-
-    def _integrity(self, table: str) -> str | None:
-        """Return the first fault that SQLite finds in a table, or in the whole file."""
-        argument = f"('{table}')" if table else "(1)"
-        try:
-            (text,) = self._raw.execute(f"PRAGMA integrity_check{argument}").fetchone()
-        except sqlite3.DatabaseError as error:
-            return str(error)
-        lines = [line for line in text.splitlines() if not line.startswith("***")]
-        return None if text == "ok" else "".join(lines[:1]) or text
+        return find_faults(self._raw)
 
     def compact(self, reserve_bytes: int, cancelled: Callable[[], bool], *fts_tables: str) -> None:
         """Optimize `fts_tables`, rebuild the file from its rows, and empty the WAL.
@@ -269,6 +263,8 @@ class SqliteEngine:
 
     def translate_error(self, error: Exception) -> Exception:
         code: int | None = getattr(error, "sqlite_errorcode", None)
+        if code in (None, sqlite3.SQLITE_ERROR) and isinstance(error, _GARBLED_ERRORS):
+            self._suspect(error)
         if code is None:
             return error
         if code in _CONFLICT_CODES:
@@ -280,12 +276,21 @@ class SqliteEngine:
         if code & 0xFF == sqlite3.SQLITE_READONLY:
             return StorageFullError(f"{self._path} cannot be written: {error}.", "disk read-only")
         if code & 0xFF in (sqlite3.SQLITE_NOTADB, sqlite3.SQLITE_CORRUPT):
-            return StorageOpenError(f"{self._path} cannot be read: {error}.")
+            return StorageOpenError(f"{self._path} cannot be read: {error}.{self._suspect(error)}")
         if failure := _UNAVAILABLE_CODES.get(code & 0xFF):
+            hint = self._suspect(error) if code in _BAD_BLOCK_CODES else ""
             return DatabaseUnavailableError(
-                f"{self._path} cannot be used: {error}.", _RETRY_AFTER_S, failure
+                f"{self._path} cannot be used: {error}.{hint}", _RETRY_AFTER_S, failure
             )
         return error
+
+    def _suspect(self, error: Exception) -> str:
+        """Ask for a check of the metadata, and return the remedy. Search indexes need neither."""
+        if self._path is None or self._path.name != METADATA_FILE:
+            return ""
+        # The error's text can quote a row.
+        report_suspicion(f"{METADATA_FILE}: {type(error).__name__}")
+        return f" {REPAIR_HINT}"
 
 
 async def compact_sqlite(database: Database, reserve_bytes: int, *fts_tables: str) -> None:

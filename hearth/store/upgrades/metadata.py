@@ -19,6 +19,7 @@ from hearth.store.sql.database import SqlConnection
 from hearth.store.sql.migrate import load_migrations
 from hearth.store.sql.sqlite import SqliteConnection, SqliteEngine, SqliteSnapshot
 from hearth.store.sql.sqlite_tools import sqlite_tools
+from hearth.store.sql.wal import require_intact_wal
 from hearth.store.storage_ids import read_storage_id
 
 if TYPE_CHECKING:
@@ -170,6 +171,8 @@ class StoredMetadata:
 
         With `claim`, no other server can use the PostgreSQL database in the meantime.
         """
+        if self.address is None:
+            require_intact_wal(self.file)
         engine = (
             SqliteEngine(self.file, readonly=True)
             if self.address is None

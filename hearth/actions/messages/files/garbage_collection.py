@@ -6,6 +6,7 @@ from hearth.actions.messages.consumers import attachments
 from hearth.actions.messages.consumers.journal import message_keys
 from hearth.core.ids import created_ms, first_id
 from hearth.core.messages.log import ORPHAN_MARKER, EntryKind
+from hearth.core.operator.models import REPAIR_FILES_ALERT
 from hearth.runtime.cursors import lagging_cursors, led_journals, load_cursors
 from hearth.runtime.maintenance import search_snapshot_blobs
 from hearth.runtime.runtime import Runtime
@@ -69,6 +70,9 @@ async def collect_blobs(runtime: Runtime) -> int:
     if not runtime.partitions.coordinating.is_set():
         return 0
     if await runtime.metadata.markers(ORPHAN_MARKER):  # SQL lacks their files too.
+        return 0
+    alerts = await runtime.metadata.alerts()
+    if any(alert.key == REPAIR_FILES_ALERT and alert.raised_at_ms for alert in alerts):
         return 0
     if not await runtime.stamps.matches_messages():
         return 0

@@ -1,0 +1,151 @@
+"""Replaces the draft's missing rows, from the backup or from templates."""
+
+# ruff: noqa: S608
+import re
+from collections.abc import Mapping
+
+from hearth.core.users.auth.models import DELETED
+from hearth.store.repair.metadata.draft import Draft, in_gap
+from hearth.store.repair.metadata.policies import COSMETIC_COLUMNS, POLICIES
+from hearth.store.repair.metadata.shapes import Shape, Values, load_shapes
+
+RESTORED = "taken from the backup"
+UNWITNESSED = "taken from the backup, though they may have been deleted since"
+REBUILT = "replaced by placeholders"
+DISPUTED = "possibly altered"
+LOST = "lost"
+
+DELETED_USERNAME = "printf('deleted_user_%x', id)"
+
+
+def fill_gaps(draft: Draft) -> None:
+    """Apply each table's policy.
+
+    Rows that are lost or may be outdated go to `scratch.doubted_TABLE`, where `_unsure` lists the
+    columns in question.
+    """
+    shapes = load_shapes(draft.sql)
+    for name in POLICIES:
+        columns = ", ".join(shapes[name].types)
+        draft.sql.execute(f"CREATE TABLE scratch.doubted_{name} (_unsure, {columns})")
+    deleted = f"SELECT id FROM {{0}}.users WHERE username = {DELETED_USERNAME}"
+    deleted += f" UNION SELECT user_id FROM {{0}}.accounts WHERE disabled = {DELETED}"
+    deleted += " UNION SELECT user_id FROM {0}.erasures"
+    draft.sql.execute(f"CREATE TEMP VIEW deleted_users AS {deleted.format('main')}")
+    deleted_since = {id for (id,) in draft.sql.execute("SELECT id FROM deleted_users")}
+    if draft.has_backup:
+        deleted_since -= {id for (id,) in draft.sql.execute(deleted.format("backup"))}
+    tables = [_TableFiller(draft, shapes[name], deleted_since) for name in POLICIES]
+    for table in tables:
+        table.complete_remnants()
+    incomplete = [table for table in tables if draft.has_gaps(table.name)]
+    for table in reversed(incomplete):
+        table.add_referenced(shapes)
+    for table in incomplete:
+        table.add_unwitnessed()
+    for table in incomplete:
+        table.add_presumed()
+
+
+def record_loss(draft: Draft, table: str, values: Values) -> None:
+    """Note that a row is gone."""
+    draft.outcomes[table][LOST] += 1
+    draft.insert(f"doubted_{table}", values | {"_unsure": ""})
+
+
+class _TableFiller:
+    """Adds one table's missing rows. `deleted_since` has the users deleted after the backup."""
+
+    def __init__(self, draft: Draft, shape: Shape, deleted_since: set[int]) -> None:
+        self.name = shape.name
+        self._draft = draft
+        self._shape = shape
+        self._policy = POLICIES[shape.name]
+        self._deleted_since = deleted_since
+
+    def complete_remnants(self) -> None:
+        """Add the rows of which some values have survived."""
+        for values, unsure in self._draft.remnants(self.name):
+            self._add(values, unsure)
+
+    def add_referenced(self, shapes: Mapping[str, Shape]) -> None:
+        """Add the rows that foreign keys prove to have existed."""
+        alias = self._shape.alias
+        references = [
+            f"SELECT DISTINCT {column} AS {alias} FROM main.{child.name}"
+            for child in shapes.values()
+            for column, (parent, _) in child.parents.items()
+            if parent == self.name
+        ]
+        if alias is not None and references:
+            for key in self._draft.select(self._only_missing(" UNION ".join(references))):
+                self._add(key, set())
+
+    def add_unwitnessed(self) -> None:
+        """Add the backup's rows that the policy accepts without proof."""
+        if not (self._draft.has_backup and self._policy.unwitnessed):
+            return
+        query = f"SELECT * FROM backup.{self.name} b WHERE {self._policy.unwitnessed}"
+        for row in self._draft.select(self._only_missing(query)):
+            if not self._is_erased(row):
+                self._add({name: row[name] for name in self._shape.key}, set(), UNWITNESSED)
+
+    def add_presumed(self) -> None:
+        """Add the rows whose absence would be unsafe."""
+        if self._policy.presumed:
+            for values in self._draft.select(self._only_missing(self._policy.presumed)):
+                self._add(values, set())
+
+    def _only_missing(self, query: str) -> str:
+        """Limit a query to the keys that are in a gap."""
+        same_key = " AND ".join(f"t.{name} = q.{name}" for name in self._shape.key)
+        condition = f"NOT EXISTS (SELECT 1 FROM main.{self.name} t WHERE {same_key})"
+        if self._shape.alias is not None:
+            condition += f" AND {in_gap(self.name, f'q.{self._shape.alias}')}"
+        return f"SELECT * FROM ({query}) q WHERE {condition}"
+
+    def _add(self, known: Values, unsure: set[str], restored: str = RESTORED) -> None:
+        shape = self._shape
+        if not known.keys() >= {*shape.key}:
+            record_loss(self._draft, self.name, known)
+            return
+        key = {name: known[name] for name in shape.key}
+        missing = shape.types.keys() - known.keys()
+        if self._draft.find(f"main.{self.name}", known) is not None:
+            return  # A damaged rowid made one row look like two.
+        attempts = self._replacements(key, restored) if missing else [({}, DISPUTED)]
+        for replacement, outcome in attempts:
+            row = replacement | known
+            if self._draft.insert(f"main.{self.name}", row):
+                if missing or unsure:
+                    self._draft.outcomes[self.name][outcome] += 1
+                if doubted := (unsure | missing) - COSMETIC_COLUMNS:
+                    self._draft.insert(f"doubted_{self.name}", row | {"_unsure": " ".join(doubted)})
+                return
+        record_loss(self._draft, self.name, known)
+
+    def _replacements(self, key: Values, restored: str) -> list[tuple[Values, str]]:
+        """Return the sources for a row's unknown columns with their outcomes, the best first."""
+        policy = self._policy
+        found: list[tuple[Values, str]] = []
+        earlier = self._draft.find_in_backup(self.name, key) if policy.uses_backup else None
+        if earlier is not None and not self._is_erased(earlier):
+            found.append((earlier, restored))
+        if policy.template is not None:
+            template = {
+                name: value.format_map(key) if isinstance(value, str) else value
+                for name, value in policy.template.items()
+            }
+            found.append((template, REBUILT))
+        return found
+
+    def _is_erased(self, row: Values) -> bool:
+        """Return whether the deletion of an account has removed or redacted a backup's row."""
+        if self.name == "guilds":  # It has another owner by now.
+            return False
+        ids = {row[name] for name, (parent, _) in self._shape.parents.items() if parent == "users"}
+        if self.name == "users":
+            ids.add(row["id"])
+        if self._policy.quotes_users:
+            ids.update(map(int, re.findall("[0-9]{1,19}", repr(row))))
+        return not ids.isdisjoint(self._deleted_since)
