@@ -5,6 +5,7 @@ import os
 from collections.abc import AsyncGenerator, Sequence
 from contextlib import AsyncExitStack, asynccontextmanager
 from functools import partial
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 from hearth.actions.imports.tasks import stop_import_tasks
@@ -14,12 +15,13 @@ from hearth.config import Config
 from hearth.core.backups.manifest import MESSAGES_FILE, METADATA_FILE
 from hearth.core.ids import SnowflakeGenerator
 from hearth.core.messages.log import CommitCallback, LogEntry
-from hearth.core.operator.stamps import KEYSPACE_STAMPS
+from hearth.core.operator.stamps import KEYSPACE_STAMPS, database_stamps
 from hearth.core.ports.clock import Clock
 from hearth.core.ports.workers import CommitBus, LocalPlacement, Placement
 from hearth.runtime.bus import MemoryBus
 from hearth.runtime.future_ids import starting_id
 from hearth.runtime.partitions import LedPartitions
+from hearth.runtime.periodic import supervise
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.stamps import StampLedger, StoreGuard
 from hearth.server.backups.schedule import BackupScheduler
@@ -31,7 +33,7 @@ from hearth.server.storage.compaction import CompactFile, DataCompactor
 from hearth.server.storage.files import open_files, register_bucket_metrics
 from hearth.server.upgrades.migration import prepare_migration, require_expected_data
 from hearth.store.backups.online import OnlineBackupWriter
-from hearth.store.data_directory import require_intact
+from hearth.store.data_directory import POSTGRES_ID_FILE, require_intact
 from hearth.store.files.disk import DiskBlobStore
 from hearth.store.images.pool import ImagePool
 from hearth.store.known_addresses import KnownAddresses
@@ -40,9 +42,12 @@ from hearth.store.lock import lock_directory
 from hearth.store.messages.backend import open_messages
 from hearth.store.messages.log import LmdbLog
 from hearth.store.metadata.backends import open_metadata
+from hearth.store.metadata.damage import explain_damage
+from hearth.store.repair.startup import contain_damage
 from hearth.store.search.fts import FtsIndex
 from hearth.store.search.shards import ShardDirectory
 from hearth.store.secret_key import load_secret_key, verify_secret_key
+from hearth.store.suspicion import watch_for_damage
 from hearth.store.transfer.state import get_storage_layout, require_no_transfer
 from hearth.store.upgrades.snapshot import write_data_version
 from hearth.util.clock import SystemClock
@@ -82,7 +87,11 @@ async def open_runtime(
         metadata = config.storage.metadata
         await asyncio.to_thread(require_no_transfer, data, get_storage_layout(config.storage))
         await asyncio.to_thread(require_intact, data, uses_postgres=metadata is not None)
+        await stack.enter_async_context(explain_damage(data / METADATA_FILE))
         key = await asyncio.to_thread(load_secret_key, data)
+        stack.enter_context(watch_for_damage(data))
+        if config.storage.messages is None:
+            await asyncio.to_thread(contain_damage, data, metadata, config.storage.map_size_bytes)
         addresses = KnownAddresses(data, config.storage)
         fence = None if agent is None else agent.leadership
         with addresses.fail_if_changed():
@@ -109,6 +118,8 @@ async def open_runtime(
                 reserve_bytes=reserve_bytes,
             )
         stack.push_async_callback(log.close)
+        if not isinstance(log, LmdbLog):
+            await stack.enter_async_context(_send_heartbeats(log, data, is_node=agent is not None))
         await asyncio.to_thread(addresses.record, "messages")
         await asyncio.to_thread(write_data_version, data)
         if metrics is not None:
@@ -175,6 +186,9 @@ async def open_runtime(
         compacted["search.db"] = index.compact
         if metadata is None:
             compacted[METADATA_FILE] = directory.compact
+        else:
+            kind = database_stamps((data / POSTGRES_ID_FILE).read_text().strip())
+            runtime.stamps.database = StampLedger(directory, kind)
         runtime.messages.compactor = DataCompactor(config, runtime, compacted)
         if agent is None:
             runtime.stamps.location = await asyncio.to_thread(LocationFile, data, clock.wall())
@@ -190,6 +204,23 @@ async def open_runtime(
             partial(renew_at_stop, runtime),
         )
         yield runtime
+
+
+@asynccontextmanager
+async def _send_heartbeats(
+    log: "CassandraLog", data: Path, *, is_node: bool
+) -> AsyncGenerator[None]:
+    from hearth.store.cassandra.heartbeat import HEARTBEAT_INTERVAL_S, Heartbeat
+
+    heartbeat = Heartbeat(log, data, is_node=is_node)
+    tasks = BackgroundTasks()
+    name = "keyspace-heartbeat"
+    tasks.start(supervise(name, heartbeat.send, HEARTBEAT_INTERVAL_S), name=name)
+    try:
+        yield
+    finally:
+        await tasks.close()
+        await heartbeat.clear()
 
 
 def _create_keyspace_guard(runtime: Runtime, log: "CassandraLog") -> StoreGuard:

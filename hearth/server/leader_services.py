@@ -32,6 +32,7 @@ from hearth.server.optional_steps import optional_step, run_optional
 from hearth.server.previews import start_previews
 from hearth.server.sso import create_sso_providers
 from hearth.server.storage.compaction import run_compaction_schedule
+from hearth.server.storage.integrity import watch_integrity
 from hearth.server.storage.outages import CHECK_INTERVAL_S, OutageMonitor
 from hearth.server.tls.https import HttpsManager
 from hearth.server.upgrades.dry_run import record_addresses
@@ -93,6 +94,7 @@ class LeaderServices:
         self._consumers = [
             *start_consumers(runtime),
             runtime.tasks.start(compaction, name="compaction"),
+            runtime.tasks.start(watch_integrity(config, runtime), name="integrity"),
             runtime.tasks.start(checks, name="services"),
         ]
         self._watch_engines()

@@ -282,6 +282,12 @@ class MemoryLog:
     def damaged(self) -> list[tuple[int, int]]:
         return []
 
+    def gaps(self, channel_id: int) -> Sequence[tuple[int, int]]:
+        return ()
+
+    def is_lost(self, channel_id: int, id: int) -> bool:
+        return False
+
     async def channels(self) -> list[int]:
         return sorted(filter(self._leads, self.data.ids))
 

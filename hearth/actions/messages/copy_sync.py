@@ -223,7 +223,7 @@ async def _from_source(runtime: Runtime, row: MessageCopy, copy: Message) -> Mes
         return replace(copy, content=threads[0].channel.name) if threads else None
     source = await try_fetch_message(runtime, *source_key)
     if source is None or source.flags & _REDACTED_FLAG:
-        return copy if source_key in runtime.log.damaged() else None
+        return copy if runtime.log.is_lost(*source_key) else None
     # An export can name any message as the source of a copy.
     if await runtime.aggregate_id_of(source.channel_id) != key and await _is_imported(runtime, row):
         return copy

@@ -19,6 +19,7 @@ from hearth.commands.admin.guilds import guild
 from hearth.commands.admin.imports import imports
 from hearth.commands.admin.invites import invite
 from hearth.commands.admin.messages import message
+from hearth.commands.admin.repair import repair
 from hearth.commands.admin.roles import role
 from hearth.commands.admin.stored_settings import stored_settings
 from hearth.commands.admin.users import user
@@ -42,6 +43,7 @@ for command in (
     imports,
     invite,
     message,
+    repair,
     role,
     stored_settings,
     user,

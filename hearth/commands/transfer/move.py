@@ -34,7 +34,8 @@ def move(config: Path | None, later: Path, data: str | None, without_damaged: bo
     command again to copy the rest and verify both sides. An interrupted move can be resumed.
     """
     # Only this command needs these modules.
-    from hearth.commands.transfer.steps import ProgressLine, StorageTransfer
+    from hearth.commands.progress import ProgressLine
+    from hearth.commands.transfer.steps import StorageTransfer
     from hearth.store.lock import AlreadyRunningError, lock_directory
     from hearth.store.transfer.file_state import is_transferring
     from hearth.store.transfer.state import (

@@ -2,16 +2,15 @@
 
 import asyncio
 import hashlib
-import sys
 import time
-from contextlib import ExitStack, closing
+from contextlib import AbstractContextManager, ExitStack, closing, nullcontext
 from typing import TYPE_CHECKING
 
-import click
 import msgspec
 from msgspec import Struct
 
 from hearth.commands.formatting import pluralize
+from hearth.commands.progress import ProgressLine
 from hearth.config import Config
 from hearth.core.backups.manifest import METADATA_FILE
 from hearth.core.ports.errors import StorageOpenError, StorageUnavailableError
@@ -27,8 +26,7 @@ from hearth.store.upgrades.metadata import StoredMetadata, open_writable
 if TYPE_CHECKING:
     from hearth.store.transfer.files import TransferEndpoint
     from hearth.store.transfer.messages import MessageTransfer
-
-_PROGRESS_INTERVAL_S = 0.2
+    from hearth.store.transfer.metadata import DatabaseLock
 
 
 class TransferComparison(Struct, frozen=True):
@@ -38,34 +36,6 @@ class TransferComparison(Struct, frozen=True):
     count: int
     before: str
     after: str
-
-
-class ProgressLine:
-    """A terminal line with the current step and its estimated time remaining."""
-
-    def __init__(self) -> None:
-        self._step = ""
-        self._started_at = self._first = self._printed_at = 0.0
-
-    def __call__(self, step: str, fraction: float) -> None:
-        """Show that `fraction` of a step is complete, from 0 to 1."""
-        now = time.monotonic()
-        if step != self._step:
-            self._step, self._started_at, self._first, self._printed_at = step, now, fraction, 0.0
-        if not sys.stderr.isatty() or now < self._printed_at + _PROGRESS_INTERVAL_S:
-            return
-        self._printed_at = now
-        done = fraction - self._first
-        left = ""
-        if done > 0:
-            seconds = (now - self._started_at) * (1 - fraction) / done
-            left = f", {seconds / 60:.0f} min left" if seconds > 90 else f", {seconds:.0f} s left"
-        click.echo(f"\r{f'{step}: {fraction:.0%}{left}':<60}", err=True, nl=False)
-
-    def clear(self) -> None:
-        """Clear the line."""
-        if sys.stderr.isatty() and self._step:
-            click.echo(f"\r{'':<60}\r", err=True, nl=False)
 
 
 class StorageTransfer:
@@ -119,21 +89,23 @@ class StorageTransfer:
                 )
             comparisons: list[TransferComparison] = []
             if "messages" in self._parts:
-                if database_lock is not None:
-                    comparisons.append(self._complete_messages(database_lock.connection))
-                else:
-                    with open_writable(self._data / METADATA_FILE) as sql:
-                        comparisons.append(self._complete_messages(sql))
+                with self._edit_source(database_lock) as sql:
+                    comparisons.append(self._complete_messages(sql))
             if "files" in self._parts:
                 asyncio.run(self._copy_files())
                 comparisons.append(asyncio.run(self._compare_files()))
             if "metadata" in self._parts:
-                comparisons = [*self._complete_metadata(), *comparisons]
+                comparisons = [*self._complete_metadata(database_lock), *comparisons]
             if database_lock is not None:
                 database_lock.require_held()
                 if self._target.metadata is not None and "metadata" not in self._parts:
                     database_lock.clear_cluster_state()
         return comparisons
+
+    def _edit_source(self, lock: "DatabaseLock | None") -> AbstractContextManager[SqlConnection]:
+        if lock is None:
+            return open_writable(self._data / METADATA_FILE)
+        return nullcontext(lock.connection)
 
     def _prepare(self) -> None:
         """Compare the settings with the data, and claim the new backends."""
@@ -151,16 +123,8 @@ class StorageTransfer:
                 f" {now.files}. Pass the running server's config file with --config."
             )
         if "metadata" in self._parts and self._target.metadata is not None:
-            from hearth.store.transfer.metadata import claim_target
-
-            known, former = (
-                path.read_text().strip() if path.exists() else ""
-                for path in (
-                    self._data / POSTGRES_ID_FILE,
-                    self._data / PRE_TRANSFER_DIR / POSTGRES_ID_FILE,
-                )
-            )
-            claim_target(self._staging_dir, self._target.metadata, known, former)
+            with StoredMetadata(self._data, now.metadata).connect() as sql:
+                self._claim_database(self._target.metadata, sql)
         if "files" in self._parts and self._target.files != DISK:
             asyncio.run(self._claim_bucket())
 
@@ -198,12 +162,28 @@ class StorageTransfer:
 
     # Metadata
 
-    def _complete_metadata(self) -> list[TransferComparison]:
-        from hearth.store.transfer.metadata import DatabaseLock, copy_metadata
+    def _claim_database(self, address: str, source: SqlConnection) -> None:
+        from hearth.store.transfer.metadata import claim_target
+
+        known, former = (
+            path.read_text().strip() if path.exists() else ""
+            for path in (
+                self._data / POSTGRES_ID_FILE,
+                self._data / PRE_TRANSFER_DIR / POSTGRES_ID_FILE,
+            )
+        )
+        claim_target(self._staging_dir, address, known, former, source)
+
+    def _complete_metadata(self, lock: "DatabaseLock | None") -> list[TransferComparison]:
+        from hearth.store.transfer.metadata import DatabaseLock, copy_metadata, stamp_source
 
         earlier, later = self._source.metadata, self._target.metadata
         copier = FileCopier(self._staging_dir, reserve_bytes=self._target.reserve_bytes)
         self._progress("metadata", 0)
+        if later is not None:
+            with self._edit_source(lock) as sql:
+                self._claim_database(later, sql)  # Messages and files may have taken hours.
+                stamp_source(self._staging_dir, sql)
         before, after = copy_metadata(
             self._data, self._staging_dir, earlier, later, copier.checkpoint
         )

@@ -418,6 +418,14 @@ class MessageLog(Protocol):
         """Return the messages that were found corrupt, as (channel ID, message ID), ascending."""
         ...
 
+    def gaps(self, channel_id: int) -> Sequence[tuple[int, int]]:
+        """Return the first and last ID of each range in which damage may have cost messages."""
+        ...
+
+    def is_lost(self, channel_id: int, id: int) -> bool:
+        """Return whether damage, and not a deletion, may be why a message is absent."""
+        ...
+
     async def channels(self) -> list[int]:
         """Return the IDs of the open journals' channels with committed records, ascending."""
         ...

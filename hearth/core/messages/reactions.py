@@ -42,13 +42,13 @@ class ReactionEmoji(Struct, frozen=True, gc=False):
 
 def emoji_from_mark(name: bytes, label: bytes, emojis: Mapping[int, Emoji]) -> ReactionEmoji:
     """Return the emoji of a mark. Emojis of this guild have their current name."""
-    text = name[1:].decode()
+    text = name[1:].decode(errors="replace")  # Marks have no checksum.
     if not text.isdecimal():
         return ReactionEmoji(None, text)
     custom = emojis.get(int(text))
     if custom is not None:
         return ReactionEmoji(custom.id, custom.name, custom.animated)
-    return ReactionEmoji(int(text), label[1:].decode(), label[:1] == b"a")
+    return ReactionEmoji(int(text), label[1:].decode(errors="replace"), label[:1] == b"a")
 
 
 class ReactionEmojiObject(Struct, gc=False, kw_only=True):

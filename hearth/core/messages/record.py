@@ -69,6 +69,15 @@ def add_checksum(key: bytes, record: bytes) -> bytes:
     return _checksum.pack(_CHECKSUM_TAG, crc32(key + record)) + record
 
 
+def has_valid_checksum(key: bytes, stored: bytes) -> bool:
+    """Return whether a stored value is intact. For scans, which would only churn the cache."""
+    try:
+        verify_checksum.__wrapped__(key, stored)
+    except (CorruptRecordError, struct.error):
+        return False
+    return len(key) == _key.size
+
+
 @lru_cache(2048)
 def verify_checksum(key: bytes, stored: bytes) -> bytes:
     """Verify a stored value and return its record, or raise `CorruptRecordError`.

@@ -29,6 +29,8 @@ from hearth.runtime.periodic import Backoff, supervise
 from hearth.runtime.runtime import Runtime
 from hearth.server.upgrades.snapshot_expiry import expire_snapshot
 from hearth.store.backups import swap
+from hearth.store.repair.originals import ORIGINALS_DIR
+from hearth.store.suspicion import report_suspicion
 from hearth.store.transfer import state
 from hearth.store.upgrades import snapshot
 
@@ -64,6 +66,8 @@ class DataCompactor:
                 await work
             except EXPECTED_ERRORS as error:
                 failures.append(f"{subject}: {error}")
+                if isinstance(error, StorageOpenError | lmdb.Error):
+                    report_suspicion(f"The compaction of {subject} has failed.")
 
         await attempt(
             snapshot.SNAPSHOT_DIR, asyncio.to_thread(self._drop_snapshot, delete_snapshot)
@@ -103,7 +107,10 @@ class DataCompactor:
     def _find_other_copies(self) -> list[str]:
         data, storage = self._data.absolute(), self._config.storage
         names = snapshot.SNAPSHOT_DIR, swap.STAGING_DIR, state.PRE_TRANSFER_DIR, state.TRANSFER_DIR
-        folders = [*(data / name for name in (*names, "exports")), *swap.list_replaced(data)]
+        folders = [
+            *(data / name for name in (*names, "exports", ORIGINALS_DIR)),
+            *swap.list_replaced(data),
+        ]
         elsewhere = {
             "PostgreSQL": storage.metadata,
             "Cassandra": storage.messages,

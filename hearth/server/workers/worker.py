@@ -55,6 +55,7 @@ from hearth.store.messages.reader import ReadOnlyLog
 from hearth.store.metadata.backends import open_metadata_readonly
 from hearth.store.secret_key import load_secret_key
 from hearth.store.sql.migrate import load_migrations
+from hearth.store.suspicion import record_suspicions
 from hearth.store.transfer.file_state import lock_backend
 from hearth.util.clock import SystemClock
 from hearth.util.metrics import Metrics
@@ -67,6 +68,7 @@ async def serve_worker(config: Config, worker: Worker) -> None:
     """Serve clients until SIGTERM, or until the supervisor exits."""
     raise_open_file_limit()
     data, number = config.server.data, worker.number
+    record_suspicions(data)
     async with AsyncExitStack() as stack:
         leader = LeaderClient(
             data / LEADER_SOCKET, number, len(load_migrations()), MemoryBus(), BackgroundTasks()

@@ -427,6 +427,12 @@ class CassandraLog:
     def damaged(self) -> list[tuple[int, int]]:
         return sorted(self._state.records.damaged)
 
+    def gaps(self, channel_id: int) -> Sequence[tuple[int, int]]:
+        return [(id, id) for channel, id in self.damaged() if channel == channel_id]
+
+    def is_lost(self, channel_id: int, id: int) -> bool:
+        return (channel_id, id) in self._state.records.damaged
+
     def cache_bytes(self) -> int:
         """Return the estimated size of the message cache."""
         return self._state.cache.size_bytes

@@ -8,7 +8,8 @@ import lmdb
 
 from hearth.core.messages.log import EntryKind
 from hearth.core.messages.models import Message
-from hearth.core.messages.record import verify_checksum
+from hearth.core.messages.record import decode_record, verify_checksum
+from hearth.store.messages.gaps import KeyRanges
 from hearth.store.messages.journal import decode_journal_row
 
 _key = struct.Struct(">QQ")
@@ -20,16 +21,16 @@ def check_integrity(
     messages: Any,
     journal: Any,
     purged: Any,
-    decode: Callable[[bytes], Message],
+    gaps: KeyRanges,
     tail_rows: int,
 ) -> Iterator[str]:
-    """Report corrupt records, journal gaps and lost messages.
+    """Report corrupt records, journal gaps and lost messages outside the known `gaps`.
 
     Only the last `tail_rows` journal rows are compared with the records.
     """
     with txn.cursor(messages) as cursor:
         for key, value in cursor.iternext():
-            yield from check_record(key, value, decode)
+            yield from check_record(key, value, decode_record)
     with txn.cursor(purged) as cursor:
         purged_ids = {_number.unpack(key)[0] for key in cursor.iternext(values=False)}
     last_kinds: dict[tuple[int, int], int] = {}
@@ -51,7 +52,10 @@ def check_integrity(
             for kind, channel, id in entries:
                 last_kinds[channel, id] = kind
     for (channel, id), kind in last_kinds.items():
-        exists = txn.get(_key.pack(channel, id), db=messages) is not None
+        key = _key.pack(channel, id)
+        exists = txn.get(key, db=messages) is not None
+        if not exists and key in gaps:
+            continue
         if exists and kind == EntryKind.DELETE:
             yield f"Message {id} of channel {channel} exists, but the journal deleted it."
         elif not exists and kind != EntryKind.DELETE and channel not in purged_ids:

@@ -4,14 +4,19 @@ The old file stays the only valid one until a rename, so a crash or a full disk 
 """
 
 import asyncio
+import os
+import sys
+import threading
 from collections.abc import Callable
+from functools import partial
 from pathlib import Path
 
 import lmdb
 import msgspec
 
 from hearth.core.ports.errors import StorageOpenError
-from hearth.store.messages import rewrite, swap
+from hearth.store.messages import journal, rewrite, swap
+from hearth.store.messages.salvage import containment
 from hearth.store.messages.tables import LogTables
 from hearth.store.messages.writer import LogWriter
 from hearth.util import child_process
@@ -34,6 +39,8 @@ async def compact(
     `StorageOpenError`, OSError, lmdb.Error.
     """
     loop, old = asyncio.get_running_loop(), writer.tables
+    with old.env.begin() as txn:
+        first_row = journal.last_row(txn, old.journal)
 
     def finish() -> int:
         with rewrite.open_target(stage, old.map_size_bytes) as env:
@@ -42,16 +49,8 @@ async def compact(
             untracked = set(rewrite.table_names(old.env)) - old.by_name().keys()
             rewrite.copy_tables(old.env, env, untracked)
             _require_complete(old.env, env)
-        new = LogTables(stage, old.map_size_bytes)
-        new.path, new.damaged = old.path, old.damaged
-        try:
-            swap.swap(old.path)
-        except BaseException:
-            new.env.close()
-            raise
-        writer.use_tables(new)
-        loop.call_soon_threadsafe(on_switch, new)
-        swap.flush_swap(old.path)
+        _switch(writer, partial(loop.call_soon_threadsafe, on_switch), old.damaged)
+        writer.tombstones.add_compaction(first_row)
         return 0
 
     try:
@@ -62,6 +61,52 @@ async def compact(
     finally:
         await writer.track_changes(on=False)  # After a cancellation, this also waits for `finish`.
         await asyncio.to_thread(swap.remove_stage, old.path)
+
+
+async def salvage(
+    writer: LogWriter, originals: Path, min_row: int, on_switch: Callable[[LogTables], None]
+) -> None:
+    """Like `compact`, for a log with damaged pages. Writes wait, because they could spread damage.
+
+    The old file is kept in `originals`. `min_row` is the furthest cursor of a consumer.
+    """
+    loop, old = asyncio.get_running_loop(), writer.tables
+    arguments = os.getpid(), old.path, originals, old.map_size_bytes, min_row
+    command = [sys.executable, "-m", containment.__name__, *map(str, arguments)]
+    canceled = threading.Event()
+
+    def work() -> int:
+        try:
+            writer.tombstones.checkpoint()
+            _, failure = child_process.run(command, must_stop=canceled.is_set)
+            if failure is not None:
+                raise StorageOpenError(failure)
+            _switch(writer, partial(loop.call_soon_threadsafe, on_switch), set())
+        finally:
+            swap.remove_stage(old.path)
+        return 0
+
+    try:
+        await writer.run(work)
+    finally:
+        canceled.set()
+
+
+def _switch(
+    writer: LogWriter, on_switch: Callable[[LogTables], object], damaged: set[bytes]
+) -> None:
+    """Continue with the staged log. This runs in the writer's thread."""
+    old = writer.tables
+    new = LogTables(old.path / swap.STAGING_DIR, old.map_size_bytes)
+    new.path, new.damaged = old.path, damaged
+    try:
+        swap.swap(old.path)
+    except BaseException:
+        new.env.close()
+        raise
+    writer.use_tables(new)
+    on_switch(new)
+    swap.flush_swap(old.path)
 
 
 def _prepare(old: LogTables, reserve_bytes: int) -> Path:

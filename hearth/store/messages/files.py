@@ -6,6 +6,7 @@ from pathlib import Path
 
 from hearth.store.filesystem import fsync_dir, sync_filesystem
 from hearth.store.messages.swap import DATA_FILE, LOCK_FILE, remove_stage
+from hearth.store.messages.tombstones import TOMBSTONES_FILE
 
 
 def install_log(new: Path, path: Path) -> None:
@@ -16,6 +17,7 @@ def install_log(new: Path, path: Path) -> None:
     shutil.move(new / DATA_FILE, staged)
     sync_filesystem(target.parent)
     (path / LOCK_FILE).unlink(missing_ok=True)
+    (path / TOMBSTONES_FILE).unlink(missing_ok=True)
     staged.replace(target)
     fsync_dir(target.parent)
     shutil.rmtree(new)
@@ -24,6 +26,7 @@ def install_log(new: Path, path: Path) -> None:
 def delete_log(path: Path) -> None:
     """Delete the log in the directory `path`, if there is one."""
     remove_stage(path)
+    (path / TOMBSTONES_FILE).unlink(missing_ok=True)
     target = (path / DATA_FILE).resolve()
     for file in (path / LOCK_FILE, target.with_name(f"{target.name}.new"), target):
         file.unlink(missing_ok=True)

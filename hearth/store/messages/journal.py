@@ -3,7 +3,7 @@
 import logging
 import struct
 from collections.abc import Iterator, Sequence
-from typing import Any
+from typing import Annotated, Any
 
 import lmdb
 import msgspec
@@ -19,7 +19,8 @@ _TAIL_ENTRIES = 1_000
 
 _number = struct.Struct(">Q")
 _encode_row = msgspec.msgpack.Encoder().encode
-_decode_row = msgspec.msgpack.Decoder(tuple[tuple[int, int, int], ...]).decode
+_Id = Annotated[int, msgspec.Meta(ge=0)]
+_decode_row = msgspec.msgpack.Decoder(tuple[tuple[int, _Id, _Id], ...]).decode
 
 
 def append(
@@ -28,7 +29,7 @@ def append(
     """Write the row of a transaction. Return its number, which follows the last one."""
     with txn.cursor(journal) as cursor:
         n = _number.unpack(cursor.key())[0] + 1 if cursor.last() else 1
-        cursor.put(_number.pack(n), bytes([_VERSION]) + _encode_row(entries), append=True)
+        cursor.put(_number.pack(n), encode_journal_row(entries), append=True)
     return n
 
 
@@ -86,6 +87,20 @@ def trim(txn: "lmdb.Transaction[bytes]", journal: Any, before: int, limit: int) 
             deleted += 1
             found = bool(cursor.key())
     return deleted
+
+
+def encode_journal_row(entries: Sequence[tuple[int, int, int]]) -> bytes:
+    """Return the stored form of a row's entries."""
+    return bytes([_VERSION]) + _encode_row(entries)
+
+
+def is_journal_row(key: bytes, value: bytes) -> bool:
+    """Return whether a row is well-formed, with a number that a journal can reach."""
+    try:
+        decode_journal_row(value)
+    except ValueError:
+        return False
+    return len(key) == _number.size and key.startswith(bytes(3))
 
 
 def decode_journal_row(value: bytes) -> tuple[tuple[int, int, int], ...]:

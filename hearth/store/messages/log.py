@@ -10,7 +10,7 @@ consumers follow. `reader.py` has the read methods, and `tables.py` the on-disk 
 
 import asyncio
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Coroutine
 from pathlib import Path
 
 from hearth.core.messages.log import (
@@ -149,17 +149,25 @@ class LmdbLog(LogReader):
         No `LogSnapshot` may be open. Raises `StorageFullError`, `StorageOpenError`, `OSError` or
         `lmdb.Error`.
         """
+        from hearth.store.messages.compaction import compact  # Not needed at startup.
+
+        await self._replace_file(lambda: compact(self._writer, reserve_bytes, self._switch))
+
+    async def salvage(self, originals: Path, min_row: int) -> None:
+        """Like `compact`, but keep only what is readable of a log with damaged pages."""
+        from hearth.store.messages.compaction import salvage
+
+        await self._replace_file(lambda: salvage(self._writer, originals, min_row, self._switch))
+        self._cache.clear()
+        self._last_pins.clear()
+
+    async def _replace_file(self, work: Callable[[], Coroutine[object, object, None]]) -> None:
         async with self._scan_lock:
             if self._closed:
                 raise StorageOpenError("The server is stopping.")
-            # A separate task lets `close` cancel the compaction.
-            self._compaction = asyncio.create_task(self._compact(reserve_bytes))
+            # A separate task lets `close` cancel the work.
+            self._compaction = asyncio.create_task(work())
             await self._compaction
-
-    async def _compact(self, reserve_bytes: int) -> None:
-        from hearth.store.messages.compaction import compact  # Not needed at startup.
-
-        await compact(self._writer, reserve_bytes, self._switch)
 
     async def end_writes(self) -> None:
         if self._closed:

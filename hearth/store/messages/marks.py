@@ -26,6 +26,7 @@ from hearth.core.messages.log import (
     MarkCount,
     MessageMarks,
 )
+from hearth.store.messages.gaps import KeyRanges
 
 _key = struct.Struct(">QQ")
 _number = struct.Struct(">Q")
@@ -90,7 +91,7 @@ class MarkTables:
         else:
             count, order = _tally.unpack_from(stored)
             label = stored[_tally.size :]
-        mark = _mark_key(key, name) + _number.pack(entry.user_id)
+        mark = mark_prefix(key, name) + _number.pack(entry.user_id)
         if not txn.put(mark, _number.pack(entry.at_ms), overwrite=False, db=self._marks):
             return EntryExistsError()
         txn.put(key + name, _tally.pack(count + 1, order) + label, db=self._tallies)
@@ -98,7 +99,7 @@ class MarkTables:
 
     def _unmark(self, txn: "Txn", key: bytes, entry: LogEntry) -> Exception | None:
         name = entry.name
-        if not txn.delete(_mark_key(key, name) + _number.pack(entry.user_id), db=self._marks):
+        if not txn.delete(mark_prefix(key, name) + _number.pack(entry.user_id), db=self._marks):
             return EntryNotFoundError()
         stored = txn.get(key + name, db=self._tallies) or _tally.pack(0, 0)
         count, order = _tally.unpack_from(stored)
@@ -118,7 +119,7 @@ class MarkTables:
         ]
         for other in names:
             txn.delete(key + other, db=self._tallies)
-            self._delete_range(txn, self._marks, _mark_key(key, other))
+            self._delete_range(txn, self._marks, mark_prefix(key, other))
         return bool(names)
 
     def _pin(self, txn: "Txn", key: bytes, entry: LogEntry) -> Exception | None:
@@ -165,7 +166,7 @@ class MarkTables:
                 full_key, value = cursor.item()
                 key, name = full_key[:_KEY_BYTES], full_key[_KEY_BYTES:]
                 count, order = _tally.unpack_from(value)
-                mark = _mark_key(key, name) + _number.pack(user_id)
+                mark = mark_prefix(key, name) + _number.pack(user_id)
                 mine = txn.get(mark, db=self._marks) is not None
                 tally = MarkCount(name, count, mine, value[_tally.size :])
                 tallies.setdefault(id, []).append((order, tally))
@@ -182,7 +183,7 @@ class MarkTables:
         users: list[int] = []
         if limit <= 0 or after >= _MAX_UINT64:
             return users
-        prefix = _mark_key(_key.pack(channel_id, id), name)
+        prefix = mark_prefix(_key.pack(channel_id, id), name)
         with txn.cursor(self._marks) as cursor:
             if cursor.set_range(prefix + _number.pack(after + 1)):
                 for key in cursor.iternext(values=False):
@@ -210,14 +211,14 @@ class MarkTables:
         result.sort(reverse=True)
         return result
 
-    def check_integrity(self, txn: "Txn", messages: Any) -> Iterator[str]:
-        """Report incorrect tallies and orphaned rows."""
+    def check_integrity(self, txn: "Txn", messages: Any, gaps: KeyRanges) -> Iterator[str]:
+        """Report incorrect tallies, and orphaned rows outside the gaps."""
         orphans: set[bytes] = set()
         for table in (self._pins, self._tallies, self._marks):
             with txn.cursor(table) as cursor:
                 keys = (key[:_KEY_BYTES] for key in cursor.iternext(values=False))
                 orphans.update(key for key, _ in groupby(keys) if txn.get(key, db=messages) is None)
-        for key in sorted(orphans):
+        for key in sorted(key for key in orphans if key not in gaps):
             yield f"{_describe_key(key)} does not exist, but has pins or reactions."
         with txn.cursor(self._marks) as cursor:
             runs = groupby(cursor.iternext(values=False), lambda key: key[:-_USER_ID_BYTES])
@@ -233,7 +234,7 @@ class MarkTables:
                     )
         with txn.cursor(self._tallies) as cursor, txn.cursor(self._marks) as marks:
             for full_key, value in cursor.iternext():
-                prefix = _mark_key(full_key[:_KEY_BYTES], full_key[_KEY_BYTES:])
+                prefix = mark_prefix(full_key[:_KEY_BYTES], full_key[_KEY_BYTES:])
                 if not marks.set_range(prefix) or not marks.key().startswith(prefix):
                     recorded = _tally.unpack_from(value)[0]
                     name = full_key[_KEY_BYTES:]
@@ -261,7 +262,8 @@ def _seek_messages(cursor: "Cursor", channel_id: int, ids: Sequence[int]) -> Ite
             found = cursor.set_range(_key.pack(channel_id, ids[index]))
 
 
-def _mark_key(key: bytes, name: bytes) -> bytes:
+def mark_prefix(key: bytes, name: bytes) -> bytes:
+    """Return the start of the keys of a message's marks with one name."""
     return b"%b%c%b" % (key, len(name), name)
 
 

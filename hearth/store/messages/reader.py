@@ -13,9 +13,12 @@ from hearth.core.messages.log import CommitCallback, JournalRow, LogEntry, Messa
 from hearth.core.messages.models import Message
 from hearth.core.ports.errors import StorageOpenError
 from hearth.store.messages import journal, residency
+from hearth.store.messages.inspection import TAIL_ROWS, Inspection, inspect_open_log
 from hearth.store.messages.snapshot import LogSnapshot
 from hearth.store.messages.swap import LOCK_FILE, lock_log_files
 from hearth.store.messages.tables import MAX_UINT64, LogTables, message_key
+from hearth.store.messages.tombstones import was_deleted
+from hearth.store.suspicion import report_suspicion
 
 if TYPE_CHECKING:
     import lmdb
@@ -218,6 +221,19 @@ class LogReader:
         keys = sorted(key for key in self._tables.damaged.copy() if len(key) == message_key.size)
         return [message_key.unpack(key) for key in keys]
 
+    def gaps(self, channel_id: int) -> Sequence[tuple[int, int]]:
+        tables = self._open_tables
+        if not (tables.gaps.by_table or tables.damaged):
+            return ()
+        corrupt = [(id, id) for channel, id in self.damaged() if channel == channel_id]
+        return sorted({*self._tables.gaps.in_channel(channel_id), *corrupt})
+
+    def is_lost(self, channel_id: int, id: int) -> bool:
+        tables, key = self._tables, _pack(channel_id, id)
+        if key not in tables.damaged and not tables.gaps.has(key):
+            return False
+        return tables.get(key) is None and not was_deleted(tables.path, key)
+
     async def channels(self) -> list[int]:
         tables = self._tables
         return [*await self._read(tables, True, tables.heads.all)]
@@ -238,13 +254,21 @@ class LogReader:
         return LogSnapshot(self._tables.env, self._tables.messages)
 
     async def check(
-        self, decode: Callable[[bytes], Message], *, tail_rows: int = 10_000
+        self, decode: Callable[[bytes], Message], *, tail_rows: int = TAIL_ROWS
     ) -> list[str]:
-        # Each record must be sound and decode to the message of its key. Reactions must match their
-        # counts and belong to a message. The journal must have no gaps, and its end must match the
-        # messages.
+        inspection = await self.inspect(tail_rows)
+        if inspection.is_damaged:
+            report_suspicion("A check has found damaged messages.")
+        return inspection.problems
+
+    async def inspect(self, tail_rows: int = TAIL_ROWS) -> Inspection:
+        """Check the log in another process, and note its corrupt messages."""
         async with self._scan_lock:
-            return await asyncio.to_thread(self._tables.check, decode, tail_rows)
+            tables = self._tables
+            result = await inspect_open_log(tables, tail_rows)
+            for key in result.damaged:
+                tables.get(key)
+        return result
 
     async def _read(
         self,

@@ -50,13 +50,13 @@ def copy_tables(
         while start is not None:
             before_batch()
             with source.begin() as txn, txn.cursor(old) as cursor:
-                rows, start = _next_batch(cursor, start)
+                rows, start = next_batch(cursor, start)
             with target.begin(write=True) as txn, txn.cursor(new) as cursor:
                 if cursor.putmulti(rows, append=True)[1] != len(rows):
                     raise lmdb.CorruptedError(f"the keys of table {name.decode()} are out of order")
 
 
-def _next_batch(
+def next_batch(
     cursor: "lmdb.Cursor[bytes]", start: bytes
 ) -> tuple[list[tuple[bytes, bytes]], bytes | None]:
     """Return the rows from `start` on, and the key that follows them, if there is one."""

@@ -13,15 +13,16 @@ from typing import Any
 import lmdb
 
 from hearth.core.messages.log import JournalRow
-from hearth.core.messages.models import Message
 from hearth.core.messages.record import CorruptRecordError, verify_checksum
 from hearth.core.ports.errors import StorageOpenError
 from hearth.store.messages import journal
 from hearth.store.messages.channel_heads import ChannelHeads, seek_last
 from hearth.store.messages.check import check_integrity
+from hearth.store.messages.gaps import GAPS_KEY, KeyRanges, decode_gaps
 from hearth.store.messages.marks import MarkTables
 from hearth.store.messages.residency import FileMapping
 from hearth.store.messages.swap import DATA_FILE
+from hearth.store.suspicion import DAMAGE_ERRORS, report_suspicion
 
 logger = logging.getLogger(__name__)
 
@@ -63,6 +64,7 @@ class LogTables:
     nonces      nonce                    message ID, when it expires
     purged      channel ID               nothing; the channel's messages were deleted at once
     meta        "format"                 the format of all tables
+                "gaps"                   what damage has cost (`gaps.py`)
 
     `MarkTables` has pins and reactions, `ChannelHeads` the last message of each channel. Every
     method may be called in any thread.
@@ -95,6 +97,8 @@ class LogTables:
             self.map_size_bytes: int = env.info()["map_size"]
             self._open_tables(write=not read_only)
         except lmdb.Error as error:
+            if isinstance(error, DAMAGE_ERRORS):
+                report_suspicion(str(error))
             raise StorageOpenError(_explain_open_error(error, map_size_bytes)) from error
         self.mapping = FileMapping(path / DATA_FILE)
         if read_only:
@@ -120,6 +124,7 @@ class LogTables:
             self.nonces = env.open_db(b"nonces", txn=txn)
             self.purged = env.open_db(b"purged", txn=txn)
             self.marks = MarkTables(env, txn)
+            self.gaps = decode_gaps(txn.get(GAPS_KEY, db=meta))
             stored_format = txn.get(b"format", _FORMAT, db=meta)
             if stored_format == _FORMAT:
                 if write:
@@ -130,7 +135,8 @@ class LogTables:
         if stored_format != _FORMAT:
             env.close()
             raise UnknownLogFormatError(
-                f"{self.path} has format {stored_format.decode()}; this version reads 1."
+                f"{self.path} has format {stored_format.decode(errors='replace')}; this version"
+                " reads 1. If no newer version has used this data, run `hearth admin repair`."
             )
 
     def by_name(self) -> dict[bytes, Any]:
@@ -229,6 +235,7 @@ class LogTables:
         """Log a corrupt record once."""
         if key not in self.damaged:
             self.damaged.add(key)
+            report_suspicion("A message is damaged.")
             is_message = len(key) == message_key.size
             channel_id, id = message_key.unpack(key) if is_message else (key.hex(), "")
             logger.error("damaged message channel=%s id=%s reason=%s", channel_id, id, error)
@@ -264,18 +271,19 @@ class LogTables:
             created = journal.max_created_id(txn, self.journal)
             return created or max(self.heads.all(txn).values(), default=0)
 
-    def check(self, decode: Callable[[bytes], Message], tail_rows: int) -> list[str]:
+    def check(self, tail_rows: int) -> list[str]:
         """Check all tables, and return a message for each problem."""
+        gaps = KeyRanges(self.gaps.messages)
         with self.env.begin() as txn:
             with txn.cursor(self.messages) as cursor:
                 for key, stored in cursor.iternext():
                     self.verify_record(key, stored)
             tables = self.messages, self.journal, self.purged
             problems = [
-                *check_integrity(txn, *tables, decode, tail_rows),
+                *check_integrity(txn, *tables, gaps, tail_rows),
                 *self.heads.check_integrity(txn),
             ]
-            return [*problems, *self.marks.check_integrity(txn, self.messages)]
+            return [*problems, *self.marks.check_integrity(txn, self.messages, gaps)]
 
 
 def _explain_open_error(error: lmdb.Error, map_size_bytes: int) -> str:
@@ -291,4 +299,6 @@ def _explain_open_error(error: lmdb.Error, map_size_bytes: int) -> str:
             f"The message log cannot be opened: storage.map_size_bytes = {map_size_bytes} is too"
             " small. Set a larger value."
         )
+    if isinstance(error, DAMAGE_ERRORS):
+        return f"The message log cannot be opened: {error}. Run `hearth admin repair`."
     return f"The message log cannot be opened: {error}."

@@ -30,6 +30,7 @@ from hearth.store.free_space import disk_full_error, free_bytes, translate_lmdb_
 from hearth.store.messages import journal
 from hearth.store.messages.recorder import RecordingTransaction
 from hearth.store.messages.tables import MAX_UINT64, LogTables, message_key
+from hearth.store.messages.tombstones import RECORDED_KINDS, TombstoneWriter
 
 logger = logging.getLogger(__name__)
 
@@ -99,6 +100,10 @@ class LogWriter:
         reserve_bytes: int,
     ) -> None:
         self.use_tables(tables)
+        self.tombstones = TombstoneWriter(tables.path, sync=tables.env.flags()["sync"])
+        with tables.env.begin() as txn:
+            known_row = self.tombstones.resume(journal.last_row(txn, tables.journal))
+            self.tombstones.catch_up(journal.iter_rows(txn, tables.journal, known_row))
         self.changed = deque[tuple[bytes, bytes]]()
         """Table and key of the rows that were committed while changes are tracked."""
         self._on_commit = on_commit
@@ -307,6 +312,7 @@ class LogWriter:
         outcome: BatchOutcome = []
         row: list[tuple[int, int, int]] = []
         changed_channels: dict[int, None] = {}
+        recorded: list[QueuedEntry] = []
         wall_ms = n = 0
         with self._begin() as txn:
             put = txn.put
@@ -340,6 +346,8 @@ class LogWriter:
                     row.append((int(kind), entry.channel_id, entry.id))
                     if kind in ADDITIONS or kind is EntryKind.DELETE:
                         changed_channels[entry.channel_id] = None
+                    if kind in RECORDED_KINDS:
+                        recorded.append((key, entry))
                     outcome.append((entry, None))
                 else:
                     outcome.append(
@@ -350,6 +358,8 @@ class LogWriter:
                 tables.heads.refresh(txn, changed_channels, n)
             if self._unpruned >= _PRUNE_AFTER:
                 self._prune_nonces(txn)
+        if n:
+            self.tombstones.add_row(n, recorded)
         outcome[-1][0].row = n
         return outcome
 
@@ -389,6 +399,8 @@ class LogWriter:
                 deleted += 1
                 found = bool(cursor.key())
             tables.heads.refresh(txn, [channel_id])
+        if deleted < DELETE_BATCH_SIZE:
+            self.tombstones.add_purge(channel_id)
         return deleted
 
     def _trim_batch(self, before: int) -> int:
@@ -398,6 +410,7 @@ class LogWriter:
 
     def _stop(self) -> int:
         self._running = False
+        self.tombstones.checkpoint()
         return 0
 
     def _translate_error(self, error: Exception) -> Exception:

@@ -2,25 +2,30 @@
 
 import errno
 import os
+import time
 from itertools import count
 from pathlib import Path
 
 from hearth.store.filesystem import (
-    CHUNK_BYTES,
-    DAMAGE_ERRNOS,
     FileCopier,
     fsync_dir,
     make_private_dirs,
+    read_surviving_chunks,
 )
+
+ORIGINALS_DIR = "damaged"
+
+
+def choose_originals(data: Path) -> Path:
+    """Return the directory for the files that a repair replaces now."""
+    return data / ORIGINALS_DIR / time.strftime("%Y%m%d-%H%M%S", time.gmtime())
 
 
 def set_aside(source: Path, target: Path) -> None:
     """Move a file to `target`, or next to it if that exists. A missing file is ignored."""
     if not os.path.lexists(source):
         return
-    make_private_dirs(target.parent)
-    names = (target.with_name(f"{target.name}.{n}") if n else target for n in count())
-    target = next(name for name in names if not os.path.lexists(name))
+    target = _find_free_name(target)
     try:
         source.rename(target)
     except OSError as error:
@@ -31,18 +36,23 @@ def set_aside(source: Path, target: Path) -> None:
     fsync_dir(target.parent)
 
 
+def keep_copy(source: Path, target: Path) -> None:
+    """Like `set_aside`, but leave the file in place until a rename replaces it."""
+    if not source.exists():
+        return
+    target = _find_free_name(target)
+    try:
+        os.link(source, target)
+    except OSError:  # It is on another disk, or the file system has no hard links.
+        _copy_readable(source, target)
+    fsync_dir(target.parent)
+
+
+def _find_free_name(target: Path) -> Path:
+    make_private_dirs(target.parent)
+    names = (target.with_name(f"{target.name}.{n}") if n else target for n in count())
+    return next(name for name in names if not os.path.lexists(name))
+
+
 def _copy_readable(source: Path, target: Path) -> None:
-    """Copy a file durably, with zeros for the parts that cannot be read."""
-    with source.open("rb", buffering=0) as file:
-        size = os.fstat(file.fileno()).st_size
-
-        def read(offset: int) -> bytes:
-            try:
-                return os.pread(file.fileno(), CHUNK_BYTES, offset)
-            except OSError as error:
-                if error.errno not in DAMAGE_ERRNOS:
-                    raise
-                return bytes(min(CHUNK_BYTES, size - offset))
-
-        chunks = map(read, range(0, size, CHUNK_BYTES))
-        FileCopier(target.parent).write(chunks, target, durable=True)
+    FileCopier(target.parent).write(read_surviving_chunks(source), target, durable=True)

@@ -13,3 +13,8 @@ class RepairReport(Struct):
         """Add a line about something that is gone."""
         self.lines.append(line)
         self.is_whole = False
+
+    def extend(self, other: "RepairReport") -> None:
+        """Add the report of another store."""
+        self.lines += other.lines
+        self.is_whole &= other.is_whole

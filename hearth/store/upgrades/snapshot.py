@@ -2,6 +2,7 @@
 
 version                       the version that opened the data last
 upgrades/snapshot             a backup from before the last migration, and `upgrade.json`
+upgrades/snapshot/previous    the last good snapshot, if this one has damage
 upgrades/rollback             exists while a rollback replaces the stores
 upgrades/rolled-back-TIME     a backup from before a rollback
 upgrades/unfinished           is being written or deleted; the next start deletes it
@@ -25,6 +26,8 @@ from hearth.store.data_directory import delete_search_index, has_messages, requi
 from hearth.store.filesystem import fsync_dir, read_or_empty, sync_filesystem, write_durably
 from hearth.store.free_space import NO_SPACE_ERRNOS, disk_full_error, free_bytes
 from hearth.store.messages.backend import read_keyspace_id
+from hearth.store.messages.tombstones import TOMBSTONES_FILE
+from hearth.store.suspicion import report_suspicion
 from hearth.store.upgrades.metadata import Schema, StoredMetadata, known_schema
 from hearth.util.session_files import delete_session_files
 
@@ -43,6 +46,7 @@ SNAPSHOT_DIR, ROLLBACK_DIR, SCRATCH_DIR = (
 )
 ROLLED_BACK_PREFIX = "rolled-back-"
 UPGRADE_FILE = "upgrade.json"
+_PREVIOUS_DIR = "previous"
 
 _SNAPSHOT_REQUIRED = "The upgrade needs a snapshot. Nothing was changed."
 _OPT_OUT_HINT = "If you have a backup of your own, set updates.snapshot = false instead."
@@ -122,6 +126,8 @@ def take_snapshot(
         if (data / SNAPSHOT_DIR).exists():
             (data / SNAPSHOT_DIR).rename(data / SCRATCH_DIR / "old")
         new.rename(data / SNAPSHOT_DIR)
+        if manifest.count_damage():
+            _keep_last_good(data)
         fsync_dir(data / UPGRADES_DIR)
     except StorageFullError as error:
         raise _no_space_error(error) from error
@@ -134,6 +140,10 @@ def take_snapshot(
         raise StorageOpenError(f"{_SNAPSHOT_REQUIRED} {reason} {_OPT_OUT_HINT}") from error
     finally:
         clean_up(data)
+    if manifest.count_damage():
+        logger.error("the snapshot has damaged data; run `hearth admin repair`")
+        report_suspicion("a snapshot met damage")
+        return
     counts, seconds = manifest.counts, time.monotonic() - started_at
     logger.info(
         "snapshot verified messages=%d files=%d seconds=%.2f",
@@ -141,6 +151,15 @@ def take_snapshot(
         counts.blobs,
         seconds,
     )
+
+
+def _keep_last_good(data: Path) -> None:
+    """Move the replaced snapshot into the new one, with which it expires."""
+    old = data / SCRATCH_DIR / "old"
+    for folder in (old / _PREVIOUS_DIR, old):
+        if folder.exists():
+            folder.rename(data / SNAPSHOT_DIR / _PREVIOUS_DIR)
+            return
 
 
 def _no_space_error(error: StorageFullError) -> StorageFullError:
@@ -175,9 +194,10 @@ def staging_paths(data: Path) -> dict[str, Path]:
 
 
 def delete_derived_data(data: Path) -> None:
-    """Delete saved sessions and the search index, which a rollback makes stale."""
+    """Delete saved sessions, the search index and tombstones, which a rollback makes stale."""
     delete_session_files(data)
     delete_search_index(data)
+    (data / MESSAGES_FILE).with_name(TOMBSTONES_FILE).unlink(missing_ok=True)
 
 
 def read_data_version(data: Path) -> str:

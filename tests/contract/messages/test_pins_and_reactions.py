@@ -413,7 +413,7 @@ async def test_check_finds_pins_and_reactions_without_a_message(disk: ReactionLo
     await disk.log.close()
     assert disk.path is not None
     key = pair(1, 5) + {b"pins": b"", b"tallies": UP, b"marks": b"\x03rup" + bytes(8)}[table]
-    tamper(disk.path, table, lambda txn: txn.put(key, bytes(16)))
+    tamper(disk.path, table, lambda txn: txn.put(key, bytes(16 if table == b"tallies" else 8)))
     output = await disk.open().check(decode_record)
     assert output[0] == "Message 5 of channel 1 does not exist, but has pins or reactions."
 

@@ -5,12 +5,14 @@ import os
 import shutil
 import subprocess
 import sys
+from contextlib import closing
 from pathlib import Path
 
 import lmdb
 import pytest
 
-from hearth.store import data_directory
+from hearth.store.messages.pages import PageFile
+from hearth.store.messages.scan import LogScan
 from tests.support.cli import hearth
 from tests.support.harness import Server
 from tests.support.requirements import probe
@@ -79,7 +81,7 @@ def test_a_truncated_file_is_rejected(lived: Path, tmp_path: Path, name: str, pa
     os.truncate(data / name, left)
     line = refusal(data)
     assert line.startswith(f"Error: {data / name} is "), line
-    assert line.endswith("Restore it from a backup."), line
+    assert line.endswith("run `hearth admin repair`."), line
 
 
 @pytest.mark.parametrize("name", STORES)
@@ -158,8 +160,8 @@ def test_missing_free_pages_are_not_mistaken_for_damage(tmp_path: Path) -> None:
         shutil.rmtree(cut, ignore_errors=True)
         shutil.copytree(make, cut)
         os.truncate(cut / "data.mdb", pages * 4096)
-        with (cut / "data.mdb").open("rb") as file:
-            if not data_directory._is_truncated(file.fileno()):  # pyright: ignore[reportPrivateUsage]
+        with closing(PageFile(cut / "data.mdb")) as file:
+            if not LogScan(file).is_truncated():
                 passed.append(pages)
     assert passed[-1] == size // 4096
     # Free pages at the end can be missing. The check distinguishes them from pages in use.

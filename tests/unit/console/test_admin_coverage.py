@@ -31,6 +31,7 @@ TERMINAL = {
     "bot token": "prints a token",
     "user export": "writes private messages to a file",
     "backup": "writes all data, unencrypted, to any directory; the console makes encrypted backups",
+    "repair": "replaces the files of a stopped server",
     "restore": "fills an empty data directory, on which no server runs",
 }
 """Why the console lacks a command."""

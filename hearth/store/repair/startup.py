@@ -1,0 +1,27 @@
+"""Keeps a start from opening a message log that would crash it."""
+
+from contextlib import closing
+from pathlib import Path
+
+from hearth.core.backups.manifest import MESSAGES_FILE
+from hearth.store.messages.pages import PageFile
+from hearth.store.messages.scan import LogScan
+from hearth.store.suspicion import is_suspected, report_suspicion
+
+
+def contain_damage(data: Path, metadata: str | None, map_size_bytes: int) -> None:
+    """Salvage the log of the locked `data` if it is broken.
+
+    Only a suspicion makes this read the whole file. Raises `StorageOpenError`, `StorageFullError`.
+    """
+    with closing(PageFile(data / MESSAGES_FILE)) as file:
+        if not file.metas:  # The log is new, or not one that we should touch unasked.
+            return
+        scan = LogScan(file)
+        if is_suspected(data) or not scan.probe():
+            scan.run()
+    if scan.is_broken:
+        from hearth.store.repair.messages import salvage_messages  # Few starts need it.
+
+        report_suspicion("The message log has damaged pages.")
+        salvage_messages(data, metadata, map_size_bytes)

@@ -1,0 +1,252 @@
+"""A bad block costs the message log at most what was on it, and nothing that a backup has."""
+
+import errno
+import gzip
+import os
+import random
+import shutil
+from contextlib import closing
+from pathlib import Path
+
+import pytest
+
+from hearth.core.messages.log import EntryKind, LogEntry
+from hearth.core.messages.record import decode_record
+from hearth.core.ports.errors import StorageFullError, StorageOpenError
+from hearth.store.messages import rewrite, tombstones
+from hearth.store.messages.gaps import has_unrepaired_gaps
+from hearth.store.messages.inspection import inspect_log
+from hearth.store.messages.pages import Leaf, PageFile
+from hearth.store.messages.salvage.containment import install_salvage, stage_salvage
+from hearth.store.messages.salvage.history import History
+from hearth.store.messages.salvage.rebuild import SalvageOptions, UncertainCopiesError
+from hearth.store.messages.scan import LogScan
+from hearth.store.messages.tables import message_key
+from tests.support.contract.used_log import (
+    MAP_BYTES,
+    UsedLog,
+    commit,
+    create_used_log,
+    open_log,
+    read_contents,
+)
+from tests.support.file_damage import PAGE_BYTES, damage_file
+from tests.support.paths import GOLDEN_FORMATS
+from tests.support.sizes import seeds
+
+
+@pytest.fixture(scope="module")
+def used(tmp_path_factory) -> UsedLog:
+    return create_used_log(tmp_path_factory.mktemp("used"), 0)
+
+
+@pytest.fixture
+def folder(used, tmp_path) -> Path:
+    return shutil.copytree(used.folder, tmp_path / "messages")
+
+
+def salvage(folder, **options):
+    result = stage_salvage(folder, SalvageOptions(MAP_BYTES, **options))
+    install_salvage(folder)
+    inspection = inspect_log(folder, MAP_BYTES)
+    assert not inspection.is_damaged, inspection
+    return result
+
+
+def find_page(folder, table=b"messages", *, leaf=None):
+    """Return the number of a table's root, or of one of the root's children."""
+    with closing(PageFile(folder / "data.mdb")) as file:
+        root = LogScan(file).trees[table].root
+        return root if leaf is None else file.read(root).children[leaf][1]
+
+
+def keys_on(folder, page):
+    """Return the keys of the rows that a page holds, or holds a part of."""
+    with closing(PageFile(folder / "data.mdb")) as file:
+        if isinstance(own := file.read(page), Leaf):
+            return {key for key, _ in own.rows}
+        leaves = (leaf for _, leaf in file.iter_leaves(bytearray(file.page_count)))
+        rows = (row for leaf in leaves if page in leaf.overflow for row in leaf.rows)
+        return {key for key, value in rows if len(value) > 2000}
+
+
+def blank_first_leaf(folder):
+    """Blank the oldest messages, and every earlier copy of them. Return their keys."""
+    keys = keys_on(folder, find_page(folder, leaf=0))
+    with closing(PageFile(folder / "data.mdb")) as file:
+        for number, leaf in list(file.iter_leaves(bytearray(file.page_count))):
+            if any(key in keys and len(value) > 16 for key, value in leaf.rows):
+                damage_file(folder / "data.mdb", "blank", page=number)
+    return keys
+
+
+def verify(used, folder, result, *, at_risk, has_backup, marks_can_change=False):
+    found = read_contents(folder)
+    for table in (b"messages",) if marks_can_change else (b"messages", b"pins", b"marks"):
+        expected = used.contents[table]
+        assert found[table].items() <= expected.items(), f"{table} has altered or revived rows"
+        lost = expected.keys() - found[table].keys()
+        if table == b"messages":
+            assert all(map(result.gaps.has, lost)), "a loss is not listed"
+            assert at_risk is None or lost <= at_risk, "more than the page is lost"
+            assert result.gaps.missing in (None, len(lost))
+        else:
+            assert not lost or table in result.gaps.by_table, f"a loss of {table} is not listed"
+        if has_backup:
+            assert not [key for key in lost if used.backed_up[table].get(key) == expected[key]]
+
+
+def try_damage(used, folder, damage, at_risk, *, is_flip):
+    """Damage two copies: one is salvaged before its repair, and the other repaired at once."""
+    for salvages_first in (True, False):
+        shutil.rmtree(folder, ignore_errors=True)
+        shutil.copytree(used.folder, folder)
+        damage(folder / "data.mdb")
+        if not inspect_log(folder, MAP_BYTES).is_damaged:
+            found = read_contents(folder)
+            assert found[b"messages"] == used.contents[b"messages"], "undetected"
+            assert is_flip or found == used.contents, "undetected"
+            return
+        rules = {"at_risk": at_risk, "marks_can_change": is_flip}
+        if salvages_first:
+            verify(used, folder, salvage(folder), has_backup=False, **rules)
+        result = salvage(folder, backup=used.backup, is_repair=True)
+        verify(used, folder, result, has_backup=True, **rules)
+
+
+@pytest.mark.parametrize("seed", seeds(1, 40))
+def test_random_damage_loses_no_more_than_its_page(seed, tmp_path):
+    used = create_used_log(tmp_path / "used", seed)
+    rng = random.Random(seed)
+    with closing(PageFile(used.folder / "data.mdb")) as file:
+        meta = file.metas[0]
+        roots = [meta.catalog, meta.free_list, *file.read_catalog(meta).values()]
+        pages = [0, 1, *(tree.root for tree in roots if tree.entries)]
+        pages += rng.sample(range(file.page_count), 14)
+    for page in pages:
+        kind = rng.choice(["blank", "noise", "flip", "header", "truncate"])
+        bit = rng.randrange(8 * (152 if page < 2 else 24))
+        print(f"page {page}: {kind}, bit {bit}")  # noqa: T201
+
+        def damage(path, page=page, kind=kind, bit=bit):
+            if kind != "header":
+                return damage_file(path, kind, seed + page, page=page)
+            content = bytearray(path.read_bytes())
+            content[page * PAGE_BYTES + bit // 8] ^= 1 << bit % 8
+            return path.write_bytes(content)
+
+        at_risk = None if kind == "truncate" else keys_on(used.folder, page)
+        try_damage(used, tmp_path / "log", damage, at_risk, is_flip=kind == "flip")
+
+
+def test_a_backup_replaces_a_missing_file_without_what_was_deleted(used, folder):
+    assert used.backed_up[b"messages"].keys() - used.contents[b"messages"].keys()
+    try_damage(used, folder, Path.unlink, None, is_flip=False)
+
+
+def test_a_bad_branch_loses_nothing(used, folder):
+    (folder / "tombstones").unlink()
+    damage_file(folder / "data.mdb", "noise", page=find_page(folder))
+    assert not salvage(folder).gaps.by_table
+    assert read_contents(folder) == used.contents
+
+
+def test_a_read_error_counts_as_a_bad_page(used, folder, monkeypatch):
+    page, pread = find_page(folder, leaf=0), os.pread
+
+    def fail(descriptor, size, offset):
+        if offset == page * PAGE_BYTES:
+            raise OSError(errno.EIO, "Input/output error")
+        return pread(descriptor, size, offset)
+
+    with monkeypatch.context() as patch:
+        patch.setattr(os, "pread", fail)
+        assert inspect_log(folder, MAP_BYTES).is_broken
+        result = stage_salvage(folder, SalvageOptions(MAP_BYTES))
+    install_salvage(folder)
+    verify(used, folder, result, at_risk=keys_on(used.folder, page), has_backup=False)
+
+
+@pytest.mark.parametrize("keep", [True, False])
+def test_the_operator_decides_on_copies_that_may_be_deleted(used, folder, keep):
+    shutil.rmtree(folder)
+    with pytest.raises(UncertainCopiesError):
+        salvage(folder, backup=used.backup)
+    assert not any(folder.iterdir())
+    erased, *others = used.backed_up[b"messages"]
+    result = salvage(folder, backup=used.backup, keep_uncertain=keep, erased_keys={erased})
+    assert list(read_contents(folder)[b"messages"]) == (others if keep else [])
+    assert result.gaps.messages
+
+
+def test_an_account_that_was_purged_meanwhile_stays_purged(used, folder):
+    (folder / "data.mdb").unlink()
+    salvage(folder)
+    salvage(folder, backup=used.backup, erased_authors={1, 2})
+    found = read_contents(folder)[b"messages"]
+    assert {decode_record(stored[5:]).author_id for stored in found.values()} == {3, 4}
+
+
+def test_a_full_disk_changes_nothing(folder, monkeypatch):
+    before = sorted(folder.iterdir())
+    with pytest.raises(StorageOpenError, match="map_size_bytes"):
+        stage_salvage(folder, SalvageOptions(1 << 16))
+    monkeypatch.setattr(rewrite, "free_bytes", lambda path: 0)
+    with pytest.raises(StorageFullError):
+        salvage(folder)
+    assert sorted(folder.iterdir()) == before
+
+
+def test_the_log_of_an_early_version_is_sound(tmp_path):
+    stored = gzip.decompress((GOLDEN_FORMATS / "log-6742cc8.mdb.gz").read_bytes())
+    (tmp_path / "data.mdb").write_bytes(stored)
+    with closing(PageFile(tmp_path / "data.mdb")) as file:
+        scan = LogScan(file)
+        scan.run()
+        assert scan.probe()
+    assert salvage(tmp_path).messages == 9
+
+
+async def test_an_open_log_is_salvaged_and_shows_its_gap(used, folder, tmp_path):
+    keys = sorted(blank_first_leaf(folder))
+    damaged = (folder / "data.mdb").stat().st_ino
+    channel, first = message_key.unpack(keys[0])
+    log = open_log(folder)
+    try:
+        assert (await log.inspect()).is_broken
+        await log.salvage(tmp_path / "originals", 5_000)
+        assert (tmp_path / "originals/messages/data.mdb").stat().st_ino == damaged
+        await log.compact(0)
+        assert log.gaps(channel) == [(first, message_key.unpack(keys[-1])[1])]
+        assert log.is_lost(channel, first)
+        assert log.last_row() == 5_000
+        survivor = decode_record((await log.page(channel, 1, after=0))[0]).id
+        await commit(log, LogEntry(EntryKind.DELETE, channel, survivor))
+        assert not log.is_lost(channel, survivor)
+        assert (await log.inspect()).problems == [
+            f"Messages that are missing because of damaged pages: {len(keys)}."
+        ]
+    finally:
+        await log.close()
+    assert has_unrepaired_gaps(folder / "data.mdb")
+    assert salvage(folder, is_repair=True).gaps.missing == len(keys)
+    assert not has_unrepaired_gaps(folder / "data.mdb")
+
+
+@pytest.mark.parametrize("kind", ["truncate", "delete", "noise", "unreadable"])
+async def test_tombstones_catch_up_with_the_journal(used, folder, kind):
+    deleted = [each.key for each in tombstones.read_tombstones(folder) if each.kind == 2]
+    damage_file(folder / "tombstones", kind, page=0)
+    await open_log(folder).close()
+    history = History(folder)
+    assert all(map(history.is_deleted, deleted)) == history.is_complete_after(0)
+    assert kind == "noise" or history.is_complete_after(0)
+
+
+async def test_trimmed_tombstones_prove_nothing_about_older_backups(folder, monkeypatch):
+    monkeypatch.setattr(tombstones, "MAX_FILE_BYTES", 1024)
+    await open_log(folder).close()
+    history = History(folder)
+    assert (folder / "tombstones").stat().st_size == 512
+    assert not history.is_complete_after(100)
+    assert history.is_complete_after(history.last_row - 1)
