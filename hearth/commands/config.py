@@ -25,13 +25,15 @@ from hearth.util.containers import container_networks, in_container
 from hearth.util.tcp_ports import ALLOW_LOW_PORTS
 
 
-def load_config(config: Path | None, data: str | None, listen: str | None = None) -> Config:
+def load_config(
+    config: Path | None, data: str | None, listen: str | None = None, *, skip_damaged: bool = False
+) -> Config:
     """Load the configuration with command-line overrides. Exit if it is invalid."""
     warnings: list[str] = []
     explicit = load_explicit_values(config, data, listen, warnings.append)
     names = frozenset(f"{section}.{key}" for section, table in explicit.items() for key in table)
     try:
-        values = apply_setup_choice(explicit)
+        values = apply_setup_choice(explicit, skip_damaged=skip_damaged)
         apply_image_defaults(values)
         loaded = build_config(values)
     except ConfigError as error:

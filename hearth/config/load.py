@@ -163,12 +163,24 @@ def _clean_public_url(typed: str, warn: Warn, *, keep_spelling: bool) -> str:
     return canonical
 
 
-def apply_setup_choice(values: ConfigValues) -> ConfigValues:
+def apply_setup_choice(values: ConfigValues, *, skip_damaged: bool = False) -> ConfigValues:
     """Merge in the values that the setup page has stored. Raises ConfigError."""
     file = derived.get_data_dir(values) / derived.SETUP_CHOICE_FILE
-    if derived.uses_setup_choice(values) and os.path.exists(file):
+    if not derived.uses_setup_choice(values) or not os.path.exists(file):
+        return values
+    if not _is_damaged(file):
         derived.merge_setup_choice(values, read_values(file, {}))
+    elif not skip_damaged:
+        raise ConfigError(f"{file} is damaged. Correct it, or run `hearth admin repair`.")
     return values
+
+
+def _is_damaged(file: Path) -> bool:
+    try:
+        _read_toml(file)
+    except ConfigError:
+        return os.access(file, os.R_OK)
+    return False
 
 
 def build_config(values: ConfigValues) -> Config:

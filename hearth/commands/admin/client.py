@@ -86,8 +86,8 @@ class AdminClient:
 
     @cached_property
     def config(self) -> Config:
-        """The configuration, loaded on first use."""
-        return load_config(self.config_file, self.data)
+        """The configuration, loaded on first use. A damaged setup file must not block a repair."""
+        return load_config(self.config_file, self.data, skip_damaged=True)
 
     def call(
         self, operation: str, body: dict[str, Any] | None = None, **params: int

@@ -21,6 +21,7 @@ from msgspec.structs import replace
 
 from hearth.core.backups.manifest import BLOBS_DIR, KEY_FILE, MESSAGES_FILE, METADATA_FILE
 from hearth.core.operator.models import OperatorLogEntry
+from hearth.core.ports.errors import StorageOpenError
 from hearth.store.backups.carry_over import (
     carry_deletions,
     carry_operator_log,
@@ -210,6 +211,11 @@ def finish(data: Path) -> None:
     """Complete a committed swap. The caller holds the lock. Idempotent."""
     stage = data / RESTORE_DIR
     if (plan := read_plan(stage / PLAN_FILE)) is None:
+        if (stage / PLAN_FILE).exists():
+            raise StorageOpenError(
+                f"{stage / PLAN_FILE} is damaged, so the interrupted restore cannot continue."
+                " Restore the backup into an empty directory with `hearth backups restore`."
+            )
         return
     if (stage / _OLD_DIR).exists():
         # The snapshot of the last upgrade belongs to the old data.

@@ -8,8 +8,10 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from click import ClickException
 
 from hearth.commands.admin.client import AdminClient
+from hearth.commands.config import load_config
 from hearth.commands.repair_backup import fetch_backup
 from hearth.config import Config, ServerConfig
 from hearth.core.ports.errors import StorageOpenError
@@ -18,6 +20,7 @@ from hearth.server.bootstrap import open_runtime
 from hearth.store.backups.restore import read_manifest
 from hearth.store.files.bucket import blob_key
 from hearth.store.repair.files import RepairReport, repair_files
+from tests.support.cli import hearth
 from tests.support.contract.repository import BackupEnv, flip
 from tests.support.file_damage import KINDS, damage_file
 
@@ -176,3 +179,24 @@ async def test_a_download_needs_no_metadata_but_the_same_server(site: BackupEnv)
     async with open_runtime(config_of(site.root / "other")):
         with pytest.raises(StorageOpenError, match="another server"):
             await fetch(site, data=site.root / "other")
+
+
+async def test_the_command_repairs_from_an_encrypted_backup(tmp_path: Path) -> None:
+    data = tmp_path / "data"
+    async with open_runtime(config_of(data)) as runtime:
+        site = BackupEnv(runtime, tmp_path)
+        (data / "tls").mkdir()
+        (data / "tls/setup.toml").write_text('[http]\npublic_url = "https://home.lan"\n')
+        paths = upload(data, await site.add()), data / "tls/setup.toml", data / "key"
+        site.change(test_days=0)
+        await site.good_night(0)
+    contents = [path.read_bytes() for path in paths]
+    for seed, path in enumerate((*paths, data / "key.spare")):
+        damage_file(path, "noise", seed)
+    with pytest.raises(ClickException, match="hearth admin repair"):
+        load_config(None, str(data))
+    (tmp_path / "private").write_text(site.key)
+    options = "--data", data, "--key", tmp_path / "private", "--place", site.folder
+    done = await asyncio.to_thread(hearth, "admin", "repair", *options)
+    assert done.returncode == 0, done
+    assert [path.read_bytes() for path in paths] == contents

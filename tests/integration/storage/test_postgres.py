@@ -12,8 +12,11 @@ from typing import Any
 
 import pytest
 
+from hearth.core.ports.errors import StorageOpenError
+from hearth.store.repair.storage_ids import repair_storage_ids
 from hearth.store.sql import postgres_claim, postgres_connection
 from tests.support.cli import hearth
+from tests.support.file_damage import damage_file
 from tests.support.harness import Client, Server, poll_until, reserve_port, wait_until
 from tests.support.services import postgres
 
@@ -208,6 +211,11 @@ def test_a_database_that_cannot_be_used_stops_the_start(
     weak = database.create().replace("hearth:secret", "guest:secret")
     assert "GRANT CREATE, USAGE ON SCHEMA public TO" in refusal(new, weak)
     assert not (new / "metadata.postgresql").exists()
+    with pytest.raises(StorageOpenError, match="another server's"):
+        repair_storage_ids(new, own, None, dry_run=False)
+    damage_file(server.data / "metadata.postgresql", "noise")
+    assert "hearth admin repair" in refusal(server.data, own)
+    assert repair_storage_ids(server.data, own, None, dry_run=False).lines
     database.run(
         "UPDATE _sqlite_migrations SET name = '9999_later' WHERE id = 1", own.rpartition("/")[2]
     )
