@@ -30,7 +30,7 @@ from hearth.core.ports.errors import StorageFullError
 from hearth.store.search import tables
 from hearth.store.search.integrity import is_damage
 from hearth.store.sql.database import Database, SqlConnection
-from hearth.store.sql.sqlite import SqliteEngine, compact_sqlite
+from hearth.store.sql.sqlite import SqliteConnection, SqliteEngine, compact_sqlite
 from hearth.store.suspicion import report_suspicion
 
 if TYPE_CHECKING:
@@ -407,12 +407,13 @@ class FtsIndex:
         def is_intact(connection: SqlConnection) -> bool:
             tables.read_progress(connection)
             counts = "SELECT (SELECT count(*) FROM documents) = (SELECT documents FROM state)"
-            return not connection.check_integrity() and connection.one(counts) == (1,)
+            verdict = connection.one("PRAGMA integrity_check(1)")
+            return verdict == ("ok",) and connection.one(counts) == (1,)
 
         with suppress(IndexDamagedError):
-            if await self._read(is_intact):
+            if await _run_interruptibly(self._read, is_intact):
                 with suppress(StorageFullError):
-                    await self._write(lambda c: c.execute(_CHECK_POSTINGS_SQL))
+                    await _run_interruptibly(self._write, lambda c: c.execute(_CHECK_POSTINGS_SQL))
                 return []
         await self._discard()
         return [f"{name} was damaged. The server rebuilds it by itself."]
@@ -425,6 +426,27 @@ class FtsIndex:
         async with self._file_lock:
             if self._database is not None:
                 await self._database.close()
+
+
+async def _run_interruptibly(
+    run: Callable[[Callable[[SqlConnection], T]], Awaitable[T]], work: Callable[[SqlConnection], T]
+) -> T:
+    """Pass `work` to `run`. A cancellation ends its statement, which would delay a shutdown."""
+    running: list[SqliteConnection] = []
+
+    def track(connection: SqlConnection) -> T:
+        assert isinstance(connection, SqliteConnection)
+        running.append(connection)
+        try:
+            return work(connection)
+        finally:
+            running.clear()
+
+    try:
+        return await run(track)
+    finally:
+        for connection in running:
+            connection.interrupt()
 
 
 def _open_database(path: Path | None) -> Database:

@@ -89,6 +89,10 @@ class SqliteConnection:
         """Call `work` after every few hundred steps of a statement."""
         self._raw.set_progress_handler(work, 300)
 
+    def interrupt(self) -> None:
+        """End the running statement. Any thread may call this."""
+        self._raw.interrupt()
+
     def execute(self, sql: str, parameters: Sequence[Value] = ()) -> None:
         self._raw.execute(sql, parameters)
 
