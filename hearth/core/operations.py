@@ -62,12 +62,19 @@ class Created(Struct, gc=False):
     """Marks the result of an operation with `creates` as a new object."""
 
 
+class PageWithGaps(list[Any]):
+    """A page of a channel that has lost messages. `gaps` becomes the header `X-Hearth-Gaps`."""
+
+    gaps = ""
+
+
 class OperationResult(Struct, gc=False):
     """The result of a call, and the state of the caller's rate limit, if there is one."""
 
     value: Any
     limit: RateLimitStatus | None = None
     created: bool = False
+    gaps: str = ""
 
 
 class RawBody(Struct):

@@ -37,6 +37,7 @@ from hearth.core.operations import (
     Handler,
     Operation,
     OperationResult,
+    PageWithGaps,
     Principal,
     operation_of,
 )
@@ -278,7 +279,12 @@ async def _dispatch_in_leader(call: _Call, read: RequestReader | None) -> Operat
     except ApiError as exc:
         exc.rate_limit = rate_limit
         raise
-    return OperationResult(value, rate_limit, isinstance(value, Created))
+    return _wrap_result(value, rate_limit)
+
+
+def _wrap_result(value: object, rate_limit: RateLimitStatus | None) -> OperationResult:
+    gaps = value.gaps if isinstance(value, PageWithGaps) else ""
+    return OperationResult(value, rate_limit, isinstance(value, Created), gaps)
 
 
 def _charge(call: _Call, aggregate: Aggregate) -> RateLimitStatus | None:
@@ -407,7 +413,7 @@ async def _run_on_replica(call: _Call, leader: RpcClient) -> OperationResult | N
     if replica is None or replica.version == UNCONFIRMED:
         return None
     try:
-        return OperationResult(await _run(call, replica, None), rate_limit)
+        return _wrap_result(await _run(call, replica, None), rate_limit)
     except (LeaderChangedError, DatabaseUnavailableError):
         return None  # The leader may still be able to reach the database.
     except ApiError as exc:

@@ -63,6 +63,7 @@ class _RpcResponse(Struct, array_like=True):
     refused: tuple[str, dict[str, Any], dict[str, str]] | None
     created: bool = False
     missing: int = 0
+    gaps: str = ""
 
 
 _encode = msgspec.msgpack.encode
@@ -132,7 +133,9 @@ async def handle_call(
     except ApiError as exc:
         return encode_error(exc)
     return _encode(
-        _RpcResponse(msgspec.json.encode(result.value), result.limit, None, result.created)
+        _RpcResponse(
+            msgspec.json.encode(result.value), result.limit, None, result.created, gaps=result.gaps
+        )
     )
 
 
@@ -169,7 +172,7 @@ def decode_result(name: str, frame: bytes) -> OperationResult:
         value = None
     elif not operation.path or operation.returns in (FileDownload, PngImage, str):
         value = msgspec.json.decode(value, type=operation.returns)
-    return OperationResult(value, response.limit, response.created)
+    return OperationResult(value, response.limit, response.created, response.gaps)
 
 
 def encode_snapshot(

@@ -1,6 +1,7 @@
 """Reading a channel's message history."""
 
 import asyncio
+from collections.abc import Sequence
 
 from hearth.actions.messages.render import (
     await_authorized,
@@ -9,10 +10,13 @@ from hearth.actions.messages.render import (
     render_messages,
 )
 from hearth.core.messages.models import MessageObject, MessagesQuery
-from hearth.core.operations import operation
+from hearth.core.operations import PageWithGaps, operation
 from hearth.core.permissions import P
 from hearth.core.rate_limits import Rate
 from hearth.runtime.scopes import MessageScope
+
+MAX_GAPS = 32
+"""Proxies limit the size of headers, so a response names only the nearest gaps."""
 
 
 @operation("GET", "/channels/{channel_id}/messages", rate=Rate(50, per=5), anywhere=True)
@@ -33,7 +37,17 @@ async def list_messages(scope: MessageScope, query: MessagesQuery) -> list[Messa
         records = await log.page(channel_id, limit, before=before, after=query.after)
     messages = decode_messages(records)
     newest = query.around is None and query.before is None and query.after is None
-    return await render_messages(scope, messages, cold=not newest)
+    rendered = await render_messages(scope, messages, cold=not newest)
+    if not (gaps := log.gaps(channel_id)):
+        return rendered
+    page = PageWithGaps(rendered)
+    page.gaps = _format_gaps(gaps, messages[len(messages) // 2].id if messages else 0)
+    return page
+
+
+def _format_gaps(gaps: Sequence[tuple[int, int]], near_id: int) -> str:
+    nearest = sorted(gaps, key=lambda gap: abs(gap[0] - near_id))[:MAX_GAPS]
+    return ",".join(f"{first}-{last}" for first, last in sorted(nearest))
 
 
 @operation(

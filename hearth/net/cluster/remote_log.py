@@ -55,6 +55,10 @@ class RemoteLog(ChannelHeadCache):
     def close_aggregate(self, aggregate_id: int) -> None:
         """Do nothing: `prune` drops the heads."""
 
+    def gaps(self, channel_id: int) -> Sequence[tuple[int, int]]:
+        """Return nothing: a cluster's messages are in Cassandra, which has replicas."""
+        return ()
+
     async def load_heads(self, channel_ids: Collection[int]) -> None:
         """Learn the heads of channels that no snapshot has."""
         before = {channel_id: self._get(channel_id) for channel_id in channel_ids}

@@ -176,6 +176,8 @@ class RestApi:
         headers = rate_limit_headers(limit, self._runtime.clock.wall())
         if operation.status == 204 or result.value is None:
             return ApiResponse(204, b"", headers)
+        if result.gaps:
+            headers += f"X-Hearth-Gaps: {result.gaps}\r\n"
         body = encode(result.value)
         if route.version < 8:
             body = versions.downgrade_response(route.version, body)

@@ -77,6 +77,8 @@ export interface Options {
   changeId?: string;
   /** Called before each attempt, which it can prevent by aborting `signal`. */
   beforeAttempt?: () => void;
+  /** Receives the headers of a successful response. */
+  onHeaders?: (headers: Headers) => void;
   /** Called when the server asks to wait for so many seconds, with its reason. */
   limited?: (seconds: number, why: Refusal) => void;
 }
@@ -158,7 +160,10 @@ export async function request<T = unknown>(method: string, path: string, options
       if (setsState && attempts > 0 && !isSettled) abandonChange(changeId);
     }
     if (reply.status < 500) answered();
-    if (reply.ok) return data as T;
+    if (reply.ok) {
+      options.onHeaders?.(reply.headers);
+      return data as T;
+    }
     const refusal = refusalOf(reply.status, data);
     if (reply.status === 429 && waits < MOST_WAITS) {
       const wait = (data as { retry_after?: number }).retry_after ?? 1;

@@ -113,6 +113,7 @@ export const messages = texts("messages", {
     old: "You're viewing older messages",
     toLatest: "Jump to present",
     gap: "Some messages below may be missing until you reconnect.",
+    lost: "Some messages may be missing here because of a storage problem.",
     newerMissing: "Newer messages will load when you reconnect.",
     offline: "Earlier messages will load when you reconnect.",
     noHistory: "You don't have permission to view this channel's message history. New messages will appear here.",

@@ -2,9 +2,10 @@
 import { afterEach, expect, test, vi } from "vitest";
 import type { Message } from "../../core/api/types.ts";
 import { apply } from "../../store/index.ts";
+import { HISTORY_END, placesAfterLoss } from "../../store/messages/losses.ts";
 import { messages, place, stretches } from "../../store/messages/messages.ts";
 import { reads } from "../../store/notifications/reads.ts";
-import { around, open, unread } from "./messages.ts";
+import { around, open, present, unread } from "./messages.ts";
 
 afterEach(() => vi.unstubAllGlobals());
 
@@ -65,4 +66,20 @@ test.each([["MESSAGE_CREATE", "10"], ["MESSAGE_UPDATE", "11"]])("%s is not lost 
   }));
   await open(channel_id);
   expect(messages[message.id]?.content).toBe("new");
+});
+
+test.each([
+  ["between two messages", ["900", "300"], "301-899", ["900"]],
+  ["at both ends", ["900", "300"], "0-299,901-18446744073709551615", ["300", HISTORY_END]],
+  ["of a whole channel", [], "0-18446744073709551615", [HISTORY_END]],
+  ["above the loaded part", Array.from({ length: 50 }, (_, n) => String(900 - n)), "10-20", []],
+])("a loss %s has its place until it is repaired", async (_, ids, ranges, expected) => {
+  const channelId = String(1000 + ranges.length);
+  const found = ids.map((id) => ({ id, channel_id: channelId, author: { id: "1" }, mentions: [] }));
+  vi.stubGlobal("fetch", async () => Response.json(found, { headers: { "X-Hearth-Gaps": ranges } }));
+  await present(channelId);
+  expect(placesAfterLoss(channelId)).toEqual(expected);
+  vi.stubGlobal("fetch", async () => Response.json(found));
+  await present(channelId);
+  expect(placesAfterLoss(channelId)).toEqual([]);
 });

@@ -8,6 +8,7 @@ import { type Channel, type Emoji, type Id, isWebhook, type Message, MessageFlag
 import { channels, isLive, noteThreads } from "../../store/guilds/channels.ts";
 import { guilds, memberOf } from "../../store/guilds/guilds.ts";
 import { apply } from "../../store/index.ts";
+import { noteLosses } from "../../store/messages/losses.ts";
 import { messages, moment, place, reactAtOnce, type Stretch, stretches } from "../../store/messages/messages.ts";
 import { lastRead, names, noteRead, reads } from "../../store/notifications/reads.ts";
 import { recordReaction } from "../../store/messages/reactions/frequent.ts";
@@ -37,7 +38,8 @@ function once(key: string, work: () => Promise<void>): Promise<void> {
 }
 
 async function page(channelId: Id, query: Record<string, string | number>): Promise<Message[]> {
-  const found = await request<Message[]>("GET", `/channels/${channelId}/messages`, { query: { limit: PAGE, ...query } });
+  const onHeaders = (headers: Headers) => noteLosses(channelId, headers.get("X-Hearth-Gaps"));
+  const found = await request<Message[]>("GET", `/channels/${channelId}/messages`, { query: { limit: PAGE, ...query }, onHeaders });
   meet(channels[channelId]?.guild_id, found);
   return found;
 }

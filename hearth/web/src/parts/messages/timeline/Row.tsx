@@ -14,6 +14,8 @@ export function Row(props: {
   place: Place | undefined;
   /** Whether messages may be missing from this row on. */
   afterGap: boolean;
+  /** Whether the server may have lost messages just before this row. */
+  afterLoss: boolean;
   marked: boolean;
   /** Whether Tab reaches this row. */
   last: boolean;
@@ -21,8 +23,8 @@ export function Row(props: {
   onJump: (messageId: string) => void;
 }): JSX.Element {
   const { key } = props;
-  const head = () => props.afterGap || (props.place?.head ?? true);
-  const marks = createMemo(() => Boolean(props.afterGap || props.place?.fresh || props.place?.day));
+  const head = () => props.afterGap || props.afterLoss || (props.place?.head ?? true);
+  const marks = createMemo(() => Boolean(props.afterGap || props.afterLoss || props.place?.fresh || props.place?.day));
   const one = key.startsWith("~") ? (
     <Pending nonce={key.slice(1)} channelId={props.channel.id} head={head()} reachable={props.last} onFocus={props.onFocus} />
   ) : (
@@ -38,16 +40,19 @@ export function Row(props: {
   );
   return (
     <div class={styles.row} classList={{ [styles.head as string]: head() }} data-key={key}>
-      {marks() ? <Marks place={props.place} afterGap={props.afterGap} /> : null}
+      {marks() ? <Marks place={props.place} afterGap={props.afterGap} afterLoss={props.afterLoss} /> : null}
       {one}
     </div>
   );
 }
 
 /** The lines above a message: a gap, the date, and the mark "New". */
-function Marks(props: { place: Place | undefined; afterGap: boolean }): JSX.Element {
+function Marks(props: { place: Place | undefined; afterGap: boolean; afterLoss: boolean }): JSX.Element {
   return (
     <>
+      <Show when={props.afterLoss}>
+        <p class={styles.note}>{messages.timeline.lost}</p>
+      </Show>
       <Show when={props.afterGap}>
         <p class={styles.note}>{messages.timeline.gap}</p>
       </Show>

@@ -5,6 +5,7 @@ import type { Channel } from "../../../core/api/types.ts";
 import { common } from "../../../i18n/common.ts";
 import { messages as texts } from "../../../i18n/messages.ts";
 import { interacting } from "../../../store/messages/ephemeral.ts";
+import { HISTORY_END, placesAfterLoss } from "../../../store/messages/losses.ts";
 import { stretches } from "../../../store/messages/messages.ts";
 import { seemsConnected } from "../../../store/users/session.ts";
 import { Button } from "../../../ui/Button.tsx";
@@ -57,6 +58,7 @@ export function Timeline(props: { channel: Channel; name: string }): JSX.Element
   const isStop = createSelector(() => visit().stop());
   const isMarked = createSelector(() => visit().marked());
   const isAfterGap = createSelector(() => visit().afterGap());
+  const afterLoss = createMemo(() => placesAfterLoss(id));
   const release = () => visit().release();
 
   const allRows = createMemo(
@@ -68,6 +70,7 @@ export function Timeline(props: { channel: Channel; name: string }): JSX.Element
           channel={props.channel}
           place={at()}
           afterGap={isAfterGap(key)}
+          afterLoss={afterLoss().includes(key)}
           marked={isMarked(key)}
           last={isStop(key)}
           onFocus={() => visit().setActive(key)}
@@ -123,6 +126,9 @@ export function Timeline(props: { channel: Channel; name: string }): JSX.Element
           >
             {visible()}
           </div>
+          <Show when={afterLoss().includes(HISTORY_END)}>
+            <p class={styles.note}>{texts.timeline.lost}</p>
+          </Show>
           <Show when={!seemsConnected() && stretch() && !stretch()?.gapAfter && visit().endsEarly()}>
             <p class={styles.note}>{texts.timeline.newerMissing}</p>
           </Show>
