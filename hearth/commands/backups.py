@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, BinaryIO, TypeVar
 import click
 import msgspec
 
-from hearth.commands.admin.backups import lock_empty_directory, print_restore_result
+from hearth.commands.admin.backups import DAMAGED_BACKUP, lock_empty_directory, print_restore_result
 from hearth.commands.admin.client import AdminClient, setup_command
 from hearth.commands.admin.stored_settings import load_stored_settings
 from hearth.commands.config import report_errors, require_data
@@ -158,6 +158,8 @@ def test(
             return chosen, result
 
         chosen, result = with_repository(config, Path(work), verify, retry=True)
+    if result.known_damage and not result.faults:
+        result.faults.append(f"Damaged on the server before the backup: {result.known_damage}.")
     value = {"name": chosen, "counts": msgspec.to_builtins(result.counts), "faults": result.faults}
     if result.faults or result.counts is None:
         operator.show(value, *result.faults)
@@ -171,7 +173,7 @@ def test(
 @click.argument("name", required=False)
 @click.option("--key", type=click.File("rb"), metavar="FILE", required=True, help=_KEY_HELP)
 @_destination_option
-@click.option("--without-damaged", is_flag=True, help="Skip damaged files, and list them.")
+@click.option("--without-damaged", is_flag=True, help="Restore despite damage, and list it.")
 @newer_option
 @revive_option
 @setup_command
@@ -235,7 +237,9 @@ def _restore(
     from hearth.store.backups.errors import is_resumable
     from hearth.store.backups.restore import (
         RestoreResult,
+        examine_stores,
         finalize_restore,
+        require_undamaged,
         select_newer,
         staging_directory,
     )
@@ -250,6 +254,9 @@ def _restore(
             nonlocal newer
             chosen = await select_backup(repository, name, keys)
             manifest = await fetch_stores(repository, chosen, stage, keys, copier)
+            manifest = examine_stores(stage, manifest)
+            if not without_damaged:
+                require_undamaged(manifest)
             newer = select_newer(stage, manifest, newer, required=require_newer)
             needed = manifest.counts.blob_bytes - fetched_bytes(stage) + storage.reserve_bytes
             if free_bytes(stage) < needed:
@@ -275,6 +282,8 @@ def _restore(
         lost=manifest.lost,
         kept_deleted=deleted,
         retention=retention,
+        damaged_stores=manifest.damaged_stores,
+        missing_messages=manifest.missing_messages,
     )
 
 
@@ -374,13 +383,16 @@ def _run_backup(operator: AdminClient, *, test: bool, take_over: bool) -> None:
             f" ({format_size(report.sent_bytes)}).",
         ]
         if record.damaged:
-            lines.append(f"Damaged on the server: {record.damaged}. Run: hearth admin check")
-        if record.is_verified:
+            lines.append(f"Damaged on the server: {record.damaged}.")
+        elif record.is_verified:
             lines.append("It was restored from the destination and verified. All is well.")
         lines += [f"{name} was pruned." for name in report.removed]
     operator.show(value, *lines)
     problems = filter(None, (report.backup_trouble, report.test_trouble, report.place_trouble))
-    if messages := [f"{problem.text} {problem.remedy}" for problem in problems]:
+    messages = [f"{problem.text} {problem.remedy}" for problem in problems]
+    if record is not None and record.damaged:
+        messages.append(DAMAGED_BACKUP)
+    if messages:
         raise click.ClickException(escape_and_indent("\n".join(messages)))
 
 

@@ -20,6 +20,8 @@ FLUSH_BYTES = 32 << 20
 DAMAGE_ERRNOS = frozenset({errno.EIO, errno.EBADMSG, 117})
 """How reads report a bad block. ext4 and XFS use the last two (117 is EUCLEAN) for bad inodes."""
 
+_BLOCK_BYTES = 4096
+
 
 class FileCopier:
     """Writes owner-only files under `folder`.
@@ -86,6 +88,27 @@ def read_chunks(path: Path) -> Iterator[bytes]:
     with path.open("rb", buffering=0) as file:
         while chunk := file.read(CHUNK_BYTES):
             yield chunk
+
+
+def read_surviving_chunks(path: Path, start: int = 0, end: int | None = None) -> Iterator[bytes]:
+    """Yield a range of a file, with zeros for the blocks that cannot be read."""
+    with path.open("rb", buffering=0) as file:
+        size = os.fstat(file.fileno()).st_size if end is None else end
+        for offset in range(start, size, CHUNK_BYTES):
+            yield _read_surviving(file.fileno(), offset, min(offset + CHUNK_BYTES, size))
+
+
+def _read_surviving(descriptor: int, start: int, end: int) -> bytes:
+    try:
+        data = os.pread(descriptor, end - start, start)
+    except OSError as error:
+        if error.errno not in DAMAGE_ERRNOS:
+            raise
+        data = b""
+    if len(data) == end - start or end - start <= _BLOCK_BYTES:
+        return data.ljust(end - start, b"\0")
+    blocks = range(start, end, _BLOCK_BYTES)
+    return b"".join(_read_surviving(descriptor, at, min(at + _BLOCK_BYTES, end)) for at in blocks)
 
 
 def read_or_empty(path: Path) -> bytes:

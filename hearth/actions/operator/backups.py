@@ -31,6 +31,9 @@ class CreatedBackup(Struct):
     damaged_messages: tuple[str, ...]
     replaced_messages: tuple[str, ...]
     bucket: str = ""
+    damaged_stores: tuple[str, ...] = ()
+    missing_messages: int = 0
+    is_damaged: bool = False
 
 
 class BackupSendForm(Struct):
@@ -79,4 +82,7 @@ async def create_backup(scope: OperatorScope, body: BackupCreateForm) -> Created
         manifest.damaged_messages,
         manifest.replaced_messages,
         manifest.bucket,
+        manifest.damaged_stores,
+        manifest.missing_messages,
+        manifest.count_damage() > 0,
     )

@@ -2,7 +2,7 @@
 
 import os
 import shutil
-from collections.abc import Generator
+from collections.abc import Generator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -16,11 +16,16 @@ from hearth.commands.file_ownership import preserve_ownership
 from hearth.commands.formatting import format_size, pluralize
 from hearth.commands.restore_options import find_newer_data, newer_option, revive_option
 from hearth.config import Config
+from hearth.core.backups.manifest import REPAIR_HINT
 from hearth.store.lock import lock_directory
 
 if TYPE_CHECKING:
     from hearth.store.backups.restore import RestoreResult
     from hearth.store.files.bucket import S3Bucket
+
+DAMAGED_BACKUP = (
+    f"The backup was made, but the server's data is damaged. Keep your older backups. {REPAIR_HINT}"
+)
 
 
 @click.command()
@@ -64,7 +69,18 @@ def backup(operator: AdminClient, directory: Path, previous: Path | None) -> Non
     ]
     if result["bucket"]:
         lines.insert(1, f"The files stay in {result['bucket']}. The backup only lists them.")
+    # A server of an earlier version omits these fields.
+    lines += _describe_stores(result.get("damaged_stores", ()), result.get("missing_messages", 0))
     operator.show(result, *lines)
+    if result.get("is_damaged"):
+        raise click.ClickException(DAMAGED_BACKUP)
+
+
+def _describe_stores(damaged: Sequence[str], missing_messages: int) -> list[str]:
+    lines = [f"{name} is damaged in the backup." for name in damaged]
+    if missing_messages:
+        lines.append("The backup lacks the part of the message log that damage had destroyed.")
+    return lines
 
 
 @click.command()
@@ -72,7 +88,7 @@ def backup(operator: AdminClient, directory: Path, previous: Path | None) -> Non
 @click.option(
     "--data", help="Empty or new directory for the data. Default: the server's data directory."
 )
-@click.option("--without-damaged", is_flag=True, help="Skip damaged files, and list them.")
+@click.option("--without-damaged", is_flag=True, help="Restore despite damage, and list it.")
 @newer_option
 @revive_option
 @setup_command
@@ -120,6 +136,8 @@ def print_restore_result(
         *_describe_file_location(config, result.bucket),
         *(f"Message {message} is damaged in the backup." for message in result.damaged_messages),
     ]
+    if damage := _describe_stores(result.damaged_stores, result.missing_messages):
+        lines += [*damage, "Run `hearth admin repair` before you start the server."]
     if result.kept_deleted is None:
         lines.append(
             "No newer data was found for this server, so accounts deleted after the backup are"

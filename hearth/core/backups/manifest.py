@@ -14,6 +14,8 @@ METADATA_FILE, MESSAGES_FILE, KEY_FILE = "metadata.db", "messages/data.mdb", "ke
 BLOBS_DIR, BLOB_LIST_FILE = "blobs", "blobs.list"
 """The directory of uploaded files, and their index: sorted lines of hash and size."""
 
+REPAIR_HINT = "Stop the server, and run `hearth admin repair`."
+
 
 class BackupError(Exception):
     """The backup failed, and nothing was left behind. The message is for the operator."""
@@ -47,6 +49,10 @@ class BackupManifest(Struct, frozen=True, kw_only=True):
     previous backup. Likewise, `damaged_messages` were copied as they are, and `replaced_messages`
     were recovered. Messages are identified as `CHANNEL/MESSAGE`.
 
+    `damaged_stores` names the files that were copied with their damage. The log lacks at least
+    `missing_messages` that an older backup may have. `written_off` are the `lost` blobs that a
+    repair has given up on, which no longer count as damage.
+
     If the backup only lists its blobs, `bucket` says where they are, such as `s3://bucket/prefix`.
     """
 
@@ -61,6 +67,14 @@ class BackupManifest(Struct, frozen=True, kw_only=True):
     damaged_messages: tuple[str, ...] = ()
     replaced_messages: tuple[str, ...] = ()
     bucket: str = ""
+    damaged_stores: tuple[str, ...] = ()
+    missing_messages: int = 0
+    written_off: tuple[str, ...] = ()
+
+    def count_damage(self) -> int:
+        """Return how many stores, messages and uploads are damaged or missing."""
+        messages = len(self.damaged_messages) + self.missing_messages
+        return len(self.damaged_stores) + messages + len({*self.lost} - {*self.written_off})
 
 
 class BackupWriter(Protocol):

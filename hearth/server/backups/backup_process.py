@@ -17,7 +17,7 @@ from pathlib import Path
 import msgspec
 from msgspec.structs import replace
 
-from hearth.core.backups.manifest import KEY_FILE
+from hearth.core.backups.manifest import KEY_FILE, REPAIR_HINT
 from hearth.core.backups.retention import (
     BackupRecord,
     RetentionPolicy,
@@ -35,8 +35,10 @@ from hearth.store.backups.repository import ARCHIVE_SUFFIX, BackupRepository, ba
 from hearth.store.backups.restore import read_manifest
 from hearth.store.backups.upload import BackupUploader
 from hearth.store.files.bucket import S3Bucket
-from hearth.store.filesystem import FileCopier, digest_file, make_private_dirs
+from hearth.store.filesystem import FileCopier, digest_file, make_private_dirs, read_or_empty
+from hearth.store.repair.identity import try_read
 from hearth.store.retry import Retrier
+from hearth.store.secret_key import SPARE_KEY_FILE, find_secret_key, read_fingerprint
 from hearth.util.parent_process import init_child
 from hearth.util.shared_uplink import SharedUplink
 from hearth.util.socket_pacing import ANY_PORT, SocketPacer
@@ -83,6 +85,16 @@ def _require_outside_data_dir(request: BackupRequest) -> None:
         )
 
 
+def _read_key(request: BackupRequest) -> bytes:
+    """Return the server's key. With a damaged one, the destination would look like another's."""
+    data, fingerprint = request.data, 0
+    if read_or_empty(data / KEY_FILE) != read_or_empty(data / SPARE_KEY_FILE):
+        fingerprint = try_read(data, request.storage.metadata, read_fingerprint) or 0
+    if (key := find_secret_key(data, fingerprint)) is None:
+        raise RepositoryError(f"{data / KEY_FILE} is damaged or missing.", REPAIR_HINT)
+    return key
+
+
 class _BackupRun:
     """The steps of a run, which fill `report`."""
 
@@ -96,7 +108,7 @@ class _BackupRun:
         self._request, self._repository, self._now, self._report = request, repository, now, report
         self._work_dir = request.data / BACKUP_WORK_DIR
         settings = request.settings
-        self._keys = age.FileKeyring((request.data / KEY_FILE).read_bytes(), settings.public_keys)
+        self._keys = age.FileKeyring(_read_key(request), settings.public_keys)
         self._retention = RetentionPolicy(
             settings.keep_days, settings.keep_weeks, settings.keep_months
         )

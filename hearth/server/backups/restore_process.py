@@ -119,15 +119,19 @@ async def _fetch(
             [error_finding(f"{record.name} cannot be fully restored. {faults}", "Try another.")]
         )
     counts = result.counts
+    damaged_messages = result.damaged_messages + result.missing_messages
     if not keep:
         numbers = (
             f"Messages: {counts.messages}. Files: {counts.blobs}."
             f" Accounts, bots and imported authors: {counts.users}."
         )
         findings = [TaskFinding("backups", "ok", f"This key restores {record.name}.", numbers)]
-        if result.damaged_messages:
-            text = f"Messages that were damaged before the backup: {result.damaged_messages}."
+        if damaged_messages:
+            text = f"Messages that were damaged before the backup: {damaged_messages}."
             findings.append(TaskFinding("backups", "warning", text, "They stay hidden."))
+        if result.lost_files:
+            text = f"Files that were lost before the backup: {result.lost_files}."
+            findings.append(TaskFinding("backups", "warning", text, "They stay missing."))
         return RestoreResponse(findings)
     if not operators:
         text = f"{record.name} has no operator left, so nobody could open the console afterwards."
@@ -141,7 +145,7 @@ async def _fetch(
         counts=counts,
         operators=operators,
         damaged_files=len(result.damaged_files) + result.lost_files,
-        damaged_messages=result.damaged_messages,
+        damaged_messages=damaged_messages,
         new_place=bool(request.place),
         has_retention_rules=bool(postpone_retention(folder / METADATA_FILE)),
         other_server=(folder / KEY_FILE).read_bytes() != (request.data / KEY_FILE).read_bytes(),

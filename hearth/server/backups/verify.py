@@ -17,7 +17,7 @@ from hearth.server.bootstrap import open_runtime
 from hearth.store.backups.download import fetch_files, fetch_stores
 from hearth.store.backups.errors import CorruptBackupError, RepositoryError
 from hearth.store.backups.repository import BackupRepository
-from hearth.store.backups.restore import finalize_restore
+from hearth.store.backups.restore import examine_stores, finalize_restore, require_undamaged
 from hearth.store.filesystem import FileCopier, make_private_dirs
 
 
@@ -34,6 +34,9 @@ class VerificationResult(Struct):
     damaged_messages: int = 0
     lost_files: int = 0
     """Files that the server had lost before it made the backup."""
+    missing_messages: int = 0
+    known_damage: int = 0
+    """See `BackupManifest.count_damage`."""
 
 
 async def verify_backup(
@@ -63,6 +66,11 @@ async def verify_backup(
     try:
         manifest = await fetch_stores(repository, name, scratch, keys, copier)
         result.counts, result.lost_files = manifest.counts, len(manifest.lost)
+        manifest = await asyncio.to_thread(examine_stores, scratch, manifest)
+        if manifest.damaged_stores:
+            require_undamaged(manifest)
+        result.missing_messages = manifest.missing_messages
+        result.known_damage = manifest.count_damage()
         intact, damaged = await fetch_files(
             repository, scratch, manifest, file_keys, copier, keep=keep
         )

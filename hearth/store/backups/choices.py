@@ -9,7 +9,7 @@ files of any version.
 import logging
 import sqlite3
 import time
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from contextlib import closing, suppress
 from pathlib import Path
 from typing import NamedTuple
@@ -195,12 +195,12 @@ def descends_from(data: Path, wall: float) -> bool:
 def _read_gaps(data: Path) -> list[tuple[float, float]]:
     try:
         return msgspec.json.decode((data / GAPS_FILE).read_bytes(), type=list[tuple[float, float]])
-    except (OSError, msgspec.DecodeError):
+    except (OSError, ValueError):
         return []
 
 
 def keep_choices(
-    restored: Path, messages: Path, newer: Sequence[str], *, expects_newer: bool = False
+    restored: Path, messages: Path | None, newer: Sequence[str], *, expects_newer: bool = False
 ) -> list[str]:
     """Copy users' choices from `newer` metadata, the newest last, into `restored`.
 
@@ -279,7 +279,7 @@ def _attach(sql: sqlite3.Connection, source: str) -> bool:
 
 
 def _copy_choices(
-    sql: sqlite3.Connection, messages: Path, kept: list[str], lost: list[str]
+    sql: sqlite3.Connection, messages: Path | None, kept: list[str], lost: list[str]
 ) -> None:
     """Add the label of each choice that has changed to `kept` or to `lost`."""
     schema = sql.execute("SELECT name FROM main._sqlite_migrations").fetchall()
@@ -333,17 +333,13 @@ def _copy_rows(sql: sqlite3.Connection, choice: Choice) -> int:
     return sum(sql.execute(statements[step]).rowcount for step in steps)
 
 
-def _erase_again(sql: sqlite3.Connection, messages: Path) -> tuple[int, bool]:
+def _erase_again(sql: sqlite3.Connection, messages: Path | None) -> tuple[int, bool]:
     """Have the server delete erased messages at its start. Return their number, and if it can."""
     if not _columns(sql, "newer", "erased_messages"):
         return 0, True
     rows = sql.execute("SELECT channel_id, id FROM newer.erased_messages")
-    with (
-        lmdb.open(str(messages.parent), readonly=True, lock=False, max_dbs=16) as env,
-        env.begin() as txn,
-    ):
-        table = env.open_db(b"messages", txn=txn, create=False)
-        back = [row for row in rows if txn.get(message_key.pack(*row), db=table) is not None]
+    # A damaged log cannot be asked, and its repair may bring back any of them.
+    back = list(rows) if messages is None else _select_stored(messages, rows)
     if has_outbox := bool(_columns(sql, "main", "outbox")):
         sql.executemany(
             "INSERT OR IGNORE INTO main.outbox (id, partition_id, operation, params, body) VALUES"
@@ -351,6 +347,15 @@ def _erase_again(sql: sqlite3.Connection, messages: Path) -> tuple[int, bool]:
             back,
         )
     return len(back), has_outbox
+
+
+def _select_stored(messages: Path, keys: Iterable[tuple[int, int]]) -> list[tuple[int, int]]:
+    with (
+        lmdb.open(str(messages.parent), readonly=True, lock=False, max_dbs=16) as env,
+        env.begin() as txn,
+    ):
+        table = env.open_db(b"messages", txn=txn, create=False)
+        return [key for key in keys if txn.get(message_key.pack(*key), db=table) is not None]
 
 
 def _count_consequences(sql: sqlite3.Connection, lost: list[str]) -> list[str]:

@@ -4,12 +4,13 @@ import errno
 import heapq
 import os
 from collections.abc import Callable, Iterable, Iterator
+from functools import partial
 from itertools import groupby
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 from hearth.core.backups.manifest import BLOBS_DIR
-from hearth.store.files.scrub import Scrubber, is_intact
+from hearth.store.files.scrub import HASH_PREFIXES, Scrubber, is_intact
 from hearth.store.filesystem import FileCopier, make_private_dirs
 from hearth.store.metadata.queries.assets import referenced_blobs
 from hearth.store.sql.database import SqlConnection
@@ -68,6 +69,11 @@ class DiskFileBackup:
             self.size += size
             yield f"{name} {size}\n".encode()
         self._scrubber.save()
+
+    def list_all(self) -> Iterator[str]:
+        """Yield every stored file, ascending."""
+        for prefix in HASH_PREFIXES:
+            yield from (file.name for file in self._source.list_files(prefix))
 
     def _add_file(self, name: str) -> bool:
         """Add an intact copy as cheaply as possible. Return whether one was found."""
@@ -159,7 +165,8 @@ class BucketFileBackup:
     def __init__(self, bucket: "S3Bucket", checkpoint: Callable[[], None]) -> None:
         from hearth.store.files.bucket import BucketListing
 
-        self._listing = BucketListing(bucket, checkpoint)
+        self._open_listing = partial(BucketListing, bucket, checkpoint)
+        self._listing = self._open_listing()
         self._checkpoint = checkpoint
         self.count = self.size = 0
         self.lost: list[str] = []
@@ -180,6 +187,12 @@ class BucketFileBackup:
             self.count += 1
             self.size += size
             yield f"{name} {size}\n".encode()
+
+    def list_all(self) -> Iterator[str]:
+        """Yield every stored file, ascending."""
+        listing = self._open_listing()
+        for prefix in HASH_PREFIXES:
+            yield from sorted(listing.sizes(prefix))
 
 
 def list_blobs(sql: SqlConnection, more: Iterable[bytes]) -> Iterator[str]:

@@ -45,6 +45,8 @@ _RETRY_DELAYS_S = 1.0, 3.0, 10.0
 class KeyspaceSnapshot:
     """Implements `StoreSnapshot`. Create it on the event loop, and use it in a thread."""
 
+    is_log_sound = True
+
     def __init__(
         self, metadata: SqlMetadataStore, location: KeyspaceLocation, map_size_bytes: int
     ) -> None:

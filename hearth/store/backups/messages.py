@@ -88,8 +88,10 @@ def _is_intact(key: bytes, stored: bytes) -> bool:
 
 
 def _matches_manifest(backup: Path, checkpoint: Callable[[], None]) -> bool:
-    """Return whether the log of a backup has the bytes that its manifest says."""
+    """Return whether the log of a backup has the bytes that its manifest says, and is sound."""
     with suppress(OSError, ValueError, KeyError):
         manifest = msgspec.json.decode((backup / MANIFEST_FILE).read_bytes(), type=BackupManifest)
+        if MESSAGES_FILE in manifest.damaged_stores:
+            return False
         return digest_file(backup / MESSAGES_FILE, checkpoint) == manifest.files[MESSAGES_FILE]
     return False

@@ -6,13 +6,10 @@ The result is a regular backup that `hearth admin restore` can read.
 import logging
 import os
 import re
-import sqlite3
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
-
-import lmdb
 
 from hearth import __version__
 from hearth.core.backups.manifest import (
@@ -28,9 +25,21 @@ from hearth.core.backups.manifest import (
 )
 from hearth.core.ports.errors import StorageOpenError
 from hearth.core.serialization import timestamp
+from hearth.store.backups.damage import (
+    count_messages,
+    count_missing_messages,
+    find_damaged_stores,
+    read_best_key,
+)
 from hearth.store.backups.online import count_rows, write_manifest
 from hearth.store.files.scrub import HASH_PREFIXES
-from hearth.store.filesystem import FileCopier, digest_file, make_private_dirs
+from hearth.store.filesystem import (
+    FileCopier,
+    digest_file,
+    make_private_dirs,
+    read_chunks,
+    read_surviving_chunks,
+)
 from hearth.store.free_space import NO_SPACE_ERRNOS, disk_full_error, free_bytes
 from hearth.store.upgrades.metadata import StoredMetadata, open_immutable, open_writable
 
@@ -106,7 +115,9 @@ def create_offline_backup(
         copier = FileCopier(target, reserve_bytes=reserve_bytes)
         metadata.copy(target / METADATA_FILE, copier.checkpoint)
         if keyspace is None or keyspace.has_first_format():
-            messages = copy_verified(copier, data / MESSAGES_FILE, target / MESSAGES_FILE)
+            messages = copy_verified(
+                copier, data / MESSAGES_FILE, target / MESSAGES_FILE, read_surviving_chunks
+            )
         else:
             with open_writable(target / METADATA_FILE) as sql:
                 keyspace.export((target / MESSAGES_FILE).parent, sql, copier.checkpoint)
@@ -117,7 +128,8 @@ def create_offline_backup(
             for entry in _list_dir(data / "tls")
             if entry.is_file() and not _is_unreadable(entry.path)
         ]
-        for name in (KEY_FILE, *certificates):
+        files[KEY_FILE] = copier.write([read_best_key(data, target)], target / KEY_FILE)
+        for name in certificates:
             make_private_dirs((target / name).parent)
             files[name] = copy_verified(copier, data / name, target / name)
         sizes = link_blobs(copier, data / BLOBS_DIR, target / BLOBS_DIR)
@@ -130,9 +142,11 @@ def create_offline_backup(
             version=__version__,
             made_at=timestamp(int(wall * 1000)),
             schema=tuple(sorted(metadata.schema())),
-            counts=BackupCounts(*_count_contents(target), len(listed), sum(listed.values())),
+            counts=BackupCounts(*count_contents(target), len(listed), sum(listed.values())),
             files=files,
             bucket=bucket,
+            damaged_stores=find_damaged_stores(target),
+            missing_messages=count_missing_messages(target),
         )
         write_manifest(copier, target, manifest)
     except OSError as error:
@@ -142,12 +156,17 @@ def create_offline_backup(
     return manifest
 
 
-def copy_verified(copier: FileCopier, source: Path, target: Path) -> FileDigest:
+def copy_verified(
+    copier: FileCopier,
+    source: Path,
+    target: Path,
+    read: Callable[[Path], Iterator[bytes]] = read_chunks,
+) -> FileDigest:
     """Copy a file, read the copy back from the disk, and return its hash.
 
     Raises `StorageOpenError`.
     """
-    written = copier.copy(source, target)
+    written = copier.write(read(source), target)
     with target.open("rb") as file:
         os.fsync(file.fileno())
         os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
@@ -227,13 +246,7 @@ def _list_dir(path: Path | str) -> list[os.DirEntry[str]]:
         return []
 
 
-def _count_contents(backup: Path) -> tuple[int, int, int, int]:
+def count_contents(backup: Path) -> tuple[int, int, int, int]:
     """Return the numbers of messages, channels, guilds and users. Damage makes them 0."""
-    folder = str((backup / MESSAGES_FILE).parent)
-    try:
-        with lmdb.open(folder, readonly=True, lock=False, max_dbs=16) as env, env.begin() as txn:
-            messages = txn.stat(env.open_db(b"messages", txn=txn, create=False))["entries"]
-        with open_immutable(backup / METADATA_FILE) as sql:
-            return messages, *count_rows(sql)
-    except (lmdb.Error, sqlite3.DatabaseError):
-        return 0, 0, 0, 0
+    with open_immutable(backup / METADATA_FILE) as sql:
+        return count_messages(backup), *count_rows(sql)

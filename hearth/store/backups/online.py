@@ -31,6 +31,7 @@ from hearth.core.backups.manifest import (
     MANIFEST_FILE,
     MESSAGES_FILE,
     METADATA_FILE,
+    REPAIR_HINT,
     BackupCounts,
     BackupError,
     BackupManifest,
@@ -38,21 +39,31 @@ from hearth.core.backups.manifest import (
 )
 from hearth.core.ports.errors import StorageFullError
 from hearth.core.serialization import timestamp
+from hearth.store.backups.damage import (
+    count_messages,
+    count_missing_messages,
+    is_key_intact,
+    is_metadata_intact,
+    read_best_key,
+)
 from hearth.store.backups.files import BucketFileBackup, DiskFileBackup, list_blobs
+from hearth.store.backups.log_view import LogView
 from hearth.store.backups.messages import (
     find_corrupt_messages,
     format_message_key,
     replace_messages,
 )
 from hearth.store.files.scrub import Scrubber
-from hearth.store.filesystem import CHUNK_BYTES, FileCopier, digest_file, fsync_dir
+from hearth.store.filesystem import CHUNK_BYTES, DAMAGE_ERRNOS, FileCopier, digest_file, fsync_dir
 from hearth.store.free_space import disk_full_error
 from hearth.store.messages.log import LmdbLog
 from hearth.store.messages.snapshot import LogSnapshot
 from hearth.store.metadata import SqlMetadataStore
 from hearth.store.sql.database import SqlSnapshot
 from hearth.store.sql.sqlite import SqliteConnection
+from hearth.store.suspicion import report_suspicion
 from hearth.store.transfer.file_state import is_transferring
+from hearth.store.upgrades.metadata import Schema, known_schema
 
 if TYPE_CHECKING:
     from hearth.store.cassandra.log import CassandraLog
@@ -68,6 +79,8 @@ class StoreSnapshot(Protocol):
 
     messages: int
     paused_s: float
+    is_log_sound: bool
+    """Whether LMDB can open the copy of the messages."""
     recent_blobs: set[bytes]
     """Blobs that messages refer to, although the metadata may not."""
 
@@ -83,8 +96,11 @@ class StoreSnapshot(Protocol):
 class _LocalSnapshot:
     """Implements `StoreSnapshot` with two read transactions."""
 
-    def __init__(self, metadata: SqlSnapshot, log: LmdbLog) -> None:
+    def __init__(self, metadata: SqlSnapshot, log: LmdbLog, file: Path) -> None:
         self._log = log
+        self._file = file
+        self._view: LogView | None = None
+        self.is_log_sound = True
         self._log_snapshot: LogSnapshot | None = None
         self.metadata = metadata
         self.messages, self.paused_s = 0, 0.0
@@ -94,13 +110,18 @@ class _LocalSnapshot:
         """Open both transactions. The caller must have paused both writers."""
         self.metadata.begin()
         self._log_snapshot = self._log.snapshot()
-        self.messages = self._log_snapshot.count()
+        self._view = LogView(self._file)
         return 0
 
     def copy(self, copier: FileCopier, path: Path) -> FileDigest:
         self.metadata.copy(path / METADATA_FILE, copier.checkpoint)
         (path / MESSAGES_FILE).parent.mkdir(mode=0o700)
-        return copier.write(self.iter_chunks(), path / MESSAGES_FILE)
+        assert self._view is not None
+        self.is_log_sound = self._view.is_sound(partial(copier.checkpoint, 0))
+        chunks = self.iter_chunks() if self.is_log_sound else self._view.iter_raw_chunks()
+        digest = copier.write(chunks, path / MESSAGES_FILE)
+        self.messages = count_messages(path)
+        return digest
 
     def iter_chunks(self) -> Iterator[bytes]:
         """Yield the message log as a file, without unused pages."""
@@ -173,7 +194,14 @@ class OnlineBackupWriter:
                 work = partial(self._write_backup, target, snapshot, previous)
                 manifest = await asyncio.get_running_loop().run_in_executor(self._thread, work)
             except (OSError, StorageFullError, sqlite3.Error) as error:
-                raise BackupError(_describe_error(error, target)) from error
+                text = _describe_error(error, target)
+                if _is_damage(error):
+                    report_suspicion("a backup met damage")
+                    text += f" The server's data may be damaged. {REPAIR_HINT}"
+                raise BackupError(text) from error
+        if manifest.count_damage() or manifest.replaced or manifest.replaced_messages:
+            logger.error("backup met damage items=%d", manifest.count_damage())
+            report_suspicion("a backup met damage")
         paused_ms = snapshot.paused_s * 1000
         logger.info("backup created ms=%.1f messages=%d", paused_ms, manifest.counts.messages)
         return manifest, paused_ms
@@ -192,7 +220,9 @@ class OnlineBackupWriter:
             from hearth.store.backups.keyspace import KeyspaceSnapshot
 
             return KeyspaceSnapshot(self._metadata, self._log.location, self._map_size_bytes)
-        snapshot = _LocalSnapshot(await self._metadata.open_snapshot(), self._log)
+        snapshot = _LocalSnapshot(
+            await self._metadata.open_snapshot(), self._log, self._data / MESSAGES_FILE
+        )
         try:
             async with self._metadata.pause_writes():
                 started_at = time.monotonic()
@@ -227,7 +257,9 @@ class OnlineBackupWriter:
             finally:
                 snapshot.close()
             earlier = None if previous is None else Path(previous)
-            damaged, replaced = self._verify(path, files, earlier)
+            damaged = replaced = ()
+            if snapshot.is_log_sound:
+                damaged, replaced = self._verify(path, files, earlier)
             manifest = self._copy_rest(copier, path, files, snapshot, earlier)
             manifest = msgspec.structs.replace(
                 manifest, damaged_messages=damaged, replaced_messages=replaced
@@ -275,7 +307,12 @@ class OnlineBackupWriter:
         previous: Path | None,
     ) -> BackupManifest:
         """Copy the other files. Return the manifest of the backup."""
-        files[KEY_FILE] = copier.copy(self._data / KEY_FILE, path / KEY_FILE)
+        files[KEY_FILE] = copier.write([read_best_key(self._data, path)], path / KEY_FILE)
+        is_intact = {
+            METADATA_FILE: is_metadata_intact(path, self._raise_if_stopped),
+            MESSAGES_FILE: snapshot.is_log_sound,
+            KEY_FILE: is_key_intact(path),
+        }
         for file in sorted(self._data.glob("tls/*")):
             if file.is_file():
                 (path / "tls").mkdir(mode=0o700, exist_ok=True)
@@ -288,10 +325,13 @@ class OnlineBackupWriter:
                 if self._bucket is None
                 else BucketFileBackup(self._bucket, self._raise_if_stopped)
             )
-            names = list_blobs(SqliteConnection(sql), snapshot.recent_blobs)
+            if is_intact[METADATA_FILE]:
+                names = list_blobs(SqliteConnection(sql), snapshot.recent_blobs)
+                schema = _read_schema(sql)
+            else:  # A repair may find references that are unreadable now.
+                names = blobs.list_all()
+                schema = known_schema()
             files[BLOB_LIST_FILE] = copier.write(blobs.lines(names), path / BLOB_LIST_FILE)
-            rows = sql.execute("SELECT name FROM _sqlite_migrations WHERE migration_set = 'hearth'")
-            schema = tuple(sorted(str(row[0]) for row in rows))
             counts = BackupCounts(snapshot.messages, *count_rows(sql), blobs.count, blobs.size)
         finally:
             sql.close()
@@ -300,16 +340,21 @@ class OnlineBackupWriter:
                 "Files are moving to another backend, and some have not arrived. The running"
                 " server finishes the move once both backends work."
             )
+        written_off = self._scrubber.written_off()
+        self._scrubber.record_damaged({*blobs.lost, *blobs.replaced} - written_off)
         return BackupManifest(
             format=BACKUP_FORMAT,
             version=__version__,
             made_at=timestamp(int(self._wall() * 1000)),
-            schema=schema,
+            schema=tuple(sorted(schema)),
             counts=counts,
             files=files,
             lost=tuple(blobs.lost),
             replaced=tuple(blobs.replaced),
             bucket="" if self._bucket is None else self._bucket.location.name,
+            damaged_stores=tuple(name for name in is_intact if not is_intact[name]),
+            missing_messages=count_missing_messages(path),
+            written_off=tuple(sorted(written_off)),
         )
 
 
@@ -321,12 +366,20 @@ def write_manifest(copier: FileCopier, path: Path, manifest: BackupManifest) -> 
 
 
 def count_rows(sql: sqlite3.Connection) -> tuple[int, int, int]:
-    """Return the number of channels, guilds and users."""
-    row = sql.execute(
-        "SELECT (SELECT count(*) FROM channels), (SELECT count(*) FROM guilds),"
-        " (SELECT count(*) FROM users)"
-    ).fetchone()
+    """Return the number of channels, guilds and users. Damage makes them 0."""
+    try:
+        row = sql.execute(
+            "SELECT (SELECT count(*) FROM channels), (SELECT count(*) FROM guilds),"
+            " (SELECT count(*) FROM users)"
+        ).fetchone()
+    except (sqlite3.DatabaseError, UnicodeDecodeError):
+        return 0, 0, 0
     return row[0], row[1], row[2]
+
+
+def _read_schema(sql: sqlite3.Connection) -> Schema:
+    rows = sql.execute("SELECT name FROM _sqlite_migrations WHERE migration_set = 'hearth'")
+    return frozenset(str(row[0]) for row in rows)
 
 
 class _LockedDirectory:
@@ -359,6 +412,13 @@ def _create_partial_dir(target: Path) -> _LockedDirectory:
         folder.close()
         raise
     return folder
+
+
+def _is_damage(error: Exception) -> bool:
+    if isinstance(error, OSError):
+        return error.errno in DAMAGE_ERRNOS
+    codes = sqlite3.SQLITE_CORRUPT, sqlite3.SQLITE_NOTADB, sqlite3.SQLITE_IOERR_READ
+    return getattr(error, "sqlite_errorcode", 0) in (*codes, sqlite3.SQLITE_IOERR_CORRUPTFS)
 
 
 def _describe_error(error: Exception, target: Path) -> str:

@@ -3,13 +3,11 @@
 import os
 import re
 import shutil
-import sqlite3
 from collections.abc import Callable, Generator, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from datetime import datetime
 from pathlib import Path
 
-import lmdb
 import msgspec
 from msgspec import Struct
 
@@ -39,14 +37,23 @@ from hearth.store.backups.carry_over import (
     unpublish_channels,
 )
 from hearth.store.backups.choices import descends_from, keep_choices, record_gap
-from hearth.store.backups.online import count_rows
+from hearth.store.backups.damage import count_missing_messages, find_damaged_stores
+from hearth.store.backups.offline import count_contents
 from hearth.store.data_directory import POSTGRES_ID_FILE, RESTORE_DIR
 from hearth.store.files.bucket import BucketListing, S3Bucket
 from hearth.store.files.bucket_claim import new_bucket_claim, save_bucket_claim
-from hearth.store.filesystem import FileCopier, digest_file, fsync_dir, make_private_dirs
+from hearth.store.filesystem import (
+    FileCopier,
+    digest_file,
+    fsync_dir,
+    make_private_dirs,
+    read_surviving_chunks,
+    write_durably,
+)
 from hearth.store.free_space import disk_full_error, free_bytes
 from hearth.store.metadata.backends import load_into_postgres
 from hearth.store.sql.migrate import load_migrations
+from hearth.store.suspicion import SUSPICION_FILE
 from hearth.store.upgrades.keyspace import keyspace_at
 from hearth.store.upgrades.metadata import StoredMetadata
 
@@ -78,6 +85,8 @@ class RestoreResult(Struct):
     """Accounts that stay deleted although the backup has them. None without newer data."""
     retention: list[str] = []
     """Notices about later decisions and restored rules, in lines."""
+    damaged_stores: tuple[str, ...] = ()
+    missing_messages: int = 0
 
 
 def _no_bucket(location: str) -> S3Bucket:
@@ -103,7 +112,7 @@ def restore(
     failed restore leaves nothing behind. A killed one leaves the staging directory, which blocks
     startup.
 
-    `without_damaged` skips corrupt or missing files. `open_bucket` opens the bucket of a backup
+    `without_damaged` accepts a backup with damage. `open_bucket` opens the bucket of a backup
     that only lists its files. `metadata` and `messages` are the URLs of an empty PostgreSQL
     database and an empty Cassandra keyspace. Raises `StorageOpenError`, `StorageFullError`,
     OSError.
@@ -124,6 +133,9 @@ def restore(
                 raise StorageOpenError(
                     f"{backup / name} is damaged: it does not match the manifest."
                 )
+        manifest = examine_stores(stage, manifest)
+        if not without_damaged:
+            require_undamaged(manifest)
         newer = select_newer(stage, manifest, newer, required=require_newer)
         if bucket is None:
             skipped = _copy_blobs(copier, backup, stage, manifest, without_damaged)
@@ -141,7 +153,28 @@ def restore(
         manifest.lost,
         deleted,
         retention,
+        manifest.damaged_stores,
+        manifest.missing_messages,
     )
+
+
+def examine_stores(stage: Path, manifest: BackupManifest) -> BackupManifest:
+    """Return the manifest with all damage in the stores. Earlier versions didn't look for it."""
+    return msgspec.structs.replace(
+        manifest,
+        damaged_stores=find_damaged_stores(stage, check_messages=not manifest.damaged_messages),
+        missing_messages=count_missing_messages(stage),
+    )
+
+
+def require_undamaged(manifest: BackupManifest) -> None:
+    """Raise `StorageOpenError` if a backup was made from damaged data."""
+    if manifest.count_damage():
+        subject = ", ".join(manifest.damaged_stores) or "messages or uploads"
+        raise StorageOpenError(
+            f"This backup was made from damaged data: {subject}. Choose another one, or restore it"
+            " in a terminal with --without-damaged, and then run `hearth admin repair`."
+        )
 
 
 @contextmanager
@@ -197,12 +230,22 @@ def finalize_restore(
     if none of these has readable data from the same server, and the lines for the operator.
     """
     (stage / BLOB_LIST_FILE).unlink()
-    _verify_counts(stage, manifest)
+    if not manifest.damaged_stores:
+        _verify_counts(stage, manifest)
+    elif metadata is not None or messages is not None:
+        raise StorageOpenError(
+            "Damaged data cannot be loaded into PostgreSQL or Cassandra. Restore it without"
+            " storage.metadata and storage.messages, then run `hearth admin repair` and"
+            " `hearth move`."
+        )
+    else:  # The first start must not trust the stores.
+        write_durably(stage / SUSPICION_FILE, b"restored with damage\n")
     deleted = _reapply_deletions(stage, newer)
     made_at = datetime.fromisoformat(manifest.made_at).timestamp()
     later = [data for data in newer if _written_at(data) > made_at and descends_from(data, made_at)]
     sources = [_metadata_uri(data) for data in sorted(later, key=_written_at)]
-    choices = keep_choices(stage / METADATA_FILE, stage / MESSAGES_FILE, sources)
+    log = None if MESSAGES_FILE in manifest.damaged_stores else stage / MESSAGES_FILE
+    choices = keep_choices(stage / METADATA_FILE, log, sources)
     record_gap(stage, made_at, *newer)
     choices += carry_refresh_tokens(stage / METADATA_FILE, *map(_metadata_uri, newer))
     retention = postpone_retention(stage / METADATA_FILE, *map(_metadata_uri, newer))
@@ -314,7 +357,8 @@ def _copy_blobs(
         count, size = count + 1, size + length
         if (backup / location).is_file():
             make_private_dirs((stage / location).parent)
-            if copier.copy(backup / location, stage / location) == FileDigest(length, name):
+            chunks = read_surviving_chunks(backup / location)
+            if copier.write(chunks, stage / location) == FileDigest(length, name):
                 continue
             (stage / location).unlink()
         if not without_damaged:
@@ -361,23 +405,8 @@ def read_blob_list(path: Path) -> Iterator[tuple[str, int]]:
 
 def _verify_counts(stage: Path, manifest: BackupManifest) -> None:
     """Raise `StorageOpenError` if the stores do not have the counts of the manifest."""
-    metadata = stage / METADATA_FILE
-    sql = sqlite3.connect(f"{metadata.absolute().as_uri()}?immutable=1", uri=True)
-    try:
-        counts = count_rows(sql)
-    except sqlite3.Error as error:
-        raise StorageOpenError(f"{metadata} cannot be read: {error}.") from error
-    finally:
-        sql.close()
-    try:
-        folder = (stage / MESSAGES_FILE).parent
-        with lmdb.open(str(folder), readonly=True, lock=False, max_dbs=16) as env, env.begin() as t:
-            messages = t.stat(env.open_db(b"messages", txn=t, create=False))["entries"]
-    except lmdb.Error as error:
-        raise StorageOpenError(f"{stage / MESSAGES_FILE} cannot be read: {error}.") from error
     known = manifest.counts
-    actual = (messages, *counts)
-    if actual != (known.messages, known.channels, known.guilds, known.users):
+    if count_contents(stage) != (known.messages, known.channels, known.guilds, known.users):
         raise StorageOpenError(
             f"The restored message and user counts do not match {MANIFEST_FILE}."
         )

@@ -91,7 +91,7 @@ class BackupUploader:
             needs=FileDigest(len(needs), hashlib.sha256(needs).hexdigest()),
             files=manifest.counts.blobs,
             file_bytes=manifest.counts.blob_bytes,
-            damaged=len(manifest.lost) + len(manifest.damaged_messages),
+            damaged=manifest.count_damage(),
         )
         await self._repository.save(record)
         return record

@@ -126,11 +126,19 @@ class Scrubber:
         """Mark the files that a prefix lacks, and forget those that nothing needs anymore."""
         marked = {name for name in self.damaged() if name.startswith(folder)}
         missing = referenced - present - self.written_off()
-        for name in sorted(missing - marked):
-            logger.error("damaged file hash=%s", name)
         with self._lock:
-            self._state.damaged -= marked - present
-            self._state.damaged |= missing
+            self._state.damaged -= marked - present - missing
+        self.record_damaged(missing)
+
+    def record_damaged(self, names: set[str]) -> None:
+        """Mark files as corrupt or missing."""
+        with self._lock:
+            new = names - self._state.damaged
+            for name in sorted(new):
+                logger.error("damaged file hash=%s", name)
+            if new:
+                self._state.damaged |= new
+                self._save()
 
     def scrub_throttled(self, folder: str) -> None:
         """Scrub a prefix at a limited rate."""

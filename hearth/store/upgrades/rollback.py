@@ -39,6 +39,7 @@ from hearth.store.backups.carry_over import (
     unpublish_channels,
 )
 from hearth.store.backups.choices import keep_choices, record_gap
+from hearth.store.backups.damage import find_damaged_stores
 from hearth.store.backups.offline import (
     copy_verified,
     create_offline_backup,
@@ -199,19 +200,26 @@ def _back_up_and_plan(
     try:
         copier = FileCopier(data, reserve_bytes=reserve_bytes)
         _stage(metadata, copier)
-        create_offline_backup(metadata, work_dir / "kept", wall, reserve_bytes, stores.keyspace)
+        damaged = find_damaged_stores(snapshot)
+        kept = create_offline_backup(
+            metadata, work_dir / "kept", wall, reserve_bytes, stores.keyspace
+        )
         newer = immutable_uri(work_dir / "kept" / METADATA_FILE)
         older = staging_paths(data)[METADATA_FILE]
         if metadata.address is not None:
             older = work_dir / METADATA_FILE
             copy_verified(copier, snapshot / METADATA_FILE, older)
         is_lost = carry_deletions(newer, older, (data / KEY_FILE).read_bytes()) is None
-        choices = keep_choices(older, snapshot / MESSAGES_FILE, [newer], expects_newer=True)
+        log = None if MESSAGES_FILE in damaged else snapshot / MESSAGES_FILE
+        choices = [f"{name} was already damaged before the upgrade." for name in damaged]
+        choices += keep_choices(older, log, [newer], expects_newer=True)
         choices += carry_refresh_tokens(older, newer)
         carry_stamps(newer, older)
         retention = postpone_retention(older, newer) + unpublish_channels(older, newer)
         retention = choices + retention + pause_bridges(older)
         try:
+            if MESSAGES_FILE in (*damaged, *kept.damaged_stores):  # LMDB would abort.
+                raise lmdb.CorruptedError("the message log is damaged")
             scratch = data / SCRATCH_DIR / METADATA_FILE
             changes = find_changes(snapshot, work_dir / "kept", upgrade.after, copier, scratch)
         except (sqlite3.DatabaseError, lmdb.Error) as error:

@@ -190,7 +190,8 @@ async def test_a_destination_has_one_writer(site: BackupEnv) -> None:
         owner.write_text(owner.read_text().replace('"run":"', '"run":"0'))
 
     assert "Another process has begun" in await site.failed_night(2, claim)
-    (site.data / "key").write_bytes(bytes(32))
+    for name in ("key", "key.spare"):
+        (site.data / name).write_bytes(b"k" * 32)
     assert "another server" in await site.failed_night(3, take_over=True)
 
 

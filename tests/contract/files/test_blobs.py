@@ -300,7 +300,7 @@ def test_a_blob_is_flushed_before_it_gets_its_name(tmp_path: Path) -> None:
 
 async def test_closing_ends_a_comparison(tmp_path: Path, wall: FakeWallClock) -> None:
     blobs = DiskBlobStore(tmp_path / "blobs", wall=wall)
-    large = tmp_path / "blobs" / "ab" / "cd" / "large"
+    large = tmp_path / "blobs" / "ab" / "cd" / ("abcd" * 16)
     large.parent.mkdir(parents=True)
     with large.open("wb") as file:
         file.truncate(1 << 40)  # Reading this file would take hours.

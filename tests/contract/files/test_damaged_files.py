@@ -207,7 +207,7 @@ async def test_a_backup_reports_damaged_messages_and_contains_the_others(
     ]
     back = tmp_path / "back"
     back.mkdir()
-    done = restore(tmp_path / "second", back)
+    done = restore(tmp_path / "second", back, without_damaged=True)
     assert (done.counts.messages, done.damaged_messages) == (4, (f"{CHANNEL}/4",))
     restored = await opened(back, wall)
     try:

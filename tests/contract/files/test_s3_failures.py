@@ -253,6 +253,7 @@ async def test_a_repeated_restore_keeps_verified_files(provider, site, tmp_path)
 
     def restore(*name):
         args = ["restore", *name, "--key", "-", "--place", "s3://files", "--data", str(data)]
+        args.append("--without-damaged")
         return asyncio.to_thread(CliRunner().invoke, backups, args, input=site.key, env=env)
 
     allow_downloads(provider, 3)

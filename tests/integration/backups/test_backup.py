@@ -325,7 +325,10 @@ async def test_backups_share_unchanged_files(server: Server, ann: Client, tmp_pa
     await asyncio.to_thread(made, server.data, "backup", first)
     assert all(place(first, name).samefile(place(server.data, name)) for name in digests)
     place(server.data, digests[0]).unlink()
-    output = await asyncio.to_thread(made, server.data, "backup", tmp_path / "alone")
+    command = "admin", "--data", server.data, "--json", "backup", tmp_path / "alone"
+    done = await asyncio.to_thread(hearth, *command)
+    assert (done.returncode, "hearth admin repair" in done.stderr) == (1, True)
+    output = json.loads(done.stdout)
     assert (output["lost"], output["counts"]["blobs"]) == ([digests[0]], 1)
     output = await asyncio.to_thread(made, server.data, "backup", second, "--previous", first)
     assert (output["lost"], output["replaced"], output["counts"]["blobs"]) == ([], [digests[0]], 2)

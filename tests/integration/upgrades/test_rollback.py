@@ -29,6 +29,7 @@ from hearth.store.metadata.backends import import_postgres
 from hearth.store.sql.migrate import load_migrations, migrate
 from hearth.store.sql.postgres_connection import connect, parse_postgres_url
 from hearth.store.sql.postgres_copy import copy_from_sqlite
+from hearth.store.suspicion import SUSPICION_FILE
 from hearth.store.upgrades.snapshot import SCRATCH_DIR, read_last_upgrade
 from tests.support import earlier_versions, fork_server
 from tests.support.cli import hearth
@@ -65,7 +66,7 @@ def server(data: Path) -> Iterator[Server]:
 
 
 def names(data: Path) -> set[str]:
-    return {str(path.relative_to(data)) for path in data.rglob("*")} - {"lock"}
+    return {str(path.relative_to(data)) for path in data.rglob("*")} - {"lock", SUSPICION_FILE}
 
 
 # The way there and back
