@@ -18,7 +18,7 @@ import click
 from hearth.commands.config import load_config, load_explicit_values, report_errors
 from hearth.commands.file_ownership import preserve_ownership
 from hearth.commands.image_hints import find_container_problems
-from hearth.commands.setup_page import serve_with_setup, should_offer_setup
+from hearth.commands.setup_page import serve_with_setup, settings_for_setup, should_offer_setup
 from hearth.config import Config
 from hearth.config.file_permissions import find_permission_problems
 from hearth.util import kept_sockets, logs, signals
@@ -101,11 +101,17 @@ def _serve_until_stopped(config: Config, options: _Options, *, is_cold_start: bo
     with gc_paused():
         from hearth.commands.workers import get_worker_count, serve_with_workers
         from hearth.server.run import run, serve
+        from hearth.server.upgrades.dry_run import record_settings
+        from hearth.server.workers.reexec import is_dry_run, is_successor
 
     if is_cold_start and signals.is_stop_pending():
         return 0
-    if is_cold_start and should_offer_setup(config, load_explicit_values(*options)):
-        return serve_with_setup(lambda: load_config(*options), _print_ready, _print_claim_link)
+    if not is_dry_run():
+        record_settings(config)
+    if not is_successor() and should_offer_setup(config, load_explicit_values(*options)):
+        if is_cold_start:
+            return serve_with_setup(lambda: load_config(*options), _print_ready, _print_claim_link)
+        config = settings_for_setup(config)
     worker_count = get_worker_count(config)
     if worker_count > 1 or config.cluster.address or not is_cold_start:
         return serve_with_workers(config, worker_count, _print_ready, _print_claim_link)

@@ -68,7 +68,7 @@ def serve_with_setup(
         return EXIT_RESTART
 
     while code == EXIT_RESTART:
-        config = _settings_for_setup(read())
+        config = settings_for_setup(read())
         if first:
             config.server.data.mkdir(mode=0o700, parents=True, exist_ok=True)
             (config.server.data / SETUP_PENDING_FILE).touch(0o600)
@@ -80,7 +80,7 @@ def serve_with_setup(
     return code
 
 
-def _settings_for_setup(config: Config) -> Config:
+def settings_for_setup(config: Config) -> Config:
     """Return the configuration, restricted to loopback until a choice is made."""
     if (config.server.data / SETUP_CHOICE_FILE).exists():
         return config

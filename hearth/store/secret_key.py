@@ -61,15 +61,23 @@ def load_secret_key(data: Path) -> bytes:
 async def verify_secret_key(data: Path, key: bytes, metadata: "SqlMetadataStore") -> None:
     """Raise `StorageOpenError` if `key` is not the server's. Otherwise record it."""
     recorded = await metadata.cursor(FINGERPRINT_CURSOR)
-    is_known = await asyncio.to_thread(find_secret_key, data, recorded) == key
-    if not is_known and await metadata.greatest_id():
-        raise StorageOpenError(
-            f"{data / KEY_FILE} is damaged, or belongs to another server. {_REMEDY}"
-        )
+    try:
+        await asyncio.to_thread(require_own_key, data, key, recorded)
+    except StorageOpenError:
+        if await metadata.greatest_id():
+            raise
     with suppress(StorageFullError, OSError):  # A full disk must not prevent startup.
         if recorded != get_fingerprint(key):
             await metadata.set_cursors({FINGERPRINT_CURSOR: get_fingerprint(key)})
         await asyncio.to_thread(save_spare_key, data, key)
+
+
+def require_own_key(data: Path, key: bytes, fingerprint: int) -> None:
+    """Raise `StorageOpenError` if `key` is not the one that the metadata has recorded."""
+    if find_secret_key(data, fingerprint) != key:
+        raise StorageOpenError(
+            f"{data / KEY_FILE} is damaged, or belongs to another server. {_REMEDY}"
+        )
 
 
 def get_fingerprint(key: bytes) -> int:

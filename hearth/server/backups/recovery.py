@@ -42,7 +42,7 @@ from hearth.runtime.runtime import Runtime
 from hearth.server.operator.stored_settings import LiveSettings
 from hearth.server.upgrades import restart
 from hearth.server.upgrades.installation import get_executable
-from hearth.server.workers.reexec import DRY_RUN_TIMEOUT_S, dry_run_error
+from hearth.server.workers.reexec import DRY_RUN_TIMEOUT_S, REPLACES_DATA_ENV, dry_run_error
 from hearth.store.backups import swap
 from hearth.store.backups.carry_over import (
     find_revived,
@@ -331,7 +331,8 @@ class RecoveryManager:
 
         Raises `StorageOpenError`.
         """
-        error = await asyncio.to_thread(dry_run_error, os.environ, lambda: False, program)
+        variables = {REPLACES_DATA_ENV: "1"} if plan.backup or plan.with_data else {}
+        error = await asyncio.to_thread(dry_run_error, variables, lambda: False, program)
         if error is not None:
             raise StorageOpenError(
                 f"The server would fail to restart, so it was left running. {error}"

@@ -2,12 +2,18 @@
 
 import asyncio
 import logging
+import socket
 import time
 from collections.abc import Sequence
+from contextlib import suppress
 
 from hearth.config import Config
-from hearth.core.ports.errors import StorageOpenError
-from hearth.net.cluster.encryption import MAX_CLOCK_SKEW_S
+from hearth.core.ports.errors import (
+    DatabaseUnavailableError,
+    StorageOpenError,
+    StorageUnreachableError,
+)
+from hearth.net.cluster.encryption import MAX_CLOCK_SKEW_S, ClusterKey
 from hearth.server.cluster.health import HealthMonitor
 from hearth.server.cluster.identity import SharedIdentity
 from hearth.server.cluster.storage_check import check_storage
@@ -15,10 +21,13 @@ from hearth.server.storage.retry import connect_with_retry
 from hearth.store.data_directory import has_data
 from hearth.store.known_addresses import KnownAddresses
 from hearth.store.sql.postgres_cluster import PostgresClusterStore
+from hearth.util.hosts import split_host_port
 
 logger = logging.getLogger(__name__)
 
 CLOCK_RETRY_DELAY_S = 5.0
+
+SEED_TIMEOUT_S = 2.0
 
 MAX_DATABASE_SKEW_S = MAX_CLOCK_SKEW_S / 3
 """Maximum clock skew between a node and the database."""
@@ -43,6 +52,7 @@ async def check_node(
     health: HealthMonitor,
     *,
     rejoining: bool,
+    dry_run: bool = False,
 ) -> None:
     """Raise `StorageOpenError` naming what to fix, or `DatabaseUnavailableError`."""
     ahead_s = await measure_clock_skew(store)
@@ -55,9 +65,38 @@ async def check_node(
     await health.compare_version(store)
     if not rejoining:  # Running workers keep their clients until this node is updated.
         check_version(health.newer_migrations)
-        await check_storage(config, await identity.load())
+        await check_storage(config, await identity.load(), dry_run=dry_run)
+    if dry_run:
+        return
     await identity.check_directory()
     await asyncio.to_thread(KnownAddresses(config.server.data, config.storage).record, "metadata")
+
+
+async def check_rejoin(config: Config) -> None:
+    """Raise `StorageOpenError` if this running node could not join with these settings."""
+    cluster = config.cluster
+    assert config.storage.metadata is not None
+    assert cluster.key is not None
+    if cluster.nodes and cluster.address not in cluster.nodes:
+        await asyncio.to_thread(_require_seed, cluster.nodes)
+    # `check_stores` has refused a changed address, and a start waits for the end of an outage.
+    with suppress(StorageUnreachableError, DatabaseUnavailableError):
+        store = await PostgresClusterStore.open(config.storage.metadata)
+        try:
+            identity = SharedIdentity(config, ClusterKey(cluster.key), store)
+            health = HealthMonitor(config.server.data, config.storage.reserve_bytes)
+            await check_node(config, store, identity, health, rejoining=False, dry_run=True)
+        finally:
+            await store.close()
+
+
+def _require_seed(seeds: Sequence[str]) -> None:
+    for seed in seeds:
+        with suppress(OSError), socket.create_connection(split_host_port(seed), SEED_TIMEOUT_S):
+            return
+    raise StorageOpenError(
+        "No node in cluster.nodes responds, so this one could not rejoin. List all nodes there."
+    )
 
 
 async def measure_clock_skew(store: PostgresClusterStore) -> float:

@@ -28,7 +28,9 @@ MAX_ATTEMPTS = 3
 _SAME = "to the same value as on the other nodes."
 
 
-async def check_storage(config: Config, identity: ServerIdentity | None) -> None:
+async def check_storage(
+    config: Config, identity: ServerIdentity | None, *, dry_run: bool = False
+) -> None:
     """Raise `StorageOpenError` naming the setting to fix. `identity` is the cluster's.
 
     If this node has joined before, servers may be down unless their address has changed.
@@ -46,7 +48,9 @@ async def check_storage(config: Config, identity: ServerIdentity | None) -> None
                     addresses.require_unchanged(error)
                     raise
             else:
-                return await asyncio.to_thread(addresses.record, setting)
+                if not dry_run:
+                    await asyncio.to_thread(addresses.record, setting)
+                return
 
     await asyncio.to_thread(_check_database, config)
     await check("s3_endpoint", lambda: _check_bucket(config, identity))

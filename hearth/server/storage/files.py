@@ -2,7 +2,9 @@
 
 import asyncio
 import logging
-from collections.abc import Awaitable, Callable
+import secrets
+from collections.abc import AsyncIterator, Awaitable, Callable
+from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from msgspec import Struct
@@ -106,14 +108,7 @@ async def open_files(
     data, storage = config.server.data, config.storage
     transfer = get_active_transfer(data)
     begins = transfer is None and (transfer := _requested_transfer(config)) is not None
-    previous = None if transfer is None else transfer.other(storage.files)
-    if transfer is not None and (previous is None or _lacks_key(storage)):
-        raise StorageOpenError(
-            f"This server's files are being moved from {transfer.source} to {transfer.target}."
-            " Pass the server's config file with --config. Until the move is finished,"
-            " storage.files must be one of these backends, and the bucket's access key must be"
-            " set."
-        )
+    previous = _get_previous_backend(storage, transfer)
     if storage.files == DISK:
         if transfer is None:
             await _require_disk(config, metadata)
@@ -134,6 +129,54 @@ async def open_files(
     if begins:
         begin_transfer(data)
     return FileStorage(DualWriteBlobStore(current, old, data), current, old, guard)
+
+
+async def check_files(config: Config, *, has_files: bool) -> None:
+    """Raise like `open_files`, but claim no bucket and begin no transfer."""
+    from hearth.store.files.bucket import S3Bucket
+    from hearth.store.files.bucket_claim import read_bucket_claim
+
+    storage = config.storage
+    transfer = get_active_transfer(config.server.data) or _requested_transfer(config)
+    _get_previous_backend(storage, transfer)
+    known = read_bucket_claim(config.server.data)
+    backend = DISK if known is None else known.place
+    is_new = transfer is None and backend != storage.files
+    if storage.files == DISK:
+        if is_new and has_files:
+            raise _wrong_backend_error(backend, DISK)
+        return
+    if is_new and has_files:
+        raise _new_bucket_error(config)
+    bucket = S3Bucket(get_bucket_location(storage, storage.files))
+    await _reach_bucket(config, bucket, _probe_claim(bucket), is_new=is_new)
+
+
+async def _probe_claim(bucket: "S3Bucket") -> None:
+    """Try the requests with which a start claims a bucket."""
+    from hearth.store.files.bucket_claim import CLAIM_KEY
+
+    async def chunks() -> AsyncIterator[bytes]:
+        yield b"?"
+
+    if await bucket.get(CLAIM_KEY) is None:
+        key = f"probe-{secrets.token_hex(8)}"
+        await bucket.put(key, chunks(), 1)
+        with suppress(StorageUnavailableError):  # A start deletes nothing.
+            await bucket.delete(key)
+
+
+def _get_previous_backend(storage: StorageConfig, transfer: FileTransfer | None) -> str | None:
+    """Return a transfer's other backend. Raises `StorageOpenError` if the settings don't fit."""
+    previous = None if transfer is None else transfer.other(storage.files)
+    if transfer is not None and (previous is None or _lacks_key(storage)):
+        raise StorageOpenError(
+            f"This server's files are being moved from {transfer.source} to {transfer.target}."
+            " Pass the server's config file with --config. Until the move is finished,"
+            " storage.files must be one of these backends, and the bucket's access key must be"
+            " set."
+        )
+    return previous
 
 
 def open_worker_files(
@@ -264,40 +307,20 @@ async def _open_bucket(
         BUCKET_STATE_DIR,
         claim_bucket,
         get_or_create_claim,
-        is_claim_lost,
         read_bucket_claim,
         save_bucket_claim,
     )
-    from hearth.store.files.bucket_errors import classify_bucket_error
     from hearth.store.files.s3 import S3BlobStore
 
     data, storage = config.server.data, config.storage
     known = read_bucket_claim(data)
     is_new = not moving and (known is None or known.place != storage.files)
     if is_new and await metadata.referenced_blobs(b"", 1):
-        if is_claim_lost(data):
-            raise StorageOpenError(
-                f"The claim on {storage.files} in {data / BUCKET_STATE_DIR} is damaged or missing."
-                " Run `hearth admin repair`."
-            )
-        raise _wrong_backend_error(DISK if known is None else known.place, storage.files)
+        raise _new_bucket_error(config)
     claim = get_or_create_claim(data, storage.files)
     bucket = S3Bucket(get_bucket_location(storage, storage.files))
-    addresses = KnownAddresses(data, storage)
-    try:
-        async with asyncio.timeout(None if is_new else STARTUP_TIMEOUT_S):
-            await claim_bucket(bucket, claim.owner)
-    except (StorageUnavailableError, TimeoutError) as error:
-        fault = bucket.fault or classify_bucket_error(bucket.location, error)
-        # A server that used the bucket before starts without it: messages need no files.
-        if is_new or fault.stops_start:
-            raise StorageOpenError(f"{fault.text} {fault.todo}") from error
-        addresses.require_unchanged(
-            StorageUnreachableError(f"{fault.text} {fault.todo}", "s3_endpoint")
-        )
-        logger.warning("files unavailable until the bucket responds bucket=%s", storage.files)
-    else:
-        await asyncio.to_thread(addresses.record, "s3_endpoint")
+    if await _reach_bucket(config, bucket, claim_bucket(bucket, claim.owner), is_new=is_new):
+        await asyncio.to_thread(KnownAddresses(data, storage).record, "s3_endpoint")
     if is_new:
         save_bucket_claim(data, claim)
     guard = _create_guard(bucket, claim.owner, metadata)
@@ -314,6 +337,45 @@ async def _open_bucket(
         cache_bytes=config.media.cache_bytes,
     )
     return blobs, guard
+
+
+async def _reach_bucket(
+    config: Config, bucket: "S3Bucket", request: Awaitable[object], *, is_new: bool
+) -> bool:
+    """Return whether `request` succeeds. Raises `StorageOpenError` if a start depends on it."""
+    from hearth.store.files.bucket_errors import classify_bucket_error
+
+    storage = config.storage
+    addresses = KnownAddresses(config.server.data, storage)
+    try:
+        async with asyncio.timeout(None if is_new else STARTUP_TIMEOUT_S):
+            await request
+    except (StorageUnavailableError, TimeoutError) as error:
+        fault = bucket.fault or classify_bucket_error(bucket.location, error)
+        # A server that used the bucket before starts without it: messages need no files.
+        if is_new or fault.stops_start:
+            raise StorageOpenError(f"{fault.text} {fault.todo}") from error
+        addresses.require_unchanged(
+            StorageUnreachableError(f"{fault.text} {fault.todo}", "s3_endpoint")
+        )
+        logger.warning("files unavailable until the bucket responds bucket=%s", storage.files)
+        return False
+    return True
+
+
+def _new_bucket_error(config: Config) -> StorageOpenError:
+    """Return the error for a server that has files, but no claim on the configured bucket."""
+    from hearth.store.files.bucket_claim import BUCKET_STATE_DIR, is_claim_lost, read_bucket_claim
+
+    data = config.server.data
+    storage = config.storage
+    known = read_bucket_claim(data)
+    if is_claim_lost(data):
+        return StorageOpenError(
+            f"The claim on {storage.files} in {data / BUCKET_STATE_DIR} is damaged or missing."
+            " Run `hearth admin repair`."
+        )
+    return _wrong_backend_error(DISK if known is None else known.place, storage.files)
 
 
 def _wrong_backend_error(known: str, configured: str) -> StorageOpenError:

@@ -23,6 +23,9 @@ logger = logging.getLogger(__name__)
 _HANDOVER_ENV, DRY_RUN_ENV = "_HEARTH_LEGACY", "_HEARTH_TRIAL"
 """Environment variables for the new program, which does a dry run first."""
 
+REPLACES_DATA_ENV = "_HEARTH_REPLACES_DATA"
+"""Tells a dry run that a restore or a rollback replaces the stores before the start."""
+
 DRY_RUN_TIMEOUT_S = 60.0
 """Timeout for the dry run."""
 

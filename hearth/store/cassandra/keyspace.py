@@ -76,21 +76,7 @@ def prepare_keyspace(
     stored = read_server_table(connection)
     has_local = (local_log / "data.mdb").exists()
     if not stored.get("id"):
-        if "filling" in stored:
-            raise StorageOpenError(
-                f"A copy of messages into {name} was interrupted. Resume it with `hearth messages"
-                " copy`."
-            )
-        if has_local:
-            raise StorageOpenError(
-                f"There are no messages in {name}, but {local_log} has some. Copy them with"
-                " `hearth messages copy`, or remove storage.messages."
-            )
-        if not new:
-            raise StorageOpenError(
-                f"There are no messages in {name}, but there are users. Set storage.messages to"
-                " this server's keyspace, or restore a backup."
-            )
+        _require_new_server(name, stored, local_log, new=new)
         id = known or secrets.token_hex(16)
         if not known and not may_join:
             save_id(known := id)
@@ -99,18 +85,7 @@ def prepare_keyspace(
         stored = read_server_table(connection)
     if may_join and not known and not has_local:
         save_id(known := stored["id"])
-    if stored["id"] != known:
-        raise StorageOpenError(
-            f"Another data directory belongs to {name}. Start Hearth with that directory, or set"
-            f" storage.messages to an empty keyspace. {DAMAGED_ID_HINT}"
-        )
-    if stored.get("format") != FORMAT:
-        raise StorageOpenError(
-            f"The messages in {name} have format {stored.get('format', 1)}; this version reads"
-            f" {FORMAT}."
-        )
-    if starts is not None:
-        starts.check(connection, stored.get("start"))
+    _require_own(connection, stored, known, starts)
     require_no_other_server(connection, local_log.parent, is_node=may_join)
     if new:
         rows = connection.run(read_partitions(connection.session), SCHEMA_TIMEOUT_S)
@@ -128,6 +103,64 @@ def prepare_keyspace(
         connection.all("DELETE FROM {}.server WHERE name = ?", (outdated,))
     if starts is not None:
         connection.all(_SET, ("start", starts.add(stored.get("start"))))
+
+
+def check_keyspace(
+    connection: CassandraConnection,
+    local_log: Path,
+    known: str,
+    *,
+    new: bool,
+    starts: StartupHistory | None,
+) -> None:
+    """Raise like `prepare_keyspace` outside a cluster, but only read."""
+    for text, remedy in find_keyspace_problems(connection):
+        raise StorageOpenError(f"{text} {remedy}")
+    stored = read_server_table(connection) if has_tables(connection) else {}
+    if stored.get("id"):
+        stored.setdefault("format", FORMAT)  # A start migrates the first format beforehand.
+        _require_own(connection, stored, known, starts)
+    else:
+        _require_new_server(connection.location.name, stored, local_log, new=new)
+
+
+def _require_new_server(name: str, stored: dict[str, str], local_log: Path, *, new: bool) -> None:
+    if "filling" in stored:
+        raise StorageOpenError(
+            f"A copy of messages into {name} was interrupted. Resume it with `hearth messages"
+            " copy`."
+        )
+    if (local_log / "data.mdb").exists():
+        raise StorageOpenError(
+            f"There are no messages in {name}, but {local_log} has some. Copy them with"
+            " `hearth messages copy`, or remove storage.messages."
+        )
+    if not new:
+        raise StorageOpenError(
+            f"There are no messages in {name}, but there are users. Set storage.messages to"
+            " this server's keyspace, or restore a backup."
+        )
+
+
+def _require_own(
+    connection: CassandraConnection,
+    stored: dict[str, str],
+    known: str,
+    starts: StartupHistory | None,
+) -> None:
+    name = connection.location.name
+    if stored["id"] != known:
+        raise StorageOpenError(
+            f"Another data directory belongs to {name}. Start Hearth with that directory, or set"
+            f" storage.messages to an empty keyspace. {DAMAGED_ID_HINT}"
+        )
+    if stored.get("format") != FORMAT:
+        raise StorageOpenError(
+            f"The messages in {name} have format {stored.get('format', 1)}; this version reads"
+            f" {FORMAT}."
+        )
+    if starts is not None:
+        starts.check(connection, stored.get("start"))
 
 
 def find_keyspace_problems(connection: CassandraConnection) -> list[tuple[str, str]]:

@@ -52,11 +52,7 @@ def migrate(
         connection.begin(write=True)
         try:
             applied = _ensure_history(connection)
-            if unknown := sorted(applied - {migration.name for migration in known}):
-                raise UnknownMigrationError(
-                    f"The database was changed by a newer version of Hearth ({', '.join(unknown)})."
-                    " Start that version, or restore a backup made before it."
-                )
+            require_known_migrations(applied, {migration.name for migration in known})
             pending = [migration for migration in known if migration.name not in applied]
             max_id = connection.all(f"SELECT COALESCE(MAX(id), 0) FROM {_TABLE}")[0][0]  # noqa: S608
             for number, migration in enumerate(pending, int(str(max_id)) + 1):
@@ -76,6 +72,15 @@ def migrate(
     finally:
         connection.set_foreign_keys(True)
     return [migration.name for migration in pending]
+
+
+def require_known_migrations(applied: Set[str], known: Set[str]) -> None:
+    """Raise `UnknownMigrationError` if a newer version has migrated the database."""
+    if unknown := sorted(applied - known):
+        raise UnknownMigrationError(
+            f"The database was changed by a newer version of Hearth ({', '.join(unknown)})."
+            " Start that version, or restore a backup made before it."
+        )
 
 
 def find_unknown_migrations(connection: SqlConnection, known: Set[str]) -> list[str]:

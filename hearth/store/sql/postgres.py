@@ -240,11 +240,21 @@ class PostgresEngine:
         `StorageUnreachableError` if a later attempt can succeed.
         """
         write = write and not self._readonly
-        parameters = self._write_params if write else self._read_params
+        if write:
+            return PostgresConnection(
+                self._open(self._write_params, self._claim.acquire), self._claim
+            )
+        return PostgresConnection(self._open(self._read_params, lambda raw: None))
+
+    def check(self) -> None:
+        """Raise like `connect` for a writer, but only read."""
+        self._open(self._write_params, self._claim.check).close()
+
+    def _open(
+        self, parameters: dict[str, Any], prepare: Callable[[RawConnection], None]
+    ) -> Reconnector:
         try:
-            if write:
-                return PostgresConnection(Reconnector(parameters, self._claim.acquire), self._claim)
-            return PostgresConnection(Reconnector(parameters, lambda raw: None))
+            return Reconnector(parameters, prepare)
         except psycopg.Error as error:
             text = (
                 f"Hearth cannot use {describe_database(parameters)}: {describe_error(error)}. Check"

@@ -132,8 +132,7 @@ class DatabaseClaim:
 
     def acquire(self, raw: RawConnection) -> None:
         """Claim the database for this connection. Raises `StorageOpenError`."""
-        for text, remedy in find_database_problems(raw, self._parameters):
-            raise StorageOpenError(f"{text} {remedy}")
+        self._require_suitable(raw)
         self._lock(raw)
         stored = self._read_last_transaction(raw)
         if self._fence is None:
@@ -143,6 +142,15 @@ class DatabaseClaim:
         if self._in_doubt is not None:
             self._outcomes[self._in_doubt], self._in_doubt = stored == self._in_doubt, None
         self._n = max(self._n, stored)
+
+    def check(self, raw: RawConnection) -> None:
+        """Raise like `acquire`, but only read. Another process may have the claim."""
+        self._require_suitable(raw)
+        self._find_last_transaction(raw)
+
+    def _require_suitable(self, raw: RawConnection) -> None:
+        for text, remedy in find_database_problems(raw, self._parameters):
+            raise StorageOpenError(f"{text} {remedy}")
 
     def next_transaction(self) -> tuple[int, str]:
         """Return the number of a new transaction, and the statement that stores it.
@@ -217,7 +225,18 @@ class DatabaseClaim:
         return stored
 
     def _read_last_transaction(self, raw: RawConnection) -> int:
-        """Return the number of the last transaction.
+        """Like `_find_last_transaction`, but tag an empty database with this server's ID."""
+        stored = self._find_last_transaction(raw)
+        if stored is None:
+            self._save_id()
+            with raw.transaction():
+                raw.execute("CREATE TABLE IF NOT EXISTS hearth_server (id TEXT, n BIGINT)")
+                raw.execute("INSERT INTO hearth_server VALUES (%s, 0)", (self._id,))
+        self._new = False
+        return stored or 0
+
+    def _find_last_transaction(self, raw: RawConnection) -> int | None:
+        """Return the number of the last transaction, or None for a new server's empty database.
 
         Raises `StorageOpenError` for a foreign database.
         """
@@ -235,17 +254,12 @@ class DatabaseClaim:
                     f"Another program has tables in {database}. Create a dedicated database for"
                     " Hearth."
                 )
-            self._save_id()
-            with raw.transaction():
-                raw.execute("CREATE TABLE IF NOT EXISTS hearth_server (id TEXT, n BIGINT)")
-                raw.execute("INSERT INTO hearth_server VALUES (%s, 0)", (self._id,))
-            row = (self._id, 0)
+            return None
         if row[0] != self._id:
             raise StorageOpenError(
                 f"Another data directory belongs to {database}. Start Hearth with that directory,"
                 f" or set storage.metadata to an empty database. {DAMAGED_ID_HINT}"
             )
-        self._new = False
         return row[1]
 
 

@@ -12,8 +12,10 @@ from hearth.store.known_addresses import ADDRESSES_FILE
 from tests.support.cli import hearth
 from tests.support.cluster.nodes import cluster, wait_connected
 from tests.support.harness import Server, reserve_port, wait_until
+from tests.support.integration.dry_run import dry_run_error
 from tests.support.services import cassandra, postgres
 from tests.support.services.s3 import SECRET, S3Server, settings
+from tests.support.sweeps.restarts import REFUSED_ON_NODES, to_variables
 from tests.support.variants import variants
 
 SETTINGS = "metadata", "messages", "s3_endpoint"
@@ -55,9 +57,23 @@ def test_a_changed_address_must_answer(used: Server, setting: str) -> None:
     assert done.returncode == 1
     assert f"Error: storage.{setting} has changed since it last worked" in done.stderr
     assert "Traceback" not in done.stderr
+    assert f"storage.{setting} has changed since it last worked" in dry_run_error(used, **env)
     assert (used.data / ADDRESSES_FILE).read_text() == noted
     for password in (":secret", SECRET):
         assert password not in noted + done.stderr
+
+
+def test_a_restart_refuses_other_stores(used: Server) -> None:
+    cases = [
+        ({"storage.metadata": postgres.server().create()}, "There is no data in"),
+        ({"storage.messages": used.env["HEARTH_STORAGE_MESSAGES"] + "x"}, "keyspace"),
+        ({"storage.s3_secret": "another-long-random-text"}, "storage.s3_"),
+    ]
+    if "HEARTH_CLUSTER_ADDRESS" in used.env:
+        cases += REFUSED_ON_NODES
+    assert dry_run_error(used) == ""
+    for changes, reason in cases:
+        assert reason in dry_run_error(used, **to_variables(changes, closed=reserve_port()))
 
 
 async def test_a_directory_of_an_earlier_version_waits(used: Server) -> None:

@@ -76,7 +76,9 @@ class Fault:
         """Reload a node. It looks healthy during its dry run, so wait for the end."""
 
         def count_reloads() -> int:
-            return self._node.log.read_text().count("workers replaced")
+            log = self._node.log.read_text()
+            # A simultaneous fault, such as a wrong clock, can fail the dry run.
+            return log.count("workers replaced") + log.count("workers not replaced reason=")
 
         async def finish(earlier: int) -> None:
             async with asyncio.timeout(RELOAD_TIMEOUT_S):
