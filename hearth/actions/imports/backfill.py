@@ -1,9 +1,10 @@
-"""Backfills attachments that an earlier import run could not fetch."""
+"""Backfills attachments that an earlier import run could not fetch, or else their names."""
 
 from collections import Counter
 from collections.abc import Sequence
 from contextlib import suppress
 
+import msgspec
 from msgspec.structs import replace
 
 from hearth.actions.imports import convert_messages
@@ -12,7 +13,7 @@ from hearth.actions.messages.files.attachments import attachment_rows
 from hearth.actions.messages.render import try_decode_message
 from hearth.core.guilds.channels import Channel
 from hearth.core.imports.foreign import ForeignMessage
-from hearth.core.imports.messages import count_files
+from hearth.core.imports.messages import count_files, missing_file_line
 from hearth.core.imports.sanitize import as_timestamp_ms
 from hearth.core.messages.files.attachments import Attachment
 from hearth.core.messages.log import EntryKind, EntryNotFoundError, LogEntry
@@ -44,8 +45,8 @@ async def find_incomplete(
 
 async def backfill_files(
     importer: GuildImporter, channel: Channel, page: Sequence[ForeignMessage]
-) -> list[Attachment]:
-    """Add missing files to previously imported messages, and return the added files."""
+) -> list[list[Attachment]]:
+    """Complete previously imported messages. Return the added files of each one that changed."""
     incomplete = {
         message.id: replace(message, reactions=(), voters={}, pinned=False)
         for message in page
@@ -56,20 +57,22 @@ async def backfill_files(
     converted = await convert_messages.convert_page(
         importer.converter, channel, list(incomplete.values()), importer.authors.resolve
     )
-    added: list[Attachment] = []
+    changes: list[list[Attachment]] = []
     async with importer.authors.apply_claims(converted.messages) as messages:
         for message in messages:
-            added += await _update(importer, incomplete[message.id], message)
-    return added
+            added = await _update(importer, incomplete[message.id], message)
+            if added is not None:
+                changes.append(added)
+    return changes
 
 
 async def _update(
     importer: GuildImporter, foreign: ForeignMessage, new: Message
-) -> list[Attachment]:
+) -> list[Attachment] | None:
     runtime, aggregate = importer.runtime, await importer.get_aggregate()
     stored = await find_incomplete(importer, new.channel_id, foreign)
-    if stored is None or not _filenames(stored) < _filenames(new):
-        return []
+    if stored is None or not _shows_more(new, stored, foreign):
+        return None
     old_ids = {file.id for file in stored.attachments}
     added = [file for file in new.attachments if file.id not in old_ids]
     rows = attachment_rows(new.id, new.channel_id, stored.author_id, tuple(added))
@@ -95,7 +98,21 @@ async def _update(
             )
             return added
     await runtime.write([], rows)
-    return []
+    return None
+
+
+def _shows_more(new: Message, stored: Message, foreign: ForeignMessage) -> bool:
+    if _filenames(new) != _filenames(stored):
+        return _filenames(new) > _filenames(stored)
+    return _named_files(new, foreign) > _named_files(stored, foreign)
+
+
+def _named_files(message: Message, foreign: ForeignMessage) -> set[str]:
+    """Return the missing files that a message names in its text, an embed or its layout."""
+    encode = msgspec.json.encode
+    shown = b"".join([encode(message.content), message.embeds or b"", message.components or b""])
+    lines = map(missing_file_line, foreign.attachments)
+    return {line for line in lines if encode(line).strip(b'"') in shown}
 
 
 def _filenames(message: Message) -> Counter[str]:

@@ -128,10 +128,10 @@ class ChannelImporter:
             await self._checkpoint()
 
     async def _backfill(self, channel: Channel, page: Sequence[ForeignMessage]) -> None:
-        for file in await backfill_files(self._guild_importer, channel, page):
+        for files in await backfill_files(self._guild_importer, channel, page):
             self._has_written = True
-            self._files += 1
-            self._file_bytes += file.size
+            self._files += len(files)
+            self._file_bytes += sum(file.size for file in files)
 
     def _gap_entries(self, ids: Iterable[int]) -> list[ImportedEntity]:
         return ledger.build_entries(

@@ -16,6 +16,7 @@ from hearth.core.imports.foreign import (
     ForeignReference,
     ForeignUser,
 )
+from hearth.core.imports.messages import ImportedMessageBuilder
 from hearth.core.imports.models import SourceSpec
 from hearth.core.imports.ports import ImportSource
 from hearth.core.messages.files.attachments import IS_SPOILER
@@ -65,6 +66,28 @@ async def test_a_later_run_adds_lost_files_but_undoes_nothing(move: ImportEnv, s
     gaps = (await ledger.load_imported_ids(move.runtime, OLD)).get(ledger.gap_kind(NEWS))
     assert gaps == (None if source else {old_id(53)})
     await run_import(move)
+
+
+@single_process
+@pytest.mark.parametrize("source", [{}, {"kind": "dce", "path": "export"}], ids=["bot", "files"])
+async def test_a_later_run_names_missing_files_once(move: ImportEnv, source: Any) -> None:
+    move.old.files = {"f0": b"text"}
+    layout = {"content": "", "flags": 1 << 15, "components": [{"type": 10, "content": "Hi"}]}
+    full = "x" * move.runtime.settings.limits.import_length
+    move.old.say(NEWS, [50], attachments=file(0) + file(1))
+    move.old.say(NEWS, [51], attachments=file(2), **layout)
+    move.old.say(NEWS, [52], attachments=file(3), content=full)
+    with pytest.MonkeyPatch.context() as earlier_version:
+        earlier_version.setattr(ImportedMessageBuilder, "_name_missing_files", lambda *_: "")
+        await move.whole(**source)
+    assert (await move.whole(**source))["done"]["files"] == 0
+    text, parts, long = await read(move, NEWS)
+    name = r"[\_a\_.txt]"
+    assert (text["content"], len(text["attachments"])) == (f"word50\n{name}", 1)
+    assert parts["components"][1]["content"] == long["embeds"][0]["description"] == name
+    last_row = move.runtime.log.last_row()
+    await move.whole(**source)
+    assert move.runtime.log.last_row() == last_row
 
 
 @single_process
