@@ -67,7 +67,10 @@ async def queue_bridge_changes(runtime: Runtime, rows: list[JournalRow]) -> None
     async for messages in iter_messages(runtime, keys):
         marks |= {(message.channel_id, message.id): message.bridge for message in messages}
     changed, entities = message_keys(rows, _CHANGE_KINDS), list[Entity]()
+    deleted = message_keys(rows, {EntryKind.DELETE})
     for key in keys:
+        if key not in marks and key not in deleted:
+            continue  # If the disk has lost it, Discord has the last copy.
         (stream_id, id), mark = key, marks.get(key)
         if mark == OUTBOUND or (key in changed and mark != INBOUND):
             change = BridgeChange(

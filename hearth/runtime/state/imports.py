@@ -7,7 +7,7 @@ from math import inf
 
 from msgspec import Struct, field
 
-from hearth.core.imports.bridge.ports import BridgeClient
+from hearth.core.imports.bridge.ports import BridgeClient, RemoteAccess
 from hearth.core.imports.models import SourceSpec
 from hearth.core.imports.ports import (
     DiscordClient,
@@ -40,6 +40,8 @@ class BridgeStatus:
         self.client: BridgeClient | None = None
         self.reasons = defaultdict[int, dict[str, str | None]](dict)
         """Why each direction is retrying."""
+        self.access: dict[int, RemoteAccess] = {}
+        """The remote channel, as it was last fetched."""
         self.missing: dict[int, int] = {}
         """The permissions that the bot lacks."""
         self.lag_ms: dict[int, int] = {}

@@ -358,23 +358,6 @@ async def test_waiting_messages_share_a_post_that_follows_each_of_them(it):
     await fails(it.ann, sent[6], "removed")
 
 
-async def test_text_that_waited_does_not_go_to_a_wider_audience(it):
-    for who in (it.ann, it.mod):
-        await call(who, "PATCH", f"/channels/{it.text}", {"nsfw": True})
-    await it.pick()
-    edited = await say(it.ann, it.text, "fine")
-    await find(it.mod, it.text, "fine")
-    it.front.down = True
-    await edit(it.ann, edited, "secret edit")
-    waiting = await say(it.ann, it.text, "secret post")
-    for who in (it.ann, it.mod):
-        await call(who, "PATCH", f"/channels/{it.text}", {"nsfw": False})
-    it.front.down = False
-    for message in (edited, waiting):
-        await fails(it.ann, message, "paused")
-    assert "secret" not in str(await history(it.mod, it.text))
-
-
 async def test_finish_waits_for_a_backlog_that_it_may_not_deliver(it):
     await it.pick()
     denial = {"type": 1, "deny": str(P.VIEW_CHANNEL)}

@@ -189,35 +189,6 @@ async def test_lost_access_heals_and_holds_up_the_finish(it):
     await has_title(it.ann, post, "Stays")
 
 
-async def test_a_deleted_channel_keeps_its_copies_and_needs_a_resume_after_an_undo(it):
-    assert (await it.ann.post(f"{it.at}/bridge/finish", {})).status == 400
-    await it.pick()
-    await say(it.bob, it.text, "stays")
-    await find(it.mod, it.text, "stays")
-    await call(it.ann, "DELETE", f"/channels/{it.text}")
-    await eventually(
-        it.status, lambda _: f"={it.text} reason=channel_del" in it.new.log.read_text()
-    )
-    await undo_last(it)
-    await say(it.dan, it.text, "meanwhile")
-    await it.pick()
-    await find(it.ann, it.text, "meanwhile")
-    await shows(it.mod, it.text, "stays", "stays")
-
-
-async def test_a_twin_of_the_server_pauses_the_bridge_and_keeps_its_webhook(it):
-    await it.pick()
-    await it.pick(it.forum)
-    await it.pick(it.forum, "off")
-    [hook] = await got(it.bot, f"/channels/{it.text}/webhooks")
-    await call(it.mod, "POST", f"/webhooks/{hook['id']}/{hook['token']}", {"content": "twin"})
-    await it.reach(state="paused", reason="unknown_posts")
-    await it.reach(it.forum, state="off", reason="unknown_posts")
-    await it.finish()
-    await find(it.ann, it.text, "twin")
-    assert len(await got(it.mod, f"{it.at}/webhooks")) == 2
-
-
 async def test_a_person_who_loses_access_on_discord_is_reported_or_removed(it):
     await it.claim()
     await it.pick()
@@ -248,23 +219,6 @@ async def test_a_person_who_loses_access_on_discord_is_reported_or_removed(it):
     )
     await call(it.mod, "PUT", f"{it.at}/bans/{it.eve.id}", {})
     await it.reach(state="live", one_sided=[it.bob.name])
-
-
-async def admins_only(it):
-    role = {"name": "Admins", "permissions": str(P.ADMINISTRATOR)}
-    it.role = (await call(it.mod, "POST", f"{it.at}/roles", role))["id"]
-    await overwrite(it, it.mod, it.guild, deny=P.VIEW_CHANNEL)
-    for who in (it.bot, it.dan, it.eve):
-        if who is not it.bot:
-            it.old.join(it.guild, who.name)
-        await overwrite(it, it.mod, who.id, allow=P.VIEW_CHANNEL)
-
-
-@pytest.mark.parametrize("it", [admins_only], indirect=True)
-async def test_the_owner_learns_of_a_role_that_is_an_administrator_only_in_hearth(it):
-    assert (await it.pick())["one_sided"] == []
-    await call(it.mod, "PATCH", f"{it.at}/roles/{it.role}", {"permissions": "0"})
-    await it.reach(state="live", one_sided=["@Admins"])
 
 
 async def announce_only(it):

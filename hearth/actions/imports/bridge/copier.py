@@ -243,10 +243,9 @@ class Copier:
         name, is_settled = LossTracker().clean_name(thread.name, 100, "thread"), True
         try:
             await self._screen_title(thread, _by(ForeignUser(id=thread.owner_id or 0)))
-        except ApiError as refusal:
-            if refusal.error.status >= 429:
-                raise
-            name, is_settled = DELETED_NAME, refusal.error is not MISSING_PERMISSIONS
+        except ApiError as error:
+            await _require_refusal(self._link, error)
+            name, is_settled = DELETED_NAME, error.error is not MISSING_PERMISSIONS
         async with locked_guild(self._runtime, self._link.guild_id):
             await change_thread(await self._link.system_scope(), stream.id, name=name)
         return is_settled
@@ -318,13 +317,19 @@ class RefusedError(Exception):
     """Hearth's rules refuse a text."""
 
 
-async def attempt(write: Awaitable[T]) -> T | None:
+async def _require_refusal(link: ChannelLink, error: ApiError) -> None:
+    """Raise if the cause of an error may pass, as an outage or the channel's deletion can."""
+    if error.error.status >= 429:
+        raise error
+    await link.load_snapshot()
+
+
+async def attempt(link: ChannelLink, write: Awaitable[T]) -> T | None:
     """Return the result of a `Copier` method, or None after a bug. Raises `RefusedError`."""
     try:
         return await write
     except ApiError as exc:
-        if exc.error.status >= 429:
-            raise
+        await _require_refusal(link, exc)
         raise RefusedError from exc
     except CONTENT_ERRORS:
         logger.exception("bridge failed to copy a message")

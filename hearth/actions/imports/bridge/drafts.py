@@ -174,12 +174,6 @@ def edit_fields(drafts: Sequence[Draft]) -> dict[str, Any]:
     return fields
 
 
-async def send_combined(drafts: Sequence[Draft], fields: dict[str, Any], request: Request) -> None:
-    """Send several messages as one text."""
-    content = payloads.format_combined([draft.part for draft in drafts])
-    await request(fields | {"content": content}, ())
-
-
 async def send_alone(
     link: ChannelLink, draft: Draft, fields: dict[str, Any], request: Request
 ) -> None:

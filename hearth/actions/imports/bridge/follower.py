@@ -119,7 +119,7 @@ class Follower:
                 version += REFUSED
             else:
                 edit = self._copier.edit(stream, local, foreign, has_new_text=has_new_text)
-                version = await attempt(edit) or version + INCOMPLETE
+                version = await attempt(link, edit) or version + INCOMPLETE
         except RefusedError:
             version += REFUSED
             await self._client.react(stream.remote_id, foreign.id, REFUSED_EMOJI)

@@ -20,6 +20,8 @@ from hearth.core.guilds.channels import FORUM_TYPES, ChannelType
 from hearth.core.ids import MAX_ID, created_ms, first_id
 from hearth.core.imports.bridge.models import (
     LIVE,
+    OFF,
+    PAUSED,
     BridgePair,
     BridgeStream,
 )
@@ -135,6 +137,8 @@ class InboundReader:
             await report_one_sided(link, self._copier.authors, access)
         else:
             self.listed_id = self._start_id
+            with suppress(DiscordRejectedError):
+                await link.fetch_access()  # The owner's page shows what still differs.
         if has_gap:
             streams = await link.runtime.metadata.list_bridge_streams(link.id)
             read = {stream.remote_id: max(stream.last_id, stream.remote_id) for stream in streams}
@@ -158,6 +162,8 @@ class InboundReader:
             event = self._echoes.popleft()
             if not await self._find_post(event.new_id):
                 self._unread.add(event.stream_id)
+                if self._link.row.state in (PAUSED, OFF):  # Nothing is read, but removals go out.
+                    await self.find_unknown_posts()
 
     async def find_unknown_posts(self) -> None:
         """Look for signs that this data is outdated. Unlike reading, this works during a pause."""
@@ -166,14 +172,12 @@ class InboundReader:
         for remote_id, last_id in (await self.list_streams(access, resumed_id)).items():
             stream = await link.find_stream(remote_id, remote=True)
             after = max(stream.last_id if stream else 0, resumed_id)
-            while after < last_id and not link.row.is_outdated:
-                page = []
-                with suppress(DiscordRejectedError):
-                    page = await self._client.read_page(remote_id, after=after)
-                for message in page:
+            if after >= last_id or link.row.is_outdated:
+                continue
+            with suppress(DiscordRejectedError):
+                async for message in link.iter_history(remote_id, after):
                     if message.webhook_id == link.row.webhook_id:
                         await self.is_original(stream, message)
-                after = page[-1].id if len(page) >= MIN_FULL_PAGE else MAX_ID
 
     async def _read_new(self, remote_id: int, announced: set[int]) -> None:
         link = self._link
@@ -246,11 +250,11 @@ class InboundReader:
     async def _delete_duplicate(self, stream: BridgeStream, message: ForeignMessage) -> None:
         """Delete a late post if its retry is there too, because it would outlast the original."""
         link = self._link
-        for twin in await self._client.read_page(stream.remote_id, after=link.retried[1]):
+        async for twin in link.iter_history(stream.remote_id, link.retried[1]):
             is_same = (twin.content, twin.author) == (message.content, message.author)
             if is_same and (pair := await link.find_pair(twin.id, remote=True)) and pair.outbound:
                 with suppress(DiscordRejectedError):
-                    await self._client.change(link.webhook(stream.remote_id), message.id, None)
+                    await self._client.delete_post(link.webhook(stream.remote_id), message.id)
                 return
 
     async def _handle_unknown_post(self, message: ForeignMessage) -> bool:
@@ -275,7 +279,7 @@ class InboundReader:
         """Copy a message, or record that Hearth's rules refuse it. A bug leaves it unrecorded."""
         try:
             await self._create_missing_thread(stream, message)
-            version = await attempt(self._copier.create(stream, message))
+            version = await attempt(self._link, self._copier.create(stream, message))
         except RefusedError:
             await self._record_refusal(stream, message)
             is_recent = message.type in USER_MESSAGE_TYPES and message.id > self._link.takeover_id
@@ -313,7 +317,7 @@ class InboundReader:
         if is_ours:  # This data has lost a thread that it started.
             thread = replace(thread, owner_id=None)
         try:
-            await attempt(self._copier.create_thread(thread, first))
+            await attempt(link, self._copier.create_thread(thread, first))
         except RefusedError:
             await link.runtime.write(link.thread_rows(link.runtime.make_id(), remote_id))
         return await link.find_stream(remote_id, remote=True)
@@ -325,7 +329,7 @@ class InboundReader:
         if not is_reply or await self._link.was_deleted_here(stream):
             raise RefusedError
         thread = await self._client.get_thread(stream.remote_id)
-        await attempt(self._copier.create_untitled_thread(stream, thread, message))
+        await attempt(self._link, self._copier.create_untitled_thread(stream, thread, message))
 
     # Edits and deletions
 

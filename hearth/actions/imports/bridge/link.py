@@ -2,7 +2,7 @@
 
 import asyncio
 import logging
-from collections.abc import Awaitable
+from collections.abc import AsyncIterator, Awaitable
 from contextlib import suppress
 from typing import Any, Literal
 
@@ -37,11 +37,13 @@ from hearth.core.imports.bridge.models import (
 from hearth.core.imports.bridge.payloads import mentioned_ids
 from hearth.core.imports.bridge.ports import (
     BRIDGE_PERMISSIONS,
+    MIN_FULL_PAGE,
     UNKNOWN_CHANNEL,
     BridgeClient,
     RemoteAccess,
     WebhookTarget,
 )
+from hearth.core.imports.foreign import ForeignMessage
 from hearth.core.imports.ports import DiscordRejectedError, ImportSourceError
 from hearth.core.operations import SYSTEM
 from hearth.core.permissions import P
@@ -63,6 +65,13 @@ CONTENT_ERRORS = ArithmeticError, AttributeError, LookupError, TypeError, ValueE
 
 class BlockedError(Exception):
     """A channel can't continue until its owner fixes something. The argument is the reason."""
+
+
+class ChannelDeletedError(BlockedError):
+    """The channel was deleted in Hearth. That can be undone, so it decides no message's fate."""
+
+    def __init__(self) -> None:
+        super().__init__("channel_deleted")
 
 
 class ChannelLink:
@@ -94,6 +103,18 @@ class ChannelLink:
         """Whether messages wait for the channel to go live."""
         return self.row.state in (PAUSED, STARTING)
 
+    @property
+    def has_moved(self) -> bool:
+        """Whether the data was moved or copied since the channel went live.
+
+        Even a clean move counts, because Discord doesn't show that an idle original is running.
+        """
+        location = self.runtime.stamps.location
+        if location is None or not location.moved_at:
+            return False
+        offset_ms = int(location.moved_at * 1000) - self.runtime.wall_ms()
+        return 0 < self.row.resumed_id < self.client.current_id(offset_ms)
+
     async def reload(self) -> None:
         """Read the state, which the owner can change at any time."""
         self.row = await self.runtime.metadata.get_bridged_channel(self.id) or self.row
@@ -105,16 +126,17 @@ class ChannelLink:
     async def pause(self, reason: str) -> None:
         """Make messages wait until the owner resumes."""
         async with self._pause_lock:  # Both directions can notice the same change.
-            if self.row.state != LIVE:
+            states = (LIVE, STARTING) if reason == "channel_deleted" else (LIVE,)
+            if self.row.state not in states:
                 return
             logger.warning("bridge paused channel=%d reason=%s", self.id, reason)
             await self.update(state=PAUSED, reason=reason)
             if self.row.reason == reason and reason != "channel_deleted":
                 await self.alert("bridge_paused")
 
-    async def pause_as_outdated(self) -> None:
+    async def pause_as_outdated(self, reason: str = "unknown_posts") -> None:
         """Stop all channels of the bridge, because this data is old or has a twin."""
-        runtime, reason = self.runtime, "unknown_posts"
+        runtime = self.runtime
         async with self._pause_lock:
             await self.reload()
             if self.row.is_outdated:
@@ -142,17 +164,19 @@ class ChannelLink:
         return scope
 
     async def load_snapshot(self) -> Snapshot:
-        """Return the guild's current snapshot."""
+        """Return the guild's snapshot, which has the channel. Raises `ChannelDeletedError`."""
         snapshot = (await self.runtime.load_aggregate(self.guild_id)).snapshot
         if snapshot is None:
             raise ImportSourceError("community_deleted")
+        if self.id not in snapshot.channels:
+            raise ChannelDeletedError
         return snapshot
 
     async def load_channel(self, id: int) -> Channel | None:
-        """Return the local channel or one of its threads, unless it was deleted."""
+        """Return the local channel or one of its threads, or None for a deleted thread."""
         aggregate = await self.runtime.load_aggregate(self.guild_id)
         await self.runtime.archived_threads.load(aggregate, id)
-        channel = aggregate.snapshot and aggregate.snapshot.channel(id)
+        channel = (await self.load_snapshot()).channel(id)
         return channel if channel and self.id in (channel.id, channel.parent_id) else None
 
     async def fetch_access(self, *, fresh: bool = False) -> RemoteAccess:
@@ -162,6 +186,7 @@ class ChannelLink:
         except DiscordRejectedError:
             self.status.missing[self.id] = P.VIEW_CHANNEL
             raise
+        self.status.access[self.id] = access
         self.status.missing[self.id] = BRIDGE_PERMISSIONS & ~access.permissions
         return access
 
@@ -188,8 +213,9 @@ class ChannelLink:
         if not (self.is_finishing and self.is_waiting and self.row.first_id):
             return None
         access, snapshot = known or await self._fetch_readable(), await self.load_snapshot()
-        if access is None or (channel := snapshot.channels.get(self.id)) is None:
+        if access is None:
             return None
+        channel = snapshot.channels[self.id]
         here = audience.local_audience(snapshot, channel)
         agreement = self._follow(snapshot, channel, access)
         return None if audience.is_wider(here, agreement.remote, agreement.accepted) else access
@@ -215,8 +241,7 @@ class ChannelLink:
     async def _find_divergence(self, access: RemoteAccess) -> str | None:
         """Return a reason to pause, or else store how the sides match now."""
         snapshot, before = await self.load_snapshot(), self.row.agreement
-        if (channel := snapshot.channels.get(self.id)) is None:
-            return "channel_deleted"
+        channel = snapshot.channels[self.id]
         here = audience.local_audience(snapshot, channel)
         agreement = self._follow(snapshot, channel, access)
         if not audience.holds(agreement, here):
@@ -247,6 +272,16 @@ class ChannelLink:
             raise DiscordRejectedError(404, 10015)
         thread_id = 0 if remote_stream_id == self.id else remote_stream_id
         return WebhookTarget(self.row.webhook_id, token.decode(), thread_id)
+
+    async def iter_history(self, remote_id: int, after: int) -> AsyncIterator[ForeignMessage]:
+        """Yield a remote stream's messages above an ID."""
+        while True:
+            page = await self.client.read_page(remote_id, after=after)
+            for message in page:
+                yield message
+            if len(page) < MIN_FULL_PAGE:
+                return
+            after = page[-1].id
 
     async def find_pair(self, id: int, *, remote: bool = False) -> BridgePair | None:
         """Return a message's pair. A combined post stands for its newest message."""

@@ -40,9 +40,9 @@ async def _find_one_sided(
     link: ChannelLink, authors: AuthorImporter, access: RemoteAccess
 ) -> set[int]:
     runtime, metadata = link.runtime, link.runtime.metadata
-    channel = (await link.load_snapshot()).channels.get(link.id)
+    channel = (await link.load_snapshot()).channels[link.id]
     is_open = bool(remote_audience(access.guild, access.channel).everyone)
-    here = personal_access(channel.overwrites if channel else (), is_open=is_open)
+    here = personal_access(channel.overwrites, is_open=is_open)
     remote = personal_access(access.channel.permission_overwrites or (), is_open=is_open)
     remote.pop(link.client.bot_id, None)
     author_ids = (await authors.resolve(ForeignUser(id=id) for id in remote)).ids
@@ -66,11 +66,11 @@ async def _find_one_sided(
 async def _find_excluded_there(link: ChannelLink, access: RemoteAccess) -> set[int]:
     """Return the readers in Hearth whose Discord account is banned, or lacks the roles."""
     metadata, snapshot = link.runtime.metadata, await link.load_snapshot()
-    channel, readers = snapshot.channels.get(link.id), dict[int, int]()
+    channel, readers = snapshot.channels[link.id], dict[int, int]()
     for claim in await metadata.list_guild_claims(link.guild_id):
         member = snapshot.members.get(claim.user_id)
         is_owner = claim.user_id == snapshot.required_guild.owner_id
-        if channel and member and not is_owner and can_view_channel(snapshot, member, channel):
+        if member and not is_owner and can_view_channel(snapshot, member, channel):
             readers[claim.author_id] = claim.user_id
     seen = {each.id: each for each in await metadata.list_claimed_bridge_members(link.guild_id)}
     excluded: set[int] = set()

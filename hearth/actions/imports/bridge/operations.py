@@ -16,7 +16,11 @@ from hearth.core.errors import (
 from hearth.core.guilds.audit_log import AuditAction
 from hearth.core.guilds.channels import Channel
 from hearth.core.ids import MAX_ID, created_ms, first_id
-from hearth.core.imports.bridge.audience import BRIDGEABLE_TYPES
+from hearth.core.imports.bridge.audience import (
+    BRIDGEABLE_TYPES,
+    find_differing_roles,
+    local_audience,
+)
 from hearth.core.imports.bridge.forms import (
     BridgeChannelForm,
     BridgeChannelObject,
@@ -29,6 +33,7 @@ from hearth.core.imports.bridge.models import (
     GAP_REASONS,
     LIVE,
     OFF,
+    PAUSED,
     STARTING,
     BridgeConsent,
     BridgedChannel,
@@ -198,14 +203,23 @@ async def _channel_object(
         undeleted=undeleted + status.unsent_titles.get(id, 0),
         lag_ms=waited_ms or status.lag_ms.get(id),
         has_backlog=bool(row and row.first_id and state != LIVE and row.skipped_id != MAX_ID),
-        one_sided=await _name_one_sided(scope, row) if row and state == LIVE else [],
+        one_sided=await _name_one_sided(scope, channel, row) if row else [],
     )
 
 
-async def _name_one_sided(scope: GuildScope, row: BridgedChannel) -> list[str]:
-    runtime, client = scope.runtime, scope.runtime.imports.bridges[scope.guild.id].client
-    roles = client.role_names if client else {}
-    roles |= {role.id: role.name for role in scope.snapshot.roles.values()}
+async def _name_one_sided(scope: GuildScope, channel: Channel, row: BridgedChannel) -> list[str]:
+    """Name who can read only one side. Unless the channel is live, those are the roles to fix."""
+    runtime = scope.runtime
+    access = runtime.imports.bridges[scope.guild.id].access.get(row.id)
+    remote_roles = access.guild.roles if access else []
+    roles = {role.id: role.name for role in (*remote_roles, *scope.snapshot.roles.values())}
+    roles[scope.guild.id] = "everyone"
+    if access and row.state in (PAUSED, STARTING):
+        here = local_audience(scope.snapshot, channel)
+        ids = find_differing_roles(row.agreement, here, access.guild, access.channel)
+        return [f"@{roles[id]}" for id in ids]
+    if row.state != LIVE:
+        return []
     user_ids = [id for id in row.one_sided_ids if id not in roles]
     await runtime.load_users(user_ids)
     users = map(runtime.user, user_ids)

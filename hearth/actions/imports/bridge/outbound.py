@@ -1,4 +1,7 @@
-"""Makes Discord's copies match the local messages in a channel's queue."""
+"""Makes Discord's copies match the local messages in a channel's queue.
+
+Only a recorded deletion removes a copy. A message that is merely absent may be lost to disk damage.
+"""
 
 import logging
 from collections.abc import Sequence
@@ -10,8 +13,19 @@ from msgspec.structs import replace
 
 from hearth.actions.imports.bridge import drafts
 from hearth.actions.imports.bridge.drafts import Draft, WithheldError
-from hearth.actions.imports.bridge.link import CONTENT_ERRORS, BlockedError, ChannelLink
-from hearth.actions.imports.bridge.poster import forum_fields, post_once, recover_post
+from hearth.actions.imports.bridge.link import (
+    CONTENT_ERRORS,
+    BlockedError,
+    ChannelDeletedError,
+    ChannelLink,
+)
+from hearth.actions.imports.bridge.poster import (
+    edit_post,
+    forum_fields,
+    post_once,
+    read_own_post,
+    recover_post,
+)
 from hearth.actions.imports.bridge.titles import open_thread
 from hearth.actions.messages.render import try_fetch_message
 from hearth.core.guilds.channels import Channel
@@ -24,7 +38,12 @@ from hearth.core.imports.bridge.models import (
     BridgePair,
     BridgeStream,
 )
-from hearth.core.imports.bridge.payloads import fit_together
+from hearth.core.imports.bridge.payloads import (
+    CombinedPart,
+    fit_together,
+    format_combined,
+    split_combined,
+)
 from hearth.core.imports.bridge.ports import (
     UNKNOWN_CHANNEL,
     UNKNOWN_MESSAGE,
@@ -96,6 +115,7 @@ class OutboundWriter:
         """Queue the copies that should be gone."""
         link, runtime = self._link, self._runtime
         pairs = await runtime.metadata.list_orphaned_pairs(link.id)
+        await link.load_snapshot()  # The threads of a deleted channel keep their copies.
         pairs += await runtime.metadata.list_undeleted_pairs(link.id)
         change = partial(BridgeChange, channel_id=link.id, is_removal=True)
         changes = [
@@ -148,6 +168,10 @@ class OutboundWriter:
         access = await link.verify()
         if self._must_wait:
             return
+        if access is None or channel is None:
+            is_withheld = messages[0] and messages[0].bridge in (OUTBOUND, None)
+            await self._settle(changes[:1], "paused" if is_withheld else None)
+            return
         for change, message in zip(changes, messages, strict=True):
             try:
                 draft = await self._draft_post(access, channel, message)
@@ -163,8 +187,6 @@ class OutboundWriter:
             if batch and not self._can_combine([*batch.values(), draft]):
                 break
             batch[change] = draft
-        if access is None or channel is None:
-            return
         chosen, stream = [*batch.values()], await link.find_stream(channel.id)
         if await self._is_overtaken(channel, chosen):
             return
@@ -177,22 +199,20 @@ class OutboundWriter:
         if len(chosen) == 1:
             await drafts.send_alone(link, chosen[0], fields, request)
         else:
-            await drafts.send_combined(chosen, fields, request)
+            await request(fields | {"content": format_combined([draft.part for draft in chosen])})
         link.status.lag_ms[link.id] = max(self._runtime.wall_ms() - created_ms(pairs[0].id), 0)
         await self._settle([*batch])
 
     async def _draft_post(
-        self, access: RemoteAccess | None, channel: Channel | None, message: Message | None
+        self, access: RemoteAccess, channel: Channel, message: Message | None
     ) -> Draft:
         link = self._link
-        if channel is None or message is None:
+        if message is None:
             raise WithheldError
         if message.bridge != OUTBOUND:  # An edit during a pause has removed its mark.
             raise WithheldError(None if message.bridge else "paused")
         if message.flags & MessageFlag.LOADING:  # Its completion queues it again.
             raise WithheldError
-        if access is None:
-            raise WithheldError("paused")
         bits = await self._admit(access, channel, message, is_edit=False)
         stream = await link.find_stream(channel.id)
         if stream is None:
@@ -224,7 +244,12 @@ class OutboundWriter:
         """Make the post that shows a message match Hearth. Safe to repeat."""
         link = self._link
         pair = await link.find_pair(change.message_id)
-        channel = await link.load_channel(change.stream_id)
+        try:
+            channel = await link.load_channel(change.stream_id)
+        except ChannelDeletedError:
+            if not change.is_removal:
+                raise
+            channel = None
         stream = await link.find_stream(change.stream_id)
         if pair and pair.outbound and pair.removed:
             message = await self._fetch(channel, pair.id)
@@ -240,7 +265,9 @@ class OutboundWriter:
     async def _edit(self, channel: Channel | None, stream: BridgeStream, pair: BridgePair) -> bool:
         """Send an edit. If it can't cross, return False: it may retract what the copy says."""
         link, message = self._link, await self._fetch(channel, pair.id)
-        if channel is None or message is None or message.bridge != OUTBOUND:
+        if channel is None or message is None:
+            return True
+        if message.bridge != OUTBOUND:
             return False
         if (version := drafts.local_version(message)) == pair.version:
             return True
@@ -270,6 +297,9 @@ class OutboundWriter:
         link, message = self._link, await self._fetch(channel, pair.id)
         if message and message.bridge == OUTBOUND and pair.version != UNDELETED:
             return  # Its deletion was undone in time.
+        if channel and self._runtime.log.is_lost(stream.id, pair.id):
+            return  # An undo may have come before the damage.
+        pair = replace(pair, after_id=0)  # A request that fails may still edit the post.
         removed = replace(pair, removed=True, version="")
         try:
             await self._rewrite(channel, stream, removed, None)
@@ -291,31 +321,51 @@ class OutboundWriter:
     ) -> None:
         """Replace or remove one message of a post, and store `pair` afterward."""
         link, pairs = self._link, await self._link.list_pairs(pair.remote_id)
-        request = partial(link.client.change, link.webhook(stream.remote_id), pair.remote_id)
-        shown, rows = {pair.id: draft} if draft else {}, [pair]
-        for other in pairs:
-            if other.id != pair.id and not other.removed:
-                if kept := await self._redraft(channel, stream, other):
-                    shown[other.id] = kept
-                    rows.append(replace(other, version=drafts.local_version(kept.message)))
-                else:
-                    rows.append(replace(other, removed=True, version=""))
-        chosen = [shown[id] for id in sorted(shown)]
-        if not chosen:
-            await request(None)
-        elif len(pairs) == 1:
-            await drafts.send_alone(link, chosen[0], drafts.edit_fields(chosen), request)
-        else:
-            await drafts.send_combined(chosen, drafts.edit_fields(chosen), request)
-        await self._runtime.write(rows)
+        target = link.webhook(stream.remote_id)
+        shown = {pair.id: draft} if draft else {}
+        rows = {each.id: each for each in pairs if not each.removed} | {pair.id: pair}
+        lost_ids: list[int] = []
+        for other in [each for each in rows.values() if each is not pair]:
+            message = await self._fetch(channel, other.id)
+            if (
+                channel
+                and message
+                and (kept := await self._redraft(channel, stream, other, message))
+            ):
+                shown[other.id] = kept
+                rows[other.id] = replace(other, version=drafts.local_version(message))
+            elif message or await self._awaits_removal(other):
+                rows[other.id] = replace(other, removed=True, version="")
+            else:
+                lost_ids.append(other.id)
+        if not shown and not lost_ids:
+            await link.client.delete_post(target, pair.remote_id)
+            await self._runtime.write([*rows.values()])
+            return
+        post = await read_own_post(link, target, pairs)
+        request = partial(edit_post, link, target, pairs, [*rows.values()])
+        fields = drafts.edit_fields([*shown.values()])
+        if len(pairs) == 1:
+            await drafts.send_alone(link, shown[pair.id], fields, request)
+            return
+        parts = {id: each.part for id, each in shown.items()}
+        if lost_ids:
+            parts = _add_lost_parts(post.content, [*rows], parts, lost_ids)
+        await request(fields | {"content": format_combined([parts[id] for id in sorted(parts)])})
+
+    async def _awaits_removal(self, pair: BridgePair) -> bool:
+        if self._runtime.log.is_lost(pair.stream_id, pair.id):
+            return False
+        queue = await self._runtime.metadata.list_bridge_changes(
+            self._link.id, "removals", LOOKAHEAD
+        )
+        return pair.version == UNDELETED or any(each.message_id == pair.id for each in queue)
 
     async def _redraft(
-        self, channel: Channel | None, stream: BridgeStream, pair: BridgePair
+        self, channel: Channel, stream: BridgeStream, pair: BridgePair, message: Message
     ) -> Draft | None:
         """Return another message of a combined post, unless it has changed and can't cross now."""
-        link, message = self._link, await self._fetch(channel, pair.id)
-        if channel is None or message is None:
-            return None
+        link = self._link
         is_marked = message.bridge == OUTBOUND
         if is_marked and drafts.local_version(message) == pair.version:
             return await drafts.build_draft(link, stream, message, P.EMBED_LINKS)
@@ -323,6 +373,7 @@ class OutboundWriter:
             if is_marked and (access := await link.verify()):
                 bits = await self._admit(access, channel, message, is_edit=True)
                 return await drafts.build_draft(link, stream, message, bits)
+        await link.load_snapshot()  # The deletion of the channel retracts nothing.
         if message.bridge in (OUTBOUND, None):
             await link.report_failure(stream.id, pair.id, "removed")
         return None
@@ -370,3 +421,17 @@ class OutboundWriter:
             await self._link.pause("webhook_deleted")
             await self._link.update(webhook_token=None)
         return is_lost
+
+
+def _add_lost_parts(
+    content: str, posted_ids: list[int], parts: dict[int, CombinedPart], lost_ids: list[int]
+) -> dict[int, CombinedPart]:
+    """Take the texts that only Discord has from a combined post. Raise rather than risk them."""
+    posted = split_combined(content)
+    # The second list applies if this change has arrived before, but its response hasn't.
+    for ids in (posted_ids, sorted([*parts, *lost_ids])):
+        if len(ids) == len(posted):
+            merged = parts | {id: posted[ids.index(id)] for id in lost_ids}
+            if fit_together([*merged.values()]):
+                return merged
+    raise DiscordRejectedError(409)

@@ -1,4 +1,4 @@
-"""Posts through a webhook exactly once.
+"""Posts through a webhook exactly once, and overwrites no edit that this data doesn't know.
 
 Webhooks have no nonce. So pairs are stored before each post, and a channel has one post in flight.
 If the response is lost, the webhook's only message without a pair must be that post.
@@ -17,7 +17,7 @@ from hearth.core.commits import Entity
 from hearth.core.guilds.channels import FORUM_TYPES
 from hearth.core.imports.bridge.models import BridgePair, BridgeStream, digest_title
 from hearth.core.imports.bridge.payloads import BRIDGE_NAME
-from hearth.core.imports.bridge.ports import UNKNOWN_CHANNEL, Files
+from hearth.core.imports.bridge.ports import UNKNOWN_CHANNEL, Files, RemotePost, WebhookTarget
 from hearth.core.imports.foreign import ForeignChannel
 from hearth.core.imports.ports import DiscordRejectedError, RateLimitedError
 from hearth.core.permissions import P
@@ -49,6 +49,33 @@ async def post_once(
         raise
     link.budget.record(link.runtime.clock.now())
     await _confirm(link, pairs, remote_id, body.get("thread_name"))
+
+
+async def read_own_post(
+    link: ChannelLink, target: WebhookTarget, pairs: Sequence[BridgePair]
+) -> RemotePost:
+    """Fetch a post before an edit. Pause the bridge if other data has edited it."""
+    remote_id = pairs[0].remote_id
+    post = await link.client.read_post(target, remote_id)
+    known_id = max(pair.after_id for pair in pairs)
+    if known_id >= remote_id and post.edited_id > max(known_id, link.row.resumed_id):
+        await link.pause_as_outdated()
+        raise BlockedError("unknown_posts")
+    return post
+
+
+async def edit_post(
+    link: ChannelLink,
+    target: WebhookTarget,
+    before: Sequence[BridgePair],
+    after: Sequence[BridgePair],
+    body: dict[str, Any],
+    files: Files = (),
+) -> None:
+    """Edit a post, and store its new pairs. Without a response, the edit's time stays unknown."""
+    await link.runtime.write([replace(pair, after_id=0) for pair in before])
+    post = await link.client.edit_post(target, before[0].remote_id, body, files)
+    await link.runtime.write([replace(pair, after_id=post.edited_id) for pair in after])
 
 
 async def post_notice(link: ChannelLink, channel: ForeignChannel, id: int, text: str) -> None:
@@ -100,13 +127,12 @@ async def recover_post(link: ChannelLink) -> None:
 
 
 async def _find_message(link: ChannelLink, pair: BridgePair) -> int | None:
-    stream, after = await link.find_stream(pair.stream_id), pair.after_id
-    while stream and (page := await link.client.read_page(stream.remote_id, after=after)):
-        for message in page:
-            is_ours = message.webhook_id == link.row.webhook_id
-            if is_ours and not await link.find_pair(message.id, remote=True):
-                return message.id
-        after = page[-1].id
+    stream = await link.find_stream(pair.stream_id)
+    assert stream is not None
+    async for message in link.iter_history(stream.remote_id, pair.after_id):
+        is_ours = message.webhook_id == link.row.webhook_id
+        if is_ours and not await link.find_pair(message.id, remote=True):
+            return message.id
     return None
 
 
@@ -125,7 +151,7 @@ async def _confirm(
 ) -> None:
     """Store a post's ID. If it has a title, it has started a thread."""
     first = pairs[0]
-    rows: list[Entity] = [replace(pair, remote_id=remote_id) for pair in pairs]
+    rows: list[Entity] = [replace(pair, remote_id=remote_id, after_id=remote_id) for pair in pairs]
     rows.append(ledger.build_page(first.stream_id, [remote_id]))
     if title is not None and first.stream_id == first.id:
         rows += link.thread_rows(first.id, remote_id, digest_title(title), outbound=True)

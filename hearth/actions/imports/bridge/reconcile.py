@@ -64,15 +64,24 @@ class Reconciler:
                     await self._check_missing(access, stream, message)
                 elif access and stream and _may_have_changed(message):
                     await self._reader.follower.compare(stream, message.id, message)
-                if access and message.id > link.takeover_id:
-                    pair = await link.find_pair(message.id, remote=True)
-                    self._gaps["bridge_incomplete"] += bool(pair and INCOMPLETE in pair.version)
-                    is_refused = pair and pair.removed and not (pair.outbound or message.webhook_id)
-                    self._gaps["bridge_rejected"] += bool(is_refused) and _is_written(message)
+                if access and stream:
+                    await self._count_flaws(stream, message)
             if access and stream and (channel := await link.load_channel(stream.id)):
                 await self._add_marks(channel, stream, page, after)
             after = page[-1].id
         self._seal_drop(remote_id, stream, after)
+
+    async def _count_flaws(self, stream: BridgeStream, message: ForeignMessage) -> None:
+        """Count a message that was rejected, lacks a file, or was lost to disk damage."""
+        link, pair = self._link, None
+        if message.id > link.takeover_id:
+            pair = await link.find_pair(message.id, remote=True)
+        if pair and pair.removed:
+            is_refused = not (pair.outbound or message.webhook_id)
+            self._gaps["bridge_rejected"] += is_refused and _is_written(message)
+            return
+        is_lost = link.runtime.log.is_lost(stream.id, pair.id if pair else message.id)
+        self._gaps["bridge_incomplete"] += is_lost or bool(pair and INCOMPLETE in pair.version)
 
     def _seal_drop(self, remote_id: int, stream: BridgeStream | None, last_id: int) -> None:
         """Keep a later import from bringing the messages that the owner has dropped."""

@@ -9,7 +9,7 @@ from typing import TypeVar
 from msgspec.structs import replace
 
 from hearth.actions.imports.authors import AuthorImporter
-from hearth.actions.imports.bridge.link import ChannelLink
+from hearth.actions.imports.bridge.link import ChannelDeletedError, ChannelLink
 from hearth.actions.imports.bridge.outbound import OutboundWriter
 from hearth.actions.imports.bridge.rules import remember_member
 from hearth.actions.imports.bridge.worker import (
@@ -105,7 +105,7 @@ async def run_bridge(job: ImportJob) -> None:
         while True:
             status.wakeup.clear()
             rows = await runtime.metadata.list_bridged_channels(guild_id, job.run.id)
-            added = [await _create_worker(job, client, r) for r in rows if r.id not in workers]
+            added = [await create_worker(job, client, r) for r in rows if r.id not in workers]
             for new in added:
                 workers[new.link.id] = new
                 tasks.append(asyncio.create_task(new.repeat(new.read, new.readable)))
@@ -170,7 +170,7 @@ def _open_client(runtime: Runtime, run: ImportRun) -> BridgeClient:
     return runtime.imports.open_bridge(token, run.guild_id or 0, run.address)
 
 
-async def _create_worker(
+async def create_worker(
     job: ImportJob, client: BridgeClient, row: models.BridgedChannel
 ) -> ChannelWorker:
     runtime, service = job.runtime, get_source_service(job.run)
@@ -190,7 +190,7 @@ async def finish_channels(job: ImportJob) -> None:
         return
     client = _open_client(runtime, run)
     try:
-        workers = [await _create_worker(job, client, row) for row in rows]
+        workers = [await create_worker(job, client, row) for row in rows]
         await _check_data(workers)
         if all(row.state != models.FINISHED for row in rows):
             await _reconcile_channels(job, workers)
@@ -202,8 +202,9 @@ async def finish_channels(job: ImportJob) -> None:
 async def _reconcile_channels(job: ImportJob, workers: list[ChannelWorker]) -> None:
     """Write the gaps into the import's report, and stop at one that the owner can still close."""
     gaps: list[ImportLoss] = []
+    snapshot = (await job.runtime.load_aggregate(job.run.guild_id or 0)).snapshot
     for worker, counts in zip(workers, await _gather(w.reconcile() for w in workers), strict=True):
-        channel = await worker.link.load_channel(worker.link.id)
+        channel = snapshot and snapshot.channel(worker.link.id)
         for reason, count in (+counts).items():
             gaps.append(
                 ImportLoss(reason=reason, subject=channel.name if channel else "", count=count)
@@ -246,8 +247,9 @@ async def close_bridge(runtime: Runtime, run: ImportRun) -> None:
     for link in links:
         await link.update(state=models.FINISHED, reason="", webhook_token=None, last_notice="")
         writer = OutboundWriter(link)
-        while await writer.step() < inf:  # Without a webhook, this only tells the authors.
-            pass
+        with suppress(ChannelDeletedError):
+            while await writer.step() < inf:  # Without a webhook, this only tells the authors.
+                pass
         # A later bridge announces itself again.
         own = [await link.find_pair(id) for id in (models.ANNOUNCEMENT_ID, models.LAST_NOTICE_ID)]
         await runtime.write([], [*filter(None, own), *await link.list_pairs(0)])

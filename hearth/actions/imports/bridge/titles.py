@@ -74,6 +74,7 @@ async def send_titles(link: ChannelLink) -> int:
             await _record_side(link, stream)
     titles = await metadata.list_outbound_titles(link.id)
     threads = await metadata.threads(link.guild_id, [title.id for title in titles])
+    await link.load_snapshot()  # The threads of a deleted channel keep their copies.
     channels = {thread.channel.id: thread.channel for thread in threads}
     for title in titles:
         thread = channels.get(title.id)
@@ -130,8 +131,6 @@ async def _may_cross(link: ChannelLink, thread: Channel) -> bool:
     if await _may_quote_withheld(link, thread) or not await _has_title_consent(link, thread):
         return False
     if (access := await link.verify()) is None:
-        if link.is_waiting:
-            raise BlockedError("paused")
-        return False
+        raise BlockedError("paused")  # Disconnecting withdraws the consent instead.
     bits = await remote_permissions(link, access, thread.renamed_by or thread.owner_id or 0)
     return bool(bits & P.SEND_MESSAGES_IN_THREADS)

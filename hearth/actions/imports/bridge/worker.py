@@ -10,7 +10,12 @@ from hearth.actions.imports import ledger
 from hearth.actions.imports.authors import AuthorImporter
 from hearth.actions.imports.bridge.copier import REFUSED_EMOJI, Copier
 from hearth.actions.imports.bridge.inbound import InboundReader
-from hearth.actions.imports.bridge.link import WEBHOOK_KEY_PURPOSE, BlockedError, ChannelLink
+from hearth.actions.imports.bridge.link import (
+    WEBHOOK_KEY_PURPOSE,
+    BlockedError,
+    ChannelDeletedError,
+    ChannelLink,
+)
 from hearth.actions.imports.bridge.outbound import CLEANUP_RETRY_S, OutboundWriter
 from hearth.actions.imports.bridge.poster import post_notice, recover_post
 from hearth.actions.imports.bridge.reconcile import Reconciler
@@ -90,7 +95,7 @@ class ChannelWorker:
         async def attempt() -> float | None:
             reasons = link.status.reasons
             try:
-                wait_s = await step()
+                wait_s = await self.take(step)
             except Exception as error:
                 reason = _explain(error)
                 reasons[link.id][step.__name__] = reason or "unreachable"
@@ -103,6 +108,14 @@ class ChannelWorker:
         backoff = Backoff(MIN_RETRY_DELAY_S, POLL_INTERVAL_S)
         await supervise(f"bridge-{link.id}", attempt, wakeup=wakeup, backoff=backoff)
 
+    async def take(self, step: Callable[[], Awaitable[float]]) -> float:
+        """Take a step. The channel can be deleted during any of its awaits."""
+        try:
+            return await step()
+        except ChannelDeletedError:
+            await self.link.pause("channel_deleted")
+            return inf
+
     async def read(self) -> float:
         """Take one inbound step, and return the seconds until another is due."""
         link, now = self.link, self.link.runtime.clock.now()
@@ -113,13 +126,15 @@ class ChannelWorker:
         return 0.0 if await self._reader.step() else inf
 
     async def check_data(self) -> None:
-        """Pause the bridge if Discord has posts that this data doesn't know."""
+        """Pause the bridge if Discord has unknown posts, or if the data is in a new place."""
         link = self.link
         await link.reload()
         if link.row.resumed_id and link.row.state != models.FINISHED:
             with suppress(DiscordRejectedError, BlockedError):  # Removals need only the webhook.
                 await recover_post(link)
                 await self._reader.find_unknown_posts()
+            if link.has_moved:
+                await link.pause_as_outdated("moved")
 
     async def write(self) -> float:
         """Take one outbound step, and return the seconds until another is due."""
@@ -130,7 +145,8 @@ class ChannelWorker:
         await link.reload()
         await recover_post(link)
         if runtime.clock.now() >= link.cleanup_at:
-            await self._clean_up()
+            with suppress(ChannelDeletedError):  # The removals in the queue still go out.
+                await self._clean_up()
         wait_s = await self._writer.step()
         is_hidden = link.row.state == models.OFF or link.row.reason.startswith("visibility")
         if is_hidden and link.row.resumed_id and not link.row.is_outdated:
@@ -142,7 +158,7 @@ class ChannelWorker:
     async def _clean_up(self) -> None:
         """Follow renamed and deleted threads, and repeat deletions."""
         link = self.link
-        if link.row.is_outdated or not await link.load_channel(link.id):
+        if link.row.is_outdated:
             return
         link.cleanup_at = inf
         failures = link.status.unsent_titles[link.id] = await send_titles(link)
@@ -172,9 +188,6 @@ class ChannelWorker:
         """Check that both sides match, and open the webhook."""
         link, runtime = self.link, self.link.runtime
         access, snapshot = await link.fetch_access(fresh=True), await link.load_snapshot()
-        if link.id not in snapshot.channels:
-            await link.update(state=models.PAUSED, reason="channel_deleted")
-            raise BlockedError("channel_deleted")
         if REQUIRED_PERMISSIONS & ~access.permissions:
             raise BlockedError("missing_permissions")
         channel = snapshot.channels[link.id]
@@ -226,7 +239,7 @@ class ChannelWorker:
             await asyncio.sleep(wait_s)
             try:
                 await recover_post(self.link)
-                wait_s = min(await self.read(), await self.write())
+                wait_s = min(await self.take(self.read), await self.take(self.write))
             except ImportSourceError:
                 if not retries:
                     raise
@@ -236,12 +249,11 @@ class ChannelWorker:
         """Deliver what is left in both directions, and count what stays on Discord, by reason."""
         link = self.link
         link.is_finishing = True
-        if link.row.state == models.FINISHED or not link.row.first_id:
+        if not link.row.first_id:
             return Counter()
         try:
             await self._catch_up()
-            if await link.load_channel(link.id) is None:
-                return Counter()
+            await link.load_snapshot()
             access = await link.fetch_access()
             if not access.permissions & P.READ_MESSAGE_HISTORY:
                 raise BlockedError("missing_permissions")
@@ -277,7 +289,7 @@ class ChannelWorker:
 
 async def remove_webhook(link: ChannelLink) -> None:
     """Delete a channel's webhook, unless another copy of this server may still use it."""
-    if not link.row.is_outdated:
+    if not (link.row.is_outdated or link.has_moved):
         await link.client.delete_webhook(link.webhook())
 
 

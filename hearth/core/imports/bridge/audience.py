@@ -95,6 +95,15 @@ def holds(agreement: Agreement, here: Audience) -> bool:
     return here.is_adult == there.is_adult and _differences(here, there) <= {*agreement.accepted}
 
 
+def find_differing_roles(
+    agreement: Agreement | None, here: Audience, guild: ForeignGuild, remote: ForeignChannel
+) -> list[int]:
+    """Return the roles whose access differs in a way that wasn't accepted."""
+    agreement = _renew(agreement, here, guild, remote, ())
+    differences = _differences(here, agreement.remote).difference(agreement.accepted)
+    return sorted(id or guild.id for id, _, _ in differences)
+
+
 def propose(
     snapshot: Snapshot,
     channel: Channel,
@@ -104,7 +113,6 @@ def propose(
 ) -> Agreement:
     """Return what an owner agrees to by connecting. A role that one side lacks can never match."""
     one_sided = snapshot.roles.keys() ^ {role.id for role in guild.roles}
-    before = before or Agreement(Audience(everyone=0))
     return _renew(before, local_audience(snapshot, channel), guild, remote, one_sided)
 
 
@@ -133,12 +141,13 @@ def follow(
 
 
 def _renew(
-    before: Agreement,
+    before: Agreement | None,
     here: Audience,
     guild: ForeignGuild,
     remote: ForeignChannel,
     accepted_roles: Container[int],
 ) -> Agreement:
+    before = before or Agreement(Audience(everyone=0))
     there, role_ids = remote_audience(guild, remote), {role.id for role in guild.roles}
     # The import's copy of a bot's role outlasts the bot.
     exempt = {*there.exempt, *(id for id in before.remote.exempt if id not in role_ids)}

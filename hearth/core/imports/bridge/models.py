@@ -21,7 +21,7 @@ UNDELETED = "undeleted"
 NO_THREAD = "no thread"
 """The digest of a title whose thread Hearth has refused, or which is the bridge's own notice."""
 
-OUTDATED_REASONS = "restored", "unknown_posts"
+OUTDATED_REASONS = "restored", "unknown_posts", "moved"
 """Pauses after which Discord may know more than this data does. Nothing there is changed."""
 
 GAP_REASONS = (
@@ -134,6 +134,7 @@ class BridgePair(Struct, frozen=True, gc=False, kw_only=True):
     remote_id: int = 0
     """0 while a post has no response. The copy's ID would then be above `after_id`."""
     after_id: int = 0
+    """Later, the time of the post's last change. A value below `remote_id` means unknown."""
     outbound: bool = False
     version: str = ""
     """Identifies the last edit that has crossed."""

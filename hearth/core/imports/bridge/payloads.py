@@ -175,6 +175,15 @@ def format_combined(parts: Sequence[CombinedPart]) -> str:
     return _shorten(_join(parts), MAX_CONTENT_LENGTH)
 
 
+def split_combined(content: str) -> list[CombinedPart]:
+    """Return the parts of a combined post, without their URLs."""
+    parts: list[CombinedPart] = []
+    for name, quote in re.findall(r"^\*\*(.*)\*\*((?:\n>.*)*)", content, re.MULTILINE):
+        text = "\n".join(line[len("> ") :] for line in quote.splitlines()[1:])
+        parts.append(CombinedPart(re.sub(r"\\(.)", r"\1", name), text, ""))
+    return parts
+
+
 def _join(parts: Sequence[CombinedPart]) -> str:
     """Quote each text below its author, so that it can't imitate a name or format other texts."""
     lines: list[str] = []

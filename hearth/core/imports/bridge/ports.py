@@ -43,6 +43,13 @@ class WebhookTarget(NamedTuple):
     thread_id: int = 0
 
 
+class RemotePost(NamedTuple):
+    """A webhook's message, with the time of its last edit as an ID, or 0."""
+
+    content: str
+    edited_id: int
+
+
 class RemoteEvent(NamedTuple):
     """A hint to read a channel or thread again. Without a channel, permissions may have changed."""
 
@@ -70,11 +77,6 @@ class BridgeClient(ImportSource, Protocol):
     bot_id: int
     invite_url: str | None
     is_connected: bool
-
-    @property
-    def role_names(self) -> dict[int, str]:
-        """The names of the guild's roles, as they were last fetched."""
-        ...
 
     def current_id(self, offset_ms: int = 0) -> int:
         """Return the ID that Discord would generate now, by its own clock."""
@@ -157,8 +159,16 @@ class BridgeClient(ImportSource, Protocol):
         """
         ...
 
-    async def change(
-        self, target: WebhookTarget, message_id: int, body: dict[str, Any] | None, files: Files = ()
-    ) -> None:
-        """Edit a webhook's message, or delete it if `body` is None."""
+    async def read_post(self, target: WebhookTarget, message_id: int) -> RemotePost:
+        """Fetch a webhook's message. The bot needs no access to its channel."""
+        ...
+
+    async def edit_post(
+        self, target: WebhookTarget, message_id: int, body: dict[str, Any], files: Files
+    ) -> RemotePost:
+        """Edit a webhook's message."""
+        ...
+
+    async def delete_post(self, target: WebhookTarget, message_id: int) -> None:
+        """Delete a webhook's message."""
         ...

@@ -19,6 +19,7 @@ from hearth.core.imports.bridge.ports import (
     Files,
     RemoteAccess,
     RemoteEvent,
+    RemotePost,
     WebhookTarget,
 )
 from hearth.core.imports.foreign import ForeignChannel, ForeignMessage
@@ -64,10 +65,6 @@ class DiscordBridge(DiscordSource):
         self._guild_lock, self._guild_read_at, self._changed_at = asyncio.Lock(), -inf, -inf
         self._parents: dict[int, int] = {}
         """The channel that a channel or thread belongs to."""
-
-    @property
-    def role_names(self) -> dict[int, str]:
-        return {role.id: role.name for role in self._guild.roles} if self._guild else {}
 
     def current_id(self, offset_ms: int = 0) -> int:
         return first_id(int((time() + self._api.clock_offset_s) * 1000) + offset_ms)
@@ -281,18 +278,40 @@ class DiscordBridge(DiscordSource):
         )
         return get_id(as_object(await sent))
 
-    async def change(
-        self, target: WebhookTarget, message_id: int, body: dict[str, Any] | None, files: Files = ()
-    ) -> None:
-        method, route = "DELETE" if body is None else "PATCH", f"{_WEBHOOK_ROUTE}/messages/{{}}"
+    async def read_post(self, target: WebhookTarget, message_id: int) -> RemotePost:
+        return _parse_post(await self._request_post("GET", target, message_id))
+
+    async def edit_post(
+        self, target: WebhookTarget, message_id: int, body: dict[str, Any], files: Files
+    ) -> RemotePost:
+        return _parse_post(await self._request_post("PATCH", target, message_id, body, files))
+
+    async def delete_post(self, target: WebhookTarget, message_id: int) -> None:
+        await self._request_post("DELETE", target, message_id)
+
+    async def _request_post(
+        self,
+        method: str,
+        target: WebhookTarget,
+        message_id: int,
+        body: JsonObject | None = None,
+        files: Files = (),
+    ) -> object:
+        route = f"{_WEBHOOK_ROUTE}/messages/{{}}"
         request, parts = self._api.request, (*target[:2], message_id)
         try:
-            await request(method, route, parts, _thread_query(target), body, files)
+            return await request(method, route, parts, _thread_query(target), body, files)
         except DiscordRejectedError as denied:
             if denied.code != _THREAD_ARCHIVED:
                 raise
             await request("PATCH", "/channels/{}", (target.thread_id,), {}, {"archived": False})
-            await request(method, route, parts, _thread_query(target), body, files)
+            return await request(method, route, parts, _thread_query(target), body, files)
+
+
+def _parse_post(response: object) -> RemotePost:
+    data = as_object(response)
+    edited_ms = as_timestamp_ms(data.get("edited_timestamp"))
+    return RemotePost(parse_as(str, data.get("content")), first_id(edited_ms) if edited_ms else 0)
 
 
 def _message_event(event: RemoteEvent, name: str, data: JsonObject) -> RemoteEvent:

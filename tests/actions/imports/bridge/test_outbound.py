@@ -1,0 +1,258 @@
+"""Posts, edits and titles that meet a failure, a pause or moderation on their way."""
+
+from functools import partial
+
+import pytest
+from msgspec.structs import replace
+
+from hearth.actions.imports.bridge import outbound, rules
+from hearth.actions.imports.bridge.link import BlockedError
+from hearth.actions.imports.job import locked_guild
+from hearth.actions.messages.bridge import was_bridged
+from hearth.actions.threads.purge import change_thread
+from hearth.core.bots.interactions.message_metadata import InteractionRecord
+from hearth.core.imports.bridge.payloads import NEUTRAL_TITLE
+from hearth.core.imports.bridge.ports import BRIDGE_PERMISSIONS
+from hearth.core.imports.foreign import (
+    ForeignOverwrite,
+)
+from hearth.core.imports.ports import DiscordRejectedError, RateLimitedError
+from hearth.core.messages.models import MessageFlag
+from hearth.core.permissions import P
+from tests.support.actions.app import BOB, CAT
+from tests.support.actions.attachments import uploaded_file
+from tests.support.actions.fake_bridge import DENIED, DOWN
+from tests.support.actions.fake_source import NEWS, OLD, ROLE, TALK, THREAD
+
+
+async def test_a_late_first_attempt_is_deleted_in_a_busy_channel(it):
+    for _ in range(100):
+        it.discord.write("", type=18)
+    it.discord.before("post", DOWN)
+    await it.say("twice")
+    await it.fail(DOWN)
+    await it.settle()
+    it.discord.write_as_webhook("twice")
+    await it.settle()
+    assert it.discord.texts().count("twice") == 1
+
+
+async def test_a_post_without_a_response_waits_until_it_can_be_found(imported):
+    it, discord = imported, imported.discord
+    await it.connect(NEWS)
+    other = discord.add_thread("Other", parent_id=NEWS)
+    discord.write("text", other.id, id=other.id)
+    await it.call("create_thread", {"name": "Ours", "message": {"content": "a"}}, channel_id=NEWS)
+    discord.before("response", DOWN)
+    await it.fail(DOWN)
+    discord.before("get_access", DENIED)
+    await it.fail(DENIED)
+    discord.permissions = 0
+    await it.fail(BlockedError("missing_permissions"))
+    discord.permissions = BRIDGE_PERMISSIONS
+    await it.settle()
+    assert [each.name for each in discord.side].count("Ours") == 1
+
+
+async def test_a_post_to_a_thread_that_vanishes_is_given_up(it):
+    id = await it.say("a", THREAD)
+    it.discord.before("post", DOWN)
+    await it.fail(DOWN)
+    it.discord.side.clear()
+    await it.settle()
+    assert await it.mark(id, THREAD) == "rejected"
+
+
+async def test_a_post_that_keeps_failing_loses_its_files_but_may_still_arrive(it):
+    id = await it.say("a", uploads=[await uploaded_file(it.app)])
+    it.discord.before("post", DOWN)
+    await it.fail(DOWN)
+    it.clock.seconds += outbound.MESSAGE_RETRY_S + 1
+    it.discord.before("response", DOWN)
+    await it.settle()
+    assert (await it.mark(id), it.discord.bodies[-1]["attachments"]) == ("outbound", [])
+
+
+async def test_a_post_has_an_avatar_and_links_to_a_lost_file(it):
+    it.runtime.settings.origin = "https://club.test"
+    await it.runtime.save([replace(it.runtime.user(BOB), avatar="face")], aggregate_id=BOB)
+    await it.say("a", uploads=[file := await uploaded_file(it.app)])
+    await it.runtime.blobs.delete(file.blob, it.clock.wall() + 1)
+    await it.settle()
+    assert it.discord.bodies[-1]["avatar_url"] == f"https://club.test/cdn/avatars/{BOB}/face.png"
+    assert "File on Hearth" in it.discord.texts()[0]
+
+
+async def test_one_bad_message_holds_up_no_other(it, caplog):
+    ids = [await it.say(text) for text in ("first", "loading", "command", "bug", "last")]
+    await it.alter(ids[1], flags=MessageFlag.LOADING)
+    await it.alter(ids[2], interaction=InteractionRecord(id=1, type=2, user_id=CAT))
+    await it.call("add_guild_member_role", user_id=BOB, role_id=ROLE)
+    it.discord.channel(TALK).permission_overwrites = [
+        ForeignOverwrite(id=OLD, type=0, deny=P.SEND_MESSAGES),
+        ForeignOverwrite(id=ROLE, type=0, allow=P.SEND_MESSAGES),
+    ]
+    it.discord.before("get_cached_guild", None, ValueError(), ValueError())
+    it.use_up_budget()
+    await it.settle()
+    assert it.discord.texts() == ["first", "last"]
+    assert [await it.mark(id) for id in ids[1:4]] == ["outbound", "rejected", "rejected"]
+    assert "failed to send" in caplog.text
+    caplog.clear()
+
+
+@pytest.mark.parametrize("text", [None, "better"])
+async def test_a_change_overtakes_a_post_that_is_being_checked(it, text):
+    id = await it.say("regret")
+    it.discord.before("get_cached_guild", partial(it.edit, id, text))
+    await it.settle()
+    assert "regret" not in str(it.discord.bodies)
+    assert it.discord.texts() == ([text] if text else [])
+
+
+@pytest.mark.parametrize("cause", ["audience", "webhook"])
+async def test_an_edit_waits_for_a_rate_limit_and_a_resume(it, cause):
+    [id] = await it.send("a")
+    await it.edit(id, "b")
+    it.discord.before("edit_post", RateLimitedError(9))
+    await it.fail(RateLimitedError(9))
+    if cause == "webhook":
+        it.discord.before("edit_post", DiscordRejectedError(404, 10015))
+    it.discord.channel(TALK).nsfw = cause == "audience"
+    await it.settle()
+    assert await it.status("state", "queued") == ["paused", 1]
+    assert it.discord.texts() == ["a"]
+
+
+async def test_an_edit_that_cannot_cross_retracts_the_copy(it, monkeypatch):
+    monkeypatch.setattr(outbound, "REMOVALS_PER_POST", 1)
+    alone, dropped = await it.send("a", "b")
+    it.use_up_budget()
+    shared = await it.send("c", "d")
+    waiting = await it.say("e")
+    it.discord.channel(TALK).nsfw = True
+    await it.settle()
+    for id in (alone, *shared, waiting):
+        await it.edit(id, "secret")
+    await it.settle()
+    assert [await it.mark(id) for id in (alone, *shared)] == ["removed"] * 3
+    it.discord.channel(TALK).nsfw = False
+    await it.connect()
+    await it.edit(dropped, "secret")
+    await it.pick(False)
+    await it.settle()
+    assert [await it.mark(id) for id in (waiting, dropped)] == ["paused"] * 2
+    assert it.discord.texts() == []
+
+
+async def test_text_that_waited_does_not_leak_to_a_wider_audience(it):
+    async def restrict(nsfw):
+        await it.call("update_channel", {"nsfw": nsfw}, channel_id=TALK)
+        it.discord.channel(TALK).nsfw = nsfw
+        await it.settle()
+
+    await restrict(True)
+    [edited] = await it.send("fine")
+    await it.edit(edited, "secret")
+    waiting = await it.say("secret")
+    await restrict(False)
+    assert [await it.mark(id) for id in (edited, waiting)] == ["paused"] * 2
+    assert it.discord.texts() == []
+
+
+async def test_a_deletion_that_is_undone_in_time_keeps_the_copy(it):
+    first, undone = await it.send("a", "b")
+    await it.edit(first, None)
+    await it.call("delete_message", channel_id=TALK, message_id=undone)
+    await it.worker.write()
+    await it.undo()
+    await it.settle()
+    assert it.discord.texts() == ["b"]
+
+
+async def test_a_title_follows_its_original_unless_the_channel_is_off(it):
+    id = await it.start_thread("First")
+    await it.settle()
+    copy = it.discord.side[-1]
+    await it.call("update_channel", {"name": "Second"}, channel_id=id)
+    it.discord.channel(TALK).nsfw = True
+    await it.settle()
+    assert copy.name == "First"
+    it.discord.channel(TALK).nsfw = False
+    await it.connect()
+    assert copy.name == "Second"
+    await it.call("update_channel", {"name": "Third"}, channel_id=id)
+    await it.pick(False)
+    it.discord.before("rename_thread", DENIED)
+    await it.settle()
+    assert await it.status("undeleted") == [1]
+    await it.settle()
+    assert copy.name == NEUTRAL_TITLE
+
+    # Without the history, the bot can't rule out replies.
+    it.discord.permissions = 0
+    await it.call("delete_channel", channel_id=id)
+    await it.settle()
+    assert (copy.name, it.discord.texts(copy.id)) == ("[Deleted]", [])
+
+
+async def test_each_message_of_a_combined_post_gets_its_own_thread(it):
+    it.use_up_budget()
+    for name, id in zip("AB", await it.send("a", "b"), strict=True):
+        await it.start_thread(name, id)
+    await it.settle()
+    assert [it.discord.texts(each.id) for each in it.discord.side[1:]] == [["A"], ["B"]]
+
+
+async def test_two_threads_never_share_a_copy(it):
+    it.discord.before("post", DENIED)
+    for _ in range(2):
+        id = await it.start_thread("Same")
+    reply = await it.say("reply", id)
+    await it.settle()
+    assert await it.mark(reply, id) == "no_thread"
+
+
+async def test_a_thread_from_an_earlier_version_crosses_and_keeps_its_title(it):
+    id = await it.start_thread("Old")
+    async with locked_guild(it.runtime, OLD):
+        await change_thread(await it.worker.link.system_scope(), id, bridged_title_ms=None)
+    await it.settle()
+    await it.runtime.write([], [await it.runtime.metadata.get_bridge_title(id)])
+    assert it.discord.side[-1].name == "Old"
+    it.discord.side[-1].name = "Vandalized"
+    it.discord.before("get_thread", DENIED)
+    await it.compare()
+    it.discord.side.pop()
+    await it.settle()
+    assert await it.threads() == {"Old": id}
+
+
+async def test_a_message_that_is_withdrawn_while_its_edit_waits_is_removed(it):
+    [id] = await it.send("a")
+    await it.edit(id, "b")
+    it.discord.before("edit_post", DOWN)
+    await it.fail(DOWN)
+    await it.alter(id, content="secret", bridge=None)
+    await outbound.OutboundWriter(it.worker.link).step()
+    assert it.discord.texts() == []
+
+
+async def test_only_a_draft_from_a_live_channel_may_cross(imported):
+    it, early_id = imported, imported.runtime.make_id()
+    await it.connect()
+    late_id = it.runtime.make_id()
+    scope = await rules.open_scope(it.worker.link, TALK, BOB)
+    assert [await was_bridged(scope, id) for id in (early_id, late_id)] == [False, True]
+    await it.pick(False)
+    assert not await was_bridged(await rules.open_scope(it.worker.link, TALK, BOB), late_id)
+
+
+async def test_an_earlier_version_leaks_no_title_from_before_the_bridge(imported):
+    it, id = imported, await imported.start_thread("secret")
+    await it.connect()
+    async with locked_guild(it.runtime, OLD):
+        await change_thread(await it.worker.link.system_scope(), id, bridged_title_ms=None)
+    reply = await it.say("reply", id)
+    await it.settle()
+    assert await it.mark(reply, id) == "no_thread"

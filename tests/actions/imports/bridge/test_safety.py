@@ -1,0 +1,228 @@
+"""A deleted channel, a lost message and copied data destroy nothing on either side."""
+
+import asyncio
+import inspect
+from functools import partial
+from types import SimpleNamespace
+
+import pytest
+
+from hearth.actions.imports.bridge import service
+from hearth.actions.imports.bridge.link import BlockedError
+from hearth.core.imports.foreign import (
+    ForeignThreadState,
+)
+from hearth.core.imports.ports import ImportSourceError
+from tests.support.actions.fake_bridge import DOWN
+from tests.support.actions.fake_source import NEWS, OLD, TALK
+
+
+def find_await():
+    """Return the innermost line of the bridge that is running, apart from its shared helpers."""
+    frame = inspect.currentframe()
+    while frame := frame.f_back:
+        name = frame.f_globals["__name__"]
+        if name.startswith("hearth.actions.imports.bridge") and not name.endswith(".link"):
+            return name, frame.f_lineno
+    return None
+
+
+async def test_a_channel_that_is_deleted_at_any_await_loses_nothing(it, monkeypatch):
+    discord, aggregate = it.discord, await it.runtime.load_aggregate(OLD)
+    seen = {None}
+
+    async def delete_first(method, *args, **more):
+        can_delete = TALK in aggregate.snapshot.channels and not aggregate.call_state.lock.locked()
+        if can_delete and (line := find_await()) not in seen:
+            seen.add(line)
+            await it.call("delete_channel", channel_id=TALK)
+        return await method(*args, **more)
+
+    async def settle():
+        await it.compare()
+        while TALK not in aggregate.snapshot.channels:
+            await it.settle()
+            await it.undo()
+            assert await it.status("state", "reason") == ["paused", "channel_deleted"]
+            await it.pick()
+            await it.settle()
+
+    it.use_up_budget()
+    edited, deleted, _ = await it.send("a", "b", "c")
+    for name in ("load_aggregate", "write"):
+        monkeypatch.setattr(it.runtime, name, partial(delete_first, getattr(it.runtime, name)))
+    await it.edit(edited, "a2")
+    await it.start_thread("Ours")
+    first, second = discord.write("in1"), discord.write("in2")
+    thread = discord.add_thread("Theirs")
+    discord.write("reply", thread.id)
+    await settle()
+    await it.edit(deleted, None)
+    first.content, first.edited_timestamp = "in3", "2027-02-01T00:00:00+00:00"
+    discord.remove(second.id)
+    thread.name, thread.thread_metadata = "Renamed", ForeignThreadState(locked=True)
+    await settle()
+
+    assert len(seen) > 30
+    assert await it.texts() == ["a2", "c", "in3"]
+    assert await it.texts((await it.threads())["Renamed"]) == ["reply"]
+    assert discord.texts() == [combined("a2", "c"), "in3"]
+    assert (discord.texts(discord.side[-1].id), discord.refused) == (["Ours"], [])
+
+
+async def test_a_deleted_channel_sends_its_last_removals_and_can_finish(it):
+    it.use_up_budget()
+    spam, _ = await it.send("spam", "stays")
+    await it.edit(spam, None)
+    await it.say("unsent")
+    await it.call("delete_channel", channel_id=TALK)
+    assert await it.finish() == {}
+    await service.close_bridge(it.runtime, it.job.run)
+    assert (it.discord.texts(), it.discord.has_webhook) == ([combined("stays")], False)
+
+
+def combined(*texts):
+    return "\n".join(f"**bob (bob)**\n> {text}" for text in texts)
+
+
+def lose(it, id):
+    del it.runtime.log.data.channels[TALK].messages[id]
+    it.runtime.log.data.ids[TALK].remove(id)
+
+
+@pytest.mark.parametrize("is_queued", [False, True])
+async def test_a_lost_message_keeps_its_copy(it, is_queued):
+    [id] = await it.send("last copy")
+    await it.edit(id, "edited")
+    if is_queued:
+        it.discord.before("edit_post", DOWN)
+        await it.fail(DOWN)
+    lose(it, id)
+    await it.settle()
+    assert it.discord.texts() == ["last copy"]
+
+
+async def test_a_message_that_is_lost_after_an_undo_keeps_its_copy(it, monkeypatch):
+    it.use_up_budget()
+    deleted, lost = await it.send("a", "b")
+    await it.edit(deleted, None)
+    await it.call("delete_message", channel_id=TALK, message_id=lost)
+    await it.undo()
+    lose(it, lost)
+    monkeypatch.setattr(it.runtime.log, "is_lost", lambda *key: key == (TALK, lost))
+    await it.settle()
+    assert it.discord.texts() == [combined("b")]
+
+
+async def test_a_lost_message_stays_in_a_combined_post(it):
+    it.use_up_budget()
+    deleted, lost, edited, purged, long = await it.send("a", "**b**\n\n> c", "d", "e", "f")
+    lose(it, lost)
+    await it.edit(deleted, None)
+    await it.edit(purged, None)
+    await it.edit(edited, "changed")
+    it.discord.before("response", DOWN)
+    await it.settle()
+    await it.edit(long, "x" * 2000)
+    await it.settle()
+    kept = "**b**\n> \n> > c"
+    assert it.discord.texts() == [combined(kept, "changed")]
+    await it.edit(edited, None)
+    await it.settle()
+    assert it.discord.texts() == [combined(kept)]
+
+
+def move_data(it):
+    it.clock.seconds += 1
+    it.runtime.stamps.location = SimpleNamespace(moved_at=it.clock.wall())
+
+
+async def test_data_in_a_new_place_changes_nothing_until_the_owner_resumes(it):
+    thread = await it.start_thread("Title")
+    deleted, edited = await it.send("a", "b")
+    await it.edit(deleted, None)
+    await it.edit(edited, "changed")
+    await it.call("delete_channel", channel_id=thread)
+    move_data(it)
+    for _ in range(2):
+        await it.restart()
+        await it.settle()
+    assert await it.status("state", "reason") == ["paused", "moved"]
+    assert (it.discord.texts(), it.discord.side[-1].name) == (["a", "b"], "Title")
+    await it.pick()
+    await it.settle()
+    await it.restart()
+    assert await it.status("state") == ["live"]
+    assert (it.discord.texts(), it.discord.side[-1].name) == (["b"], "side")
+
+
+async def test_data_in_a_new_place_keeps_the_webhook_when_its_import_ends(it):
+    move_data(it)
+    await service.close_bridge(it.runtime, it.job.run)
+    assert it.discord.has_webhook
+
+
+async def test_a_snapshot_overwrites_no_newer_edit(it):
+    [id] = await it.send("a")
+    snapshot = await it.worker.link.find_pair(id)
+    await it.edit(id, "newer")
+    it.discord.before("response", DOWN)
+    await it.fail(DOWN)
+    await it.settle()
+    await it.runtime.write([snapshot])
+    await it.edit(id, "older")
+    await it.fail(BlockedError("unknown_posts"))
+    await it.settle()
+    await it.connect()
+    assert it.discord.texts() == ["newer"]
+    await it.edit(id, "newest")
+    await it.settle()
+    assert it.discord.texts() == ["newest"]
+
+
+@pytest.mark.parametrize("state", ["paused", "off"])
+async def test_a_post_of_a_twin_stops_removals_and_keeps_the_webhook(it, state):
+    [id] = await it.send("kept")
+    await it.call("set_channel_bridge", {"enabled": True}, channel_id=NEWS)
+    await it.pick(state != "off")
+    it.discord.write_as_webhook("twin")
+    await it.settle()
+    assert await it.status("state", "reason") == [state, "unknown_posts"]
+    await it.call("set_channel_bridge", {"enabled": False}, channel_id=NEWS)
+    await it.edit(id, None)
+    await it.finish()
+    assert (it.discord.texts(), it.discord.has_webhook) == (["kept", "twin"], True)
+    assert await it.texts() == ([] if state == "off" else ["twin"])
+
+
+async def test_finish_lists_a_copy_that_was_lost(it, monkeypatch):
+    it.discord.write("a")
+    await it.settle()
+    lose(it, id := it.runtime.log.last_id(TALK))
+    monkeypatch.setattr(it.runtime.log, "is_lost", lambda *key: key == (TALK, id))
+    assert await it.finish() == {"bridge_incomplete": 1}
+
+
+async def test_a_deletion_needs_a_resume_even_if_it_is_undone_at_once(it):
+    await it.call("delete_channel", channel_id=TALK)
+    await it.undo()
+    await it.settle()
+    assert await it.status("state") == ["paused"]
+
+
+async def test_a_deleted_guild_ends_a_step_and_keeps_its_copies(it):
+    await it.send("stays")
+    it.discord.before("get_access", partial(it.call, "delete_guild"))
+    await it.fail(ImportSourceError("community_deleted"))
+    assert it.discord.texts() == ["stays"]
+
+
+async def test_nothing_is_deleted_until_discord_has_answered_the_check(it, monkeypatch):
+    monkeypatch.setattr(service, "MIN_RETRY_DELAY_S", 0)
+    [id] = await it.send("kept")
+    await it.edit(id, None)
+    it.discord.write_as_webhook("twin")
+    it.discord.before("get_access", DOWN)
+    it.worker.is_checked.clear()
+    await asyncio.gather(it.worker.write(), service._keep_checking([it.worker]))
+    assert it.discord.texts() == ["kept", "twin"]
