@@ -177,3 +177,34 @@ CREATE INDEX stored_settings_spare ON stored_settings (
 CREATE INDEX cursors_spare ON cursors (
     consumer, n
 ) WHERE 'spare' = 'spare';
+
+CREATE INDEX links_spare ON links (
+    hash, kind, user_id, expires_at_ms
+) WHERE 'spare' = 'spare';
+
+CREATE INDEX access_tokens_spare ON access_tokens (
+    hash, user_id, application_id, scopes, expires_at_ms, refresh_hash, code_hash
+) WHERE 'spare' = 'spare';
+
+CREATE INDEX signing_keys_spare ON signing_keys (
+    id, private_key
+) WHERE 'spare' = 'spare';
+
+CREATE INDEX join_requests_spare ON join_requests (
+    guild_id, user_id, id, status, responses, invite_code, inviter_id, role_ids, reviewer_id,
+    reviewed_at_ms, rejection_reason
+) WHERE 'spare' = 'spare';
+
+CREATE INDEX ban_sweeps_spare ON ban_sweeps (
+    guild_id, user_id, oldest, newest, action_id
+) WHERE 'spare' = 'spare';
+
+CREATE INDEX author_sweeps_spare ON author_sweeps (
+    id, author_id, guild_id, user_id
+) WHERE 'spare' = 'spare';
+
+CREATE INDEX imports_spare ON imports (
+    id, state, kind, path, address, token, source_guild_id, guild_id, name, owner_id, follow,
+    open_channels, checked, done, messages_read, phase, channel, losses, reason, subject, worked_ms,
+    started_at_ms, fetched_at_ms
+) WHERE 'spare' = 'spare';

@@ -1,73 +1,73 @@
 BEGIN TRANSACTION;
 CREATE TABLE _sqlite_migrations (id INTEGER PRIMARY KEY, migration_set TEXT, name TEXT, applied_at TEXT);
-INSERT INTO "_sqlite_migrations" VALUES(1,'hearth','0001_metadata','2027-01-03 15:29:42.185648+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(2,'hearth','0002_operator_log','2027-01-03 15:29:42.185761+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(3,'hearth','0003_private_channels','2027-01-03 15:29:42.186348+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(4,'hearth','0004_bans_invites_emojis','2027-01-03 15:29:42.188913+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(5,'hearth','0006_accounts','2027-01-03 15:29:42.192350+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(6,'hearth','0008_social','2027-01-03 15:29:42.194321+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(7,'hearth','0010_mentions','2027-01-03 15:29:42.194412+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(8,'hearth','0011_people','2027-01-03 15:29:42.194655+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(9,'hearth','0012_assets','2027-01-03 15:29:42.197996+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(10,'hearth','0013_attachments','2027-01-03 15:29:42.198967+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(11,'hearth','0015_media','2027-01-03 15:29:42.203744+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(12,'hearth','0016_group_icons','2027-01-03 15:29:42.204250+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(13,'hearth','0017_application_keys','2027-01-03 15:29:42.205160+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(14,'hearth','0018_pin_and_slowmode','2027-01-03 15:29:42.206571+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(15,'hearth','0019_file_titles','2027-01-03 15:29:42.207117+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(16,'hearth','0020_notifications','2027-01-03 15:29:42.207227+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(17,'hearth','0021_devices','2027-01-03 15:29:42.207541+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(18,'hearth','0022_mail','2027-01-03 15:29:42.208051+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(19,'hearth','0024_saved_messages','2027-01-03 15:29:42.208367+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(20,'hearth','0025_scheduled_messages','2027-01-03 15:29:42.208655+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(21,'hearth','0026_pushes','2027-01-03 15:29:42.209473+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(22,'hearth','0027_scheduled_files','2027-01-03 15:29:42.213032+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(23,'hearth','0028_refusals','2027-01-03 15:29:42.216192+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(24,'hearth','0029_alerts','2027-01-03 15:29:42.216358+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(25,'hearth','0030_sign_in','2027-01-03 15:29:42.216883+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(26,'hearth','0031_applications','2027-01-03 15:29:42.230431+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(27,'hearth','0032_webhooks','2027-01-03 15:29:42.230746+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(28,'hearth','0033_commands','2027-01-03 15:29:42.231257+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(29,'hearth','0034_oauth','2027-01-03 15:29:42.234501+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(30,'hearth','0035_interactions','2027-01-03 15:29:42.235964+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(31,'hearth','0036_welcome','2027-01-03 15:29:42.251930+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(32,'hearth','0037_desk','2027-01-03 15:29:42.252878+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(33,'hearth','0038_forums','2027-01-03 15:29:42.260433+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(34,'hearth','0039_automod','2027-01-03 15:29:42.262142+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(35,'hearth','0040_threads','2027-01-03 15:29:42.281616+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(36,'hearth','0041_polls_and_sounds','2027-01-03 15:29:42.284231+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(37,'hearth','0042_events','2027-01-03 15:29:42.292212+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(38,'hearth','0043_undo','2027-01-03 15:29:42.299037+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(39,'hearth','0044_unarchived','2027-01-03 15:29:42.299170+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(40,'hearth','0045_ban_reasons','2027-01-03 15:29:42.300233+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(41,'hearth','0046_imports','2027-01-03 15:29:42.300756+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(42,'hearth','0047_guild_exports','2027-01-03 15:29:42.300888+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(43,'hearth','0048_authors','2027-01-03 15:29:42.314393+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(44,'hearth','0049_console','2027-01-03 15:29:42.318982+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(45,'hearth','0050_maintenance','2027-01-03 15:29:42.319222+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(46,'hearth','0051_sanctions','2027-01-03 15:29:42.319698+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(47,'hearth','0052_read_permissions','2027-01-03 15:29:42.333205+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(48,'hearth','0053_erasure','2027-01-03 15:29:42.334010+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(49,'hearth','0054_direct_reports','2027-01-03 15:29:42.334777+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(50,'hearth','0055_partitions','2027-01-03 15:29:42.336101+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(51,'hearth','0056_retention','2027-01-03 15:29:42.336450+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(52,'hearth','0057_voice_encryption','2027-01-03 15:29:42.342499+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(53,'hearth','0058_voice_remotes','2027-01-03 15:29:42.342940+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(54,'hearth','0059_aead','2027-01-03 15:29:42.342966+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(55,'hearth','0060_report_files','2027-01-03 15:29:42.345488+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(56,'hearth','0061_retention_authors','2027-01-03 15:29:42.346830+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(57,'hearth','0062_unread_marks','2027-01-03 15:29:42.348118+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(58,'hearth','0063_takeover_indexes','2027-01-03 15:29:42.348698+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(59,'hearth','0064_outbox','2027-01-03 15:29:42.348927+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(60,'hearth','0065_public_archive','2027-01-03 15:29:42.370613+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(61,'hearth','0066_sso_checks','2027-01-03 15:29:42.382918+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(62,'hearth','0067_erased_messages','2027-01-03 15:29:42.383070+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(63,'hearth','0068_webhook_takeovers','2027-01-03 15:29:42.384409+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(64,'hearth','0069_bridge','2027-01-03 15:29:42.387492+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(65,'hearth','0070_upload_parts','2027-01-03 15:29:42.392642+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(66,'hearth','0071_receipts','2027-01-03 15:29:42.392881+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(67,'hearth','0072_bridge_audiences','2027-01-03 15:29:42.407887+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(68,'hearth','0073_spare_rows','2027-01-03 15:29:42.411960+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(1,'hearth','0001_metadata','2027-01-03 15:43:27.733438+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(2,'hearth','0002_operator_log','2027-01-03 15:43:27.733768+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(3,'hearth','0003_private_channels','2027-01-03 15:43:27.735502+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(4,'hearth','0004_bans_invites_emojis','2027-01-03 15:43:27.740418+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(5,'hearth','0006_accounts','2027-01-03 15:43:27.745071+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(6,'hearth','0008_social','2027-01-03 15:43:27.749943+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(7,'hearth','0010_mentions','2027-01-03 15:43:27.750273+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(8,'hearth','0011_people','2027-01-03 15:43:27.751164+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(9,'hearth','0012_assets','2027-01-03 15:43:27.755935+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(10,'hearth','0013_attachments','2027-01-03 15:43:27.756541+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(11,'hearth','0015_media','2027-01-03 15:43:27.762768+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(12,'hearth','0016_group_icons','2027-01-03 15:43:27.763982+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(13,'hearth','0017_application_keys','2027-01-03 15:43:27.766308+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(14,'hearth','0018_pin_and_slowmode','2027-01-03 15:43:27.768286+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(15,'hearth','0019_file_titles','2027-01-03 15:43:27.769593+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(16,'hearth','0020_notifications','2027-01-03 15:43:27.769940+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(17,'hearth','0021_devices','2027-01-03 15:43:27.771100+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(18,'hearth','0022_mail','2027-01-03 15:43:27.773510+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(19,'hearth','0024_saved_messages','2027-01-03 15:43:27.773746+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(20,'hearth','0025_scheduled_messages','2027-01-03 15:43:27.774102+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(21,'hearth','0026_pushes','2027-01-03 15:43:27.774876+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(22,'hearth','0027_scheduled_files','2027-01-03 15:43:27.777093+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(23,'hearth','0028_refusals','2027-01-03 15:43:27.785974+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(24,'hearth','0029_alerts','2027-01-03 15:43:27.786125+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(25,'hearth','0030_sign_in','2027-01-03 15:43:27.786650+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(26,'hearth','0031_applications','2027-01-03 15:43:27.796283+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(27,'hearth','0032_webhooks','2027-01-03 15:43:27.796603+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(28,'hearth','0033_commands','2027-01-03 15:43:27.797118+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(29,'hearth','0034_oauth','2027-01-03 15:43:27.803570+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(30,'hearth','0035_interactions','2027-01-03 15:43:27.804978+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(31,'hearth','0036_welcome','2027-01-03 15:43:27.818613+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(32,'hearth','0037_desk','2027-01-03 15:43:27.819609+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(33,'hearth','0038_forums','2027-01-03 15:43:27.827295+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(34,'hearth','0039_automod','2027-01-03 15:43:27.828859+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(35,'hearth','0040_threads','2027-01-03 15:43:27.841999+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(36,'hearth','0041_polls_and_sounds','2027-01-03 15:43:27.844689+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(37,'hearth','0042_events','2027-01-03 15:43:27.848332+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(38,'hearth','0043_undo','2027-01-03 15:43:27.854636+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(39,'hearth','0044_unarchived','2027-01-03 15:43:27.854891+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(40,'hearth','0045_ban_reasons','2027-01-03 15:43:27.856788+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(41,'hearth','0046_imports','2027-01-03 15:43:27.857967+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(42,'hearth','0047_guild_exports','2027-01-03 15:43:27.858221+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(43,'hearth','0048_authors','2027-01-03 15:43:27.867679+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(44,'hearth','0049_console','2027-01-03 15:43:27.874691+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(45,'hearth','0050_maintenance','2027-01-03 15:43:27.875190+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(46,'hearth','0051_sanctions','2027-01-03 15:43:27.876182+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(47,'hearth','0052_read_permissions','2027-01-03 15:43:27.881923+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(48,'hearth','0053_erasure','2027-01-03 15:43:27.882674+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(49,'hearth','0054_direct_reports','2027-01-03 15:43:27.883458+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(50,'hearth','0055_partitions','2027-01-03 15:43:27.884782+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(51,'hearth','0056_retention','2027-01-03 15:43:27.885159+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(52,'hearth','0057_voice_encryption','2027-01-03 15:43:27.891001+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(53,'hearth','0058_voice_remotes','2027-01-03 15:43:27.893175+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(54,'hearth','0059_aead','2027-01-03 15:43:27.893209+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(55,'hearth','0060_report_files','2027-01-03 15:43:27.893548+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(56,'hearth','0061_retention_authors','2027-01-03 15:43:27.894853+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(57,'hearth','0062_unread_marks','2027-01-03 15:43:27.896154+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(58,'hearth','0063_takeover_indexes','2027-01-03 15:43:27.896749+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(59,'hearth','0064_outbox','2027-01-03 15:43:27.896964+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(60,'hearth','0065_public_archive','2027-01-03 15:43:27.917868+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(61,'hearth','0066_sso_checks','2027-01-03 15:43:27.925066+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(62,'hearth','0067_erased_messages','2027-01-03 15:43:27.925211+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(63,'hearth','0068_webhook_takeovers','2027-01-03 15:43:27.930716+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(64,'hearth','0069_bridge','2027-01-03 15:43:27.933482+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(65,'hearth','0070_upload_parts','2027-01-03 15:43:27.936532+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(66,'hearth','0071_receipts','2027-01-03 15:43:27.936744+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(67,'hearth','0072_bridge_audiences','2027-01-03 15:43:27.946139+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(68,'hearth','0073_spare_rows','2027-01-03 15:43:27.953935+00:00');
 CREATE TABLE access_tokens (
     hash BLOB PRIMARY KEY NOT NULL,
     user_id INTEGER NOT NULL,
@@ -1635,5 +1635,29 @@ CREATE INDEX stored_settings_spare ON stored_settings (
 ) WHERE 'spare' = 'spare';
 CREATE INDEX cursors_spare ON cursors (
     consumer, n
+) WHERE 'spare' = 'spare';
+CREATE INDEX links_spare ON links (
+    hash, kind, user_id, expires_at_ms
+) WHERE 'spare' = 'spare';
+CREATE INDEX access_tokens_spare ON access_tokens (
+    hash, user_id, application_id, scopes, expires_at_ms, refresh_hash, code_hash
+) WHERE 'spare' = 'spare';
+CREATE INDEX signing_keys_spare ON signing_keys (
+    id, private_key
+) WHERE 'spare' = 'spare';
+CREATE INDEX join_requests_spare ON join_requests (
+    guild_id, user_id, id, status, responses, invite_code, inviter_id, role_ids, reviewer_id,
+    reviewed_at_ms, rejection_reason
+) WHERE 'spare' = 'spare';
+CREATE INDEX ban_sweeps_spare ON ban_sweeps (
+    guild_id, user_id, oldest, newest, action_id
+) WHERE 'spare' = 'spare';
+CREATE INDEX author_sweeps_spare ON author_sweeps (
+    id, author_id, guild_id, user_id
+) WHERE 'spare' = 'spare';
+CREATE INDEX imports_spare ON imports (
+    id, state, kind, path, address, token, source_guild_id, guild_id, name, owner_id, follow,
+    open_channels, checked, done, messages_read, phase, channel, losses, reason, subject, worked_ms,
+    started_at_ms, fetched_at_ms
 ) WHERE 'spare' = 'spare';
 COMMIT;

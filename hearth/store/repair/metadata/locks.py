@@ -124,7 +124,10 @@ LOCKS = (
             "passkeys",
             "identities",
             "mail_addresses",
+            "links",
             "authorizations",
+            "access_tokens",
+            "join_requests",
             "invites",
             "invite_targets",
             "webhooks",
@@ -132,6 +135,7 @@ LOCKS = (
             "scheduled_messages",
         ),
     ),
+    Lock("ban_sweeps", "", "Canceled message deletions after bans", "Delete the messages again."),
     Lock(
         "applications",
         "secret_hash = NULL, bot_public = 0, redirect_uris = '[]',"
@@ -263,6 +267,12 @@ LOCKS = (
         " coalesce((SELECT state FROM objections o WHERE o.mark = imported_authors.mark), 0))",
         "Imported authors whose claim restores no roles",
         "A moderator can assign their roles.",
+    ),
+    Lock(
+        "bridge_members",
+        "roles = '[]'",
+        "Members whose roles on Discord are unknown",
+        "Check their bans and timeouts there before you resume the bridge.",
     ),
     Lock(
         "former_access",

@@ -63,5 +63,6 @@ def rebuild(
     for lock in locks:
         report.add_loss(lock.text)
     if affects_bridge:
-        report.lines += pause_bridges(target)
+        for line in pause_bridges(target):
+            report.add_loss(line)
     return report

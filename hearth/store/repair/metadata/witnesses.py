@@ -12,6 +12,7 @@ from typing import Any
 import msgspec
 
 from hearth.store.repair.metadata.draft import Draft, matching
+from hearth.store.repair.metadata.policies import COSMETIC_COLUMNS
 from hearth.store.repair.metadata.shapes import IndexShape, Shape, Values
 from hearth.store.repair.metadata.trees import Forest, Span, Tree
 
@@ -163,7 +164,8 @@ class TableSalvage:
         known = [value for value in votes if any(row[column] == value for row in earlier)]
         if len(known) == 1:
             # After a lost write, the backup agrees with the outdated copy.
-            return known[0], column in self._shape.key or _is_bit_flip(first, second)
+            is_harmless = column in self._shape.key or column in COSMETIC_COLUMNS
+            return known[0], is_harmless or _is_bit_flip(first, second)
         return first, False
 
     def _keep_undisputed(self, row: Values) -> None:

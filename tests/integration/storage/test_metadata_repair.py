@@ -1,0 +1,56 @@
+"""A real server on damaged metadata, before and after a repair."""
+
+import shutil
+from pathlib import Path
+
+from tests.support.cli import hearth
+from tests.support.damaged_metadata import DamagedData
+from tests.support.harness import Server, poll_until
+
+
+async def test_an_owner_learns_of_the_locks_and_lifts_them(tmp_path: Path) -> None:
+    server = Server(tmp_path / "data").start()
+    ann = server.create_user("ann")
+    bob = server.create_user("bob")
+    guild, channel = server.guild("Den", "ann")
+    server.join(guild, "bob")
+    messages = f"/channels/{channel}/messages"
+    assert (await bob.post(messages, {"content": "before"})).status == 200
+    assert server.stop() == 0
+    data = DamagedData(server.data / "metadata.db", tmp_path / "copy")
+    for table in ("users", "guilds", "channels", "roles", "members"):
+        data.destroy(table, keeps_witnesses=True)
+    shutil.copy(data.path, server.data)
+    refused = hearth("serve", "--data", server.data, "--listen", "127.0.0.1:0")
+    assert refused.returncode == 1
+    assert "hearth admin repair" in refused.stderr
+    assert "Traceback" not in refused.stderr
+
+    data.repair()
+    shutil.copy(data.path, server.data)
+    server.start()
+    try:
+        assert (await bob.get(messages)).status == 403
+
+        async def is_mentioned() -> bool:
+            return f"<@{ann.id}>" in (await ann.get(messages)).body[0]["content"]
+
+        await poll_until(is_mentioned)
+        entries = (await ann.get(f"/guilds/{guild}/audit-logs")).body["audit_log_entries"]
+        assert any("can only read: 2 (ann, bob)" in entry.get("reason", "") for entry in entries)
+        alerts = server.admin_call("list_alerts")["alerts"]
+        assert "repair-locks" in [alert["key"] for alert in alerts]
+
+        for reply in (
+            await ann.patch(f"/guilds/{guild}/roles/{guild}", {"permissions": "68608"}),
+            await ann.delete(f"/channels/{channel}/permissions/{guild}"),
+            await ann.post(f"/guilds/{guild}/raid-queue", {"action": "admit"}),
+            await ann.put(f"/guilds/{guild}/incident-actions", {"invites_disabled_until": None}),
+            await bob.post(messages, {"content": "after"}),
+        ):
+            assert reply.status < 300, reply.body
+        assert "before" in [message["content"] for message in (await bob.get(messages)).body]
+    finally:
+        await ann.close()
+        await bob.close()
+        assert server.stop() == 0
