@@ -28,6 +28,8 @@ HEADLINES = {
     "evening.memory": "Memory with 2,000 simulated browsers online, each in ten communities",
     "evening.core": "CPU under that load",
     "wss": "Message deliveries per second relative to InspIRCd, both with TLS and WebSockets",
+    "year.repair": MetricLabel(YEAR, f"{_YEAR}, cold cache", "repair / compaction", "×"),
+    "year.repair.heap": MetricLabel(YEAR, _YEAR, "heap during a repair", "MB"),
     "room30.janus": "CPU per voice packet relative to Janus, with 30 speakers",
 }
 """The figures in the README, which `make bench ARGS=headline` measures."""

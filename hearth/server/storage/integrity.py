@@ -13,7 +13,13 @@ from hearth.runtime.runtime import Runtime
 from hearth.server.storage.compaction import EXPECTED_ERRORS
 from hearth.store.messages.log import LmdbLog
 from hearth.store.repair.originals import ORIGINALS_DIR, choose_originals
-from hearth.store.suspicion import clear_suspicion, is_suspected, read_check_time, read_suspicion
+from hearth.store.suspicion import (
+    clear_suspicion,
+    is_suspected,
+    read_check_time,
+    read_suspicion,
+    report_suspicion,
+)
 
 logger = logging.getLogger(__name__)
 
@@ -34,8 +40,13 @@ async def watch_integrity(config: Config, runtime: Runtime) -> None:
     """Run the checks whenever they are due, until canceled."""
     data = config.server.data
     started = time.monotonic()
+    known_files = len(runtime.blobs.damaged())
 
     async def check_if_due() -> float | None:
+        nonlocal known_files
+        if (files := len(runtime.blobs.damaged())) != known_files:
+            known_files = files
+            report_suspicion("The number of damaged files has changed.")
         now = time.monotonic()
         is_overdue = abs(time.time() - read_check_time(data)) >= CHECK_INTERVAL_S
         if not is_suspected(data) and not (is_overdue and now - started >= MIN_UPTIME_S):

@@ -46,6 +46,7 @@ const OF_ALERT: Record<string, Remedy[]> = {
   "orphaned-messages": [{ words: "guide", guide: "orphans", manual: "operate/restore.md#orphaned-messages" }],
   "background-task": [checks, { words: "updates", page: "updates" }],
   "compaction": [checks],
+  "damage": [checks],
   "file-move": [checks],
   "mail": [mail],
   "push-google": [mail, checks],

@@ -1,0 +1,193 @@
+"""After damage to any file: no crash loop, no altered message, and a repair that loses little.
+
+With `-s`, each case of the sweep prints its outcome. `HEARTH_SEEDS=0-299` runs 300 of them.
+"""
+
+import asyncio
+import json
+import random
+import shutil
+from contextlib import AsyncExitStack, suppress
+from dataclasses import replace
+from pathlib import Path
+
+import aiohttp
+import pytest
+
+from tests.support.cli import hearth
+from tests.support.file_damage import PAGE_BYTES, damage_file
+from tests.support.harness import AdminError, Server, poll_until
+from tests.support.integration.damaged_server import (
+    UsedData,
+    View,
+    create_used_data,
+    find_intruders,
+    read_all,
+    wait_for_search,
+)
+from tests.support.sizes import seeds
+from tests.support.variants import variants
+
+KINDS = "blank", "noise", "flip", "truncate", "delete"
+LOG, METADATA = "messages/data.mdb", "metadata.db"
+
+
+@pytest.fixture(scope="module")
+def used(tmp_path_factory) -> UsedData:
+    return create_used_data(tmp_path_factory.mktemp("used"))
+
+
+@pytest.fixture
+def server(used, tmp_path):
+    server = Server(shutil.copytree(used.data, tmp_path / "data"))
+    yield server
+    if server.process is not None:
+        server.kill()
+    server.log.unlink(missing_ok=True)  # Tracebacks are expected until the damage is contained.
+
+
+def choose_file(data: Path, rng: random.Random) -> str:
+    """Choose the log, the metadata or any other file, with equal chances."""
+    files = (path for path in data.rglob("*") if path.is_file() and path.stat().st_size)
+    others = sorted({str(path.relative_to(data)) for path in files} - {LOG, METADATA})
+    return rng.choice([LOG, METADATA, rng.choice(others)])
+
+
+def repair(server: Server, *options) -> dict:
+    done = hearth("admin", "--data", server.data, "repair", "--json", *options)
+    assert done.returncode in (0, 3), done.stderr
+    result = json.loads(done.stdout)
+    assert result["whole"] == (done.returncode == 0)
+    return result
+
+
+async def post(server: Server, used: UsedData, text: str) -> int:
+    async with AsyncExitStack() as stack:
+        ann = used.client(server, "ann", stack)
+        return (await ann.post(f"/channels/{used.public}/messages", {"content": text})).status
+
+
+def assert_unaltered(view: View, used: UsedData) -> None:
+    newest = max(map(int, used.view.messages))
+    old = {id: text for id, text in view.messages.items() if int(id) <= newest}
+    assert old.items() <= used.view.messages.items(), "an altered or deleted message is served"
+
+
+def log_in_again(server: Server, used: UsedData) -> UsedData:
+    """Lift the locks on accounts, sessions and ownership, as the repair advises."""
+    tokens = dict(used.tokens)
+    for name in tokens:
+        hearth("admin", "--data", server.data, "user", "enable", name)
+        with suppress(AdminError):  # The account is lost.
+            tokens[name] = server.admin_call("create_token", {"user": name})["token"]
+    for step in ("join", "transfer"):
+        hearth("admin", "--data", server.data, "guild", step, used.guild, "ann")
+    return replace(used, tokens=tokens)
+
+
+async def use_damaged(server: Server, used: UsedData) -> tuple[str, bool]:
+    """Start, read, write and check. Return what became of the damage, and if the post worked."""
+    for _ in range(2):  # LMDB may abort once.
+        try:
+            server.start()
+        except RuntimeError:
+            code = server.process.wait(30)
+            server.kill()
+            if code < 0:
+                continue
+            assert "hearth admin repair" in server.log.read_text().splitlines()[-1]
+            return "refused", False
+        try:
+            view = await read_all(server, used)
+            assert_unaltered(view, used)
+            assert await find_intruders(server, used) == []
+            has_posted = await post(server, used, "meanwhile") == 200
+            faults = server.admin_call("check_storage")["faults"]
+        except (aiohttp.ClientError, OSError):
+            assert server.process.wait(30) < 0
+            server.kill()
+            continue
+        server.stop()
+        if faults or (server.data / "damaged").exists():
+            return "detected", has_posted
+        return ("harmless" if view == used.view else "undetected"), has_posted
+    raise AssertionError(f"crash loop: {server.log.read_text()[-2000:]}")
+
+
+@pytest.mark.parametrize("seed", seeds(3, 300))
+async def test_damage_loses_nothing_that_a_backup_has(used, server, seed):
+    rng = random.Random(seed)
+    name, kind, has_backup = choose_file(server.data, rng), KINDS[seed % 5], seed % 2 == 0
+    damage_file(server.data / name, kind, seed)
+    outcome, has_posted = await use_damaged(server, used)
+    result = repair(server, *(["--backup", used.backup] if has_backup else []))
+    server.start()
+    assert await find_intruders(server, used) == []
+    faults = server.admin_call("check_storage")["faults"]
+    assert [fault for fault in faults if result["whole"] or "is gone" not in fault] == []
+    if name == METADATA and not result["whole"]:
+        used = log_in_again(server, used)
+        assert await find_intruders(server, used) == []
+    view = await read_all(server, used)
+    lost = view.lacks(used.view)
+    case = name.partition("/")[0], kind, outcome, has_backup, len(lost), len(lost & used.backed_up)
+    print("\ncase", seed, *case)  # noqa: T201
+    assert_unaltered(view, used)
+    assert view.files.items() <= used.view.files.items()
+    assert not (lost and result["whole"]), "a loss is not listed"
+    if has_backup:
+        assert not lost & used.backed_up, result
+    if not view.errors:
+        assert any(text.endswith("meanwhile") for text in view.messages.values()) or not has_posted
+        assert await post(server, used, "afterward") == 200
+        async with AsyncExitStack() as stack:
+            await wait_for_search(used.client(server, "ann", stack), used, "afterward")
+
+
+def blank_pages(file: Path, text: bytes) -> None:
+    while (offset := file.read_bytes().find(text)) >= 0:
+        damage_file(file, "blank", page=offset // PAGE_BYTES)
+
+
+async def wait_for_alert(server: Server, text: str) -> dict:
+    def find() -> dict | None:
+        alerts = server.admin_call("list_alerts")["alerts"]
+        return next((each for each in alerts if text in each["text"]), None)
+
+    async with asyncio.timeout(60):
+        await poll_until(lambda: asyncio.to_thread(find))
+    return find()
+
+
+@pytest.mark.parametrize("workers", variants("1", "2"))
+async def test_an_operator_gets_from_a_crash_to_a_whole_server(used, server, workers):
+    blank_pages(server.data / LOG, b"needle080")
+    server.env["HEARTH_SERVER_WORKERS"] = workers
+    server.start()
+    with suppress(aiohttp.ClientError):
+        await read_all(server, used)
+    if workers == "1":
+        assert server.process.wait(30) < 0
+        server.kill()
+        server.start()
+    alert = await wait_for_alert(server, "Messages that are missing")
+    assert "hearth admin repair" in alert["remedy"]
+    lost = (await read_all(server, used)).lacks(used.view)
+    assert 0 < len(lost) < 30
+    assert f"pages: {len(lost)}." in alert["text"]
+    assert await post(server, used, "meanwhile") == 200
+    assert "Stop it" in hearth("admin", "--data", server.data, "repair").stderr
+    assert server.stop() == 0
+
+    before = (server.data / LOG).read_bytes()
+    assert "Lost messages in #general" in repair(server, "--dry-run")["report"][-1]
+    assert (server.data / LOG).read_bytes() == before
+    assert repair(server, "--backup", used.backup)["whole"]
+    assert repair(server)["report"] == []
+    server.start()
+    view = await read_all(server, used)
+    assert_unaltered(view, used)
+    assert len(view.messages) == len(used.view.messages) + 1
+    await wait_for_alert(server, "has repaired")
+    async with AsyncExitStack() as stack:
+        await wait_for_search(used.client(server, "ann", stack), used, "needle080")
