@@ -15,7 +15,7 @@ PARSE_ERRORS = (
     x509.InvalidVersion,
     x509.UnsupportedGeneralNameType,
 )
-"""What a damaged certificate or key can raise."""
+"""The errors of a damaged certificate or key."""
 
 
 def is_intact_pair(certificate: x509.Certificate, public_key: object) -> bool:
