@@ -58,6 +58,11 @@ class StampLedger:
         outdated = [value for value in values[:-HISTORY_SIZE] if value != kept]
         await self._metadata.delete_markers(self._prefix, outdated)
 
+    async def replace_all(self) -> None:
+        """Leave only a new stamp, which no earlier copy of the history has."""
+        value = await self.reserve()
+        await self._metadata.delete_markers(self._prefix, [*(await self.load()).keys() - {value}])
+
     async def pin_latest(self) -> None:
         """Keep the stamp of the store that this data leaves, whose clone may continue the term."""
         history = await self.load()

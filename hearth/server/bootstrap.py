@@ -210,9 +210,9 @@ async def open_runtime(
 async def _send_heartbeats(
     log: "CassandraLog", data: Path, *, is_node: bool
 ) -> AsyncGenerator[None]:
-    from hearth.store.cassandra.heartbeat import HEARTBEAT_INTERVAL_S, Heartbeat
+    from hearth.store.cassandra.heartbeat import HEARTBEAT_INTERVAL_S
 
-    heartbeat = Heartbeat(log, data, is_node=is_node)
+    heartbeat = log.create_heartbeat(data, is_node=is_node)
     tasks = BackgroundTasks()
     name = "keyspace-heartbeat"
     tasks.start(supervise(name, heartbeat.send, HEARTBEAT_INTERVAL_S), name=name)

@@ -43,6 +43,7 @@ DELETIONS = {
     "it removes what it has just written under a random name": [
         "commands/doctor/files.py:_probe_bucket",
         "commands/doctor/presigned.py:check_presigned",
+        "server/storage/files.py:_probe_claim",
         "store/backups/sftp.py:put",
     ],
     "it removes only mappings to an address that the data has had; their owner renews them": [
@@ -51,9 +52,10 @@ DELETIONS = {
         "server/network/port_mapper.py:_unmap_ports",
     ],
     "it runs only when the operator asks for a takeover": ["server/backups/backup_process.py:run"],
-    "it is part of a start, which takes over the messages anyway and deletes none": [
+    "it is part of a start, which leaves the keyspace to a running server": [
         "server/upgrades/migration.py:_take_snapshot"
     ],
+    "the move checks the database's stamps first": ["store/transfer/metadata.py:copy_metadata"],
     "it checks the keyspace's stamp first": [
         "store/cassandra/stored.py:move_to_disk",
         "store/transfer/messages.py:_reserve",
@@ -98,7 +100,7 @@ CLIENTS = {
     "a repeated message is harmless": ["net/outbound/push/", "net/outbound/smtp.py"],
     "it orders certificates, and revokes none": ["net/tls/acme.py", "server/tls/issuers.py"],
     "it changes only mappings to this machine": ["net/outbound/nat_pmp.py"],
-    "a spent refresh token locks an account only until its next login": ["net/outbound/oidc.py"],
+    "a copy doesn't send the refresh tokens that it has inherited": ["net/outbound/oidc.py"],
     "it overwrites only its own two test objects": ["store/files/presigned_probe.py"],
     "it only supports other clients": [
         "net/outbound/oidc_errors.py",
@@ -111,7 +113,8 @@ CLIENTS = {
 DELETION = re.compile(
     r"(bucket|blobs|destination|direct|presigner|client)\w*(\[\w+\])?\.(delete|remove|trim)\b"
     r"|\blog\.(purge|trim)\(|LogEntry\(\s*EntryKind\.DELETE\b|\.unmap_port\(|\bdelete_async\b"
-    r"|\b(empty|release|reserve)_keyspace\(|\.fence\(\)|\bkeyspace\.release\("
+    r"|\b(empty|release|reserve)_keyspace\(|\.fence\((\)|is_node)|\bkeyspace\.release\("
+    r"|\boverwrite=True"
     r"|\bforce=(request\.)?take_over|(request|_call)\(\s*\"(DELETE|Delete\w+)\""
 )
 CLIENT = re.compile(

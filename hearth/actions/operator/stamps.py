@@ -32,6 +32,9 @@ async def watch_stamps(runtime: Runtime) -> float | None:
         await asyncio.to_thread(runtime.stamps.location.set_running, True)
     try:
         await _verify(runtime)
+        if runtime.stamps.database is not None:
+            await runtime.stamps.database.replace_all()
+            runtime.stamps.database = None
         if not runtime.stamps.guards():
             return None
         await _renew_if_due(runtime)
@@ -54,7 +57,7 @@ async def renew_at_stop(runtime: Runtime) -> None:
 
 @operation(name="confirm_data")
 async def confirm_data(scope: OperatorScope) -> None:
-    """Accept this data as the current one, so that it deletes in its bucket and keyspace again."""
+    """Accept this data as the current one, so that it may change external services again."""
     await log_operator_action(scope, "confirm_data")
     if scope.runtime.stamps.location is not None:
         await asyncio.to_thread(scope.runtime.stamps.location.confirm)

@@ -65,7 +65,7 @@ class StampedStore(Protocol):
 
 
 class DataLocation(Protocol):
-    """What a data directory knows about its own moves. The methods block."""
+    """A data directory's record of its own moves. The methods block."""
 
     @property
     def moved_at(self) -> float:
@@ -87,6 +87,11 @@ class DataLocation(Protocol):
     def confirm(self) -> None:
         """Accept this place as the original's."""
         ...
+
+
+def database_stamps(database_id: str) -> str:
+    """Return the kind of a PostgreSQL database's stamps, which it holds in its own history."""
+    return f"database-{database_id}"
 
 
 def get_standing(stamp: Stamp | None, history: StampHistory) -> Standing:

@@ -4,7 +4,7 @@ import asyncio
 
 from hearth.core.operator.stamps import DataLocation, Standing
 from hearth.core.ports.errors import StorageFullError
-from hearth.runtime.stamps import StoreGuard
+from hearth.runtime.stamps import StampLedger, StoreGuard
 
 
 class StampState:
@@ -13,6 +13,8 @@ class StampState:
     def __init__(self) -> None:
         self.bucket: StoreGuard | None = None
         self.keyspace: StoreGuard | None = None
+        self.database: StampLedger | None = None
+        """The stamps of PostgreSQL, until this process has replaced them."""
         self.location: DataLocation | None = None
         """None in a worker, and in a cluster, whose data directories are disposable."""
         self.renewed_at: float | None = None

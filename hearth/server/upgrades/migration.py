@@ -80,7 +80,7 @@ def _take_snapshot(config: Config, metadata: StoredMetadata, wall: float) -> boo
     if migrates and config.updates.snapshot:
         if (keyspace := get_keyspace(data, storage.messages, storage.map_size_bytes)) is not None:
             with metadata.connect(claim=True):
-                keyspace.fence()
+                keyspace.fence(is_node=metadata.fence is not None)
         snapshot.take_snapshot(metadata, wall, storage.reserve_bytes, keyspace)
     return migrates
 

@@ -7,15 +7,12 @@ import asyncio
 import time
 from contextlib import suppress
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 from hearth.core.ports.errors import StorageOpenError, StorageUnavailableError
 from hearth.store.cassandra.connection import CassandraConnection
+from hearth.store.cassandra.write_ahead import WriteAheadLog
 from hearth.store.filesystem import write_durably
 from hearth.store.location import identify_instance
-
-if TYPE_CHECKING:
-    from hearth.store.cassandra.log import CassandraLog
 
 HEARTBEAT_INTERVAL_S = 1.0
 
@@ -37,23 +34,23 @@ _INSERT = "INSERT INTO {}.server (name, value) VALUES (?, ?) USING TTL 86400"
 class Heartbeat:
     """The heartbeat of the process that has locked the directory `data`."""
 
-    def __init__(self, log: "CassandraLog", data: Path, *, is_node: bool) -> None:
-        self._log = log
+    def __init__(self, wal: WriteAheadLog, data: Path, *, is_node: bool) -> None:
+        self._wal = wal
         self._name = _PREFIX + identify_instance(data)
         self._kind = _NODE if is_node else _SERVER
 
     async def send(self) -> None:
         """Show that this process is alive, unless it was fenced. Outages have their own alert."""
         with suppress(StorageUnavailableError):
-            self._log.require_space()
-            await self._log.session.write((_INSERT, (self._name, self._kind)))
+            self._wal.require_writable()
+            await self._wal.session.write((_INSERT, (self._name, self._kind)))
 
     async def clear(self) -> None:
         """Spare the next server the wait."""
         delete = "DELETE FROM {}.server WHERE name = ?"
         with suppress(StorageUnavailableError, TimeoutError):
             async with asyncio.timeout(_STOP_TIMEOUT_S):
-                await self._log.session.write((delete, (self._name,)))
+                await self._wal.session.write((delete, (self._name,)))
 
 
 def require_no_other_server(connection: CassandraConnection, data: Path, *, is_node: bool) -> None:

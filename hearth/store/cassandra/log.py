@@ -10,6 +10,7 @@ from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Sequence
 from contextlib import closing
 from functools import partial
+from pathlib import Path
 
 from msgspec import UNSET
 
@@ -29,6 +30,7 @@ from hearth.core.messages.models import Message
 from hearth.store.cassandra.connection import CassandraConnection
 from hearth.store.cassandra.fencing import PartitionRow, fence, read_partitions
 from hearth.store.cassandra.heads import Head
+from hearth.store.cassandra.heartbeat import Heartbeat
 from hearth.store.cassandra.keyspace import explain_open_errors
 from hearth.store.cassandra.lookup import CassandraLookup
 from hearth.store.cassandra.mutations import in_lists
@@ -93,6 +95,10 @@ class CassandraLog:
             await session.close()
             raise
         return cls(wal, wall, cache_bytes)
+
+    def create_heartbeat(self, data: Path, *, is_node: bool) -> Heartbeat:
+        """Return the heartbeat of this log's writer."""
+        return Heartbeat(self._wal, data, is_node=is_node)
 
     async def end_writes(self) -> None:
         if not self._closed:

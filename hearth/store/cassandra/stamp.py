@@ -8,7 +8,6 @@ import msgspec
 from hearth.core.operator.stamps import (
     FOREIGN_STAMP,
     KEYSPACE_STAMPS,
-    STAMP_MARKER,
     Stamp,
     StampHistory,
     Standing,
@@ -17,6 +16,7 @@ from hearth.core.operator.stamps import (
 from hearth.store.cassandra.connection import CassandraConnection
 from hearth.store.cassandra.session import CassandraSession, Rows, Statement
 from hearth.store.sql.database import SqlConnection
+from hearth.store.transfer.stamps import read_history
 
 _SELECT_TIMESTAMP = "SELECT WRITETIME(value) FROM {}.server WHERE name = 'stamp'"
 
@@ -45,9 +45,7 @@ def clear_stamp(connection: CassandraConnection) -> None:
 
 def read_stamp_history(sql: SqlConnection) -> StampHistory:
     """Return the stamps that this data has written to keyspaces."""
-    prefix = f"{STAMP_MARKER}{KEYSPACE_STAMPS}/"
-    rows = sql.all("SELECT consumer, n FROM cursors WHERE consumer LIKE ?", (f"{prefix}%",))
-    return {int(name.removeprefix(prefix)): term for name, term in rows}
+    return read_history(sql, KEYSPACE_STAMPS)
 
 
 def has_current_stamp(state: Mapping[str, str], history: StampHistory) -> bool:

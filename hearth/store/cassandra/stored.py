@@ -23,6 +23,7 @@ from hearth.store.cassandra.bulk.ownership import (
 )
 from hearth.store.cassandra.connection import CassandraConnection
 from hearth.store.cassandra.fencing import StartupHistory, take_over_all
+from hearth.store.cassandra.heartbeat import require_no_other_server
 from hearth.store.cassandra.keyspace import explain_open_errors, has_tables, read_server_table
 from hearth.store.cassandra.legacy.migration import delete_first_format, migrate_keyspace
 from hearth.store.cassandra.legacy.refill import refill_keyspace
@@ -125,10 +126,11 @@ class StoredKeyspace:
 
     # Changes
 
-    def fence(self) -> None:
+    def fence(self, *, is_node: bool = False) -> None:
         """Shut out all writers. For the first format, also bring the replica up to date."""
         with self.connect() as connection:
             state = self.require_own(connection, any_format=True)
+            require_no_other_server(connection, self._data, is_node=is_node)
             if "format" in state:
                 take_over_all(connection)
             else:

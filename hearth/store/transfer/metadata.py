@@ -11,12 +11,15 @@ from typing import TYPE_CHECKING, Any, NoReturn
 from msgspec import Struct
 
 from hearth.core.backups.manifest import METADATA_FILE
+from hearth.core.operator.stamps import database_stamps
 from hearth.core.ports.errors import StorageOpenError
 from hearth.store.data_directory import POSTGRES_ID_FILE
 from hearth.store.filesystem import write_durably
 from hearth.store.metadata.backends import import_postgres
+from hearth.store.sql.database import SqlConnection
 from hearth.store.sql.migrate import load_migrations
 from hearth.store.sql.sqlite import SqliteEngine
+from hearth.store.transfer.stamps import add_to_history, read_history
 
 if TYPE_CHECKING:
     from hearth.store.sql.postgres import PostgresEngine
@@ -34,7 +37,7 @@ class TableChecksum(Struct, frozen=True):
 TableChecksums = dict[str, TableChecksum]
 
 
-def claim_target(new: Path, address: str, known: str, former: str) -> None:
+def claim_target(new: Path, address: str, known: str, former: str, source: SqlConnection) -> None:
     """Claim the target database, so that no other server uses it during the transfer.
 
     `known` is the ID of the server's current database, and `former` that of one used before an
@@ -46,7 +49,26 @@ def claim_target(new: Path, address: str, known: str, former: str) -> None:
     id = _read_id(id_file)
     if known and _get_database_id(address) == known:
         raise StorageOpenError("Both config files specify the same PostgreSQL database.")
-    _target_engine(address, id).connect(write=True).close()
+    with closing(_target_engine(address, id).connect(write=True)) as target:
+        _require_known_content(target, source, id)
+
+
+def stamp_source(new: Path, source: SqlConnection) -> None:
+    """Add a stamp for the copy to carry into the target, which then rejects earlier snapshots."""
+    add_to_history(source, database_stamps(_read_id(new / POSTGRES_ID_FILE)))
+
+
+def _require_known_content(target: SqlConnection, source: SqlConnection, id: str) -> None:
+    """Raise `StorageOpenError` unless the source descends from all that the target holds."""
+    if not target.all("SELECT 1 WHERE to_regclass('cursors') IS NOT NULL"):
+        return
+    kind = database_stamps(id)
+    if read_history(target, kind).keys() - read_history(source, kind).keys():
+        raise StorageOpenError(
+            "Another copy of this server has used the target database, so it stays as it is. Run"
+            " this command on the server with the newest data, or set storage.metadata to an empty"
+            " database in the new config file."
+        )
 
 
 class DatabaseLock:

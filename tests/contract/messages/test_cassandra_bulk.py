@@ -22,7 +22,7 @@ from hearth.core.messages.record import add_checksum, decode_record, encode_reco
 from hearth.core.operator.stamps import Stamp
 from hearth.core.ports.errors import StorageOpenError
 from hearth.store.backups import keyspace as backup
-from hearth.store.cassandra import stamp, writer
+from hearth.store.cassandra import heartbeat, stamp, writer
 from hearth.store.cassandra.bulk import export, load, log_file, scan
 from hearth.store.cassandra.bulk.content import MismatchError
 from hearth.store.cassandra.connection import CassandraConnection
@@ -295,6 +295,35 @@ async def test_a_copy_of_the_data_leaves_the_keyspace_to_the_newer_data(
         assert log.last_id(10) is not None
     set_cursors(sql, {"stamp/keyspace/5": 5})
     assert keyspace.move_to_disk(sql, 0).messages
+
+
+async def test_a_copy_fences_only_a_server_whose_heartbeat_has_stopped(
+    tmp_path: Path, sql: SqlConnection, keyspace: StoredKeyspace, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def fence_during_heartbeats(*, is_node: bool) -> None:
+        await original.send()
+        fencing = asyncio.create_task(asyncio.to_thread(keyspace.fence, is_node=is_node))
+        while not fencing.done():
+            await original.send()
+            await asyncio.sleep(0.1)
+        await fencing
+
+    await populate(tmp_path)
+    keyspace.move_from_disk(sql)
+    async with opened() as log:
+        original = log.create_heartbeat(tmp_path.parent, is_node=True)
+        with pytest.raises(StorageOpenError, match="may be a copy"):
+            await fence_during_heartbeats(is_node=False)
+        await original.clear()  # The original restarts.
+        with pytest.raises(StorageOpenError, match="may be a copy"):
+            keyspace.move_to_disk(sql, 0)
+        (tmp_path / heartbeat.REFUSED_FILE).unlink()
+        await fence_during_heartbeats(is_node=True)
+    names = "SELECT name FROM {}.server"
+    assert "heartbeat" in repr(cassandra.shared_connection().all(names))
+    monkeypatch.setattr(heartbeat, "WATCH_S", 0.1)
+    keyspace.fence()
+    assert "heartbeat" not in repr(cassandra.shared_connection().all(names))
 
 
 async def test_a_stamp_replaces_one_from_a_clock_that_was_ahead(

@@ -4,6 +4,7 @@ import asyncio
 import json
 import os
 import random
+import shutil
 import subprocess
 import tempfile
 from pathlib import Path
@@ -11,10 +12,14 @@ from pathlib import Path
 import aiohttp
 import pytest
 
+from hearth.actions.operator.stamps import watch_stamps
+from hearth.commands.config import load_config
 from hearth.config import load
 from hearth.core.ports.errors import StorageOpenError
+from hearth.server.bootstrap import open_runtime
 from hearth.store.files.bucket import S3Bucket
 from hearth.store.files.bucket_claim import claim_bucket
+from hearth.store.lock import lock_directory
 from hearth.store.transfer.state import get_storage_layout, require_no_transfer
 from tests.support import fork_server
 from tests.support.cli import hearth
@@ -215,3 +220,29 @@ async def test_wrong_settings_are_rejected(tmp_path: Path, s3: S3Server) -> None
 def test_places_have_no_passwords(tmp_path: Path, password: str) -> None:
     file = written(tmp_path / "now.toml", metadata=f"postgresql://hearth:{password}@b,a:1/hearth")
     assert get_storage_layout(load(file).storage).metadata == "postgres://a,b:1/hearth"
+
+
+async def test_a_copy_overwrites_no_database_that_the_original_has_used(tmp_path: Path) -> None:
+    disk = written(tmp_path / "disk.toml")
+    database = written(tmp_path / "database.toml", metadata=postgres.server().create())
+
+    async def serve(data: Path, config: Path) -> None:
+        async with open_runtime(load_config(config, str(data))) as runtime:
+            await watch_stamps(runtime)
+
+    def try_move(data: Path, source: Path, target: Path) -> str:
+        return hearth("move", "--config", source, "--to", target, "--data", data).stderr
+
+    data = tmp_path / "data"
+    await serve(data, disk)
+    with os.fdopen(lock_directory(data)):  # The first step of a move, while the server runs.
+        assert try_move(data, disk, database) == ""
+    snapshot = shutil.copytree(data, tmp_path / "snapshot")
+    assert try_move(data, disk, database) == ""
+    assert "Another copy of this server" in try_move(snapshot, disk, database)
+
+    copy = shutil.copytree(data, tmp_path / "copy")
+    assert try_move(copy, database, disk) == ""
+    await serve(data, database)
+    assert "Another copy of this server" in try_move(copy, disk, database)
+    assert try_move(data, database, disk) == try_move(data, disk, database) == ""

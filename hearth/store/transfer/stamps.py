@@ -1,0 +1,23 @@
+"""The stamps that transfers read and write, without a runtime."""
+
+import secrets
+
+from hearth.core.operator.stamps import STAMP_MARKER, Stamp, StampHistory
+from hearth.store.sql.database import SqlConnection
+
+
+def read_history(sql: SqlConnection, kind: str) -> StampHistory:
+    """Return the stamps that this data has written to one kind of store."""
+    prefix = f"{STAMP_MARKER}{kind}/"
+    rows = sql.all("SELECT consumer, n FROM cursors WHERE consumer LIKE ?", (f"{prefix}%",))
+    return {int(name.removeprefix(prefix)): term for name, term in rows}
+
+
+def add_to_history(sql: SqlConnection, kind: str, stamp: Stamp | None = None) -> Stamp:
+    """Record a stamp, or else the first one of a new term, and return it."""
+    if stamp is None:
+        value = max(read_history(sql, kind), default=0) + 1 + secrets.randbits(32)
+        stamp = Stamp(value, value)
+    insert = "INSERT INTO cursors (consumer, n) VALUES (?, ?) ON CONFLICT DO NOTHING"
+    sql.execute(insert, (f"{STAMP_MARKER}{kind}/{stamp.value}", stamp.term))
+    return stamp
