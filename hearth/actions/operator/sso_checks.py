@@ -57,6 +57,9 @@ LEASE_MS = 60_000
 MAX_FAILURES = 8
 """A run stops sending requests after this many new failures in a row."""
 
+MAX_SPENT_TOKENS = 2
+"""Moved data whose first tokens are all rejected is a copy, whose original has replaced them."""
+
 MAX_PAUSE_S = 30
 """A run waits this long for a provider's `Retry-After`. A longer one counts as an outage."""
 
@@ -167,6 +170,12 @@ class _ProviderCheck:
         """Accounts without a working token, which only a login can confirm."""
         self._failed: list[SsoIdentity] = []
         self._skipped: list[SsoIdentity] = []
+        self._location = runtime.stamps.location
+        self._moved_at = 0.0 if self._location is None else self._location.moved_at
+        self._may_be_copy = False
+        self._spent = 0
+        self._withheld = 0
+        """The number of tokens that were not sent, because the original may need them."""
         self.leaving: list[SsoIdentity] = []
         """Accounts whose current groups no longer grant one of their guilds."""
         self.next_at = runtime.clock.now() + self._policy.recheck_s
@@ -177,6 +186,10 @@ class _ProviderCheck:
         pending = await self._runtime.metadata.linked_user_ids(self._provider.issuer)
         random.shuffle(pending)  # Accounts that always fail must not hide the others.
         tasks = min(MIN_CONCURRENCY + len(pending) // USERS_PER_TASK, MAX_CONCURRENCY)
+        self._may_be_copy = await self._runtime.stamps.may_be_copy()
+        # A replayed token can end the original's session, so moved data begins one by one.
+        while pending and self._moved_at and not (self._confirmed or self._may_be_copy):
+            await self._drain([pending.pop()])
         await asyncio.gather(*(self._drain(pending) for _ in range(tasks)))
         if self.is_stopping:
             return ""
@@ -190,7 +203,8 @@ class _ProviderCheck:
         await self._apply_grace()
         name = self._provider.name
         failure = self._problem and f"Account checks with {name} fail. {self._problem}"
-        parts = self._describe_restore(), failure, await self._describe_unknown_ids()
+        unknown_ids = await self._describe_unknown_ids()
+        parts = self._describe_copy(), self._describe_restore(), failure, unknown_ids
         return " ".join(filter(None, parts))
 
     async def _drain(self, pending: list[int]) -> None:
@@ -204,6 +218,10 @@ class _ProviderCheck:
         runtime = self._runtime
         token = unseal(runtime.settings.key, REFRESH_PURPOSE, identity.refresh_token or b"")
         if token is None or self._is_backing_off(identity):
+            return self._expired.append(identity)
+        is_inherited = self._provider.is_inherited(token, self._moved_at)
+        if is_inherited and self._may_be_copy:
+            self._withheld += 1
             return self._expired.append(identity)
         is_leased = abs(runtime.wall_ms() - (identity.sent_at_ms or 0)) < LEASE_MS
         if is_leased or not await self._wait_for_provider():
@@ -225,10 +243,18 @@ class _ProviderCheck:
         if result is SsoRejection.REMOVED:
             await self._save(sent, identity)
             return self._losses.append((identity, None))
+        if is_inherited and identity.sent_at_ms is None and not self._confirmed:
+            await self._count_spent_token()
         if identity.sent_at_ms == RESTORED:  # The provider has replaced the backup's token.
             await self._save(sent, sent := replace(identity, refresh_token=None))
         self._was_idle |= result is SsoRejection.IDLE
         return (self._expired if result is SsoRejection.EXPIRED else self._ambiguous).append(sent)
+
+    async def _count_spent_token(self) -> None:
+        self._spent += 1
+        if self._spent >= MAX_SPENT_TOKENS and self._location is not None:
+            self._may_be_copy = True
+            await asyncio.to_thread(self._location.mark_as_copy)
 
     def _is_backing_off(self, identity: SsoIdentity) -> bool:
         """Return whether a failed token rests. Providers limit failed requests, even for logins."""
@@ -348,6 +374,15 @@ class _ProviderCheck:
 
     async def _save(self, before: SsoIdentity, after: SsoIdentity) -> bool:
         return await change_identity(self._runtime, IdentityChange(before, after))
+
+    def _describe_copy(self) -> str:
+        if not self._withheld:
+            return ""
+        return (
+            f"This server may be a copy, so it leaves the refresh tokens of {self._provider.name}"
+            f" to the original. Users who don't log in there within sso.{self._id}.grace_hours are"
+            " locked here. If the original is gone, run `hearth admin confirm-data`."
+        )
 
     def _describe_restore(self) -> str:
         restored = [identity for identity in self._expired if identity.sent_at_ms == RESTORED]

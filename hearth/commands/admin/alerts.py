@@ -46,7 +46,7 @@ def confirm_data(operator: AdminClient, yes: bool) -> None:
     """Accept this server's data after a return to a snapshot, or after a copy has run."""
     confirm("Permanently delete the files that only newer data or another server uses?", yes)
     operator.call("confirm_data")
-    operator.show({}, "This server deletes unused files and expired messages again.")
+    operator.show({}, "This server now counts as the original, and resumes what it held back.")
 
 
 @click.command("confirm-removals")

@@ -141,6 +141,7 @@ class OidcClient:
         self._client_id = client_id
         self._client_secret = client_secret
         self._clock = clock
+        self._started_at = clock.wall()
         issuer_url = URL(issuer)
         self._outbound = OutboundPolicy(
             [f"{issuer_url.host_subcomponent}:{issuer_url.port}", *hosts], proxy=proxy
@@ -206,7 +207,9 @@ class OidcClient:
         """Use a refresh token, and return its user's current groups and next token."""
         state = msgspec.msgpack.decode(token, type=RefreshState)
         is_idle = self._clock.wall() > state.issued_at_s + IDLE_TOKEN_S
-        revoked = SsoRejection.IDLE if is_idle else SsoRejection.REMOVED
+        # A return to a snapshot looks like a restart, but its tokens are spent.
+        may_be_spent = self.is_inherited(token, self._started_at)
+        revoked = SsoRejection.IDLE if is_idle or may_be_spent else SsoRejection.REMOVED
         if (
             (maybe_used and state.rotates)
             or state.client_id != self._client_id
@@ -225,6 +228,11 @@ class OidcClient:
             raise SsoProviderError(text, failure, maybe_processed=status >= 500 and status != 503)
         self._health.record_success(self._clock.now())
         return await self._build_profile(state, tokens, None)
+
+    def is_inherited(self, token: bytes, since: float) -> bool:
+        """Return whether a token is older than the Unix time `since`, and may work only once."""
+        state = msgspec.msgpack.decode(token, type=RefreshState)
+        return state.rotates and state.issued_at_s < since
 
     async def find_outage(self) -> str:
         """Return why logins fail, as far as that is known without a token."""

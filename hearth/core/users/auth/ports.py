@@ -33,7 +33,7 @@ class SsoRejection(Enum):
     LOST = auto()
     """It shows that unless most tokens fail alike, as when the provider has lost its keys."""
     IDLE = auto()
-    """It would show that, but the token may have expired without notice during an outage."""
+    """It would show that, but the token may have expired in an outage, or be a snapshot's."""
     EXPIRED = auto()
     """The provider wants a new login, which says nothing about the user."""
 
@@ -93,6 +93,10 @@ class SsoProvider(Protocol):
 
     async def refresh(self, token: bytes, *, maybe_used: bool) -> SsoProfile | SsoRejection:
         """Return a user's current groups and next token. Raises `SsoProviderError`."""
+        ...
+
+    def is_inherited(self, token: bytes, since: float) -> bool:
+        """Return whether a token is older than the Unix time `since`, and may work only once."""
         ...
 
     async def find_outage(self) -> str:
