@@ -14,6 +14,8 @@ from hearth.commands.formatting import format_size, pluralize
 from hearth.config import Config, ConfigError, load
 
 if TYPE_CHECKING:
+    from hearth.store.files.bucket import S3Bucket
+    from hearth.store.files.bucket_claim import BucketClaim
     from hearth.store.transfer.files import FileCopyResult
 
 DISK = "disk"
@@ -151,10 +153,32 @@ def _describe_foreign_bucket(url: str) -> str:
     )
 
 
+async def _take_over(config: Config, bucket: "S3Bucket", claim: "BucketClaim") -> "BucketClaim":
+    """Continue the owner's stamps, so that it can object if it still runs. Return the new claim."""
+    import msgspec
+
+    from hearth.core.operator.stamps import BUCKET_STAMPS
+    from hearth.store.files.bucket_claim import CLAIM_KEY, BucketClaim, BucketStamp, StampedClaim
+    from hearth.store.transfer.stamps import add_to_history
+    from hearth.store.upgrades.metadata import StoredMetadata
+
+    stored = StampedClaim(claim.place, claim.owner)
+    with suppress(msgspec.DecodeError):
+        stored = msgspec.json.decode(await bucket.get(CLAIM_KEY) or b"", type=StampedClaim)
+    with StoredMetadata(config.server.data, config.storage.metadata).edit() as sql:
+        stamp = add_to_history(sql, BUCKET_STAMPS, stored.stamp)
+    if stored.stamp is not None:
+        return BucketClaim(claim.place, stored.owner)
+    # A version without stamps stops deleting only if the owner changes.
+    await BucketStamp(bucket, claim.owner).write_stamp(stamp)
+    return claim
+
+
 async def _finish(config: Config, to: str) -> None:
     """Remember the new backend, so that the next start expects it in the settings.
 
-    A bucket stays with its owner, because this server may be a trial restore.
+    A bucket stays with its owner, because this server may be a trial restore. Only a copy to the
+    bucket that the server already uses asks for its ownership.
     """
     from hearth.server.storage.files import get_bucket_location
     from hearth.store.files.bucket import S3Bucket
@@ -187,7 +211,11 @@ async def _finish(config: Config, to: str) -> None:
             save_inactive_claim(data, claim)  # The bucket must still be ours after a crash.
         bucket = S3Bucket(get_bucket_location(config.storage, to))
         if not await claim_bucket(bucket, claim.owner):
-            click.echo(_describe_foreign_bucket(to))
+            if claim == known and config.storage.files == to:
+                known = claim = await _take_over(config, bucket, claim)
+                click.echo(f"This server now owns {to}.")
+            else:
+                click.echo(_describe_foreign_bucket(to))
         save_bucket_claim(data, claim)
         if known is not None and known != claim:
             save_inactive_claim(data, known)
