@@ -133,6 +133,7 @@ from hearth.store.imports.dce.schema import DceHeader, DceMessage
 from hearth.store.imports.hearth_export import _WithFiles
 from hearth.store.imports.import_folder import _Upload
 from hearth.store.imports.slack.schema import SlackChannel, SlackExportMessage, SlackUser
+from hearth.store.location import LocationRecord
 from hearth.store.metadata.queries.notifications import _ClientSettings
 from hearth.store.search.download import Download
 from hearth.store.search.tables import IndexChange
@@ -174,6 +175,7 @@ FORMATS: dict[str, object] = {
     "backup_owner": RepositoryClaim,
     "backup_request": BackupRequest,
     "backup_state": SchedulerState,
+    "data_location": LocationRecord,
     "cassandra_progress": Filling,
     "cassandra_replica_position": ReplicaPosition,
     "cassandra_batch": StoredBatch,

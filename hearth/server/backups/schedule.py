@@ -18,10 +18,11 @@ from pathlib import Path
 
 import msgspec
 from msgspec import Struct
+from msgspec.structs import replace
 
 from hearth.actions.operator.alerts import clear_alert, raise_alert
 from hearth.config import Config
-from hearth.core.backups.manifest import BackupError
+from hearth.core.backups.manifest import REPAIR_HINT, BackupError
 from hearth.core.backups.retention import BackupRecord
 from hearth.core.backups.schedule import BackupProblem, BackupReport
 from hearth.core.operator.maintenance import BackupsState
@@ -35,6 +36,7 @@ from hearth.server.backups.request import BACKUP_WORK_DIR, SNAPSHOT, BackupReque
 from hearth.server.operator.stored_settings import LiveSettings
 from hearth.store.data_directory import POSTGRES_ID_FILE
 from hearth.store.filesystem import FileCopier, fsync_dir
+from hearth.store.location import Location, identify_instance, identify_location
 from hearth.util import child_process
 from hearth.util.metrics import Metrics
 from hearth.util.shared_uplink import uplink_descriptor
@@ -69,7 +71,6 @@ STALL_TIMEOUT_S = 86_400.0
 MOVE_GRACE_S = 2 * 86_400.0
 """How long a moved data directory prunes nothing. If it is a copy, the original can object."""
 
-_MACHINE_ID_FILE = Path("/etc/machine-id")
 _MAX_REPORT_BYTES = 64 << 20
 _RETRY_HINT = "Fix the cause, then run: hearth backups run"
 
@@ -77,8 +78,8 @@ _RETRY_HINT = "Fix the cause, then run: hearth backups run"
 class SchedulerState(Struct):
     """The data directory's random ID (`mark`), and what it knows of its backups at `place`.
 
-    `location` identifies where the directory was accepted last, and `moved_at` is its first run
-    elsewhere. Times are Unix seconds, and 0 means never.
+    `location` is the instance that was accepted last, with its `directory` and `retention`.
+    `moved_at` is the first run as another one. Times are Unix seconds, and 0 means never.
     """
 
     mark: str
@@ -89,6 +90,8 @@ class SchedulerState(Struct):
     kept: list[BackupRecord] = []
     location: str = ""
     moved_at: float = 0
+    directory: Location | None = None
+    retention: tuple[int, int, int] = 0, 0, 0
 
 
 def last_due(times: Sequence[str], wall: float) -> float:
@@ -170,15 +173,6 @@ async def _disable(runtime: Runtime, data: Path) -> None:
         ):
             with suppress(OSError):  # The next start raises the alert again.
                 await asyncio.to_thread((data / DISABLED_MARKER).touch, 0o600)
-
-
-def _identify_location(data: Path) -> str:
-    """Return a hash that differs for a copy of the directory, unless the whole machine is one."""
-    machine_id = b""
-    with suppress(OSError):
-        machine_id = _MACHINE_ID_FILE.read_bytes()
-    identity = machine_id, str(data.resolve()), data.stat().st_ino
-    return hashlib.sha256(repr(identity).encode()).hexdigest()[:32]
 
 
 class BackupScheduler:
@@ -331,23 +325,37 @@ class BackupScheduler:
             return report
 
     async def _track_location(self, *, take_over: bool) -> None:
-        """Start or end the grace period of a moved data directory.
+        """Start or end the grace period after a move or a reboot, either of which may hide a copy.
 
-        Further moves don't extend it, because a container may look different at each start.
+        Further ones don't extend it, so that a machine that reboots every day still prunes.
         """
         state, wall = self._state, self._runtime.clock.wall()
-        location = await asyncio.to_thread(_identify_location, self._data)
+        instance = await asyncio.to_thread(identify_instance, self._data)
         is_settled = state.moved_at and abs(wall - state.moved_at) >= MOVE_GRACE_S
-        if take_over or is_settled or state.location in ("", location):
-            state.location = location
+        if take_over or is_settled or state.location in ("", instance):
+            state.location = instance
             state.moved_at = 0
+            state.directory = await asyncio.to_thread(identify_location, self._data)
+            state.retention = self._get_retention()
         elif not state.moved_at:
-            logger.info("backups not pruned for two days, because the data directory has moved")
             state.moved_at = wall
+
+    def _get_retention(self) -> tuple[int, int, int]:
+        settings = self._config.backups
+        return settings.keep_days, settings.keep_weeks, settings.keep_months
+
+    def _is_as_accepted(self) -> bool:
+        """Return whether even an exact clone would prune only what its original does. Blocks."""
+        state = self._state
+        if state.directory is None or not identify_location(self._data).matches(state.directory):
+            return False
+        periods = zip(self._get_retention(), state.retention, strict=True)
+        return all(current >= accepted for current, accepted in periods)
 
     async def _may_prune(self) -> bool:
         """Return False if this data may be a copy, whose retention settings are not the owner's."""
-        if self._state.moved_at:
+        if self._state.moved_at and not await asyncio.to_thread(self._is_as_accepted):
+            logger.info("backups not pruned for two days, because this server may be a copy")
             return False
         try:
             return all([await guard.is_current() for guard in self._runtime.stamps.guards()])
@@ -449,8 +457,8 @@ class BackupScheduler:
         if record is not None:
             steps.append((DESTINATION_ALERT, report.place_trouble, ""))
             gap = BackupProblem(
-                f"Files or messages that are damaged or missing on the server: {record.damaged}.",
-                "`hearth admin check` lists them. Restore them, or delete their messages.",
+                f"Items that are damaged or missing on the server: {record.damaged}.",
+                REPAIR_HINT,
             )
             steps.append(
                 (GAP_ALERT, gap if record.damaged else None, "The newest backup is incomplete. ")
@@ -481,9 +489,7 @@ class BackupScheduler:
             state = SchedulerState(secrets.token_hex(16))
         if state.place == destination:
             return state
-        return SchedulerState(
-            state.mark, destination, location=state.location, moved_at=state.moved_at
-        )
+        return replace(state, place=destination, made_at=0, passed_at=0, count=0, kept=[])
 
     def _save(self) -> None:
         path = self._data / BACKUP_STATE_FILE

@@ -103,8 +103,8 @@ def add_keyspace(runtime: Runtime, keyspace: FakeKeyspace) -> StoreGuard:
     return runtime.stamps.keyspace
 
 
-async def copy_files(provider: FakeS3, data: Path, to: str) -> str:
-    env = {f"HEARTH_STORAGE_{name.upper()}": value for name, value in access(provider).items()}
+async def copy_files(provider: FakeS3, data: Path, to: str, **env: str) -> str:
+    env |= {f"HEARTH_STORAGE_{name.upper()}": value for name, value in access(provider).items()}
     args = ["copy", "--to", to, "--data", str(data)]
     result = await asyncio.to_thread(CliRunner().invoke, files, args, env=env)
     assert result.exit_code == 0, result.output
@@ -208,6 +208,37 @@ async def test_copying_files_into_a_bucket_does_not_take_it(
         assert await delete_unused(provider, original) == UNUSED
 
 
+@pytest.mark.parametrize("owner", ["gone", "earlier version", "running"])
+async def test_copying_files_to_the_current_bucket_takes_it_unless_the_owner_objects(
+    provider: FakeS3, tmp_path: Path, owner: str
+) -> None:
+    async with serve(provider, tmp_path / "data") as original:
+        data = copy_data(tmp_path / "data", "restored")
+        save_bucket_claim(data, new_bucket_claim("s3://files"))
+        await dispatch(original, confirm_data, OPERATOR, {})
+        if owner == "earlier version":
+            provider.objects[CLAIM_KEY] = b'{"place": "s3://files", "owner": "other"}'
+        await copy_files(provider, data, "s3://files", HEARTH_STORAGE_FILES="s3://files")
+        async with serve(provider, data) as restored:
+            if owner == "running":
+                await watch_stamps(original)
+            deleted = await delete_unused(provider, restored)
+            assert deleted == (set() if owner == "running" else UNUSED)
+
+
+async def test_a_store_reveals_a_copy_that_looked_like_a_move(
+    provider: FakeS3, tmp_path: Path
+) -> None:
+    data = tmp_path / "data"
+    async with serve(provider, data):
+        pass
+    async with serve(provider, copy_data(data, "copy")) as copy:
+        assert not await copy.stamps.may_be_copy()
+        async with serve(provider, data.rename(tmp_path / "out of sight")) as original:
+            assert await copy.stamps.may_be_copy()
+            assert not await original.stamps.may_be_copy()
+
+
 async def test_a_server_still_owns_the_bucket_that_it_returns_to(
     provider: FakeS3, tmp_path: Path
 ) -> None:
@@ -304,6 +335,9 @@ class Destination:
         self._settings = replace(self._settings, place=str(path))
         self._path = path
 
+    def keep_days(self, days: int) -> None:
+        self._settings = replace(self._settings, keep_days=days)
+
     def count(self) -> int:
         return len([*self._path.glob("backups/2*.json")])
 
@@ -353,6 +387,21 @@ async def test_a_fresh_copy_prunes_only_after_a_grace_period(tmp_path: Path) -> 
         assert (await destination.back_up(data), destination.count()) == ({}, count)
         destination.clock.shift_s += MOVE_GRACE_S / 2
     assert (await destination.back_up(copy_data(data, "last")), destination.count()) == ({}, 1)
+
+
+async def test_an_exact_clone_prunes_no_more_than_its_original(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    destination, data = Destination(tmp_path / "backups"), tmp_path / "data"
+    destination.keep_days(2)
+    for _ in range(2):
+        await destination.back_up(data)
+    monkeypatch.setattr("hearth.store.location.BOOT_ID_FILE", tmp_path / "rebooted")
+    assert (await destination.back_up(data), destination.count()) == ({}, 2)
+    destination.keep_days(1)
+    assert (await destination.back_up(data), destination.count()) == ({}, 3)
+    destination.clock.shift_s += MOVE_GRACE_S
+    assert (await destination.back_up(data), destination.count()) == ({}, 1)
 
 
 async def test_data_that_another_store_doubts_prunes_no_backups(tmp_path: Path) -> None:
