@@ -17,6 +17,7 @@ from hearth.core.ports.errors import (
 )
 from hearth.core.retry import FailureKind
 from hearth.store.cassandra.errors import classify, remedy_for
+from hearth.store.cassandra.tls import load_tls_options
 from hearth.store.cassandra.url import KeyspaceLocation
 from hearth.util.urls import ENCODING_HINT
 
@@ -51,6 +52,11 @@ _driver: Any = acsylla  # Its annotations are incomplete.
 
 DriverError: type[Exception] = _driver.errors.CassException
 """The base of all errors of the driver."""
+
+_CERTIFICATE_ERRORS: tuple[type[Exception], ...] = (
+    _driver.errors.CassErrorSslInvalidPeerCert,
+    _driver.errors.CassErrorSslIdentityMismatch,
+)
 
 _closing: set[asyncio.Task[None]] = set()
 """Keeps sessions alive until they have closed, even after their deadline."""
@@ -95,9 +101,15 @@ class CassandraSession:
             if location.is_ambiguous:  # The driver's error would quote the host and port.
                 text = f"Hearth cannot connect to {location.name}. {ENCODING_HINT}"
                 raise StorageUnreachableError(text, "messages") from None
+            if isinstance(error, _CERTIFICATE_ERRORS):
+                raise StorageOpenError(
+                    f"Hearth does not trust the certificate of {location.name}. It must come from"
+                    " the CA in sslrootcert, and name the node's IP address or, if storage.messages"
+                    f" has host names, its reverse DNS name. Reason: {describe_error(error)}"
+                ) from error
             raise StorageUnreachableError(
                 f"Hearth cannot connect to {location.name}, port {location.port}. Check that"
-                " Cassandra is running, and that storage.messages is correct."
+                " Cassandra is running, and that storage.messages and its TLS options are correct."
                 f" Reason: {describe_error(error)}",
                 "messages",
             ) from error
@@ -194,7 +206,7 @@ async def _request(call: Awaitable[Any], timeout_s: float) -> Any:
 
 
 def _create_cluster(location: KeyspaceLocation) -> Any:
-    more: dict[str, Any] = {}
+    more = load_tls_options(location)
     if location.datacenter is not None:
         more["load_balance_dc_aware"] = location.datacenter
     return _driver.create_cluster(

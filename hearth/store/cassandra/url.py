@@ -9,11 +9,16 @@ from hearth.util.urls import ENCODING_HINT
 
 DEFAULT_PORT = 9042
 
-_OPTIONS = {"datacenter"}
+_OPTIONS = {"datacenter", "sslrootcert", "sslmode", "sslcert", "sslkey"}
 
 _INVALID_URL = (
     "storage.messages must be a URL such as cassandra://USER:PASSWORD@HOST1,HOST2/KEYSPACE. The"
-    f" only option is ?datacenter=NAME. {ENCODING_HINT}"
+    f" options are {', '.join(sorted(_OPTIONS))}. {ENCODING_HINT}"
+)
+
+_INVALID_TLS = (
+    "TLS in storage.messages needs ?sslrootcert=FILE with the CA's certificate. sslmode can be"
+    " verify-full or verify-ca, and sslkey needs sslcert."
 )
 
 
@@ -28,6 +33,11 @@ class KeyspaceLocation(Struct, frozen=True):
     datacenter: str | None = None
     is_ambiguous: bool = False
     """Whether the hosts, port and keyspace may be parts of a password."""
+    sslrootcert: str | None = None
+    """Turns TLS on. The TLS options have the same names as in a PostgreSQL URL."""
+    sslmode: str = "verify-full"
+    sslcert: str | None = None
+    sslkey: str | None = None
 
     @property
     def name(self) -> str:
@@ -71,4 +81,14 @@ def parse_cassandra_url(url: str) -> KeyspaceLocation:
         or not options.keys() <= _OPTIONS
     ):
         raise StorageOpenError(_INVALID_URL)
+    # An empty value, as from an unset variable, must not turn TLS off.
+    names = dict(parse_qsl(parts.query, keep_blank_values=True))
+    if any(name.startswith("ssl") for name in names) and not _has_valid_tls(location):
+        raise StorageOpenError(_INVALID_TLS)
     return location
+
+
+def _has_valid_tls(location: KeyspaceLocation) -> bool:
+    if location.sslkey and not location.sslcert:
+        return False
+    return bool(location.sslrootcert) and location.sslmode in ("verify-full", "verify-ca")

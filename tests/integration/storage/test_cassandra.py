@@ -7,15 +7,17 @@ import secrets
 import shutil
 import signal
 import sqlite3
+import ssl
 import time
 from collections.abc import AsyncIterator, Iterator
-from contextlib import closing
+from contextlib import closing, suppress
 from pathlib import Path
 from typing import Any
 
 import aiohttp
 import pytest
 
+from hearth.core.ports.errors import StorageOpenError
 from hearth.store.cassandra import keyspace
 from hearth.store.cassandra.connection import CassandraConnection
 from hearth.store.cassandra.tables import TABLES
@@ -223,7 +225,8 @@ def on_cassandra(*words: str | Path, url: str = "") -> str:
 
 
 async def test_messages_move_there_and_back(tmp_path: Path) -> None:
-    url = cassandra.reset_keyspace()
+    """All connections use TLS."""
+    url = cassandra.with_tls(cassandra.reset_keyspace())
     data = tmp_path / "data"
     server = Server(data).start()
     ann = server.create_user("ann")
@@ -249,6 +252,7 @@ async def test_messages_move_there_and_back(tmp_path: Path) -> None:
     server.start()
     assert (await contents(ann, channel))[-4:] == before
     assert (await ann.post(place, {"content": "5"})).status == 200
+    on_cassandra("admin", "--data", data, "backup", tmp_path / "online")
     server.stop()
     assert not (data / "messages").exists()
     back = on_cassandra("messages", "copy", "--to", "disk", "--data", data, url=url)
@@ -268,6 +272,60 @@ async def test_messages_move_there_and_back(tmp_path: Path) -> None:
     assert (await contents(ann, channel))[-4:] == before
     await ann.close()
     server.stop()
+
+
+def test_tls_verifies_both_sides(tmp_path: Path) -> None:
+    def connect(host: str = "localhost", **options: str | Path) -> None:
+        url = cassandra.with_tls(plain, host, **options)
+        with closing(CassandraConnection(parse_cassandra_url(url))) as connection:
+            assert (True,) in connection.all("SELECT ssl_enabled FROM system_views.clients")
+
+    plain = cassandra.address()
+    cassandra.issue_certificates(tmp_path, "localhost")
+    other_ca, bundle = tmp_path / "ca.pem", tmp_path / "bundle.pem"
+    bundle.write_text(other_ca.read_text() + (cassandra.TLS_DIR / "ca.pem").read_text())
+    connect()
+    connect("127.0.0.1", sslmode="verify-ca")
+    failures: list[tuple[dict[str, Any], str]] = [
+        ({"host": "127.0.0.1"}, "does not trust.*does not match"),
+        ({"sslrootcert": other_ca}, "does not trust"),
+        ({"sslrootcert": other_ca, "sslmode": "verify-ca"}, "does not trust"),
+        ({"sslcert": "", "sslkey": ""}, "TLS options"),
+        ({"sslcert": tmp_path / "client.pem", "sslkey": tmp_path / "client.key"}, "TLS options"),
+        ({"sslkey": tmp_path / "client.key"}, "cannot load sslcert and sslkey"),
+        ({"sslrootcert": tmp_path / "missing"}, "cannot load sslrootcert"),
+        ({"sslrootcert": "", "sslcert": "", "sslkey": ""}, "needs .sslrootcert"),
+        ({"sslcert": ""}, "sslkey needs sslcert"),
+        ({"sslmode": "require"}, "verify-full or verify-ca"),
+    ]
+    for options, error in failures:
+        with pytest.raises(StorageOpenError, match=error):
+            connect(**options)
+    connect(sslrootcert=bundle)
+
+
+@pytest.mark.parametrize(
+    ("host", "certified", "is_trusted"),
+    [("localhost", "other.test", False), ("127.0.0.1", "127.0.0.1", True)],
+)
+async def test_tls_checks_the_names_that_the_shared_node_lacks(
+    tmp_path: Path, host: str, certified: str, is_trusted: bool
+) -> None:
+    received = bytearray()
+
+    async def serve(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        with closing(writer), suppress(OSError):
+            received.extend(await reader.read(1))
+
+    cassandra.issue_certificates(tmp_path, certified)
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(tmp_path / "node.pem", tmp_path / "node.key")
+    async with await asyncio.start_server(serve, "127.0.0.1", ssl=context) as node:
+        port = node.sockets[0].getsockname()[1]
+        url = f"cassandra://{host}:{port}/hearth?sslrootcert={tmp_path}/ca.pem"
+        with pytest.raises(StorageOpenError, match="connect" if is_trusted else "does not match"):
+            await asyncio.to_thread(CassandraConnection, parse_cassandra_url(url))
+    assert bool(received) == is_trusted
 
 
 def test_an_old_version_is_a_fault(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -317,7 +375,11 @@ def test_a_wrong_password_stops_the_start(tmp_path: Path) -> None:
 async def test_a_directory_that_was_replaced_does_not_start(server: Server, ann: Client) -> None:
     """Its metadata lack the newer channels, whose messages would be orphaned."""
     own, old = server.env["HEARTH_STORAGE_MESSAGES"], server.data
-    guild, _ = server.guild("Den", "ann")
+    guild, channel = server.guild("Den", "ann")
+    copy = shutil.copytree(old, old.with_name("copy"), ignore=shutil.ignore_patterns("*.sock"))
+    assert "this data may be a copy" in refusal(copy, own)
+    assert (await ann.post(f"/channels/{channel}/messages", {"content": "mine"})).status == 200
+    await ann.close()
     server.stop()
     server.data = old.with_name("new")
     shutil.copytree(old, server.data)
@@ -367,7 +429,7 @@ def test_the_doctor_explains_the_keyspace(server: Server) -> None:
         return done.returncode, {item["subject"]: item["state"] for item in found}
 
     own = server.env["HEARTH_STORAGE_MESSAGES"]
-    code, found = look(own)
+    code, found = look(cassandra.with_tls(own))
     assert (code, found["copies"], found["owner"]) == (0, "warning", "ok")
     assert look(own.replace(own.rpartition("/")[2], "none"))[1]["keyspace"] == "trouble"
     line = CassandraConnection(

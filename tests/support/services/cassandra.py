@@ -18,7 +18,12 @@ from contextlib import suppress
 from functools import cache
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
+from urllib.parse import urlencode
 
+from cryptography import x509
+from cryptography.hazmat.primitives.hashes import SHA256
+
+from hearth.net.tls import x509_util
 from tests.support.paths import ROOT
 from tests.support.requirements import CACHE, missing, require_java, slow_only
 from tests.support.services.coturn import free_port
@@ -29,6 +34,9 @@ if TYPE_CHECKING:
 
 PROGRAMS = CACHE / "cassandra-5.0.5"
 FOLDER = Path(tempfile.gettempdir()) / f"hearth-cassandra-{os.getuid()}"
+
+TLS_DIR = FOLDER / "node"
+"""Has `ca.pem`, which signed the node's certificate, and `client.pem` with `client.key`."""
 
 START_TIMEOUT_S = 180.0
 
@@ -63,6 +71,16 @@ commitlog_total_space: 256MiB
 commitlog_segment_size: 32MiB
 auto_snapshot: false
 auto_bootstrap: false
+"""
+
+_TLS_SETTINGS = """
+client_encryption_options:
+  enabled: true
+  optional: true
+  require_client_auth: true
+  ssl_context_factory: {{class_name: org.apache.cassandra.security.PEMBasedSslContextFactory}}
+  keystore: {folder}/keystore.pem
+  truststore: {folder}/ca.pem
 """
 
 _LOGGING = """
@@ -168,13 +186,46 @@ def require_programs() -> None:
         missing("Cassandra")
 
 
+def issue_certificates(folder: Path, host: str) -> None:
+    """Write a new CA, and certificates for a client and for the node `host`."""
+    ca_key = x509_util.generate_key()
+    issuer = x509.Name.from_rfc4514_string(f"CN=ca,O={secrets.token_hex(4)}")
+    for name in "ca", "node", "client":
+        is_ca = name == "ca"
+        key = ca_key if is_ca else x509_util.generate_key()
+        subject = issuer if is_ca else x509.Name.from_rfc4514_string(f"CN={name}")
+        certificate = (
+            x509_util.certificate_builder(subject, issuer, key, 30)
+            .add_extension(x509.BasicConstraints(is_ca, None), critical=True)
+            .add_extension(x509_util.alternative_names([host]), critical=False)
+            .sign(ca_key, SHA256())
+        )
+        (folder / f"{name}.pem").write_bytes(x509_util.certificate_pem(certificate))
+        (folder / f"{name}.key").write_bytes(x509_util.key_pem(key))
+
+
+def _configure_tls() -> str:
+    """Return settings with which the node also accepts TLS, from clients with a certificate."""
+    issue_certificates(TLS_DIR, socket.getnameinfo(("127.0.0.1", 0), 0)[0])
+    parts = [(TLS_DIR / name).read_text() for name in ("node.key", "node.pem")]
+    (TLS_DIR / "keystore.pem").write_text("".join(parts))
+    return _TLS_SETTINGS.format(folder=TLS_DIR)
+
+
+def with_tls(url: str, host: str = "localhost", **options: str | Path) -> str:
+    """Add working TLS options to a URL of the shared node, except those that `options` replace."""
+    files = {"sslrootcert": "ca.pem", "sslcert": "client.pem", "sslkey": "client.key"}
+    query = {name: TLS_DIR / file for name, file in files.items()} | options
+    return f"{url.replace('127.0.0.1', host)}?{urlencode(query)}"
+
+
 def _run_while_locked() -> None:
     """Run the server until no test process holds the lock."""
     folder = FOLDER / "node"
     shutil.rmtree(folder, ignore_errors=True)
     folder.mkdir()
     port = free_port()
-    node = start_node(folder, "127.0.0.1", port, free_port(), ["127.0.0.1"])
+    node = start_node(folder, "127.0.0.1", port, free_port(), ["127.0.0.1"], _configure_tls())
     (FOLDER / "pid").write_text(str(node.pid))
     ready = False
     users = (FOLDER / "users").open("w")
