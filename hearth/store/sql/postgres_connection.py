@@ -180,13 +180,21 @@ class RawConnection(psycopg.Connection[Any]):
         """Probe the hosts of `parameters` from now on, whenever this server is silent."""
         self._parameters, self._since = parameters, time.monotonic()
         self._server = self.read_server_id(CONNECT_TIMEOUT_S)
+        if not any(self._server):
+            return
         probes = self._probes = _probes.setdefault(_hosts_key(parameters), PrimaryProber())
         probes.timeline = max(probes.timeline, self._server[0])
 
     def read_server_id(self, timeout_s: float) -> ServerId:
-        """Return the server's identity."""
+        """Return the server's identity, or empty strings if it hides its timeline."""
         usual_s, self.timeout_s = self.timeout_s, timeout_s
-        ((timeline, started),) = self.execute(_SERVER_ID_SQL).fetchall()
+        try:
+            ((timeline, started),) = self.execute(_SERVER_ID_SQL).fetchall()
+        except psycopg.Error as error:
+            if self.closed or error.sqlstate is None:
+                raise
+            # Aurora refuses the WAL functions. Only a lost connection then leads to a failover.
+            timeline = started = ""
         self.timeout_s = usual_s
         return timeline, started
 

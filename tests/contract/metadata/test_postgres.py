@@ -297,3 +297,13 @@ def test_a_failed_probe_does_not_lead_back_to_a_former_primary(
                 (postgres_connection.PROBE_DELAY_S + postgres_connection.PROBE_TIMEOUT_S,),
             )
             assert not wire.is_replaced()
+
+
+def test_several_hosts_work_without_wal_functions() -> None:
+    """Aurora refuses them by default."""
+    url = server().create()
+    with psycopg.connect(url) as admin:
+        admin.execute("ALTER FUNCTION pg_catalog.pg_current_wal_lsn RENAME TO hidden")
+    parameters = postgres_connection.parse_postgres_url(server().added_to(url), "test")
+    with closing(postgres_connection.connect(parameters)) as raw:
+        assert raw.read_server_id(WAIT_TIMEOUT_S) == ("", "")
