@@ -28,8 +28,6 @@ HEADLINES = {
     "evening.memory": "Memory with 2,000 simulated browsers online, each in ten communities",
     "evening.core": "CPU under that load",
     "wss": "Message deliveries per second relative to InspIRCd, both with TLS and WebSockets",
-    "year.repair": MetricLabel(YEAR, f"{_YEAR}, cold cache", "repair / compaction", "×"),
-    "year.repair.heap": MetricLabel(YEAR, _YEAR, "heap during a repair", "MB"),
     "room30.janus": "CPU per voice packet relative to Janus, with 30 speakers",
 }
 """The figures in the README, which `make bench ARGS=headline` measures."""
@@ -129,6 +127,8 @@ METRICS = {
     "year.disk": MetricLabel(YEAR, _YEAR, "disk space with the search index, without files", "MB"),
     "year.start": MetricLabel(YEAR, f"{_YEAR}, cold cache", "startup after kill -9", "s"),
     "year.restore": MetricLabel(YEAR, f"{_YEAR}, cold cache", "restoring a backup", "s"),
+    "year.repair": MetricLabel(YEAR, f"{_YEAR}, cold cache", "repair / compaction", "×"),
+    "year.repair.heap": MetricLabel(YEAR, _YEAR, "heap during a repair", "MB"),
     "room30.janus": MetricLabel(VOICE, "30 users talking", "CPU per packet / Janus", "×"),
     "room30.us": MetricLabel(VOICE, "30 users talking", "CPU per packet", "µs"),
     "viewers50.janus": MetricLabel(VOICE, "one video to 50 viewers", "CPU per packet / Janus", "×"),
