@@ -29,11 +29,12 @@ from hearth.server.imports.sources import configure_imports
 from hearth.server.operator.stored_settings import LiveSettings
 from hearth.server.optional_steps import run_optional
 from hearth.server.runtime_settings import build_runtime_settings
+from hearth.server.storage.checks import check_directory
 from hearth.server.storage.compaction import CompactFile, DataCompactor
 from hearth.server.storage.files import open_files, register_bucket_metrics
 from hearth.server.upgrades.migration import prepare_migration, require_expected_data
 from hearth.store.backups.online import OnlineBackupWriter
-from hearth.store.data_directory import POSTGRES_ID_FILE, require_intact
+from hearth.store.data_directory import POSTGRES_ID_FILE
 from hearth.store.files.disk import DiskBlobStore
 from hearth.store.images.pool import ImagePool
 from hearth.store.known_addresses import KnownAddresses
@@ -48,7 +49,6 @@ from hearth.store.search.fts import FtsIndex
 from hearth.store.search.shards import ShardDirectory
 from hearth.store.secret_key import load_secret_key, verify_secret_key
 from hearth.store.suspicion import watch_for_damage
-from hearth.store.transfer.state import get_storage_layout, require_no_transfer
 from hearth.store.upgrades.snapshot import write_data_version
 from hearth.util.clock import SystemClock
 from hearth.util.metrics import Metrics
@@ -85,8 +85,7 @@ async def open_runtime(
         if agent is None:
             stack.callback(os.close, lock_directory(data))
         metadata = config.storage.metadata
-        await asyncio.to_thread(require_no_transfer, data, get_storage_layout(config.storage))
-        await asyncio.to_thread(require_intact, data, uses_postgres=metadata is not None)
+        await asyncio.to_thread(check_directory, config)
         await stack.enter_async_context(explain_damage(data / METADATA_FILE))
         key = await asyncio.to_thread(load_secret_key, data)
         stack.enter_context(watch_for_damage(data))

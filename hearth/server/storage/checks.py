@@ -35,7 +35,7 @@ _WRITTEN_FILES = (".", "lock", METADATA_FILE, MESSAGES_FILE, "messages/lock.mdb"
 
 
 class _Contents(NamedTuple):
-    """What the metadata says that the other stores must hold."""
+    """The contents that the other stores must have, according to the metadata."""
 
     has_users: bool
     has_files: bool
