@@ -7,7 +7,6 @@ from math import inf
 
 from hearth.core.cluster.partitions import PARTITIONS
 from hearth.core.messages.log import CONSUMERS, ORPHAN_MARKER, PURGE_MARKER
-from hearth.core.messages.record import decode_record
 from hearth.core.ports.errors import StorageFullError, StorageOpenError, StorageUnavailableError
 from hearth.runtime.cursors import cursor_name, led_journals, load_cursors
 from hearth.runtime.runtime import Runtime
@@ -168,7 +167,7 @@ async def check_stores(runtime: Runtime, *, files: bool = True) -> list[str]:
 
     Uploads are checked only if `files` is set.
     """
-    parts = [runtime.metadata.check, partial(runtime.log.check, decode_record)]
+    parts = [runtime.metadata.check, runtime.log.check]
     if files:
         parts.append(partial(_check_files, runtime))
     parts.append(partial(_check_consumers, runtime))

@@ -300,14 +300,12 @@ class MemoryLog:
     def max_id(self) -> int:
         return self.data.max_id
 
-    async def check(
-        self, decode: Callable[[bytes], Message], *, tail_rows: int = 10_000
-    ) -> list[str]:
+    async def check(self, *, tail_rows: int = 10_000) -> list[str]:
         problems: list[str] = []
         for channel, state in self.data.channels.items():
             for id, stored in state.messages.items():
                 try:
-                    message = decode(stored.record)
+                    message = decode_record(stored.record)
                 except ValueError as error:
                     problems.append(f"Message {id} of channel {channel} cannot be read: {error}.")
                     continue

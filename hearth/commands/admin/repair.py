@@ -160,7 +160,7 @@ def _conclude(
     if report.is_whole:
         lines.append("Nothing is lost.")
     elif backup is None:
-        lines.append("If you have a backup, run this command again with --key or --backup.")
+        lines.append("To get lost messages and files from a backup, repair with --key or --backup.")
     if originals is not None:
         lines.append(f"The damaged files are in {originals}.")
     if dry_run:

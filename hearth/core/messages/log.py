@@ -446,13 +446,10 @@ class MessageLog(Protocol):
         """
         ...
 
-    async def check(
-        self, decode: Callable[[bytes], Message], *, tail_rows: int = 10_000
-    ) -> list[str]:
+    async def check(self, *, tail_rows: int = 10_000) -> list[str]:
         """Check records, marks, pins and the journal, and return a message for each problem.
 
-        `decode` must raise ValueError for an invalid record. Only the last `tail_rows` journal rows
-        are compared with the records.
+        Only the last `tail_rows` journal rows are compared with the records.
         """
         ...
 

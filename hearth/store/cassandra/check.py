@@ -1,11 +1,10 @@
 """Integrity checks for a keyspace, which can run while leaders write."""
 
 from collections import Counter, defaultdict
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from itertools import chain
 
 from hearth.core.messages.log import EntryKind
-from hearth.core.messages.models import Message
 from hearth.store.cassandra.bulk.content import Content, MessageKey
 from hearth.store.cassandra.bulk.requests import select_each
 from hearth.store.cassandra.bulk.scan import (
@@ -39,13 +38,13 @@ _AUTHORED = (
 
 
 def check_keyspace(
-    connection: CassandraConnection, decode: Callable[[bytes], Message], tail_rows: int
+    connection: CassandraConnection, tail_rows: int
 ) -> tuple[list[str], list[MessageKey]]:
     """Return a message for each problem, and the keys of unreadable messages.
 
     A write in flight looks like damage, so a problem counts only if a second pass finds it too.
     """
-    suspects = {*_Pass(connection, read_states(connection), decode).run(tail_rows)}
+    suspects = {*_Pass(connection, read_states(connection)).run(tail_rows)}
     if not suspects:
         return [], []
     partitions = {partition for partition, _, _ in suspects}
@@ -54,7 +53,7 @@ def check_keyspace(
         return {part: row for part, row in read_states(connection).items() if part in partitions}
 
     wait_until_settled(connection, read_suspects())
-    second = _Pass(connection, read_suspects(), decode).run(tail_rows)
+    second = _Pass(connection, read_suspects()).run(tail_rows)
     problems = [problem for problem in second if problem in suspects]
     return sorted(text for _, text, _ in problems), [key for _, _, key in problems if key]
 
@@ -70,9 +69,8 @@ class _Pass:
         self,
         connection: CassandraConnection,
         states: Mapping[int, PartitionRow],
-        decode: Callable[[bytes], Message],
     ) -> None:
-        self._connection, self._states, self._decode = connection, states, decode
+        self._connection, self._states = connection, states
         self._heads = read_heads(connection, states)
         self._expected: dict[MessageKey, tuple[int, int]] = {}
         """The partition and row of each message that exists according to the journal."""
@@ -144,7 +142,7 @@ class _Pass:
         if content is None:
             yield partition, f"{_describe(key)} is lost, but its channel lists it.", key
             return
-        for text in check_record(message_key.pack(*key), content.value, self._decode):
+        for text in check_record(message_key.pack(*key), content.value):
             yield partition, text, key
         if key in self._deleted:
             yield partition, f"{_describe(key)} exists, but the journal deleted it.", None

@@ -26,7 +26,6 @@ from hearth.core.messages.log import (
     NotLoadedError,
 )
 from hearth.core.messages.log_rules import replaces_record
-from hearth.core.messages.models import Message
 from hearth.store.cassandra.connection import CassandraConnection
 from hearth.store.cassandra.fencing import PartitionRow, fence, read_partitions
 from hearth.store.cassandra.heads import Head
@@ -411,9 +410,7 @@ class CassandraLog:
 
     # Health
 
-    async def check(
-        self, decode: Callable[[bytes], Message], *, tail_rows: int = 10_000
-    ) -> list[str]:
+    async def check(self, *, tail_rows: int = 10_000) -> list[str]:
         from hearth.store.cassandra.check import check_keyspace  # Not needed at startup.
 
         async def checkpoint() -> int:
@@ -422,7 +419,7 @@ class CassandraLog:
 
         def scan() -> tuple[list[str], Iterable[tuple[int, int]]]:
             with closing(CassandraConnection(self.location)) as connection:
-                return check_keyspace(connection, decode, tail_rows)
+                return check_keyspace(connection, tail_rows)
 
         with explain_open_errors(self.location):
             await self._writer.run(checkpoint)

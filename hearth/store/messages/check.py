@@ -1,13 +1,12 @@
 """Integrity checks for message records and the journal."""
 
 import struct
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from typing import Any
 
 import lmdb
 
 from hearth.core.messages.log import EntryKind
-from hearth.core.messages.models import Message
 from hearth.core.messages.record import decode_record, verify_checksum
 from hearth.store.messages.gaps import KeyRanges
 from hearth.store.messages.journal import decode_journal_row
@@ -30,7 +29,7 @@ def check_integrity(
     """
     with txn.cursor(messages) as cursor:
         for key, value in cursor.iternext():
-            yield from check_record(key, value, decode_record)
+            yield from check_record(key, value)
     with txn.cursor(purged) as cursor:
         purged_ids = {_number.unpack(key)[0] for key in cursor.iternext(values=False)}
     last_kinds: dict[tuple[int, int], int] = {}
@@ -62,14 +61,14 @@ def check_integrity(
             yield f"Message {id} of channel {channel} is lost, but the journal has it."
 
 
-def check_record(key: bytes, value: bytes, decode: Callable[[bytes], Message]) -> Iterator[str]:
+def check_record(key: bytes, value: bytes) -> Iterator[str]:
     """Yield what is wrong with one message."""
     if len(key) != _key.size:
         yield f"The key {key.hex()} belongs to no message."
         return
     channel, id = _key.unpack(key)
     try:
-        message = decode(verify_checksum(key, value))
+        message = decode_record(verify_checksum(key, value))
     except ValueError as error:
         yield f"Message {id} of channel {channel} cannot be read: {error}."
         return

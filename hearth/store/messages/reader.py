@@ -10,7 +10,6 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Concatenate, ParamSpec, TypeVar
 
 from hearth.core.messages.log import CommitCallback, JournalRow, LogEntry, MessageMarks
-from hearth.core.messages.models import Message
 from hearth.core.ports.errors import StorageOpenError
 from hearth.store.messages import journal, residency
 from hearth.store.messages.inspection import TAIL_ROWS, Inspection, inspect_open_log
@@ -253,9 +252,7 @@ class LogReader:
         """Return the log as it is now."""
         return LogSnapshot(self._tables.env, self._tables.messages)
 
-    async def check(
-        self, decode: Callable[[bytes], Message], *, tail_rows: int = TAIL_ROWS
-    ) -> list[str]:
+    async def check(self, *, tail_rows: int = TAIL_ROWS) -> list[str]:
         inspection = await self.inspect(tail_rows)
         if inspection.is_damaged:
             report_suspicion("A check has found damaged messages.")

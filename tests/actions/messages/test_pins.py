@@ -18,7 +18,6 @@ from hearth.core.errors import (
 )
 from hearth.core.ids import EPOCH_MS
 from hearth.core.messages.pins import MAX_CHANNEL_PINS
-from hearth.core.messages.record import decode_record
 from hearth.core.permissions import DEFAULT_PERMISSIONS, P
 from tests.support.actions.app import ANN, BOB, CAT, GUILD, MODS, TEXT, AppHarness
 
@@ -30,7 +29,7 @@ async def app(request: pytest.FixtureRequest) -> AsyncIterator[AppHarness]:
     env = await AppHarness.build(request.param)
     env.leader.settings.scale = env.entry.settings.scale = 1000.0
     yield env
-    assert await env.leader.log.check(decode_record) == []
+    assert await env.leader.log.check() == []
     await env.close()
 
 

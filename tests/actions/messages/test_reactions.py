@@ -21,7 +21,6 @@ from hearth.core.guilds.members import Member
 from hearth.core.guilds.models import Guild
 from hearth.core.guilds.roles import Role
 from hearth.core.messages.expressions.emojis import Emoji
-from hearth.core.messages.record import decode_record
 from hearth.core.permissions import DEFAULT_PERMISSIONS, P
 from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, AppHarness
 from tests.support.memory_log import MemoryLog
@@ -35,7 +34,7 @@ async def app(request: pytest.FixtureRequest) -> AsyncIterator[AppHarness]:
     env = await AppHarness.build(request.param)
     env.leader.settings.scale = env.entry.settings.scale = 1000.0
     yield env
-    assert await env.leader.log.check(decode_record) == []
+    assert await env.leader.log.check() == []
     await env.close()
 
 

@@ -138,7 +138,7 @@ async def populate(data: Path) -> None:
 
 async def view(log: MessageLog) -> list[Any]:
     """Return everything that users can read."""
-    assert await log.check(decode_record) == []
+    assert await log.check() == []
     seen: list[Any] = [log.count()]
     for channel in AGGREGATES:
         page, marks = await log.page(channel, 100), await log.load_marks(channel, IDS, 1)
@@ -537,7 +537,7 @@ async def test_lost_rows_are_reported_by_a_check_and_stay_visible_in_an_export(
     }.items():
         query(f"DELETE FROM {{}}.{table} USING TIMESTAMP ? WHERE {key}", at)
     async with opened() as log:
-        assert await log.check(decode_record) == [
+        assert await log.check() == [
             "Journal row 2 of partition 1 cannot be read.",
             "Message 1 of channel 10 is lost, but its channel lists it.",
             "Message 2 of channel 10 has 0 marks b'rb', but its tally says 1.",
@@ -547,5 +547,5 @@ async def test_lost_rows_are_reported_by_a_check_and_stay_visible_in_an_export(
         ]
     there = keyspace.move_to_disk(sql, 0)
     async with opened(tmp_path) as log:
-        assert (len(await log.check(decode_record)), log.damaged()) == (1, [(10, 1)])
+        assert (len(await log.check()), log.damaged()) == (1, [(10, 1)])
     assert keyspace.move_from_disk(sql) == there

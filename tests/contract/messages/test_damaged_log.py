@@ -132,7 +132,7 @@ async def test_a_damaged_message_hides_no_other_message(
     assert sorted(line.split(" reason")[0] for line in received) == [
         f"damaged message channel={CHANNEL} id={id}" for id in gone
     ]
-    faults = await log.check(decode_record)
+    faults = await log.check()
     assert [fault.split(" cannot")[0] for fault in faults] == [
         f"Message {id} of channel {CHANNEL}" for id in gone
     ]
@@ -142,7 +142,7 @@ async def test_a_damaged_message_can_be_deleted(disk: Disk) -> None:
     log = await disk.change(flip(4, 9))
     assert log.get(CHANNEL, 4) is None
     assert await disk.put(EntryKind.DELETE, 4) is None
-    assert await log.check(decode_record) == []
+    assert await log.check() == []
 
 
 async def test_a_damaged_journal_row_is_skipped(
@@ -163,7 +163,7 @@ async def test_logs_of_earlier_versions_can_be_read(tmp_path: Path) -> None:
     disk = Disk(tmp_path / "log")
     try:
         log = disk.log
-        assert await log.check(decode_record) == []
+        assert await log.check() == []
         messages = [decode_record(item) for item in await log.page(CHANNEL, 50)]
         assert [
             (message.id - FIRST, message.author_id, message.content) for message in messages
@@ -179,7 +179,7 @@ async def test_logs_of_earlier_versions_can_be_read(tmp_path: Path) -> None:
         # Old and new records can be in one log.
         assert await disk.put(EntryKind.UPDATE, FIRST, record(FIRST)) is None
         assert log.get(CHANNEL, FIRST) == record(FIRST)
-        assert await log.check(decode_record) == []
+        assert await log.check() == []
     finally:
         await disk.log.close()
 

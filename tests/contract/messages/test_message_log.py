@@ -18,7 +18,6 @@ from hearth.core.messages.log import (
     EntryNotFoundError,
     LogEntry,
 )
-from hearth.core.messages.record import decode_record
 from hearth.core.ports.errors import StorageFullError
 from hearth.store.cassandra import writer as cassandra_writer
 from hearth.store.messages import journal_cache, reader, writer
@@ -49,7 +48,7 @@ async def test_an_empty_log_returns_no_messages(rig: Rig):
     assert await log.channels() == []
     assert log.count() == 0
     assert log.max_id() == 0
-    assert await log.check(decode_record) == []
+    assert await log.check() == []
 
 
 async def test_a_message_is_created_edited_and_deleted(rig: Rig):
@@ -146,7 +145,7 @@ async def test_a_deleted_message_is_restored_once(rig: Rig):
     assert isinstance(await rig.put(EntryKind.RESTORE, 1, 3, b"other"), EntryExistsError)
     assert (rig.log.get(1, 3), rig.log.last_id(1)) == (message(1, 3), 3)
     assert (await rig.log.journal(3, 10))[-1].entries == ((EntryKind.RESTORE, 1, 3),)
-    assert await rig.log.check(decode_record) == []
+    assert await rig.log.check() == []
 
 
 async def test_an_edit_after_a_delete_fails(rig: Rig):
@@ -314,7 +313,7 @@ async def test_trimming_the_journal_keeps_its_last_row(rig: Rig):
     assert rig.log.last_row() == 5
     await rig.create(1, 6)
     assert [row.n for row in await rig.log.journal(0, 50)] == [5, 6]
-    assert not [output for output in await rig.log.check(decode_record) if "ournal" in output]
+    assert not [output for output in await rig.log.check() if "ournal" in output]
 
 
 async def test_channels_and_the_greatest_id_are_reported(rig: Rig):
@@ -342,7 +341,7 @@ async def test_a_purge_deletes_one_channel(rig: Rig, monkeypatch: pytest.MonkeyP
     assert await rig.log.page(5, 50) == []
     assert len(await rig.log.page(4, 50)) == len(await rig.log.page(6, 50)) == 25
     assert await rig.log.purge(5) == 0
-    assert await rig.log.check(decode_record) == []
+    assert await rig.log.check() == []
 
 
 async def test_closing_saves_queued_changes(rig: Rig):
@@ -358,7 +357,7 @@ async def test_check_finds_a_record_under_a_wrong_key(rig: Rig):
     rig.create(1, 2, message(1, 2))
     rig.create(1, 3, message(1, 4))
     await rig.create(1, 5, b"\x07rubbish")
-    output = await rig.log.check(decode_record)
+    output = await rig.log.check()
     assert len(output) == 2
     assert output[0] == "Message 3 of channel 1 says it is 4 of channel 1."
     assert "Message 5 of channel 1 cannot be read: " in output[1]
@@ -448,9 +447,7 @@ async def play(rig: Rig, ops: list[Op]) -> None:
     rows = await rig.log.journal(0, 1000)
     assert [row.n for row in rows] == list(range(1, len(rows) + 1))
     assert [entry for row in rows for entry in row.entries] == journal
-    assert [
-        output for output in await rig.log.check(decode_record) if "cannot be read" not in output
-    ] == []
+    assert [output for output in await rig.log.check() if "cannot be read" not in output] == []
 
 
 @pytest.mark.parametrize("store", ["memory", "lmdb"])

@@ -16,7 +16,6 @@ import msgspec
 import pytest
 
 from hearth.core.messages.log import EntryKind, EntryNotFoundError
-from hearth.core.messages.record import decode_record
 from hearth.core.ports.errors import StorageFullError
 from hearth.store.messages import journal, writer
 from hearth.store.messages.tables import UnknownLogFormatError
@@ -77,7 +76,7 @@ async def test_messages_survive_a_restart(disk: Rig):
     assert log.find_nonce(b"2-20", disk.now_ms()) is None
     await disk.create(1, 30, message(1, 30))
     assert [row.n for row in await log.journal(0, 50)] == [1, 2, 3, 4, 5, 6]
-    assert await log.check(decode_record) == []
+    assert await log.check() == []
 
 
 async def test_last_message_ids_are_rebuilt_after_an_older_version_wrote(disk: Rig):
@@ -94,7 +93,7 @@ async def test_last_message_ids_are_rebuilt_after_an_older_version_wrote(disk: R
     log = disk.open()
     assert [log.last_id(channel) for channel in (1, 2, 3)] == [40, 20, None]
     assert await log.channels() == [1, 2]
-    assert await log.check(decode_record) == []
+    assert await log.check() == []
 
 
 async def test_an_older_result_does_not_hide_a_newer_change(disk: Rig):
@@ -252,11 +251,11 @@ async def test_an_interrupted_purge_continues(disk: Rig, monkeypatch: pytest.Mon
     await disk.create(6, 1, message(6, 1))
     left = len(await disk.log.page(5, 1000))
     assert left == 90
-    assert await disk.log.check(decode_record) == []
+    assert await disk.log.check() == []
     log = await disk.reopen()
     assert await log.purge(5) == left
     assert await log.channels() == [6]
-    assert await log.check(decode_record) == []
+    assert await log.check() == []
 
 
 async def test_a_failed_job_does_not_stop_the_writer(disk: Rig, monkeypatch: pytest.MonkeyPatch):
@@ -318,7 +317,7 @@ async def test_check_finds(
     assert disk.path is not None
     tamper(disk.path, table, change)
     log = disk.open()
-    assert "\n".join(await log.check(decode_record)) == (says or "")
+    assert "\n".join(await log.check()) == (says or "")
 
 
 async def test_check_reads_only_the_end_of_the_journal(disk: Rig):
@@ -328,8 +327,8 @@ async def test_check_reads_only_the_end_of_the_journal(disk: Rig):
     assert disk.path is not None
     tamper(disk.path, b"messages", lambda txn: txn.delete(pair(1, 1)))
     log = disk.open()
-    assert await log.check(decode_record, tail_rows=1) == []
-    assert len(await log.check(decode_record, tail_rows=2)) == 1
+    assert await log.check(tail_rows=1) == []
+    assert len(await log.check(tail_rows=2)) == 1
 
 
 async def test_a_log_of_a_newer_version_is_rejected(disk: Rig):

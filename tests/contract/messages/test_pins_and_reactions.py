@@ -19,7 +19,6 @@ from hearth.core.messages.log import (
     MarkCount,
     MessageMarks,
 )
-from hearth.core.messages.record import decode_record
 from hearth.core.ports.errors import StorageFullError
 from hearth.store.messages import writer
 from hearth.store.messages.log import LmdbLog
@@ -67,7 +66,7 @@ class ReactionLog(Rig):
 async def board(request: pytest.FixtureRequest, tmp_path: Path) -> AsyncIterator[ReactionLog]:
     created = await ReactionLog.start(request.param, tmp_path)
     yield created
-    assert await created.log.check(decode_record) == []
+    assert await created.log.check() == []
     await created.log.close()
 
 
@@ -362,7 +361,7 @@ async def test_pins_and_reactions_survive_a_restart(disk: ReactionLog):
     log = await disk.reopen()
     assert await log.load_marks(1, [2], 7) == {2: MessageMarks(5, (MarkCount(UP, 1, True, b"x"),))}
     assert log.last_pin_ms(1) == 5
-    assert await log.check(decode_record) == []
+    assert await log.check() == []
 
 
 async def test_the_time_of_the_newest_pin_is_never_outdated(disk: ReactionLog):
@@ -404,7 +403,7 @@ async def test_check_finds_wrong_reaction_counts(
     key = pair(1, 2) + key
     tamper(disk.path, table, lambda txn: txn.delete(key) if value is None else txn.put(key, value))
     log = disk.open()
-    assert await log.check(decode_record) == [f"Message 2 of channel 1 {says}"]
+    assert await log.check() == [f"Message 2 of channel 1 {says}"]
 
 
 @pytest.mark.parametrize("table", [b"pins", b"tallies", b"marks"])
@@ -414,7 +413,7 @@ async def test_check_finds_pins_and_reactions_without_a_message(disk: ReactionLo
     assert disk.path is not None
     key = pair(1, 5) + {b"pins": b"", b"tallies": UP, b"marks": b"\x03rup" + bytes(8)}[table]
     tamper(disk.path, table, lambda txn: txn.put(key, bytes(16 if table == b"tallies" else 8)))
-    output = await disk.open().check(decode_record)
+    output = await disk.open().check()
     assert output[0] == "Message 5 of channel 1 does not exist, but has pins or reactions."
 
 
@@ -466,6 +465,6 @@ async def test_reaction_counts_are_correct_after_a_crash(tmp_path: Path, acks: i
         process.kill()
         await process.communicate()
         log = LmdbLog(path, lambda outcome: None, reserve_bytes=0, map_size_bytes=1 << 30)
-        output = await log.check(decode_record)
+        output = await log.check()
         await log.close()
         assert [text for text in output if "cannot be read" not in text] == []
