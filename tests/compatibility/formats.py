@@ -134,6 +134,7 @@ from hearth.store.imports.hearth_export import _WithFiles
 from hearth.store.imports.import_folder import _Upload
 from hearth.store.imports.slack.schema import SlackChannel, SlackExportMessage, SlackUser
 from hearth.store.location import LocationRecord
+from hearth.store.messages.pages import Meta
 from hearth.store.metadata.queries.notifications import _ClientSettings
 from hearth.store.search.download import Download
 from hearth.store.search.tables import IndexChange
@@ -274,6 +275,7 @@ FORMATS: dict[str, object] = {
     "rpc_tally": MarkCount,
     "search_aggregate": IndexedAggregate,
     "search_change": IndexChange,
+    "log_meta_page": Meta,
     "search_download": Download,
     "search_download_bucket": BucketLocation,
     "bucket_owner": StampedClaim,
