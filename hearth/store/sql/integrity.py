@@ -8,11 +8,11 @@ from pathlib import Path
 
 from hearth.util.parent_process import init_child
 
-SPARE_CONDITION = "'spare' = 'spare'"
+SPARE_CONDITION = "typeof(rowid) = 'integer'"
 """The condition of the indexes named TABLE_spare, which hold a second copy of each row."""
 
 READ_ERRORS = sqlite3.DatabaseError, UnicodeDecodeError
-"""What reading a damaged file raises. SQLite's own message can quote the damaged bytes."""
+"""The errors from reading a damaged file. SQLite's own message can quote the damaged bytes."""
 
 _NICENESS = 5
 
@@ -56,7 +56,8 @@ def _compare_spare(sql: sqlite3.Connection, table: str) -> str | None:
             return None
         (is_equal,) = sql.execute(f"SELECT ({rows}) = ({spares})").fetchone()
     except READ_ERRORS as error:
-        return str(error)
+        # Another version's query planner may refuse the index, which is no sign of damage.
+        return None if str(error) == "no query solution" else str(error)
     return None if is_equal else "its spare copy has other rows"
 
 

@@ -62,7 +62,7 @@ _UNAVAILABLE_CODES = {
 _BAD_BLOCK_CODES = frozenset({sqlite3.SQLITE_IOERR_READ, sqlite3.SQLITE_IOERR_CORRUPTFS})
 
 _GARBLED_ERRORS = msgspec.DecodeError, UnicodeDecodeError, sqlite3.OperationalError
-"""What a query raises if a page is well-formed, but a value or the schema on it is not."""
+"""A query raises these if a page is well-formed, but a value or the schema on it is not."""
 
 _RETRY_AFTER_S = 5
 

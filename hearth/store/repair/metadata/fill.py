@@ -113,7 +113,7 @@ class _TableFiller:
         missing = shape.types.keys() - known.keys()
         if self._draft.find(f"main.{self.name}", known) is not None:
             return  # A damaged rowid made one row look like two.
-        attempts = self._replacements(key, restored) if missing else [({}, DISPUTED)]
+        attempts = self._replacements(key, restored) if missing else [(known, DISPUTED)]
         for replacement, outcome in attempts:
             row = replacement | known
             if self._draft.insert(f"main.{self.name}", row):

@@ -1,4 +1,4 @@
-"""What a repair does about the missing rows of each table. `locks.py` then makes them safe."""
+"""The repair policy for each table's missing rows. `locks.py` then makes them safe."""
 
 # ruff: noqa: S608
 from collections.abc import Mapping
@@ -42,7 +42,7 @@ class Policy(NamedTuple):
     quotes_users: bool = False
     """Whether an account's deletion redacts rows that mention it."""
     advice: str = ""
-    """What to do about a loss that no lock covers."""
+    """The remedy for a loss that no lock covers."""
 
 
 def _content(label: str, *, quotes_users: bool = False, advice: str = "") -> Policy:

@@ -1,4 +1,4 @@
-"""What the rows of each table look like, according to the migrations."""
+"""The columns, keys and indexes of each table, according to the migrations."""
 
 import sqlite3
 from collections.abc import Sequence

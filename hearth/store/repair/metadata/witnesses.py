@@ -95,7 +95,8 @@ class TableSalvage:
         """Pair index entries with the rows that differ from them only in the rowid."""
         if self._gaps:
             return
-        for rowid, source, content in self._sql.execute("SELECT * FROM testimony").fetchall():
+        entries: list[tuple[int, int, bytes]] = [*self._sql.execute("SELECT * FROM testimony")]
+        for rowid, source, content in entries:
             values = msgspec.msgpack.decode(content)
             values.pop(self._shape.alias, None)
             unlisted = f"SELECT _id FROM staged WHERE NOT _listed & {1 << source}"
