@@ -18,6 +18,7 @@ MAX_RETRIED_TESTS = 20
 """More failures than this are no accident, and retrying each would take too long."""
 
 MAX_LISTED_FILES = 6
+MAX_SECTION_CHARS = 8000
 
 Report = pytest.TestReport | pytest.CollectReport
 
@@ -63,11 +64,28 @@ def _enforce_programs(config: pytest.Config, report: Report) -> Report:
     return report
 
 
-def pytest_report_teststatus(report: Report) -> tuple[str, str, str] | None:
-    """Name a failed test at once, because a run that is cut off prints no summary."""
-    if report.failed and report.when == "call":
-        return "failed", f"F {report.nodeid}\n", "FAILED"
-    return None
+def pytest_configure(config: pytest.Config) -> None:
+    if not hasattr(config, "workerinput"):
+        config.pluginmanager.register(FailurePrinter(config))
+
+
+class FailurePrinter:
+    """Reports each failure at once, because a run that is cut off prints no summary."""
+
+    def __init__(self, config: pytest.Config) -> None:
+        self._config = config
+
+    @pytest.hookimpl(trylast=True)
+    def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
+        if not report.failed:
+            return
+        terminal = self._config.pluginmanager.get_plugin("terminalreporter")
+        terminal.write(f" {report.nodeid}\n")
+        if self._config.option.tier in ("slow", "soak"):
+            terminal.write(f"{report.longreprtext}\n")
+            for title, text in report.sections:
+                terminal.write(f"{title}:\n{text[-MAX_SECTION_CHARS:]}\n")
+        terminal.flush()
 
 
 def _skip_reason(report: Report) -> str:

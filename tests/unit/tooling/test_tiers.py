@@ -253,3 +253,31 @@ def test_timeouts_end_a_hung_teardown_and_a_blocked_loop(tmp_path: Path) -> None
     assert output.startswith(f"F {FILE}::test_fails\n")
     assert "2 failed, 1 error" in output
     assert "Stack of Task-1:" in output
+
+
+CUT_OFF = """
+import os, pytest
+
+pytestmark = pytest.mark.slow
+
+@pytest.fixture
+def broken():
+    raise KeyError(6 * 7)
+
+def test_setup(broken): pass
+
+def test_call():
+    print("a clue")
+    assert 2 + 3 == 4
+
+def test_cut():
+    os._exit(9)
+"""
+
+
+def test_a_slow_run_that_is_cut_off_has_shown_its_failures(tmp_path: Path) -> None:
+    status, output = run(tmp_path, "--tier=slow", source=CUT_OFF)
+    assert status == 9
+    assert "KeyError: 42" in output
+    assert "assert (2 + 3) == 4" in output
+    assert "Captured stdout call:\na clue" in output
