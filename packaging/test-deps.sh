@@ -83,6 +83,7 @@ find_missing() {
     want iproute2 ip
     want iptables iptables
     want libc6-dev /usr/include/stdio.h
+    want libeatmydata1 /usr/lib/*/libeatmydata.so
     want libnss3-tools certutil
     want libopus0 /usr/lib/*/libopus.so.0
     want minisign minisign

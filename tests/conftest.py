@@ -24,6 +24,8 @@ pytest.register_assert_rewrite(
 )
 ast_workaround.enable()
 fork_server.enable()
+# Backups and restores would wait for the writes of all other tests and builds.
+os.sync = lambda: None
 # Every server of a test inherits this, whichever way it starts. A test of previews turns them on.
 os.environ["HEARTH_PREVIEWS_ENABLED"] = "false"
 # On a busy machine, a bot can need more than 3 seconds for its answer.

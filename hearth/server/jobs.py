@@ -63,6 +63,8 @@ DAY_S = 86_400.0
 GC_INTERVAL_S, YOUNG_GC_INTERVAL_S = 5.0, 0.25
 """Intervals of the two kinds of garbage collection in `util/memory.py`."""
 
+RECLAIM_INTERVAL_S = 60.0
+
 STARTUP_DELAY_S = 60.0
 """Cleanup jobs wait this long after startup, while clients reconnect."""
 
@@ -226,6 +228,6 @@ def start_sweeps(
     start(runtime.shedder.monitor(gateway.delivery_steps), name="overload")
     start(run_periodically("gateway-sweep", 1.0, gateway.sweep, pause), name="sweep")
     start(run_periodically("http-sweep", 1.0, http.sweep, pause), name="slow")
-    start(run_periodically("memory", 60.0, release_memory, pause), name="tidy")
+    start(run_periodically("memory", RECLAIM_INTERVAL_S, release_memory, pause), name="tidy")
     start(run_periodically("gc", GC_INTERVAL_S, collect_and_freeze, pause), name="settle")
     start(run_periodically("young-gc", YOUNG_GC_INTERVAL_S, freeze_if_growing), name="settle-early")

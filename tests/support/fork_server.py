@@ -12,10 +12,12 @@ import gc
 import importlib
 import json
 import os
+import pkgutil
 import signal
 import socket
 import subprocess
 import sys
+import sysconfig
 import threading
 from functools import cache
 from pathlib import Path
@@ -30,6 +32,7 @@ _INT_BYTES = 8
 _LAZY_IMPORTS = (
     "PIL.Image", "acsylla", "obstore", "psycopg", "pywebpush", "redis.asyncio", "regex",
     "sqlite_utils", "webauthn", "hearth.server.cluster.worker", "hearth.sfu.transport.webrtc",
+    "hearth.commands.workers", "hearth.server.backups.apply_recovery",
 )  # fmt: skip
 """Large modules that many servers would import at first use.
 
@@ -42,6 +45,11 @@ _SMALL_CA_FILE = Path("/etc/ssl/certs/ISRG_Root_X2.pem")
 
 Test servers reach no public host, but the S3 client rejects an empty trust store.
 """
+
+_NO_SYNC_LIBRARY = Path(f"/usr/lib/{sysconfig.get_config_var('MULTIARCH')}/libeatmydata.so")
+"""Skips disk flushes in forks and their children. A killed process loses nothing without them."""
+
+_CONSTANTS_VARIABLE = "TESTS_CONSTANTS"
 
 _ACTIVATE = """
 import os, sys
@@ -62,6 +70,25 @@ def enable() -> None:
     """Start commands by forking from now on. The first command starts the parent process."""
     global _enabled
     _enabled = True
+
+
+def override_constants(values: dict[str, float]) -> dict[str, str]:
+    """Return the environment in which a fork has other constants, by their dotted names."""
+    return {_CONSTANTS_VARIABLE: json.dumps(values)}
+
+
+def _apply_constants() -> None:
+    for name, value in json.loads(os.environ.get(_CONSTANTS_VARIABLE, "{}")).items():
+        module_name, _, constant = name.rpartition(".")
+        module = pkgutil.resolve_name(module_name)
+        assert hasattr(module, constant), name
+        setattr(module, constant, value)
+
+
+def _without_flushes(env: dict[str, str]) -> dict[str, str]:
+    if not _NO_SYNC_LIBRARY.exists():
+        return env
+    return {"LD_PRELOAD": str(_NO_SYNC_LIBRARY), **env}
 
 
 class ForkedProcess:
@@ -147,6 +174,7 @@ def start(
         )
     with _server_lock:
         _server = _server or _ForkServer()
+    env = _without_flushes(env)
     request = {"words": words, "env": env, "cwd": os.getcwd(), "namespace_pid": namespace_pid}
     return _server.start(json.dumps(request), stdin, stdout, stderr, passed)
 
@@ -174,6 +202,7 @@ class _ForkServer:
                 stdin=subprocess.DEVNULL,
                 stdout=subprocess.DEVNULL,
                 pass_fds=[far.fileno()],
+                env=_without_flushes(dict(os.environ)),
             )
         atexit.register(self._end)
 
@@ -286,6 +315,7 @@ def _main() -> None:
     gc.enable()
     signal.signal(signal.SIGCHLD, _reap)
     if _serve_forks(socket.socket(fileno=int(sys.argv[1]))):
+        _apply_constants()
         crash_injection.arm()
         try:
             main()

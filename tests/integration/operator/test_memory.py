@@ -12,6 +12,7 @@ import pytest
 
 from tests.support import heap_probe
 from tests.support.cli import hearth
+from tests.support.fork_server import override_constants
 from tests.support.harness import Server, wait_until
 from tests.support.integration.churn import churn
 from tests.support.integration.guilds import GuildEnv
@@ -20,6 +21,7 @@ from tests.support.integration.voice import open_voice_guild
 from tests.support.sizes import size
 
 MAX_GROWTH_MB = 10
+RECLAIM_INTERVAL_S = size(3, 60)
 
 
 @pytest.fixture
@@ -71,12 +73,13 @@ async def test_resident_memory_returns_after_many_visits(server):
         status = Path(f"/proc/{server.process.pid}/status").read_text()
         return int(re.search(r"RssAnon:\s*(\d+)", status)[1]) / 1024
 
+    server.env |= override_constants({"hearth.server.jobs.RECLAIM_INTERVAL_S": RECLAIM_INTERVAL_S})
     async with visitors(server, 10) as (talk, clients):
         await churn(talk, clients, size(8, 16))
-        await asyncio.sleep(size(65, 130))  # The server trims its heap once a minute.
+        await asyncio.sleep(2.2 * RECLAIM_INTERVAL_S)
         warm = resident_mb()
         await churn(talk, clients, size(24, 500))
-        for _ in range(130):  # A full collection follows an idle minute.
+        for _ in range(130):  # A full collection follows an idle interval.
             if (growth := resident_mb() - warm) < MAX_GROWTH_MB:
                 break
             await asyncio.sleep(1)

@@ -24,3 +24,4 @@ if "PYTEST_VERSION" in os.environ:  # Benchmarks run this file too.
     # Collecting the modules, during imports and at exit, takes a quarter of a short process's time.
     gc.set_threshold(12_000)
     atexit.register(gc.freeze)
+    os.sync = lambda: None  # It would wait for the writes of all other tests.
