@@ -98,19 +98,19 @@ async def test_damaged_images_are_rejected(rig: Rig, name: str) -> None:
     assert (await rig.clean(still()))[1].width == 40
 
 
-@pytest.mark.parametrize("turned", range(1, 9))
-async def test_phone_photos_are_rotated_and_not_animated(rig: Rig, turned: int) -> None:
-    photo = phone_photo(turned)
-    for data in (
-        photo,
-        truncated_phone_photo(photo),
-        photo[: len(truncated_phone_photo(photo)) - 2],
-    ):
-        blob, found = await rig.clean(data)
-        sides = (400, 300) if turned < 5 else (300, 400)
-        assert (found.width, found.height, found.animated) == (*sides, False)
-        image = decode_image(await read(rig.blobs, blob.hash))
-        assert (image.format, image.size, dict(image.getexif())) == ("JPEG", sides, {})
+async def test_phone_photos_are_rotated_and_not_animated(rig: Rig) -> None:
+    for turned in range(1, 9):
+        photo = phone_photo(turned)
+        for data in (
+            photo,
+            truncated_phone_photo(photo),
+            photo[: len(truncated_phone_photo(photo)) - 2],
+        ):
+            blob, found = await rig.clean(data)
+            sides = (400, 300) if turned < 5 else (300, 400)
+            assert (found.width, found.height, found.animated) == (*sides, False)
+            image = decode_image(await read(rig.blobs, blob.hash))
+            assert (image.format, image.size, dict(image.getexif())) == ("JPEG", sides, {})
 
 
 @pytest.mark.parametrize("turned", [1, 6])
@@ -207,16 +207,18 @@ async def test_memory_and_time_are_limited(rig: Rig) -> None:
     assert int(found["Max cpu time"]) <= 30
 
 
-@pytest.mark.parametrize("kind", ["png", "jpeg", "gif", "webp"])
 @pytest.mark.parametrize("source", ["png", "jpeg", "gif", "webp"])
-async def test_every_format_converts_to_every_other(rig: Rig, kind: str, source: str) -> None:
-    hash = await put(rig.blobs, still(source, 400, 200))
-    key = await rig.pool.make_variant(hash, kind, 64, animated=True)  # type: ignore[arg-type]
-    image = decode_image(await read(rig.cache, key))
-    assert (image.format, image.size) == (kind.upper(), (64, 32))
-    assert await rig.pool.make_variant(hash, kind, 64, animated=True) == key  # type: ignore[arg-type]
-    larger = await rig.pool.make_variant(hash, kind, 512, animated=True)  # type: ignore[arg-type]
-    assert decode_image(await read(rig.cache, larger)).size == (400, 200), "nothing is made larger"
+async def test_every_format_converts_to_every_other(rig: Rig, source: str) -> None:
+    for kind in ["png", "jpeg", "gif", "webp"]:
+        hash = await put(rig.blobs, still(source, 400, 200))
+        key = await rig.pool.make_variant(hash, kind, 64, animated=True)  # type: ignore[arg-type]
+        image = decode_image(await read(rig.cache, key))
+        assert (image.format, image.size) == (kind.upper(), (64, 32))
+        assert await rig.pool.make_variant(hash, kind, 64, animated=True) == key  # type: ignore[arg-type]
+        larger = await rig.pool.make_variant(hash, kind, 512, animated=True)  # type: ignore[arg-type]
+        assert decode_image(await read(rig.cache, larger)).size == (400, 200), (
+            "nothing is made larger"
+        )
 
 
 async def test_variants_are_animated_if_the_format_allows(rig: Rig) -> None:

@@ -180,6 +180,8 @@ async def test_a_write_during_silence_is_stored_only_if_acknowledged(
         log = await CassandraLog.open(location, secrets.randbits(62), [GUILD])
         log.subscribe(resolve)
         await post(log, 1, "before")
+        # A write takes its deadline when it starts. This one still allows a second attempt.
+        monkeypatch.setattr(write_ahead, "RETRY_TIMEOUT_S", session.REQUEST_TIMEOUT_S + 0.2)
         freeze, unknown = Freeze(log, step), post(log, 2, "during")
         await freeze.reached.wait()
         with monkeypatch.context() as patch:

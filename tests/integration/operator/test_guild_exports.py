@@ -96,13 +96,10 @@ def passed_through(folder: Path, sources: list[Path], **storage: str) -> list[di
 @pytest.mark.timeout(600)
 def test_postgres_and_cassandra_convert_and_export_alike(tmp_path: Path) -> None:
     write_export(tmp_path / "export", 500, channels=2, people=5, file_every=100)
-    sources, database = [aged(tmp_path / "old.zip"), tmp_path / "export"], postgres.PostgresServer()
-    try:
-        storage = {
-            "HEARTH_STORAGE_METADATA": database.create(),
-            "HEARTH_STORAGE_MESSAGES": cassandra.reset_keyspace(),
-        }
-        large = passed_through(tmp_path / "large", sources, **storage)
-    finally:
-        database.delete()
+    sources = [aged(tmp_path / "old.zip"), tmp_path / "export"]
+    storage = {
+        "HEARTH_STORAGE_METADATA": postgres.server().create(),
+        "HEARTH_STORAGE_MESSAGES": cassandra.reset_keyspace(),
+    }
+    large = passed_through(tmp_path / "large", sources, **storage)
     assert large == passed_through(tmp_path / "local", sources)

@@ -10,11 +10,14 @@ from hearth.commands.doctor.postgres import check_database
 from hearth.core.ports.errors import StorageOpenError
 from hearth.store.cassandra.connection import CassandraConnection
 from hearth.store.cassandra.url import parse_cassandra_url
+from tests.support.fork_server import override_constants
 from tests.support.harness import Server, reserve_port, wait_until
 from tests.support.integration.transfer import refusal
 from tests.support.services import cassandra, postgres
 from tests.support.services.oidc import provider
 from tests.support.services.valkey import Valkey, address
+
+QUICK_ALERTS = override_constants({"hearth.server.operator.service_alerts.POLL_INTERVAL_S": 0.5})
 
 
 async def alert(server: Server, key: str) -> str:
@@ -38,7 +41,7 @@ async def test_postgres_valkey_and_a_login_provider(tmp_path: Path) -> None:
     name = url.rpartition("/")[2]
     with Valkey(tmp_path) as valkey, provider() as club:
         env = {"HEARTH_STORAGE_METADATA": url, "HEARTH_STORAGE_COUNTERS": address(valkey.port)}
-        server = Server(tmp_path / "data", **env, **club.settings()).start()
+        server = Server(tmp_path / "data", **env, **club.settings(), **QUICK_ALERTS).start()
         ann = server.create_user("ann")
         try:
             valkey.ask("CONFIG", "SET", "maxmemory", 1)
@@ -71,7 +74,8 @@ async def test_cassandra(tmp_path: Path) -> None:
         "permissions_validity: 0ms\nmaximum_timestamp_fail_threshold: 3d\n"
     )
     node = cassandra.start_node(tmp_path, host, port, reserve_port(), [host], settings)
-    server, admin = Server(tmp_path / "hearth", HEARTH_STORAGE_MESSAGES=url), None
+    server = Server(tmp_path / "hearth", HEARTH_STORAGE_MESSAGES=url, **QUICK_ALERTS)
+    admin = None
     try:
         while admin is None:
             assert node.poll() is None, (tmp_path / "output").read_text()
@@ -81,6 +85,9 @@ async def test_cassandra(tmp_path: Path) -> None:
                     parse_cassandra_url(url.replace("hearth:secret", "cassandra:cassandra"))
                 )
         with closing(admin):
+            for login in ("cassandra:secret@", ""):
+                error = refusal(tmp_path / "stranger", url.replace("hearth:secret@", login))
+                assert "Check the username and password" in error
             run = admin.execute_ddl
             replication = "{{'class': 'SimpleStrategy', 'replication_factor': 1}}"
             run("CREATE KEYSPACE {} WITH replication = " + replication)

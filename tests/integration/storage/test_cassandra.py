@@ -8,7 +8,6 @@ import shutil
 import signal
 import sqlite3
 import ssl
-import time
 from collections.abc import AsyncIterator, Iterator
 from contextlib import closing, suppress
 from pathlib import Path
@@ -27,7 +26,6 @@ from tests.support.harness import Client, Server, poll_until, wait_until
 from tests.support.integration.transfer import refusal
 from tests.support.link.tcp import TcpProxy
 from tests.support.services import cassandra
-from tests.support.services.coturn import free_port
 from tests.support.sizes import size
 
 AWAY = 503
@@ -352,24 +350,6 @@ def test_a_keyspace_that_cannot_be_used_stops_the_start(server: Server, tmp_path
     for name in ("key", "messages.cassandra"):
         shutil.copy(server.data / name, lost)
     assert "metadata.db is empty or missing, but there are messages" in refusal(lost, own)
-
-
-@pytest.mark.timeout(300)
-def test_a_wrong_password_stops_the_start(tmp_path: Path) -> None:
-    cassandra.require_programs()
-    port, host = free_port(), "127.0.0.1"
-    more = "authenticator: PasswordAuthenticator\n"
-    node = cassandra.start_node(tmp_path, host, port, free_port(), [host], more)
-    try:
-        while not cassandra.is_listening(port):
-            assert node.poll() is None, (tmp_path / "output").read_text()
-            time.sleep(0.1)
-        for who in ("cassandra:secret@", ""):
-            error = refusal(tmp_path / "data", f"cassandra://{who}{host}:{port}/hearth")
-            assert "Check the username and password" in error
-    finally:
-        node.kill()
-        node.wait()
 
 
 async def test_a_directory_that_was_replaced_does_not_start(server: Server, ann: Client) -> None:

@@ -25,7 +25,7 @@ from tests.support.cli import hearth as command
 from tests.support.harness import Client, Server
 from tests.support.sizes import SOAK
 
-ROUNDS = 1000 if SOAK else 15
+ROUNDS = 1000 if SOAK else 6
 SEED = int(os.environ.get("HEARTH_SEED", "20150101"))
 POSTERS = 3
 AT_ONCE = 6

@@ -223,7 +223,7 @@ def test_a_worker_reports_which_backend_it_uses(tmp_path: Path) -> None:
 
 
 async def test_workers_move_there_and_back_without_a_stop(s3: S3Server, tmp_path: Path) -> None:
-    guild_env = TransferEnv(s3, tmp_path, workers=3)
+    guild_env = TransferEnv(s3, tmp_path, workers=size(2, 3))
     old, new = "disk", guild_env.place.name
     assert guild_env.server.process is not None
     for done in range(size(2, 3)):

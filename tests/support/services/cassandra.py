@@ -125,6 +125,7 @@ def _command(folder: Path) -> list[str]:
         "cassandra.skip_wait_for_gossip_to_settle": 0,
         "cassandra.ring_delay_ms": 100,
         "cassandra.superuser_setup_delay_ms": 0,
+        "cassandra.auth_bcrypt_gensalt_log2_rounds": 4,
         "cassandra.disable_tcactive_openssl": "true",
         "cassandra.jmx.local.port": 0,
         # By default, an idle node wakes up every 2 ms to update its coarse clock.
