@@ -29,7 +29,7 @@ DAMAGE_ERRORS = (
     lmdb.CursorFullError,
     lmdb.BadTxnError,
 )
-"""What LMDB raises for a bad page, if it doesn't abort."""
+"""LMDB raises these for a bad page, if it doesn't abort."""
 
 _APPEND = os.O_WRONLY | os.O_APPEND | os.O_CREAT
 

@@ -134,8 +134,11 @@ from hearth.store.imports.hearth_export import _WithFiles
 from hearth.store.imports.import_folder import _Upload
 from hearth.store.imports.slack.schema import SlackChannel, SlackExportMessage, SlackUser
 from hearth.store.location import LocationRecord
+from hearth.store.messages.gaps import LogGaps
+from hearth.store.messages.inspection import Inspection
 from hearth.store.messages.pages import Meta
 from hearth.store.metadata.queries.notifications import _ClientSettings
+from hearth.store.repair.report import RepairReport
 from hearth.store.search.download import Download
 from hearth.store.search.tables import IndexChange
 from hearth.store.transfer.file_state import FileTransfer
@@ -177,6 +180,9 @@ FORMATS: dict[str, object] = {
     "backup_request": BackupRequest,
     "backup_state": SchedulerState,
     "data_location": LocationRecord,
+    "damage_gaps": LogGaps,
+    "damage_inspection": Inspection,
+    "damage_report": RepairReport,
     "cassandra_progress": Filling,
     "cassandra_replica_position": ReplicaPosition,
     "cassandra_batch": StoredBatch,

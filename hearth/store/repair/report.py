@@ -4,7 +4,7 @@ from msgspec import Struct
 
 
 class RepairReport(Struct):
-    """What a repair did or would do, in sentences. `is_whole` is False if something is lost."""
+    """The results of a repair, in sentences. `is_whole` is False if something is lost."""
 
     lines: list[str] = []
     is_whole: bool = True

@@ -48,7 +48,7 @@ class UncertainCopiesError(StorageOpenError):
 
 
 class SalvageOptions(Struct, frozen=True):
-    """What a salvage knows beyond the log's own directory."""
+    """The inputs of a salvage, besides the log's own directory."""
 
     map_size_bytes: int
     min_row: int = 0
@@ -186,7 +186,7 @@ class _Rebuild:
 
     def _follow_later_rows(self) -> None:
         """Bring the trees of an older transaction up to date: what has changed becomes a hole."""
-        self._counts = {}
+        self._counts.clear()
         for table in _CONTENT_TABLES:
             for key, value in self._draft.iter_rows(table):
                 if not self._history.is_current(table, key, value, self._tree_row):
