@@ -223,6 +223,7 @@ def _create_cluster(location: KeyspaceLocation) -> Any:
         exponential_reconnect_max_delay_ms=2 * _RECONNECT_MS,
         speculative_execution_policy=_driver.SpeculativeExecutionPolicy(_SPECULATIVE_DELAY_MS, 1),
         prepare_on_all_hosts=False,  # This would wait for a node that hangs.
+        use_schema=False,  # Each connection would read the definitions of all tables.
         coalesce_delay_us=0,
         heartbeat_interval_sec=5,
         idle_timeout_sec=15,
