@@ -60,9 +60,9 @@ RELEASES = {
     62: "31fa8b3c",
     66: "8b3fc319",
     68: "2923be86",
-    69: "fe38b314",
+    69: "e2a3dfcf4",
 }
-"""The commit of each released data format, by the number of its last migration."""
+"""The newest release of each data format, by the number of its last migration."""
 
 TEXT_ONLY_FORMAT = 1
 """Its release had no files, backups or storage check."""

@@ -22,7 +22,6 @@ from tests.support.earlier_versions import (
 )
 from tests.support.harness import Gateway, Server
 from tests.support.integration.guilds import GuildEnv
-from tests.support.paths import ROOT
 from tests.support.services import cassandra
 from tests.support.services.s3 import S3Server
 from tests.support.variants import variants
@@ -79,7 +78,9 @@ async def test_a_backup_is_restored(tmp_path: Path, previous: tuple[str, ...]) -
     assert new.stop() == 0
 
 
-@pytest.mark.parametrize("previous", variants(LAST_RELEASE, RELEASES[66]), indirect=True)
+@pytest.mark.parametrize(
+    "previous", variants(LAST_RELEASE, "fe38b314", RELEASES[66]), indirect=True
+)
 @pytest.mark.parametrize("workers", variants("1", "2"))
 async def test_an_upgrade_keeps_sessions_and_loses_no_event(
     tmp_path: Path, previous: tuple[str, ...], workers: str
@@ -134,7 +135,7 @@ async def test_a_cluster_upgrades_node_by_node(
         for node in sorted(nodes, key=lambda item: item is first, reverse=order == "leader first"):
             assert await asyncio.to_thread(node.stop) == 0
             node.log.unlink()  # The earlier version can log a traceback as it stops.
-            node.install(ROOT)
+            node.prefix = ()
             await asyncio.to_thread(node.start)
             message = {"content": node.host, "nonce": node.host, "enforce_nonce": True}
             await retry_at_leader(bot, nodes, "POST", path, json=message)
