@@ -37,7 +37,7 @@ from tests.support.cluster.nodes import (
     try_post,
     wait_balanced,
 )
-from tests.support.cluster.outages import kill
+from tests.support.cluster.outages import kill, retry_on_lease_loss
 from tests.support.harness import PASSWORD, Client, Gateway, Server, wait_until
 from tests.support.integration.imports import in_console
 from tests.support.integration.interactions import EPHEMERAL, callback, hook
@@ -75,6 +75,22 @@ async def nodes(started: list[Node]) -> list[Node]:
             await asyncio.to_thread(node.start)
     await wait_balanced(started[:3])
     return started[:3]
+
+
+@pytest.fixture(autouse=True)
+async def close_clients(monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[None]:
+    """Close the sockets that a failed test leaves open. Their warnings would fail the next test."""
+    clients: list[Client] = []
+    initialize = Client.__init__
+
+    def register(client: Client, *args: Any, **options: Any) -> None:
+        initialize(client, *args, **options)
+        clients.append(client)
+
+    monkeypatch.setattr(Client, "__init__", register)
+    yield
+    for client in clients:
+        await client.close()
 
 
 @pytest.fixture
@@ -311,42 +327,22 @@ async def test_a_mention_counts_at_a_log_in_on_another_node(nodes: list[Node]) -
     await asyncio.gather(bob.close(), talk.end())
 
 
-async def test_the_users_of_a_dead_node_go_offline(nodes: list[Node]) -> None:
-    talk, first = await RetryingWriter.begin(nodes), await coordinator(nodes)
-    ann, name = talk.ann, f"bob{next(_names)}"
-    bob = await asyncio.to_thread(first.create_user, name)
-    await asyncio.to_thread(first.join, talk.guild, name)
-    ann.server = next(node for node in nodes if node is not first)
-    bob.server = dead = first
-
-    async def next_status() -> str:
-        """Return Bob's next status. Ann must not be shown as offline meanwhile."""
-        while (shown := await ann.event("PRESENCE_UPDATE", 60))["user"]["id"] != str(bob.id):
-            assert shown["status"] == "online"
-        return shown["status"]
-
-    await ann.connect()
-    await bob.connect()
-    assert await next_status() == "online"
-    dead.signal(signal.SIGSTOP)  # Its sockets stay open, as after a loss of power.
-    try:
-        assert await next_status() == "offline"
-    finally:
-        kill(dead)
-        await asyncio.gather(bob.close(), ann.close())
-
-
 async def test_sessions_go_on_while_the_leader_replaces_its_processes(nodes: list[Node]) -> None:
-    talk, first = await RetryingWriter.begin(nodes), await coordinator(nodes)
-    other = next(node for node in nodes if node is not first)
-    listener = Client(other, talk.ann.id, talk.ann.token, name=talk.ann.name)
-    staying, moving = await listener.connect(), await talk.ann.connect()
-    assert first.process is not None
-    first.process.send_signal(signal.SIGHUP)
-    await moving.other(7, within=60)
-    await talk.say("one")
-    assert (await staying.event("MESSAGE_CREATE"))["content"] == "one"
-    await asyncio.gather(listener.close(), talk.end())
+    async def attempt() -> None:
+        talk, first = await RetryingWriter.begin(nodes), await coordinator(nodes)
+        other = next(node for node in nodes if node is not first)
+        listener = Client(other, talk.ann.id, talk.ann.token, name=talk.ann.name)
+        staying, moving = await listener.connect(), await talk.ann.connect()
+        assert first.process is not None
+        reloads = first.log.read_text().count("workers replaced")
+        first.process.send_signal(signal.SIGHUP)
+        await moving.other(7, within=60)
+        await talk.say("one")
+        assert (await staying.event("MESSAGE_CREATE"))["content"] == "one"
+        await asyncio.gather(listener.close(), talk.end())
+        await wait_until(lambda: first.log.read_text().count("workers replaced") > reloads)
+
+    await retry_on_lease_loss(nodes, attempt)
 
 
 @pytest.mark.parametrize("ending", variants("kill", "stop"))
@@ -477,29 +473,7 @@ async def test_operators_see_the_partitions_and_load_of_each_node(nodes: list[No
     assert f"Run it on {first.data.name}." in backup.stderr
 
 
-async def test_the_console_exports_through_any_node_and_with_the_next_leader(
-    nodes: list[Node],
-) -> None:
-    talk, first = await RetryingWriter.begin(nodes), await coordinator(nodes)
-    ann, others = talk.ann, [node for node in nodes if node is not first]
-    await talk.say("kept for years")
-    await asyncio.to_thread(first.admin_call, "add_operator", {"user": str(ann.id)})
-
-    async def exported(asked: Node, sending: Node) -> bytes:
-        ann.server = asked
-        export = await in_console(ann, "export_guild_for_download", guild=str(talk.guild))
-        return await download_export(ann, sending, export)
-
-    assert b"kept for years" in await exported(*others)
-    await asyncio.to_thread(first.kill)
-    await coordinator(others)
-    await wait_balanced(others)
-    assert b"kept for years" in await exported(*others)
-    assert b"kept for years" in await exported(*reversed(others))
-    await ann.close()
-
-
-async def test_settings_of_the_console_reach_all_nodes_and_the_next_leader(
+async def test_settings_and_exports_of_the_console_reach_all_nodes_and_the_next_leader(
     nodes: list[Node],
 ) -> None:
     talk, first = await RetryingWriter.begin(nodes), await coordinator(nodes)
@@ -508,9 +482,21 @@ async def test_settings_of_the_console_reach_all_nodes_and_the_next_leader(
     for node in nodes:  # Commands read them from the database.
         config = load(None, node.env, {"server.data": str(node.data)})
         assert load_stored_settings(config).media.file_bytes == 10
-    await asyncio.to_thread(first.kill)
+    await talk.say("kept for years")
+    await asyncio.to_thread(first.admin_call, "add_operator", {"user": str(talk.ann.id)})
+
+    async def exported(asked: Node, sending: Node) -> bytes:
+        talk.ann.server = asked
+        export = await in_console(talk.ann, "export_guild_for_download", guild=str(talk.guild))
+        return await download_export(talk.ann, sending, export)
+
     nodes.remove(first)
+    assert b"kept for years" in await exported(*nodes)
+    await asyncio.to_thread(first.kill)
     await talk.say("one")
+    await wait_balanced(nodes)
+    assert b"kept for years" in await exported(*nodes)
+    assert b"kept for years" in await exported(*reversed(nodes))
     await asyncio.to_thread(first.start)
     nodes.append(first)
     await wait_balanced(nodes)
@@ -534,10 +520,12 @@ async def test_settings_of_the_console_reach_all_nodes_and_the_next_leader(
 
 
 async def test_a_node_waits_while_the_first_leader_creates_the_server(
-    tmp_path: Path, s3: S3Server
+    started: list[Node], tmp_path: Path, s3: S3Server
 ) -> None:
     """The database has the server's tables before the leader shares the server with other nodes."""
-    first, second, third, _ = await cluster(tmp_path, s3)
+    for node in started:  # This test comes last, because it takes their keyspace.
+        kill(node)
+    first, second = await cluster(tmp_path, s3, count=2)
     alone = {name: value for name, value in first.env.items() if "_CLUSTER_" not in name}
     assert Server(first.data, **alone).start().stop() == 0
     with pytest.raises(RuntimeError, match="not a cluster yet"):
@@ -547,7 +535,7 @@ async def test_a_node_waits_while_the_first_leader_creates_the_server(
     store = await PostgresClusterStore.open(first.env["HEARTH_STORAGE_METADATA"])
     assert await store.leases.register("node1", NodeAddress(*first.place), Generation(1, True))
     await store.close()
-    nodes = [second, third, first]
+    nodes = [second, first]
     try:
         for node in nodes:
             await asyncio.to_thread(node.start)

@@ -25,7 +25,7 @@ def nodes(tmp_path: Path, s3: S3Server) -> Iterator[list[Node]]:
 
 async def next_status(viewer: Client, user: Client) -> str:
     while (shown := await viewer.event("PRESENCE_UPDATE", 60))["user"]["id"] != str(user.id):
-        pass
+        assert shown["status"] == "online", "the viewer stays online"
     return shown["status"]
 
 
@@ -57,5 +57,6 @@ async def test_status_spreads_while_all_leaders_are_frozen(nodes: list[Node]) ->
         guild = await ann.get(f"/guilds/{guild_id}?with_counts=true")
         assert guild.body["approximate_presence_count"] == 2
 
-        kill(nodes[2])
+        stack.callback(kill, nodes[2])
+        nodes[2].signal(signal.SIGSTOP)  # Its sockets stay open, as after a loss of power.
         assert await next_status(ann, bob) == "offline"

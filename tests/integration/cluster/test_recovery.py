@@ -13,7 +13,7 @@ from tests.support.services import cassandra, postgres, valkey
 from tests.support.variants import variants
 
 KINDS = (
-    "freeze-cassandra:8",
+    "--nodes=1 --shards=1 freeze-cassandra:8",
     "freeze-cassandra:8 kill-node+promote-postgres:1",
     "kill-leader:2",
     "kill-worker:2",

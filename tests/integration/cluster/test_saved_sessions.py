@@ -18,16 +18,22 @@ from tests.support.harness import Gateway, wait_until
 from tests.support.integration.guilds import GuildEnv
 from tests.support.services.s3 import S3Server
 from tests.support.sizes import size
+from tests.support.variants import variants
 from tests.support.voice_bot import VoiceBot
 
 pytestmark = [pytest.mark.timeout(400)]
 
+WITH_VALKEY = pytest.mark.parametrize("nodes", ["valkey"], indirect=True)
+WITH_AND_WITHOUT_VALKEY = pytest.mark.parametrize(
+    "nodes", variants("valkey", "memory"), indirect=True
+)
 
-@pytest.fixture(scope="class")
+
+@pytest.fixture(scope="module")
 def nodes(
     request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory, s3: S3Server
 ) -> Iterator[list[Node]]:
-    extra = {} if request.cls is TestWithValkey else {"HEARTH_STORAGE_COUNTERS": ""}
+    extra = {} if request.param == "valkey" else {"HEARTH_STORAGE_COUNTERS": ""}
     with three_nodes(tmp_path_factory.mktemp("sessions"), s3, **extra) as created:
         yield created
 
@@ -92,8 +98,44 @@ async def connected(nodes: list[Node]) -> AsyncGenerator[SessionEnv]:
             await user.close()
 
 
-async def check_restart_of_all_nodes(nodes: list[Node]) -> None:
-    """Check that sessions resume, and that a caller stays in voice with a new token."""
+class RecordingBot(discord.Client):
+    def __init__(self) -> None:
+        intents = discord.Intents(guilds=True, guild_messages=True, message_content=True)
+        super().__init__(intents=intents, guild_ready_timeout=0.1)
+        self.seen: list[str] = []
+
+    async def on_connect(self) -> None:
+        self.seen.append("READY")
+
+    async def on_message(self, message: discord.Message) -> None:
+        self.seen.append(message.content)
+
+
+@WITH_VALKEY
+async def test_sessions_survive_a_crash_and_then_a_freeze(
+    nodes: list[Node], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    first, count = await coordinator(nodes), size(24, 1000)
+    second, third = (node for node in nodes if node is not first)
+    urls = {node: yarl.URL(f"{node.url}/gateway").with_scheme("ws") for node in nodes}
+    monkeypatch.setattr(discord.http.Route, "BASE", f"{third.url}/api/v10")
+    monkeypatch.setattr(discord.gateway.DiscordWebSocket, "DEFAULT_GATEWAY", urls[first])
+    async with crowd_on(nodes, first, count) as crowd, RecordingBot() as bot:
+        account = await asyncio.to_thread(crowd.guild_env.bot)
+        running = asyncio.create_task(bot.start(account.token))
+        await wait_until(lambda: bot.is_ready() or running.done())
+        bot.ws.gateway = urls[third]  # A load balancer would choose a running node.
+        assert await crowd.survive(first, "kill") == count
+        await wait_balanced(nodes)
+        assert await crowd.survive(second, "freeze") == count
+        await wait_until(lambda: crowd.posted[-1] in bot.seen)
+        assert bot.seen == ["READY", *crowd.posted]
+    await running
+
+
+@WITH_AND_WITHOUT_VALKEY
+async def test_sessions_survive_a_stop_of_all_nodes(nodes: list[Node]) -> None:
+    """A caller also stays in voice with a new token."""
     async with connected(nodes) as visit:
         guild, ann, bob = visit.guild_env.guild, visit.guild_env.ann, visit.guild_env.bob
         created = await ann.post(f"/guilds/{guild}/channels", {"name": "talk", "type": 2})
@@ -114,69 +156,30 @@ async def check_restart_of_all_nodes(nodes: list[Node]) -> None:
         await bot.close()
 
 
-class RecordingBot(discord.Client):
-    def __init__(self) -> None:
-        intents = discord.Intents(guilds=True, guild_messages=True, message_content=True)
-        super().__init__(intents=intents, guild_ready_timeout=0.1)
-        self.seen: list[str] = []
-
-    async def on_connect(self) -> None:
-        self.seen.append("READY")
-
-    async def on_message(self, message: discord.Message) -> None:
-        self.seen.append(message.content)
-
-
-class TestWithValkey:
-    async def test_sessions_survive_a_crash_and_then_a_freeze(
-        self, nodes: list[Node], monkeypatch: pytest.MonkeyPatch
-    ) -> None:
-        first, count = await coordinator(nodes), size(24, 1000)
-        second, third = (node for node in nodes if node is not first)
-        urls = {node: yarl.URL(f"{node.url}/gateway").with_scheme("ws") for node in nodes}
-        monkeypatch.setattr(discord.http.Route, "BASE", f"{third.url}/api/v10")
-        monkeypatch.setattr(discord.gateway.DiscordWebSocket, "DEFAULT_GATEWAY", urls[first])
-        async with crowd_on(nodes, first, count) as crowd, RecordingBot() as bot:
-            account = await asyncio.to_thread(crowd.guild_env.bot)
-            running = asyncio.create_task(bot.start(account.token))
-            await wait_until(lambda: bot.is_ready() or running.done())
-            bot.ws.gateway = urls[third]  # A load balancer would choose a running node.
-            assert await crowd.survive(first, "kill") == count
-            await wait_balanced(nodes)
-            assert await crowd.survive(second, "freeze") == count
-            await wait_until(lambda: crowd.posted[-1] in bot.seen)
-            assert bot.seen == ["READY", *crowd.posted]
-        await running
-
-    async def test_sessions_survive_a_stop_of_all_nodes(self, nodes: list[Node]) -> None:
-        await check_restart_of_all_nodes(nodes)
-
-    async def test_sessions_end_after_an_offline_command(self, nodes: list[Node]) -> None:
-        async with connected(nodes) as visit:
-            await visit.stop(*nodes)
-            args = "admin", "--data", nodes[0].data, "user", "token", visit.guild_env.bob.name
-            alone = {name: value for name, value in nodes[0].env.items() if "_CLUSTER_" not in name}
-            done = await asyncio.to_thread(hearth, *args, **alone)
-            assert done.returncode == 0, done.stderr
-            await start_all(nodes)
-            await visit.is_over()
+@WITH_VALKEY
+async def test_sessions_end_after_an_offline_command(nodes: list[Node]) -> None:
+    async with connected(nodes) as visit:
+        await visit.stop(*nodes)
+        args = "admin", "--data", nodes[0].data, "user", "token", visit.guild_env.bob.name
+        alone = {name: value for name, value in nodes[0].env.items() if "_CLUSTER_" not in name}
+        done = await asyncio.to_thread(hearth, *args, **alone)
+        assert done.returncode == 0, done.stderr
+        await start_all(nodes)
+        await visit.is_over()
 
 
-class TestWithoutValkey:
-    async def test_sessions_survive_a_stop_of_all_nodes(self, nodes: list[Node]) -> None:
-        await check_restart_of_all_nodes(nodes)
-
-    async def test_sessions_survive_an_update_that_changes_the_database(
-        self, nodes: list[Node], tmp_path: Path
-    ) -> None:
-        """Updated nodes take no sessions before the coordinator is updated too."""
-        migration = "CREATE TABLE later (id ID) STRICT;"
-        code = earlier_versions.next_version(tmp_path, "99.0.0", migration)
-        async with connected(nodes) as visit:
-            last = await coordinator(nodes)
-            for node in sorted(nodes, key=lambda item: item is last):
-                await visit.stop(node)
-                node.install(code)
-                await asyncio.to_thread(node.start)
-            await start_all(nodes)
-            await visit.goes_on()
+@WITH_AND_WITHOUT_VALKEY
+async def test_sessions_survive_an_update_that_changes_the_database(
+    nodes: list[Node], tmp_path: Path
+) -> None:
+    """Updated nodes take no sessions before the coordinator is updated too."""
+    migration = "CREATE TABLE later (id ID) STRICT;"
+    code = earlier_versions.next_version(tmp_path, "99.0.0", migration)
+    async with connected(nodes) as visit:
+        last = await coordinator(nodes)
+        for node in sorted(nodes, key=lambda item: item is last):
+            await visit.stop(node)
+            node.install(code)
+            await asyncio.to_thread(node.start)
+        await start_all(nodes)
+        await visit.goes_on()
