@@ -25,6 +25,7 @@ export const bridge = texts("bridge", {
     visibility_there: "Its visibility or age restriction changed on Discord. Check both sides, then resume.",
     webhook_deleted: "Someone deleted its webhook on Discord. Resume to create a new one.",
     channel_deleted: "The channel no longer exists on Discord.",
+    moved: "This server's data was moved or copied. Make sure that only one copy is running, then resume.",
     restored: "A backup was restored. Check both sides, then resume.",
     unknown_posts:
       "Discord has posts that this server doesn't remember sending. Its data may be outdated, or a second copy may be running. Ask the operator, then resume.",
