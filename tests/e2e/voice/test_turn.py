@@ -12,15 +12,19 @@ from tests.support.e2e.calls import rooms as rooms
 from tests.support.harness import PASSWORD, Server
 from tests.support.services.coturn import COTURN, SECRET, coturn
 
-ONLY_RELAYS = """
-  const before = window.RTCPeerConnection;
-  window.RTCPeerConnection = class extends before {
-    constructor(words) {
-      super({ ...words, iceTransportPolicy: 'relay' });
-      (window.relayed ??= []).push(this);
-    }
+ONLY_RELAYS = """() => {
+  window.RTCPeerConnection = class extends RTCPeerConnection {
+    constructor(config) { super({ ...config, iceTransportPolicy: 'relay' }); }
   };
-"""
+}"""
+
+LOCAL_CANDIDATES = """async () => {
+  const call = connections.findLast((connection) => connection.getReceivers().length);
+  return [...(await call.getStats()).values()]
+    .filter(({ type }) => type === 'local-candidate')
+    .map(({ candidateType }) => candidateType);
+}"""
+"""The types of the call's candidates. Probes have connections too, but no receivers."""
 
 pytestmark = pytest.mark.skipif(COTURN is None, reason="coturn is not installed")
 
@@ -60,19 +64,13 @@ async def test_the_relay_is_used_if_no_other_route_works(
     await guest.goto(f"{server.url}/voice-check")
     row = guest.get_by_role("listitem").filter(has_text="Relay (TURN)")
     await expect(row).to_contain_text("Responded in")
-    ann = await Speaker.come(browser, server, "ann", 440)
+    ann = await Speaker.come(browser, server, "ann", 440, ONLY_RELAYS)
     bob = await Speaker.come(browser, server, "bob", 880)
-    await ann.page.add_init_script(ONLY_RELAYS)
-    await ann.page.reload()
-    await ann.connected()
     await ann.join("Kitchen")
     await bob.join("Kitchen")
+    # The call looks for a direct route, and stays on the relay without one.
+    await ann.until("connections.length > 1")
     await ann.hears(880)
     await bob.hears(440)
-    ways = await ann.page.evaluate(
-        """async () => [...(await relayed.at(-1).getStats()).values()]
-            .filter(({ type, bytesSent }) => type === 'local-candidate')
-            .map(({ candidateType }) => candidateType)"""
-    )
-    assert set(ways) == {"relay"}
+    assert set(await ann.page.evaluate(LOCAL_CANDIDATES)) == {"relay"}
     assert ann.faults == bob.faults == []
