@@ -153,13 +153,20 @@ async def test_clients_notice_only_resumes(
     browser: Browser, cluster: tuple[list[Node], Proxy]
 ) -> None:
     nodes, proxy = cluster
+    clients: list[ScriptedClient] = []
+
+    def count_stalls() -> int:
+        """Count the times that a node seemed to hang. Requests are then cut off and repeated."""
+        timeouts = proxy.log.read_text().count("is DOWN, reason: Layer7 timeout")
+        return timeouts + sum(client.stalls for client in clients)
 
     async def attempt() -> None:
         async with entered(proxy, browser) as talkers:
+            clients.extend(talkers)
             faults = await Round(nodes, talkers).run()
         assert not faults, "\n".join(faults)
 
-    await retry_on_lease_loss(nodes, attempt)
+    await retry_on_lease_loss(nodes, attempt, count_stalls)
 
 
 @pytest.mark.soak

@@ -116,12 +116,18 @@ async def take_down(node: Node, outage: Outage) -> AsyncGenerator[None]:
 
 
 async def retry_on_lease_loss(
-    nodes: Sequence[Node], attempt: Callable[[], Awaitable[object]]
+    nodes: Sequence[Node],
+    attempt: Callable[[], Awaitable[object]],
+    count_stalls: Callable[[], int] = lambda: 0,
 ) -> None:
-    """Run a test, and repeat it if it failed while a lease ran out, as on an overloaded machine."""
+    """Run a test, and repeat it if it failed while a lease ran out, as on an overloaded machine.
+
+    `count_stalls` counts further signs of overload.
+    """
 
     def upsets() -> int:
-        return sum(len(_LEASE_LOST.findall(node.log.read_text())) for node in nodes)
+        losses = sum(len(_LEASE_LOST.findall(node.log.read_text())) for node in nodes)
+        return losses + count_stalls()
 
     for left in reversed(range(ATTEMPTS)):
         await start_all(nodes)

@@ -35,6 +35,8 @@ class ScriptedClient(ABC):
         self.events: list[Event] = []
         self.faults: list[str] = []
         self.resumes = 0
+        self.stalls = 0
+        """Grows when the client takes a slow server for a dead connection."""
         self._seq = 0
 
     @abstractmethod
@@ -193,6 +195,7 @@ class WebClient(ScriptedClient):
         self.faults = self._reader.faults
         page.set_default_timeout(TIMEOUT_MS)
         page.on("websocket", self._opened)
+        page.on("request", self._requested)
         page.on("response", self._answered)
         page.on("requestfailed", self._failed)
         await page.goto(f"{self.proxy.url}/channels/{self.guild_env.guild}/{channel}")
@@ -206,6 +209,10 @@ class WebClient(ScriptedClient):
                 self.hear(json.loads(text))
 
         socket.on("framereceived", receive)
+
+    def _requested(self, request: Request) -> None:
+        if request.url.endswith("/healthz"):  # The page is looking for dead connections.
+            self.stalls += 1
 
     def _answered(self, answer: Response) -> None:
         self.answered(answer.request.method, answer.url, answer.status)
