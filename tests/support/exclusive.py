@@ -13,12 +13,11 @@ import pytest
 
 EXCLUSIVE_TESTS = {
     "test_a_direct_call_switches_to_the_server_without_gaps",
-    "test_controls_on_both_transports",
+    "test_controls_on_each_transport",
     "test_firefox_chromium_and_a_bot_share_a_call_through_network_faults",
     "test_users_in_firefox_and_chromium_hear_and_see_each_other",
     "test_the_call_goes_on_before_the_proxy_notices",
     "test_two_users_talk_and_a_moderator_mutes_and_moves_them",
-    "test_video_controls_in_a_direct_call",
 }
 """Real-time media tests that fail on a busy CPU. The scheduler sees test IDs, but no markers."""
 

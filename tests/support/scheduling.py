@@ -25,7 +25,6 @@ REAL_TIME = (
     "tests/e2e/voice/test_voice.py",
     "tests/e2e/voice/test_failures.py",
     "tests/e2e/voice/test_websocket.py",
-    "tests/e2e/voice/test_workers.py",
     "tests/integration/storage/test_cassandra_ring.py",
     "tests/sfu/test_browsers.py",
     "tests/sfu/test_networks.py",

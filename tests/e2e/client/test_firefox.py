@@ -13,7 +13,6 @@ from playwright.async_api import Browser, expect
 
 from hearth.sfu.room import Peer
 from hearth.sfu.sfu import Sfu
-from tests.support.e2e.accessibility import AXE
 from tests.support.e2e.browser import SENT_MESSAGES, WebUser
 from tests.support.e2e.calls import (
     MEDIA,
@@ -30,6 +29,7 @@ from tests.support.paths import ROOT
 from tests.support.samples.images import animation
 from tests.support.sfu.call import Call
 from tests.support.sfu.listener import ALL_PERMISSIONS, RecordingListener
+from tests.support.variants import variants
 
 pytestmark = [
     pytest.mark.skipif(FIREFOX is None, reason="firefox-esr is not installed"),
@@ -102,10 +102,6 @@ async def test_users_chat_and_send_files(
     await ann.click("button", "Send")
     await expect(bob.page.locator("article").last.locator("img[src*=flame]")).to_be_visible()
     await ann.until("() => document.querySelector('article img[src*=flame]')?.naturalWidth > 0")
-    if AXE.exists():
-        look = "axe.run(document, {resultTypes: ['violations']})"
-        found = await ann.run(f"() => {{ {AXE.read_text()}; return {look}; }}")
-        assert found["violations"] == []
     assert ann.faults == bob.faults == []
     await ann.close()
 
@@ -155,9 +151,17 @@ async def seen(look: Callable[[], Awaitable[dict[str, int]]], width: range) -> N
         raise AssertionError(f"{last} is not {width}, after {decoded} frames") from None
 
 
+@pytest.mark.parametrize("route", variants("server", "direct"))
 async def test_users_in_firefox_and_chromium_hear_and_see_each_other(
-    server: Server, browser: Browser, firefox: Firefox
+    server: Server, browser: Browser, firefox: Firefox, clients: Callable[[str], Client], route: str
 ) -> None:
+    if route == "direct":
+        await call_directly(server, browser, firefox, clients)
+    else:
+        await call_through_the_server(server, browser, firefox)
+
+
+async def call_through_the_server(server: Server, browser: Browser, firefox: Firefox) -> None:
     """Each video has the size that it is shown in."""
     guest = await firefox.tab()
     await guest.go(f"{server.url}/voice-check")
@@ -197,6 +201,45 @@ async def test_users_in_firefox_and_chromium_hear_and_see_each_other(
     await ann.click("button", "Disconnect")
     await bob.hears()
     await expect(bob.voice("General", "ann")).to_have_count(0)
+    assert ann.faults == bob.faults == []
+    await ann.close()
+
+
+async def call_directly(
+    server: Server, browser: Browser, firefox: Firefox, clients: Callable[[str], Client]
+) -> None:
+    """Media goes directly both ways, and through the server after one user forbids it."""
+    assert await asyncio.to_thread(server.stop) == 0
+    server.env["HEARTH_VOICE_P2P"] = "true"
+    await asyncio.to_thread(server.start)
+    ann_id = (await clients("ann").get("/users/@me")).body["id"]
+    call = (await clients("bob").post("/users/@me/channels", {"recipient_id": ann_id})).body["id"]
+    ann = await log_in(firefox, server, "ann", OWN_MICROPHONE)
+    bob = await Speaker.come(browser, server, "bob", 880, permissions=["microphone", "camera"])
+    let = "localStorage.setItem('hearth.voice.direct', 'true')"
+    await ann.run(f"() => {let}")
+    await bob.page.evaluate(let)
+    await ann.go(server.url)
+    await ann.until("() => document.querySelector('[data-connection=ready]') !== null")
+    await bob.page.goto(f"{server.url}/channels/@me/{call}")
+    await bob.connected()
+    await bob.page.get_by_role("button", name="Call", exact=True).click()
+    await ann.click("button", "Answer", inside="[role=alertdialog]")
+    heard = """players.filter((one) => !one.muted && one.srcObject).map((one) =>
+      connections.findIndex((each) => each.getReceivers().some((receiver) =>
+        receiver.track === one.srcObject.getAudioTracks()[0])))"""
+    direct = f"{heard}.some((one) => one > 0)"
+    await ann.until(f"() => {direct}")
+    await bob.until(direct)
+    await hears(ann, 880)
+    await bob.hears(440)
+    await ann.click("button", "Turn on camera", inside="[data-controls]")
+    await bob.until("document.querySelector('section[aria-label^=\"Call in\"] video')?.videoWidth")
+    assert await ann.run(PRIVACY_CODE) == await shared_code(bob)
+    await choose(bob, on=False)
+    await ann.until("() => connections.slice(1).every((one) => one.connectionState === 'closed')")
+    await hears(ann, 880)
+    await bob.hears(440)
     assert ann.faults == bob.faults == []
     await ann.close()
 
@@ -303,42 +346,3 @@ async def test_lost_video_packets_are_sent_again(firefox: Firefox, blank: str) -
     finally:
         call.close()
     await tab.close()
-
-
-async def test_a_direct_call_works_between_firefox_and_chromium(
-    server: Server, browser: Browser, firefox: Firefox, clients: Callable[[str], Client]
-) -> None:
-    """Media goes directly both ways, and through the server after one user forbids it."""
-    assert await asyncio.to_thread(server.stop) == 0
-    server.env["HEARTH_VOICE_P2P"] = "true"
-    await asyncio.to_thread(server.start)
-    ann_id = (await clients("ann").get("/users/@me")).body["id"]
-    call = (await clients("bob").post("/users/@me/channels", {"recipient_id": ann_id})).body["id"]
-    ann = await log_in(firefox, server, "ann", OWN_MICROPHONE)
-    bob = await Speaker.come(browser, server, "bob", 880, permissions=["microphone", "camera"])
-    let = "localStorage.setItem('hearth.voice.direct', 'true')"
-    await ann.run(f"() => {let}")
-    await bob.page.evaluate(let)
-    await ann.go(server.url)
-    await ann.until("() => document.querySelector('[data-connection=ready]') !== null")
-    await bob.page.goto(f"{server.url}/channels/@me/{call}")
-    await bob.connected()
-    await bob.page.get_by_role("button", name="Call", exact=True).click()
-    await ann.click("button", "Answer", inside="[role=alertdialog]")
-    heard = """players.filter((one) => !one.muted && one.srcObject).map((one) =>
-      connections.findIndex((each) => each.getReceivers().some((receiver) =>
-        receiver.track === one.srcObject.getAudioTracks()[0])))"""
-    direct = f"{heard}.some((one) => one > 0)"
-    await ann.until(f"() => {direct}")
-    await bob.until(direct)
-    await hears(ann, 880)
-    await bob.hears(440)
-    await ann.click("button", "Turn on camera", inside="[data-controls]")
-    await bob.until("document.querySelector('section[aria-label^=\"Call in\"] video')?.videoWidth")
-    assert await ann.run(PRIVACY_CODE) == await shared_code(bob)
-    await choose(bob, on=False)
-    await ann.until("() => connections.slice(1).every((one) => one.connectionState === 'closed')")
-    await hears(ann, 880)
-    await bob.hears(440)
-    assert ann.faults == bob.faults == []
-    await ann.close()

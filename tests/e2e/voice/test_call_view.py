@@ -1,10 +1,13 @@
 """Watching and hearing a call: full screen, chat, floating video, volume, devices and reloads."""
 
+import re
 from collections.abc import Callable
 
+import pytest
 from playwright.async_api import Browser, expect
 
 from tests.support.e2e.accessibility import Inspector
+from tests.support.e2e.browser import wait_for_history
 from tests.support.e2e.calls import (
     IPHONE,
     PEAKS,
@@ -15,6 +18,7 @@ from tests.support.e2e.calls import (
     hears_level,
 )
 from tests.support.harness import Client, Server
+from tests.support.variants import variants
 
 UNPLUG = """label => {
   const devices = navigator.mediaDevices;
@@ -48,15 +52,87 @@ SIDES = """async () => {
 """Return whether there is sound only on the left channel."""
 
 
-async def test_one_click_watches_a_stream_that_follows_the_viewer(
-    server: Server, browser: Browser
+LAYERS_SENT = """connections.flatMap((one) => one.getSenders())
+  .filter((one) => one.track?.kind === "video")
+  .flatMap((one) => one.getParameters().encodings).filter((one) => one.active).length"""
+
+
+@pytest.mark.parametrize(("width", "scheme"), variants((1440, "light"), (390, "dark")))
+async def test_a_shared_screen_is_sent_only_to_users_who_watch(
+    server: Server, browser: Browser, width: int, scheme: str
 ) -> None:
+    """Check accessibility of the voice screens too."""
     ann = await Speaker.come(browser, server, "ann", 0)
-    bob = await Speaker.come(browser, server, "bob", 0, reduced_motion="reduce", bypass_csp=True)
-    page, inspector = bob.page, Inspector()
+    bob = await Speaker.come(
+        browser,
+        server,
+        "bob",
+        0,
+        color_scheme=scheme,
+        reduced_motion="reduce",
+        bypass_csp=True,
+    )
+    await bob.page.set_viewport_size({"width": width, "height": 800})
     await ann.join("General")
     await ann.share_screen()
-    await ann.page.get_by_role("link", name="general", exact=True).click()
+    if width < 768:
+        await bob.page.get_by_role("button", name="Channels and communities").click()
+    tree = bob.page.get_by_role("navigation", name="Channels")
+    await tree.get_by_role("link", name="General, voice").click()
+    room = bob.page.get_by_role("region", name="Call in General")
+    watch = room.get_by_role("button", name="Watch")
+    await expect(watch).to_be_visible()
+    eye = Inspector()
+    await eye.look(bob.page, "room")
+    assert await room.locator("video").count() == 0
+    # A few key presses reach the button, and the focus never gets lost.
+    while not await watch.evaluate("element => element === document.activeElement"):
+        await bob.page.keyboard.press("F6")
+    await bob.page.keyboard.press("Enter")
+    await bob.sees(room.locator("video"))
+    await expect(room.get_by_role("button", name="ann's screen. Show grid")).to_be_focused()
+    await eye.look(bob.page, "screen")
+    await ann.until(f"{LAYERS_SENT} > 0")
+    # The presenter sees who watches, and everyone sees what is shared.
+    shown = ann.page.get_by_role("region", name="Call in General")
+    await expect(shown.get_by_role("button", name="viewer: bob")).to_be_visible()
+    for place in (room, shown):
+        await expect(place.get_by_text(re.compile(r"\d+ × \d+, \d+ fps, \w+ "))).to_have_count(1)
+    await room.get_by_role("button", name="Stream details").press("Enter")
+    await expect(room.get_by_role("dialog", name="Stream details")).to_contain_text("Packet loss")
+    await eye.look(bob.page, "stream details")
+    await bob.page.keyboard.press("Escape")
+    # A separate window shows the screen on every page.
+    apart = room.get_by_role("button", name="Pop out")
+    await room.locator("video").hover(force=True)
+    await apart.click()
+    back = room.get_by_role("button", name="Pop back in")
+    await expect(back).to_be_visible()
+    await bob.until("document.pictureInPictureElement?.videoWidth > 0")
+    await back.click()
+    await expect(apart).to_be_visible()
+    await room.get_by_role("button", name="Stop watching").click()
+    await expect(shown.get_by_role("button", name="viewer: bob")).to_have_count(0)
+    await watch.click()
+    if width < 768:
+        await bob.page.get_by_role("button", name="Channels and communities").click()
+    await bob.voice("General", "ann").click()
+    await expect(bob.page.get_by_role("slider", name="User volume for ann")).to_be_visible()
+    await eye.look(bob.page, "profile")
+    await bob.page.keyboard.press("Escape")
+    await wait_for_history(bob.page)
+    await bob.page.set_viewport_size({"width": 1280, "height": 720})
+    await bob.leave()
+    await watch_with_one_click(bob, eye)
+    await ann.page.get_by_role("button", name="Stop sharing").click()
+    await expect(room.locator("video")).to_have_count(0)
+    assert ann.faults == bob.faults == eye.faults == []
+
+
+async def watch_with_one_click(bob: Speaker, inspector: Inspector) -> None:
+    """Join a stream, which then follows the viewer into full screen and to other channels."""
+    page = bob.page
+    await page.get_by_role("link", name="general", exact=True).click()
     await page.get_by_role("button", name="Watch ann's live stream").click()
     large = page.locator("li[data-large]")
     await bob.sees(large.locator("video"))
@@ -88,7 +164,6 @@ async def test_one_click_watches_a_stream_that_follows_the_viewer(
     await floating.click()
     await expect(large.locator("video")).to_be_visible()
     await expect(floating).to_have_count(0)
-    assert ann.faults == bob.faults == inspector.faults == []
 
 
 async def test_volume_quality_and_reloads_on_a_phone(

@@ -9,7 +9,6 @@ import re
 import sys
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Sequence
 from contextlib import AsyncExitStack
-from itertools import product
 from pathlib import Path
 from shutil import copytree
 
@@ -136,9 +135,9 @@ async def walk(
         await take(rng.sample(callers, 1), rng.choice(toggles), rng.choice(controls))
 
 
-async def time_changes_of_network(*callers: Caller) -> None:
-    """Print the silence after a change of network, with and without the browser's events."""
-    for caller, announced in product(callers, (False, True)):
+async def time_changes_of_network(*cases: tuple[Caller, bool]) -> None:
+    """Print the silence after a change of network, with or without the browser's events."""
+    for caller, announced in cases:
         caller.network.shape(HOME)
         down_ms, up_ms = await steps.time_change_of_network(caller, announced=announced)
         route = await caller.run("() => probe.route()")
@@ -149,14 +148,34 @@ async def time_changes_of_network(*callers: Caller) -> None:
         await caller.check()
 
 
-@pytest.mark.parametrize("rounds", variants(1, 2))
-@pytest.mark.parametrize("on_websocket", ["bob", *(["nobody", "ann and bob"] if SOAK else [])])
-async def test_controls_on_both_transports(
+TRANSPORTS = variants(("mixed", 1), ("mixed", 2), ("direct", 1))
+if SOAK:
+    TRANSPORTS += [("webrtc", 1), ("websocket", 1)]
+ON_WEBSOCKET = {"mixed": ["bob"], "webrtc": [], "websocket": ["ann", "bob"]}
+
+
+@pytest.mark.parametrize(("transport", "rounds"), TRANSPORTS)
+async def test_controls_on_each_transport(
+    server: Server,
+    browser: Browser,
+    clients: Callable[[str], Client],
+    networks: list[CallerNetwork],
+    seed: int,
+    transport: str,
+    rounds: int,
+):
+    if transport == "direct":
+        await walk_in_a_direct_call(server, browser, clients, seed)
+    else:
+        await walk_in_a_channel(server, browser, networks, seed, ON_WEBSOCKET[transport], rounds)
+
+
+async def walk_in_a_channel(
     server: Server,
     browser: Browser,
     networks: list[CallerNetwork],
     seed: int,
-    on_websocket: str,
+    on_websocket: list[str],
     rounds: int,
 ):
     ann, bob = [
@@ -171,7 +190,9 @@ async def test_controls_on_both_transports(
     ]
     ann.shares_game = True
     await start_call(ann, bob)
-    await time_changes_of_network(ann, bob)
+    await time_changes_of_network((ann, False), (bob, True))
+    if rounds > 1:
+        await time_changes_of_network((ann, True), (bob, False))
     await walk(seed, [ann, bob], MEDIA + INTERFACE, rounds=rounds)
     known = "|".join({*NOT_PRESSED, *ann.pressed, *bob.pressed})
     for caller in (ann, bob):
@@ -189,7 +210,7 @@ async def test_controls_on_both_transports(
             await caller.check()
 
 
-async def test_video_controls_in_a_direct_call(
+async def walk_in_a_direct_call(
     server: Server, browser: Browser, clients: Callable[[str], Client], seed: int
 ):
     assert await asyncio.to_thread(server.stop) == 0

@@ -84,16 +84,17 @@ async def level(person: Speaker, wanted: Callable[[float], bool]) -> float:
     return last
 
 
-async def test_noise_suppression_keeps_the_voice(
+async def test_noise_suppression_keeps_the_voice_for_a_listener_without_https(
     server: Server, browser: Browser, rooms: tuple[str, str]
 ) -> None:
     """The setting changes during a call. If our filter does not work, the browser's own one is
     used.
     """
-    bob = await Speaker.come(browser, server, "bob", 880)
+    bob = await Speaker.come(browser, server, "bob", 880, IPHONE, host="hearth.test")
     ann = await Speaker.come(browser, server, "ann", 440, LOUD)
     await ann.join("Kitchen")
     await bob.join("Kitchen")
+    await shared_code(ann, bob)
     # White noise between ±0.03 has -35 dBFS.
     noise = await level(bob, lambda db: -38 < db < -32)
     await ann.page.evaluate("say(true)")
@@ -117,6 +118,7 @@ async def test_noise_suppression_keeps_the_voice(
     track = "(({ id, readyState }) => [id, readyState])(connections[0].getSenders()[0].track)"
     assert await ann.page.evaluate(track) == [before, "live"]
     assert await ann.page.evaluate("[connections.length, asked]") == [1, [False, False, True]]
+    await listen_without_https(bob, server)
     await way.get_by_role("radio", name="Strong").check()
     await ann.page.route(re.compile(r"rnnoise.*\.wasm$"), lambda route: route.abort())
     await ann.page.goto(server.url)
@@ -124,7 +126,22 @@ async def test_noise_suppression_keeps_the_voice(
     await ann.join("Kitchen")
     await expect(ann.page.get_by_text("Using standard instead")).to_be_visible()
     assert await ann.page.evaluate("asked") == [True]
-    assert ann.faults == bob.faults == []
+    # The browser itself reports that the page is not secure.
+    assert ann.faults == [fault for fault in bob.faults if "Opener-Policy" not in fault] == []
+
+
+async def listen_without_https(bob: Speaker, server: Server) -> None:
+    assert not await bob.page.evaluate("isSecureContext")
+    room = bob.page.get_by_role("region", name="Call in Kitchen")
+    await expect(room.get_by_text("Speaking requires HTTPS.")).to_be_visible()
+    # Muting works although this device ignores the volume of a player.
+    await bob.voice("Kitchen", "ann").click()
+    profile = bob.page.get_by_role("dialog", name="ann's profile")
+    await profile.get_by_role("slider").fill("0")
+    await bob.until("players.some((one) => one.muted)")
+    await bob.page.goto(f"http://hearth.test:{server.port}/voice-check")
+    verdict = bob.page.locator("[data-verdict]")
+    await expect(verdict).to_contain_text("You can listen here, but not speak.")
 
 
 REFUSES = """() => {
@@ -139,30 +156,11 @@ REFUSES = """() => {
 """A microphone that cannot be opened, for the reason in `refusal`."""
 
 
-async def test_an_unavailable_microphone_is_explained(
-    server: Server, browser: Browser, rooms: tuple[str, str]
-) -> None:
-    """It can be rejected, in use or missing.
-
-    A microphone that is plugged in later is used
-    automatically.
-    """
-    ann = await Speaker.come(browser, server, "ann", 440)
-    bob = await Speaker.come(
-        browser,
-        server,
-        "bob",
-        880,
-        REFUSES,
-        color_scheme="dark",
-        reduced_motion="reduce",
-        bypass_csp=True,
-    )
-    await ann.join("Kitchen")
+async def recover_the_microphone(ann: Speaker, bob: Speaker, eye: Inspector) -> None:
+    """It can be rejected, in use or missing. One that is plugged in later is used at once."""
     await bob.join("Kitchen")
     await bob.page.set_viewport_size({"width": 390, "height": 800})
     room = bob.page.get_by_role("region", name="Call in Kitchen")
-    eye = Inspector()
     await expect(room.get_by_text("Microphone access is blocked.")).to_be_visible()
     received = bob.page.get_by_role("status").filter(
         has_text=re.compile("^(Voice connected|Unstable|Some|High|Moderate)")
@@ -196,10 +194,10 @@ async def test_an_unavailable_microphone_is_explained(
     await eye.look(bob.page, "in voice elsewhere")
     await strip.get_by_role("button", name="Mute").click()
     await ann.hears()
+    await strip.get_by_role("button", name="Unmute").click()
     await strip.get_by_role("link").click()
     await room.get_by_role("button", name="Disconnect").click()
     await expect(ann.voice("Kitchen", "bob")).to_have_count(0)
-    assert ann.faults == bob.faults == eye.faults == []
 
 
 SHUT = """() => {
@@ -207,6 +205,11 @@ SHUT = """() => {
   const later = setTimeout;
   window.setTimeout = (work, ms, ...more) =>
     later(work, shut === 'udp|tcp' && ms === 12000 ? 1000 : ms, ...more);
+  const repeat = setInterval;
+  window.setInterval = (work, ms, ...more) => {
+    if (ms === 500 && String(work).includes('checkAudio')) window.checkAudio = work;
+    return repeat(work, ms, ...more);
+  };
   const before = RTCPeerConnection;
   window.RTCPeerConnection = class extends before {
     setRemoteDescription({ type, sdp }) {
@@ -217,25 +220,22 @@ SHUT = """() => {
 }"""
 """Simulates a network that blocks the server's ports for the protocols in `shut`.
 
-If all are blocked, long timeouts last a second.
+If all are blocked, long timeouts last a second. `checkAudio()` runs the call's watchdog early.
 """
 
 
-async def test_blocked_routes_are_avoided_or_explained(
+async def test_an_unavailable_microphone_and_blocked_routes_are_explained(
     server: Server, browser: Browser, rooms: tuple[str, str]
 ) -> None:
     ann = await Speaker.come(browser, server, "ann", 440)
-    bob = await Speaker.come(
-        browser,
-        server,
-        "bob",
-        880,
-        SHUT,
-        color_scheme="light",
-        reduced_motion="reduce",
-        bypass_csp=True,
-    )
+    trouble = f"() => [{REFUSES}, {SHUT}].forEach((run) => run())"
+    bob = await Speaker.come(browser, server, "bob", 880, trouble, color_scheme="dark")
+    eye = Inspector()
     await ann.join("Kitchen")
+    await recover_the_microphone(ann, bob, eye)
+
+    await bob.page.set_viewport_size({"width": 1280, "height": 720})
+    await bob.page.emulate_media(color_scheme="light")
     await bob.page.evaluate("shut = 'udp'")
     await bob.join("Kitchen")
     await bob.hears(440)
@@ -245,7 +245,6 @@ async def test_blocked_routes_are_avoided_or_explained(
     figures = bob.page.get_by_role("dialog", name="Voice connection")
     await expect(figures).to_contain_text("your network blocks UDP", timeout=TIMEOUT_MS)
     await expect(figures).to_contain_text("Ping")
-    eye = Inspector()
     await eye.look(bob.page, "around")
     await bob.page.keyboard.press("Escape")
     await bob.leave()
@@ -264,34 +263,12 @@ async def test_blocked_routes_are_avoided_or_explained(
     await panel.get_by_role("button", name="Try again").click()
     await bob.is_in()
     await bob.hears(440)
+    before = await bob.connections()
     # A connection that looks healthy but decrypts nothing is reported and replaced.
     await bob.page.evaluate("""sockets.findLast(({ url }) => url.includes('/voice')).onmessage(
       { data: JSON.stringify({ op: 5, d: { user_id: '1', mid: '2' } }) })""")
     await expect(bob.page.locator("[data-voice]")).to_have_text("Reconnecting…")
+    await bob.until(f"connections.length > {before} || checkAudio()")
     await bob.is_in()
     await bob.hears(440)
     assert ann.faults == bob.faults == eye.faults == []
-
-
-async def test_users_without_https_can_only_listen(
-    server: Server, browser: Browser, rooms: tuple[str, str]
-) -> None:
-    ann = await Speaker.come(browser, server, "ann", 440)
-    bob = await Speaker.come(browser, server, "bob", 880, IPHONE, host="hearth.test")
-    assert not await bob.page.evaluate("isSecureContext")
-    await ann.join("Kitchen")
-    await bob.join("Kitchen")
-    await bob.hears(440)
-    room = bob.page.get_by_role("region", name="Call in Kitchen")
-    await expect(room.get_by_text("Speaking requires HTTPS.")).to_be_visible()
-    await shared_code(ann, bob)
-    # Muting works although this device ignores the volume of a player.
-    await bob.voice("Kitchen", "ann").click()
-    profile = bob.page.get_by_role("dialog", name="ann's profile")
-    await profile.get_by_role("slider").fill("0")
-    await bob.until("players.some((one) => one.muted)")
-    await bob.page.goto(f"http://hearth.test:{server.port}/voice-check")
-    verdict = bob.page.locator("[data-verdict]")
-    await expect(verdict).to_contain_text("You can listen here, but not speak.")
-    # The browser itself reports that the page is not secure.
-    assert ann.faults == [fault for fault in bob.faults if "Opener-Policy" not in fault] == []

@@ -208,11 +208,9 @@ async def test_a_direct_call_switches_to_the_server_without_gaps(
     ids = [(await clients(name).get("/users/@me")).body["id"] for name in ("bob", "cat")]
     group = (await clients("ann").post("/users/@me/channels", {"recipients": ids})).body["id"]
     allowed: dict[str, Any] = {"permissions": ["microphone", "camera"]}
-    ann = await Speaker.come(browser, server, "ann", 440, **allowed)
+    ann = await Speaker.come(browser, server, "ann", 440, path=f"/channels/@me/{group}", **allowed)
     bob = await Speaker.come(browser, server, "bob", 880, **allowed)
     await choose(bob, on=True)
-    await ann.page.goto(f"{server.url}/channels/@me/{group}")
-    await ann.connected()
     await ann.page.get_by_role("button", name="Call", exact=True).click()
     await bob.page.get_by_role("alertdialog").get_by_role("button", name="Answer").click()
     await bob.is_in()

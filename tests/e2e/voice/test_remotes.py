@@ -9,7 +9,7 @@ import pytest
 from playwright.async_api import Browser, expect
 
 from tests.support.companion import build_companion, open_desktop
-from tests.support.e2e.browser import CHROMIUM, CHROMIUM_ARGS, WebUser
+from tests.support.e2e.browser import CHROMIUM, LOW_CPU_ARGS, WebUser
 from tests.support.e2e.calls import Speaker, set_mode, shared_code
 from tests.support.harness import Client, Server, reserve_port
 
@@ -50,7 +50,7 @@ async def test_a_phone_is_a_talk_button(
     server: Server, browser: Browser, clients: Callable[[str], Client]
 ) -> None:
     ann = await Speaker.come(browser, server, "ann", 440)
-    bob = await Speaker.come(browser, server, "bob", 880)
+    bob = await Speaker.come(browser, server, "bob", 0)
     context = await browser.new_context(
         viewport={"width": 390, "height": 800}, has_touch=True, service_workers="block"
     )
@@ -129,7 +129,7 @@ async def test_a_minimized_browser_talks_by_a_global_key_in_an_encrypted_call(
         await browser.browser_type.launch(
             executable_path=CHROMIUM,
             headless=False,
-            args=[arg for arg in CHROMIUM_ARGS if not arg.startswith("--headless")],
+            args=[arg for arg in LOW_CPU_ARGS if not arg.startswith("--headless")],
             ignore_default_args=THROTTLING_SWITCHES,
             env=desktop.env,
         ) as windowed,

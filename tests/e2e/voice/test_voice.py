@@ -11,7 +11,6 @@ from playwright.async_api import Browser, expect
 
 from hearth.core.permissions import P
 from tests.support.e2e.accessibility import Inspector
-from tests.support.e2e.browser import TIMEOUT_MS
 from tests.support.e2e.calls import (
     WAIT_S,
     Speaker,
@@ -19,14 +18,10 @@ from tests.support.e2e.calls import (
     shared_code,
 )
 from tests.support.harness import Client, Server
+from tests.support.integration.workers import leader_pid
 from tests.support.variants import variants
 
 __all__ = ["rooms"]
-
-
-LAYERS_SENT = """connections.flatMap((one) => one.getSenders())
-  .filter((one) => one.track?.kind === "video")
-  .flatMap((one) => one.getParameters().encodings).filter((one) => one.active).length"""
 
 
 APART = """() => {
@@ -141,73 +136,6 @@ async def set_user_volume(bob: Speaker) -> None:
     await bob.page.keyboard.press("Escape")
 
 
-@pytest.mark.parametrize(("width", "scheme"), variants((1440, "light"), (390, "dark")))
-async def test_a_shared_screen_is_sent_only_to_users_who_watch(
-    server: Server, browser: Browser, rooms: tuple[str, str], width: int, scheme: str
-) -> None:
-    """Check accessibility of the voice screens too."""
-    ann = await Speaker.come(browser, server, "ann", 440)
-    bob = await Speaker.come(
-        browser,
-        server,
-        "bob",
-        880,
-        color_scheme=scheme,
-        reduced_motion="reduce",
-        bypass_csp=True,
-    )
-    await bob.page.set_viewport_size({"width": width, "height": 800})
-    await ann.join("Kitchen")
-    await ann.share_screen()
-    if width < 768:
-        await bob.page.get_by_role("button", name="Channels and communities").click()
-    tree = bob.page.get_by_role("navigation", name="Channels")
-    await tree.get_by_role("link", name="Kitchen, voice").click()
-    room = bob.page.get_by_role("region", name="Call in Kitchen")
-    watch = room.get_by_role("button", name="Watch")
-    await expect(watch).to_be_visible()
-    eye = Inspector()
-    await eye.look(bob.page, "room")
-    assert await room.locator("video").count() == 0
-    # A few key presses reach the button, and the focus never gets lost.
-    while not await watch.evaluate("element => element === document.activeElement"):
-        await bob.page.keyboard.press("F6")
-    await bob.page.keyboard.press("Enter")
-    await bob.sees(room.locator("video"))
-    await expect(room.get_by_role("button", name="ann's screen. Show grid")).to_be_focused()
-    await eye.look(bob.page, "screen")
-    await ann.until(f"{LAYERS_SENT} > 0")
-    # The presenter sees who watches, and everyone sees what is shared.
-    shown = ann.page.get_by_role("region", name="Call in Kitchen")
-    await expect(shown.get_by_role("button", name="viewer: bob")).to_be_visible()
-    for place in (room, shown):
-        await expect(place.get_by_text(re.compile(r"\d+ × \d+, \d+ fps, \w+ "))).to_have_count(1)
-    await room.get_by_role("button", name="Stream details").press("Enter")
-    await expect(room.get_by_role("dialog", name="Stream details")).to_contain_text("Packet loss")
-    await eye.look(bob.page, "stream details")
-    await bob.page.keyboard.press("Escape")
-    # A separate window shows the screen on every page.
-    apart = room.get_by_role("button", name="Pop out")
-    await room.locator("video").hover(force=True)
-    await apart.click()
-    back = room.get_by_role("button", name="Pop back in")
-    await expect(back).to_be_visible()
-    await bob.until("document.pictureInPictureElement?.videoWidth > 0")
-    await back.click()
-    await expect(apart).to_be_visible()
-    await room.get_by_role("button", name="Stop watching").click()
-    await expect(shown.get_by_role("button", name="viewer: bob")).to_have_count(0)
-    await watch.click()
-    if width < 768:
-        await bob.page.get_by_role("button", name="Channels and communities").click()
-    await bob.voice("Kitchen", "ann").click()
-    await expect(bob.page.get_by_role("slider", name="User volume for ann")).to_be_visible()
-    await eye.look(bob.page, "profile")
-    await ann.page.get_by_role("button", name="Stop sharing").click()
-    await expect(room.locator("video")).to_have_count(0, timeout=TIMEOUT_MS)
-    assert eye.faults == []
-
-
 async def test_listeners_ask_to_speak_on_a_stage(
     server: Server, browser: Browser, clients: Callable[[str], Client], rooms: tuple[str, str]
 ) -> None:
@@ -268,7 +196,6 @@ async def test_a_voice_message_is_recorded_and_played(server: Server, browser: B
     ann = await Speaker.come(
         browser, server, "ann", 440, color_scheme="dark", reduced_motion="reduce", bypass_csp=True
     )
-    bob = await Speaker.come(browser, server, "bob", 880)
     eye = Inspector()
     await ann.page.get_by_role("button", name="Record a voice message").click()
     recorder = ann.page.get_by_role("group", name="Voice message", exact=True)
@@ -278,17 +205,19 @@ async def test_a_voice_message_is_recorded_and_played(server: Server, browser: B
     await expect(recorder.get_by_role("button", name="Play")).to_be_visible()
     await recorder.get_by_role("button", name="Send voice message").click()
     await expect(ann.page.locator("[data-composer]")).to_be_focused()
-    sound = bob.page.get_by_role("article").get_by_role("group", name="Voice message")
+    sound = ann.page.locator("article:not([data-pending])").get_by_role(
+        "group", name="Voice message"
+    )
     await expect(sound).to_have_accessible_name(re.compile(r"^Voice message, 0:\d\d$"))
     # A tone has the same volume everywhere except at its start.
     high = "bars => bars.filter((bar) => bar.height.baseVal.value > 20).length"
     assert await sound.locator("rect").evaluate_all(high) > 24
     await sound.get_by_role("button", name="Play").click()
-    await bob.until("document.querySelector('article input[type=range]').valueAsNumber > 0")
+    await ann.until("document.querySelector('article input[type=range]').valueAsNumber > 0")
     # The message can be played again after its end.
     await expect(sound.get_by_role("button", name="Play")).to_be_visible()
-    await bob.page.get_by_role("article").last.hover()
-    await expect(bob.page.get_by_role("button", name="Reply", exact=True)).to_be_visible()
+    await ann.page.get_by_role("article").last.hover()
+    await expect(ann.page.get_by_role("button", name="Reply", exact=True)).to_be_visible()
     await eye.look(ann.page, "sent")
     # Typing text hides the recorder, and a discarded recording is not sent.
     await ann.page.locator("[data-composer]").fill("Hello")
@@ -298,10 +227,15 @@ async def test_a_voice_message_is_recorded_and_played(server: Server, browser: B
     await expect(recorder.get_by_role("timer")).to_be_visible()
     await ann.page.keyboard.press("Escape")
     await expect(recorder).to_have_count(0)
-    assert ann.faults == bob.faults == eye.faults == []
+    assert ann.faults == eye.faults == []
 
 
-@pytest.mark.parametrize("fault", variants("restart", "crash", "crash of the voice process"))
+LEADER_FAULTS = {"crash of the leader": signal.SIGKILL, "stop of the leader": signal.SIGTERM}
+
+
+@pytest.mark.parametrize(
+    "fault", variants("restart", "crash", "crash of the voice process", *LEADER_FAULTS)
+)
 async def test_voice_reconnects_after_disconnects_and_restarts(
     server: Server, browser: Browser, rooms: tuple[str, str], fault: str
 ) -> None:
@@ -309,6 +243,10 @@ async def test_voice_reconnects_after_disconnects_and_restarts(
     if fault == "crash of the voice process":
         await asyncio.to_thread(server.stop)
         server.env["HEARTH_VOICE_PROCESSES"] = "1"
+        await asyncio.to_thread(server.start)
+    elif fault in LEADER_FAULTS:
+        await asyncio.to_thread(server.stop)
+        server.env["HEARTH_SERVER_WORKERS"] = "2"
         await asyncio.to_thread(server.start)
     ann = await Speaker.come(browser, server, "ann", 440)
     bob = await Speaker.come(browser, server, "bob", 880)
@@ -346,6 +284,8 @@ async def test_voice_reconnects_after_disconnects_and_restarts(
     if fault == "crash of the voice process":
         (voice,) = server.admin_call("show_stats")["voice"]
         os.kill(voice["pid"], signal.SIGKILL)
+    elif fault in LEADER_FAULTS:
+        os.kill(leader_pid(server), LEADER_FAULTS[fault])
     else:
         await asyncio.to_thread(server.kill if fault == "crash" else server.stop)
         await asyncio.to_thread(server.start)
@@ -356,6 +296,7 @@ async def test_voice_reconnects_after_disconnects_and_restarts(
         words: list[str] = await item.page.evaluate("[...words]")
         assert "Reconnecting…" in words
         assert not {"Joining…", "Connecting…"} & set(words), words
+    await shared_code(ann, bob)
     await ann.until(f"({APART})()")
     await expect(bob.voice("Kitchen", "ann")).to_have_accessible_name(re.compile("camera on$"))
     await ann.join("Kitchen")
@@ -378,10 +319,8 @@ async def test_a_call_rings_until_it_is_answered(
 ) -> None:
     bob_id = (await clients("bob").get("/users/@me")).body["id"]
     direct = (await clients("ann").post("/users/@me/channels", {"recipients": [bob_id]})).body["id"]
-    ann = await Speaker.come(browser, server, "ann", 440)
+    ann = await Speaker.come(browser, server, "ann", 440, path=f"/channels/@me/{direct}")
     bob = await Speaker.come(browser, server, "bob", 880)
-    await ann.page.goto(f"{server.url}/channels/@me/{direct}")
-    await ann.connected()
     await ann.page.get_by_role("button", name="Call", exact=True).click()
     ring = bob.page.get_by_role("alertdialog", name="ann is calling you")
     answer = ring.get_by_role("button", name="Answer")

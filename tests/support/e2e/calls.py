@@ -64,10 +64,11 @@ MEDIA = """hertz => {
   const real = devices.getUserMedia?.bind(devices);
   const screen = devices.getDisplayMedia?.bind(devices);
   devices.getDisplayMedia = (wanted) => screen(cheap(wanted, 3));
+  // Each audio context wakes two threads every 10 ms, so the tone shares the analysers' context.
   devices.getUserMedia = async (wanted) => {
     if (!wanted.audio) return real(cheap(wanted, 8));
     if (!hertz) throw new DOMException('no', 'NotAllowedError');
-    const context = new AudioContext();
+    const context = window.ears ??= new AudioContext();
     const tone = new OscillatorNode(context, { frequency: hertz });
     const out = context.createMediaStreamDestination();
     window.loud = new GainNode(context);
@@ -165,12 +166,11 @@ class Speaker(WebUser):
         trouble: str = "",
         **context: Any,
     ) -> "Speaker":
-        """Open the guild as a user. `trouble` is a JavaScript function that changes
-        the browser.
-        """
+        """Open the guild, or `path`. `trouble` is a JavaScript function that changes the page."""
         script = f"({MEDIA})({hertz});" + (f"({trouble})();" if trouble else "")
         created = await cls.open(browser, server, name, script, **context)
-        await created.go("Den")
+        if "path" not in context:
+            await created.go("Den")
         return created
 
     async def join(self, channel: str) -> None:
