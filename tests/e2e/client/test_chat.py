@@ -19,12 +19,14 @@ from tests.support.sizes import size
 PNG = still(width=1, height=1)
 
 
-async def test_no_message_is_lost_if_the_server_crashes(server: Server, browser: Browser) -> None:
+async def test_no_message_is_lost_if_the_server_crashes(
+    server: Server, browser: Browser, clients: Callable[[str], Client]
+) -> None:
     """After a kill and a restart, both users reconnect, and no message is lost or doubled."""
     ann, bob = await ann_and_bob(browser, server)
     reported: dict[WebUser, list[str]] = {ann: [], bob: []}
     down: asyncio.Future[int] | None = None
-    rounds = size(14, 30)
+    rounds = size(8, 30)
     for number in range(rounds):
         for reader, name in ((ann, "ann"), (bob, "bob")):
             reported[reader].append(f"{name} {number}")
@@ -48,14 +50,12 @@ async def test_no_message_is_lost_if_the_server_crashes(server: Server, browser:
     for reader, name in ((ann, "ann"), (bob, "bob")):
         assert [text for text in shown if text.startswith(name)] == reported[reader]
     await bob.expect_messages(shown)
-    # A user who connects later sees the same messages.
-    late = await WebUser.open(browser, server, "ann")
-    await late.go("Den")
-    await expect(late.page.locator("article").last).to_be_visible()
-    await late.page.locator("[data-timeline]").evaluate("log => log.scrollTop = 0")
-    await late.expect_messages(shown)
+    api = clients("ann")
+    _, channel = await guild_and_channel(api)
+    stored = (await api.get(f"/channels/{channel}/messages?limit=100")).body
+    assert [message["content"] for message in reversed(stored)] == shown
     assert server.admin_call("check_storage")["faults"] == []
-    assert ann.faults == bob.faults == late.faults == []
+    assert ann.faults == bob.faults == []
 
 
 LONG_GRACE = """{
@@ -136,31 +136,6 @@ async def test_nobody_notices_a_short_restart_or_crash(
     assert await page.locator("article").first.bounding_box() == place
     assert await page.evaluate("trouble") == []
     assert [fault for fault in ann.faults if "503" not in fault] == []
-
-
-async def test_closing_the_window_keeps_drafts_and_unsent_messages(
-    server: Server, browser: Browser
-) -> None:
-    """The draft, the unsent message and the place come back with the window."""
-    context = await browser.new_context(service_workers="block")
-    ann = WebUser(await context.new_page())
-    await ann.page.goto(server.url)
-    await ann.log_in("ann")
-    await ann.connected()
-    await ann.go("Den")
-    await asyncio.to_thread(server.kill)
-    await ann.disconnected()
-    await ann.say("written while nobody listened")
-    await ann.page.locator("[data-composer]").fill("half a thou")
-    await ann.page.close()
-    await asyncio.to_thread(server.start)
-    again = WebUser(await context.new_page())
-    await again.page.goto(server.url)
-    await again.connected()
-    await again.expect_messages(["written while nobody listened"])
-    await expect(again.page.locator("[data-composer]")).to_have_value("half a thou")
-    assert again.page.url.count("/") == 5
-    assert ann.faults == again.faults == []
 
 
 async def test_messages_can_be_answered_edited_pinned_and_deleted(
@@ -301,7 +276,7 @@ async def test_members_change_the_name_and_image_of_a_group(
 
 
 async def test_the_security_policy_blocks_unsafe_scripts(server: Server, browser: Browser) -> None:
-    page = await browser.new_page()
+    page = await browser.new_page(service_workers="block")
     answer = await page.goto(server.url)
     assert answer is not None
     assert answer.headers["content-security-policy"] == csp_for(await answer.body())

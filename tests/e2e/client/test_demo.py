@@ -10,7 +10,7 @@ from playwright.async_api import expect
 
 from tests.demo.content import COMMUNITY, MEMBER
 from tests.support.e2e.accessibility import Inspector
-from tests.support.e2e.browser import WebUser
+from tests.support.e2e.browser import WebUser, navigate
 from tests.support.harness import STOP_TIMEOUT_S, reserve_port
 
 RAW_MARKUP = re.compile(r"<[@#:]|<t:|\d{17}|\*\*|:warning:|\]\(")
@@ -41,7 +41,9 @@ def demo_url(tmp_path_factory, monkeypatch):
 
 
 async def test_the_demo_shows_no_raw_markup(browser, demo_url):
-    context = await browser.new_context(bypass_csp=True, service_workers="block")
+    context = await browser.new_context(
+        bypass_csp=True, service_workers="block", reduced_motion="reduce"
+    )
     member, inspector = WebUser(page := await context.new_page()), Inspector()
     await page.goto(f"{demo_url}/login")
     await member.log_in(MEMBER)
@@ -51,7 +53,7 @@ async def test_the_demo_shows_no_raw_markup(browser, demo_url):
     await inspector.look(page, "channel list")
     await page.set_viewport_size({"width": 390, "height": 844})
     for path, text in zip(paths, LAST_TEXTS.values(), strict=True):
-        await page.goto(demo_url + path)
+        await navigate(page, path)
         await expect(page.locator("main")).to_contain_text(text)
         await expect(page.locator("main")).not_to_contain_text(RAW_MARKUP)
         await inspector.look(page, text)

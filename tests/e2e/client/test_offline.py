@@ -14,7 +14,7 @@ import pytest
 from playwright.async_api import Browser, BrowserContext, Error, Page, expect
 
 from hearth.actions.users.auth.sessions import session_id_hash
-from tests.support.e2e.browser import CHROMIUM, CHROMIUM_ARGS, WebUser
+from tests.support.e2e.browser import CHROMIUM, HEADLESS_SHELL, LOW_CPU_ARGS, WebUser, navigate
 from tests.support.e2e.offline import KEPT, READY
 from tests.support.harness import PASSWORD, Client, Server, poll_until
 from tests.support.samples.images import data_uri, still
@@ -22,9 +22,9 @@ from tests.support.samples.images import data_uri, still
 Clients = Callable[[str], Client]
 
 
-async def _open(browser: Browser, server: Server, name: str) -> WebUser:
+async def _open(browser: Browser, server: Server, name: str, path: str = "") -> WebUser:
     """Return a user whose service worker is ready."""
-    reader = await WebUser.open(browser, server, name, service_workers="allow")
+    reader = await WebUser.open(browser, server, name, path=path, service_workers="allow")
     await reader.page.evaluate(READY)
     return reader
 
@@ -43,8 +43,9 @@ CACHED_LANGUAGES = """async () => {
 }"""
 
 RUSSIAN_WORKER = """async () => {
+  const pause = (done) => setTimeout(done, 100);
   while (!navigator.serviceWorker.controller?.scriptURL.endsWith("?ru")) {
-    await new Promise(requestAnimationFrame);
+    await new Promise(pause);
   }
 }"""
 
@@ -79,6 +80,7 @@ async def test_the_client_opens_without_a_server(server: Server, browser: Browse
 
 
 KNOWN = """async ([text, wanted]) => {
+  const pause = (done) => setTimeout(done, 100);
   const known = async () => {
     const opened = await new Promise((done, fail) => {
       const asked = indexedDB.open("hearth-known");
@@ -93,7 +95,7 @@ KNOWN = """async ([text, wanted]) => {
       opened.close();
     }
   };
-  while (await known() !== wanted) await new Promise(requestAnimationFrame);
+  while (await known() !== wanted) await new Promise(pause);
 }"""
 """Wait until the browser's copy contains a text, or no longer."""
 
@@ -108,9 +110,8 @@ async def test_the_copy_follows_retention_rules(
         sent = await ann.post(f"/channels/{general}/messages", {"content": text})
     await ann.put(f"/channels/{general}/pins/{sent.body['id']}", {})
     await ann.put(f"/guilds/{guild}/retention", {"message_days": 2, "file_days": None})
-    reader = await _open(browser, server, "ann")
+    reader = await _open(browser, server, "ann", f"/channels/{guild}/{general}")
     page = reader.page
-    await page.goto(f"{server.url}/channels/{guild}/{general}")
     for text in ("fleeting", "message_days"):
         await page.evaluate(KNOWN, [text, True])
     await asyncio.to_thread(server.stop)
@@ -122,7 +123,38 @@ async def test_the_copy_follows_retention_rules(
     await asyncio.to_thread(server.start)
 
 
-async def test_the_last_channels_are_readable_without_a_server(
+GONE = """async () => {
+  const pause = (done) => setTimeout(done, 100);
+  while (await caches.has("hearth.pictures")) await new Promise(pause);
+}"""
+"""Wait until the browser has deleted the kept images."""
+
+
+async def _add_images(ann: Client, bob: Client, guild: str, channel: str) -> None:
+    assert (await bob.patch("/users/@me", {"avatar": data_uri(still())})).status == 200
+    assert (await ann.patch(f"/guilds/{guild}", {"icon": data_uri(still())})).status == 200
+    form = aiohttp.FormData()
+    form.add_field("files[0]", still(width=400, height=300), filename="kiln.png")
+    await bob.call("POST", f"/channels/{channel}/messages", data=form)
+
+
+async def _shows_images(page: Page) -> None:
+    """Check an avatar, an icon, and the image of a message in both sizes."""
+    row = page.get_by_role("article").filter(has=page.get_by_role("img", name="kiln.png"))
+    rail = page.get_by_role("navigation", name="Communities")
+    for image in (
+        row.get_by_role("img", name="kiln.png"),
+        page.get_by_role("article").locator("img[src^='/cdn/avatars/']").first,
+        rail.locator("img[src^='/cdn/icons/']"),
+    ):
+        await expect(image).not_to_have_js_property("naturalWidth", 0)
+    await row.get_by_role("link", name="Open kiln.png").click()
+    large = page.get_by_role("dialog").get_by_role("img", name="kiln.png")
+    await expect(large).not_to_have_js_property("naturalWidth", 0)
+    await page.keyboard.press("Escape")
+
+
+async def test_the_last_channels_and_their_images_are_readable_without_a_server(
     server: Server, browser: Browser, clients: Clients
 ) -> None:
     """Messages that were deleted meanwhile disappear with the first answer of the server."""
@@ -137,15 +169,17 @@ async def test_the_last_channels_are_readable_without_a_server(
     ]
     reactors = f"/channels/{kiln}/messages/{sent[2]}/reactions/🔥"
     await bob.put(f"{reactors}/@me", {})
+    await _add_images(clients("ann"), bob, guild, kiln)
     reader = await _open(browser, server, "ann")
     page = reader.page
     for channel, text in ((kiln, "cone 6"), (general, "a secret")):
-        await page.goto(f"{server.url}/channels/{guild}/{channel}")
+        await navigate(page, f"/channels/{guild}/{channel}")
         await expect(page.get_by_text(text, exact=True)).to_be_visible()
         await page.evaluate(KNOWN, [text, True])
-    await asyncio.to_thread(server.stop)
+        await page.evaluate(KEPT, 3)
+    devtools = await page.context.new_cdp_session(page)
     await page.goto("about:blank")
-    await asyncio.to_thread(server.start)
+    await devtools.send("Network.clearBrowserCache")
     assert (await bob.delete(f"/channels/{general}/messages/{sent[1]}")).status == 204
     await asyncio.to_thread(server.stop)
     await page.goto(f"{server.url}/channels/{guild}/{general}")
@@ -153,6 +187,7 @@ async def test_the_last_channels_are_readable_without_a_server(
     await expect(page.get_by_text("You've been offline since")).to_be_visible()
     await page.get_by_role("link", name="kiln").click()
     await reader.expect_messages(["cone 6"])
+    await _shows_images(page)
     # A reaction waits for the server, across a reload.
     reaction = page.get_by_role("article").locator("[aria-pressed]")
     await reaction.click()
@@ -185,52 +220,6 @@ async def test_the_last_channels_are_readable_without_a_server(
       const names = async () => (await indexedDB.databases()).map((one) => one.name);
       while ((await names()).includes("hearth-known")) await new Promise(requestAnimationFrame);
     }""")
-    assert reader.faults == []
-
-
-GONE = """async () => {
-  while (await caches.has("hearth.pictures")) await new Promise(requestAnimationFrame);
-}"""
-"""Wait until the browser has deleted the kept images."""
-
-
-async def test_images_are_shown_without_a_server(
-    server: Server, browser: Browser, clients: Clients
-) -> None:
-    """Avatars, icons and images in messages stay until the user logs out."""
-    ann, bob = clients("ann"), clients("bob")
-    guild = (await ann.get("/users/@me/guilds")).body[0]["id"]
-    general = (await ann.get(f"/guilds/{guild}")).body["system_channel_id"]
-    assert (await bob.patch("/users/@me", {"avatar": data_uri(still())})).status == 200
-    assert (await ann.patch(f"/guilds/{guild}", {"icon": data_uri(still())})).status == 200
-    form = aiohttp.FormData()
-    form.add_field("files[0]", still(width=400, height=300), filename="kiln.png")
-    await bob.call("POST", f"/channels/{general}/messages", data=form)
-    reader = await _open(browser, server, "ann")
-    page = reader.page
-    await reader.go("Den")
-    await page.evaluate(KEPT, 3)
-    await asyncio.to_thread(server.stop)
-    devtools = await page.context.new_cdp_session(page)
-    await devtools.send("Network.clearBrowserCache")
-    await page.reload()
-    await expect(page.get_by_text("You've been offline since")).to_be_visible()
-    row = page.get_by_role("article").filter(has=page.get_by_role("img", name="kiln.png"))
-    rail = page.get_by_role("navigation", name="Communities")
-    for image in (
-        row.get_by_role("img", name="kiln.png"),
-        row.locator("img[src^='/cdn/avatars/']"),
-        rail.locator("img[src^='/cdn/icons/']"),
-    ):
-        await expect(image).not_to_have_js_property("naturalWidth", 0)
-    await row.get_by_role("link", name="Open kiln.png").click()
-    large = page.get_by_role("dialog").get_by_role("img", name="kiln.png")
-    await expect(large).not_to_have_js_property("naturalWidth", 0)
-    await page.keyboard.press("Escape")
-    await asyncio.to_thread(server.start)
-    await reader.connected()
-    await page.get_by_role("button", name="Settings").click()
-    await reader.log_out()
     await page.evaluate(GONE)
     assert reader.faults == []
 
@@ -244,6 +233,7 @@ ATTACH = """(input, names) => {
 """Attach files of 90 MB."""
 
 FILES = """async (names) => {
+  const pause = (done) => setTimeout(done, 100);
   const opened = await new Promise((done) => {
     const asked = indexedDB.open("hearth-files");
     asked.onsuccess = () => done(asked.result);
@@ -252,7 +242,7 @@ FILES = """async (names) => {
     const found = opened.transaction("files").objectStore("files").getAll();
     found.onsuccess = () => done(found.result.map((one) => one.name).sort().join());
   });
-  while (await kept() !== names) await new Promise(requestAnimationFrame);
+  while (await kept() !== names) await new Promise(pause);
 }"""
 """Wait until the browser keeps exactly these files."""
 
@@ -333,9 +323,8 @@ async def test_users_learn_what_they_lost_while_away(
     users = {"recipients": [me, (await clients("cat").get("/users/@me")).body["id"]]}
     group = (await bob.post("/users/@me/channels", users)).body["id"]
     assert (await bob.patch(f"/channels/{group}", {"name": "Glaze"})).status == 200
-    reader = await _open(browser, server, "ann")
+    reader = await _open(browser, server, "ann", f"/channels/{guild}/{channel}")
     page = reader.page
-    await page.goto(f"{server.url}/channels/{guild}/{channel}")
     await page.evaluate(KNOWN, ["Glaze", True])
     await page.goto("about:blank")
     assert (await bob.delete(f"/guilds/{guild}/members/{me}")).status == 204
@@ -382,7 +371,7 @@ async def test_texts_leave_a_browser_whose_session_somebody_ended(
 async def test_unsent_messages_survive_a_restart_of_the_browser(
     server: Server, browser: Browser, clients: Clients, tmp_path: Path
 ) -> None:
-    """A message with a file and a later one arrive once and in order."""
+    """A message with a file and a later one arrive once and in order. The draft returns too."""
     ann = clients("ann")
     guild = (await ann.get("/users/@me/guilds")).body[0]["id"]
     general = (await ann.get(f"/guilds/{guild}")).body["system_channel_id"]
@@ -390,7 +379,10 @@ async def test_unsent_messages_survive_a_restart_of_the_browser(
 
     async def launch() -> BrowserContext:
         return await browser.browser_type.launch_persistent_context(
-            tmp_path / "profile", executable_path=CHROMIUM, args=CHROMIUM_ARGS
+            tmp_path / "profile",
+            executable_path=HEADLESS_SHELL if HEADLESS_SHELL.exists() else CHROMIUM,
+            args=LOW_CPU_ARGS,
+            reduced_motion="reduce",
         )
 
     first = await launch()
@@ -407,12 +399,15 @@ async def test_unsent_messages_survive_a_restart_of_the_browser(
     await reader.say("with a file")
     await reader.say("after it")
     await expect(reader.page.locator("[data-pending]")).to_have_count(2)
+    await reader.page.locator("[data-composer]").fill("half a thou")
+    await reader.page.close()
     await first.close()
     await asyncio.to_thread(server.start)
     second = await launch()
     reader = WebUser(await second.new_page())
-    await reader.page.goto(place)
+    await reader.page.goto(server.url)
     await reader.expect_messages(["with a file", "after it"])
+    await expect(reader.page.locator("[data-composer]")).to_have_value("half a thou")
     await expect(reader.page.get_by_role("link", name="Download notes.txt")).to_be_visible()
     posted = (await ann.get(f"/channels/{general}/messages")).body
     assert [message["content"] for message in posted] == ["after it", "with a file"]

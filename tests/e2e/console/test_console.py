@@ -11,13 +11,16 @@ from playwright.async_api import Browser, Locator, Page, expect
 from hearth.core.users.auth.totp import PERIOD_S, code_at
 from tests.support.actions.accounts import BASE32, SECRET
 from tests.support.e2e.accessibility import Inspector
-from tests.support.e2e.browser import WebUser, wait_for_history
+from tests.support.e2e.browser import WebUser, navigate, wait_for_history
 from tests.support.e2e.console_data import LONG_NAME, seed_console
 from tests.support.e2e.setup_page import visit
 from tests.support.harness import PASSWORD, Client, Server
 from tests.support.variants import variants
 
 TOO_WIDE = "main => main.scrollWidth > main.clientWidth"
+STRUCTURE = """dialog => [...dialog.querySelectorAll('*')]
+  .map((element) => [element.localName, ...element.classList, ...element.getAttributeNames()])
+  .join()"""
 
 
 class ConsoleInspector(Inspector):
@@ -27,6 +30,7 @@ class ConsoleInspector(Inspector):
         super().__init__()
         self.page = page
         self.main = page.get_by_role("main")
+        self._checked_dialogs: set[str] = set()
 
     async def check(self, name: str) -> None:
         """Check the screen once everything on it has loaded."""
@@ -80,7 +84,11 @@ class ConsoleInspector(Inspector):
         title = await dialog.get_by_role("heading").inner_text()
         for label, text in (fields or {}).items():
             await dialog.get_by_label(label).fill(text)
-        await self.check(f"dialog {action}")
+        # Most confirmations differ only in their words.
+        structure = await dialog.evaluate(STRUCTURE)
+        if fields or structure not in self._checked_dialogs:
+            self._checked_dialogs.add(structure)
+            await self.check(f"dialog {action}")
         await self.press(action, dialog)
         await expect(self.page.get_by_role("dialog", name=title)).to_have_count(0)
         await wait_for_history(self.page)
@@ -119,27 +127,15 @@ class ConsoleInspector(Inspector):
 
 
 async def enter(
-    browser: Browser, server: Server, width: int, scheme: str
+    browser: Browser, server: Server, width: int, scheme: str, page: str = "overview"
 ) -> tuple[WebUser, ConsoleInspector]:
     """Open the console as ann."""
     size = {"width": width, "height": 844}
     ann = await WebUser.open(
-        browser, server, "ann", path="/console/overview", viewport=size, color_scheme=scheme
+        browser, server, "ann", path=f"/console/{page}", viewport=size, color_scheme=scheme
     )
     await expect(ann.page.get_by_role("heading", level=1)).to_be_visible()
     return ann, ConsoleInspector(ann.page)
-
-
-@pytest.mark.parametrize(
-    ("width", "scheme"), variants((1440, "dark"), (390, "light"), (1024, "light"))
-)
-async def test_every_page_opens_by_keyboard_without_a_violation(
-    browser: Browser, server: Server, clients: Callable[[str], Client], width: int, scheme: str
-) -> None:
-    await seed_console(server, clients)
-    ann, tour = await enter(browser, server, width, scheme)
-    await tour.walk()
-    assert tour.faults + ann.faults == []
 
 
 @pytest.mark.parametrize(("width", "scheme"), variants((1440, "light"), (390, "dark")))
@@ -244,15 +240,19 @@ async def test_an_operator_manages_users_and_communities(
     assert tour.faults + [fault for fault in ann.faults if "status of 40" not in fault] == []
 
 
-@pytest.mark.parametrize(("width", "scheme"), variants((1024, "light"), (390, "dark")))
-async def test_operator_links_obstacles_bots_and_private_messages(
+@pytest.mark.parametrize(
+    ("width", "scheme"), variants((1440, "dark"), (390, "light"), (1024, "light"))
+)
+async def test_every_page_operator_links_obstacles_bots_and_private_messages(
     browser: Browser, server: Server, clients: Callable[[str], Client], width: int, scheme: str
 ) -> None:
     await seed_console(server, clients)
     ann, tour = await enter(browser, server, width, scheme)
     page, dialog = ann.page, ann.page.get_by_role("dialog")
+    await tour.walk()
+    assert tour.faults + ann.faults == []
+
     await tour.go("People")
-    await tour.check("people")
     await tour.open("ann")
     await tour.press("Delete account")
     await expect(dialog.get_by_role("listitem")).to_contain_text(["Den", "the last one"])
@@ -355,9 +355,8 @@ async def test_forms_say_what_a_choice_means(
 ) -> None:
     server.admin_call("add_operator", {"user": "ann"})
     guild, channel = server.guild("Nest", "ann")
-    ann, tour = await enter(browser, server, 1024, "light")
+    ann, tour = await enter(browser, server, 1024, "light", "settings")
     page, dialog = ann.page, ann.page.get_by_role("dialog")
-    await page.goto(f"{server.url}/console/settings")
     largest = page.get_by_label("Max file size")
     await expect(largest).to_be_visible()
     await page.keyboard.press("Tab")
@@ -380,7 +379,7 @@ async def test_forms_say_what_a_choice_means(
     await tour.go("Operator log")
     await tour.shows("media.file_bytes to 0")
 
-    await page.goto(f"{server.url}/settings/guild/{guild}/overview")
+    await navigate(page, f"/settings/guild/{guild}/overview")
     await page.get_by_label("Description").fill("Our place")
     await page.get_by_label("Welcome channel").select_option(str(channel))
     await page.get_by_role("link", name="Rules").click()

@@ -7,30 +7,26 @@ for it, and the sample data stay.
 import re
 from collections.abc import Callable
 from pathlib import Path
+from shutil import make_archive
 
 import pytest
-from playwright.async_api import Browser, expect
+from playwright.async_api import Browser
 from yarl import URL
 
 from tests.support.e2e.browser import WebUser
-from tests.support.e2e.console import prove
 from tests.support.e2e.console_data import seed_console
 from tests.support.e2e.keyboard import Walker
 from tests.support.harness import Client, Server
 from tests.support.integration.console_restore import back_up
+from tests.support.integration.imports import start_import, wait_for_import
 from tests.support.samples.dce_export import write_export
 
 
-async def import_as_bob(browser: Browser, server: Server, folder: Path) -> None:
+def import_as_bob(server: Server, folder: Path) -> None:
     write_export(folder, messages=4, channels=2, people=2)
     server.admin_call("add_operator", {"user": "bob"})
-    page = (await WebUser.open(browser, server, "bob", path="/console/imports/new/dce")).page
-    await page.get_by_label("Choose a folder").set_input_files(folder)
-    await prove(page)
-    await page.get_by_role("radio", name="All members").check()
-    await page.get_by_role("button", name="Start import").click()
-    await expect(page.get_by_role("heading", name="Import complete")).to_be_visible()
-    await page.close()
+    upload = make_archive(str(server.data / "imports/old"), "zip", folder)
+    wait_for_import(server, start_import(server, Path(upload), "bob"), "done")
 
 
 @pytest.mark.timeout(600)
@@ -39,11 +35,11 @@ async def test_the_keyboard_reaches_every_control_and_dialog(
 ) -> None:
     await seed_console(server, clients)
     await back_up(server, tmp_path / "place")
-    await import_as_bob(browser, server, tmp_path / "old")
+    import_as_bob(server, tmp_path / "old")
     guild = server.admin_call("find_guild", {"guild": "Den"})["id"]
     server.admin_call("add_ban", {"guild": guild, "user": "bob"})
     await clients("bob").post(f"/guilds/{guild}/appeals", {"text": "Sorry"})
-    ann = await WebUser.open(browser, server, "ann", reduced_motion="reduce")
+    ann = await WebUser.open(browser, server, "ann", path="/console/overview")
     walker, known, visited = Walker(ann.page), {"/console/overview"}, set[str]()
     while waiting := sorted(known - visited):
         visited.add(waiting[0])

@@ -1,4 +1,4 @@
-"""Screens that explain themselves: spent operator links, counts of an import, and take-overs."""
+"""Screens that explain themselves: spent operator links and take-overs."""
 
 import json
 import shutil
@@ -10,21 +10,12 @@ from playwright.async_api import Browser, expect
 from hearth.store.backups.swap import LAST_RESULT_FILE, RecoveryPlan, save_plan
 from tests.support.e2e.accessibility import axe_widths
 from tests.support.e2e.browser import WebUser
-from tests.support.e2e.console import console, prove
 from tests.support.e2e.restore import Owner
 from tests.support.e2e.setup_page import visit
 from tests.support.harness import PASSWORD, Server
 from tests.support.integration.backups import entry_of_now
 from tests.support.integration.console_restore import back_up
 from tests.support.integration.maintenance import run_task, wait_for_state
-from tests.support.samples.dce_export import (
-    CATEGORY_ID,
-    channel,
-    id_at,
-    message,
-    user,
-    write_channel,
-)
 from tests.support.variants import variants
 
 
@@ -51,32 +42,6 @@ async def test_a_spent_operator_link_says_so_when_it_opens(
     await late.press("Log in")
     await late.sees("Welcome back")
     assert owner.inspector.faults == late.inspector.faults == []
-
-
-@axe_widths
-async def test_the_counts_of_an_import_say_whom_they_count(
-    server: Server, browser: Browser, tmp_path: Path, axe_width: int
-) -> None:
-    reported = [
-        message(id_at(0), user(1, "ida"), "Hello", mentions=[user(3, "gone")]),
-        message(id_at(1), user(2, "helper", isBot=True, discriminator="0042"), "Beep"),
-        message(id_at(2), user(4, "webhook", isBot=True), "News"),
-    ]
-    write_channel(tmp_path / "old/general.json", channel(CATEGORY_ID + 1, "general"), reported)
-    page = await console(browser, server, "imports/new/dce")
-    owner = Owner(page, axe_width)
-    await page.get_by_label("Choose a folder").set_input_files(tmp_path / "old")
-    await prove(page)
-    await page.get_by_role("radio", name="All members").check()
-    await owner.press("Start import")
-    await owner.sees("Import complete")
-    counted = page.locator("dl > div", has_text="Members and bots")
-    await expect(counted.locator("dd")).to_have_text("2")
-    await owner.look("counts")
-    await owner.press("Manage authors")
-    await owner.sees("0 of 3 claimed. Includes former members, bots and anyone else")
-    await owner.look("authors")
-    assert owner.inspector.faults == []
 
 
 @pytest.mark.parametrize(

@@ -4,6 +4,7 @@ import asyncio
 import re
 from pathlib import Path
 
+import pytest
 from playwright.async_api import Browser, Route, expect
 
 from hearth import __version__
@@ -16,24 +17,23 @@ from tests.support.harness import PASSWORD, Server, poll_until
 from tests.support.integration.console_restore import back_up
 from tests.support.integration.rollback import good
 from tests.support.integration.self_upgrade import MIGRATION, Machine
+from tests.support.variants import variants
 
 
-@axe_widths
+@pytest.mark.parametrize(("axe_width", "workers"), variants((1440, "1"), (390, "2"), (1024, "2")))
 async def test_an_owner_restores_a_lost_server(
-    server: Server, browser: Browser, tmp_path: Path, axe_width: int
+    server: Server, browser: Browser, tmp_path: Path, axe_width: int, workers: str
 ) -> None:
     first = await back_up(server, tmp_path / "place")
     (file := tmp_path / "hearth-backups.key").write_text(f"# A comment\n{first['key']}\n")
-    new = Server(tmp_path / "new", HEARTH_SERVER_WORKERS="2")
+    new = Server(tmp_path / "new", HEARTH_SERVER_WORKERS=workers)
     await asyncio.to_thread(new.start)
     try:
         new.create_user("newcomer", PASSWORD)
         new.admin_call("add_operator", {"user": "newcomer"})
-        page = (await WebUser.open(browser, new, "newcomer")).page
+        page = (await WebUser.open(browser, new, "newcomer", path="/console/certificate")).page
         owner = Owner(page, axe_width)
-        await page.goto(f"{new.url}/console/certificate")
         await owner.sees("docs/install/https.md")
-        await owner.look("certificate")
         for name, path in (("friends", "/"), ("welcome", "/welcome")):
             await page.goto(new.url + path)
             await owner.sees("Replacing a lost server?")

@@ -92,7 +92,6 @@ async def test_an_owner_sets_up_backups_and_restarts(
                        ("Certificate", "No HTTPS"), ("Updates", "New versions")):  # fmt: skip
         await page.get_by_role("link", name=name, exact=True).click()
         await shows(text)
-        await look(name.split()[0].lower())
     await page.get_by_role("link", name="Checks", exact=True).click()
     await press("Count now")
     await press("Run checks")

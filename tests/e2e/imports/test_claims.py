@@ -10,10 +10,12 @@ import pytest
 from playwright.async_api import Browser, Page, expect
 
 from tests.support.e2e.accessibility import AXE, STILL, violations
-from tests.support.e2e.browser import WebUser
+from tests.support.e2e.browser import WebUser, navigate
+from tests.support.e2e.setup_page import visit
 from tests.support.fakes.discord_api import FakeDiscord, fake_discord_thread
 from tests.support.harness import PASSWORD, Server, poll_until, wait_until
 from tests.support.samples.discord_guild import sample
+from tests.support.variants import variants
 
 
 @pytest.fixture
@@ -24,11 +26,13 @@ def discord() -> Iterator[FakeDiscord]:
         yield running
 
 
-@pytest.fixture
-def server(tmp_path: Path, seeded_data: Path, discord: FakeDiscord) -> Iterator[Server]:
-    """A server with two workers, on which users can log in with the fake."""
+@pytest.fixture(params=variants("1", "2"), ids="workers={}".format)
+def server(
+    request: pytest.FixtureRequest, tmp_path: Path, seeded_data: Path, discord: FakeDiscord
+) -> Iterator[Server]:
+    """A server on which users can log in with the fake."""
     settings = discord.settings() | {
-        "HEARTH_SERVER_WORKERS": "2",
+        "HEARTH_SERVER_WORKERS": request.param,
         "HEARTH_IMPORTS_DISCORD_CLIENT_ID": discord.client_id,
         "HEARTH_IMPORTS_DISCORD_CLIENT_SECRET": discord.client_secret,
     }
@@ -54,12 +58,6 @@ async def move(server: Server, discord: FakeDiscord) -> None:
     await poll_until(lambda: state_is("done"))
 
 
-async def visitor(browser: Browser, url: str) -> WebUser:
-    created = WebUser(await (await browser.new_context(service_workers="block")).new_page())
-    await created.page.goto(url)
-    return created
-
-
 async def click(page: Page, name: str, role: str = "button") -> None:
     await page.get_by_role(role, name=name, exact=True).last.click()  # type: ignore[arg-type]
 
@@ -71,41 +69,13 @@ async def look(page: Page, heading: str) -> None:
     assert await violations(page, AXE.read_text()) == [], heading
 
 
-async def test_a_personal_link_leads_through_account_and_claim(
-    server: Server, browser: Browser, discord: FakeDiscord
-) -> None:
-    await move(server, discord)
-    wish = {"guild": "Tea Garden", "author": "dan", "step": "link"}
-    dan = await visitor(browser, "about:blank")
-    page = dan.page
-    await page.route("**/greeting", lambda route: route.abort())
-    await page.goto(server.admin_call("steer_author_as_operator", wish)["url"])
-    await expect(page.get_by_role("heading", name="couldn't be checked")).to_be_visible()
-    await page.unroute("**/greeting")
-    dan.faults.clear()
-    await click(page, "Try again")
-    await expect(page.get_by_role("heading", name="Welcome back, Dan")).to_be_visible()
-    await click(page, "Continue")
-    await expect(page.get_by_label("Username", exact=True)).to_have_value("dan")
-    await page.get_by_label("Password", exact=True).fill(PASSWORD)
-    await page.keyboard.press("Enter")
-    await click(page, "Claim my messages")
-    await click(page, "Open the community")
-    await page.get_by_role("link", name="general").click()
-    mine = page.locator("article", has_text="Tea at five")
-    await expect(mine.get_by_role("button", name="dan", exact=True)).to_be_visible()
-    await expect(mine).not_to_contain_text("Imported")
-    await expect(page.locator("article", has_text="With cake")).to_contain_text("Imported")
-    assert dan.faults == []
-
-
 async def test_every_proof_and_the_page_of_administrators(
     server: Server, browser: Browser, discord: FakeDiscord
 ) -> None:
     await move(server, discord)
-    ann = await WebUser.open(browser, server, "ann")
-    admin, settings = ann.page, f"{server.url}/settings/guild/{discord.guild_id}/imported"
-    await admin.goto(settings)
+    settings = f"/settings/guild/{discord.guild_id}/imported"
+    ann = await WebUser.open(browser, server, "ann", path=settings)
+    admin = ann.page
     await look(admin, "Invite everyone")
     await click(admin, "Create invitation")
     await click(admin, "Post")
@@ -115,7 +85,7 @@ async def test_every_proof_and_the_page_of_administrators(
     (url,) = re.findall(r"http\S+", discord.posted[0][1]["content"])
 
     # A stranger gets a link, which a member could follow too.
-    page = (await visitor(browser, url)).page
+    page = (await visit(browser, url)).page
     await page.get_by_label("Your old username").fill("gus")
     await click(page, "Send my link")
     await expect(page.get_by_role("status").filter(has_text="If you were")).to_be_visible()
@@ -188,7 +158,7 @@ async def test_every_proof_and_the_page_of_administrators(
     await page.get_by_role("textbox").last.fill("cat")
     await click(page, "Delete messages")
     await expect(cake).to_have_count(0)
-    await admin.goto(settings.replace("imported", "audit"))
+    await navigate(admin, settings.replace("imported", "audit"))
     await expect(admin.get_by_text("deleted the messages of an imported author")).to_be_visible()
     assert ann.faults + bob.faults == []
 
@@ -204,6 +174,31 @@ async def test_every_proof_and_the_page_of_administrators(
     await expect(page.locator("article", has_text="Tea at five")).to_have_count(0)
 
 
+async def follow_a_personal_link(browser: Browser, link: str) -> None:
+    """Create an account as dan, and claim his messages."""
+    dan = await visit(browser, "about:blank")
+    page = dan.page
+    await page.route("**/greeting", lambda route: route.abort())
+    await page.goto(link)
+    await expect(page.get_by_role("heading", name="couldn't be checked")).to_be_visible()
+    await page.unroute("**/greeting")
+    dan.faults.clear()
+    await click(page, "Try again")
+    await expect(page.get_by_role("heading", name="Welcome back, Dan")).to_be_visible()
+    await click(page, "Continue")
+    await expect(page.get_by_label("Username", exact=True)).to_have_value("dan")
+    await page.get_by_label("Password", exact=True).fill(PASSWORD)
+    await page.keyboard.press("Enter")
+    await click(page, "Claim my messages")
+    await click(page, "Open the community")
+    await page.get_by_role("link", name="general").click()
+    mine = page.locator("article", has_text="Tea at five")
+    await expect(mine.get_by_role("button", name="dan", exact=True)).to_be_visible()
+    await expect(mine).not_to_contain_text("Imported")
+    await expect(page.locator("article", has_text="With cake")).to_contain_text("Imported")
+    assert dan.faults == []
+
+
 async def test_an_operator_manages_authors_in_the_console(
     server: Server, browser: Browser, discord: FakeDiscord
 ) -> None:
@@ -211,8 +206,10 @@ async def test_an_operator_manages_authors_in_the_console(
     await move(server, discord)
     server.admin_call("add_operator", {"user": "bob"})
     await wait_until(lambda: not server.admin_call("show_stats")["search"]["behind_s"])
-    page = (await WebUser.open(browser, server, "bob", viewport={"width": 390, "height": 800})).page
-    await page.goto(f"{server.url}/console/imports")
+    phone = {"width": 390, "height": 800}
+    page = (
+        await WebUser.open(browser, server, "bob", path="/console/imports", viewport=phone)
+    ).page
     await page.get_by_role("table").get_by_role("link").click()
     await click(page, "Manage authors")
     await expect(page.get_by_role("listitem").filter(has_text="Cat")).to_contain_text("4 messages")
@@ -246,14 +243,13 @@ async def test_an_operator_manages_authors_in_the_console(
     await click(page, "Actions for Dan")
     await click(page, "Create personal link", "menuitem")
     await expect(page.get_by_label("Link", exact=True)).to_have_value(re.compile("#as="))
-    dan = await visitor(browser, await page.get_by_label("Link", exact=True).input_value())
-    await look(dan.page, "Welcome back, Dan")
+    link = await page.get_by_label("Link", exact=True).input_value()
+    await follow_a_personal_link(browser, link)
     await click(page, "Cancel")
 
-    ann = await WebUser.open(browser, server, "ann")
-    await ann.page.goto(f"{server.url}/channels/{discord.guild_id}")
+    ann = await WebUser.open(browser, server, "ann", path=f"/channels/{discord.guild_id}")
     await ann.page.get_by_role("link", name="general").click()
-    await ann.page.locator("article").get_by_role("button", name="Dan").last.click()
+    await ann.page.locator("article").get_by_role("button", name="Cat").last.click()
     await click(ann.page, "This is me")
     await click(ann.page, "Ask an administrator")
     await ann.page.keyboard.press("Enter")
@@ -267,7 +263,7 @@ async def test_an_operator_manages_authors_in_the_console(
     await click(page, "Authors", "link")
     await look(page, "Requests")
     await click(page, "Approve")
-    await look(page, "Assign Dan's old messages to ann?")
+    await look(page, "Assign Cat's old messages to ann?")
     await click(page, "Approve")
     await expect(page.get_by_text("Assigned to ann")).to_be_visible()
 

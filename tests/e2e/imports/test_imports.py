@@ -10,10 +10,10 @@ from playwright.async_api import Browser, Page, Route, expect
 from yarl import URL
 
 from tests.support.e2e.accessibility import Inspector
-from tests.support.e2e.browser import WebUser
+from tests.support.e2e.browser import WebUser, navigate
+from tests.support.e2e.console import console
 from tests.support.fakes.discord_api import fake_discord_thread
 from tests.support.harness import PASSWORD, Server
-from tests.support.integration.imports import start_import, wait_for_import
 from tests.support.samples import dce_export as dce
 from tests.support.samples.dce_export import save_media, write_export
 from tests.support.samples.discord_guild import sample
@@ -38,54 +38,38 @@ def _faults(reader: WebUser) -> list[str]:
     return [fault for fault in reader.faults if "status of 4" not in fault]
 
 
-async def test_an_uploaded_export_becomes_a_community(
-    server: Server, browser: Browser, tmp_path: Path
-) -> None:
-    write_export(tmp_path / "old", messages=4, channels=2, people=2)
-    server.admin_call("add_operator", {"user": "ann"})
-    ann = await WebUser.open(browser, server, "ann")
-    page = ann.page
-    await _press(page, "Add a community")
-    await _press(page, "Import a community")
-    await _press(page, "DiscordChatExporter")
-    await page.get_by_label("Choose a folder").set_input_files(tmp_path / "old")
-    await _prove(page)
-    await page.get_by_role("radio", name="All members").check()
-    await _press(page, "Start import")
-    await _shows(page, "Import complete")
-    await _press(page, "Open Old Home")
-    await expect(page.locator("article").filter(has_text="User ").first).to_be_visible()
-    assert _faults(ann) == []
+def _write_small_export(folder: Path) -> None:
+    """Write three channels with two members, a bot, a webhook and a mention of somebody else."""
+    messages = [
+        dce.message(dce.id_at(0), dce.user(1, "ida"), "Hello", mentions=[dce.user(3, "gone")]),
+        dce.message(dce.id_at(1), dce.user(2, "helper", isBot=True, discriminator="0042"), "Beep"),
+        dce.message(dce.id_at(2), dce.user(4, "webhook", isBot=True), "News"),
+        dce.message(dce.id_at(3), dce.user(5, "joe"), "Welcome"),
+    ]
+    for number, name in enumerate(("general", "bots", "news")):
+        channel = dce.channel(dce.CATEGORY_ID + 1 + number, name)
+        dce.write_channel(folder / f"{name}.json", channel, messages[number::3])
 
 
-async def test_an_operator_erases_an_author_and_the_uploaded_export(
-    server: Server, browser: Browser, tmp_path: Path
-) -> None:
-    write_export(tmp_path / "old", messages=60, channels=2, people=5)
-    server.admin_call("add_operator", {"user": "ann"})
-    ann = await WebUser.open(browser, server, "ann", viewport={"width": 390, "height": 800})
-    page, eye = ann.page, Inspector()
-    await page.goto(f"{server.url}/console/imports/new/dce")
-    await page.get_by_label("Choose a folder").set_input_files(tmp_path / "old")
-    await _prove(page)
-    await page.get_by_role("radio", name="All members").check()
-    await _press(page, "Start import")
+async def _erase_an_author_and_the_upload(server: Server, page: Page, eye: Inspector) -> None:
     await _press(page, "Manage authors")
     await expect(page.get_by_text("“This is me”")).to_be_visible()
+    counts = "0 of 4 claimed. Includes former members, bots and anyone else"
+    await expect(page.get_by_text(counts)).to_be_visible()
     await eye.look(page, "authors")
     # A tip at the edge keeps its width, wherever the previous tip stood.
     tip = page.locator(".tip")
     await tip.evaluate("tip => tip.style.left = '350px'")
-    await page.get_by_role("button", name="Actions for User 1").hover()
+    await page.get_by_role("button", name="Actions for Ida").hover()
     await expect(tip).to_be_visible()
     assert await tip.evaluate("tip => tip.offsetHeight") < 40
-    await _press(page, "Actions for User 1")
+    await _press(page, "Actions for Ida")
     await page.get_by_role("menuitem", name="Delete all messages").press("Enter")
     await expect(page.get_by_role("dialog")).to_contain_text("An uploaded export still has them")
-    await page.get_by_role("dialog").get_by_role("textbox").fill("user1")
+    await page.get_by_role("dialog").get_by_role("textbox").fill("ida")
     await _press(page, "Delete messages")
-    await expect(page.get_by_text("User 1's old messages are being deleted")).to_be_visible()
-    await expect(page.get_by_role("button", name="Actions for User 1")).to_have_count(0)
+    await expect(page.get_by_text("Ida's old messages are being deleted")).to_be_visible()
+    await expect(page.get_by_role("button", name="Actions for Ida")).to_have_count(0)
     await expect(page.locator("li [aria-haspopup]:focus")).to_have_count(1)
     await page.go_back()
     await _shows(page, "The export is still on the server")
@@ -96,17 +80,18 @@ async def test_an_operator_erases_an_author_and_the_uploaded_export(
     await expect(page.get_by_role("button", name="Delete the uploaded file")).to_have_count(0)
     await expect(page.get_by_role("main")).to_be_focused()
     assert not (server.data / "imports/old.zip").exists()
-    assert _faults(ann) == eye.faults == []
 
 
-async def test_hidden_channels_are_opened_after_the_import(
+async def test_an_uploaded_export_is_imported_unhidden_and_erased(
     server: Server, browser: Browser, tmp_path: Path
 ) -> None:
-    write_export(tmp_path / "old", messages=9, channels=3, people=2)
+    _write_small_export(tmp_path / "old")
     server.admin_call("add_operator", {"user": "ann"})
     ann = await WebUser.open(browser, server, "ann")
     page, eye = ann.page, Inspector()
-    await page.goto(f"{server.url}/console/imports/new/dce")
+    await _press(page, "Add a community")
+    await _press(page, "Import a community")
+    await _press(page, "DiscordChatExporter")
     await page.get_by_label("Choose a folder").set_input_files(tmp_path / "old")
     await _prove(page)
     await _press(page, "Start import")
@@ -115,6 +100,8 @@ async def test_hidden_channels_are_opened_after_the_import(
     await eye.look(page, "choice")
     await _press(page, "Start import")
     await expect(page.get_by_role("note")).to_contain_text("won't see any channels")
+    counted = page.locator("dl > div", has_text="Members and bots")
+    await expect(counted.locator("dd")).to_have_text("3")
     await eye.look(page, "hidden")
     await _press(page, "Invite people")
     await _press(page, "Choose channels to unhide")
@@ -135,6 +122,9 @@ async def test_hidden_channels_are_opened_after_the_import(
     await _press(page, "Run again")
     await _press(page, "Start import")
     await expect(page.get_by_text("The source had no new messages")).to_be_visible()
+
+    await page.set_viewport_size({"width": 390, "height": 800})
+    await _erase_an_author_and_the_upload(server, page, eye)
     assert _faults(ann) == eye.faults == []
 
 
@@ -149,9 +139,14 @@ async def test_an_import_by_bot_pauses_follows_and_is_undone(
         server.start()
         try:
             server.admin_call("add_operator", {"user": "ann"})
-            ann = await WebUser.open(browser, server, "ann", viewport={"width": 390, "height": 800})
+            ann = await WebUser.open(
+                browser,
+                server,
+                "ann",
+                path="/console/imports",
+                viewport={"width": 390, "height": 800},
+            )
             page = ann.page
-            await page.goto(f"{server.url}/console/imports")
             await _press(page, "Discord, with a bot")
             old, _ = discord.token, discord.revoke()
             await page.get_by_label("Bot token").fill(old)
@@ -215,7 +210,7 @@ async def test_an_owner_exports_a_community_and_another_server_imports_it(
     await ann.say("Remember this")
     await expect(page.locator("article").filter(has_text="Remember this")).to_be_visible()
     guild = page.url.split("/")[4]
-    await page.goto(f"{server.url}/settings/guild/{guild}")
+    await navigate(page, f"/settings/guild/{guild}")
     await page.get_by_role("link", name="Export").click()
     await _press(page, "Create export")
     await _prove(page)
@@ -237,8 +232,7 @@ async def test_an_owner_exports_a_community_and_another_server_imports_it(
     try:
         other.admin_call("create_user", {"username": "ann", "password": PASSWORD})
         other.admin_call("add_operator", {"user": "ann"})
-        page = (await WebUser.open(browser, other, "ann")).page
-        await page.goto(f"{other.url}/console/imports/new/hearth")
+        page = (await WebUser.open(browser, other, "ann", path="/console/imports/new/hearth")).page
         await page.get_by_label("Choose files").set_input_files(tmp_path / "den.zip")
         await _prove(page)
         await _press(page, "Start import")
@@ -256,7 +250,7 @@ async def test_an_upload_survives_a_lost_answer_and_a_closed_tab(
     write_export(folder, messages=3000, channels=2, people=9)
     save_media(folder, "noise.bin", random.Random(1).randbytes(5 << 20))
     server.admin_call("add_operator", {"user": "ann"})
-    page = (await WebUser.open(browser, server, "ann")).page
+    page = (await WebUser.open(browser, server, "ann", path="/console/imports")).page
     offsets: list[int] = []
     third = asyncio.Event()
 
@@ -269,7 +263,6 @@ async def test_an_upload_survives_a_lost_answer_and_a_closed_tab(
         await (route.abort() if len(offsets) in (1, 4) else route.continue_())
 
     async def choose() -> None:
-        await page.goto(f"{server.url}/console/imports")
         await _press(page, "DiscordChatExporter")
         await page.get_by_label("Choose a folder").set_input_files(folder)
         await _prove(page)
@@ -278,6 +271,7 @@ async def test_an_upload_survives_a_lost_answer_and_a_closed_tab(
     await page.route("**/console/import-uploads/*", disturb)
     await choose()
     await third.wait()
+    await page.goto(f"{server.url}/console/imports")
     await choose()
     await expect(page.get_by_role("button", name="Start import")).to_be_visible(timeout=60_000)
     assert offsets == [0, 0, 2, 4, 4, 6]
@@ -302,7 +296,7 @@ _RECORD_VIDEO = """async () => {
 async def test_an_imported_gif_plays_and_an_old_link_leads_here(
     server: Server, browser: Browser, tmp_path: Path
 ) -> None:
-    page = (await WebUser.open(browser, server, "ann")).page
+    page = await console(browser, server, "imports/new/dce")
     folder, path = tmp_path / "old", f"/channels/{dce.GUILD_ID}/{dce.GUILD_ID + 1}"
     video = {"url": save_media(folder, "cat.webm", bytes(await page.evaluate(_RECORD_VIDEO)))}
     text, embed = (
@@ -311,9 +305,13 @@ async def test_an_imported_gif_plays_and_an_old_link_leads_here(
     )
     message = dce.message(dce.id_at(1), dce.user(1, "eve"), text, embeds=[embed])
     dce.write_channel(folder / "a.json", dce.channel(dce.GUILD_ID + 1, "gifs"), [message])
-    wait_for_import(server, start_import(server, folder), "done")
+    await page.get_by_label("Choose a folder").set_input_files(folder)
+    await _prove(page)
+    await page.get_by_role("radio", name="All members").check()
+    await _press(page, "Start import")
+    await _shows(page, "Import complete")
     await page.emulate_media(reduced_motion="no-preference")
-    await page.goto(server.url + path)
+    await _press(page, "Open Old Home")
     await expect(page.locator("article video")).to_have_js_property("videoWidth", 300)
     await expect(page.locator("article video")).to_have_js_property("paused", False)
     await expect(page.locator("article a", has_text="Back")).to_have_attribute("href", path)

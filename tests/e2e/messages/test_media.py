@@ -119,8 +119,8 @@ async def test_twenty_photos_load_under_five_megabytes(
     bob, photo = clients("bob"), noisy_photo()
     for number in range(20):
         await post(bob, {f"photo-{number}.jpg": photo})
-    page = (await WebUser.open(browser, server, "ann", **PHONE)).page
-    await page.goto("/".join((server.url, "channels", *await guild_and_channel(bob))))
+    path = "/".join(("/channels", *await guild_and_channel(bob)))
+    page = (await WebUser.open(browser, server, "ann", path=path, **PHONE)).page
     for number in reversed(range(20)):
         image = page.get_by_alt_text(f"photo-{number}.jpg")
         await image.evaluate("image => image.scrollIntoView()")

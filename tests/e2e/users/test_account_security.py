@@ -14,7 +14,7 @@ import pytest
 from playwright.async_api import Browser, Page, expect
 
 from hearth.core.users.auth.totp import PERIOD_S, code_at
-from tests.support.e2e.browser import WebUser
+from tests.support.e2e.browser import WebUser, navigate, visitor
 from tests.support.harness import PASSWORD, Client, Server
 from tests.support.services.oidc import provider
 
@@ -60,9 +60,9 @@ async def log_in_at_the_club(page: Page, subject: str) -> None:
 
 async def test_a_passkey_logs_in_and_confirms(browser: Browser, server: Server) -> None:
     ann = await WebUser.open(browser, server, "ann", host="localhost")
-    page, url = ann.page, f"http://localhost:{server.port}"
+    page = ann.page
     await give_authenticator(page)
-    await page.goto(f"{url}/settings/security")
+    await navigate(page, "/settings/security")
     await press(page, "Add a passkey")
     dialog = page.get_by_role("dialog")
     await dialog.get_by_label("Name").fill("Laptop")
@@ -77,7 +77,7 @@ async def test_a_passkey_logs_in_and_confirms(browser: Browser, server: Server) 
     await press(page, "Use a passkey")
     await ann.connected()
 
-    await page.goto(f"{url}/settings/security")
+    await navigate(page, "/settings/security")
     await press(page, "Delete <b>Old</b>")
     await press(page, "Confirm with a passkey")
     await press(page, "Delete passkey")
@@ -87,7 +87,7 @@ async def test_a_passkey_logs_in_and_confirms(browser: Browser, server: Server) 
     await page.get_by_role("link", name="Account").click()
     await expect(page.get_by_role("button", name="Delete account")).to_be_disabled()
     guild = server.admin_call("find_guild", {"guild": "Den"})["id"]
-    await page.goto(f"{url}/settings/guild/{guild}")
+    await navigate(page, f"/settings/guild/{guild}")
     await page.get_by_role("link", name="Transfer ownership").click()
     await page.get_by_label("New owner").fill("bob")
     await page.get_by_role("option", name="bob").click()
@@ -105,7 +105,7 @@ async def test_a_user_without_a_password_comes_and_goes(
     channel = (await bob.get(f"/guilds/{guild}")).body["system_channel_id"]
     invite = (await bob.post(f"/channels/{channel}/invites", {})).body["code"]
     post = (await bob.post(f"/channels/{channel}/threads", {"name": "Hi", "type": 11})).body["id"]
-    dan = WebUser(await (await browser.new_context(service_workers="block")).new_page())
+    dan = await visitor(browser)
     page = dan.page
     await page.goto(f"{server.url}/invite/{invite}?channel={post}")  # As from the public archive.
     await press(page, "Continue with Club")
@@ -133,7 +133,7 @@ async def test_a_user_without_a_password_comes_and_goes(
     await press(page, "Continue")
     await dan.connected()
 
-    await page.goto(f"{server.url}/settings/account")
+    await navigate(page, "/settings/account")
     await press(page, "Request export")
     async with page.expect_download() as saved:
         await press(page, "Download")
@@ -178,7 +178,7 @@ async def test_a_server_with_only_single_sign_on(browser: Browser, tmp_path: Pat
         env = club.settings(name="Club", new_accounts="open", recheck_s="0")
         server = Server(tmp_path / "data", HEARTH_REGISTRATION_SSO_ONLY="true", **env).start()
         stack.callback(server.stop)
-        page = await (await browser.new_context(service_workers="block")).new_page()
+        page = (await visitor(browser)).page
 
         async def sign_up(name: str) -> None:
             await log_in_at_the_club(page, name)
@@ -204,7 +204,7 @@ async def test_a_server_with_only_single_sign_on(browser: Browser, tmp_path: Pat
         await page.get_by_role("dialog").locator("[type=submit]").click()
         await expect(page).to_have_title(re.compile("Chess"))
 
-        await page.goto(f"{server.url}/console/people")
+        await navigate(page, "/console/people")
         await expect(page.get_by_role("button", name="Invite an operator")).to_be_visible()
         await expect(page.get_by_role("button", name="Create an account")).to_have_count(0)
 

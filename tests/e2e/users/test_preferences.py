@@ -59,7 +59,7 @@ async def test_a_user_chooses_the_language(
     await page.set_viewport_size({"width": 1440, "height": 900})
     await expect(page.get_by_role("button", name="Suche in Nachrichten")).to_have_text("Suche")
     await eye.look(page, "German channel")
-    await page.goto(f"{server.url}/settings/appearance")
+    await navigate(page, "/settings/appearance")
     await page.get_by_label("Sprache").select_option("Wie der Browser")
     await expect(page.get_by_role("heading", name="Appearance")).to_be_visible()
     assert eye.faults == ann.faults == []

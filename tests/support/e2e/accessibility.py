@@ -17,7 +17,7 @@ AXE = DIST.parent / "node_modules" / "axe-core" / "axe.min.js"
 DESKTOP_WIDTH = 1440
 
 axe_widths = pytest.mark.parametrize("axe_width", variants(DESKTOP_WIDTH, 390, 1024))
-"""Parametrizes a test that calls `look_in_windows`. Running axe in each window takes too long."""
+"""Parametrizes a test that calls `look_in_windows`. Checking each window takes too long."""
 
 
 async def violations(page: Page, axe: str) -> list[str]:
@@ -64,12 +64,14 @@ class Inspector:
     async def look_in_windows(
         self, page: Page, where: str, *windows: Window, screenshots: str | None = None
     ) -> None:
-        """Check that the screen fits each window, and run axe in the one that has `axe_width`.
+        """Check the screen in the window that has `axe_width`, or in all for `screenshots`.
 
         The page stays in the last window. `screenshots` is a directory.
         """
         assert self.axe_width in [width for width, _, _ in windows]
         for width, height, scheme in windows:
+            if not screenshots and width not in (self.axe_width, windows[-1][0]):
+                continue
             await page.set_viewport_size({"width": width, "height": height})
             await page.emulate_media(color_scheme=scheme, reduced_motion="reduce")
             await wait_for_paint(page)

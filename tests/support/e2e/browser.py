@@ -284,8 +284,8 @@ async def befriend(one: Client, other: Client) -> None:
 
 
 async def ann_and_bob(browser: Browser, server: Server) -> tuple[WebUser, WebUser]:
-    """Return ann and bob, both in the guild's channel. Ann's page has animations."""
-    ann = await WebUser.open(browser, server, "ann", reduced_motion="no-preference")
+    """Return ann and bob, both in the guild's channel."""
+    ann = await WebUser.open(browser, server, "ann")
     bob = await WebUser.open(browser, server, "bob")
     for reader in (ann, bob):
         await reader.go("Den")
@@ -293,7 +293,8 @@ async def ann_and_bob(browser: Browser, server: Server) -> tuple[WebUser, WebUse
 
 
 async def visitor(browser: Browser, **context: Any) -> WebUser:
-    """Return a user with a new browser profile, and no service worker unless one is requested."""
+    """Return a user with a new browser profile, by default without animations or a worker."""
+    context.setdefault("reduced_motion", "reduce")
     context.setdefault("service_workers", "block")
     return WebUser(await (await browser.new_context(**context)).new_page())
 

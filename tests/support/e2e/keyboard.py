@@ -32,20 +32,30 @@ _WATCHER = """() => {
   // Pages that differ only in an ID share most controls. Each is pressed on the first of them.
   const key = one => `${location.pathname.replace(/\\d+/g, "")} ${name(one)}`;
   let round = new Set(), unmarked = [], pending = [];
-  const missed = () => controls().filter(one => !reached.has(one));
+  // Tab passes them only there too, and a dialog's controls only where it first opens.
+  const passed = new Set(), passing = new Set();
+  const stop = one => `${one.closest("dialog")?.querySelector("h1, h2, h3")?.textContent
+    ?? key(one)} ${name(one)}`;
+  const missed = () => controls().filter(one => !reached.has(one) && !passed.has(stop(one)));
   window.keys = {
     missed: () => missed().map(name),
     // Start a round, and return the number of controls that it has to reach.
-    begin: () => { round = new Set(); unmarked = []; return (pending = missed()).length; },
+    begin: () => {
+      passing.forEach(one => passed.add(one));
+      round = new Set();
+      unmarked = [];
+      return (pending = missed()).length;
+    },
     unmarked: () => unmarked,
     // Note the focused element, and return whether Tab has nothing new to reach.
     note: () => {
       const one = document.activeElement;
       if (one === document.body) return false;
-      const again = round.has(one) || (reached.has(one)
+      const again = round.has(one) || ((reached.has(one) || passed.has(stop(unit(one))))
         && pending.every(control => reached.has(control)) && !missed().length);
       round.add(one);
       reached.add(unit(one));
+      passing.add(stop(unit(one)));
       const marks = [one, one.nextElementSibling, one.parentElement, one.closest("label")];
       const lined = one.matches("main, aside, aside > *") && style(one).boxShadow !== "none";
       if (!lined && !marks.some(outlined)) unmarked.push(name(one));

@@ -54,6 +54,7 @@ def _install(root: Path, store: Path) -> None:
 
 async def visit(browser: Browser, link: str, **context: Any) -> WebUser:
     """Open a link on a device that has never seen this server."""
+    context.setdefault("reduced_motion", "no-preference")
     reader = await visitor(browser, **context)
     await reader.page.goto(link)
     return reader
