@@ -44,7 +44,7 @@ from hearth.store.messages.backend import open_messages
 from hearth.store.messages.log import LmdbLog
 from hearth.store.metadata.backends import open_metadata
 from hearth.store.metadata.damage import explain_damage
-from hearth.store.repair.startup import contain_damage
+from hearth.store.repair.startup import contain_damage, delete_download
 from hearth.store.search.fts import FtsIndex
 from hearth.store.search.shards import ShardDirectory
 from hearth.store.secret_key import load_secret_key, verify_secret_key
@@ -89,6 +89,7 @@ async def open_runtime(
         await stack.enter_async_context(explain_damage(data / METADATA_FILE))
         key = await asyncio.to_thread(load_secret_key, data)
         stack.enter_context(watch_for_damage(data))
+        await asyncio.to_thread(delete_download, data)
         if config.storage.messages is None:
             await asyncio.to_thread(contain_damage, data, metadata, config.storage.map_size_bytes)
         addresses = KnownAddresses(data, config.storage)

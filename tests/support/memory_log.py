@@ -285,6 +285,9 @@ class MemoryLog:
     def gaps(self, channel_id: int) -> Sequence[tuple[int, int]]:
         return ()
 
+    def needs_repair(self) -> bool:
+        return False
+
     def is_lost(self, channel_id: int, id: int) -> bool:
         return False
 

@@ -13,6 +13,7 @@ from hearth.actions.messages.audit import (
 from hearth.actions.messages.consumers.unread import catch_up
 from hearth.actions.messages.delete import delete_messages
 from hearth.actions.messages.files.attachments import delete_files
+from hearth.actions.messages.lost import delete_if_lost
 from hearth.actions.messages.render import decode_messages, preload_messages
 from hearth.actions.messages.undo import UndoActionResolver, begin_deletion, retain_for_undo
 from hearth.core.errors import MESSAGE_TOO_OLD, SYSTEM_MESSAGE, UNAUTHORIZED, ApiError
@@ -57,6 +58,8 @@ async def bulk_delete_messages(scope: MessageScope, body: BulkDelete) -> None:
     if ids := [message.id for message in targets]:
         selection = MessageSelection([scope.channel.id], message_ids=ids)
         await delete_selection(scope, AuditAction.MESSAGE_BULK_DELETE, scope.channel.id, selection)
+    for key in keys:
+        await delete_if_lost(runtime, scope.aggregate, *key)
 
 
 class MessageSelection(Struct):

@@ -15,6 +15,7 @@ from msgspec.structs import replace
 from hearth.actions.messages.consumers.journal import iter_messages, message_keys, throttle_since
 from hearth.actions.messages.copies import copy_files, with_content_of
 from hearth.actions.messages.files.attachments import delete_files
+from hearth.actions.messages.lost import delete_if_lost
 from hearth.actions.messages.render import (
     decode_messages,
     fetch_referenced,
@@ -199,6 +200,10 @@ async def _sync_copy(runtime: Runtime, aggregate: Aggregate, row: MessageCopy) -
         after = await _from_source(runtime, row, copy) if is_open else None
         if await replace_message(runtime, aggregate, copy, after or redact_copy(copy)):
             break
+    if runtime.log.is_lost(row.channel_id, row.id):
+        source = await try_fetch_message(runtime, channel_id, row.source_id) if is_open else None
+        if source is None or source.flags & _REDACTED_FLAG:
+            await delete_if_lost(runtime, aggregate, row.channel_id, row.id)
     for retained in [] if copy else await metadata.list_retained_copies(row.id):
         old = try_decode_message(retained.record) if retained.channel_id == row.channel_id else None
         if old and not (is_open and await _from_source(runtime, row, old)):

@@ -146,6 +146,8 @@ def _with_title(channel: Channel, name: str) -> Channel:
 
 
 async def _has_replies(runtime: Runtime, thread: Channel) -> bool:
+    if runtime.log.gaps(thread.id):  # A repair may bring replies back.
+        return True
     return await runtime.metadata.has_retained_replies(thread.id, thread.owner_id or 0) or any(
         message.type != MessageType.THREAD_STARTER_MESSAGE
         for message in decode_messages(await runtime.log.page(thread.id, 2))

@@ -181,6 +181,7 @@ async def _is_own_unanswered_post(scope: ChannelScope) -> bool:
         and scope.snapshot.channels[post.parent_id or 0].type in FORUM_TYPES
         and not await runtime.metadata.has_retained_replies(post.id, scope.caller.user_id)
         and runtime.log.last_id(post.id) in (None, post.id)
+        and not runtime.log.gaps(post.id)
     )
 
 

@@ -12,6 +12,7 @@ from hearth.actions.messages.copies import copy_files, with_content_of
 from hearth.actions.messages.copy_sync import follow_journal
 from hearth.actions.messages.edit import post_change
 from hearth.actions.messages.files.attachments import delete_files
+from hearth.actions.messages.lost import delete_if_lost
 from hearth.actions.messages.render import decode_messages, try_decode_message, try_load_message
 from hearth.actions.webhooks.followed_channels import get_followed_channel
 from hearth.actions.webhooks.scopes import exceeds_bot_cap
@@ -82,6 +83,8 @@ async def derive(runtime: Runtime, rows: list[JournalRow]) -> tuple[list[Entity]
     copies = await runtime.metadata.list_crossposts(sorted(changed))
     for source, group in groupby(copies, lambda item: (item.source_channel_id, item.message_id)):
         record = next(iter(await runtime.log.fetch([source])), None)
+        if record is None and runtime.log.is_lost(*source):
+            continue
         original = try_decode_message(record)
         if record is None or (original and original.flags & MessageFlag.CROSSPOSTED):
             deliveries = [CrosspostDelivery(item, original) for item in group]
@@ -134,6 +137,7 @@ async def _write_copy(scope: ChannelScope, row: Crosspost, original: Message | N
         if original is not None and webhook is not None:
             copy_id = await _post_copy(scope, webhook, original)
     elif original is None or webhook is not None:
+        await delete_if_lost(scope.runtime, scope.aggregate, scope.channel.id, copy_id)
         await _edit_copy(scope, copy_id, original)
     if copy_id != row.copy_id:
         await scope.runtime.write([replace(row, copy_id=copy_id)])

@@ -1,7 +1,6 @@
 """`hearth admin repair`. The stores' modules are imported locally, because they take a second."""
 
 import os
-import shutil
 import sys
 from contextlib import ExitStack
 from functools import partial
@@ -19,8 +18,6 @@ from hearth.store.lock import AlreadyRunningError, lock_directory
 
 if TYPE_CHECKING:
     from hearth.store.repair.report import RepairReport
-
-DOWNLOAD_DIR = "repair.download"
 
 EXIT_LOSSES = 3
 
@@ -59,6 +56,7 @@ def repair(
     """
     from hearth.commands.repair_backup import fetch_backup
     from hearth.store.repair.originals import choose_originals
+    from hearth.store.repair.startup import DOWNLOAD_DIR, delete_download
 
     if place is not None and key is None:
         raise click.UsageError("--place needs --key.")
@@ -71,7 +69,7 @@ def repair(
         stack.callback(os.close, _lock(data))
         stack.callback(progress.clear)
         # The download is decrypted, and has what users have deleted since.
-        stack.callback(shutil.rmtree, data / DOWNLOAD_DIR, ignore_errors=True)
+        stack.callback(delete_download, data)
         if key is not None:
             folder = data / DOWNLOAD_DIR
             on_progress = partial(progress, "Backup")

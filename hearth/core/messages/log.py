@@ -422,6 +422,10 @@ class MessageLog(Protocol):
         """Return the first and last ID of each range in which damage may have cost messages."""
         ...
 
+    def needs_repair(self) -> bool:
+        """Return whether the log has lost rows since the operator's last repair."""
+        ...
+
     def is_lost(self, channel_id: int, id: int) -> bool:
         """Return whether damage, and not a deletion, may be why a message is absent."""
         ...

@@ -2,6 +2,8 @@
 
 import asyncio
 import logging
+import os
+import signal
 import time
 
 from hearth.actions.operator.alerts import clear_alert, raise_alert
@@ -13,6 +15,7 @@ from hearth.runtime.runtime import Runtime
 from hearth.server.storage.compaction import EXPECTED_ERRORS
 from hearth.store.messages.log import LmdbLog
 from hearth.store.repair.originals import ORIGINALS_DIR, choose_originals
+from hearth.store.sql.integrity import ALTERED_RULE
 from hearth.store.suspicion import (
     clear_suspicion,
     is_suspected,
@@ -36,8 +39,19 @@ _PAUSE_FACTOR = 10
 """Lasting damage keeps raising suspicion, so a pause of this many checks' time follows each."""
 
 
-async def watch_integrity(config: Config, runtime: Runtime) -> None:
+class AlteredRuleError(StorageOpenError):
+    """Serving this metadata could let the wrong people in."""
+
+
+async def require_unaltered_rules(config: Config, runtime: Runtime) -> None:
+    """Raise `AlteredRuleError` if a check has found such damage, and it is still there."""
+    if config.storage.metadata is None and is_suspected(config.server.data):
+        await _check_metadata(runtime)
+
+
+async def watch_integrity(config: Config, runtime: Runtime, *, is_supervised: bool) -> None:
     """Run the checks whenever they are due, until canceled."""
+    server_pid = os.getppid() if is_supervised else os.getpid()
     data = config.server.data
     started = time.monotonic()
     known_files = len(runtime.blobs.damaged())
@@ -52,7 +66,13 @@ async def watch_integrity(config: Config, runtime: Runtime) -> None:
         if not is_suspected(data) and not (is_overdue and now - started >= MIN_UPTIME_S):
             return None
         logger.info("checking the stores reason=%s", read_suspicion(data) or "schedule")
-        await check_integrity(config, runtime)
+        try:
+            await check_integrity(config, runtime)
+        except AlteredRuleError as error:
+            # The suspicion stays, so each start checks again.
+            logger.critical("stopping the server reason=%s", error)
+            os.kill(server_pid, signal.SIGTERM)
+            return CHECK_INTERVAL_S
         clear_suspicion(data)
         return max(_PAUSE_FACTOR * (time.monotonic() - now), POLL_INTERVAL_S)
 
@@ -60,7 +80,7 @@ async def watch_integrity(config: Config, runtime: Runtime) -> None:
 
 
 async def check_integrity(config: Config, runtime: Runtime) -> None:
-    """Check the stores on this disk, and raise or clear the alert."""
+    """Check the stores on this disk, and raise or clear the alert. Raises `AlteredRuleError`."""
     findings: list[str] = []
     if isinstance(runtime.log, LmdbLog):
         findings += _summarize("The message log", await _check_log(config, runtime, runtime.log))
@@ -88,7 +108,17 @@ async def check_integrity(config: Config, runtime: Runtime) -> None:
 
 async def _check_log(config: Config, runtime: Runtime, log: LmdbLog) -> list[str]:
     """Return the problems that remain after a salvage, if the log needs one."""
-    inspection = await log.inspect()
+    try:
+        inspection = await log.inspect()
+    except StorageOpenError as error:
+        return [str(error)]
+    for problem in problems:
+        if ALTERED_RULE in problem:
+            raise AlteredRuleError(
+                f"{problem} That could let the wrong people in. Run `hearth admin repair`, with"
+                " --key or --backup if you have a backup."
+            )
+    return problems
     if not inspection.is_broken:
         return inspection.problems
     logger.warning("salvaging the damaged message log")
@@ -104,7 +134,7 @@ async def _check_log(config: Config, runtime: Runtime, log: LmdbLog) -> list[str
 
 async def _check_metadata(runtime: Runtime) -> list[str]:
     try:
-        return await runtime.metadata.check()
+        problems = await runtime.metadata.check()
     except StorageOpenError as error:
         return [str(error)]
 

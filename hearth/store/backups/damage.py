@@ -60,8 +60,8 @@ def count_missing_messages(backup: Path) -> int:
 
 def _is_log_intact(backup: Path, *, check_messages: bool) -> bool:
     with closing(PageFile(backup / MESSAGES_FILE)) as file:
-        if b"recent" in _read_tables(file):
-            return True  # The scan doesn't know the replica that Cassandra's first format had.
+        if file.has_other_layout() or b"recent" in _read_tables(file):
+            return True  # The scan knows neither that, nor the replica of Cassandra's first format.
         scan = LogScan(file)
         scan.run()
     return not scan.is_broken and not (check_messages and scan.holes[b"messages"])

@@ -433,6 +433,9 @@ class CassandraLog:
     def gaps(self, channel_id: int) -> Sequence[tuple[int, int]]:
         return [(id, id) for channel, id in self.damaged() if channel == channel_id]
 
+    def needs_repair(self) -> bool:
+        return False
+
     def is_lost(self, channel_id: int, id: int) -> bool:
         return (channel_id, id) in self._state.records.damaged
 

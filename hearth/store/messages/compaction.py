@@ -5,6 +5,7 @@ The old file stays the only valid one until a rename, so a crash or a full disk 
 
 import asyncio
 import os
+import shutil
 import sys
 import threading
 from collections.abc import Callable
@@ -84,6 +85,8 @@ async def salvage(
             _switch(writer, partial(loop.call_soon_threadsafe, on_switch), set())
         finally:
             swap.remove_stage(old.path)
+            if writer.tables is old:  # Retries must not fill the disk with copies.
+                shutil.rmtree(originals, ignore_errors=True)
         return 0
 
     try:

@@ -38,7 +38,8 @@ def inspect_log(folder: Path, map_size_bytes: int, tail_rows: int = TAIL_ROWS) -
     with closing(PageFile(folder / DATA_FILE)) as file:
         scan = LogScan(file)
         scan.run()
-    if scan.is_broken and file.metas:  # Otherwise, LMDB knows the format, or refuses the file.
+        is_broken = scan.is_broken and not file.has_other_layout()
+    if is_broken:
         return Inspection([f"{folder / DATA_FILE} has damaged pages."], is_broken=True)
     try:
         tables = LogTables(folder, map_size_bytes, read_only=True)

@@ -227,6 +227,9 @@ class LogReader:
         corrupt = [(id, id) for channel, id in self.damaged() if channel == channel_id]
         return sorted({*self._tables.gaps.in_channel(channel_id), *corrupt})
 
+    def needs_repair(self) -> bool:
+        return self._tables.gaps.needs_repair
+
     def is_lost(self, channel_id: int, id: int) -> bool:
         tables, key = self._tables, _pack(channel_id, id)
         if key not in tables.damaged and not tables.gaps.has(key):

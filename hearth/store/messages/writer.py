@@ -320,7 +320,8 @@ class LogWriter:
                 kind = entry.kind
                 value = entry.value
                 if kind is EntryKind.DELETE:
-                    done = txn.delete(key, db=messages)
+                    # A lost message needs its tombstone, or a repair would restore it.
+                    done = txn.delete(key, db=messages) or tables.gaps.has(key)
                     if done:
                         tables.marks.drop(txn, key)
                 elif value is None:

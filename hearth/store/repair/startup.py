@@ -1,5 +1,6 @@
 """Keeps a start from opening a message log that would crash it."""
 
+import shutil
 from contextlib import closing
 from pathlib import Path
 
@@ -7,6 +8,14 @@ from hearth.core.backups.manifest import MESSAGES_FILE
 from hearth.store.messages.pages import PageFile
 from hearth.store.messages.scan import LogScan
 from hearth.store.suspicion import is_suspected, report_suspicion
+
+DOWNLOAD_DIR = "repair.download"
+"""Holds a decrypted backup while a repair runs."""
+
+
+def delete_download(data: Path) -> None:
+    """Delete the backup that a killed repair has left."""
+    shutil.rmtree(data / DOWNLOAD_DIR, ignore_errors=True)
 
 
 def contain_damage(data: Path, metadata: str | None, map_size_bytes: int) -> None:

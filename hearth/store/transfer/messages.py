@@ -22,7 +22,8 @@ from hearth.store.cassandra.stored import LEDGER_DIR, StoredKeyspace
 from hearth.store.data_directory import CASSANDRA_ID_FILE
 from hearth.store.filesystem import FileCopier, fsync_dir, write_durably
 from hearth.store.messages.backend import MESSAGES_DIR, read_keyspace_id
-from hearth.store.messages.swap import lock_log_files
+from hearth.store.messages.gaps import has_unrepaired_gaps
+from hearth.store.messages.swap import DATA_FILE, lock_log_files
 from hearth.store.sql.database import SqlConnection
 from hearth.store.transfer.state import PRE_TRANSFER_DIR, TRANSFER_DIR
 
@@ -119,5 +120,7 @@ class MessageTransfer:
             self._checkpoint(_LEDGER_BATCH_BYTES)
             self._on_progress("messages", count / max(file.count(), count))
 
+        if has_unrepaired_gaps(self._path / DATA_FILE):  # Only this file remembers them.
+            raise StorageOpenError("Some messages are missing. Run `hearth admin repair` first.")
         with lock_log_files(self._path), closing(LogFile(self._path, self._map_size_bytes)) as file:
             yield file, on_progress

@@ -9,9 +9,10 @@ from contextlib import closing
 from pathlib import Path
 
 import pytest
+from msgspec.structs import replace
 
 from hearth.core.messages.log import EntryKind, LogEntry
-from hearth.core.messages.record import decode_record
+from hearth.core.messages.record import decode_record, encode_record
 from hearth.core.ports.errors import StorageFullError, StorageOpenError
 from hearth.store.messages import rewrite, tombstones
 from hearth.store.messages.gaps import has_unrepaired_gaps
@@ -250,3 +251,59 @@ async def test_trimmed_tombstones_prove_nothing_about_older_backups(folder, monk
     assert (folder / "tombstones").stat().st_size == 512
     assert not history.is_complete_after(100)
     assert history.is_complete_after(history.last_row - 1)
+
+
+async def test_a_lost_message_can_be_deleted_for_good(used, folder):
+    key = min(blank_first_leaf(folder))
+    salvage(folder)
+    log = open_log(folder)
+    await commit(log, LogEntry(EntryKind.DELETE, *message_key.unpack(key)))
+    assert not log.is_lost(*message_key.unpack(key))
+    await log.close()
+    salvage(folder, backup=used.folder / "data.mdb")
+    assert used.contents[b"messages"].keys() - read_contents(folder)[b"messages"].keys() == {key}
+
+
+async def trim_journal(folder):
+    log = open_log(folder)
+    await log.trim(log.last_row() - 5)
+    await log.close()
+
+
+async def test_the_last_transaction_needs_no_old_tombstones(used, folder):
+    await trim_journal(folder)
+    (folder / "tombstones").unlink()
+    log = open_log(folder)
+    channel, id = message_key.unpack(max(used.contents[b"messages"]))
+    record = encode_record(replace(decode_record(log.get(channel, id)), id=id + 1))
+    await commit(log, LogEntry(EntryKind.CREATE, channel, id + 1, record))
+    await log.close()
+    with closing(PageFile(folder / "data.mdb")) as file:
+        damage_file(folder / "data.mdb", "blank", page=file.metas[0].catalog.root)
+    assert salvage(folder).messages == len(used.contents[b"messages"]) + 1
+
+
+async def test_truncated_tombstones_prove_nothing(used, folder):
+    await trim_journal(folder)
+    os.truncate(folder / "tombstones", 32)
+    blank_first_leaf(folder)
+    with pytest.raises(UncertainCopiesError):
+        salvage(folder, backup=used.backup)
+
+
+async def test_a_backup_from_an_abandoned_timeline_revives_nothing(used, folder):
+    shutil.copy(used.backup, folder / "data.mdb")
+    key = min(used.backed_up[b"messages"].keys() & used.contents[b"messages"].keys())
+    log = open_log(folder)
+    await commit(log, LogEntry(EntryKind.DELETE, *message_key.unpack(key)))
+    await log.close()
+    (folder / "data.mdb").unlink()
+    assert salvage(folder, backup=used.folder / "data.mdb").restored
+    assert key not in read_contents(folder)[b"messages"]
+
+
+def test_gaps_outlast_damage_to_their_own_page(used, folder):
+    keys = blank_first_leaf(folder)
+    salvage(folder)
+    damage_file(folder / "data.mdb", "blank", page=find_page(folder, b"meta"))
+    assert salvage(folder).gaps.missing == len(keys)

@@ -11,6 +11,7 @@ from hearth.actions.imports.bridge.link import ChannelLink
 from hearth.actions.imports.bridge.rules import list_local_changes
 from hearth.actions.imports.job import locked_guild
 from hearth.actions.messages.bulk_delete import PAGE_SIZE, delete_with_undo
+from hearth.actions.messages.lost import delete_if_lost
 from hearth.actions.messages.render import try_fetch_message
 from hearth.actions.threads.purge import ThreadSweep, change_thread, sweep_thread
 from hearth.core.guilds.channels import Channel, ChannelType
@@ -140,6 +141,9 @@ class Follower:
                         await link.report_failure(stream.id, id, "removed")
                 elif local and not self._keeps_imported(id, remote_id):
                     copies.append(local)
+                elif not self._keeps_imported(id, remote_id):
+                    scope = await link.system_scope()
+                    await delete_if_lost(link.runtime, scope.aggregate, stream.id, id)
         for start in range(0, len(copies), PAGE_SIZE):
             batch = copies[start : start + PAGE_SIZE]
             await delete_with_undo(await link.system_scope(), stream.id, batch, lambda _: None)

@@ -42,5 +42,7 @@ async def derive(runtime: Runtime, rows: list[JournalRow]) -> tuple[list[Entity]
     if not older:
         return save, []
     older -= message_keys(rows, {EntryKind.CREATE}).keys()
-    stored = await runtime.metadata.message_files([id for _, id in older])
+    stored = await runtime.metadata.message_files(
+        [key[1] for key in older if not runtime.log.is_lost(*key)]
+    )
     return save, [file for file in stored if file.id not in live_ids]

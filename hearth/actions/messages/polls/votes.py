@@ -248,7 +248,8 @@ async def end_due_polls(runtime: Runtime) -> float:
             if exc.error.status >= 500:
                 raise
             retained = await runtime.metadata.list_retained_copies(poll.message_id)
-            if retained or await runtime.metadata.is_channel_deleted(poll.channel_id):
+            is_lost = runtime.log.is_lost(poll.channel_id, poll.message_id)
+            if retained or is_lost or await runtime.metadata.is_channel_deleted(poll.channel_id):
                 await runtime.write(
                     [replace(poll, ends_at_ms=runtime.wall_ms() + DELETED_POLL_RETRY_MS)]
                 )

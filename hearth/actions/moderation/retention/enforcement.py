@@ -75,6 +75,8 @@ async def delete_expired(runtime: Runtime) -> None:
     """Enforce all rules in this leader's partitions."""
     if not await runtime.stamps.matches_messages():
         return
+    if runtime.log.needs_repair():  # The missing pins and replies may protect something.
+        return
     led = await runtime.metadata.led_retention_rules(runtime.jobs.partitions)
     server = await runtime.metadata.retention_rules([SERVER])
     exempt = {rule.target_id for rule in led if rule.enforced.exempt}

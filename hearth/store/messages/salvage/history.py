@@ -53,6 +53,8 @@ class History:
         for row in rows:
             if not row.entries:  # An earlier salvage has lost it.
                 continue
+            if previous < 0 and row.n > self.last_row + 1:  # The tombstones end too early.
+                self._tombstones_start = inf
             if row.n != previous + 1:
                 self.journal_start = row.n - 1
             previous = row.n
@@ -98,6 +100,16 @@ class History:
         deleted_at = max(self._deleted.get(key, 0), self.purged.get(key[:_CHANNEL_BYTES], 0))
         return deleted_at > after and deleted_at >= self._added.get(key, 0)
 
+    def contradicts(self, key: bytes, stored: bytes) -> bool:
+        """Return whether a copy of a message is outdated, whatever row it claims to be from.
+
+        A backup can be from a timeline that a restore has abandoned, or hold a substitute.
+        """
+        if self._deleted.get(key, 0) > self._added.get(key, 0):
+            return True
+        version = self._edited.get(key, (0, 0))[1]
+        return bool(version) and version != tombstones.get_version(verify_checksum(key, stored))
+
     def is_current(self, table: bytes, key: bytes, value: bytes, as_of: int) -> bool:
         """Return whether no known change has outdated a row that was valid at row `as_of`."""
         message = key[:_KEY_BYTES]
@@ -105,7 +117,9 @@ class History:
             return False
         if table == b"messages" and key in self._edited:
             row, version = self._edited[key]
-            return row <= as_of or version == tombstones.get_version(verify_checksum(key, value))
+            if as_of:
+                return row <= as_of
+            return version == tombstones.get_version(verify_checksum(key, value))
         if table == b"pins":
             return self._unpinned.get(key, 0) <= as_of
         if table == b"marks":

@@ -102,6 +102,8 @@ class _Rebuild:
         """How many rows each table had, where that is known."""
         self._tree_row = 0
         """The journal row of the transaction that the trees belong to."""
+        self._recent: set[bytes] = set()
+        """Messages that later transactions have changed."""
         self._lost: set[bytes] = set()
         """Messages that are known to have existed in the holes."""
         self._backup_row: int | None = None
@@ -199,6 +201,7 @@ class _Rebuild:
             for kind, *message in row.entries if row.n > self._tree_row else ():
                 key = message_key.pack(*message)
                 self._holes[b"messages"].append(Gap(key, key + b"\0"))
+                self._recent.add(key)
                 if kind in _ADDED_ROWS:
                     self._add_mark_holes(key)
                     if _ADDED_ROWS[kind] in self._counts:
@@ -219,14 +222,19 @@ class _Rebuild:
         if not is_certain and self._scan.knows_free_pages:
             return  # All the other pages are outdated, so they are not worth a question.
         for table, rows, _ in self._iter_loose_pages([*wanted]):
-            self._add_copies(table, [row for row in rows if row[0] in wanted[table]], 0, is_certain)
+            copies = [row for row in rows if row[0] in wanted[table]]
+            recent = [row for row in copies if row[0][: message_key.size] in self._recent]
+            self._add_copies(table, recent, 0, is_certain=True)
+            self._add_copies(table, copies, 0, is_certain=is_certain)
 
-    def _add_copies(self, table: bytes, rows: list[Row], as_of: int, is_certain: bool) -> int:
+    def _add_copies(self, table: bytes, rows: list[Row], as_of: int, *, is_certain: bool) -> int:
         """Add older copies of missing rows, unless they have changed since journal row `as_of`."""
         rows = [row for row in rows if self._draft.get(table, row[0]) is None]
         if table == b"messages":
             rows = [row for row in rows if not self._is_erased(*row)]
         current = [row for row in rows if self._history.is_current(table, *row, as_of)]
+        if table == b"messages":
+            current = [row for row in current if not self._history.contradicts(*row)]
         if not is_certain and not self._options.keep_uncertain:
             if current and self._options.keep_uncertain is None and table != b"nonces":
                 raise UncertainCopiesError(
@@ -263,11 +271,16 @@ class _Rebuild:
         if self._scan.trees and not self._scan.is_newest and is_behind:
             for table in _CONTENT_TABLES:  # The last transaction has left no trace.
                 self._holes[table].append(Gap(b"", MAX_KEY, self._history.last_id + 1, now_id))
-        known = KeyRanges([*self._holes[b"tallies"]])
+        known = KeyRanges(self._holes[b"tallies"])
         for key, count in reconcile.find_wrong_tallies(self._draft):
             tally = self._draft.get(b"tallies", key)
             if (key not in known) if tally is None else (count < int.from_bytes(tally[:8])):
                 self._add_mark_holes(key[: message_key.size])
+        if self._holes[b"meta"]:  # It had the earlier gaps, which the journal may still show.
+            self._earlier = LogGaps(missing=None)
+            for row in self._draft.iter_journal():
+                self._note_losses([message_key.pack(*each[1:]) for each in row.entries], 0)
+            self._holes[b"messages"] += [Gap(key, key + b"\0") for key in self._lost]
         for table, gaps in self._earlier.by_table.items():
             self._holes[table] += gaps
 
@@ -283,7 +296,11 @@ class _Rebuild:
                 wanted = KeyRanges(self._holes[table])
                 for rows in backup.iter_rows(table) if self._holes[table] else ():
                     copies = [each for each in rows if each[0] in wanted]
-                    added = self._add_copies(table, copies, as_of, is_certain) if copies else 0
+                    added = (
+                        self._add_copies(table, copies, as_of, is_certain=is_certain)
+                        if copies
+                        else 0
+                    )
                     if table == b"messages":
                         self._restored += added
                 if any(map(wanted.overlaps, [*backup.holes[table], *own_gaps.get(table, ())])):
