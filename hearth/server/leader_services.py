@@ -54,6 +54,7 @@ class LeaderServices:
 
     def __init__(self, runtime: Runtime, metrics: Metrics, worker: Worker | None) -> None:
         self._runtime, self._metrics = runtime, metrics
+        self._is_supervised = worker is not None
         self._settings = get_live_settings(runtime)
         config = self.config = self._settings.config  # Includes the values saved in the console.
         record_addresses(config)
@@ -90,11 +91,12 @@ class LeaderServices:
         assert runtime.messages.compactor is not None
         compaction = run_compaction_schedule(config, runtime.messages.compactor.run)
         checks = watch_services(runtime, cache_health, has_bucket=config.storage.files != DISK)
+        integrity = watch_integrity(config, runtime, is_supervised=self._is_supervised)
         # These use the message log, and so must stop before it closes.
         self._consumers = [
             *start_consumers(runtime),
             runtime.tasks.start(compaction, name="compaction"),
-            runtime.tasks.start(watch_integrity(config, runtime), name="integrity"),
+            runtime.tasks.start(integrity, name="integrity"),
             runtime.tasks.start(checks, name="services"),
         ]
         self._watch_engines()

@@ -46,6 +46,7 @@ from hearth.server.storage.cache import (
     save_sessions,
     start_counter_sync,
 )
+from hearth.server.storage.integrity import require_unaltered_rules
 from hearth.server.storage.retry import enter_with_retry
 from hearth.server.tls.https import HttpsManager
 from hearth.server.voice import get_media_sockets, start_voice
@@ -106,6 +107,7 @@ async def serve(
         )
         if runtime is None:  # Stopped while waiting for storage.
             return
+        await require_unaltered_rules(config, runtime)
         server = _Server(runtime, metrics, stop, worker, setup)
         await server.start(stack)
         await server.announce(on_ready, on_claim_link)

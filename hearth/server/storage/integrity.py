@@ -112,13 +112,6 @@ async def _check_log(config: Config, runtime: Runtime, log: LmdbLog) -> list[str
         inspection = await log.inspect()
     except StorageOpenError as error:
         return [str(error)]
-    for problem in problems:
-        if ALTERED_RULE in problem:
-            raise AlteredRuleError(
-                f"{problem} That could let the wrong people in. Run `hearth admin repair`, with"
-                " --key or --backup if you have a backup."
-            )
-    return problems
     if not inspection.is_broken:
         return inspection.problems
     logger.warning("salvaging the damaged message log")
@@ -137,6 +130,13 @@ async def _check_metadata(runtime: Runtime) -> list[str]:
         problems = await runtime.metadata.check()
     except StorageOpenError as error:
         return [str(error)]
+    for problem in problems:
+        if ALTERED_RULE in problem:
+            raise AlteredRuleError(
+                f"{problem} That could let the wrong people in. Run `hearth admin repair`, with"
+                " --key or --backup if you have a backup."
+            )
+    return problems
 
 
 def _summarize(store: str, problems: list[str]) -> list[str]:

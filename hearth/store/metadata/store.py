@@ -71,6 +71,7 @@ from hearth.store.metadata.queries.welcome import WelcomeQueries
 from hearth.store.sql.database import Database, SqlConnection, SqlEngine, SqlSnapshot
 from hearth.store.sql.migrate import load_migrations, migrate
 from hearth.store.sql.sqlite import SqliteEngine, compact_sqlite
+from hearth.store.suspicion import report_suspicion
 
 _SnapshotKey = tuple[int, UserLookup | None]
 
@@ -244,6 +245,7 @@ class SqlMetadataStore(
         """Check the integrity of all data, and describe each problem."""
         faults = None if self._file is None else await check_in_child(self._file)
         if faults:
+            report_suspicion("A check has found damaged metadata.")
             return faults
         find = partial(check.find_problems, checks_integrity=faults is None)
         try:

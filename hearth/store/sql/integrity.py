@@ -14,6 +14,21 @@ SPARE_CONDITION = "typeof(rowid) = 'integer'"
 READ_ERRORS = sqlite3.DatabaseError, UnicodeDecodeError
 """The errors from reading a damaged file. SQLite's own message can quote the damaged bytes."""
 
+COSMETIC_COLUMNS = frozenset(
+    {
+        "accent_color", "avatar", "banner", "bio", "color", "created_at_ms", "description",
+        "global_name", "icon", "joined_at_ms", "locale", "name", "name_words", "nick", "nickname",
+        "os", "platform", "pronouns", "reason", "since_ms", "topic", "used_at_ms",
+    }
+)  # fmt: skip
+"""Columns whose outdated values give nobody access, in any table."""
+
+ALTERED_RULE = "the two copies of an access rule differ"
+"""The fault of a row that is still readable, so that a wrong value would take effect."""
+
+_PROGRESS_TABLES = "cursors", "imports"
+"""These have spare copies, but grant nothing."""
+
 _NICENESS = 5
 
 
@@ -25,9 +40,11 @@ def find_faults(sql: sqlite3.Connection) -> list[str]:
         return [f"SQLite reports corruption: {error}."]
     file_fault = _check(sql, "1")
     find = _compare_spare if file_fault is None else find_table_fault
-    faults = [
-        f"Table {name} is damaged: {fault}." for (name,) in names if (fault := find(sql, name))
-    ]
+    faults: list[str] = []
+    for (name,) in names:
+        if fault := find(sql, name):
+            reason = ALTERED_RULE if _has_altered_rule(sql, name) else fault
+            faults.append(f"Table {name} is damaged: {reason}.")
     if file_fault is not None and not faults:
         return [f"SQLite reports corruption: {file_fault}."]
     return faults
@@ -59,6 +76,22 @@ def _compare_spare(sql: sqlite3.Connection, table: str) -> str | None:
         # Another version's query planner may refuse the index, which is no sign of damage.
         return None if str(error) == "no query solution" else str(error)
     return None if is_equal else "its spare copy has other rows"
+
+
+def _has_altered_rule(sql: sqlite3.Connection, table: str) -> bool:
+    """Return whether a table and its spare copy are both readable, and disagree about access."""
+    try:
+        names = [name for _, _, name in sql.execute(f"PRAGMA index_info('{table}_spare')")]
+        columns = ", ".join(name for name in names if name and name not in COSMETIC_COLUMNS)
+        if not columns or table in _PROGRESS_TABLES:
+            return False
+        select = f"SELECT {columns} FROM {table}"  # noqa: S608
+        rows = f"{select} NOT INDEXED"
+        spares = f"{select} INDEXED BY {table}_spare WHERE {SPARE_CONDITION}"
+        query = f"SELECT EXISTS ({rows} EXCEPT {spares}) OR EXISTS ({spares} EXCEPT {rows})"
+        return sql.execute(query).fetchone() == (1,)
+    except READ_ERRORS:
+        return False
 
 
 def _lower_priority() -> None:

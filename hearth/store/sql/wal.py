@@ -29,7 +29,12 @@ class WalContents(NamedTuple):
     offsets: dict[int, int | None]
     page_count: int = 0
     page_bytes: int = BLOCK_BYTES
-    is_damaged: bool = False
+    damage: tuple[bytes, int] | None = None
+    """The salt, and the number of the first bad frame."""
+
+    @property
+    def is_damaged(self) -> bool:
+        return self.damage is not None
 
 
 class _Frame(NamedTuple):
@@ -82,6 +87,16 @@ def require_intact_wal(database: Path) -> None:
 
 def read_wal(database: Path) -> WalContents:
     """Return the committed pages of a database's WAL, including those after a bad frame."""
+    earlier = None
+    contents = _read_once(database)
+    # A read that a running server overtakes mixes old and new frames. Real damage stays put.
+    while contents.damage not in (None, earlier):
+        earlier = contents.damage
+        contents = _read_once(database)
+    return contents
+
+
+def _read_once(database: Path) -> WalContents:
     try:
         file = wal_path(database).open("rb", buffering=0)
     except FileNotFoundError:
@@ -96,7 +111,9 @@ def read_wal(database: Path) -> WalContents:
         frames = [*_read_frames(reader, os.fstat(file.fileno()).st_size, page_bytes, checksum)]
     if not has_header:
         salt = next((frame.salt for frame in frames if frame.matches_checksum), b"")
-    count, is_damaged = _count_committed(frames, salt)
+    valid = [frame.matches_checksum and frame.salt == salt for frame in frames]
+    first_bad = [*valid, False].index(False)
+    count, is_damaged = _count_committed(frames, valid, first_bad)
     offsets: dict[int, int | None] = {}
     for number, frame in enumerate(frames[:count]):
         if frame.salt == salt:
@@ -106,13 +123,11 @@ def read_wal(database: Path) -> WalContents:
             offsets[frame.page] = frame.offset if is_usable else None
     is_damaged = is_damaged or reader.has_failed or (count > 0 and not has_header)
     page_count = frames[count - 1].page_count if count else 0
-    return WalContents(offsets, page_count, page_bytes, is_damaged)
+    return WalContents(offsets, page_count, page_bytes, (salt, first_bad) if is_damaged else None)
 
 
-def _count_committed(frames: list[_Frame], salt: bytes) -> tuple[int, bool]:
+def _count_committed(frames: list[_Frame], valid: list[bool], first_bad: int) -> tuple[int, bool]:
     """Return the number of committed frames, and whether one of them is bad."""
-    valid = [frame.matches_checksum and frame.salt == salt for frame in frames]
-    first_bad = [*valid, False].index(False)
     # A transaction begins only once the one before it is on the disk, so that one wasn't torn.
     is_damaged = any(
         valid[number + 1] and frames[number].page_count

@@ -21,7 +21,8 @@ from hearth.store.metadata.damage import explain_damage, find_damage
 from hearth.store.repair.metadata.locks import LOCKS
 from hearth.store.repair.metadata.policies import NOBODY, POLICIES
 from hearth.store.sql import sqlite
-from hearth.store.sql.wal import read_wal, wal_path
+from hearth.store.sql.integrity import ALTERED_RULE
+from hearth.store.sql.wal import BlockReader, read_wal, wal_path
 from hearth.store.upgrades.metadata import StoredMetadata
 from tests.contract.samples.entities import ANN, BOB, CHANNEL, GUILD, ROLE
 from tests.support.damaged_metadata import CROWDED_CHANNEL, USER_IDS, DamagedData, create_metadata
@@ -141,10 +142,16 @@ def test_a_flipped_permission_is_found_and_a_backup_settles_a_flipped_text(
     (password,) = data.sql(f"SELECT password_hash FROM credentials WHERE user_id = {USER}")
     data.flip("roles", bytes.fromhex("12345670"), bit=8)
     data.flip("credentials", password.encode())
-    assert any(line.startswith("Table roles is damaged") for line in find_damage(data.path))
+    assert f"Table roles is damaged: {ALTERED_RULE}." in find_damage(data.path)
     data.repair(with_backup=True)
     assert data.sql(f"SELECT permissions FROM roles WHERE id = {ROLE}") == [0]
     assert data.rows()["credentials"] == before["credentials"]
+
+
+def test_a_flipped_name_or_an_unreadable_page_alters_no_rule(data: DamagedData) -> None:
+    data.flip("users", "Ünal".encode())
+    data.blank(data.pages("members")[1], data.pages("tokens_spare")[1])
+    assert [ALTERED_RULE in line for line in find_damage(data.path)] == [False] * 3
 
 
 _HIDDEN = (
@@ -272,6 +279,23 @@ def test_a_bad_block_in_the_wal_undoes_no_later_change(data: DamagedData, block:
     assert "write-ahead log is damaged" in data.repair().lines[1]
     assert data.sql(f"SELECT 1 FROM tokens {_MINE}") == []
     assert data.sql("SELECT n FROM cursors") == [13]
+
+
+def test_a_wal_that_restarts_during_the_read_is_not_damage(
+    data: DamagedData, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    write = "UPDATE cursors SET n = n + 1;"
+    read = BlockReader.read
+    with closing(sqlite3.connect(data.path, isolation_level=None)) as sql:
+        sql.executescript(f"{write * 9} PRAGMA wal_checkpoint")
+
+        def read_and_write(reader: BlockReader, offset: int, size: int) -> bytes:
+            content = read(reader, offset, size)
+            sql.execute(write)
+            return content
+
+        monkeypatch.setattr(BlockReader, "read", read_and_write)
+        assert not read_wal(data.path).is_damaged
 
 
 def test_a_torn_last_transaction_is_not_damage(data: DamagedData) -> None:

@@ -3,9 +3,12 @@
 import shutil
 from pathlib import Path
 
+import pytest
+
 from tests.support.cli import hearth
 from tests.support.damaged_metadata import DamagedData
 from tests.support.harness import Server, poll_until
+from tests.support.variants import variants
 
 
 async def test_an_owner_learns_of_the_locks_and_lifts_them(tmp_path: Path) -> None:
@@ -54,3 +57,28 @@ async def test_an_owner_learns_of_the_locks_and_lifts_them(tmp_path: Path) -> No
         await ann.close()
         await bob.close()
         assert server.stop() == 0
+
+
+@pytest.mark.parametrize("workers", variants("1", "2"))
+def test_a_flipped_permission_stops_the_server_until_a_repair(tmp_path: Path, workers: str) -> None:
+    server = Server(tmp_path / "data").start()
+    try:
+        server.create_user("ann")
+        server.guild("Den", "ann")
+        assert server.stop() == 0
+        data = DamagedData(server.data / "metadata.db", tmp_path / "copy")
+        data.sql("UPDATE roles SET permissions = 0x12345670")
+        data.flip("roles", bytes.fromhex("12345670"), bit=8)
+        shutil.copy(data.path, server.data)
+        server.env["HEARTH_SERVER_WORKERS"] = workers
+        server.start()
+        hearth("admin", "--data", server.data, "check")
+        assert server.process.wait(60) == 0
+        server.kill()
+        refused = hearth("serve", "--data", server.data, "--listen", "127.0.0.1:0")
+        assert (refused.returncode, "wrong people" in refused.stderr) == (1, True)
+        assert hearth("admin", "--data", server.data, "repair").returncode == 3
+        assert server.start().admin_call("check_storage")["faults"] == []
+    finally:
+        if server.process is not None:
+            server.kill()

@@ -6,8 +6,9 @@ from collections.abc import Mapping
 
 from hearth.core.users.auth.models import DELETED
 from hearth.store.repair.metadata.draft import Draft, in_gap
-from hearth.store.repair.metadata.policies import COSMETIC_COLUMNS, POLICIES
+from hearth.store.repair.metadata.policies import POLICIES
 from hearth.store.repair.metadata.shapes import Shape, Values, load_shapes
+from hearth.store.sql.integrity import COSMETIC_COLUMNS
 
 RESTORED = "taken from the backup"
 UNWITNESSED = "taken from the backup, though they may have been deleted since"

@@ -15,15 +15,6 @@ from hearth.store.repair.metadata.draft import in_gap
 NOBODY = 1
 """The ID of a deleted user who stands in for an unknown owner."""
 
-COSMETIC_COLUMNS = frozenset(
-    {
-        "accent_color", "avatar", "banner", "bio", "color", "created_at_ms", "description",
-        "global_name", "icon", "joined_at_ms", "locale", "name", "name_words", "nick", "nickname",
-        "os", "platform", "pronouns", "reason", "since_ms", "topic", "used_at_ms",
-    }
-)  # fmt: skip
-"""Columns whose outdated values give nobody access, in any table."""
-
 
 class Policy(NamedTuple):
     """How to replace a table's missing rows. `label` names them for the operator.

@@ -12,9 +12,9 @@ from typing import Any
 import msgspec
 
 from hearth.store.repair.metadata.draft import Draft, matching
-from hearth.store.repair.metadata.policies import COSMETIC_COLUMNS
 from hearth.store.repair.metadata.shapes import IndexShape, Shape, Values
 from hearth.store.repair.metadata.trees import Forest, Span, Tree
+from hearth.store.sql.integrity import COSMETIC_COLUMNS
 
 _TABLE = -1
 """The source of what is left of a row in the table itself. Other sources are index numbers."""
