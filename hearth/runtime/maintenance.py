@@ -184,11 +184,13 @@ async def check_stores(runtime: Runtime, *, files: bool = True) -> list[str]:
 async def _check_files(runtime: Runtime) -> list[str]:
     """Report missing and corrupt files."""
     await runtime.blobs.verify_all()
+    written_off = runtime.blobs.written_off()
     lost: list[bytes] = []
     after = b""
     while referenced := await runtime.metadata.referenced_blobs(after, 500):
         after = referenced[-1]
-        lost += [blob for blob in referenced if await runtime.blobs.size(blob) is None]
+        expected = [blob for blob in referenced if blob not in written_off]
+        lost += [blob for blob in expected if await runtime.blobs.size(blob) is None]
     ignored = {*lost, *await search_snapshot_blobs(runtime)}  # Those are only a cache.
     damaged = [blob for blob in runtime.blobs.damaged() if blob not in ignored]
     return [

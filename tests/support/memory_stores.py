@@ -91,6 +91,9 @@ class MemoryBlobStore:
     async def verify_batch(self) -> None:
         return None
 
+    def written_off(self) -> set[bytes]:
+        return set()
+
     def damaged(self) -> list[bytes]:
         return []
 

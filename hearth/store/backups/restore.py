@@ -3,6 +3,7 @@
 import os
 import re
 import shutil
+import time
 from collections.abc import Callable, Generator, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from datetime import datetime
@@ -41,7 +42,13 @@ from hearth.store.backups.damage import count_missing_messages, find_damaged_sto
 from hearth.store.backups.offline import count_contents
 from hearth.store.data_directory import POSTGRES_ID_FILE, RESTORE_DIR
 from hearth.store.files.bucket import BucketListing, S3Bucket
-from hearth.store.files.bucket_claim import new_bucket_claim, save_bucket_claim
+from hearth.store.files.bucket_claim import (
+    BUCKET_STATE_DIR,
+    new_bucket_claim,
+    read_bucket_claim,
+    save_bucket_claim,
+)
+from hearth.store.files.scrub import Scrubber
 from hearth.store.filesystem import (
     FileCopier,
     digest_file,
@@ -240,6 +247,7 @@ def finalize_restore(
         )
     else:  # The first start must not trust the stores.
         write_durably(stage / SUSPICION_FILE, b"restored with damage\n")
+    _keep_write_offs(stage, manifest)
     deleted = _reapply_deletions(stage, newer)
     made_at = datetime.fromisoformat(manifest.made_at).timestamp()
     later = [data for data in newer if _written_at(data) > made_at and descends_from(data, made_at)]
@@ -257,6 +265,14 @@ def finalize_restore(
         with StoredMetadata(stage, metadata).edit() as sql:
             keyspace_at(stage, messages, map_size_bytes).move_from_disk(sql)
     return deleted, choices + retention
+
+
+def _keep_write_offs(stage: Path, manifest: BackupManifest) -> None:
+    """Keep the uploads that a repair has given up on from counting as new damage."""
+    if lost := {*manifest.lost} & {*manifest.written_off}:
+        folder = stage / (BLOBS_DIR if read_bucket_claim(stage) is None else BUCKET_STATE_DIR)
+        make_private_dirs(folder)
+        Scrubber(folder, time.time).record_repair(lost, lost)
 
 
 def select_newer(

@@ -157,6 +157,9 @@ class DiskBlobStore:
         files = await asyncio.to_thread(self.scrubber.list_files, folder)
         self.scrubber.record_missing(folder, referenced, {file.name for file in files})
 
+    def written_off(self) -> set[bytes]:
+        return {bytes.fromhex(name) for name in self.scrubber.written_off()}
+
     def damaged(self) -> list[bytes]:
         return [bytes.fromhex(name) for name in self.scrubber.damaged()]
 

@@ -68,6 +68,9 @@ class DualWriteBlobStore:
         if not self.is_transferring():
             await self._new.verify_batch()
 
+    def written_off(self) -> set[bytes]:
+        return self._new.written_off()
+
     def damaged(self) -> list[bytes]:
         return self._new.damaged()
 

@@ -261,6 +261,9 @@ class S3BlobStore:
         for hash in self._cache.damaged():
             await self._cache.delete(hash, math.inf)
 
+    def written_off(self) -> set[bytes]:
+        return {bytes.fromhex(name) for name in self.scrubber.written_off()}
+
     def damaged(self) -> list[bytes]:
         return [bytes.fromhex(name) for name in self.scrubber.damaged()]
 

@@ -155,3 +155,7 @@ async def test_a_spare_key_and_a_written_off_file_leave_a_backup_good(site: Back
     site.runtime.blobs.scrubber.record_repair([], [lost])
     damage_file(site.data / KEY_FILE, "flip")
     assert (await site.good_night(1, test=True)).backup.is_good
+    await site.runtime.backups.creator.create(str(site.root / "plain"), None)
+    (target := site.root / "restored").mkdir()
+    restore(site.root / "plain", target)
+    assert (await back_up(target)).count_damage() == 0

@@ -16,6 +16,7 @@ from hearth.commands.repair_backup import fetch_backup
 from hearth.config import Config, ServerConfig
 from hearth.core.ports.errors import StorageOpenError
 from hearth.net.tls.local_ca import LocalCa
+from hearth.runtime.maintenance import check_stores
 from hearth.server.bootstrap import open_runtime
 from hearth.store.backups.restore import read_manifest
 from hearth.store.files.bucket import blob_key
@@ -107,7 +108,7 @@ async def test_scrubs_report_a_missing_upload_while_it_matters(site: BackupEnv) 
     await blobs.verify_all()
     assert blobs.damaged() == [bytes.fromhex(lost)]
     blobs.scrubber.record_repair([], [lost])
-    await blobs.verify_all()
+    assert await check_stores(site.runtime) == []
     assert blobs.damaged() == []
 
 

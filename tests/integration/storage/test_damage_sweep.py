@@ -104,7 +104,7 @@ async def use_damaged(server: Server, used: UsedData) -> tuple[str, bool]:
             has_posted = await post(server, used, "meanwhile") == 200
             faults = server.admin_call("check_storage")["faults"]
         except (aiohttp.ClientError, OSError):
-            assert server.process.wait(30) < 0
+            assert server.process.wait(30) <= 0  # An altered access rule stops it.
             server.kill()
             continue
         server.stop()
@@ -123,8 +123,7 @@ async def test_damage_loses_nothing_that_a_backup_has(used, server, seed):
     result = repair(server, *(["--backup", used.backup] if has_backup else []))
     server.start()
     assert await find_intruders(server, used) == []
-    faults = server.admin_call("check_storage")["faults"]
-    assert [fault for fault in faults if result["whole"] or "is gone" not in fault] == []
+    assert server.admin_call("check_storage")["faults"] == []
     if name == METADATA and not result["whole"]:
         used = log_in_again(server, used)
         assert await find_intruders(server, used) == []

@@ -80,6 +80,10 @@ class BlobStore(Protocol):
         """Verify the next blobs at a limited rate. Hourly calls cover all of them in a week."""
         ...
 
+    def written_off(self) -> set[bytes]:
+        """Return the hashes of the files that a repair has reported as lost."""
+        ...
+
     def damaged(self) -> list[bytes]:
         """Return the hashes of the files that were found corrupt or missing, in order.
 
