@@ -172,7 +172,7 @@ class InboundReader:
         for remote_id, last_id in (await self.list_streams(access, resumed_id)).items():
             stream = await link.find_stream(remote_id, remote=True)
             after = max(stream.last_id if stream else 0, resumed_id)
-            if after >= last_id or link.row.is_outdated:
+            if after >= last_id or link.row.has_stale_queue:
                 continue
             with suppress(DiscordRejectedError):
                 async for message in link.iter_history(remote_id, after):

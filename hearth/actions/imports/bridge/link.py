@@ -139,12 +139,12 @@ class ChannelLink:
         runtime = self.runtime
         async with self._pause_lock:
             await self.reload()
-            if self.row.is_outdated:
+            if self.row.has_stale_queue or self.row.reason == reason:
                 return
             logger.warning("bridge paused channel=%d reason=%s", self.id, reason)
             rows = await runtime.metadata.list_bridged_channels(self.guild_id, self.row.import_id)
             for row in rows:
-                if row.first_id and row.state != FINISHED and not row.is_outdated:
+                if row.first_id and row.state != FINISHED and not row.has_stale_queue:
                     state = OFF if row.state == OFF else PAUSED
                     await update_state(runtime, row, state=state, reason=reason)
             await self.reload()

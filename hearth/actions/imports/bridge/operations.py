@@ -29,9 +29,11 @@ from hearth.core.imports.bridge.forms import (
     BridgeToggle,
 )
 from hearth.core.imports.bridge.models import (
+    COPIED,
     FINISHED,
     GAP_REASONS,
     LIVE,
+    MOVED,
     OFF,
     PAUSED,
     STARTING,
@@ -93,7 +95,10 @@ async def set_channel_bridge(scope: ChannelScope, body: BridgeChannelForm) -> No
     )
     if row.state in ((STARTING, LIVE) if body.enabled else (OFF, FINISHED)):
         return
-    if row.is_outdated or not body.enabled:
+    if row.has_stale_queue:  # A withheld edit would retract its copy.
+        edits = await runtime.metadata.list_bridge_changes(channel_id, "edits", MAX_ID)
+        await runtime.write([], edits)
+    if row.has_stale_queue or not body.enabled:
         row = replace(row, withheld_id=runtime.make_id())
     if body.enabled:
         skipped_id = MAX_ID if row.first_id and body.drop_backlog else row.skipped_id
@@ -190,6 +195,7 @@ async def _channel_object(
     state = row.state if row and (row.first_id or row.state != OFF) else "one_way"
     queued, oldest_id = await runtime.metadata.measure_bridge_queue(id) if row else (0, None)
     reasons = status.reasons[id].values() if state in (STARTING, LIVE) else [row and row.reason]
+    reason = next(filter(None, reasons), None)
     undeleted = len(await runtime.metadata.list_undeleted_pairs(id)) if row else 0
     waited_ms = oldest_id and max(runtime.wall_ms() - created_ms(oldest_id), 0)
     return BridgeChannelObject(
@@ -197,7 +203,7 @@ async def _channel_object(
         name=channel.name,
         type=channel.type,
         state=state,
-        reason=next(filter(None, reasons), None),
+        reason=MOVED if reason == COPIED else reason,  # The owner does the same about both.
         missing_permissions=permission_names(status.missing.get(id, 0)),
         queued=queued,
         undeleted=undeleted + status.unsent_titles.get(id, 0),

@@ -29,7 +29,7 @@ from hearth.actions.imports.bridge.poster import (
 from hearth.actions.imports.bridge.titles import open_thread
 from hearth.actions.messages.render import try_fetch_message
 from hearth.core.guilds.channels import Channel
-from hearth.core.ids import created_ms
+from hearth.core.ids import MAX_ID, created_ms
 from hearth.core.imports.bridge.models import (
     LIVE,
     OUTBOUND,
@@ -108,8 +108,8 @@ class OutboundWriter:
 
     @property
     def _must_wait(self) -> bool:
-        """Whether new text waits for a resume. Outdated data drops its queue instead."""
-        return self._link.is_waiting and not self._link.row.is_outdated
+        """Whether new text waits for a resume. A stale queue is dropped instead."""
+        return self._link.is_waiting and not self._link.row.has_stale_queue
 
     async def queue_orphans(self) -> None:
         """Queue the copies that should be gone."""
@@ -124,6 +124,18 @@ class OutboundWriter:
         ]
         if changes:
             await runtime.write(changes)
+
+    async def count_undeleted(self) -> int:
+        """Count the copies whose removal has failed, or waits because the data may be outdated."""
+        link, metadata = self._link, self._runtime.metadata
+        ids = {pair.id for pair in await metadata.list_undeleted_pairs(link.id)}
+        if link.row.is_outdated:
+            ids.update(pair.id for pair in await metadata.list_orphaned_pairs(link.id))
+            for change in await metadata.list_bridge_changes(link.id, "removals", MAX_ID):
+                pair = await link.find_pair(change.message_id)
+                if pair and pair.outbound and not pair.removed:
+                    ids.add(pair.id)
+        return len(ids)
 
     async def _settle(self, changes: Sequence[BridgeChange], reason: str | None = None) -> None:
         """Take changes off the queue, and tell their authors about a failure."""
@@ -273,7 +285,7 @@ class OutboundWriter:
             return True
         try:
             if (access := await link.verify()) is None:
-                if self._must_wait:
+                if link.is_waiting or link.row.is_outdated:
                     return True
                 raise WithheldError("paused")
             bits = await self._admit(access, channel, message, is_edit=True)
@@ -327,17 +339,21 @@ class OutboundWriter:
         lost_ids: list[int] = []
         for other in [each for each in rows.values() if each is not pair]:
             message = await self._fetch(channel, other.id)
-            if (
-                channel
-                and message
-                and (kept := await self._redraft(channel, stream, other, message))
-            ):
+            try:
+                kept = channel and message and await self._redraft(channel, stream, other, message)
+            except BlockedError:  # Its edit has to wait, and only Discord has the old text.
+                lost_ids.append(other.id)
+                continue
+            if kept:
                 shown[other.id] = kept
-                rows[other.id] = replace(other, version=drafts.local_version(message))
+                rows[other.id] = replace(other, version=drafts.local_version(kept.message))
             elif message or await self._awaits_removal(other):
                 rows[other.id] = replace(other, removed=True, version="")
             else:
                 lost_ids.append(other.id)
+        await link.reload()
+        if link.row.is_outdated:  # Any channel's reader can find that out during this step.
+            raise BlockedError(link.row.reason)
         if not shown and not lost_ids:
             await link.client.delete_post(target, pair.remote_id)
             await self._runtime.write([*rows.values()])
@@ -364,15 +380,17 @@ class OutboundWriter:
     async def _redraft(
         self, channel: Channel, stream: BridgeStream, pair: BridgePair, message: Message
     ) -> Draft | None:
-        """Return another message of a combined post, unless it has changed and can't cross now."""
+        """Return another message of a combined post, unless it has an edit that can't cross."""
         link = self._link
         is_marked = message.bridge == OUTBOUND
         if is_marked and drafts.local_version(message) == pair.version:
             return await drafts.build_draft(link, stream, message, P.EMBED_LINKS)
-        with suppress(WithheldError, BlockedError):
+        with suppress(WithheldError):
             if is_marked and (access := await link.verify()):
                 bits = await self._admit(access, channel, message, is_edit=True)
                 return await drafts.build_draft(link, stream, message, bits)
+        if is_marked and (link.is_waiting or link.row.is_outdated):
+            raise BlockedError("paused")
         await link.load_snapshot()  # The deletion of the channel retracts nothing.
         if message.bridge in (OUTBOUND, None):
             await link.report_failure(stream.id, pair.id, "removed")

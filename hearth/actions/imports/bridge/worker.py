@@ -133,8 +133,19 @@ class ChannelWorker:
             with suppress(DiscordRejectedError, BlockedError):  # Removals need only the webhook.
                 await recover_post(link)
                 await self._reader.find_unknown_posts()
+            await self._check_stamps()
             if link.has_moved:
-                await link.pause_as_outdated("moved")
+                await link.pause_as_outdated(models.MOVED)
+
+    async def _check_stamps(self) -> None:
+        """Pause a copy of the data, and a snapshot that a bucket or a keyspace reveals."""
+        link, stamps = self.link, self.link.runtime.stamps
+        is_copy = link.has_moved and await stamps.may_be_copy()
+        for guard in stamps.guards():
+            with suppress(StorageFullError):  # An outage must not hold up moderation.
+                is_copy |= not await guard.is_current()
+        if is_copy:
+            await link.pause_as_outdated(models.COPIED)
 
     async def write(self) -> float:
         """Take one outbound step, and return the seconds until another is due."""
@@ -202,6 +213,10 @@ class ChannelWorker:
     async def _start(self) -> None:
         link, runtime = self.link, self.link.runtime
         channel, agreement = await self._prepare()
+        if (await link.load_snapshot()).channels[link.id].bridge:
+            # The queue has outlasted a move, and the original may have run in the meantime.
+            await self._reader.find_unknown_posts()
+            await self._check_stamps()
         if not link.row.first_id:
             link.status.reasons[link.id].clear()
             # Any history that the import hasn't read would arrive as new messages.
@@ -263,8 +278,8 @@ class ChannelWorker:
                 raise ImportSourceError("source_unreachable") from None
             is_moot = link.row.state == models.OFF or _explain(error) == "channel_deleted"
             gaps = Counter[str]() if is_moot else Counter(bridge_unreadable=1)
-        undeleted = await link.runtime.metadata.list_undeleted_pairs(link.id)
-        gaps["bridge_undeleted"] = len(undeleted) + link.status.unsent_titles.get(link.id, 0)
+        undeleted = await self._writer.count_undeleted()
+        gaps["bridge_undeleted"] = undeleted + link.status.unsent_titles.get(link.id, 0)
         return gaps
 
     async def finish(self) -> None:

@@ -21,7 +21,10 @@ UNDELETED = "undeleted"
 NO_THREAD = "no thread"
 """The digest of a title whose thread Hearth has refused, or which is the bridge's own notice."""
 
-OUTDATED_REASONS = "restored", "unknown_posts", "moved"
+MOVED, COPIED = "moved", "copied"
+"""Pauses of data that was moved cleanly, and of data whose original may have run since."""
+
+OUTDATED_REASONS = "restored", "unknown_posts", MOVED, COPIED
 """Pauses after which Discord may know more than this data does. Nothing there is changed."""
 
 GAP_REASONS = (
@@ -88,6 +91,11 @@ class BridgedChannel(Struct, frozen=True, gc=False, kw_only=True):
     def is_outdated(self) -> bool:
         """Whether the channel is paused because this data may be old, or one of two copies."""
         return self.reason in OUTDATED_REASONS
+
+    @property
+    def has_stale_queue(self) -> bool:
+        """Whether other data may have sent or withdrawn the posts and edits that wait here."""
+        return self.is_outdated and self.reason != MOVED
 
     @property
     def pause_notice_id(self) -> int:

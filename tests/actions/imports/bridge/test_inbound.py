@@ -1,6 +1,7 @@
 """Messages and threads from Discord that are late, refused or changed."""
 
 from datetime import UTC, datetime
+from unittest.mock import AsyncMock
 
 import pytest
 
@@ -18,6 +19,7 @@ from hearth.core.imports.foreign import (
     ForeignUser,
 )
 from hearth.core.permissions import P
+from hearth.core.ports.errors import StorageFullError
 from tests.support.actions.fake_bridge import BOT, DENIED, DOWN, GONE
 from tests.support.actions.fake_source import EVE, NEWS, OLD, ROLE, TALK, THREAD
 
@@ -178,10 +180,10 @@ async def test_a_deletion_during_another_is_not_forgotten(it):
 async def test_a_full_disk_stops_the_finish_before_it_loses_a_pin(it):
     it.discord.write("a", pinned=True)
     await it.settle()
-    it.runtime.log.full = True
-    with pytest.raises(ApiError):
-        await it.finish()
-    it.runtime.log.full = False
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(type(it.runtime), "append", AsyncMock(side_effect=StorageFullError("full")))
+        with pytest.raises(StorageFullError):
+            await it.finish()
     await it.finish()
     assert len(await it.runtime.log.pins(TALK)) == 1
 
@@ -195,3 +197,26 @@ async def test_a_role_that_the_cache_lacks_causes_no_pause(it):
     it.discord.before("get_access", None, refresh)
     await it.settle()
     assert await it.status("state") == ["live"]
+
+
+async def test_finish_brings_an_empty_thread_without_an_owner(it):
+    it.discord.add_thread("Empty", owner_id=None)
+    await it.finish()
+    assert "Empty" in await it.threads()
+
+
+async def test_a_refusal_that_is_repeated_is_recorded_once(it):
+    await it.overwrite(OLD, P.SEND_MESSAGES)
+    link, muted = it.worker.link, it.discord.write("muted")
+    await it.settle()
+    await it.worker._reader.copy(await link.fetch_access(), await link.find_stream(TALK), muted)
+    assert [pair.removed for pair in await link.list_pairs(muted.id)] == [True]
+
+
+async def test_a_thread_that_is_closed_to_the_bot_is_read_later(it):
+    it.discord.write("late", THREAD)
+    it.discord.before("read_page", DENIED)
+    await it.worker.read()
+    assert await it.texts(THREAD) == ["word0"]
+    await it.settle()
+    assert await it.texts(THREAD) == ["word0", "late"]

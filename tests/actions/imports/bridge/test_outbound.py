@@ -5,7 +5,7 @@ from functools import partial
 import pytest
 from msgspec.structs import replace
 
-from hearth.actions.imports.bridge import outbound, rules
+from hearth.actions.imports.bridge import link, outbound, rules
 from hearth.actions.imports.bridge.link import BlockedError
 from hearth.actions.imports.job import locked_guild
 from hearth.actions.messages.bridge import was_bridged
@@ -22,7 +22,7 @@ from hearth.core.permissions import P
 from tests.support.actions.app import BOB, CAT
 from tests.support.actions.attachments import uploaded_file
 from tests.support.actions.fake_bridge import DENIED, DOWN
-from tests.support.actions.fake_source import NEWS, OLD, ROLE, TALK, THREAD
+from tests.support.actions.fake_source import EVE, NEWS, OLD, ROLE, TALK, THREAD
 
 
 async def test_a_late_first_attempt_is_deleted_in_a_busy_channel(it):
@@ -256,3 +256,32 @@ async def test_an_earlier_version_leaks_no_title_from_before_the_bridge(imported
     reply = await it.say("reply", id)
     await it.settle()
     assert await it.mark(reply, id) == "no_thread"
+
+
+async def test_a_note_about_a_failure_overwrites_no_edit(it, monkeypatch):
+    id, replace_message = await it.say("a"), link.replace_message
+
+    async def edit_first(*args):
+        monkeypatch.setattr(link, "replace_message", replace_message)
+        await it.edit(id, "b")
+        return await replace_message(*args)
+
+    monkeypatch.setattr(link, "replace_message", edit_first)
+    await it.worker.link.report_failure(TALK, id, "rejected")
+    assert (await it.texts(), await it.mark(id)) == (["b"], "rejected")
+
+
+async def test_finish_lists_a_refused_removal_in_a_deleted_channel(it):
+    it.use_up_budget()
+    spam, _ = await it.send("spam", "stays")
+    await it.edit(spam, None)
+    await it.call("delete_channel", channel_id=TALK)
+    it.discord.before("edit_post", DENIED)
+    assert await it.finish() == {"bridge_undeleted": 1}
+
+
+@pytest.mark.parametrize("id", [EVE, OLD + 99])
+async def test_an_erased_author_may_post_only_if_their_account_is_known(it, id):
+    author = replace(await rules.find_author(it.worker.link, EVE), id=id, foreign_id=None)
+    access = await it.worker.link.fetch_access()
+    assert bool(await rules._author_permissions(it.worker.link, access, author, [])) == (id == EVE)

@@ -2,6 +2,7 @@
 
 import asyncio
 import inspect
+from contextlib import suppress
 from functools import partial
 from types import SimpleNamespace
 
@@ -9,12 +10,13 @@ import pytest
 
 from hearth.actions.imports.bridge import service
 from hearth.actions.imports.bridge.link import BlockedError
+from hearth.actions.moderation.retention.exemptions import import_deadlines
 from hearth.core.imports.foreign import (
     ForeignThreadState,
 )
 from hearth.core.imports.ports import ImportSourceError
 from tests.support.actions.fake_bridge import DOWN
-from tests.support.actions.fake_source import NEWS, OLD, TALK
+from tests.support.actions.fake_source import NEWS, OLD, TALK, THREAD
 
 
 def find_await():
@@ -132,20 +134,23 @@ async def test_a_lost_message_stays_in_a_combined_post(it):
     assert it.discord.texts() == [combined(kept)]
 
 
-def move_data(it):
+def move_data(it, is_copy=False):
     it.clock.seconds += 1
-    it.runtime.stamps.location = SimpleNamespace(moved_at=it.clock.wall())
+    it.runtime.stamps.location = SimpleNamespace(moved_at=it.clock.wall(), is_copy=lambda: is_copy)
 
 
-async def test_data_in_a_new_place_changes_nothing_until_the_owner_resumes(it):
+@pytest.mark.parametrize("is_copy", [False, True])
+async def test_data_in_a_new_place_changes_nothing_until_the_owner_resumes(it, is_copy):
     thread = await it.start_thread("Title")
     deleted, edited = await it.send("a", "b")
     await it.edit(deleted, None)
     await it.edit(edited, "changed")
     await it.call("delete_channel", channel_id=thread)
-    move_data(it)
-    for _ in range(2):
+    await it.say("queued")
+    move_data(it, is_copy)
+    for text in ("c", "d"):
         await it.restart()
+        await it.say(text)
         await it.settle()
     assert await it.status("state", "reason") == ["paused", "moved"]
     assert (it.discord.texts(), it.discord.side[-1].name) == (["a", "b"], "Title")
@@ -153,7 +158,93 @@ async def test_data_in_a_new_place_changes_nothing_until_the_owner_resumes(it):
     await it.settle()
     await it.restart()
     assert await it.status("state") == ["live"]
-    assert (it.discord.texts(), it.discord.side[-1].name) == (["b"], "side")
+    assert it.discord.texts() == (["b"] if is_copy else ["changed", "queued", "c", "d"])
+    assert it.discord.side[-1].name == "side"
+
+
+@pytest.mark.parametrize("cause", ["twin", "original", "disconnect", "audience"])
+async def test_the_queue_of_moved_data_does_not_leak_or_repeat(it, cause):
+    await it.call("update_channel", {"nsfw": True}, channel_id=TALK)
+    it.discord.channel(TALK).nsfw = True
+    await it.settle()
+    id = await it.say("queued")
+    move_data(it)
+    await it.restart()
+    await it.settle()
+    if cause == "twin":
+        it.discord.write_as_webhook("twin")
+    elif cause == "original":
+        it.runtime.stamps.location.is_copy = lambda: True
+    elif cause == "disconnect":
+        await it.pick(False)
+    else:
+        await it.call("update_channel", {"nsfw": False}, channel_id=TALK)
+        it.discord.channel(TALK).nsfw = False
+    for _ in range(2):
+        await it.pick()
+        await it.settle()
+    assert (await it.status("state"), await it.mark(id)) == (["live"], "paused")
+    assert "queued" not in it.discord.texts()
+
+
+async def test_a_snapshot_that_a_stamp_reveals_deletes_nothing_and_finish_says_so(it):
+    async def is_current():
+        return False
+
+    [id] = await it.send("kept")
+    await it.edit(id, None)
+    await it.edit(await it.say("unsent"), None)
+    it.runtime.stamps.bucket = SimpleNamespace(is_current=is_current)
+    assert await it.finish() == {"bridge_undeleted": 1}
+    assert it.discord.texts() == ["kept"]
+
+
+@pytest.mark.parametrize("call", ["get_access", "get_cached_guild"])
+async def test_data_that_proves_outdated_during_an_edit_changes_nothing(it, call):
+    [id] = await it.send("a")
+    await it.edit(id, "b")
+    it.discord.before(call, it.worker.link.pause_as_outdated)
+    with suppress(BlockedError):
+        await it.settle()
+    await it.connect()
+    assert it.discord.texts() == ["a"]
+
+
+async def test_a_deletion_during_a_pause_spares_a_neighbor_whose_edit_waits(it):
+    it.use_up_budget()
+    edited, deleted = await it.send("a", "b")
+    await it.edit(edited, "changed")
+    it.discord.channel(TALK).nsfw = True
+    await it.edit(deleted, None)
+    await it.settle()
+    assert it.discord.texts() == [combined("a")]
+    it.discord.channel(TALK).nsfw = False
+    await it.connect()
+    assert it.discord.texts() == [combined("changed")]
+
+
+@pytest.mark.parametrize("state", ["following", "paused", "stopped"])
+async def test_retention_waits_however_old_the_data_of_a_bridge_is(it, state):
+    await it.job.save(state=state, fetched_at_ms=1)
+    assert OLD in await import_deadlines(it.runtime)
+
+
+@pytest.mark.parametrize("kind", ["copy", "original", "imported"])
+async def test_a_deletion_on_discord_reaches_a_lost_message_only_if_it_is_a_copy(it, kind):
+    log, stream_id = it.runtime.log, THREAD if kind == "imported" else TALK
+    if kind == "copy":
+        it.discord.write("a")
+    elif kind == "original":
+        await it.say("a")
+    await it.settle()
+    await it.pick(False)
+    lost, get = (stream_id, log.last_id(stream_id)), log._get
+    with pytest.MonkeyPatch.context() as patch:  # Its end stands for the repair.
+        patch.setattr(log, "_get", lambda *key: None if key == lost else get(*key))
+        patch.setattr(log, "is_lost", lambda *key: key == lost)
+        it.discord.remove(await it.worker.link.find_counterpart(*lost), stream_id)
+        await it.settle()
+    assert bool(await log.fetch([lost])) == (kind != "copy")
 
 
 async def test_data_in_a_new_place_keeps_the_webhook_when_its_import_ends(it):
