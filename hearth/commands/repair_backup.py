@@ -5,7 +5,7 @@ import shutil
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from pathlib import Path
-from typing import BinaryIO
+from typing import BinaryIO, NamedTuple
 
 import click
 
@@ -17,7 +17,7 @@ from hearth.commands.backups import (
     with_repository,
 )
 from hearth.config import Config
-from hearth.core.backups.manifest import BLOB_LIST_FILE, BLOBS_DIR, KEY_FILE
+from hearth.core.backups.manifest import BLOB_LIST_FILE, BLOBS_DIR, KEY_FILE, MESSAGES_FILE
 from hearth.core.backups.retention import BackupRecord
 from hearth.core.ports.errors import StorageOpenError
 from hearth.server.storage.files import get_bucket_location
@@ -30,12 +30,20 @@ from hearth.store.backups.repository import BackupRepository, run_concurrently
 from hearth.store.backups.restore import read_blob_list, read_manifest
 from hearth.store.files.bucket import S3Bucket, blob_key
 from hearth.store.filesystem import FileCopier, digest_file, make_private_dirs, read_or_empty
+from hearth.store.messages.gaps import read_gaps
 from hearth.store.repair.identity import require_same_server
 from hearth.store.repair.uploads import Uploads, find_intact_copy
 from hearth.store.transfer.file_state import DISK
 
 _SOURCE_FILE = "source"
 """Has the hash of the archive that the folder's stores came from."""
+
+
+class ChosenBackup(NamedTuple):
+    """A backup's name. If it lacks messages itself, `earlier` is the last one that had them."""
+
+    name: str
+    earlier: str | None
 
 
 def open_files_bucket(config: Config) -> S3Bucket | None:
@@ -52,10 +60,10 @@ def fetch_backup(
     name: str | None = None,
     place: str | None = None,
     progress: Callable[[float], None] = lambda share: None,
-) -> str:
+) -> ChosenBackup:
     """Make `folder` a plain backup with only the uploaded files that the server lacks.
 
-    Return the backup's name: `name`, or else the newest undamaged one. A second call keeps what
+    It is the backup `name`, or else the newest undamaged one. A second call keeps what
     `folder` already has, and the caller deletes it in the end. The server may be running. Raises
     `click.ClickException`, `StorageOpenError`, `StorageFullError`, OSError.
     """
@@ -78,7 +86,7 @@ class _Download:
         self._progress = progress
         self._copier = FileCopier(folder, reserve_bytes=config.storage.reserve_bytes)
 
-    async def run(self, repository: BackupRepository, name: str | None) -> str:
+    async def run(self, repository: BackupRepository, name: str | None) -> ChosenBackup:
         records = (await repository.list_backups()).records
         chosen = await self._fetch_best(repository, records, name)
         data, metadata = self._config.server.data, self._config.storage.metadata
@@ -97,7 +105,9 @@ class _Download:
         await run_concurrently(
             sorted(survey.needed), lambda hash: self._fetch_file(repository, keyrings, hash)
         )
-        return chosen
+        lost_at = read_gaps(self._folder / MESSAGES_FILE).found_at
+        earlier = [each for each in records if each.is_good and each.made_at.timestamp() < lost_at]
+        return ChosenBackup(chosen, earlier[-1].name if earlier else None)
 
     async def _fetch_best(
         self, repository: BackupRepository, records: Sequence[BackupRecord], name: str | None

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, BinaryIO
 import click
 
 from hearth.commands.admin.client import AdminClient, admin_command
+from hearth.commands.admin.stored_settings import load_stored_settings
 from hearth.commands.config import report_errors
 from hearth.commands.file_ownership import preserve_ownership
 from hearth.commands.progress import ProgressLine
@@ -40,6 +41,9 @@ EXIT_LOSSES = 3
     default=None,
     help="Whether to use copies of messages that may have been deleted since. Default: stop.",
 )
+@click.option(
+    "--without-backup", is_flag=True, help="Accept losses although the server has backups."
+)
 @click.option("--dry-run", is_flag=True, help="Show the result, and change nothing.")
 @admin_command
 def repair(
@@ -48,6 +52,7 @@ def repair(
     backup: str | None,
     place: str | None,
     keep_uncertain: bool | None,
+    without_backup: bool,
     dry_run: bool,
 ) -> None:
     """Keep what is readable of damaged data, and fill the gaps from a backup.
@@ -65,6 +70,7 @@ def repair(
     originals = choose_originals(data)
     progress = ProgressLine()
     folder = None if backup is None else Path(backup)
+    earlier = None
     with report_errors(config), preserve_ownership(data), ExitStack() as stack:
         stack.callback(os.close, _lock(data))
         stack.callback(progress.clear)
@@ -73,10 +79,22 @@ def repair(
         if key is not None:
             folder = data / DOWNLOAD_DIR
             on_progress = partial(progress, "Backup")
-            backup = fetch_backup(
+            backup, earlier = fetch_backup(
                 operator, folder, key=key, name=backup, place=place, progress=on_progress
             )
-        report = _repair(config, folder, originals, progress, keep_uncertain, dry_run=dry_run)
+        run = partial(_repair, config, folder, originals, progress, keep_uncertain)
+        # A later repair can't fill gaps in the metadata, so the key must not be an afterthought.
+        has_unused_backups = folder is None and load_stored_settings(config).backups.place
+        if has_unused_backups and not (dry_run or without_backup or run(dry_run=True).is_whole):
+            raise click.ClickException(
+                "Your backups may have what the damage has cost. Add --key FILE with your backup"
+                " key, or --without-backup to accept the loss. Nothing was changed."
+            )
+        report = run(dry_run=dry_run)
+    if earlier is not None and not report.is_whole:
+        report.lines.append(
+            f"Some messages were lost before this backup. To get them, add: --backup {earlier}"
+        )
     kept = str(originals) if originals.exists() else None
     value = {"whole": report.is_whole, "report": report.lines, "backup": backup, "originals": kept}
     operator.show(value, *report.lines, *_conclude(report, backup, kept, dry_run=dry_run))

@@ -65,6 +65,8 @@ class LogGaps(Struct, frozen=True):
     by_table: dict[bytes, list[Gap]] = {}
     missing: int | None = 0
     needs_repair: bool = False
+    found_at: float = 0
+    """The Unix time of the latest loss. Only an earlier backup can have its rows."""
 
     @property
     def messages(self) -> list[Gap]:
@@ -75,7 +77,9 @@ class LogGaps(Struct, frozen=True):
         """Return what is missing, in one sentence."""
         if not self.messages:
             return "Some reactions, votes or pins may be missing because of damaged pages."
-        return f"Messages that are missing because of damaged pages: {self.missing or 'unknown'}."
+        if not self.missing:
+            return "Some messages may be missing because of damaged pages."
+        return f"Messages that are missing because of damaged pages: {self.missing}."
 
     def in_channel(self, channel_id: int) -> list[tuple[int, int]]:
         """Return the first and last ID of each range that may be missing from a channel."""

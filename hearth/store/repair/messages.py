@@ -126,10 +126,12 @@ def _describe_gap(gap: Gap, names: dict[int, str]) -> str:
         place = " or ".join(inside) if 0 < len(inside) <= MAX_LISTED_CHANNELS else "many channels"
         first, last = gap.min_id, gap.max_id
     period = f"until {_format_time(last)}"
+    if first == last:
+        return f"Lost message {first} in {place}, written {_format_time(first)}."
     if first > 1:
         period = f"from {_format_time(first)} to {_format_time(last)}"
     if gap.count:
-        return f"Lost messages in {place}, written {period}: {gap.count}."
+        return f"Lost {gap.count} messages in {place}, written {period}."
     return f"Messages may be lost in {place}, written {period}."
 
 
@@ -143,4 +145,4 @@ def _read_channel_names(gaps: list[Gap], sql: SqlConnection) -> dict[int, str]:
 
 
 def _format_time(id: int) -> str:
-    return time.strftime("%Y-%m-%d %H:%M UTC", time.gmtime(created_ms(id) // 1000))
+    return time.strftime("%Y-%m-%d %H:%M:%S UTC", time.gmtime(created_ms(id) // 1000))

@@ -159,12 +159,12 @@ async def test_only_needed_files_are_downloaded_from_the_best_backup(site: Backu
     flip(site.folder / "backups/2026-01-02.2.tar.zst.age")
     flip(upload(site.data, old))
     upload(site.data, new).unlink()
-    assert await fetch(site) == "2026-01-01.1"
+    assert await fetch(site) == ("2026-01-01.1", None)
     assert fetched_uploads(site) == {old, new}
     read_manifest(site.root / "fetched")
     for path in (site.object(old), site.folder / "backups/2026-01-01.1.tar.zst.age"):
         path.unlink()
-    assert await fetch(site, "2026-01-01.1") == "2026-01-01.1", "nothing is downloaded twice"
+    assert await fetch(site, "2026-01-01.1") == ("2026-01-01.1", None), "no second download"
     assert repair(site, site.root / "fetched").is_whole
     assert all(upload(site.data, hash).exists() for hash in (old, intact, new))
 

@@ -6,6 +6,7 @@ With `-s`, each case of the sweep prints its outcome. `HEARTH_SEEDS=0-299` runs 
 import asyncio
 import json
 import random
+import re
 import shutil
 from contextlib import AsyncExitStack, suppress
 from dataclasses import replace
@@ -14,6 +15,7 @@ from pathlib import Path
 import aiohttp
 import pytest
 
+from hearth.store.backups import age
 from tests.support.cli import hearth
 from tests.support.file_damage import PAGE_BYTES, damage_file
 from tests.support.harness import AdminError, Server, poll_until
@@ -179,7 +181,7 @@ async def test_an_operator_gets_from_a_crash_to_a_whole_server(used, server, wor
     assert server.stop() == 0
 
     before = (server.data / LOG).read_bytes()
-    assert "Lost messages in #general" in repair(server, "--dry-run")["report"][-1]
+    assert "in #general" in repair(server, "--dry-run")["report"][-1]
     assert (server.data / LOG).read_bytes() == before
     assert repair(server, "--backup", used.backup)["whole"]
     assert repair(server)["report"] == []
@@ -190,3 +192,28 @@ async def test_an_operator_gets_from_a_crash_to_a_whole_server(used, server, wor
     await wait_for_alert(server, "has repaired")
     async with AsyncExitStack() as stack:
         await wait_for_search(used.client(server, "ann", stack), used, "needle080")
+
+
+def test_the_command_leads_to_the_backup_that_has_the_lost_messages(server, tmp_path):
+    key = tmp_path / "private"
+    key.write_text(age.generate_private_key())
+    env = {
+        "HEARTH_SERVER_DATA": str(server.data),
+        "HEARTH_BACKUPS_PLACE": str(tmp_path / "place"),
+        "HEARTH_BACKUPS_PUBLIC_KEYS": age.derive_public_key(key.read_text()),
+        "HEARTH_BACKUPS_TEST_DAYS": "0",
+    }
+    (tmp_path / "place").mkdir()
+
+    def run(code: int, *words) -> str:
+        done = hearth(*words, **env)
+        assert done.returncode == code, done
+        return done.stdout + done.stderr
+
+    run(0, "backups", "run")
+    blank_pages(server.data / LOG, b"needle080")
+    assert "--key FILE" in run(1, "admin", "repair")
+    run(3, "admin", "repair", "--without-backup")
+    run(0, "backups", "run")
+    name = re.search(r"--backup (\S+)", run(3, "admin", "repair", "--key", key))[1]
+    assert "Nothing is lost" in run(0, "admin", "repair", "--key", key, "--backup", name)

@@ -110,6 +110,7 @@ class _Rebuild:
         """Set if the backup has supplied all that it could have had."""
         self._backup_max_id = 0
         self._restored = 0
+        self._has_new_holes = False
 
     def run(self, progress: Callable[[float], None]) -> SalvageResult:
         draft = self._draft
@@ -281,6 +282,7 @@ class _Rebuild:
             for row in self._draft.iter_journal():
                 self._note_losses([message_key.pack(*each[1:]) for each in row.entries], 0)
             self._holes[b"messages"] += [Gap(key, key + b"\0") for key in self._lost]
+        self._has_new_holes = any(self._holes[table] for table in _CONTENT_TABLES)
         for table, gaps in self._earlier.by_table.items():
             self._holes[table] += gaps
 
@@ -335,8 +337,9 @@ class _Rebuild:
         counts = [gap.count for gap in by_table.get(b"messages", ())]
         if all(counts):
             missing = sum(counts)
-        has_news = by_table != self._earlier.by_table or self._earlier.needs_repair
-        return LogGaps(by_table, missing, has_news and not self._options.is_repair)
+        needs_repair = self._has_new_holes or self._earlier.needs_repair
+        found_at = time.time() if self._has_new_holes else self._earlier.found_at
+        return LogGaps(by_table, missing, needs_repair and not self._options.is_repair, found_at)
 
     def _count_missing(self) -> int | None:
         if not self._scan.is_newest or self._earlier.missing is None or not self._scan.trees:
