@@ -10,12 +10,14 @@ from hearth.actions.imports.bridge.service import (
     finish_channels,
     run_bridge,
 )
+from hearth.actions.imports.bridge.unconnected import list_unsynced_channels
 from hearth.actions.imports.channel_importer import ChannelImporter
 from hearth.actions.imports.guild_importer import GuildImporter, ImportTarget
 from hearth.actions.imports.job import ImportJob, closing_source, is_disk_full
 from hearth.actions.imports.throttle import ImportThrottle
 from hearth.actions.operator.expiry_alerts import wake_expiry_alerts
 from hearth.core.errors import ApiError
+from hearth.core.imports.bridge.models import BLOCKING_GAPS
 from hearth.core.imports.models import ImportCounts, ImportStatus
 from hearth.core.imports.ports import ImportSource, ImportSourceError
 from hearth.core.operations import SYSTEM
@@ -34,7 +36,8 @@ TRANSIENT_ERRORS = frozenset(
 async def run_import(job: ImportJob) -> None:
     """Run one round, or repeat indefinitely in follow mode. Raises `ImportSourceError`."""
     if not job.run.follow:
-        await finish_channels(job)
+        await _try_to_finish(job)
+    if not job.run.follow:
         await _run_rounds(job)
         return
     tasks = [asyncio.create_task(work(job)) for work in (_run_rounds, run_bridge)]
@@ -43,6 +46,20 @@ async def run_import(job: ImportJob) -> None:
         ended.pop().result()
     finally:
         await cancel_tasks(tasks)
+
+
+async def _try_to_finish(job: ImportJob) -> None:
+    """End the bridge. If one channel holds that up, go back to following, so that the rest run."""
+    try:
+        await finish_channels(job)
+    except ImportSourceError as failure:
+        if failure.reason != _find_blocking_gap(job):
+            raise
+        await job.save(follow=True, state=ImportStatus.FOLLOWING.value, reason=failure.reason)
+
+
+def _find_blocking_gap(job: ImportJob) -> str:
+    return next((loss.reason for loss in job.run.losses if loss.reason in BLOCKING_GAPS), "")
 
 
 async def _run_rounds(job: ImportJob) -> None:
@@ -85,16 +102,16 @@ async def _sync_once(
     throttle.require_disk_space()
     await job.save(phase="structure")
     importer = await GuildImporter.open(job, source)
-    rows = await job.runtime.metadata.list_bridged_channels(importer.foreign.id, job.run.id)
-    bridged = {row.id for row in rows if row.first_id}
-    targets = [each for each in await importer.import_structure() if each.id not in bridged]
+    targets = await importer.import_structure()
+    skipped = await list_unsynced_channels(job, importer.foreign)
+    targets = [each for each in targets if each.id not in skipped]
     if job.run.state == ImportStatus.RUNNING:
         await job.save(phase="members")
         members = await importer.import_members(throttle)
         if not job.run.is_reimport:  # A later run cannot tell which members are new.
             await job.save(done=ImportCounts(members=max(members - job.run.done.members, 0)))
     await job.save(phase="threads")
-    targets += await importer.import_threads(throttle, bridged)
+    targets += await importer.import_threads(throttle, skipped)
     if is_first and not importer.is_new:
         await ledger.record_modified_messages(
             job.runtime, importer.foreign.id, {target.id for target in targets}
@@ -111,7 +128,7 @@ async def _sync_once(
         token=job.run.token if follows else None,
         phase="",
         channel="",
-        reason="",
+        reason=_find_blocking_gap(job) if follows else "",
         fetched_at_ms=started_ms,
     )
     # The retention alert must count the new history. If this fails, its next poll does.

@@ -1,6 +1,6 @@
 """Marks the messages that may cross the bridge to Discord, and queues their changes.
 
-The mark is stored with the text, so nothing crosses that was written while a channel wasn't live.
+The mark is stored with the text, so nothing crosses that was written for a narrower audience.
 """
 
 from collections.abc import Iterable
@@ -9,7 +9,7 @@ from hearth.actions.messages.consumers.journal import iter_messages, message_key
 from hearth.core.commits import Entity
 from hearth.core.ids import created_ms
 from hearth.core.imports.bridge.audience import bridged_root, bridged_since
-from hearth.core.imports.bridge.models import INBOUND, OUTBOUND, PAUSED, BridgeChange
+from hearth.core.imports.bridge.models import EDIT_DROPPED, INBOUND, OUTBOUND, PAUSED, BridgeChange
 from hearth.core.imports.models import UNMARKED, ImportedEntity
 from hearth.core.messages.log import EntryKind, JournalRow
 from hearth.runtime.runtime import Runtime
@@ -24,7 +24,6 @@ def bridge_mark(scope: ChannelScope, body: object = None) -> str | None:
     snapshot, channel = scope.snapshot, scope.channel
     if not (bridged_root(snapshot, channel) and getattr(body, "bridge_consent", True)):
         return None
-    # The audience may have changed just now, before the bridge has paused.
     return PAUSED if bridged_since(snapshot, channel) is None else OUTBOUND
 
 
@@ -72,7 +71,7 @@ async def queue_bridge_changes(runtime: Runtime, rows: list[JournalRow]) -> None
         if key not in marks and key not in deleted:
             continue  # If the disk has lost it, Discord has the last copy.
         (stream_id, id), mark = key, marks.get(key)
-        if mark == OUTBOUND or (key in changed and mark != INBOUND):
+        if mark == OUTBOUND or (key in changed and mark not in (INBOUND, EDIT_DROPPED)):
             change = BridgeChange(
                 id=runtime.make_id(),
                 channel_id=bridged[stream_id][0],

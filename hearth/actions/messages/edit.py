@@ -48,7 +48,7 @@ from hearth.core.errors import (
     UNKNOWN_MESSAGE,
     ApiError,
 )
-from hearth.core.imports.bridge.models import OUTBOUND
+from hearth.core.imports.bridge.models import SENT_MARKS
 from hearth.core.messages.embeds import embedded_files, embeds_json
 from hearth.core.messages.events import MessageDelete, MessageUpdate
 from hearth.core.messages.files.attachments import Attachment
@@ -209,7 +209,7 @@ def _apply_edit(
         values["edited_at_ms"] = scope.runtime.wall_ms()
     if changes_content and not writes_in_public(scope, body):
         values["public"] = None
-    if changes_content and before.bridge == OUTBOUND:
+    if changes_content and before.bridge in SENT_MARKS:
         values["bridge"] = bridge_mark(scope)
 
     after = keep_previews(before, replace(before, **values))

@@ -119,8 +119,10 @@ REASONS: dict[str, str] = {
     "login_refused": "The login has expired or was used already. Log in again.",
     "application_refused": "Discord refused this server's client ID or secret. Tell the operator.",
     # The bridge
-    "bridge_waiting": "Messages are still only on Discord, because more people can read their"
-    " channel in Hearth. Make both sides match.",
+    "bridge_waiting": "These channels are paused, so messages may be waiting on both sides. Resume"
+    " or disconnect them.",
+    "bridge_held": "These channels stopped syncing, because fewer people could read them on"
+    " Discord than in Hearth.",
     "bridge_unreadable": "The bot cannot read these channels, so their newest messages may be"
     " missing. Give it access.",
     "bridge_dropped": "Messages stayed on Discord, because they were dropped at a resume, or"

@@ -378,6 +378,7 @@ async def test_finish_waits_for_a_backlog_that_it_may_not_deliver(it):
     assert "for adults" not in str(await history(it.ann, it.text))
     assert "Moved" not in str(await history(it.mod, it.text))
     await call(it.ann, "PATCH", f"/channels/{it.text}", {"nsfw": True})
+    await it.pick()
     await it.finish(notice="Moved")
     await find(it.ann, it.text, "for adults")
     assert len((await find(it.ann, it.text, "photo"))["attachments"]) == 1
@@ -423,7 +424,7 @@ async def test_a_changed_audience_pauses_and_leaks_nothing(it, side):
         await say(it.ann, it.text, f"out-{side}")
         it.front.down = False
         await it.reach(state="paused", reason=f"visibility_{side}", has_backlog=True)
-        assert "bridged" not in await got(it.ann, f"/channels/{it.text}")
+        assert "bridged" in await got(it.ann, f"/channels/{it.text}")
         await it.pick(state="starting", reason="audience_differs", drop_backlog=drops)
         await say(it.ann, it.text, "out-secret")
         await say(it.mod, it.text, f"in-{drops}")
@@ -439,7 +440,8 @@ async def test_a_changed_audience_pauses_and_leaks_nothing(it, side):
     await say(owner, it.text, "x-open")
     await shows(other, it.text, "x-", "x-doomed x-open")
     assert "out-here" not in notices
-    assert "out-secret" not in str(await history(it.mod, it.text))
+    await it.reach(queued=0)
+    assert ("out-secret" in str(await history(it.mod, it.text))) == (side == "there")
     alerts = await got(it.ann, "/users/@me/mentions")
     assert str(alerts).count(f"bridge is paused in <#{it.text}>") == 2
     assert "is paused in" not in str(await history(it.mod, it.text))

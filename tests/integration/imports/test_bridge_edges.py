@@ -183,7 +183,6 @@ async def test_lost_access_heals_and_holds_up_the_finish(it):
     await overwrite(it, it.mod, it.bot.id, deny=P.READ_MESSAGE_HISTORY)
     await it.finish("finish_failed")
     assert [gap["reason"] for gap in (await it.status())["gaps"]] == ["bridge_unreadable"]
-    assert (await it.ann.put(f"/channels/{it.text}/bridge", {"enabled": True})).status == 400
     await it.pick(state="off")
     await it.finish(notice="Moved")
     await has_title(it.ann, post, "Stays")
@@ -241,7 +240,9 @@ async def test_only_a_denial_of_sending_in_hearth_rejects_a_message(it):
     await it.reach(state="paused")
     await overwrite(it, it.mod, it.guild)
     await say(it.eve, it.text, "while hidden")
-    await it.finish()
+    await overwrite(it, it.mod, it.bot.id, allow=P.VIEW_CHANNEL)
+    await overwrite(it, it.mod, it.guild, deny=P.VIEW_CHANNEL)
+    await it.pick()
     await find(it.ann, it.text, "while hidden")
 
 

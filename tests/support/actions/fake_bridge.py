@@ -48,6 +48,7 @@ class FakeBridge(FakeSource):
         self.bodies: list[dict[str, Any]] = []
         self.refused: list[int] = []
         self.has_webhook = False
+        self.webhook_channel_id = 0
         self.notify: Callable[[RemoteEvent], None] = lambda _: None
 
     def before(self, request: str, *hooks: Hook) -> None:
@@ -163,7 +164,11 @@ class FakeBridge(FakeSource):
     async def open_webhook(self, channel_id: int) -> WebhookTarget:
         await self._enter("open_webhook")
         self.has_webhook = True
+        self.webhook_channel_id = channel_id
         return WebhookTarget(WEBHOOK, "secret")
+
+    async def locate_webhook(self, target: WebhookTarget) -> int:
+        return self.webhook_channel_id
 
     async def delete_webhook(self, target: WebhookTarget) -> None:
         await self._enter("delete_webhook")

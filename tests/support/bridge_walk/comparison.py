@@ -83,5 +83,5 @@ async def compare_with_discord(walk: BridgeWalk) -> None:
         note, token = message.get("bridge"), message["content"]
         is_own = note != "inbound" and message["type"] != _THREAD_NOTICE
         if is_own and _TOKEN.fullmatch(token) and token not in walk.secret:
-            # A thread from a pause has no title that may cross, and so can't exist on Discord.
+            # A thread whose title was written for fewer people can't exist on Discord.
             assert (note, counts[token]) in ((None, 1), ("no_thread", 0)), message

@@ -39,7 +39,7 @@ class BridgeWalk:
         self.moderated: set[str] = set()
         """Tokens from Discord that Hearth has rejected or deleted."""
         self.log: list[str] = []
-        self._is_paused, self._posts, self._hook = False, set[str](), ""
+        self._is_narrower, self._posts, self._hook = False, set[str](), ""
 
     async def prepare(self) -> None:
         """Connect the channels, and give Hearth a rule that Discord lacks."""
@@ -80,7 +80,7 @@ class BridgeWalk:
 
     def _token(self, side: Side, channel: int | str = 0) -> str:
         token = f"t{next(self._numbers)}x"
-        if self._is_paused and side is self.hearth and str(channel) not in self._posts:
+        if self._is_narrower and side is self.hearth and str(channel) not in self._posts:
             self.secret.add(token)
         return token
 
@@ -248,11 +248,11 @@ class BridgeWalk:
         it = self.it
         await call(side.owner, "PATCH", f"/channels/{it.text}", {"nsfw": True})
         await it.reach(state="paused")
-        self._is_paused = True
+        self._is_narrower = side is self.hearth
         await self._meanwhile(self.discord, self.hearth)
         await call(side.owner, "PATCH", f"/channels/{it.text}", {"nsfw": False})
         await it.pick()
-        self._is_paused = False
+        self._is_narrower = False
 
     # Faults
 

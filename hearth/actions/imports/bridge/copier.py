@@ -49,7 +49,7 @@ from hearth.core.imports.foreign import (
     ForeignUser,
 )
 from hearth.core.imports.messages import is_webhook_message
-from hearth.core.imports.sanitize import LossTracker
+from hearth.core.imports.sanitize import LossTracker, as_timestamp_ms
 from hearth.core.messages.erasure.models import DELETED_NAME
 from hearth.core.messages.files.assets import Asset
 from hearth.core.messages.log import EntryExistsError, EntryLimitError, EntryNotFoundError
@@ -217,6 +217,12 @@ class Copier:
             owner = ForeignUser(id=thread.owner_id or (first.author.id if first else 0))
             is_by_owner = first is not None and first.author.id == owner.id
             first = replace(first, content="") if first and is_by_owner else _by(owner)
+        state = thread.thread_metadata
+        started_ms = as_timestamp_ms(state.create_timestamp) if state and source else None
+        if (started_ms or created_ms(thread.id)) <= created_ms(link.row.skipped_id):
+            scope = await self._open(link.id, first)  # The owner has dropped its title too.
+            await self._store_thread(scope, id, thread, first, DELETED_NAME)
+            return
         scope = await self._screen_title(thread, first)
         if scope.channel.type in FORUM_TYPES and scope.snapshot.automod_rules:
             # A blocked post must not leave its title.
@@ -306,7 +312,13 @@ class Copier:
         return await open_scope(self._link, channel_id, author_id)
 
     async def _admit(self, scope: InboundScope, foreign: ForeignMessage) -> None:
-        await require_unsanctioned(self._link, scope, await self._resolve_author(foreign))
+        written_ms = self._runtime.wall_ms()
+        if foreign.id:  # A title has no time of its own.
+            remote_ms = as_timestamp_ms(foreign.edited_timestamp) or created_ms(foreign.id)
+            now_ms = created_ms(self._link.client.current_id())
+            written_ms = self._runtime.wall_ms() - max(now_ms - remote_ms, 0)
+        author_id = await self._resolve_author(foreign)
+        await require_unsanctioned(self._link, scope, author_id, written_ms)
 
 
 def _by(author: ForeignUser) -> ForeignMessage:

@@ -18,7 +18,7 @@ from hearth.core.guilds.channels import Channel, ChannelType
 from hearth.core.ids import MAX_ID, created_ms
 from hearth.core.imports.bridge.models import (
     OFF,
-    OUTBOUND,
+    SENT_MARKS,
     BridgeStream,
     BridgeTitle,
     digest_title,
@@ -38,6 +38,10 @@ from hearth.runtime.dispatch import dispatch
 
 REFUSED = "/refused"
 """Ends the version of a copy whose last edit didn't cross."""
+
+DROPPED = f"{REFUSED}/dropped"
+
+DROPPED_TEXT = "-# Edited on Discord while the bridge was paused"
 
 
 # On a crash: a job repeats the step.
@@ -87,12 +91,14 @@ class Follower:
             return
         id = pair.id if pair else await link.find_counterpart(stream.id, remote_id, remote=True)
         local = await try_fetch_message(link.runtime, stream.id, id)
-        if local is None or (pair and pair.removed) or self._keeps_imported(id, remote_id):
+        if local is None and not (id and link.runtime.log.is_lost(stream.id, id)):
+            return
+        if (pair and pair.removed) or self._keeps_imported(id, remote_id):
             return
         foreign = foreign or await self._client.read_message(stream.remote_id, remote_id)
         if foreign is None:
             await self.delete(stream, [remote_id])
-        elif not (pair and pair.outbound) and local.type in USER_MESSAGE_TYPES:
+        elif local and not (pair and pair.outbound) and local.type in USER_MESSAGE_TYPES:
             await self._edit(stream, local, foreign, pair.version if pair else None)
 
     async def _edit(
@@ -112,12 +118,14 @@ class Follower:
             local.forward and local.flags & MessageFlag.SOURCE_MESSAGE_DELETED
         )
         is_stale = known not in (None, version) and not is_altered
-        if not (has_new_text or is_stale) or not await link.verify_inbound():
+        if not (has_new_text or is_stale) or not await link.verify():
             return
         is_dropped = has_new_text and edited_ms < created_ms(link.row.skipped_id)
         try:
             if is_dropped:
-                version += REFUSED
+                rest = _without_additions(local, foreign)
+                await attempt(link, self._copier.edit(stream, local, rest, has_new_text=False))
+                version += DROPPED
             else:
                 edit = self._copier.edit(stream, local, foreign, has_new_text=has_new_text)
                 version = await attempt(link, edit) or version + INCOMPLETE
@@ -137,7 +145,7 @@ class Follower:
             for id in filter(None, ids):
                 local = await try_fetch_message(link.runtime, stream.id, id)
                 if pairs and pairs[0].outbound:
-                    if local and local.bridge == OUTBOUND:
+                    if local and local.bridge in SENT_MARKS:
                         await link.report_failure(stream.id, id, "removed")
                 elif local and not self._keeps_imported(id, remote_id):
                     copies.append(local)
@@ -163,7 +171,7 @@ class Follower:
         if known and known.outbound:
             return
         thread = await self._client.get_thread(stream.remote_id)
-        if not await link.verify_inbound():
+        if not await link.verify():
             return
         if thread.type == ChannelType.PRIVATE_THREAD:
             await self._follow_members(stream, thread)
@@ -240,3 +248,17 @@ class Follower:
             params = {"guild_id": link.guild_id, "place_id": stream.id}
             sweep = ThreadSweep(local.owner_id or 0)
             await dispatch(link.runtime, sweep_thread, SYSTEM, params, sweep)
+
+
+def _without_additions(local: Message, foreign: ForeignMessage) -> ForeignMessage:
+    """Return what an edit has left of a copy. Even a dropped edit retracts the rest."""
+    known = {key for file in local.attachments for key in (file.id, (file.filename, file.size))}
+    return replace(
+        foreign,
+        content=foreign.content if foreign.content == local.content else DROPPED_TEXT,
+        attachments=[f for f in foreign.attachments if known & {f.id, (f.filename, f.size)}],
+        embeds=(),
+        components=(),
+        mentions=(),
+        flags=foreign.flags & ~MessageFlag.IS_COMPONENTS_V2,
+    )

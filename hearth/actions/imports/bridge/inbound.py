@@ -100,7 +100,7 @@ class InboundReader:
                 try:
                     await self._read_new(remote_id, announced)
                 except DiscordRejectedError:  # A thread may be gone or closed to the bot.
-                    await self._link.verify_inbound()
+                    await self._link.verify()
                 if later := self._announced.pop(remote_id) - announced:
                     self._announced[remote_id] = later
             for remote_id, message_id in changed:
@@ -125,7 +125,7 @@ class InboundReader:
     async def _scan(self, *, has_gap: bool) -> None:
         """Find the streams with new messages, including threads that are archived by now."""
         link, newest = self._link, dict[int, int]()
-        if access := await link.verify_inbound():
+        if access := await link.verify():
             listed_id = self._client.current_id(-60_000)
             newest = await self.list_streams(access, 0 if link.is_finishing else self.listed_id)
             for remote_id, last_id in newest.items():
@@ -182,7 +182,7 @@ class InboundReader:
     async def _read_new(self, remote_id: int, announced: set[int]) -> None:
         link = self._link
         await link.reload()
-        if link.row.state != LIVE and not link.is_finishing:
+        if link.row.state != LIVE:
             return
         stream = await link.find_stream(remote_id, remote=True)
         after = max(stream.last_id if stream else 0, link.row.skipped_id)
@@ -193,7 +193,7 @@ class InboundReader:
                 with suppress(DiscordRejectedError):
                     page[:0] = filter(None, [await self._client.read_message(remote_id, id)])
         # A forum post can be listed before its first message exists.
-        if not (page or link.is_finishing) or not (access := await link.verify_inbound()):
+        if not (page or link.is_finishing) or not (access := await link.verify()):
             return
         if (stream := stream or await self._open_thread(remote_id, page)) is None:
             return
@@ -204,7 +204,7 @@ class InboundReader:
             await link.runtime.load.yield_if_due()
             await self._apply_deletions()
             is_new = await self.is_original(stream, message) and message.id not in self._recent
-            if not await link.verify_inbound(access):
+            if not await link.verify(access):
                 return
             if is_new:
                 await self.copy(access, stream, message)
@@ -309,7 +309,7 @@ class InboundReader:
         first = next(iter([each for each in page if await self.is_original(None, each)]), None)
         if stream := await link.find_stream(remote_id, remote=True):
             return stream  # The writer has just started it.
-        if thread.parent_id != link.id or not await link.verify_inbound():
+        if thread.parent_id != link.id or not await link.verify():
             return None
         is_ours = thread.owner_id == self._client.bot_id
         if first is None and (is_ours or (page and page[0].webhook_id == link.row.webhook_id)):

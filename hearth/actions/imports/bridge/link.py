@@ -45,8 +45,10 @@ from hearth.core.imports.bridge.ports import (
 )
 from hearth.core.imports.foreign import ForeignMessage
 from hearth.core.imports.ports import DiscordRejectedError, ImportSourceError
+from hearth.core.messages.log import PURGE_MARKER
 from hearth.core.operations import SYSTEM
 from hearth.core.permissions import P
+from hearth.runtime.maintenance import unknown_channels
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import GuildScope
 
@@ -61,6 +63,8 @@ CLOCK_MARGIN_MS = 10_000
 
 CONTENT_ERRORS = ArithmeticError, AttributeError, LookupError, TypeError, ValueError
 """Bugs that one message can trigger. A retry would block its channel forever."""
+
+AlertText = Literal["bridge_paused", "bridge_attention"]
 
 
 class BlockedError(Exception):
@@ -150,18 +154,13 @@ class ChannelLink:
             await self.reload()
             await self.alert("bridge_paused")
 
-    async def alert(self, text: Literal["bridge_paused", "bridge_attention"]) -> None:
-        """Send the owner to the bridge's page. Other members can read this, so it names nobody."""
-        scope = await self.system_scope()
-        template: str = getattr(get_translations(scope.guild.preferred_locale), text)
-        await post_alert(scope, template.format(channel=f"<#{self.id}>"), channel_id=self.id)
+    async def alert(self, text: AlertText) -> None:
+        """Alert the owner about this channel."""
+        await alert_owner(self.runtime, self.guild_id, self.id, text)
 
     async def system_scope(self) -> GuildScope:
         """Return the scope in which the server itself acts in the guild."""
-        aggregate = await self.runtime.load_aggregate(self.guild_id)
-        scope = GuildScope(self.runtime, aggregate, SYSTEM, {})
-        scope.authorize()
-        return scope
+        return await _open_system_scope(self.runtime, self.guild_id)
 
     async def load_snapshot(self) -> Snapshot:
         """Return the guild's snapshot, which has the channel. Raises `ChannelDeletedError`."""
@@ -205,20 +204,6 @@ class ChannelLink:
             if access and (reason := await self._find_divergence(access)):
                 await self.pause(reason)
         return access if self.row.state == LIVE else None
-
-    async def verify_inbound(self, known: RemoteAccess | None = None) -> RemoteAccess | None:
-        """Like `verify`. At the finish, a backlog only needs Hearth's audience to be no wider."""
-        if access := await self.verify(known):
-            return access
-        if not (self.is_finishing and self.is_waiting and self.row.first_id):
-            return None
-        access, snapshot = known or await self._fetch_readable(), await self.load_snapshot()
-        if access is None:
-            return None
-        channel = snapshot.channels[self.id]
-        here = audience.local_audience(snapshot, channel)
-        agreement = self._follow(snapshot, channel, access)
-        return None if audience.is_wider(here, agreement.remote, agreement.accepted) else access
 
     async def _fetch_readable(self, *, fresh: bool = False) -> RemoteAccess | None:
         """Return the remote channel unless it is gone. Wait while the bot can't read it."""
@@ -272,6 +257,11 @@ class ChannelLink:
             raise DiscordRejectedError(404, 10015)
         thread_id = 0 if remote_stream_id == self.id else remote_stream_id
         return WebhookTarget(self.row.webhook_id, token.decode(), thread_id)
+
+    async def require_webhook(self) -> None:
+        """Treat the webhook as deleted if somebody has moved it to another channel."""
+        if await self.client.locate_webhook(self.webhook()) != self.id:
+            raise DiscordRejectedError(404, 10015)
 
     async def iter_history(self, remote_id: int, after: int) -> AsyncIterator[ForeignMessage]:
         """Yield a remote stream's messages above an ID."""
@@ -338,6 +328,16 @@ class ChannelLink:
         title = BridgeTitle(id=id, channel_id=self.id, outbound=outbound, digest=digest)
         return [stream, title, *ledger.build_entries(self.guild_id, ledger.THREAD, [remote_id])]
 
+    async def is_lost_thread(self, id: int) -> bool:
+        """Return whether damage took a thread's row. A deletion would purge its messages too."""
+        metadata, log = self.runtime.metadata, self.runtime.log
+        if not await unknown_channels(self.runtime, [id]):
+            return False
+        if id in await metadata.markers(PURGE_MARKER):  # It stays until the messages are gone.
+            return False
+        await log.load_heads([id])
+        return log.last_id(id) is not None
+
     async def was_deleted_here(self, stream: BridgeStream) -> bool:
         """Return whether somebody has deleted a thread in Hearth. A refused one never existed."""
         if await self.load_channel(stream.id):
@@ -357,6 +357,19 @@ class ChannelLink:
             aggregate = await runtime.load_aggregate(self.guild_id)
             if await replace_message(runtime, aggregate, message, replace(message, bridge=reason)):
                 return
+
+
+async def _open_system_scope(runtime: Runtime, guild_id: int) -> GuildScope:
+    scope = GuildScope(runtime, await runtime.load_aggregate(guild_id), SYSTEM, {})
+    scope.authorize()
+    return scope
+
+
+async def alert_owner(runtime: Runtime, guild_id: int, channel_id: int, text: AlertText) -> None:
+    """Send the owner to the bridge's page. Other members can read this, so it names nobody."""
+    scope = await _open_system_scope(runtime, guild_id)
+    template: str = getattr(get_translations(scope.guild.preferred_locale), text)
+    await post_alert(scope, template.format(channel=f"<#{channel_id}>"), channel_id=channel_id)
 
 
 async def ignoring_deleted(read: Awaitable[None]) -> None:

@@ -29,6 +29,7 @@ from hearth.core.imports.bridge.forms import (
     BridgeToggle,
 )
 from hearth.core.imports.bridge.models import (
+    BLOCKING_GAPS,
     COPIED,
     FINISHED,
     GAP_REASONS,
@@ -86,9 +87,7 @@ async def set_channel_bridge(scope: ChannelScope, body: BridgeChannelForm) -> No
     runtime, channel_id = scope.runtime, scope.channel.id
     state, run, rows = await _load_bridge(scope)
     is_imported = any(each.id == channel_id for each in await _list_channels(scope))
-    # Disconnecting gives up on a channel that holds up the finish.
-    states = "ready", "running", "stopped", *(() if body.enabled else ["finish_failed"])
-    if not (run and is_imported and state in states):
+    if not (run and is_imported) or state in ("finishing", "finished"):
         raise ApiError(IMPORT_STEP_IMPOSSIBLE)
     row = rows.get(channel_id) or BridgedChannel(
         id=channel_id, guild_id=scope.guild.id, import_id=run.id, state=OFF
@@ -96,12 +95,14 @@ async def set_channel_bridge(scope: ChannelScope, body: BridgeChannelForm) -> No
     if row.state in ((STARTING, LIVE) if body.enabled else (OFF, FINISHED)):
         return
     if row.has_stale_queue:  # A withheld edit would retract its copy.
+        from hearth.actions.imports.bridge.outbound import drop_edits
+
         edits = await runtime.metadata.list_bridge_changes(channel_id, "edits", MAX_ID)
-        await runtime.write([], edits)
+        await drop_edits(runtime, scope.guild.id, edits)
     if row.has_stale_queue or not body.enabled:
         row = replace(row, withheld_id=runtime.make_id())
     if body.enabled:
-        skipped_id = MAX_ID if row.first_id and body.drop_backlog else row.skipped_id
+        skipped_id = MAX_ID if _has_backlog(row) and body.drop_backlog else row.skipped_id
         row = replace(row, state=STARTING, reason="", skipped_id=skipped_id)
     else:  # A drop takes effect only when the channel goes live.
         skipped_id = min(row.skipped_id, row.resumed_id)
@@ -128,9 +129,15 @@ async def finish_bridge(scope: GuildScope, body: BridgeFinishForm) -> None:
         return
     for row in rows.values():
         await update_state(scope.runtime, row, last_notice=body.notice.strip())
-    retries = state == "finish_failed" and not body.force
-    form = ImportActionForm(id=run.id, step="resume" if retries else "finish")
     params = {"guild_id": scope.guild.id}
+    if state == "finish_failed" and body.force and run.follow:
+        # Only a halted import that doesn't follow ends without asking Discord.
+        pause = ImportActionForm(id=run.id, step="pause")
+        await dispatch(scope.runtime, apply_import_step, SYSTEM, params, pause)
+        paused = await scope.runtime.metadata.get_import_run(run.id) or run
+        await scope.runtime.write([replace(paused, follow=False)])
+    retries = state == "finish_failed" and not (body.force or run.follow)
+    form = ImportActionForm(id=run.id, step="resume" if retries else "finish")
     await dispatch(scope.runtime, apply_import_step, SYSTEM, params, form)
 
 
@@ -158,6 +165,10 @@ async def set_bridge_consent(scope: HumanScope, guild_id: int, body: BridgeToggl
         await runtime.commit(scope.aggregate, [], [], [ArchiveConsentUpdate(user_id)], [row])
 
 
+def _has_backlog(row: BridgedChannel) -> bool:
+    return bool(row.first_id or row.is_held) and row.state != LIVE and row.skipped_id != MAX_ID
+
+
 def _require_owner(scope: GuildScope) -> None:
     if scope.caller.user_id != scope.guild.owner_id:
         raise ApiError(MISSING_PERMISSIONS)
@@ -174,6 +185,8 @@ async def _load_bridge(
         rows = {row.id: row for row in await metadata.list_bridged_channels(guild_id, run.id)}
         is_busy = run.state in BUSY_STATES
         if run.token and run.follow:
+            if is_busy and any(loss.reason in BLOCKING_GAPS for loss in run.losses):
+                return "finish_failed", run, rows
             return ("running" if rows else "ready") if is_busy else "stopped", run, rows
         if rows:
             state = "finishing" if is_busy else "finish_failed"
@@ -196,7 +209,11 @@ async def _channel_object(
     queued, oldest_id = await runtime.metadata.measure_bridge_queue(id) if row else (0, None)
     reasons = status.reasons[id].values() if state in (STARTING, LIVE) else [row and row.reason]
     reason = next(filter(None, reasons), None)
+    if row and row.is_held and state == "one_way":
+        reason = "held"
     undeleted = len(await runtime.metadata.list_undeleted_pairs(id)) if row else 0
+    if state not in (PAUSED, STARTING):  # Until then, new titles only wait.
+        undeleted += status.unsent_titles.get(id, 0)
     waited_ms = oldest_id and max(runtime.wall_ms() - created_ms(oldest_id), 0)
     return BridgeChannelObject(
         id=str(id),
@@ -206,9 +223,9 @@ async def _channel_object(
         reason=MOVED if reason == COPIED else reason,  # The owner does the same about both.
         missing_permissions=permission_names(status.missing.get(id, 0)),
         queued=queued,
-        undeleted=undeleted + status.unsent_titles.get(id, 0),
+        undeleted=undeleted,
         lag_ms=waited_ms or status.lag_ms.get(id),
-        has_backlog=bool(row and row.first_id and state != LIVE and row.skipped_id != MAX_ID),
+        has_backlog=row is not None and _has_backlog(row),
         one_sided=await _name_one_sided(scope, channel, row) if row else [],
     )
 

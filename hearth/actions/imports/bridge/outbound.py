@@ -27,12 +27,15 @@ from hearth.actions.imports.bridge.poster import (
     recover_post,
 )
 from hearth.actions.imports.bridge.titles import open_thread
+from hearth.actions.messages.copy_sync import replace_message
 from hearth.actions.messages.render import try_fetch_message
 from hearth.core.guilds.channels import Channel
 from hearth.core.ids import MAX_ID, created_ms
 from hearth.core.imports.bridge.models import (
+    EDIT_DROPPED,
     LIVE,
     OUTBOUND,
+    SENT_MARKS,
     UNDELETED,
     BridgeChange,
     BridgePair,
@@ -53,6 +56,7 @@ from hearth.core.imports.bridge.ports import (
 from hearth.core.imports.ports import DiscordRejectedError, ImportSourceError, RateLimitedError
 from hearth.core.messages.models import Message, MessageFlag
 from hearth.core.permissions import P
+from hearth.runtime.runtime import Runtime
 
 logger = logging.getLogger(__name__)
 
@@ -100,7 +104,7 @@ class OutboundWriter:
             return 0.0 if removals else inf
         edits = await queued("edits", 1)
         if link.row.is_outdated:  # Discord may have a newer version.
-            await self._settle(edits)
+            await drop_edits(self._runtime, link.guild_id, edits)
         elif edits:
             await self._revise(edits[0])
         wait_s = await self._post_next(await queued("posts", LOOKAHEAD))
@@ -114,7 +118,7 @@ class OutboundWriter:
     async def queue_orphans(self) -> None:
         """Queue the copies that should be gone."""
         link, runtime = self._link, self._runtime
-        pairs = await runtime.metadata.list_orphaned_pairs(link.id)
+        pairs = await self._list_orphans()
         await link.load_snapshot()  # The threads of a deleted channel keep their copies.
         pairs += await runtime.metadata.list_undeleted_pairs(link.id)
         change = partial(BridgeChange, channel_id=link.id, is_removal=True)
@@ -125,12 +129,18 @@ class OutboundWriter:
         if changes:
             await runtime.write(changes)
 
+    async def _list_orphans(self) -> list[BridgePair]:
+        pairs = await self._runtime.metadata.list_orphaned_pairs(self._link.id)
+        stream_ids = {pair.stream_id for pair in pairs}
+        lost_ids = {id for id in stream_ids if await self._link.is_lost_thread(id)}
+        return [pair for pair in pairs if pair.stream_id not in lost_ids]
+
     async def count_undeleted(self) -> int:
         """Count the copies whose removal has failed, or waits because the data may be outdated."""
         link, metadata = self._link, self._runtime.metadata
         ids = {pair.id for pair in await metadata.list_undeleted_pairs(link.id)}
         if link.row.is_outdated:
-            ids.update(pair.id for pair in await metadata.list_orphaned_pairs(link.id))
+            ids.update(pair.id for pair in await self._list_orphans())
             for change in await metadata.list_bridge_changes(link.id, "removals", MAX_ID):
                 pair = await link.find_pair(change.message_id)
                 if pair and pair.outbound and not pair.removed:
@@ -221,7 +231,7 @@ class OutboundWriter:
         link = self._link
         if message is None:
             raise WithheldError
-        if message.bridge != OUTBOUND:  # An edit during a pause has removed its mark.
+        if message.bridge != OUTBOUND:  # An edit for a narrower audience has removed its mark.
             raise WithheldError(None if message.bridge else "paused")
         if message.flags & MessageFlag.LOADING:  # Its completion queues it again.
             raise WithheldError
@@ -265,7 +275,7 @@ class OutboundWriter:
         stream = await link.find_stream(change.stream_id)
         if pair and pair.outbound and pair.removed:
             message = await self._fetch(channel, pair.id)
-            if message and message.bridge == OUTBOUND:  # Its deletion was undone.
+            if message and message.bridge in SENT_MARKS:  # Its deletion was undone.
                 await link.report_failure(pair.stream_id, pair.id, "removed")
         elif pair and pair.outbound and stream:
             if change.is_removal or not await self._edit(channel, stream, pair):
@@ -280,7 +290,7 @@ class OutboundWriter:
         if channel is None or message is None:
             return True
         if message.bridge != OUTBOUND:
-            return False
+            return message.bridge == EDIT_DROPPED
         if (version := drafts.local_version(message)) == pair.version:
             return True
         try:
@@ -307,7 +317,7 @@ class OutboundWriter:
     ) -> None:
         """Take a message off Discord. If that fails, `queue_orphans` tries again later."""
         link, message = self._link, await self._fetch(channel, pair.id)
-        if message and message.bridge == OUTBOUND and pair.version != UNDELETED:
+        if message and message.bridge in SENT_MARKS and pair.version != UNDELETED:
             return  # Its deletion was undone in time.
         if channel and self._runtime.log.is_lost(stream.id, pair.id):
             return  # An undo may have come before the damage.
@@ -389,7 +399,8 @@ class OutboundWriter:
             if is_marked and (access := await link.verify()):
                 bits = await self._admit(access, channel, message, is_edit=True)
                 return await drafts.build_draft(link, stream, message, bits)
-        if is_marked and (link.is_waiting or link.row.is_outdated):
+        is_delayed = is_marked and (link.is_waiting or link.row.is_outdated)
+        if is_delayed or message.bridge == EDIT_DROPPED:
             raise BlockedError("paused")
         await link.load_snapshot()  # The deletion of the channel retracts nothing.
         if message.bridge in (OUTBOUND, None):
@@ -435,10 +446,30 @@ class OutboundWriter:
         return len(ids) == 1
 
     async def _handle_lost_webhook(self, denied: DiscordRejectedError) -> bool:
+        if denied.code == UNKNOWN_MESSAGE:  # A moved webhook doesn't find its old posts.
+            try:
+                await self._link.require_webhook()
+            except DiscordRejectedError as cause:
+                denied = cause
         if is_lost := denied.code in WEBHOOK_GONE:
             await self._link.pause("webhook_deleted")
             await self._link.update(webhook_token=None)
         return is_lost
+
+
+async def drop_edits(runtime: Runtime, guild_id: int, edits: list[BridgeChange]) -> None:
+    """Take edits off a stale queue, and tell their authors. The copies stay as they are."""
+    aggregate = await runtime.load_aggregate(guild_id)
+    for edit in edits:
+        pair = await runtime.metadata.get_bridge_pair(edit.channel_id, edit.message_id)
+        message = await try_fetch_message(runtime, edit.stream_id, edit.message_id)
+        if not (pair and message and message.bridge == OUTBOUND):
+            continue
+        if drafts.local_version(message) != pair.version:
+            await replace_message(
+                runtime, aggregate, message, replace(message, bridge=EDIT_DROPPED)
+            )
+    await runtime.write([], edits)
 
 
 def _add_lost_parts(

@@ -39,6 +39,7 @@ async def post_once(
 ) -> None:
     """Post into a stream, or start a forum post. Call `recover_post` before the next attempt."""
     target = link.webhook(stream.remote_id if stream else 0)
+    await link.require_webhook()
     after_id = link.client.current_id(-CLOCK_MARGIN_MS)
     pairs = [replace(pair, outbound=True, after_id=after_id) for pair in pairs]
     await link.runtime.write([*pairs, stream] if stream else pairs)

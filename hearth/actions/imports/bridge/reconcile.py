@@ -6,6 +6,7 @@ from collections.abc import Awaitable, Callable
 from hearth.actions.imports import ledger
 from hearth.actions.imports.bridge.conversion import INCOMPLETE
 from hearth.actions.imports.bridge.copier import REFUSED_EMOJI, Copier
+from hearth.actions.imports.bridge.follower import DROPPED
 from hearth.actions.imports.bridge.inbound import COMPARED_HISTORY_MS, InboundReader
 from hearth.actions.imports.bridge.link import ChannelLink, ignoring_deleted
 from hearth.core.commits import Entity
@@ -51,13 +52,14 @@ class Reconciler:
         link = self._link
         stream = await link.find_stream(remote_id, remote=True)
         if stream and await link.was_deleted_here(stream):
+            self._gaps["bridge_incomplete"] += await link.is_lost_thread(stream.id)
             return
         if stream:
             await self._reader.follower.compare_thread(stream)
         after = 0
         while page := await link.client.read_on(remote_id, after):
             await self._write()
-            access = await link.verify_inbound()
+            access = await link.verify()
             known = await self._load_known(stream, page)
             for message in page:
                 if message.id not in known:
@@ -74,12 +76,13 @@ class Reconciler:
     async def _count_flaws(self, stream: BridgeStream, message: ForeignMessage) -> None:
         """Count a message that was rejected, lacks a file, or was lost to disk damage."""
         link, pair = self._link, None
-        if message.id > link.takeover_id:
+        if message.id > link.takeover_id or message.edited_timestamp:
             pair = await link.find_pair(message.id, remote=True)
         if pair and pair.removed:
             is_refused = not (pair.outbound or message.webhook_id)
             self._gaps["bridge_rejected"] += is_refused and _is_written(message)
             return
+        self._gaps["bridge_dropped"] += bool(pair and DROPPED in pair.version)
         is_lost = link.runtime.log.is_lost(stream.id, pair.id if pair else message.id)
         self._gaps["bridge_incomplete"] += is_lost or bool(pair and INCOMPLETE in pair.version)
 

@@ -5,17 +5,20 @@ from collections.abc import Sequence
 import msgspec
 from msgspec.structs import replace
 
+from hearth.actions.imports.bridge.history import History
 from hearth.actions.imports.bridge.link import ChannelLink
 from hearth.actions.messages.automod import find_profile_violation, with_hold
 from hearth.core.errors import MISSING_PERMISSIONS, UNKNOWN_CHANNEL, ApiError
 from hearth.core.guilds.audit_log import AuditAction
-from hearth.core.guilds.channels import ChannelType
+from hearth.core.guilds.channels import Channel, ChannelType
 from hearth.core.guilds.members import Hold, Member
+from hearth.core.guilds.models import Snapshot
 from hearth.core.ids import created_ms
 from hearth.core.imports.authors import author_hashes
 from hearth.core.imports.bridge.models import BridgeMember
 from hearth.core.imports.bridge.ports import RemoteAccess
 from hearth.core.imports.claims.models import ImportedAuthor
+from hearth.core.imports.sanitize import as_timestamp_ms
 from hearth.core.operations import Principal
 from hearth.core.permissions import ALL_PERMISSIONS, P, has_permission
 from hearth.runtime.scopes import ChannelScope
@@ -55,8 +58,13 @@ async def open_scope(link: ChannelLink, channel_id: int, author_id: int) -> Inbo
     return scope
 
 
-async def require_unsanctioned(link: ChannelLink, scope: InboundScope, author_id: int) -> None:
-    """Raise if an imported author or their claimant may not write in the scope's channel."""
+async def require_unsanctioned(
+    link: ChannelLink, scope: InboundScope, author_id: int, written_ms: int
+) -> None:
+    """Raise if an imported author or their claimant may not write in the scope's channel.
+
+    A lock, timeout or mute spares the text that was written before it began.
+    """
     runtime, metadata, guild_id = link.runtime, link.runtime.metadata, link.guild_id
     user_id = scope.caller.user_id
     assert scope.member is not None
@@ -65,15 +73,30 @@ async def require_unsanctioned(link: ChannelLink, scope: InboundScope, author_id
         member = with_hold(member, await find_profile_violation(scope, member))
         for departure in await metadata.list_departures(guild_id, [user_id]):
             timeout_ms = departure.timeout_until_ms
-    if (
-        (scope.channel.locked and "locked" in await list_local_changes(link, scope.channel.id))
-        or member.holds & Hold.AUTOMOD
-        or (timeout_ms or 0) > runtime.wall_ms()
-        or await metadata.bans_for_users(guild_id, [author_id, user_id])
-        or await runtime.sanctions.is_suspended(user_id)
-        or await _is_muted(link, scope, member, author_id)
+    if member.holds & Hold.AUTOMOD or await _is_banned(link, user_id, author_id):
+        raise ApiError(MISSING_PERMISSIONS)
+    history, channel = History(link, written_ms), scope.channel
+    is_locked = channel.locked and "locked" in await list_local_changes(link, channel.id)
+    if is_locked and await history.load_value(
+        AuditAction.THREAD_UPDATE, channel.id, "locked", True
     ):
         raise ApiError(MISSING_PERMISSIONS)
+    if (timeout_ms or 0) > runtime.wall_ms():
+        key = "communication_disabled_until"
+        until = await history.load_value(AuditAction.MEMBER_UPDATE, user_id, key, msgspec.UNSET)
+        if until is msgspec.UNSET or (as_timestamp_ms(until) or 0) > written_ms:
+            raise ApiError(MISSING_PERMISSIONS)
+    member = replace(member, communication_disabled_until_ms=None)
+    if await _is_muted(link, scope.snapshot, channel, member, author_id):
+        snapshot = await history.rewind_permissions(scope.snapshot)
+        channel = snapshot.channels.get(channel.id, channel)
+        if await _is_muted(link, snapshot, channel, await history.rewind_member(member), author_id):
+            raise ApiError(MISSING_PERMISSIONS)
+
+
+async def _is_banned(link: ChannelLink, user_id: int, *alias_ids: int) -> bool:
+    bans = await link.runtime.metadata.bans_for_users(link.guild_id, [user_id, *alias_ids])
+    return bool(bans) or await link.runtime.sanctions.is_suspended(user_id)
 
 
 async def list_local_changes(link: ChannelLink, thread_id: int) -> set[str]:
@@ -87,12 +110,13 @@ async def list_local_changes(link: ChannelLink, thread_id: int) -> set[str]:
     return {change["key"] for change in changes}
 
 
-async def _is_muted(link: ChannelLink, scope: InboundScope, member: Member, author_id: int) -> bool:
+async def _is_muted(
+    link: ChannelLink, snapshot: Snapshot, channel: Channel, member: Member, author_id: int
+) -> bool:
     """Return whether Hearth denies an author the sending that the same roles allow on Discord.
 
     Any other difference isn't moderation: a hidden channel, or a way to post that Hearth lacks.
     """
-    snapshot, channel = scope.snapshot, scope.channel
     if channel.is_thread:  # Discord has checked who belongs to a private or a locked one.
         channel = replace(channel, type=int(ChannelType.PUBLIC_THREAD), locked=False)
 
@@ -149,6 +173,8 @@ async def remote_permissions(
 
     Each proven Discord account must be allowed. Without one, the user's imported roles count.
     """
+    if await _is_banned(link, user_id):  # A ban in Hearth also stops the text that still waits.
+        return 0
     metadata, snapshot, bits = link.runtime.metadata, await link.load_snapshot(), ALL_PERMISSIONS
     claims = [
         *await metadata.list_user_claims(user_id),

@@ -213,7 +213,7 @@ async def _reconcile_channels(job: ImportJob, workers: list[ChannelWorker]) -> N
     job.run = replace(job.run, losses=merge_losses(others, gaps))
     await job.save(repeated=workers[0].link.client.take_losses())
     for gap in gaps:
-        if gap.reason in ("bridge_waiting", "bridge_unreadable"):
+        if gap.reason in models.BLOCKING_GAPS:
             raise ImportSourceError(gap.reason, gap.subject)
 
 

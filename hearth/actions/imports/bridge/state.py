@@ -8,7 +8,7 @@ from hearth.actions.imports.job import locked_guild
 from hearth.core.guilds.audit_log import AuditEntry
 from hearth.core.guilds.channels import Channel, ChannelBridge
 from hearth.core.guilds.events import AuditLogEntryCreate, ChannelUpdate
-from hearth.core.imports.bridge.models import LIVE, MOVED, PAUSED, STARTING, BridgedChannel
+from hearth.core.imports.bridge.models import LIVE, STARTING, BridgedChannel
 from hearth.runtime.aggregate import Aggregate
 from hearth.runtime.runtime import Runtime
 
@@ -24,8 +24,8 @@ async def save_state(
         if row.state == LIVE:
             bridge = channel.bridge or ChannelBridge("", runtime.make_id())
             bridge = replace(bridge, agreement=row.agreement)
-        elif row.state == STARTING or (row.state, row.reason) == (PAUSED, MOVED):
-            bridge = channel.bridge  # After a clean move, new messages wait as in an outage.
+        elif row.state == STARTING or (row.awaits_resume and not row.has_stale_queue):
+            bridge = channel.bridge  # New messages wait as in an outage.
         if bridge != channel.bridge:
             changed.append(replace(channel, bridge=bridge))
     events = [*map(ChannelUpdate, changed), *map(AuditLogEntryCreate, audit)]

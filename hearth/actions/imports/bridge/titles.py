@@ -79,7 +79,7 @@ async def send_titles(link: ChannelLink) -> int:
     for title in titles:
         thread = channels.get(title.id)
         digest = digest_title(thread.name if thread else DELETED_NAME)
-        if digest == title.digest:
+        if digest == title.digest or await link.is_lost_thread(title.id):
             continue
         try:  # Discord allows only two renames in ten minutes, and may demand two factors.
             await ignoring_deleted(_send_title(link, title, thread))

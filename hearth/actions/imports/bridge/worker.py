@@ -162,8 +162,11 @@ class ChannelWorker:
         is_hidden = link.row.state == models.OFF or link.row.reason.startswith("visibility")
         if is_hidden and link.row.resumed_id and not link.row.is_outdated:
             await self._post_pause_notice()
-        if link.row.state == models.STARTING and self._job.run.follow and wait_s:
+        may_start = self._job.run.follow or link.row.first_id
+        if link.row.state == models.STARTING and may_start and wait_s:
             await self._start()
+            if not link.is_waiting:
+                return 0.0
         return wait_s
 
     async def _clean_up(self) -> None:
@@ -214,7 +217,7 @@ class ChannelWorker:
         link, runtime = self.link, self.link.runtime
         channel, agreement = await self._prepare()
         if (await link.load_snapshot()).channels[link.id].bridge:
-            # The queue has outlasted a move, and the original may have run in the meantime.
+            # The queue has outlasted a pause, and another copy may have run in the meantime.
             await self._reader.find_unknown_posts()
             await self._check_stamps()
         if not link.row.first_id:
@@ -276,8 +279,11 @@ class ChannelWorker:
         except (DiscordRejectedError, BlockedError) as error:
             if _explain(error) == "unreachable":
                 raise ImportSourceError("source_unreachable") from None
-            is_moot = link.row.state == models.OFF or _explain(error) == "channel_deleted"
+            is_moot = link.row.state != models.LIVE or _explain(error) == "channel_deleted"
             gaps = Counter[str]() if is_moot else Counter(bridge_unreadable=1)
+        if link.row.awaits_resume:  # Only the owner can say whether a backlog may cross.
+            queued, _ = await link.runtime.metadata.measure_bridge_queue(link.id)
+            gaps["bridge_waiting"] = max(gaps["bridge_waiting"] + queued, 1)
         undeleted = await self._writer.count_undeleted()
         gaps["bridge_undeleted"] = undeleted + link.status.unsent_titles.get(link.id, 0)
         return gaps
@@ -288,6 +294,8 @@ class ChannelWorker:
         if link.row.state != models.FINISHED:
             with suppress(DiscordRejectedError, BlockedError):
                 await self._catch_up()
+        if link.row.awaits_resume:
+            raise ImportSourceError("bridge_waiting")
         try:
             if link.row.last_notice and link.row.state != models.OFF and link.row.webhook_token:
                 channel = (await link.fetch_access()).channel

@@ -95,6 +95,12 @@ def holds(agreement: Agreement, here: Audience) -> bool:
     return here.is_adult == there.is_adult and _differences(here, there) <= {*agreement.accepted}
 
 
+def _is_narrower(here: Audience, agreement: Agreement) -> bool:
+    differences = _differences(here, agreement.remote).difference(agreement.accepted)
+    has_less = any(ours < theirs for _, ours, theirs in differences)
+    return has_less or here.is_adult > agreement.remote.is_adult
+
+
 def find_differing_roles(
     agreement: Agreement | None, here: Audience, guild: ForeignGuild, remote: ForeignChannel
 ) -> list[int]:
@@ -170,7 +176,7 @@ def personal_access(
 
 
 def bridged_root(snapshot: Snapshot, channel: Channel | None) -> Channel | None:
-    """Return the live channel whose bridge covers a channel or a public thread."""
+    """Return the connected channel whose bridge covers a channel or a public thread."""
     if channel and channel.is_thread and channel.type != ChannelType.PRIVATE_THREAD:
         channel = snapshot.channels.get(channel.parent_id or 0)
     return channel if channel and channel.bridge else None
@@ -182,6 +188,6 @@ def bridged_since(snapshot: Snapshot, channel: Channel | None) -> int | None:
     if root is None or root.bridge is None:
         return None
     agreement = root.bridge.agreement
-    if agreement and not holds(agreement, local_audience(snapshot, root)):
+    if agreement and _is_narrower(local_audience(snapshot, root), agreement):
         return None
     return root.bridge.since_id

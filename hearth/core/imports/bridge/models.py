@@ -12,6 +12,11 @@ STARTING, LIVE, PAUSED, OFF, FINISHED = "starting", "live", "paused", "off", "fi
 INBOUND, OUTBOUND = "inbound", "outbound"
 """Values of `Message.bridge`. Any other value says why a message isn't on Discord."""
 
+EDIT_DROPPED = "edit_dropped"
+"""The mark of a message whose copy stays on Discord, but may lack the last edit."""
+
+SENT_MARKS = OUTBOUND, EDIT_DROPPED
+
 ANNOUNCEMENT_ID, LAST_NOTICE_ID = 1, 2
 """The local IDs of the bridge's own posts, which have no local message."""
 
@@ -27,9 +32,12 @@ MOVED, COPIED = "moved", "copied"
 OUTDATED_REASONS = "restored", "unknown_posts", MOVED, COPIED
 """Pauses after which Discord may know more than this data does. Nothing there is changed."""
 
+BLOCKING_GAPS = "bridge_waiting", "bridge_unreadable"
+"""The gaps that the owner can still close. They call off a finish."""
+
 GAP_REASONS = (
-    "bridge_waiting",
-    "bridge_unreadable",
+    *BLOCKING_GAPS,
+    "bridge_held",
     "bridge_dropped",
     "bridge_incomplete",
     "bridge_rejected",
@@ -96,6 +104,17 @@ class BridgedChannel(Struct, frozen=True, gc=False, kw_only=True):
     def has_stale_queue(self) -> bool:
         """Whether other data may have sent or withdrawn the posts and edits that wait here."""
         return self.is_outdated and self.reason != MOVED
+
+    @property
+    def awaits_resume(self) -> bool:
+        """Whether the channel has been live, and messages wait for it to go live again."""
+        is_waiting = self.state in (PAUSED, STARTING) and self.reason != "channel_deleted"
+        return is_waiting and bool(self.first_id)
+
+    @property
+    def is_held(self) -> bool:
+        """Whether the import skips this unconnected channel, as `agreement` has fewer readers."""
+        return not self.first_id and self.agreement is not None
 
     @property
     def pause_notice_id(self) -> int:

@@ -148,6 +148,10 @@ class BridgeClient(ImportSource, Protocol):
         """Return the bridge's webhook in a channel, and create it if there is none."""
         ...
 
+    async def locate_webhook(self, target: WebhookTarget) -> int:
+        """Fetch the ID of the channel in which a webhook posts now."""
+        ...
+
     async def delete_webhook(self, target: WebhookTarget) -> None:
         """Delete a webhook, unless it is gone."""
         ...

@@ -257,6 +257,12 @@ class DiscordBridge(DiscordSource):
         webhook = next(ours, None) or await self._create(route, channel_id, {"name": BRIDGE_NAME})
         return WebhookTarget(get_id(webhook), parse_as(str, webhook.get("token")))
 
+    async def locate_webhook(self, target: WebhookTarget) -> int:
+        webhook = await self._api.request(
+            "GET", _WEBHOOK_ROUTE, target[:2], {}, None, max_wait_s=MAX_POST_WAIT_S
+        )
+        return get_id(as_object(webhook), "channel_id")
+
     async def delete_webhook(self, target: WebhookTarget) -> None:
         try:
             await self._api.request("DELETE", _WEBHOOK_ROUTE, target[:2], {}, None)

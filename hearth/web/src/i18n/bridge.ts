@@ -23,12 +23,13 @@ export const bridge = texts("bridge", {
   reasons: {
     visibility_here: "Its visibility or age restriction changed here. Check both sides, then resume.",
     visibility_there: "Its visibility or age restriction changed on Discord. Check both sides, then resume.",
-    webhook_deleted: "Someone deleted its webhook on Discord. Resume to create a new one.",
+    webhook_deleted: "Someone deleted or moved its webhook on Discord. Resume to create a new one.",
     channel_deleted: "The channel no longer exists on Discord.",
     moved: "This server's data was moved or copied. Make sure that only one copy is running, then resume.",
     restored: "A backup was restored. Check both sides, then resume.",
     unknown_posts:
       "Discord has posts that this server doesn't remember sending. Its data may be outdated, or a second copy may be running. Ask the operator, then resume.",
+    held: "Syncing has stopped, because fewer people could read it on Discord. Restrict it here too, or connect it.",
     disk_full: "This server's disk is full. Messages will wait.",
     audience_differs: "Its age restriction, or the roles that can read it, differ on Discord. Make both sides match.",
     too_many_webhooks: "It has too many webhooks on Discord. Delete one there.",
@@ -69,6 +70,7 @@ export const bridge = texts("bridge", {
     rejected: "Not sent to Discord: it rejected the message, or you can't post there.",
     paused: "Not sent to Discord: the bridge was paused.",
     no_thread: "Not sent to Discord: this thread isn't available there.",
+    edit_dropped: "Discord may still show the old text. Edit the message again once the bridge has resumed.",
     removed: "This message's copy on Discord was removed.",
   },
 });

@@ -6,7 +6,7 @@ import { texts } from "./index.ts";
 
 const KEYS = `
   address_refused application_refused author_stays_out bans_unreadable bot_not_in_community bot_settings_left_out
-  bridge_dropped bridge_incomplete bridge_rejected bridge_undeleted bridge_unreadable bridge_waiting
+  bridge_dropped bridge_held bridge_incomplete bridge_rejected bridge_undeleted bridge_unreadable bridge_waiting
   channel_denials channel_gone channel_hidden channel_type_unknown channel_unreadable channel_without_category
   channels_maybe_hidden community_deleted community_not_chosen components_invalid content_intent_missing
   dce_channel_missing dce_emojis_not_saved dce_files_not_saved dce_mentions_plain dce_messages_empty
@@ -32,4 +32,11 @@ const KEYS = `
   zip_torn
 `;
 
-export const importReasons = texts("importReasons", Object.fromEntries(KEYS.trim().split(/\s+/).map((key) => [key, ""])));
+export const importReasons = texts(
+  "importReasons",
+  Object.fromEntries(
+    KEYS.trim()
+      .split(/\s+/)
+      .map((key) => [key, ""]),
+  ),
+);

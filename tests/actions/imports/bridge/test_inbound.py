@@ -6,6 +6,7 @@ from unittest.mock import AsyncMock
 import pytest
 
 from hearth.actions.imports.bridge import conversion, copier, rules
+from hearth.actions.imports.bridge.follower import DROPPED_TEXT
 from hearth.core.errors import (
     ApiError,
 )
@@ -135,10 +136,10 @@ async def test_a_dropped_backlog_stays_out_even_of_a_later_import(it):
     await it.compare()
     it.discord.channel(TALK).nsfw = False
     await it.connect(drop_backlog=True)
-    assert await it.finish() == {"bridge_dropped": 2}
+    assert await it.finish() == {"bridge_dropped": 3}
     await it.job.save(state="done", token=None)
     assert (await it.move.whole())["done"]["messages"] == 0
-    assert (await it.texts(), await it.texts(THREAD)) == (["a"], ["word0"])
+    assert (await it.texts(), await it.texts(THREAD)) == ([DROPPED_TEXT], ["word0"])
 
 
 async def test_a_message_during_the_last_check_still_arrives(it):

@@ -130,13 +130,13 @@ async def test_an_edit_that_cannot_cross_retracts_the_copy(it, monkeypatch):
     it.use_up_budget()
     shared = await it.send("c", "d")
     waiting = await it.say("e")
-    it.discord.channel(TALK).nsfw = True
+    await it.call("update_channel", {"nsfw": True}, channel_id=TALK)
     await it.settle()
     for id in (alone, *shared, waiting):
         await it.edit(id, "secret")
     await it.settle()
-    assert [await it.mark(id) for id in (alone, *shared)] == ["removed"] * 3
-    it.discord.channel(TALK).nsfw = False
+    assert [await it.mark(id) for id in (alone, *shared)] == ["paused"] * 3
+    await it.call("update_channel", {"nsfw": False}, channel_id=TALK)
     await it.connect()
     await it.edit(dropped, "secret")
     await it.pick(False)

@@ -15,6 +15,7 @@ from hearth.core.imports.foreign import (
     ForeignThreadState,
 )
 from hearth.core.imports.ports import ImportSourceError
+from hearth.core.messages.log import PURGE_MARKER
 from tests.support.actions.fake_bridge import DOWN
 from tests.support.actions.fake_source import NEWS, OLD, TALK, THREAD
 
@@ -195,6 +196,9 @@ async def test_a_snapshot_that_a_stamp_reveals_deletes_nothing_and_finish_says_s
     await it.edit(id, None)
     await it.edit(await it.say("unsent"), None)
     it.runtime.stamps.bucket = SimpleNamespace(is_current=is_current)
+    with pytest.raises(ImportSourceError, match="bridge_waiting"):
+        await it.finish()
+    await it.pick(False)
     assert await it.finish() == {"bridge_undeleted": 1}
     assert it.discord.texts() == ["kept"]
 
@@ -281,9 +285,10 @@ async def test_a_post_of_a_twin_stops_removals_and_keeps_the_webhook(it, state):
     assert await it.status("state", "reason") == [state, "unknown_posts"]
     await it.call("set_channel_bridge", {"enabled": False}, channel_id=NEWS)
     await it.edit(id, None)
+    await it.pick(False)
     await it.finish()
     assert (it.discord.texts(), it.discord.has_webhook) == (["kept", "twin"], True)
-    assert await it.texts() == ([] if state == "off" else ["twin"])
+    assert await it.texts() == []
 
 
 async def test_finish_lists_a_copy_that_was_lost(it, monkeypatch):
@@ -317,3 +322,47 @@ async def test_nothing_is_deleted_until_discord_has_answered_the_check(it, monke
     it.worker.is_checked.clear()
     await asyncio.gather(it.worker.write(), service._keep_checking([it.worker]))
     assert it.discord.texts() == ["kept", "twin"]
+
+
+async def test_a_missed_deletion_reaches_a_lost_copy(it):
+    it.discord.write("a")
+    await it.settle()
+    log = it.runtime.log
+    lost, get = (TALK, log.last_id(TALK)), log._get
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(log, "_get", lambda *key: None if key == lost else get(*key))
+        patch.setattr(log, "is_lost", lambda *key: key == lost)
+        it.discord.said[TALK].pop()
+        await it.compare()
+    assert not await log.fetch([lost])
+
+
+async def test_a_thread_whose_row_is_lost_keeps_its_copy(it):
+    id = await it.start_thread("Title")
+    await it.settle()
+    copy = it.discord.side[-1]
+    await it.runtime.write([], [await it.worker.link.load_channel(id)])
+    await it.runtime.metadata.delete_markers(PURGE_MARKER, [id])
+    del (await it.worker.link.load_snapshot()).threads[id]
+    assert await it.finish() == {"bridge_incomplete": 1}
+    assert (it.discord.side[-1].name, it.discord.texts(copy.id)) == ("Title", ["Title"])
+
+
+@pytest.mark.parametrize("resumes_at_once", [False, True])
+async def test_an_edit_that_a_copy_drops_gets_a_note_and_can_be_repeated(it, resumes_at_once):
+    it.use_up_budget()
+    edited, deleted = await it.send("a", "b")
+    await it.edit(edited, "changed")
+    it.discord.before("edit_post", DOWN)
+    await it.fail(DOWN)
+    move_data(it, is_copy=True)
+    await it.restart()
+    if not resumes_at_once:
+        await it.settle()
+    await it.pick()
+    await it.edit(deleted, None)
+    await it.settle()
+    assert (await it.mark(edited), it.discord.texts()) == ("edit_dropped", [combined("a")])
+    await it.edit(edited, "again")
+    await it.settle()
+    assert (await it.mark(edited), it.discord.texts()) == ("outbound", [combined("again")])

@@ -121,16 +121,7 @@ function Channels(props: { guildId: Id; bridge: BridgeObject; canEdit: boolean; 
         )}
       </Show>
       <ul>
-        <For each={rows}>
-          {(row) => (
-            <ChannelRow
-              channel={row}
-              canEdit={props.canEdit}
-              canConnect={props.bridge.state !== "finish_failed"}
-              onChange={props.onChange}
-            />
-          )}
-        </For>
+        <For each={rows}>{(row) => <ChannelRow channel={row} canEdit={props.canEdit} onChange={props.onChange} />}</For>
       </ul>
     </section>
   );

@@ -30,7 +30,6 @@ function formatLag(lagMs: number): string {
 export function ChannelRow(props: {
   channel: BridgeChannelObject;
   canEdit: boolean;
-  canConnect: boolean;
   onChange: () => Promise<void>;
 }): JSX.Element {
   const nameId = createUniqueId();
@@ -72,9 +71,9 @@ export function ChannelRow(props: {
           <Show when={props.channel.queued}>{(count) => <span>{text.queued({ count: count() })}</span>}</Show>
         </p>
       </div>
-      <Show when={props.canEdit && (props.canConnect || isPicked())}>
+      <Show when={props.canEdit}>
         <Buttons>
-          <Show when={props.canConnect && state() === "paused" && props.channel.reason !== "channel_deleted"}>
+          <Show when={state() === "paused" && props.channel.reason !== "channel_deleted"}>
             <Button kind="primary" aria-describedby={nameId} onClick={() => confirmChange(true)}>
               {text.resume}
             </Button>

@@ -38,7 +38,7 @@ export function Finish(props: { guildId: Id; bridge: BridgeObject; onChange: () 
           run={finish}
           onClose={() => setOpen(false)}
         >
-          <Show when={props.bridge.state !== "finish_failed" && disconnected().join(", ")}>
+          <Show when={disconnected().join(", ")}>
             {(channels) => <Note>{text.disconnectedAtFinish({ channels: channels() })}</Note>}
           </Show>
           <TextArea
