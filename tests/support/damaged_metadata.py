@@ -25,6 +25,7 @@ from tests.contract.samples.entities import ENTITIES, GUILD, ROLE
 from tests.support.file_damage import PAGE_BYTES, damage_file
 
 USER_IDS = range(1 << 50, (1 << 50) + 150 * 7919, 7919)
+BANNED_USER = 1 << 49
 CROWDED_CHANNEL = 1 << 51
 """Its overwrites need overflow pages."""
 
@@ -34,7 +35,8 @@ Rows = dict[str, set[tuple[Any, ...]]]
 async def create_metadata(path: Path) -> None:
     """Write a file with a row in every table, trees of two levels, overflow and free pages."""
     rng = random.Random(0)
-    rows: list[Struct] = [*ENTITIES]
+    rows: list[Struct] = [row for row in ENTITIES if row is not entities.ban]  # Bob is a member.
+    rows += [User(id=BANNED_USER, username="banned"), replace(entities.ban, user_id=BANNED_USER)]
     for id in USER_IDS:
         rows += [
             User(id=id, username=f"user{id}", global_name="Ünal 🌻"),

@@ -1,5 +1,7 @@
 """Alert emails: one when an alert is raised, then a weekly reminder until it clears."""
 
+from collections.abc import AsyncIterator
+
 from msgspec.structs import replace
 
 from hearth.actions.operator.alerts import flush_alerts
@@ -38,16 +40,39 @@ async def email_alerts(runtime: Runtime) -> None:
     if not due or not runtime.email.is_enabled:
         return
     reached = False
-    for operator in await runtime.metadata.operators():
-        to = await confirmed_address(runtime, operator.id) if operator.disabled == ACTIVE else None
-        if to is not None:
-            reached |= await _send(
-                runtime, operator.id, await _build_email(runtime, operator.id, to, due)
-            )
+    async for user_id, email in _build_emails(runtime, due):
+        reached |= await _send(runtime, user_id, email)
     if reached:
         for alert in due:
             alerts.put(replace(alerts.by_key[alert.key], mailed_at_ms=now_ms))
         await flush_alerts(runtime)
+
+
+async def raise_final_alert(runtime: Runtime, key: str, text: str, remedy: str) -> None:
+    """Store an alert, and email it without the queue, because the server is about to stop."""
+    await flush_alerts(runtime)
+    now_ms = runtime.wall_ms()
+    mailer = runtime.email.mailer
+    alert = runtime.alerts.by_key.get(key)
+    if alert is None or alert.raised_at_ms is None:
+        alert = Alert(key=key, text=text, remedy=remedy, raised_at_ms=now_ms)
+    try:
+        if mailer is not None and _is_due(alert, now_ms):
+            for email in [email async for _, email in _build_emails(runtime, [alert])]:
+                if (await mailer.send(email)).result != "later":
+                    alert = replace(alert, mailed_at_ms=now_ms)
+    finally:  # Any earlier, the alert job would email it too.
+        runtime.alerts.put(alert)
+        await flush_alerts(runtime)
+
+
+async def _build_emails(
+    runtime: Runtime, alerts: list[Alert]
+) -> AsyncIterator[tuple[int, OutgoingEmail]]:
+    for operator in await runtime.metadata.operators():
+        to = await confirmed_address(runtime, operator.id) if operator.disabled == ACTIVE else None
+        if to is not None:
+            yield operator.id, await _build_email(runtime, operator.id, to, alerts)
 
 
 def _is_due(alert: Alert, now_ms: int) -> bool:

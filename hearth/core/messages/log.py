@@ -40,6 +40,9 @@ PURGE_MARKER = "purge/"
 ORPHAN_MARKER = "orphan/"
 """Marks a channel with messages that SQL neither has nor has deleted."""
 
+UNCONFIRMED_FILE_MARKER = "unconfirmed-file/"
+"""Marks an attachment that a repair took from a backup, although it may have been deleted."""
+
 CONSUMERS = ("unread", "attachments", "notifications", "crossposts")
 """The journal's consumers that keep their cursors in SQL."""
 

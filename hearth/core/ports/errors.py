@@ -109,6 +109,10 @@ class StorageOpenError(Exception):
     """
 
 
+class AlteredRuleError(StorageOpenError):
+    """Damage has changed an access rule, so using it could let the wrong people in."""
+
+
 class StorageUnreachableError(StorageOpenError):
     """A storage server cannot be reached now. A later start can succeed.
 

@@ -5,13 +5,20 @@ import logging
 import os
 import signal
 import time
+from collections.abc import Generator
+from contextlib import contextmanager
+from functools import cache, partial
 
+from hearth.actions.operator.alert_emails import raise_final_alert
 from hearth.actions.operator.alerts import clear_alert, raise_alert
 from hearth.config import Config
 from hearth.core.messages.log import CONSUMERS
-from hearth.core.ports.errors import StorageOpenError
+from hearth.core.ports.errors import AlteredRuleError, StorageOpenError
 from hearth.runtime.periodic import Backoff, supervise
 from hearth.runtime.runtime import Runtime
+from hearth.server.notifications.email import configure_email
+from hearth.server.operator.stored_settings import get_live_settings
+from hearth.server.optional_steps import run_optional
 from hearth.server.storage.compaction import EXPECTED_ERRORS
 from hearth.store.messages.log import LmdbLog
 from hearth.store.repair.originals import ORIGINALS_DIR, choose_originals
@@ -23,10 +30,16 @@ from hearth.store.suspicion import (
     read_suspicion,
     report_suspicion,
 )
+from hearth.util.shared_counters import create_shared_int
 
 logger = logging.getLogger(__name__)
 
 ALERT_KEY = "damage"
+
+ALTERED_RULE_ALERT = "damaged-rule"
+
+EXIT_ALTERED_RULE = 65
+"""EX_DATAERR. The systemd unit doesn't restart the server after it."""
 
 CHECK_INTERVAL_S = 86_400.0
 
@@ -39,14 +52,52 @@ _PAUSE_FACTOR = 10
 """Lasting damage keeps raising suspicion, so a pause of this many checks' time follows each."""
 
 
-class AlteredRuleError(StorageOpenError):
-    """Serving this metadata could let the wrong people in."""
+@cache
+def _get_stop_flag() -> memoryview:
+    """Return the shared memory in which a leader notes that an altered rule has stopped it."""
+    return create_shared_int()
+
+
+@contextmanager
+def note_altered_rule() -> Generator[None]:
+    """Tell `fail_on_altered_rule` in the supervisor if that error ends the leader's block."""
+    try:
+        yield
+    except AlteredRuleError:
+        _get_stop_flag()[0] = 1
+        raise
+
+
+@contextmanager
+def fail_on_altered_rule() -> Generator[None]:
+    """Raise `AlteredRuleError` if one has stopped the server in this block, or in a fork of it."""
+    flag = _get_stop_flag()
+    flag[0] = 0
+    yield
+    if flag[0]:
+        raise AlteredRuleError(
+            "An access rule is damaged, and could let the wrong people in. Run"
+            " `hearth admin repair`."
+        )
 
 
 async def require_unaltered_rules(config: Config, runtime: Runtime) -> None:
-    """Raise `AlteredRuleError` if a check has found such damage, and it is still there."""
-    if config.storage.metadata is None and is_suspected(config.server.data):
-        await _check_metadata(runtime)
+    """Alert the operators and raise `AlteredRuleError` if a start finds such damage."""
+    if config.storage.metadata is not None:
+        return
+    if is_suspected(config.server.data) or await runtime.metadata.has_altered_small_table():
+        try:
+            await _check_metadata(runtime)
+        except AlteredRuleError as error:
+            configure_email(get_live_settings(runtime).config, runtime)
+            await _announce_stop(runtime, error)
+            raise
+
+
+async def _announce_stop(runtime: Runtime, error: AlteredRuleError) -> None:
+    _get_stop_flag()[0] = 1
+    text = "Hearth has stopped, because disk damage has changed an access rule."
+    await run_optional(partial(raise_final_alert, runtime, ALTERED_RULE_ALERT, text, str(error)))
 
 
 async def watch_integrity(config: Config, runtime: Runtime, *, is_supervised: bool) -> None:
@@ -64,6 +115,7 @@ async def watch_integrity(config: Config, runtime: Runtime, *, is_supervised: bo
         now = time.monotonic()
         is_overdue = abs(time.time() - read_check_time(data)) >= CHECK_INTERVAL_S
         if not is_suspected(data) and not (is_overdue and now - started >= MIN_UPTIME_S):
+            await runtime.metadata.empty_idle_wal()
             return None
         logger.info("checking the stores reason=%s", read_suspicion(data) or "schedule")
         try:
@@ -71,6 +123,7 @@ async def watch_integrity(config: Config, runtime: Runtime, *, is_supervised: bo
         except AlteredRuleError as error:
             # The suspicion stays, so each start checks again.
             logger.critical("stopping the server reason=%s", error)
+            await _announce_stop(runtime, error)
             os.kill(server_pid, signal.SIGTERM)
             return CHECK_INTERVAL_S
         clear_suspicion(data)
@@ -86,6 +139,7 @@ async def check_integrity(config: Config, runtime: Runtime) -> None:
         findings += _summarize("The message log", await _check_log(config, runtime, runtime.log))
     if config.storage.metadata is None:
         findings += _summarize("The metadata", await _check_metadata(runtime))
+        await clear_alert(runtime, ALTERED_RULE_ALERT)
     if files := runtime.blobs.damaged():
         findings.append(f"Uploaded files that are damaged or missing: {len(files)}.")
     node = runtime.alerts.node

@@ -2,6 +2,7 @@
 
 import asyncio
 import sqlite3
+import time
 from collections.abc import Iterable, Mapping
 from contextlib import AbstractAsyncContextManager
 from functools import partial
@@ -70,8 +71,11 @@ from hearth.store.metadata.queries.webhooks import WebhookQueries
 from hearth.store.metadata.queries.welcome import WelcomeQueries
 from hearth.store.sql.database import Database, SqlConnection, SqlEngine, SqlSnapshot
 from hearth.store.sql.migrate import load_migrations, migrate
-from hearth.store.sql.sqlite import SqliteEngine, compact_sqlite
+from hearth.store.sql.sqlite import SqliteConnection, SqliteEngine, compact_sqlite
+from hearth.store.sql.wal import wal_path
 from hearth.store.suspicion import report_suspicion
+
+WAL_IDLE_S = 5.0
 
 _SnapshotKey = tuple[int, UserLookup | None]
 
@@ -86,6 +90,14 @@ def _load_snapshots(
         snapshots |= dms.load_dm_snapshots(connection, {*ids} - snapshots.keys())
         found |= {(id, get_cached): snapshot for id, snapshot in snapshots.items()}
     return found
+
+
+def _has_idle_wal(file: Path) -> bool:
+    try:
+        status = wal_path(file).stat()
+    except OSError:
+        return False
+    return status.st_size > 0 and abs(time.time() - status.st_mtime) >= WAL_IDLE_S
 
 
 class SqlMetadataStore(
@@ -252,6 +264,22 @@ class SqlMetadataStore(
             return await self._database.read(find, consistent=True)
         except sqlite3.OperationalError as error:
             return [f"The metadata's schema is damaged: {error}."]
+
+    async def has_altered_small_table(self) -> bool:
+        """Return whether a quick check finds an altered access rule in the SQLite file."""
+        return await self._database.read(
+            lambda c: isinstance(c, SqliteConnection) and c.has_altered_small_table()
+        )
+
+    async def empty_idle_wal(self) -> None:
+        """Empty SQLite's WAL once writes pause, because damage to its end can't be detected."""
+
+        def empty(connection: SqlConnection) -> None:
+            assert isinstance(connection, SqliteConnection)
+            connection.empty_wal()
+
+        if self._file is not None and _has_idle_wal(self._file):
+            await self._database.maintain(empty)
 
     def problem(self) -> str | None:
         """Return the current alert message, if any."""

@@ -10,6 +10,7 @@ from typing import Any, Generic, TypeVar, Union, get_args, get_origin, get_type_
 import msgspec
 from msgspec import Struct
 
+from hearth.store.metadata.spares import read_verified
 from hearth.store.sql.database import Row, SqlConnection, Value
 
 Stored = TypeVar("Stored", bound=Struct)
@@ -55,8 +56,6 @@ class Table(Generic[Stored]):
             f" WHERE excluded.{monotonic} > {name}.{monotonic}" if monotonic else ""
         )
         self.from_row = self.reader()
-        # Table and column names come from this code, and values are parameters, hence each S608.
-        self._select_sql = f"SELECT {', '.join(self.columns)} FROM {name}"  # noqa: S608
 
     @property
     def json_columns(self) -> list[str]:
@@ -131,6 +130,7 @@ class Table(Generic[Stored]):
     def lock(self, connection: SqlConnection, where: str, parameters: Sequence[Value] = ()) -> None:
         """Keep other leaders from changing these rows until the transaction ends."""
         key = self.key[0]  # SQLite has no FOR UPDATE.
+        # Table and column names come from this code, and values are parameters, hence each S608.
         connection.execute(f"UPDATE {self.name} SET {key} = {key} WHERE {where}", parameters)  # noqa: S608
 
     def delete(self, connection: SqlConnection, structs: Sequence[Struct]) -> None:
@@ -147,23 +147,37 @@ class Table(Generic[Stored]):
         self, connection: SqlConnection, where: str, parameters: Sequence[Value] = ()
     ) -> Stored | None:
         """Return the row that matches `where`."""
-        row = connection.one(f"{self._select_sql} WHERE {where}", parameters)
-        return None if row is None else self.from_row(row)
+
+        def read(columns: Sequence[str], source: str, values: Sequence[Value]) -> list[Row]:
+            row = connection.one(f"SELECT {', '.join(columns)} {source}", values)
+            return [] if row is None else [row]
+
+        rest = f"WHERE {where}"
+        rows = read_verified(connection, read, self.name, self.columns, rest, parameters)
+        return self.from_row(rows[0]) if rows else None
 
     def few(
         self, connection: SqlConnection, rest: str, parameters: Sequence[Value] = ()
     ) -> list[Stored]:
         """Return a small result set. `rest` is the SQL after the table name."""
-        return [
-            self.from_row(row) for row in connection.all(f"{self._select_sql} {rest}", parameters)
-        ]
+
+        def read(columns: Sequence[str], source: str, values: Sequence[Value]) -> list[Row]:
+            return connection.all(f"SELECT {', '.join(columns)} {source}", values)
+
+        rows = read_verified(connection, read, self.name, self.columns, rest, parameters)
+        return [self.from_row(row) for row in rows]
 
     def many(
         self, connection: SqlConnection, rest: str, parameters: Sequence[Value] = ()
     ) -> list[Stored]:
         """Return a large result set. The table must not have binary columns."""
-        rows: list[Row] = [*connection.bulk(self.columns, f"FROM {self.name} {rest}", parameters)]
-        return [self.from_row(row) for row in rows]
+        return [self.from_row(row) for row in self.read_rows(connection, rest, parameters)]
+
+    def read_rows(
+        self, connection: SqlConnection, rest: str, parameters: Sequence[Value]
+    ) -> list[list[Any]]:
+        """Like `many`, but return the rows for a `reader`."""
+        return read_verified(connection, connection.bulk, self.name, self.columns, rest, parameters)
 
     def group_by(
         self, connection: SqlConnection, column: str, ids: Collection[int], rest: str = ""

@@ -89,6 +89,14 @@ CREATE INDEX members_spare ON members (
     mute, flags, temporary, bio, banner, holds
 ) WHERE typeof(rowid) = 'integer';
 
+CREATE INDEX recipients_spare ON recipients (
+    channel_id, user_id, joined_at_ms, open
+) WHERE typeof(rowid) = 'integer';
+
+CREATE INDEX thread_members_spare ON thread_members (
+    thread_id, user_id, guild_id, joined_at_ms
+) WHERE typeof(rowid) = 'integer';
+
 CREATE INDEX invites_spare ON invites (
     code, guild_id, channel_id, inviter_id, created_at_ms, max_age_s, max_uses, uses, temporary,
     role_ids, streamer_id, targeted

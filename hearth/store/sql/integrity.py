@@ -18,7 +18,7 @@ COSMETIC_COLUMNS = frozenset(
     {
         "accent_color", "avatar", "banner", "bio", "color", "created_at_ms", "description",
         "global_name", "icon", "joined_at_ms", "locale", "name", "name_words", "nick", "nickname",
-        "os", "platform", "pronouns", "reason", "since_ms", "topic", "used_at_ms",
+        "open", "os", "platform", "pronouns", "reason", "since_ms", "topic", "used_at_ms",
     }
 )  # fmt: skip
 """Columns whose outdated values give nobody access, in any table."""
@@ -28,6 +28,9 @@ ALTERED_RULE = "the two copies of an access rule differ"
 
 _PROGRESS_TABLES = "cursors", "imports"
 """These have spare copies, but grant nothing."""
+
+_QUICK_CHECK_STEPS = 30_000
+"""SQLite's steps for one comparison before a start, which is enough for some hundred rows."""
 
 _NICENESS = 5
 
@@ -78,20 +81,49 @@ def _compare_spare(sql: sqlite3.Connection, table: str) -> str | None:
     return None if is_equal else "its spare copy has other rows"
 
 
-def _has_altered_rule(sql: sqlite3.Connection, table: str) -> bool:
-    """Return whether a table and its spare copy are both readable, and disagree about access."""
+def read_rule_columns(sql: sqlite3.Connection, table: str) -> tuple[str, ...]:
+    """Return the columns that have a spare copy and decide access, starting with the key."""
+    return () if table in _PROGRESS_TABLES else _read_index_columns(sql, f"{table}_spare")
+
+
+def _read_index_columns(sql: sqlite3.Connection, index: str) -> tuple[str, ...]:
+    # A single row releases the GIL only once.
+    (names,) = sql.execute(
+        "SELECT group_concat(name) FROM pragma_index_info(?)", [index]
+    ).fetchone()
+    return tuple(name for name in (names or "").split(",") if name and name not in COSMETIC_COLUMNS)
+
+
+def has_altered_small_table(sql: sqlite3.Connection) -> bool:
+    """Return whether a rule is altered in one of the tables that are quick to compare."""
+    query = "SELECT tbl_name FROM sqlite_schema WHERE name = tbl_name || '_spare'"
+    tables = sql.execute(query).fetchall()
+    sql.set_progress_handler(lambda: True, _QUICK_CHECK_STEPS)
     try:
-        names = [name for _, _, name in sql.execute(f"PRAGMA index_info('{table}_spare')")]
-        columns = ", ".join(name for name in names if name and name not in COSMETIC_COLUMNS)
-        if not columns or table in _PROGRESS_TABLES:
+        return any(_has_altered_rule(sql, table) for (table,) in tables)
+    finally:
+        sql.set_progress_handler(None, 0)
+
+
+def _has_altered_rule(sql: sqlite3.Connection, table: str) -> bool:
+    """Return whether a table and one of its indexes are readable, and disagree about access."""
+    try:
+        if not read_rule_columns(sql, table):
             return False
-        select = f"SELECT {columns} FROM {table}"  # noqa: S608
-        rows = f"{select} NOT INDEXED"
-        spares = f"{select} INDEXED BY {table}_spare WHERE {SPARE_CONDITION}"
-        query = f"SELECT EXISTS ({rows} EXCEPT {spares}) OR EXISTS ({spares} EXCEPT {rows})"
-        return sql.execute(query).fetchone() == (1,)
+        query = "SELECT name FROM pragma_index_list(?) WHERE NOT partial"
+        indexes = [f"{table}_spare", *(name for (name,) in sql.execute(query, [table]))]
+        return any(_differs_from_index(sql, table, index) for index in indexes)
     except READ_ERRORS:
         return False
+
+
+def _differs_from_index(sql: sqlite3.Connection, table: str, index: str) -> bool:
+    columns = ", ".join(["rowid", *_read_index_columns(sql, index)])
+    select = f"SELECT {columns} FROM {table}"  # noqa: S608
+    rows = f"{select} NOT INDEXED"
+    entries = f"{select} INDEXED BY {index} WHERE {SPARE_CONDITION}"
+    query = f"SELECT EXISTS ({rows} EXCEPT {entries}) OR EXISTS ({entries} EXCEPT {rows})"
+    return sql.execute(query).fetchone() == (1,)
 
 
 def _lower_priority() -> None:

@@ -20,7 +20,7 @@ from hearth.core.ports.errors import (
 from hearth.core.retry import FailureKind
 from hearth.store.free_space import disk_full_error, free_bytes
 from hearth.store.sql.database import Database, Row, SqlConnection, Value
-from hearth.store.sql.integrity import find_faults
+from hearth.store.sql.integrity import find_faults, has_altered_small_table, read_rule_columns
 from hearth.store.sql.sqlite_tools import sqlite_tools
 from hearth.store.suspicion import report_suspicion
 
@@ -82,8 +82,28 @@ class SqliteConnection:
 
     placeholders: Mapping[type, str] = {int: "?", str: "?", bytes: "?"}
 
-    def __init__(self, raw: sqlite3.Connection) -> None:
+    def __init__(self, raw: sqlite3.Connection, *, verifies_rules: bool = False) -> None:
         self._raw = raw
+        self._is_reading = False
+        self._verifies_rules = verifies_rules
+        self._rule_columns: dict[str, tuple[str, ...]] = {}
+
+    def get_rule_columns(self, table: str) -> tuple[str, ...]:
+        """Return the columns that a read must compare with their spare copy."""
+        if self._verifies_rules and table not in self._rule_columns:
+            self._rule_columns[table] = read_rule_columns(self._raw, table)
+        return self._rule_columns.get(table, ())
+
+    def has_altered_small_table(self) -> bool:
+        """Compare the small tables of access rules with their indexes."""
+        return has_altered_small_table(self._raw)
+
+    def empty_wal(self) -> None:
+        """Move the WAL into the file, unless a reader or a full disk prevents it."""
+        self._raw.execute("PRAGMA busy_timeout = 0")
+        with suppress(sqlite3.Error):
+            self._raw.execute("PRAGMA wal_checkpoint(TRUNCATE)").fetchall()
+        self._raw.execute(f"PRAGMA busy_timeout = {_BUSY_TIMEOUT_MS}")
 
     def set_progress_handler(self, work: Callable[[], None]) -> None:
         """Call `work` after every few hundred steps of a statement."""
@@ -137,9 +157,15 @@ class SqliteConnection:
 
     def begin(self, write: bool) -> None:
         self._raw.execute("BEGIN IMMEDIATE" if write else "BEGIN")
+        self._is_reading = not write
 
     def commit(self) -> None:
-        self._raw.execute("COMMIT")
+        try:
+            self._raw.execute("COMMIT")
+        except sqlite3.DatabaseError:
+            if not self._is_reading:
+                raise
+            self.rollback()  # SQLite refuses after a bad page, even if the read did without it.
 
     def was_committed(self, n: int) -> bool:
         """Never called: a commit to a file is never in doubt."""
@@ -259,7 +285,7 @@ class SqliteEngine:
         except BaseException:
             raw.close()
             raise
-        return SqliteConnection(raw)
+        return SqliteConnection(raw, verifies_rules=True)
 
     def open_snapshot(self) -> "SqliteSnapshot":
         assert self._path is not None, "an in-memory database cannot be copied"

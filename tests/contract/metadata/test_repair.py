@@ -7,21 +7,23 @@ import os
 import random
 import shutil
 import sqlite3
-from collections.abc import Callable
-from contextlib import closing
+from collections.abc import AsyncGenerator, Callable
+from contextlib import asynccontextmanager, closing
 from pathlib import Path
 
 import msgspec
 import pytest
 
-from hearth.core.ports.errors import StorageOpenError
+from hearth.core.ports.errors import AlteredRuleError, StorageOpenError
 from hearth.core.users.settings import UserSettingsPatch
 from hearth.store.metadata import SqlMetadataStore
 from hearth.store.metadata.damage import explain_damage, find_damage
+from hearth.store.metadata.schema import TABLES
+from hearth.store.metadata.spares import _matches_spare
 from hearth.store.repair.metadata.locks import LOCKS
 from hearth.store.repair.metadata.policies import NOBODY, POLICIES
 from hearth.store.sql import sqlite
-from hearth.store.sql.integrity import ALTERED_RULE
+from hearth.store.sql.integrity import ALTERED_RULE, read_rule_columns
 from hearth.store.sql.wal import BlockReader, read_wal, wal_path
 from hearth.store.upgrades.metadata import StoredMetadata
 from tests.contract.samples.entities import ANN, BOB, CHANNEL, GUILD, ROLE
@@ -54,7 +56,7 @@ def test_every_table_has_a_policy_and_every_locked_one_a_spare_copy(data: Damage
     tables = data.sql("SELECT name FROM sqlite_schema WHERE type = 'table'")
     assert {*tables} - {"_sqlite_migrations"} == {*POLICIES}, "see repair/metadata/policies.py"
     spared = data.sql("SELECT tbl_name FROM sqlite_schema WHERE name = tbl_name || '_spare'")
-    assert {lock.table for lock in LOCKS} <= {*spared}
+    assert {lock.table for lock in LOCKS} | {"recipients", "thread_members"} <= {*spared}
 
 
 def test_an_intact_file_stays_untouched(data: DamagedData) -> None:
@@ -379,3 +381,102 @@ async def test_a_failed_start_is_blamed_only_on_real_damage(data: DamagedData) -
     with pytest.raises(StorageOpenError, match=r"busy_permille.*hearth admin repair"):
         async with explain_damage(data.path):
             json.loads("{")
+
+
+@asynccontextmanager
+async def open_store(data: DamagedData) -> AsyncGenerator[SqlMetadataStore]:
+    store = await SqlMetadataStore.open(data.path)
+    try:
+        yield store
+    finally:
+        await store.close()
+
+
+def ban_user(data: DamagedData) -> None:
+    data.sql(f"INSERT INTO bans (guild_id, user_id) VALUES ({GUILD}, {USER})")
+
+
+async def test_a_flipped_index_hides_no_ban(data: DamagedData) -> None:
+    ban_user(data)
+    data.flip("sqlite_autoindex_bans_1", USER.to_bytes(8))
+    async with open_store(data) as store:
+        assert await store.has_altered_small_table()
+        with pytest.raises(AlteredRuleError):
+            await store.bans_for_users(GUILD, [USER])
+    assert f"because they are banned: 1 (user{USER})" in "".join(data.repair().lines)
+    assert data.sql(f"SELECT 1 FROM members {_MINE}") == []
+
+
+@pytest.mark.parametrize(
+    ("table", "change", "needle"),
+    [
+        ("roles", "permissions = 0x41424344", b"ABCD"),
+        ("members", "communication_disabled_until_ms = 0x41424344", b"ABCD"),
+        (
+            "channels",
+            f"""overwrites = '[{{"id":1,"type":0,"deny":1024}}]' WHERE id = {CHANNEL}""",
+            b'"id":1,"type":0,"deny":1024',
+        ),
+    ],
+)
+async def test_a_guild_with_a_flipped_rule_does_not_load(
+    data: DamagedData, table: str, change: str, needle: bytes
+) -> None:
+    data.sql(f"UPDATE {table} SET {change}")
+    data.flip(table, needle, bit=4)
+    async with open_store(data) as store:
+        with pytest.raises(AlteredRuleError, match=table):
+            await store.load_snapshot(GUILD)
+
+
+async def test_a_flipped_token_logs_nobody_in(data: DamagedData) -> None:
+    (hash,) = data.sql(f"SELECT hash FROM tokens {_MINE}")
+    data.flip("tokens", USER.to_bytes(8))
+    async with open_store(data) as store:
+        with pytest.raises(AlteredRuleError):
+            await store.token_owner(hash)
+
+
+async def test_an_unreadable_spare_fails_no_read(data: DamagedData) -> None:
+    data.blank(*data.pages("roles_spare"))
+    async with open_store(data) as store:
+        assert not await store.has_altered_small_table()
+        assert await store.load_snapshot(GUILD)
+
+
+def test_each_spare_is_found_by_its_key(data: DamagedData) -> None:
+    with closing(sqlite3.connect(data.path)) as sql:
+        for table in TABLES:
+            if columns := read_rule_columns(sql, table.name):
+                query = f"SELECT {_matches_spare(table.name, columns)} FROM {table.name}"
+                plan = sql.execute(f"EXPLAIN QUERY PLAN {query}").fetchall()
+                assert "SEARCH spare USING COVERING INDEX" in str(plan)
+                assert {*columns[: len(table.key)]} == {*table.key}
+
+
+async def test_an_idle_wal_moves_into_the_file(data: DamagedData) -> None:
+    async with open_store(data) as store:
+        await store.set_cursors({"the last write": 1})
+        os.utime(wal_path(data.path), (0, 0))
+        await store.empty_idle_wal()
+        assert wal_path(data.path).stat().st_size == 0
+        assert b"the last write" in data.path.read_bytes()
+
+
+def test_deleted_content_stays_deleted_without_a_witness(data: DamagedData) -> None:
+    tables = "notes", "moderator_notes", "reports", "emojis", "assets"
+    for table in tables:
+        data.sql(f"DELETE FROM {table}")
+    for table in tables:
+        data.destroy(table, keeps_witnesses=False)
+    report = "".join(data.repair(with_backup=True).lines).lower()
+    for table in tables:
+        assert data.sql(f"SELECT 1 FROM {table}") == []
+        assert f"{POLICIES[table].label} left in the backup" in report
+
+
+def test_the_report_names_a_ban_that_has_lost_its_reason(data: DamagedData) -> None:
+    ban_user(data)
+    data.destroy("bans", keeps_witnesses=True)
+    report = "".join(data.repair(with_backup=True).lines)
+    assert f"placeholders: 1 (this affects user{USER}). These users are still banned" in report

@@ -15,6 +15,7 @@ from pathlib import Path
 import aiohttp
 import pytest
 
+from hearth.server.storage.integrity import EXIT_ALTERED_RULE
 from hearth.store.backups import age
 from tests.support.cli import hearth
 from tests.support.file_damage import PAGE_BYTES, damage_file
@@ -106,7 +107,8 @@ async def use_damaged(server: Server, used: UsedData) -> tuple[str, bool]:
             has_posted = await post(server, used, "meanwhile") == 200
             faults = server.admin_call("check_storage")["faults"]
         except (aiohttp.ClientError, OSError):
-            assert server.process.wait(30) <= 0  # An altered access rule stops it.
+            code = server.process.wait(30)
+            assert code < 0 or code == EXIT_ALTERED_RULE
             server.kill()
             continue
         server.stop()

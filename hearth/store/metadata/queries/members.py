@@ -67,8 +67,8 @@ def load_member_users(connection: SqlConnection, user_ids: Iterable[int]) -> dic
 
 
 def _read_page(connection: SqlConnection, guild_id: int, after: int) -> list[list[Any]]:
-    source = "FROM members WHERE guild_id = ? AND user_id > ? ORDER BY user_id LIMIT ?"
-    return connection.bulk(MEMBERS.columns, source, (guild_id, after, _PAGE_SIZE))
+    rest = "WHERE guild_id = ? AND user_id > ? ORDER BY user_id LIMIT ?"
+    return MEMBERS.read_rows(connection, rest, (guild_id, after, _PAGE_SIZE))
 
 
 class MemberQueries(BaseQueries):

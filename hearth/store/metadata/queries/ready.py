@@ -17,6 +17,7 @@ from hearth.store.metadata.queries.dms import load_open_dms
 from hearth.store.metadata.queries.email import EMAIL_ADDRESSES
 from hearth.store.metadata.queries.relationships import load_presence_watchers, load_user_states
 from hearth.store.metadata.queries.sanctions import suspended_condition
+from hearth.store.metadata.spares import read_verified
 from hearth.store.sql.database import MAX_BATCH_KEYS, SqlConnection
 
 _GUILDS, _DMS, _ACCOUNT, _FACTOR, _ADDRESS, _RELATIONSHIPS, _OTHERS = range(7)
@@ -57,9 +58,9 @@ _PROBE_QUERIES = [
 
 
 _TOKEN_OWNERS = (
-    "FROM tokens t LEFT JOIN applications a ON a.bot_id = t.user_id"
-    " LEFT JOIN second_factors f ON f.user_id = t.user_id WHERE t.hash IN ({})"
-    f" AND NOT {suspended_condition('t.user_id')}"
+    "LEFT JOIN applications a ON a.bot_id = tokens.user_id"
+    " LEFT JOIN second_factors f ON f.user_id = tokens.user_id WHERE tokens.hash IN ({})"
+    f" AND NOT {suspended_condition('tokens.user_id')}"
 )
 
 IdsByKind = dict[int, list[int]]
@@ -69,12 +70,13 @@ IdsByKind = dict[int, list[int]]
 def _load_token_owners(connection: SqlConnection, hashes: list[bytes]) -> dict[bytes, TokenOwner]:
     # Pad to one of three sizes, so that the statement cache stays effective.
     size = next(batch_size for batch_size in (1, 8, MAX_BATCH_KEYS) if batch_size >= len(hashes))
-    columns = [connection.to_hex("t.hash"), "t.user_id", "f.user_id", "a.flags"]
-    source = _TOKEN_OWNERS.format(",".join("?" * size))
-    rows = connection.bulk(columns, source, hashes + hashes[:1] * (size - len(hashes)))
+    columns = [connection.to_hex("tokens.hash"), "tokens.user_id", "f.user_id", "a.flags"]
+    rest = _TOKEN_OWNERS.format(",".join("?" * size))
+    padded = hashes + hashes[:1] * (size - len(hashes))
+    rows = read_verified(connection, connection.bulk, "tokens", columns, rest, padded)
     return {
         bytes.fromhex(hash): TokenOwner(user_id, factor is not None, flags or 0)
-        for hash, user_id, factor, flags in rows
+        for hash, user_id, factor, flags, *_ in rows
     }
 
 

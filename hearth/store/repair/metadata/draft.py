@@ -26,6 +26,8 @@ class Draft:
         self.has_backup = backup is not None
         self.outcomes: defaultdict[str, Counter[str]] = defaultdict(Counter)
         """How many rows of each table were restored, rebuilt or lost."""
+        self.placeholders: defaultdict[str, list[Values]] = defaultdict(list)
+        """The first rows of each table that came from its template."""
         self.sql.execute("ATTACH ? AS scratch", [str(path.absolute().with_name("scratch.db"))])
         for pragma in ("journal_mode = OFF", "synchronous = OFF", "secure_delete = ON"):
             self.sql.execute(f"PRAGMA main.{pragma}")

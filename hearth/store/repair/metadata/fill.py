@@ -4,17 +4,21 @@
 import re
 from collections.abc import Mapping
 
+from hearth.core.messages.log import UNCONFIRMED_FILE_MARKER
 from hearth.core.users.auth.models import DELETED
 from hearth.store.repair.metadata.draft import Draft, in_gap
+from hearth.store.repair.metadata.locks import MAX_NAMES
 from hearth.store.repair.metadata.policies import POLICIES
 from hearth.store.repair.metadata.shapes import Shape, Values, load_shapes
 from hearth.store.sql.integrity import COSMETIC_COLUMNS
 
 RESTORED = "taken from the backup"
 UNWITNESSED = "taken from the backup, though they may have been deleted since"
+UNCONFIRMED = "taken from the backup, of which the next start removes the deleted ones"
 REBUILT = "replaced by placeholders"
 DISPUTED = "possibly altered"
 LOST = "lost"
+LEFT_OUT = "left in the backup, because they may have been deleted since"
 
 DELETED_USERNAME = "printf('deleted_user_%x', id)"
 
@@ -46,6 +50,7 @@ def fill_gaps(draft: Draft) -> None:
         table.add_unwitnessed()
     for table in incomplete:
         table.add_presumed()
+        table.count_left_out()
 
 
 def record_loss(draft: Draft, table: str, values: Values) -> None:
@@ -88,7 +93,13 @@ class _TableFiller:
             return
         query = f"SELECT * FROM backup.{self.name} b WHERE {self._policy.unwitnessed}"
         for row in self._draft.select(self._only_missing(query)):
-            if not self._is_erased(row):
+            if self._is_erased(row):
+                continue
+            if self.name == "attachments":  # Its witness is in the message log.
+                self._add({"id": row["id"]}, set(), UNCONFIRMED)
+                marker = f"{UNCONFIRMED_FILE_MARKER}{row['id']}"
+                self._draft.insert("main.cursors", {"consumer": marker, "n": 0})
+            else:
                 self._add({name: row[name] for name in self._shape.key}, set(), UNWITNESSED)
 
     def add_presumed(self) -> None:
@@ -96,6 +107,13 @@ class _TableFiller:
         if self._policy.presumed:
             for values in self._draft.select(self._only_missing(self._policy.presumed)):
                 self._add(values, set())
+
+    def count_left_out(self) -> None:
+        """Count the backup's rows that would fit a gap, but have no witness."""
+        if self._draft.has_backup and self._policy.uses_backup:
+            rows = self._draft.select(self._only_missing(f"SELECT * FROM backup.{self.name}"))
+            if count := sum(not self._is_erased(row) for row in rows):
+                self._draft.outcomes[self.name][LEFT_OUT] = count
 
     def _only_missing(self, query: str) -> str:
         """Limit a query to the keys that are in a gap."""
@@ -120,6 +138,9 @@ class _TableFiller:
             if self._draft.insert(f"main.{self.name}", row):
                 if missing or unsure:
                     self._draft.outcomes[self.name][outcome] += 1
+                placeholders = self._draft.placeholders[self.name]
+                if outcome == REBUILT and len(placeholders) < MAX_NAMES:
+                    placeholders.append(row)
                 if doubted := (unsure | missing) - COSMETIC_COLUMNS:
                     self._draft.insert(f"doubted_{self.name}", row | {"_unsure": " ".join(doubted)})
                 return

@@ -194,6 +194,14 @@ LOCKS = (
     ),
     Lock(
         "members",
+        "",
+        "Members who were removed because they are banned",
+        "A moderator can unban and invite them.",
+        "(guild_id, user_id) IN"
+        " (SELECT guild_id, user_id FROM bans EXCEPT SELECT id, owner_id FROM guilds)",
+    ),
+    Lock(
+        "members",
         f"roles = '[]', temporary = 0, holds = holds | {Hold.QUEUE}"
         " * (user_id <> (SELECT owner_id FROM guilds WHERE id = guild_id))",
         "Members who have no roles and can only read",

@@ -20,7 +20,7 @@ from hearth.store.metadata import schema
 from hearth.store.metadata.queries.assets import BLOB_COLUMNS
 from hearth.store.metadata.queries.channels import IS_DELETED
 from hearth.store.repair.metadata.draft import Draft
-from hearth.store.repair.metadata.fill import LOST, RESTORED
+from hearth.store.repair.metadata.fill import LOST, REBUILT, RESTORED
 from hearth.store.repair.metadata.locks import MAX_NAMES, AppliedLock, name_row
 from hearth.store.repair.metadata.policies import POLICIES
 from hearth.store.repair.report import RepairReport
@@ -35,8 +35,10 @@ def report_tables(draft: Draft, report: RepairReport) -> None:
     for table, policy in POLICIES.items():
         outcomes = draft.outcomes[table]
         for outcome, number in outcomes.items():
-            names = _name_lost_rows(draft, table) if outcome == LOST else ""
+            names = _name_rows(draft, table, outcome)
             line = f"{policy.label[0].upper()}{policy.label[1:]} {outcome}: {number}{names}."
+            if outcome == REBUILT and policy.placeholder_note:
+                line += f" {policy.placeholder_note}"
             if outcome == RESTORED:
                 report.lines.append(line)
             else:
@@ -79,8 +81,10 @@ def leave_notices(draft: Draft, locks: Sequence[AppliedLock], report_path: str) 
     schema.write(connection, schema.group_by_table(rows), [])
 
 
-def _name_lost_rows(draft: Draft, table: str) -> str:
-    rows = draft.select(f"SELECT * FROM doubted_{table} WHERE _unsure = '' LIMIT {MAX_NAMES}")
+def _name_rows(draft: Draft, table: str, outcome: str) -> str:
+    rows = draft.placeholders[table] if outcome == REBUILT else []
+    if outcome == LOST:
+        rows = draft.select(f"SELECT * FROM doubted_{table} WHERE _unsure = '' LIMIT {MAX_NAMES}")
     names = sorted({name_row(draft, row) for row in rows} - {""})
     return f" (this affects {', '.join(names)})" if names else ""
 

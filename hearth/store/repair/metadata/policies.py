@@ -34,11 +34,13 @@ class Policy(NamedTuple):
     """Whether an account's deletion redacts rows that mention it."""
     advice: str = ""
     """The remedy for a loss that no lock covers."""
+    placeholder_note: str = ""
+    """Tells the operator the effect of a row from the template."""
 
 
-def _content(label: str, *, quotes_users: bool = False, advice: str = "") -> Policy:
-    """Return the policy for rows that give no access, and start no work."""
-    return Policy(label, "true", quotes_users=quotes_users, advice=advice)
+def _bookkeeping(label: str, *, advice: str = "") -> Policy:
+    """Return the policy for rows that give no access, start no work, and show nothing deleted."""
+    return Policy(label, "true", advice=advice)
 
 
 def _transient(label: str, advice: str = "") -> Policy:
@@ -62,7 +64,7 @@ POLICIES = {
     "second_factors": Policy("authenticators", "", {"secret": b"", "step": 0}, _HUMANS),
     "recovery_codes": Policy("backup codes"),
     "tokens": Policy("sessions and bot tokens", template={"created_at_ms": 0}),
-    "token_uses": _content("session activity times"),
+    "token_uses": _bookkeeping("session activity times"),
     "links": Policy("one-time links"),
     "passkeys": Policy("passkeys"),
     "used_challenges": Policy("used passkey challenges", "true", {"expires_at_ms": MAX_ID}),
@@ -70,10 +72,10 @@ POLICIES = {
     "mail_addresses": Policy("email addresses"),
     "known_devices": Policy("known login devices"),
     "devices": Policy("push devices"),
-    "device_uses": _content("push delivery times"),
+    "device_uses": _bookkeeping("push delivery times"),
     "voice_remotes": Policy("voice remotes"),
-    "erasures": _content("records of deleted accounts"),
-    "visits": _content("dates of last visits"),
+    "erasures": _bookkeeping("records of deleted accounts"),
+    "visits": _bookkeeping("dates of last visits"),
     # Users' own data
     "relationships": Policy(
         "friendships and blocks",
@@ -98,17 +100,17 @@ POLICIES = {
         {"enabled": 0, "changed_at_ms": 0},
         f"{_AUTHORS} WHERE guild_id IN (SELECT guild_id FROM bridged_channels)",
     ),
-    "notes": _content("user notes"),
-    "notification_settings": _content("notification settings"),
-    "notification_decisions": _content("notification histories"),
-    "read_states": _content("read marks"),
+    "notes": Policy("user notes"),
+    "notification_settings": _bookkeeping("notification settings"),
+    "notification_decisions": _bookkeeping("notification histories"),
+    "read_states": _bookkeeping("read marks"),
     "mentions": Policy("unread mentions", template={}),
-    "dismissed_mentions": _content("dismissed mentions"),
-    "pin_acks": _content("read marks of pins"),
-    "saved_messages": _content("saved messages"),
+    "dismissed_mentions": _bookkeeping("dismissed mentions"),
+    "pin_acks": _bookkeeping("read marks of pins"),
+    "saved_messages": Policy("saved messages"),
     "scheduled_messages": _transient("scheduled messages"),
-    "scheduled_logins": _content("sessions of scheduled messages"),
-    "digests": _content("email digest times"),
+    "scheduled_logins": _bookkeeping("sessions of scheduled messages"),
+    "digests": _bookkeeping("email digest times"),
     "harvests": _transient("account exports"),
     # Communities
     "guilds": Policy(
@@ -140,37 +142,42 @@ POLICIES = {
         f" WHERE c.type = {ChannelType.DM:d} AND pair NOT GLOB '*[^0-9-]*'",
     ),
     "thread_members": Policy("thread memberships", template={"joined_at_ms": 0}),
-    "thread_counts": _content("message counts of threads"),
+    "thread_counts": _bookkeeping("message counts of threads"),
     "invites": Policy("invites"),
     "invite_targets": _transient("guest lists of invites"),
     "vanity_addresses": Policy("vanity URLs", template={}),
-    "welcomes": _content("rules and onboarding settings"),
-    "onboarding_answers": _content("onboarding answers"),
+    "welcomes": Policy("rules and onboarding settings"),
+    "onboarding_answers": Policy("onboarding answers"),
     "join_requests": _transient("join requests"),
-    "emojis": _content("emojis"),
-    "emoji_images": _content("emoji images"),
-    "stickers": _content("stickers"),
-    "sounds": _content("soundboard sounds"),
+    "emojis": Policy("emojis"),
+    "emoji_images": _bookkeeping("emoji images"),
+    "stickers": Policy("stickers"),
+    "sounds": Policy("soundboard sounds"),
     "scheduled_events": Policy("scheduled events"),
-    "attendances": _content("event responses"),
+    "attendances": Policy("event responses"),
     "templates": Policy("community templates"),
     "guild_exports": _transient("community exports"),
     # Moderation
-    "bans": Policy("bans", f"(b.guild_id, b.user_id) NOT IN ({_MEMBERS})", {}),
+    "bans": Policy(
+        "bans",
+        f"(b.guild_id, b.user_id) NOT IN ({_MEMBERS})",
+        {},
+        placeholder_note="These users are still banned, but the reasons are lost.",
+    ),
     "departures": Policy(
         "sanctions of former members", "true", {"expelled": 1, "queued": 1, "mute": 0, "deaf": 0}
     ),
     "automod_rules": Policy("AutoMod rules"),
     "retention_rules": _transient("retention rules"),
-    "audit_log": _content("audit log entries", quotes_users=True),
-    "arrivals": _content("records of how members joined"),
-    "former_names": _content("former names"),
-    "member_flags": _content("member flags"),
-    "moderator_notes": _content("moderator notes"),
-    "reports": _content("reports", quotes_users=True),
-    "report_authors": _content("authors in reports"),
+    "audit_log": Policy("audit log entries", quotes_users=True),
+    "arrivals": Policy("records of how members joined"),
+    "former_names": Policy("former names"),
+    "member_flags": Policy("member flags"),
+    "moderator_notes": Policy("moderator notes"),
+    "reports": Policy("reports", quotes_users=True),
+    "report_authors": Policy("authors in reports"),
     "report_files": Policy("files of reports"),
-    "appeals": _content("appeals"),
+    "appeals": Policy("appeals"),
     "ban_sweeps": _transient("message deletions after bans", _REPEAT_DELETIONS),
     "moderator_actions": Policy(
         "undoable actions", template={"action_type": 0, "effects": "[]"}, quotes_users=True
@@ -183,20 +190,21 @@ POLICIES = {
     # Messages and files
     "attachments": Policy(
         "attachments",
-        "(b.channel_id, b.message_id) NOT IN (SELECT channel_id, id FROM erased_messages)",
+        "b.message_id IS NULL"
+        " OR (b.channel_id, b.message_id) NOT IN (SELECT channel_id, id FROM erased_messages)",
         {"filename": "recovered"},
     ),
-    "assets": _content("avatars, icons and other images"),
+    "assets": Policy("avatars, icons and other images"),
     "uploads": _transient("unsent uploads"),
     "upload_parts": _transient("parts of unsent uploads"),
     "open_polls": Policy("open polls"),
-    "crossposts": _content("links to published copies"),
+    "crossposts": _bookkeeping("links to published copies"),
     "copies": Policy("links to forwarded messages", "true", {"hidden": 0}),
-    "erased_messages": _content("records of deleted messages"),
+    "erased_messages": _bookkeeping("records of deleted messages"),
     # Bots
     "applications": Policy("applications", template={"name": "Recovered {id}"}),
-    "application_emojis": _content("application emojis"),
-    "request_logs": _content("request logs of bots"),
+    "application_emojis": Policy("application emojis"),
+    "request_logs": _bookkeeping("request logs of bots"),
     "integrations": Policy(
         "integrations",
         template={"user_id": NOBODY, "scopes": '["bot"]'},
@@ -211,21 +219,21 @@ POLICIES = {
         " UNION SELECT guild_id, application_id, application_id FROM integrations",
     ),
     "webhooks": Policy("webhooks"),
-    "webhook_uses": _content("webhook activity times"),
+    "webhook_uses": _bookkeeping("webhook activity times"),
     "authorizations": Policy("authorized applications"),
     "authorization_codes": _transient("authorization codes"),
     "access_tokens": Policy("OAuth2 tokens"),
-    "signing_keys": _content("OpenID signing keys"),
+    "signing_keys": Policy("OpenID signing keys"),
     "interactions": _transient("open interactions"),
     "ephemeral_messages": _transient("ephemeral messages"),
     # Imports and the bridge
     "imports": _transient("imports"),
-    "import_cursors": _content("import positions"),
-    "imported_things": _content("records of imported objects", advice=_IMPORT_AGAIN),
-    "imported_pages": _content("records of imported messages", advice=_IMPORT_AGAIN),
-    "origins": _content("origins of imported communities"),
-    "imported_authors": _content("imported authors"),
-    "former_access": _content("former permissions of imported authors"),
+    "import_cursors": _bookkeeping("import positions"),
+    "imported_things": _bookkeeping("records of imported objects", advice=_IMPORT_AGAIN),
+    "imported_pages": _bookkeeping("records of imported messages", advice=_IMPORT_AGAIN),
+    "origins": _bookkeeping("origins of imported communities"),
+    "imported_authors": _bookkeeping("imported authors"),
+    "former_access": _bookkeeping("former permissions of imported authors"),
     "claims": Policy("claims of imported authors"),
     "claim_requests": Policy("claim requests"),
     "claim_secrets": _transient("claim codes"),
@@ -237,23 +245,23 @@ POLICIES = {
         advice="Record them again with `hearth admin author object` before the next import.",
     ),
     "bridged_channels": Policy("bridged channels"),
-    "bridge_streams": _content("bridge positions"),
-    "bridge_pairs": _content("links to bridged messages"),
-    "bridge_titles": _content("links to bridged titles"),
+    "bridge_streams": _bookkeeping("bridge positions"),
+    "bridge_pairs": _bookkeeping("links to bridged messages"),
+    "bridge_titles": _bookkeeping("links to bridged titles"),
     "bridge_changes": _transient("changes that wait for the bridge", _REPEAT_DELETIONS),
-    "bridge_members": _content("roles and sanctions on Discord"),
+    "bridge_members": _bookkeeping("roles and sanctions on Discord"),
     # The server
     "stored_settings": _transient(
         "console settings", "The config file applies instead. Check who may register."
     ),
-    "operator_log": _content("operator log entries", quotes_users=True),
+    "operator_log": Policy("operator log entries", quotes_users=True),
     "alerts": Policy("alerts"),
-    "figures": _content("statistics"),
+    "figures": _bookkeeping("statistics"),
     "cursors": Policy("positions of background work", f"b.consumer NOT LIKE '{PURGE_MARKER}%'"),
     "outbox": _transient("unfinished steps of changes", _REPEAT_DELETIONS),
     "letters": _transient("unsent emails"),
     "waiting_users": _transient("waiting notifications"),
     "stream_positions": _transient("event stream positions"),
-    "receipts": _content("receipts of requests"),
+    "receipts": _bookkeeping("receipts of requests"),
 }
 """Parents come before the tables that refer to them."""
