@@ -18,7 +18,7 @@ RUN make setup
 # The URL for update checks. See docs/develop/releasing.md.
 ARG RELEASE_URL=""
 # Debian deletes superseded packages, so an older checkout needs --or-newest.
-RUN make dist ARCH="$(dpkg --print-architecture)" FORM=image ARGS="--fast --or-newest" \
+RUN make dist ARCH="$(dpkg --print-architecture)" FORM=image ARGS="--fast --no-sdist --or-newest" \
     && layer="$(tar -xOf dist/*.oci.tar manifest.json | jq -r '.[0].Layers[0]')" \
     && mkdir /rootfs \
     && tar -xOf dist/*.oci.tar "$layer" | tar -xz --numeric-owner -C /rootfs

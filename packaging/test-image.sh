@@ -13,7 +13,9 @@ unshare --mount --uts true
 
 if [ ! -e "$base" ]; then
     certificates=/usr/local/share/ca-certificates
-    mmdebstrap --quiet --variant=minbase --format=tar \
+    # Like Debian's slim image, this one skips disk flushes, manuals and translations.
+    mmdebstrap --quiet --variant=apt --format=tar --dpkgopt=force-unsafe-io \
+        --dpkgopt="$(printf 'path-exclude=/usr/share/%s/*\n' doc info locale 'man/man?')" \
         --customize-hook="copy-in $certificates ${certificates%/*}" bookworm "$base.part"
     mv "$base.part" "$base"
 fi
@@ -32,7 +34,7 @@ buildah add --quiet "$container" "$base"
 bundle=/etc/ssl/certs/ca-certificates.crt
 buildah config --env SSL_CERT_FILE=$bundle --env NODE_EXTRA_CA_CERTS=$bundle "$container"
 buildah commit --quiet --rm "$container" docker.io/library/debian:bookworm-slim >/dev/null
-buildah build --pull-never --format=docker --isolation=chroot --tag hearth \
+buildah build --pull-never --format=docker --isolation=chroot \
+    --tag "docker-archive:$storage/image:dockerfile" \
     --file packaging/Dockerfile . >"$storage/log" 2>&1 || { tail -n 30 "$storage/log" && exit 1; }
-buildah push --quiet hearth "docker-archive:$storage/image:dockerfile"
 mv "$storage/image" "$image"

@@ -98,6 +98,7 @@ def push(name: str, dist: Path, latest: bool) -> None:
 @click.option("--offline", is_flag=True, help="Use the downloads that are here, pinned or not.")
 @click.option("--or-newest", is_flag=True, help="Replace versions that Debian no longer offers.")
 @click.option("--no-companion", is_flag=True, help="Leave out the push-to-talk companion.")
+@click.option("--no-sdist", is_flag=True, help="Leave out the source distribution.")
 def build(
     arch: tuple[str, ...],
     form: tuple[str, ...],
@@ -110,6 +111,7 @@ def build(
     offline: bool,
     or_newest: bool,
     no_companion: bool,
+    no_sdist: bool,
 ) -> None:
     """Build the packages, the wheel and the source archive."""
     architectures, skipped = targets.select(arch, offline=offline)
@@ -147,6 +149,7 @@ def build(
             signing.write_public_key(key, public_key)
         run(
             *(sys.executable, "-m", "hatchling", "build", "--directory", new),
+            *(["--target=wheel"] if no_sdist else []),
             cwd=ROOT,
             HEARTH_SKIP_WEB="1",
             SOURCE_DATE_EPOCH=str(wall),

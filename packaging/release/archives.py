@@ -23,8 +23,8 @@ class TarWriter:
     def __init__(self, tar: tarfile.TarFile, wall: int, prefix: str) -> None:
         self._tar, self._wall, self._prefix = tar, wall, prefix
         self._folders: set[str] = set()
-        self.md5sums: list[str] = []
-        """A line for each file, as md5sum prints it."""
+        self.md5sums: list[str] | None = None
+        """A list here gets a line for each file, as md5sum prints it."""
         self.file_bytes = 0
         """The size of all files so far."""
 
@@ -42,7 +42,8 @@ class TarWriter:
         entry = self._entry(name, tarfile.REGTYPE, mode)
         entry.size = len(data)
         self.file_bytes += len(data)
-        self.md5sums.append(f"{hashlib.md5(data, usedforsecurity=False).hexdigest()}  {name}\n")
+        if self.md5sums is not None:
+            self.md5sums.append(f"{hashlib.md5(data, usedforsecurity=False).hexdigest()}  {name}\n")
         self._tar.addfile(entry, io.BytesIO(data))
 
     def link(self, name: str, target: str) -> None:
@@ -70,7 +71,9 @@ class TarWriter:
 @contextmanager
 def open_tar(build: Build, file: IO[bytes], prefix: str = "") -> Iterator[TarWriter]:
     """Write an archive in the ustar format, which launcher/unpack.c reads."""
-    with tarfile.open(fileobj=file, mode="w|", format=tarfile.USTAR_FORMAT) as tar:
+    with tarfile.TarFile(
+        fileobj=file, mode="w", format=tarfile.USTAR_FORMAT, copybufsize=1 << 20
+    ) as tar:
         yield TarWriter(tar, build.wall, prefix)
 
 

@@ -15,6 +15,7 @@ def write(build: Build, out: Path) -> Path:
     """Write the package into a folder, and return its path."""
     data, control = io.BytesIO(), io.BytesIO()
     with archives.open_tar_zstd(build, data, "./") as files:
+        files.md5sums = []
         files.folder("etc/hearth")  # scripts/postinst fills and protects it.
         files.file("usr/share/hearth/config.toml", (PACKAGING / "config.toml").read_bytes())
         files.file("usr/lib/sysusers.d/hearth.conf", (PACKAGING / "hearth.sysusers").read_bytes())

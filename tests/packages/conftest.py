@@ -54,7 +54,8 @@ def cross_built(
     other = "arm64" if NATIVE == "amd64" else "amd64"
     forms = [f"--form={form}" for form in cross_forms]
     fast = () if FULL_MATRIX else ("--fast",)
-    yield replace(Release.build(folder, "--arch", other, *forms, *fast), architecture=other)
+    built = Release.build(folder, "--arch", other, "--no-sdist", *forms, *fast)
+    yield replace(built, architecture=other)
     shutil.rmtree(folder)
 
 

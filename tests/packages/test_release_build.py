@@ -68,6 +68,7 @@ def test_a_build_without_a_key_says_so(cross_built: Release) -> None:
 def test_a_build_has_only_the_requested_forms(cross_built: Release, cross_forms: set[str]) -> None:
     assert cross_built.file(".deb").exists() == ("deb" in cross_forms)
     assert not (cross_built.folder / "compose.yaml").exists()
+    assert [*cross_built.folder.glob("*.tar.gz")] == []
 
 
 def test_the_registry_has_the_images_of_both_architectures(
