@@ -29,3 +29,11 @@ def damage_file(path: Path, kind: str, seed: int = 0, *, page: int | None = None
     else:
         content[start : start + size] = bytes(size) if kind == "blank" else rng.randbytes(size)
     path.write_bytes(content)
+
+
+def blank_pages(file: Path, text: bytes) -> None:
+    """Blank each page that contains a text. A running server may have mapped the file."""
+    with file.open("r+b", buffering=0) as opened:
+        while (offset := file.read_bytes().find(text)) >= 0:
+            opened.seek(offset - offset % PAGE_BYTES)
+            opened.write(bytes(PAGE_BYTES))

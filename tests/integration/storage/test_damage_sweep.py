@@ -18,7 +18,7 @@ import pytest
 from hearth.server.storage.integrity import EXIT_ALTERED_RULE
 from hearth.store.backups import age
 from tests.support.cli import hearth
-from tests.support.file_damage import PAGE_BYTES, damage_file
+from tests.support.file_damage import blank_pages, damage_file
 from tests.support.harness import AdminError, Server, poll_until
 from tests.support.integration.damaged_server import (
     UsedData,
@@ -145,11 +145,6 @@ async def test_damage_loses_nothing_that_a_backup_has(used, server, seed):
         assert await post(server, used, "afterward") == 200
         async with AsyncExitStack() as stack:
             await wait_for_search(used.client(server, "ann", stack), used, "afterward")
-
-
-def blank_pages(file: Path, text: bytes) -> None:
-    while (offset := file.read_bytes().find(text)) >= 0:
-        damage_file(file, "blank", page=offset // PAGE_BYTES)
 
 
 async def wait_for_alert(server: Server, text: str) -> dict:
