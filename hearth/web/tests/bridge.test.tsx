@@ -127,7 +127,7 @@ test("the page names each obstacle, and offers its fix", async () => {
   reply = { state: "running", invite_url: "/authorize", gaps: [], active_members: 8, arrived_members: 2, channels };
   const { container } = render(() => <Bridge guildId={GUILD} />);
   await eventually(() => screen.getByRole("button", { name: "Resume" }));
-  expect(container.textContent).toMatch(/no live.*2 of 8.*Lag: 2 hours.*Waiting: 4.*deleted its webhook.*Manage webhooks/);
+  expect(container.textContent).toMatch(/no live.*2 of 8.*Lag: 2 hours.*Waiting: 4.*moved its webhook.*Manage webhooks/);
   expect(container.textContent).toMatch(/failing.*token.*refuses to delete: 3/);
   expect(screen.getByRole("link").getAttribute("href")).toBe("/authorize");
 });
