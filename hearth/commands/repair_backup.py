@@ -4,6 +4,7 @@ import asyncio
 import shutil
 from collections.abc import Callable, Sequence
 from contextlib import suppress
+from itertools import takewhile
 from pathlib import Path
 from typing import BinaryIO, NamedTuple
 
@@ -106,7 +107,8 @@ class _Download:
             sorted(survey.needed), lambda hash: self._fetch_file(repository, keyrings, hash)
         )
         lost_at = read_gaps(self._folder / MESSAGES_FILE).found_at
-        earlier = [each for each in records if each.is_good and each.made_at.timestamp() < lost_at]
+        older = takewhile(lambda record: record.name != chosen, records)
+        earlier = [each for each in older if each.is_good and each.made_at.timestamp() < lost_at]
         return ChosenBackup(chosen, earlier[-1].name if earlier else None)
 
     async def _fetch_best(

@@ -35,6 +35,7 @@ DELETIONS = {
     "somebody has asked for it, or its job asks the keyspace's guard first": [
         "actions/messages/delete.py:delete_messages",
         "actions/messages/delete.py:remove_message",
+        "actions/messages/lost.py:delete_if_lost",
         "actions/messages/orphans.py:delete_orphans",
         "actions/operator/moderation.py:delete_damaged_message",
         "runtime/maintenance.py:_purge",

@@ -28,7 +28,7 @@ def keys_of(file: Path) -> set[str]:
                 named = nodes if ast.unparse(key).islower() else [key]
                 values = [getattr(module, n.id, None) for n in named if isinstance(n, ast.Name)]
                 values = [key.value] if isinstance(key, ast.Constant) else values
-                keys = {value for value in values if isinstance(value, str)}
+                keys = {value for value in values if isinstance(value, str) and " " not in value}
                 assert keys, f"{file}:{call.lineno}: name the key of this alert by a constant"
                 found |= keys
     return found

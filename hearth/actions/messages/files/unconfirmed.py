@@ -24,6 +24,8 @@ async def _is_attached(runtime: Runtime, file: StoredFile) -> bool:
     log = runtime.log
     if file.message_id is None:
         return file.scheduled_id is not None
+    if log.is_lost(file.channel_id, file.message_id):
+        return True
     if file.message_id == file.id:  # The backup didn't know the message yet.
         records = [
             *await log.page(file.channel_id, _NEARBY_MESSAGES, before=file.id),
