@@ -126,6 +126,9 @@ class FakeBridge(FakeSource):
         ids = [each.id for each in self.side if each.parent_id == channel_id]
         return {id: max((each.id for each in self.said[id]), default=id) for id in ids}
 
+    async def list_titles(self, channel_id: int) -> dict[int, str]:
+        return {each.id: each.name for each in self.side if each.parent_id == channel_id}
+
     async def get_thread(self, thread_id: int) -> ForeignChannel:
         await self._enter("get_thread")
         return self.channel(thread_id)
@@ -174,15 +177,19 @@ class FakeBridge(FakeSource):
         await self._enter("delete_webhook")
         self.has_webhook = False
 
-    async def post(self, target: WebhookTarget, body: dict[str, Any], files: Files) -> int:
+    async def post(
+        self, target: WebhookTarget, body: dict[str, Any], files: Files
+    ) -> tuple[int, int]:
         await self._enter("post")
         self.bodies.append(body)
-        id, stream_id = self.make_id(), target.thread_id or TALK
+        id, stream_id = self.make_id(), target.thread_id or self.webhook_channel_id
         if "thread_name" in body:
-            stream_id = self.add_thread(body["thread_name"], id=id, parent_id=NEWS, owner_id=BOT).id
+            stream_id = self.add_thread(
+                body["thread_name"], id=id, parent_id=stream_id, owner_id=BOT
+            ).id
         self.write_as_webhook(body["content"], stream_id, id=id)
         await self._enter("response")
-        return id
+        return id, stream_id
 
     async def read_post(self, target: WebhookTarget, message_id: int) -> RemotePost:
         message = self._find(target.thread_id or TALK, message_id)
@@ -198,4 +205,5 @@ class FakeBridge(FakeSource):
         return await self.read_post(target, message_id)
 
     async def delete_post(self, target: WebhookTarget, message_id: int) -> None:
-        self.remove(message_id, target.thread_id or TALK)
+        await self._enter("delete_post")
+        self.remove(message_id, target.thread_id or self.webhook_channel_id)

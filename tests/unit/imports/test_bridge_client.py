@@ -57,6 +57,11 @@ async def test_a_thread_on_a_deleted_announcement_stands_alone():
     assert api.body == {"name": "a", "type": 10}
 
 
+async def test_a_post_says_where_it_has_landed():
+    discord = client({"id": "4", "channel_id": "7"})
+    assert await discord.post(WebhookTarget(3, ""), {}, ()) == (4, 7)
+
+
 async def test_a_page_of_unreadable_messages_is_not_the_end():
     message = {"id": "4", "content": "a", "author": {"id": "9"}}
     discord = client([message | {"id": "3", "author": {"id": "x"}}], [message])

@@ -29,7 +29,7 @@ from hearth.core.imports.bridge.ports import (
 from hearth.core.imports.claims.models import FormerAccess
 from hearth.core.imports.foreign import ForeignChannel, ForeignMessage, ForeignUser
 from hearth.core.imports.ports import DiscordRejectedError
-from hearth.core.imports.sanitize import as_timestamp_ms
+from hearth.core.imports.sanitize import LossTracker, as_timestamp_ms
 from hearth.core.messages.erasure.models import DELETED_NAME
 from hearth.core.messages.models import USER_MESSAGE_TYPES, Message, MessageFlag
 from hearth.core.operations import SYSTEM
@@ -179,15 +179,28 @@ class Follower:
             return  # The writer has yet to find out which side started it.
         await self._follow_settings(local, thread)
         digest = digest_title(thread.name)
-        if known and known.digest:
-            is_renamed = known.digest != digest
-        else:  # The title was copied, unless somebody has changed it in Hearth.
-            is_untouched = local.renamed_by is None and local.name != DELETED_NAME
-            is_renamed = is_untouched and local.name != thread.name
+        is_renamed = _is_renamed(local, known, thread.name)
         if is_renamed and not await self._copier.rename_thread(stream, thread):
             digest = "refused"  # The next comparison tries again.
         title = BridgeTitle(id=stream.id, channel_id=link.id, outbound=False, digest=digest)
         if title != known:
+            await link.runtime.write([stream, title])
+
+    async def drop_renames(self) -> None:
+        """Keep a dropped backlog's titles out. A rename has no time that would show it later."""
+        link = self._link
+        for remote_id, name in (await self._client.list_titles(link.id)).items():
+            if (stream := await link.find_stream(remote_id, remote=True)) is None:
+                continue
+            known = await link.runtime.metadata.get_bridge_title(stream.id)
+            is_copy = not known.outbound if known else stream.id == remote_id
+            local = await link.load_channel(stream.id)
+            if not (is_copy and local and _is_renamed(local, known, name)):
+                continue
+            async with locked_guild(link.runtime, link.guild_id):  # It may retract the old title.
+                await change_thread(await link.system_scope(), stream.id, name=DELETED_NAME)
+            digest = digest_title(name)
+            title = BridgeTitle(id=stream.id, channel_id=link.id, outbound=False, digest=digest)
             await link.runtime.write([stream, title])
 
     async def _follow_members(self, stream: BridgeStream, thread: ForeignChannel) -> None:
@@ -248,6 +261,14 @@ class Follower:
             params = {"guild_id": link.guild_id, "place_id": stream.id}
             sweep = ThreadSweep(local.owner_id or 0)
             await dispatch(link.runtime, sweep_thread, SYSTEM, params, sweep)
+
+
+def _is_renamed(local: Channel, known: BridgeTitle | None, name: str) -> bool:
+    if known and known.digest:
+        return known.digest != digest_title(name)
+    # The title was copied, unless somebody has changed it in Hearth.
+    is_untouched = local.renamed_by is None and local.name != DELETED_NAME
+    return is_untouched and local.name != LossTracker().clean_name(name, 100, "thread")
 
 
 def _without_additions(local: Message, foreign: ForeignMessage) -> ForeignMessage:

@@ -50,9 +50,11 @@ class History:
                 )
         return changes
 
-    async def load_value(self, action: AuditAction, target_id: int, key: str, current: Any) -> Any:
+    async def load_value(
+        self, target_id: int, key: str, current: Any, *actions: AuditAction
+    ) -> Any:
         """Return a field's value, in the form of the API."""
-        values = [c.old for c in await self._list_changes(target_id, action) if c.key == key]
+        values = [c.old for c in await self._list_changes(target_id, *actions) if c.key == key]
         return values[-1] if values else current
 
     async def rewind_member(self, member: Member) -> Member:
@@ -78,7 +80,7 @@ class History:
         channel = replace(channel, overwrites=tuple(rules.values()))
         role = snapshot.roles[self._link.guild_id]
         bits = await self.load_value(
-            AuditAction.ROLE_UPDATE, role.id, "permissions", role.permissions
+            role.id, "permissions", role.permissions, AuditAction.ROLE_UPDATE
         )
         return replace(
             snapshot,

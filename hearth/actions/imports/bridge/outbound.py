@@ -34,6 +34,7 @@ from hearth.core.ids import MAX_ID, created_ms
 from hearth.core.imports.bridge.models import (
     EDIT_DROPPED,
     LIVE,
+    OMITTED,
     OUTBOUND,
     SENT_MARKS,
     UNDELETED,
@@ -321,22 +322,27 @@ class OutboundWriter:
             return  # Its deletion was undone in time.
         if channel and self._runtime.log.is_lost(stream.id, pair.id):
             return  # An undo may have come before the damage.
-        pair = replace(pair, after_id=0)  # A request that fails may still edit the post.
-        removed = replace(pair, removed=True, version="")
+        removed = replace(pair, removed=True, version="", after_id=0)
         try:
             await self._rewrite(channel, stream, removed, None)
         except DiscordRejectedError as denied:
             is_gone = denied.code in (UNKNOWN_MESSAGE, UNKNOWN_CHANNEL)
-            if not (await self._handle_lost_webhook(denied) or is_gone):
-                removed = replace(pair, version=UNDELETED)
-            await self._runtime.write([removed])
+            if await self._handle_lost_webhook(denied) or is_gone:
+                await self._runtime.write([removed])
+            else:
+                await self._mark_undeleted(pair.id)
         except _FAILURES as error:
             await link.require_discord()
             logger.warning("bridge failed to remove a copy id=%d error=%r", pair.id, error)
             link.cleanup_at = min(link.cleanup_at, self._runtime.clock.now() + CLEANUP_RETRY_S)
-            await self._runtime.write([replace(pair, version=UNDELETED)])
+            await self._mark_undeleted(pair.id)
         if message and message.bridge in (OUTBOUND, None):
             await link.report_failure(stream.id, pair.id, "removed")
+
+    async def _mark_undeleted(self, id: int) -> None:
+        pair = await self._link.find_pair(id)  # The failed request may have changed the row.
+        if pair and not pair.removed:
+            await self._runtime.write([replace(pair, version=UNDELETED)])
 
     async def _rewrite(
         self, channel: Channel | None, stream: BridgeStream, pair: BridgePair, draft: Draft | None
@@ -369,6 +375,10 @@ class OutboundWriter:
             await self._runtime.write([*rows.values()])
             return
         post = await read_own_post(link, target, pairs)
+        if lost_ids and (gone_ids := await self._confirm_omitted(pairs, post.content)):
+            if pair.id not in gone_ids:
+                await self._rewrite(channel, stream, pair, draft)
+            return
         request = partial(edit_post, link, target, pairs, [*rows.values()])
         fields = drafts.edit_fields([*shown.values()])
         if len(pairs) == 1:
@@ -378,6 +388,17 @@ class OutboundWriter:
         if lost_ids:
             parts = _add_lost_parts(post.content, [*rows], parts, lost_ids)
         await request(fields | {"content": format_combined([parts[id] for id in sorted(parts)])})
+
+    async def _confirm_omitted(self, pairs: list[BridgePair], content: str) -> list[int]:
+        """Record the removals of an edit that has arrived without a response. Return their IDs."""
+        posted = [pair for pair in pairs if not pair.removed]
+        omitted = [pair for pair in posted if pair.after_id == OMITTED]
+        if not omitted or len(split_combined(content)) != len(posted) - len(omitted):
+            return []
+        for pair in omitted:  # Its deletion may have been undone since.
+            await self._link.report_failure(pair.stream_id, pair.id, "removed")
+        await self._runtime.write([replace(pair, removed=True, version="") for pair in omitted])
+        return [pair.id for pair in omitted]
 
     async def _awaits_removal(self, pair: BridgePair) -> bool:
         if self._runtime.log.is_lost(pair.stream_id, pair.id):

@@ -5,6 +5,7 @@ If the response is lost, the webhook's only message without a pair must be that 
 """
 
 import asyncio
+import logging
 from collections.abc import Sequence
 from contextlib import suppress
 from typing import Any
@@ -15,12 +16,14 @@ from hearth.actions.imports import ledger
 from hearth.actions.imports.bridge.link import CLOCK_MARGIN_MS, BlockedError, ChannelLink
 from hearth.core.commits import Entity
 from hearth.core.guilds.channels import FORUM_TYPES
-from hearth.core.imports.bridge.models import BridgePair, BridgeStream, digest_title
+from hearth.core.imports.bridge.models import OMITTED, BridgePair, BridgeStream, digest_title
 from hearth.core.imports.bridge.payloads import BRIDGE_NAME
 from hearth.core.imports.bridge.ports import UNKNOWN_CHANNEL, Files, RemotePost, WebhookTarget
 from hearth.core.imports.foreign import ForeignChannel
-from hearth.core.imports.ports import DiscordRejectedError, RateLimitedError
+from hearth.core.imports.ports import DiscordRejectedError, ImportSourceError, RateLimitedError
 from hearth.core.permissions import P
+
+logger = logging.getLogger(__name__)
 
 SETTLE_S, MAX_LATENESS_MS = 1.0, 300_000
 """How long an interrupted request usually needs to take effect, and how long it may need."""
@@ -44,12 +47,38 @@ async def post_once(
     pairs = [replace(pair, outbound=True, after_id=after_id) for pair in pairs]
     await link.runtime.write([*pairs, stream] if stream else pairs)
     try:
-        remote_id = await link.client.post(target, body, files)
+        remote_id, stream_id = await link.client.post(target, body, files)
     except (DiscordRejectedError, RateLimitedError):
         await link.runtime.write([], pairs)
         raise
     link.budget.record(link.runtime.clock.now())
-    await _confirm(link, pairs, remote_id, body.get("thread_name"))
+    title = body.get("thread_name")
+    if title is None:
+        is_misplaced = stream_id != (target.thread_id or link.id)
+    else:
+        is_misplaced = await _locate_forum(link, stream_id) != link.id
+    if is_misplaced:  # Somebody has moved the webhook since the check.
+        await _take_back(link, stream_id, remote_id, has_thread=title is not None)
+        await link.runtime.write([], pairs)
+        raise DiscordRejectedError(404, 10015)
+    await _confirm(link, pairs, remote_id, title)
+
+
+async def _locate_forum(link: ChannelLink, thread_id: int) -> int | None:
+    try:
+        return (await link.client.get_thread(thread_id)).parent_id
+    except DiscordRejectedError:  # The bot can't see that forum, or the post is gone.
+        return await link.client.locate_webhook(link.webhook())
+
+
+async def _take_back(link: ChannelLink, stream_id: int, id: int, *, has_thread: bool) -> None:
+    """Delete a post from the wrong channel. A failure must not prevent the pause."""
+    try:
+        await link.client.delete_post(link.webhook(stream_id if has_thread else 0), id)
+        if has_thread:
+            await link.client.rename_thread(stream_id, None)
+    except (DiscordRejectedError, ImportSourceError):
+        logger.warning("bridge failed to delete a misplaced post channel=%d id=%d", stream_id, id)
 
 
 async def read_own_post(
@@ -74,7 +103,8 @@ async def edit_post(
     files: Files = (),
 ) -> None:
     """Edit a post, and store its new pairs. Without a response, the edit's time stays unknown."""
-    await link.runtime.write([replace(pair, after_id=0) for pair in before])
+    marks = {pair.id: OMITTED for pair in after if pair.removed}
+    await link.runtime.write([replace(pair, after_id=marks.get(pair.id, 0)) for pair in before])
     post = await link.client.edit_post(target, before[0].remote_id, body, files)
     await link.runtime.write([replace(pair, after_id=post.edited_id) for pair in after])
 

@@ -24,6 +24,10 @@ from hearth.core.permissions import ALL_PERMISSIONS, P, has_permission
 from hearth.runtime.scopes import ChannelScope
 
 _AUDIT_PAGE_SIZE = 100
+_TIMEOUT_ACTIONS = (
+    AuditAction.MEMBER_UPDATE,
+    AuditAction.AUTO_MODERATION_USER_COMMUNICATION_DISABLED,
+)
 
 
 class InboundScope(ChannelScope):
@@ -78,12 +82,12 @@ async def require_unsanctioned(
     history, channel = History(link, written_ms), scope.channel
     is_locked = channel.locked and "locked" in await list_local_changes(link, channel.id)
     if is_locked and await history.load_value(
-        AuditAction.THREAD_UPDATE, channel.id, "locked", True
+        channel.id, "locked", True, AuditAction.THREAD_UPDATE
     ):
         raise ApiError(MISSING_PERMISSIONS)
     if (timeout_ms or 0) > runtime.wall_ms():
         key = "communication_disabled_until"
-        until = await history.load_value(AuditAction.MEMBER_UPDATE, user_id, key, msgspec.UNSET)
+        until = await history.load_value(user_id, key, msgspec.UNSET, *_TIMEOUT_ACTIONS)
         if until is msgspec.UNSET or (as_timestamp_ms(until) or 0) > written_ms:
             raise ApiError(MISSING_PERMISSIONS)
     member = replace(member, communication_disabled_until_ms=None)

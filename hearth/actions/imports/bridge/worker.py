@@ -233,6 +233,8 @@ class ChannelWorker:
         text = ANNOUNCEMENT.format(url=runtime.settings.origin, emoji=REFUSED_EMOJI)
         await post_notice(link, channel, models.ANNOUNCEMENT_ID, text)
         drops = row.skipped_id == MAX_ID
+        if drops:
+            await self._reader.follower.drop_renames()
         if row.resumed_id and (drops or await link.find_pair(row.pause_notice_id)):
             notice = DROP_NOTICE if drops else RESUME_NOTICE
             await post_notice(link, channel, row.pause_notice_id + 1, notice)

@@ -23,6 +23,9 @@ ANNOUNCEMENT_ID, LAST_NOTICE_ID = 1, 2
 UNDELETED = "undeleted"
 """The version of a copy that Discord has refused to delete."""
 
+OMITTED = 1
+"""The `after_id` of a message that an unanswered edit takes out of a combined post."""
+
 NO_THREAD = "no thread"
 """The digest of a title whose thread Hearth has refused, or which is the bridge's own notice."""
 

@@ -114,6 +114,10 @@ class BridgeClient(ImportSource, Protocol):
         """Return the last message ID of each thread that has been open since an ID."""
         ...
 
+    async def list_titles(self, channel_id: int) -> dict[int, str]:
+        """Return the title of each thread, even an archived one."""
+        ...
+
     async def get_thread(self, thread_id: int) -> ForeignChannel:
         """Fetch a thread, and if it is private, its members."""
         ...
@@ -156,10 +160,13 @@ class BridgeClient(ImportSource, Protocol):
         """Delete a webhook, unless it is gone."""
         ...
 
-    async def post(self, target: WebhookTarget, body: dict[str, Any], files: Files) -> int:
-        """Post once, and return the ID. Raises `RateLimitedError` rather than wait for long.
+    async def post(
+        self, target: WebhookTarget, body: dict[str, Any], files: Files
+    ) -> tuple[int, int]:
+        """Post once, and return the IDs of the message and of its channel or thread.
 
-        After any other `ImportSourceError`, the message may exist.
+        Raises `RateLimitedError` rather than wait for long. After any other `ImportSourceError`,
+        the message may exist.
         """
         ...
 

@@ -159,6 +159,14 @@ class DiscordBridge(DiscordSource):
         return True
 
     async def list_threads(self, channel_id: int, after: int) -> dict[int, int]:
+        threads = await self._threads_since(channel_id, after)
+        return {get_id(each): _last_id(each) for each in threads}
+
+    async def list_titles(self, channel_id: int) -> dict[int, str]:
+        threads = await self._threads_since(channel_id, 0)
+        return {get_id(each): parse_as(str, each.get("name")) for each in threads}
+
+    async def _threads_since(self, channel_id: int, after: int) -> list[JsonObject]:
         threads = await self._open_threads(channel_id)
         for kind in ("public", "private"):
             self._listed_ms[channel_id, kind] = created_ms(after) if after else 0
@@ -166,7 +174,7 @@ class DiscordBridge(DiscordSource):
         channel = (await self.get_access(channel_id)).channel
         async for page in self._channel_threads(channel):
             threads += (each for each in page if _last_id(each) > after)
-        return {get_id(each): _last_id(each) for each in threads}
+        return threads
 
     async def _open_threads(self, channel_id: int) -> list[JsonObject]:
         threads = await self._active_threads()
@@ -270,7 +278,9 @@ class DiscordBridge(DiscordSource):
             if denied.code not in WEBHOOK_GONE:
                 raise
 
-    async def post(self, target: WebhookTarget, body: dict[str, Any], files: Files) -> int:
+    async def post(
+        self, target: WebhookTarget, body: dict[str, Any], files: Files
+    ) -> tuple[int, int]:
         query = {"wait": "true", **_thread_query(target)}
         sent = self._api.request(
             "POST",
@@ -282,7 +292,8 @@ class DiscordBridge(DiscordSource):
             once=True,
             max_wait_s=MAX_POST_WAIT_S,
         )
-        return get_id(as_object(await sent))
+        message = as_object(await sent)
+        return get_id(message), get_id(message, "channel_id")
 
     async def read_post(self, target: WebhookTarget, message_id: int) -> RemotePost:
         return _parse_post(await self._request_post("GET", target, message_id))

@@ -6,9 +6,11 @@ import pytest
 
 from hearth.actions.imports import sync
 from hearth.actions.imports.bridge.unconnected import list_unsynced_channels
+from hearth.actions.messages.scheduled import send_due_messages
 from hearth.core.imports.ports import DiscordRejectedError
 from hearth.core.permissions import P
 from tests.support.actions.app import BOB
+from tests.support.actions.fake_bridge import DOWN
 from tests.support.actions.fake_source import NEWS, OLD, ROLE, TALK, THREAD
 
 
@@ -25,6 +27,35 @@ async def test_a_moved_webhook_gets_no_post(it):
     assert (await it.status("reason"), it.discord.texts()) == (["webhook_deleted"], [])
     await it.connect()
     assert it.discord.texts() == ["private"]
+
+
+@pytest.mark.parametrize("can_delete", [True, False])
+async def test_a_post_that_lands_in_another_channel_is_taken_back(it, can_delete):
+    async def move():
+        it.discord.webhook_channel_id = NEWS
+
+    it.discord.before("post", move)
+    it.discord.before("delete_post", None if can_delete else DOWN)
+    await it.send("private")
+    assert await it.status("reason") == ["webhook_deleted"]
+    assert it.discord.texts(NEWS) == ([] if can_delete else ["private"])
+    await it.connect()
+    assert it.discord.texts() == ["private"]
+
+
+@pytest.mark.parametrize("is_visible", [True, False])
+async def test_a_post_that_lands_in_another_forum_is_taken_back(it, is_visible):
+    async def move():
+        it.discord.webhook_channel_id = OLD + 99
+        it.discord.before("get_thread", None if is_visible else DiscordRejectedError(403, 50001))
+
+    await it.connect(NEWS)
+    it.discord.before("post", move)
+    body = {"name": "private", "message": {"content": "private"}}
+    await it.call("create_thread", body, channel_id=NEWS)
+    await it.settle()
+    assert await it.status("reason") == ["webhook_deleted"]
+    assert "private" not in str((it.discord.side, it.discord.said))
 
 
 async def test_an_edit_reveals_a_moved_webhook(it):
@@ -46,6 +77,41 @@ async def test_posts_edits_and_threads_from_a_pause_cross_after_it(it):
     assert (await it.call("get_channel", channel_id=TALK))["bridged"]
     await it.connect()
     assert (it.discord.texts(), it.discord.side[-1].name) == (["fixed", "during"], "Title")
+
+
+@pytest.mark.parametrize("is_due_first", [False, True])
+@pytest.mark.parametrize("cause", ["none", "restricted", "restricted_in_pause", "opened"])
+async def test_a_message_scheduled_for_fewer_people_does_not_leak(it, cause, is_due_first):
+    if cause in ("none", "restricted_in_pause"):
+        await pause(it)
+    it.discord.channel(TALK).nsfw = cause == "opened"
+    await it.call("update_channel", {"nsfw": cause != "none"}, channel_id=TALK)
+    await it.settle()
+    due = datetime.fromtimestamp(it.clock.wall() + 3600, UTC).isoformat()
+    draft = {"channel_id": str(TALK), "content": "plan", "scheduled_at": due}
+    await it.app.call("schedule_message", BOB, draft)
+    await it.call("update_channel", {"nsfw": False}, channel_id=TALK)
+    await it.settle()
+    it.discord.channel(TALK).nsfw = False
+    if not is_due_first:
+        await it.connect()
+    it.clock.seconds += 3601
+    await it.app.run_job(send_due_messages)
+    await it.connect()
+    assert await it.texts() == ["plan"]
+    assert it.discord.texts() == (["plan"] if cause == "none" else [])
+
+
+async def test_an_opt_out_during_a_pause_does_not_leak_once_it_ends(it):
+    [id] = await it.send("a")
+    await pause(it)
+    await it.call("set_bridge_consent", {"enabled": False}, BOB)
+    await it.edit(id, "private")
+    await it.start_thread("private")
+    await it.send("private")
+    await it.call("set_bridge_consent", {"enabled": True}, BOB)
+    await it.connect()
+    assert "private" not in str((it.discord.side, it.discord.said))
 
 
 async def test_a_ban_stops_waiting_posts(it):
@@ -85,7 +151,24 @@ async def test_a_dropped_title_stays_out_when_a_reply_crosses(it):
     assert await it.texts((await it.threads())["[Deleted]"]) == ["later"]
 
 
-@pytest.mark.parametrize("kind", ["timeout", "lock", "overwrite", "role", "everyone"])
+@pytest.mark.parametrize("is_imported", [False, True])
+async def test_a_dropped_rename_stays_out_and_a_later_one_crosses(it, is_imported):
+    new = it.discord.add_thread("new")
+    it.discord.write("a", new.id)
+    await it.settle()
+    thread, other = (it.discord.channel(THREAD), "new") if is_imported else (new, "side")
+    it.discord.write("b", THREAD)
+    await pause(it)
+    thread.name = "secret"
+    await it.connect(drop_backlog=True)
+    await it.call("update_channel", {"archived": False}, channel_id=THREAD)
+    assert {*await it.threads()} == {"[Deleted]", other}
+    thread.name = "public"
+    await it.finish()
+    assert {*await it.threads()} == {"public", other}
+
+
+@pytest.mark.parametrize("kind", ["timeout", "automod", "lock", "overwrite", "role", "everyone"])
 async def test_a_restriction_spares_what_was_written_before_it(it, kind):
     await it.claim()
     await pause(it)
@@ -93,6 +176,12 @@ async def test_a_restriction_spares_what_was_written_before_it(it, kind):
     if kind == "timeout":
         until = datetime.fromtimestamp(it.clock.wall() + 3600, UTC).isoformat()
         await it.call("update_guild_member", {"communication_disabled_until": until}, user_id=BOB)
+    elif kind == "automod":
+        rule = {"name": "Words", "event_type": 1, "trigger_type": 1, "enabled": True}
+        rule["trigger_metadata"] = {"keyword_filter": ["spam"]}
+        rule["actions"] = [{"type": 3, "metadata": {"duration_seconds": 3600}}]
+        await it.call("create_auto_moderation_rule", rule)
+        await it.say("spam")
     elif kind == "lock":
         await it.call("update_channel", {"archived": False, "locked": True}, channel_id=THREAD)
     elif kind == "overwrite":

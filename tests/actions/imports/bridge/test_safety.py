@@ -135,6 +135,20 @@ async def test_a_lost_message_stays_in_a_combined_post(it):
     assert it.discord.texts() == [combined(kept)]
 
 
+@pytest.mark.parametrize("first", ["edit_post", "response"])
+@pytest.mark.parametrize("second", ["none", "edit_post", "response"])
+async def test_deletions_beside_a_lost_message_survive_failed_requests(it, first, second):
+    it.use_up_budget()
+    left, lost, right, _ = await it.send("a", "b", "c", "d")
+    lose(it, lost)
+    for id, request in ((left, first), (right, second)):
+        it.discord.before(request, DOWN)
+        await it.edit(id, None)
+        await it.worker.write()
+    await it.settle()
+    assert (it.discord.texts(), await it.status("undeleted")) == ([combined("b", "d")], [0])
+
+
 def move_data(it, is_copy=False):
     it.clock.seconds += 1
     it.runtime.stamps.location = SimpleNamespace(moved_at=it.clock.wall(), is_copy=lambda: is_copy)
