@@ -22,7 +22,7 @@ UNTRIED = {
     r"|.* list_manual_changes MAX_ENTRIES": ("It shortens a summary for display."),
     r"runtime.overload .*": "It limits load, not input. The overload tests reach it.",
     r"community.archive.links .*": "No API request reaches it. The archive's own tests do.",
-    r"imports.bridge.* (MAX_ACTIVITY_PAGES|MIN_FULL_PAGE)": "It bounds a scan, not input.",
+    r"imports.bridge.* (MAX_ACTIVITY_PAGES|MAX_ENTRIES|MIN_FULL_PAGE)": "It bounds a scan.",
     r"imports.bridge.drafts .* MAX_PINGS": "Discord's limit shortens a list, and rejects nothing.",
     r"imports.bridge.* MAX_THREAD_LOOKUPS": "It bounds queries, and rejects nothing.",
     r".* MAX_CLOCK_RATE": "It is a speed, which the expiry clock's own tests check.",
