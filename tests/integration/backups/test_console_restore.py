@@ -358,10 +358,11 @@ def test_a_killed_swap_leaves_the_old_or_the_new_data(tmp_path: Path, offset: in
     ready, data, kept = tmp_path / "ready", tmp_path / "data", "upgrades/replaced-then"
     lost = earlier_versions.from_dump(tmp_path / "lost", earlier_versions.SCHEMAS[-1])
     good(hearth("admin", "--data", lost, "user", "create", "restored", "--link"))
-    good(hearth("admin", "--data", lost, "backup", tmp_path / "backup"))
+    # The dump refers to sample files that don't exist.
+    assert "was made" in hearth("admin", "--data", lost, "backup", tmp_path / "backup").stderr
     good(hearth("admin", "--data", ready, "user", "create", "present", "--link"))
     (ready / swap.STAGING_DIR).mkdir()
-    restore(tmp_path / "backup", ready / swap.STAGING_DIR)
+    restore(tmp_path / "backup", ready / swap.STAGING_DIR, without_damaged=True)
     shutil.copytree(lost / "blobs", ready / swap.STAGING_DIR / "blobs", dirs_exist_ok=True)
     entry = OperatorLogEntry(id=1, at_ms=1, uid=0, action="start_recovery", target_id=0)
     order = swap.RecoveryPlan(entry=entry, backup="2027-01-01.1", kept=kept)
