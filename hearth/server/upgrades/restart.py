@@ -161,9 +161,9 @@ def _reset_handlers() -> None:
     stops = _get_stop_signals()
     for number in signals.SERVER_SIGNALS - stops:
         signal.signal(number, signal.SIG_IGN)
-    if not _successor_takes_signals.is_set():
-        for number in stops:
-            signal.signal(number, signal.SIG_DFL)
+    # A leftover thread can still receive a stop, and the exec would discard its Python handler.
+    for number in stops:
+        signal.signal(number, signal.SIG_DFL)
 
 
 def _get_stop_signals() -> frozenset[signal.Signals]:
@@ -187,7 +187,10 @@ def start_stop_timer() -> None:
     if _stop_timer is None:
         _stop_timer = threading.Timer(STOP_TIMEOUT_S, force_stop)
         _stop_timer.daemon = True
+        # The thread lives until the exec, so it must leave the signals pending too.
+        mask = signal.pthread_sigmask(signal.SIG_BLOCK, signals.SERVER_SIGNALS)
         _stop_timer.start()
+        signal.pthread_sigmask(signal.SIG_SETMASK, mask)
 
 
 def continue_after_stop() -> None:
