@@ -16,7 +16,7 @@ from yarl import URL
 
 from hearth.core.permissions import P
 from tests.support.fakes.discord_api import DiscordApiError
-from tests.support.harness import PASSWORD, AdminError, Server, wait_until
+from tests.support.harness import PASSWORD, AdminError, Server, poll_until, wait_until
 from tests.support.integration.bridge import (
     POLL,
     call,
@@ -419,11 +419,17 @@ async def test_a_changed_audience_pauses_and_leaks_nothing(it, side):
     it.front.disconnect()
     await say(it.dan, it.text, "in-early")
     await say(it.bob, it.text, "out-early")
+
+    async def is_pause_announced():
+        texts = str(await history(it.mod, it.text))
+        return texts.count("Hearth is paused") > texts.count("has resumed")
+
     for change, drops in (({"nsfw": True}, False), ({"permission_overwrites": hidden}, True)):
         await call(owner, "PATCH", f"/channels/{it.text}", change)
         await say(it.ann, it.text, f"out-{side}")
         it.front.down = False
         await it.reach(state="paused", reason=f"visibility_{side}", has_backlog=True)
+        await poll_until(is_pause_announced)  # An earlier Resume would make the notice needless.
         assert "bridged" in await got(it.ann, f"/channels/{it.text}")
         await it.pick(state="starting", reason="audience_differs", drop_backlog=drops)
         await say(it.ann, it.text, "out-secret")
