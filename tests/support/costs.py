@@ -22,10 +22,10 @@ RECORDS = "tests/costs.csv"
 MIN_LISTED_S = 2
 MAX_LISTED_FILES = 10
 
-MAX_FIXED_CPU_S = 6_540
-"""The budget of the tests that run on every commit, on the busy 2 GHz Xeon that recorded them.
+MAX_FIXED_CPU_S = 2_700
+"""The budget of the tests that run on every commit, on the 2.4 GHz EPYC that recorded them.
 
-With installation, checks and the uncounted engines, CI's hour needs cores about 1.4 times as fast.
+It leaves room in CI's hour, because a busy 2 GHz Xeon needs over twice the CPU time.
 Scale the budget if you record all files on another machine.
 """
 

@@ -204,7 +204,8 @@ async def test_a_server_with_only_single_sign_on(browser: Browser, tmp_path: Pat
         await page.get_by_role("dialog").locator("[type=submit]").click()
         await expect(page).to_have_title(re.compile("Chess"))
 
-        await page.goto(f"{server.url}/console/people")
+        await expect(page.get_by_text("Saved.")).to_be_visible()
+        await navigate(page, "/console/people")
         await expect(page.get_by_role("button", name="Invite an operator")).to_be_visible()
         await expect(page.get_by_role("button", name="Create an account")).to_have_count(0)
 
