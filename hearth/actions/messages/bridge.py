@@ -7,11 +7,11 @@ from collections.abc import Iterable
 
 from hearth.actions.messages.consumers.journal import iter_messages, message_keys
 from hearth.core.commits import Entity
-from hearth.core.ids import created_ms
-from hearth.core.imports.bridge.audience import bridged_root, bridged_since
+from hearth.core.imports.bridge.audience import bridged_root, bridged_since, is_restricted
 from hearth.core.imports.bridge.models import EDIT_DROPPED, INBOUND, OUTBOUND, PAUSED, BridgeChange
 from hearth.core.imports.models import UNMARKED, ImportedEntity
 from hearth.core.messages.log import EntryKind, JournalRow
+from hearth.core.messages.scheduled.models import ScheduledForm, ScheduledMessage
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import ChannelScope
 
@@ -24,7 +24,8 @@ def bridge_mark(scope: ChannelScope, body: object = None) -> str | None:
     snapshot, channel = scope.snapshot, scope.channel
     if not (bridged_root(snapshot, channel) and getattr(body, "bridge_consent", True)):
         return None
-    return PAUSED if bridged_since(snapshot, channel) is None else OUTBOUND
+    is_withheld = isinstance(body, ScheduledForm) and body.is_withheld
+    return PAUSED if is_withheld or is_restricted(snapshot, channel) else OUTBOUND
 
 
 def title_mark(scope: ChannelScope) -> int:
@@ -44,13 +45,20 @@ async def has_consent(
     return True
 
 
-async def was_bridged(scope: ChannelScope, draft_id: int) -> bool:
-    """Return whether the caller's messages have crossed ever since they wrote a draft."""
-    since_id = bridged_since(scope.snapshot, scope.channel)
-    if since_id is None or draft_id < since_id:
+async def is_restricted_now(runtime: Runtime, channel_id: int) -> bool:
+    """Return whether a channel or thread of any guild has fewer readers than on Discord."""
+    guild_id = await runtime.guild_id_of(channel_id)
+    snapshot = (await runtime.load_aggregate(guild_id, members=[])).snapshot if guild_id else None
+    if snapshot is None:
         return False
-    user_ids = [scope.caller.user_id]
-    return await has_consent(scope.runtime, scope.guild.id, user_ids, created_ms(draft_id))
+    snapshot = await runtime.archived_threads.extend_snapshot(snapshot, [channel_id])
+    return is_restricted(snapshot, snapshot.channel(channel_id))
+
+
+def was_for_discord(scope: ChannelScope, scheduled: ScheduledMessage) -> bool:
+    """Return whether a scheduled message was written for the audience that Discord has now."""
+    since_id = bridged_since(scope.snapshot, scope.channel)
+    return since_id is not None and scheduled.id >= since_id and not scheduled.restricted
 
 
 async def queue_bridge_changes(runtime: Runtime, rows: list[JournalRow]) -> None:

@@ -13,7 +13,7 @@ from msgspec import UNSET, Struct
 from msgspec.structs import replace
 
 from hearth.actions.messages.archive import is_public, writes_in_public
-from hearth.actions.messages.bridge import was_bridged
+from hearth.actions.messages.bridge import has_consent, is_restricted_now, was_for_discord
 from hearth.actions.messages.create import write_message
 from hearth.actions.messages.expressions.stickers import resolve_stickers
 from hearth.actions.messages.files.attachments import (
@@ -26,7 +26,8 @@ from hearth.core.cluster.partitions import PartitionFilter
 from hearth.core.commits import Entity
 from hearth.core.errors import INVALID_TOKEN, SLOWMODE, UNKNOWN_MESSAGE, ApiError, invalid_form
 from hearth.core.events.base import Event
-from hearth.core.ids import first_id
+from hearth.core.ids import created_ms, first_id
+from hearth.core.imports.bridge.audience import is_restricted
 from hearth.core.messages.expressions.stickers import StickerItem
 from hearth.core.messages.files.attachments import PreparedFiles
 from hearth.core.messages.models import (
@@ -44,6 +45,7 @@ from hearth.core.messages.scheduled.models import (
     EMPTY_CONTENT_PROBLEM,
     MAX_SCHEDULED_MESSAGES,
     ScheduleCreate,
+    ScheduledForm,
     ScheduledLogin,
     ScheduledMessage,
     ScheduledMessageObject,
@@ -99,6 +101,7 @@ class ScheduledContent(Struct):
     files: PreparedFiles
     stickers: tuple[StickerItem, ...]
     public: bool = False
+    restricted: bool = False
 
 
 @operation("GET", PATH, rate=Rate(10, per=10), anywhere=True, extension=True)
@@ -126,6 +129,7 @@ async def schedule_message(scope: HumanScope, body: ScheduleCreate) -> Scheduled
         files=files.files,
         stickers=prepared.stickers,
         public=prepared.public,
+        restricted=prepared.restricted,
     )
     # One transaction: a crash leaves either the uploads or the scheduled message.
     rows = [replace(item, scheduled_id=message.id) for item in files.rows]
@@ -170,9 +174,12 @@ async def update_scheduled_message(
     message = await _require_pending(scope, scheduled_id)
     if body.content is not UNSET:
         scope.runtime.settings.limits.check_message(scope.caller, body.content, message.content)
-        if message.public and body.content.strip() != message.content:
+        is_new_text = body.content.strip() != message.content
+        if is_new_text and message.public:
             public = body.archive_consent and await is_public(scope.runtime, message.channel_id)
             message = replace(message, public=public)
+        if is_new_text and await is_restricted_now(scope.runtime, message.channel_id):
+            message = replace(message, restricted=True)
         message = replace(message, content=body.content.strip())
         if not (message.content or message.files or message.stickers):
             raise invalid_form(EMPTY_CONTENT_PROBLEM)
@@ -257,6 +264,7 @@ async def check_scheduled(scope: MessageScope, body: ScheduleCreate) -> Schedule
         await prepare_attachments(scope, form),
         await resolve_stickers(scope, body.sticker_ids or ()),
         writes_in_public(scope, body),
+        is_restricted(scope.snapshot, scope.channel),
     )
 
 
@@ -349,14 +357,16 @@ async def post_scheduled(scope: MessageScope, body: ScheduledMessage) -> None:
         reference = ReferenceRequest(message_id=body.reply_to, fail_if_not_exists=False)
     allowed = AllowedMentions(parse=["users", "roles", "everyone"], replied_user=body.ping)
     content = _without_silent_prefix(body.content)
-    form = MessageCreateForm(
+    consents = await has_consent(runtime, scope.aggregate.id, [body.user_id], created_ms(body.id))
+    form = ScheduledForm(
         content=content,
         flags=0 if content == body.content else int(MessageFlag.SUPPRESS_NOTIFICATIONS),
         message_reference=reference,
         allowed_mentions=allowed,
         sticker_ids=[sticker.id for sticker in body.stickers] or UNSET,
         archive_consent=body.public,
-        bridge_consent=await was_bridged(scope, body.id),
+        bridge_consent=consents,
+        is_withheld=not was_for_discord(scope, body),
     )
     started = runtime.make_id()
     try:

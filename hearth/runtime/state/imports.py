@@ -46,6 +46,8 @@ class BridgeStatus:
         """The permissions that the bot lacks."""
         self.lag_ms: dict[int, int] = {}
         self.unsent_titles: dict[int, int] = {}
+        self.arrivals: dict[tuple[int, int], range] = {}
+        """By guild or channel, and author: the milliseconds that their last free message waited."""
         self.writer_ids: set[int] = set()
         self.counted_at = -inf
 

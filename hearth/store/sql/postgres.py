@@ -209,7 +209,9 @@ class PostgresEngine:
 
     # It converts rows of earlier versions, which no database of this engine has. Its SQL is for
     # SQLite only.
-    skipped_migrations = frozenset({"0018_pin_and_slowmode", "0073_spare_rows"})
+    skipped_migrations = frozenset(
+        {"0018_pin_and_slowmode", "0073_spare_rows", "0075_scheduled_spare"}
+    )
 
     readers = long_readers = 2
 

@@ -334,6 +334,7 @@ scheduled_message = ScheduledMessage(
     stickers=(StickerItem(id=1009, name="wave", format_type=1),),
     pushed=False,
     public=True,
+    restricted=True,
 )
 emoji = Emoji(
     id=1004,

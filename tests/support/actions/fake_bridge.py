@@ -10,6 +10,7 @@ from hearth.core.imports.bridge.models import BridgeMember
 from hearth.core.imports.bridge.ports import (
     BRIDGE_PERMISSIONS,
     UNKNOWN_CHANNEL,
+    UNKNOWN_MESSAGE,
     Files,
     RemoteAccess,
     RemoteEvent,
@@ -18,6 +19,7 @@ from hearth.core.imports.bridge.ports import (
 )
 from hearth.core.imports.foreign import ForeignChannel, ForeignGuild, ForeignMessage, ForeignUser
 from hearth.core.imports.ports import DiscordRejectedError, ImportSourceError
+from hearth.core.permissions import P
 from hearth.net.outbound.discord.bot import compute_source_permissions
 from tests.support.actions.app import FakeClock
 from tests.support.actions.fake_source import EVE, NEWS, OLD, TALK, FakeSource
@@ -48,6 +50,7 @@ class FakeBridge(FakeSource):
         self.bodies: list[dict[str, Any]] = []
         self.refused: list[int] = []
         self.has_webhook = False
+        self.webhook_id = WEBHOOK
         self.webhook_channel_id = 0
         self.notify: Callable[[RemoteEvent], None] = lambda _: None
 
@@ -84,8 +87,13 @@ class FakeBridge(FakeSource):
 
     def write_as_webhook(self, text: str, stream_id: int = TALK, **more: Any) -> ForeignMessage:
         """Add a message from the bridge's webhook."""
-        author = ForeignUser(id=WEBHOOK, username="Hearth")
-        return self.write(text, stream_id, author=author, webhook_id=WEBHOOK, **more)
+        author = ForeignUser(id=self.webhook_id, username="Hearth")
+        return self.write(text, stream_id, author=author, webhook_id=self.webhook_id, **more)
+
+    def remove_webhook(self) -> None:
+        """Delete the webhook. Its successor gets another ID."""
+        self.has_webhook = False
+        self.webhook_id += 1
 
     def remove(self, id: int, stream_id: int = TALK) -> None:
         """Delete a message."""
@@ -104,6 +112,17 @@ class FakeBridge(FakeSource):
 
     def _find(self, stream_id: int, id: int) -> Any:
         return next((each for each in self.said[stream_id] if each.id == id), None)
+
+    def _require_webhook(self, target: WebhookTarget) -> None:
+        if target.id != self.webhook_id:
+            raise DiscordRejectedError(404, 10015)
+
+    def _find_post(self, target: WebhookTarget, id: int) -> Any:
+        self._require_webhook(target)
+        message = self._find(target.thread_id or self.webhook_channel_id, id)
+        if message is None or message.webhook_id != target.id:
+            raise DiscordRejectedError(404, UNKNOWN_MESSAGE)
+        return message
 
     def current_id(self, offset_ms: int = 0) -> int:
         return first_id(int(self._clock.wall() * 1000) + offset_ms)
@@ -161,6 +180,11 @@ class FakeBridge(FakeSource):
     async def read_message(self, stream_id: int, message_id: int) -> ForeignMessage | None:
         return self._find(stream_id, message_id)
 
+    async def delete_message(self, stream_id: int, message_id: int) -> None:
+        if not self.permissions & P.MANAGE_MESSAGES:
+            raise DENIED.with_traceback(None)
+        self.remove(message_id, stream_id)
+
     async def react(self, stream_id: int, message_id: int, emoji: str) -> None:
         self.refused.append(message_id)
 
@@ -168,9 +192,10 @@ class FakeBridge(FakeSource):
         await self._enter("open_webhook")
         self.has_webhook = True
         self.webhook_channel_id = channel_id
-        return WebhookTarget(WEBHOOK, "secret")
+        return WebhookTarget(self.webhook_id, "secret")
 
     async def locate_webhook(self, target: WebhookTarget) -> int:
+        self._require_webhook(target)
         return self.webhook_channel_id
 
     async def delete_webhook(self, target: WebhookTarget) -> None:
@@ -192,18 +217,19 @@ class FakeBridge(FakeSource):
         return id, stream_id
 
     async def read_post(self, target: WebhookTarget, message_id: int) -> RemotePost:
-        message = self._find(target.thread_id or TALK, message_id)
+        message = self._find_post(target, message_id)
         return RemotePost(message.content, self.edited_ids.get(message_id, 0))
 
     async def edit_post(
         self, target: WebhookTarget, message_id: int, body: dict[str, Any], files: Files
     ) -> RemotePost:
         await self._enter("edit_post")
-        self._find(target.thread_id or TALK, message_id).content = body["content"]
+        self._find_post(target, message_id).content = body["content"]
         self.edited_ids[message_id] = self.make_id()
         await self._enter("response")
         return await self.read_post(target, message_id)
 
     async def delete_post(self, target: WebhookTarget, message_id: int) -> None:
         await self._enter("delete_post")
+        self._find_post(target, message_id)
         self.remove(message_id, target.thread_id or self.webhook_channel_id)

@@ -11,9 +11,14 @@ from hearth.core.guilds.channels import Overwrite
 from hearth.core.guilds.members import Member
 from hearth.core.guilds.models import Snapshot
 from hearth.core.ids import first_id
+from hearth.core.imports.sanitize import as_timestamp_ms
 
 MAX_ENTRIES = 1000
 
+_TIMEOUT_ACTIONS = (
+    AuditAction.MEMBER_UPDATE,
+    AuditAction.AUTO_MODERATION_USER_COMMUNICATION_DISABLED,
+)
 _OVERWRITE_ACTIONS = (
     AuditAction.CHANNEL_OVERWRITE_CREATE,
     AuditAction.CHANNEL_OVERWRITE_UPDATE,
@@ -33,12 +38,13 @@ class History:
 
     def __init__(self, link: ChannelLink, at_ms: int) -> None:
         self._link = link
-        self._after = first_id(at_ms + 1) - 1
+        self._at_ms = at_ms
 
     async def _list_changes(self, target_id: int, *actions: AuditAction) -> list[_Change]:
         """Return an object's later changes, newest first."""
+        after = first_id(self._at_ms + 1) - 1
         entries = await self._link.runtime.metadata.audit_entries(
-            self._link.guild_id, MAX_ENTRIES, after=self._after, target_id=target_id
+            self._link.guild_id, MAX_ENTRIES, after=after, target_id=target_id
         )
         changes: list[_Change] = []
         for entry in reversed(entries):
@@ -50,12 +56,22 @@ class History:
                 )
         return changes
 
-    async def load_value(
+    async def _load_value(
         self, target_id: int, key: str, current: Any, *actions: AuditAction
     ) -> Any:
         """Return a field's value, in the form of the API."""
         values = [c.old for c in await self._list_changes(target_id, *actions) if c.key == key]
         return values[-1] if values else current
+
+    async def was_locked(self, thread_id: int) -> bool:
+        """Return whether a thread that is locked now was locked then."""
+        return bool(await self._load_value(thread_id, "locked", True, AuditAction.THREAD_UPDATE))
+
+    async def was_timed_out(self, user_id: int) -> bool:
+        """Return whether a user who is timed out now was timed out then."""
+        key = "communication_disabled_until"
+        until = await self._load_value(user_id, key, msgspec.UNSET, *_TIMEOUT_ACTIONS)
+        return until is msgspec.UNSET or (as_timestamp_ms(until) or 0) > self._at_ms
 
     async def rewind_member(self, member: Member) -> Member:
         """Return a member with the roles that they had."""
@@ -79,7 +95,7 @@ class History:
                 rules[rule.id] = replace(rule, **{change.key: int(change.old or 0)})
         channel = replace(channel, overwrites=tuple(rules.values()))
         role = snapshot.roles[self._link.guild_id]
-        bits = await self.load_value(
+        bits = await self._load_value(
             role.id, "permissions", role.permissions, AuditAction.ROLE_UPDATE
         )
         return replace(

@@ -137,8 +137,6 @@ class InboundReader:
             await report_one_sided(link, self._copier.authors, access)
         else:
             self.listed_id = self._start_id
-            if link.row.awaits_resume:
-                await link.update()  # This records a restriction that begins during the pause.
             with suppress(DiscordRejectedError):
                 await link.fetch_access()  # The owner's page shows what still differs.
         if has_gap:

@@ -345,6 +345,12 @@ class ChannelLink:
         title = await self.runtime.metadata.get_bridge_title(stream.id)
         return title is None or title.digest != NO_THREAD
 
+    async def require_current(self) -> None:
+        """Raise if this data may be outdated. Any channel can find that out during a step."""
+        await self.reload()
+        if self.row.is_outdated:
+            raise BlockedError(self.row.reason)
+
     async def require_discord(self) -> None:
         """Raise if Discord is down, so that a failure isn't blamed on one message."""
         with suppress(DiscordRejectedError):

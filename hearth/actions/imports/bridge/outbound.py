@@ -26,6 +26,7 @@ from hearth.actions.imports.bridge.poster import (
     read_own_post,
     recover_post,
 )
+from hearth.actions.imports.bridge.stamp import leave_stamp
 from hearth.actions.imports.bridge.titles import open_thread
 from hearth.actions.messages.copy_sync import replace_message
 from hearth.actions.messages.render import try_fetch_message
@@ -33,6 +34,7 @@ from hearth.core.guilds.channels import Channel
 from hearth.core.ids import MAX_ID, created_ms
 from hearth.core.imports.bridge.models import (
     EDIT_DROPPED,
+    FINISHED,
     LIVE,
     OMITTED,
     OUTBOUND,
@@ -83,6 +85,8 @@ class OutboundWriter:
         self._removals_in_a_row = 0
         self._has_turn = False
         """Whether the next post goes although removals wait."""
+        self._has_stamped = False
+        """Whether the current run of undone removals has left a stamp. One is enough."""
         self._limited_until = 0.0
         self._failing_since: dict[int, float] = {}
         """When each message began to fail although Discord responds."""
@@ -101,6 +105,7 @@ class OutboundWriter:
             self._removals_in_a_row += 1
             return 0.0
         self._has_turn, self._removals_in_a_row = bool(removals), 0
+        self._has_stamped &= bool(removals)
         if self._must_wait:
             return 0.0 if removals else inf
         edits = await queued("edits", 1)
@@ -319,15 +324,15 @@ class OutboundWriter:
         """Take a message off Discord. If that fails, `queue_orphans` tries again later."""
         link, message = self._link, await self._fetch(channel, pair.id)
         if message and message.bridge in SENT_MARKS and pair.version != UNDELETED:
-            return  # Its deletion was undone in time.
+            await self._record_undo()
+            return
         if channel and self._runtime.log.is_lost(stream.id, pair.id):
             return  # An undo may have come before the damage.
         removed = replace(pair, removed=True, version="", after_id=0)
         try:
-            await self._rewrite(channel, stream, removed, None)
+            await self._take_out(channel, stream, removed)
         except DiscordRejectedError as denied:
-            is_gone = denied.code in (UNKNOWN_MESSAGE, UNKNOWN_CHANNEL)
-            if await self._handle_lost_webhook(denied) or is_gone:
+            if denied.code == UNKNOWN_CHANNEL:
                 await self._runtime.write([removed])
             else:
                 await self._mark_undeleted(pair.id)
@@ -338,6 +343,47 @@ class OutboundWriter:
             await self._mark_undeleted(pair.id)
         if message and message.bridge in (OUTBOUND, None):
             await link.report_failure(stream.id, pair.id, "removed")
+
+    async def _record_undo(self) -> None:
+        """Warn off a snapshot that still has this removal in its queue."""
+        if self._has_stamped:
+            return
+        try:
+            await leave_stamp(self._link)
+        except ImportSourceError:  # Only an outage may hold up the queue.
+            await self._link.require_discord()
+        self._has_stamped = True
+
+    async def _take_out(
+        self, channel: Channel | None, stream: BridgeStream, removed: BridgePair
+    ) -> None:
+        self._has_stamped = False
+        try:
+            await self._rewrite(channel, stream, removed, None)
+        except DiscordRejectedError as denied:
+            # A webhook doesn't find the posts of its predecessor, or its own after a move.
+            if not (await self._handle_lost_webhook(denied) or denied.code == UNKNOWN_MESSAGE):
+                raise
+            await self._delete_as_bot(channel, stream, removed)
+
+    async def _delete_as_bot(
+        self, channel: Channel | None, stream: BridgeStream, removed: BridgePair
+    ) -> None:
+        """Delete a whole post, because only its own webhook could take one message out of it."""
+        link = self._link
+        pairs = [pair for pair in await link.list_pairs(removed.remote_id) if not pair.removed]
+        others = [pair for pair in pairs if pair.id != removed.id]
+        if link.row.state == FINISHED:  # The bot's token is gone.
+            raise DiscordRejectedError(401)
+        if await link.client.read_message(stream.remote_id, removed.remote_id):
+            for other in others:
+                if not (await self._fetch(channel, other.id) or await self._awaits_removal(other)):
+                    raise DiscordRejectedError(409)  # The post has its last copy.
+            await link.require_current()
+            await link.client.delete_message(stream.remote_id, removed.remote_id)
+        for other in others:
+            await link.report_failure(stream.id, other.id, "removed")
+        await self._runtime.write([replace(pair, removed=True, version="") for pair in pairs])
 
     async def _mark_undeleted(self, id: int) -> None:
         pair = await self._link.find_pair(id)  # The failed request may have changed the row.
@@ -367,9 +413,7 @@ class OutboundWriter:
                 rows[other.id] = replace(other, removed=True, version="")
             else:
                 lost_ids.append(other.id)
-        await link.reload()
-        if link.row.is_outdated:  # Any channel's reader can find that out during this step.
-            raise BlockedError(link.row.reason)
+        await link.require_current()
         if not shown and not lost_ids:
             await link.client.delete_post(target, pair.remote_id)
             await self._runtime.write([*rows.values()])

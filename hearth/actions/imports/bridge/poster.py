@@ -6,7 +6,7 @@ If the response is lost, the webhook's only message without a pair must be that 
 
 import asyncio
 import logging
-from collections.abc import Sequence
+from collections.abc import AsyncIterator, Sequence
 from contextlib import suppress
 from typing import Any
 
@@ -19,8 +19,8 @@ from hearth.core.guilds.channels import FORUM_TYPES
 from hearth.core.imports.bridge.models import OMITTED, BridgePair, BridgeStream, digest_title
 from hearth.core.imports.bridge.payloads import BRIDGE_NAME
 from hearth.core.imports.bridge.ports import UNKNOWN_CHANNEL, Files, RemotePost, WebhookTarget
-from hearth.core.imports.foreign import ForeignChannel
-from hearth.core.imports.ports import DiscordRejectedError, ImportSourceError, RateLimitedError
+from hearth.core.imports.foreign import ForeignChannel, ForeignMessage
+from hearth.core.imports.ports import DiscordRejectedError, RateLimitedError
 from hearth.core.permissions import P
 
 logger = logging.getLogger(__name__)
@@ -58,6 +58,7 @@ async def post_once(
     else:
         is_misplaced = await _locate_forum(link, stream_id) != link.id
     if is_misplaced:  # Somebody has moved the webhook since the check.
+        # After an outage, the stored pairs make `recover_post` look for it.
         await _take_back(link, stream_id, remote_id, has_thread=title is not None)
         await link.runtime.write([], pairs)
         raise DiscordRejectedError(404, 10015)
@@ -72,12 +73,12 @@ async def _locate_forum(link: ChannelLink, thread_id: int) -> int | None:
 
 
 async def _take_back(link: ChannelLink, stream_id: int, id: int, *, has_thread: bool) -> None:
-    """Delete a post from the wrong channel. A failure must not prevent the pause."""
+    """Delete a post from the wrong channel. A refusal must not prevent the pause."""
     try:
         await link.client.delete_post(link.webhook(stream_id if has_thread else 0), id)
         if has_thread:
             await link.client.rename_thread(stream_id, None)
-    except (DiscordRejectedError, ImportSourceError):
+    except DiscordRejectedError:
         logger.warning("bridge failed to delete a misplaced post channel=%d id=%d", stream_id, id)
 
 
@@ -146,10 +147,14 @@ async def recover_post(link: ChannelLink) -> None:
         if not access.permissions & P.READ_MESSAGE_HISTORY:
             raise BlockedError("missing_permissions")
         is_post = access.channel.type in FORUM_TYPES and pair.stream_id in (pair.id, link.id)
-        if remote_id := await (_find_post if is_post else _find_message)(link, pair):
+        stream = await link.find_stream(pair.stream_id)
+        place_id = stream.remote_id if stream and not is_post else link.id
+        if remote_id := await _find_unpaired(link, place_id, pair.after_id, is_post=is_post):
             title = (await link.client.get_thread(remote_id)).name if is_post else None
             await _confirm(link, pairs, remote_id, title)
             return
+        if place_id == link.id:  # A moved webhook can't post in the threads that it has left.
+            await _recover_misplaced(link, pair.after_id, is_post=is_post)
     except DiscordRejectedError as denied:
         if denied.code != UNKNOWN_CHANNEL:
             raise
@@ -157,24 +162,39 @@ async def recover_post(link: ChannelLink) -> None:
     await link.runtime.write([], pairs)
 
 
-async def _find_message(link: ChannelLink, pair: BridgePair) -> int | None:
-    stream = await link.find_stream(pair.stream_id)
-    assert stream is not None
-    async for message in link.iter_history(stream.remote_id, pair.after_id):
+async def _recover_misplaced(link: ChannelLink, after_id: int, *, is_post: bool) -> None:
+    """Take a post back if its webhook was moved just before it, and the bot can see it there."""
+    with suppress(DiscordRejectedError):
+        place_id = await link.client.locate_webhook(link.webhook())
+        if place_id == link.id:
+            return
+        if id := await _find_unpaired(link, place_id, after_id, is_post=is_post):
+            await _take_back(link, id if is_post else place_id, id, has_thread=is_post)
+
+
+async def _find_unpaired(
+    link: ChannelLink, place_id: int, after_id: int, *, is_post: bool
+) -> int | None:
+    """Return the webhook's message without a pair in a remote channel, thread or forum."""
+    messages = _iter_forum if is_post else ChannelLink.iter_history
+    async for message in messages(link, place_id, after_id):
         is_ours = message.webhook_id == link.row.webhook_id
         if is_ours and not await link.find_pair(message.id, remote=True):
             return message.id
     return None
 
 
-async def _find_post(link: ChannelLink, pair: BridgePair) -> int | None:
-    for id in await link.client.list_threads(link.id, pair.after_id):
-        if id > pair.after_id and not await link.find_pair(id, remote=True):
+async def _iter_forum(
+    link: ChannelLink, forum_id: int, after_id: int
+) -> AsyncIterator[ForeignMessage]:
+    """Yield the first message of each post above an ID."""
+    for id in await link.client.list_threads(forum_id, after_id):
+        first = None
+        if id > after_id:
             with suppress(DiscordRejectedError):
                 first = await link.client.read_message(id, id)
-                if first and first.webhook_id == link.row.webhook_id:
-                    return id
-    return None
+        if first:
+            yield first
 
 
 async def _confirm(

@@ -18,16 +18,11 @@ from hearth.core.imports.authors import author_hashes
 from hearth.core.imports.bridge.models import BridgeMember
 from hearth.core.imports.bridge.ports import RemoteAccess
 from hearth.core.imports.claims.models import ImportedAuthor
-from hearth.core.imports.sanitize import as_timestamp_ms
 from hearth.core.operations import Principal
 from hearth.core.permissions import ALL_PERMISSIONS, P, has_permission
 from hearth.runtime.scopes import ChannelScope
 
 _AUDIT_PAGE_SIZE = 100
-_TIMEOUT_ACTIONS = (
-    AuditAction.MEMBER_UPDATE,
-    AuditAction.AUTO_MODERATION_USER_COMMUNICATION_DISABLED,
-)
 
 
 class InboundScope(ChannelScope):
@@ -67,7 +62,8 @@ async def require_unsanctioned(
 ) -> None:
     """Raise if an imported author or their claimant may not write in the scope's channel.
 
-    A lock, timeout or mute spares the text that was written before it began.
+    A lock, timeout or mute spares the text that was written before it began, unless it begins
+    while the author's backlog arrives. Then it is a response to that backlog.
     """
     runtime, metadata, guild_id = link.runtime, link.runtime.metadata, link.guild_id
     user_id = scope.caller.user_id
@@ -79,21 +75,28 @@ async def require_unsanctioned(
             timeout_ms = departure.timeout_until_ms
     if member.holds & Hold.AUTOMOD or await _is_banned(link, user_id, author_id):
         raise ApiError(MISSING_PERMISSIONS)
-    history, channel = History(link, written_ms), scope.channel
-    is_locked = channel.locked and "locked" in await list_local_changes(link, channel.id)
-    if is_locked and await history.load_value(
-        channel.id, "locked", True, AuditAction.THREAD_UPDATE
-    ):
-        raise ApiError(MISSING_PERMISSIONS)
-    if (timeout_ms or 0) > runtime.wall_ms():
-        key = "communication_disabled_until"
-        until = await history.load_value(user_id, key, msgspec.UNSET, *_TIMEOUT_ACTIONS)
-        if until is msgspec.UNSET or (as_timestamp_ms(until) or 0) > written_ms:
-            raise ApiError(MISSING_PERMISSIONS)
+    history = History(link, written_ms)
     member = replace(member, communication_disabled_until_ms=None)
-    if await _is_muted(link, scope.snapshot, channel, member, author_id):
+    is_timed_out = (timeout_ms or 0) > runtime.wall_ms()
+    is_locked = scope.channel.locked and "locked" in await list_local_changes(
+        link, scope.channel.id
+    )
+    is_muted = await _is_muted(link, scope.snapshot, scope.channel, member, author_id)
+    for place_id, is_restricted in (
+        (guild_id, is_timed_out),
+        (scope.channel.id, is_locked or is_muted),
+    ):
+        if not is_restricted:
+            link.status.arrivals[place_id, author_id] = range(written_ms, runtime.wall_ms())
+        elif written_ms in link.status.arrivals.get((place_id, author_id), ()):
+            raise ApiError(MISSING_PERMISSIONS)
+    if is_timed_out and await history.was_timed_out(user_id):
+        raise ApiError(MISSING_PERMISSIONS)
+    if is_locked and await history.was_locked(scope.channel.id):
+        raise ApiError(MISSING_PERMISSIONS)
+    if is_muted:
         snapshot = await history.rewind_permissions(scope.snapshot)
-        channel = snapshot.channels.get(channel.id, channel)
+        channel = snapshot.channels.get(scope.channel.id, scope.channel)
         if await _is_muted(link, snapshot, channel, await history.rewind_member(member), author_id):
             raise ApiError(MISSING_PERMISSIONS)
 

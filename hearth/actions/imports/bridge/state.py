@@ -9,7 +9,6 @@ from hearth.core.guilds.audit_log import AuditEntry
 from hearth.core.guilds.channels import Channel, ChannelBridge
 from hearth.core.guilds.events import AuditLogEntryCreate, ChannelUpdate
 from hearth.core.ids import MAX_ID
-from hearth.core.imports.bridge.audience import bridged_since
 from hearth.core.imports.bridge.models import LIVE, STARTING, BridgedChannel
 from hearth.runtime.aggregate import Aggregate
 from hearth.runtime.runtime import Runtime
@@ -26,15 +25,12 @@ async def save_state(
         bridge = None
         if row.state == LIVE:
             bridge = channel.bridge
-            if bridge is None or bridge.since_id == MAX_ID:
+            if bridge is None or bridge.since_id == MAX_ID:  # Format 0073 marked pauses so.
                 bridge = ChannelBridge("", runtime.make_id())
             since_id = max(bridge.since_id, row.withheld_id)
             bridge = replace(bridge, since_id=since_id, agreement=row.agreement)
         elif row.state == STARTING or (row.awaits_resume and not row.has_stale_queue):
             bridge = channel.bridge  # New messages wait as in an outage.
-            if bridge and bridged_since(snapshot, channel) is None:
-                # A scheduled message has no mark yet, so none from before the resume may cross.
-                bridge = replace(bridge, since_id=MAX_ID)
         if bridge != channel.bridge:
             changed.append(replace(channel, bridge=bridge))
     events = [*map(ChannelUpdate, changed), *map(AuditLogEntryCreate, audit)]

@@ -19,6 +19,7 @@ from hearth.actions.imports.bridge.link import (
 from hearth.actions.imports.bridge.outbound import CLEANUP_RETRY_S, OutboundWriter
 from hearth.actions.imports.bridge.poster import post_notice, recover_post
 from hearth.actions.imports.bridge.reconcile import Reconciler
+from hearth.actions.imports.bridge.stamp import check_stamp
 from hearth.actions.imports.bridge.titles import send_titles
 from hearth.actions.imports.job import (
     ImportJob,
@@ -133,6 +134,7 @@ class ChannelWorker:
             with suppress(DiscordRejectedError, BlockedError):  # Removals need only the webhook.
                 await recover_post(link)
                 await self._reader.find_unknown_posts()
+            await check_stamp(link)
             await self._check_stamps()
             if link.has_moved:
                 await link.pause_as_outdated(models.MOVED)

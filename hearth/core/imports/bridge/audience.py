@@ -191,3 +191,8 @@ def bridged_since(snapshot: Snapshot, channel: Channel | None) -> int | None:
     if agreement and _is_narrower(local_audience(snapshot, root), agreement):
         return None
     return root.bridge.since_id
+
+
+def is_restricted(snapshot: Snapshot, channel: Channel | None) -> bool:
+    """Return whether a connected channel or its thread has fewer readers than on Discord."""
+    return bool(bridged_root(snapshot, channel)) and bridged_since(snapshot, channel) is None

@@ -14,6 +14,7 @@ BRIDGE_PERMISSIONS = (
     | P.CREATE_PUBLIC_THREADS
     | P.SEND_MESSAGES_IN_THREADS
     | P.MANAGE_THREADS
+    | P.MANAGE_MESSAGES
     | P.ADD_REACTIONS
     | P.BAN_MEMBERS
 )
@@ -142,6 +143,10 @@ class BridgeClient(ImportSource, Protocol):
 
     async def read_message(self, stream_id: int, message_id: int) -> ForeignMessage | None:
         """Return a message, or None if Discord says that it was deleted."""
+        ...
+
+    async def delete_message(self, stream_id: int, message_id: int) -> None:
+        """Delete a message as the bot."""
         ...
 
     async def react(self, stream_id: int, message_id: int, emoji: str) -> None:

@@ -6,7 +6,12 @@ from msgspec import UNSET, Struct, UnsetType
 
 from hearth.core.messages.expressions.stickers import StickerItem, StickerItemObject, sticker_item
 from hearth.core.messages.files.attachments import Attachment, AttachmentObject
-from hearth.core.messages.models import AttachmentRequests, StickerIds, UserContent
+from hearth.core.messages.models import (
+    AttachmentRequests,
+    MessageCreateForm,
+    StickerIds,
+    UserContent,
+)
 from hearth.core.serialization import Form, Nonce, Snowflake, parse_timestamp, timestamp
 from hearth.core.validation import FormProblem
 from hearth.core.wire_names import wire_name
@@ -41,6 +46,15 @@ class ScheduledMessage(Struct, frozen=True, gc=False, kw_only=True):
     pushed: bool = True
     public: bool = False
     """Whether the channel was on the web when the text was written."""
+    restricted: bool = False
+    """Whether the channel had fewer readers than its side on Discord when the text was written."""
+
+
+class ScheduledForm(MessageCreateForm, kw_only=True):
+    """The request in which the server posts a scheduled message."""
+
+    is_withheld: bool = False
+    """Whether it was written for fewer people than a bridge to Discord would reach."""
 
 
 @wire_name("ScheduledLogin")

@@ -249,6 +249,10 @@ class DiscordBridge(DiscordSource):
             return message
         raise DiscordRejectedError(422)
 
+    async def delete_message(self, stream_id: int, message_id: int) -> None:
+        route = f"{MESSAGES_ROUTE}/{{}}"
+        await self._api.request("DELETE", route, (stream_id, message_id), {}, None)
+
     async def react(self, stream_id: int, message_id: int, emoji: str) -> None:
         route = f"{MESSAGES_ROUTE}/{{}}/reactions/{{}}/@me"
         with suppress(DiscordRejectedError):

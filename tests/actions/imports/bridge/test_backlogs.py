@@ -1,5 +1,6 @@
 """A pause only delays, and nothing that has waited reaches more people without the owner."""
 
+from contextlib import suppress
 from datetime import UTC, datetime
 
 import pytest
@@ -7,10 +8,12 @@ import pytest
 from hearth.actions.imports import sync
 from hearth.actions.imports.bridge.unconnected import list_unsynced_channels
 from hearth.actions.messages.scheduled import send_due_messages
-from hearth.core.imports.ports import DiscordRejectedError
+from hearth.core.errors import ApiError
+from hearth.core.imports.foreign import ForeignChannel
+from hearth.core.imports.ports import DiscordRejectedError, ImportSourceError
 from hearth.core.permissions import P
 from tests.support.actions.app import BOB
-from tests.support.actions.fake_bridge import DOWN
+from tests.support.actions.fake_bridge import DENIED, DOWN
 from tests.support.actions.fake_source import NEWS, OLD, ROLE, TALK, THREAD
 
 
@@ -29,25 +32,34 @@ async def test_a_moved_webhook_gets_no_post(it):
     assert it.discord.texts() == ["private"]
 
 
-@pytest.mark.parametrize("can_delete", [True, False])
-async def test_a_post_that_lands_in_another_channel_is_taken_back(it, can_delete):
-    async def move():
-        it.discord.webhook_channel_id = NEWS
-
-    it.discord.before("post", move)
-    it.discord.before("delete_post", None if can_delete else DOWN)
-    await it.send("private")
-    assert await it.status("reason") == ["webhook_deleted"]
-    assert it.discord.texts(NEWS) == ([] if can_delete else ["private"])
-    await it.connect()
-    assert it.discord.texts() == ["private"]
-
-
-@pytest.mark.parametrize("is_visible", [True, False])
-async def test_a_post_that_lands_in_another_forum_is_taken_back(it, is_visible):
+@pytest.mark.parametrize("fault", ["none", "response", "delete_post", "refused"])
+@pytest.mark.parametrize("source", [TALK, NEWS])
+async def test_a_post_that_lands_in_another_channel_is_taken_back(it, source, fault):
     async def move():
         it.discord.webhook_channel_id = OLD + 99
-        it.discord.before("get_thread", None if is_visible else DiscordRejectedError(403, 50001))
+
+    it.discord.community.channels.append(ForeignChannel(id=OLD + 99, type=0))
+    await it.connect(source)
+    it.discord.before("post", move)
+    it.discord.before(*(("delete_post", DENIED) if fault == "refused" else (fault, DOWN)))
+    if source == TALK:
+        await it.say("private")
+    else:
+        body = {"name": "private", "message": {"content": "private"}}
+        await it.call("create_thread", body, channel_id=NEWS)
+    with suppress(ImportSourceError):
+        await it.settle()
+    await it.settle()
+    assert await it.status("reason") == ["webhook_deleted"]
+    assert ("private" in str((it.discord.side, it.discord.said))) == (fault == "refused")
+    await it.connect()
+    assert it.discord.bodies[-1]["content"] == "private"
+
+
+async def test_a_post_that_lands_in_a_hidden_forum_is_taken_back(it):
+    async def move():
+        it.discord.webhook_channel_id = OLD + 99
+        it.discord.before("get_thread", DiscordRejectedError(403, 50001))
 
     await it.connect(NEWS)
     it.discord.before("post", move)
@@ -56,6 +68,46 @@ async def test_a_post_that_lands_in_another_forum_is_taken_back(it, is_visible):
     await it.settle()
     assert await it.status("reason") == ["webhook_deleted"]
     assert "private" not in str((it.discord.side, it.discord.said))
+
+
+@pytest.mark.parametrize("change", ["deletion", "edit"])
+@pytest.mark.parametrize("cause", ["moved", "deleted", "replaced"])
+async def test_a_retraction_reaches_a_post_that_has_lost_its_webhook(it, cause, change):
+    [single] = await it.send("single")
+    it.use_up_budget()
+    shared, neighbor = await it.send("shared", "neighbor")
+    await it.send("stays")
+    if cause == "moved":
+        it.discord.webhook_channel_id = NEWS
+    else:
+        it.discord.remove_webhook()
+    if cause == "replaced":
+        await it.send("new")
+        await it.connect()
+    for id in (single, shared):
+        await it.edit(id, None if change == "deletion" else "changed")
+    await it.settle()
+    if change == "edit":  # It waits like any text, and a moved webhook is then replaced too.
+        it.discord.webhook_id += cause == "moved"
+        await it.connect()
+    assert [text for text in it.discord.texts() if text != "new"] == ["stays"]
+    assert (await it.mark(neighbor), await it.status("undeleted")) == ("removed", [0])
+
+
+async def test_a_copy_that_the_bot_may_not_delete_is_listed_until_it_is_gone(it):
+    first, second = await it.send("a", "b")
+    it.discord.remove_webhook()
+    it.discord.permissions &= ~P.MANAGE_MESSAGES
+    await it.edit(first, None)
+    await it.edit(second, None)
+    await it.settle()
+    assert await it.status("undeleted", "missing_permissions") == [2, ["MANAGE_MESSAGES"]]
+    it.discord.said[TALK].pop()
+    await it.settle()
+    assert await it.status("undeleted") == [1]
+    it.discord.permissions |= P.MANAGE_MESSAGES
+    await it.settle()
+    assert (await it.status("undeleted"), it.discord.texts()) == ([0], [])
 
 
 async def test_an_edit_reveals_a_moved_webhook(it):
@@ -100,6 +152,32 @@ async def test_a_message_scheduled_for_fewer_people_does_not_leak(it, cause, is_
     await it.connect()
     assert await it.texts() == ["plan"]
     assert it.discord.texts() == (["plan"] if cause == "none" else [])
+
+
+@pytest.mark.parametrize("step", ["none", "schedule", "edit"])
+@pytest.mark.parametrize("is_seen", [False, True])
+async def test_only_text_scheduled_during_a_restriction_is_withheld(it, step, is_seen):
+    async def restrict(nsfw):
+        await it.call("update_channel", {"nsfw": nsfw}, channel_id=TALK)
+        if is_seen:
+            await it.settle()
+
+    await restrict(step == "schedule")
+    due = datetime.fromtimestamp(it.clock.wall() + 3600, UTC).isoformat()
+    draft = {"channel_id": str(TALK), "content": "plan", "scheduled_at": due}
+    id = (await it.app.call("schedule_message", BOB, draft))["id"]
+    await restrict(True)
+    change = {"content": "secret" if step == "edit" else "plan"}
+    await it.app.call("update_scheduled_message", BOB, change, scheduled_id=int(id))
+    await restrict(False)
+    await it.connect()
+    it.clock.seconds += 3601
+    await it.app.run_job(send_due_messages)
+    await it.settle()
+    assert it.discord.texts() == (["plan"] if step == "none" else [])
+    assert await it.mark(it.runtime.log.last_id(TALK)) == (
+        "outbound" if step == "none" else "paused"
+    )
 
 
 async def test_an_opt_out_during_a_pause_does_not_leak_once_it_ends(it):
@@ -168,20 +246,24 @@ async def test_a_dropped_rename_stays_out_and_a_later_one_crosses(it, is_importe
     assert {*await it.threads()} == {"public", other}
 
 
-@pytest.mark.parametrize("kind", ["timeout", "automod", "lock", "overwrite", "role", "everyone"])
-async def test_a_restriction_spares_what_was_written_before_it(it, kind):
-    await it.claim()
-    await pause(it)
-    it.discord.write("before", THREAD)
+RESTRICTIONS = ["timeout", "automod", "lock", "overwrite", "role", "everyone"]
+
+
+async def add_timeout_rule(it):
+    rule = {"name": "Words", "event_type": 1, "trigger_type": 1, "enabled": True}
+    rule["trigger_metadata"] = {"keyword_filter": ["spam"]}
+    rule["actions"] = [{"type": 1}, {"type": 3, "metadata": {"duration_seconds": 3600}}]
+    await it.call("create_auto_moderation_rule", rule)
+
+
+async def restrict_bob(it, kind):
     if kind == "timeout":
         until = datetime.fromtimestamp(it.clock.wall() + 3600, UTC).isoformat()
         await it.call("update_guild_member", {"communication_disabled_until": until}, user_id=BOB)
     elif kind == "automod":
-        rule = {"name": "Words", "event_type": 1, "trigger_type": 1, "enabled": True}
-        rule["trigger_metadata"] = {"keyword_filter": ["spam"]}
-        rule["actions"] = [{"type": 3, "metadata": {"duration_seconds": 3600}}]
-        await it.call("create_auto_moderation_rule", rule)
-        await it.say("spam")
+        await add_timeout_rule(it)
+        with suppress(ApiError):
+            await it.say("spam")
     elif kind == "lock":
         await it.call("update_channel", {"archived": False, "locked": True}, channel_id=THREAD)
     elif kind == "overwrite":
@@ -192,9 +274,44 @@ async def test_a_restriction_spares_what_was_written_before_it(it, kind):
     else:
         bits = str(P.VIEW_CHANNEL | P.READ_MESSAGE_HISTORY)
         await it.call("update_guild_role", {"permissions": bits}, role_id=OLD)
+
+
+@pytest.mark.parametrize("kind", RESTRICTIONS)
+async def test_a_restriction_spares_what_was_written_before_it(it, kind):
+    await it.claim()
+    it.discord.write("live", THREAD)
+    await it.settle()
+    await pause(it)
+    it.discord.write("before", THREAD)
+    it.discord.write("also", THREAD)
+    await restrict_bob(it, kind)
     it.discord.write("after", THREAD)
     await it.connect()
-    assert await it.texts(THREAD) == ["word0", "before"]
+    assert await it.texts(THREAD) == ["word0", "live", "before", "also"]
+
+
+@pytest.mark.parametrize("kind", RESTRICTIONS)
+async def test_a_restriction_stops_the_backlog_that_is_arriving(it, kind):
+    await it.claim()
+    it.discord.write("first", THREAD)
+    second = it.discord.write("second", THREAD)
+    it.discord.said[THREAD].pop()  # The restriction comes between two pages.
+    it.clock.seconds += 60
+    await it.settle()
+    await restrict_bob(it, kind)
+    it.discord.said[THREAD].append(second)
+    await it.settle()
+    assert (await it.texts(THREAD), it.discord.refused) == (["word0", "first"], [second.id])
+
+
+async def test_a_backlog_does_not_pass_the_timeout_that_it_triggers(it):
+    await it.claim()
+    await add_timeout_rule(it)
+    await pause(it)
+    for text in ("hello", "spam", "more"):
+        it.discord.write(text)
+    await it.connect()
+    assert await it.texts() == ["hello"]
 
 
 async def test_a_read_only_channel_takes_what_was_written_before(it):

@@ -1,5 +1,6 @@
 """Posts, edits and titles that meet a failure, a pause or moderation on their way."""
 
+from datetime import UTC, datetime
 from functools import partial
 
 import pytest
@@ -8,7 +9,7 @@ from msgspec.structs import replace
 from hearth.actions.imports.bridge import link, outbound, rules
 from hearth.actions.imports.bridge.link import BlockedError
 from hearth.actions.imports.job import locked_guild
-from hearth.actions.messages.bridge import was_bridged
+from hearth.actions.messages.scheduled import send_due_messages
 from hearth.actions.threads.purge import change_thread
 from hearth.core.bots.interactions.message_metadata import InteractionRecord
 from hearth.core.imports.bridge.payloads import NEUTRAL_TITLE
@@ -238,14 +239,16 @@ async def test_a_message_that_is_withdrawn_while_its_edit_waits_is_removed(it):
     assert it.discord.texts() == []
 
 
-async def test_only_a_draft_from_a_live_channel_may_cross(imported):
-    it, early_id = imported, imported.runtime.make_id()
+async def test_a_message_that_was_scheduled_before_the_bridge_stays_in_hearth(imported):
+    it = imported
+    due = datetime.fromtimestamp(it.clock.wall() + 3600, UTC).isoformat()
+    draft = {"channel_id": str(TALK), "content": "plan", "scheduled_at": due}
+    await it.app.call("schedule_message", BOB, draft)
     await it.connect()
-    late_id = it.runtime.make_id()
-    scope = await rules.open_scope(it.worker.link, TALK, BOB)
-    assert [await was_bridged(scope, id) for id in (early_id, late_id)] == [False, True]
-    await it.pick(False)
-    assert not await was_bridged(await rules.open_scope(it.worker.link, TALK, BOB), late_id)
+    it.clock.seconds += 3601
+    await it.app.run_job(send_due_messages)
+    await it.settle()
+    assert (await it.texts(), it.discord.texts()) == (["plan"], [])
 
 
 async def test_an_earlier_version_leaks_no_title_from_before_the_bridge(imported):

@@ -7,10 +7,14 @@ from functools import partial
 from types import SimpleNamespace
 
 import pytest
+from msgspec.structs import replace
 
 from hearth.actions.imports.bridge import service
 from hearth.actions.imports.bridge.link import BlockedError
+from hearth.actions.messages.consumers.journal import drain
 from hearth.actions.moderation.retention.exemptions import import_deadlines
+from hearth.actions.webhooks import crossposts
+from hearth.core.imports.bridge.models import ANNOUNCEMENT_ID
 from hearth.core.imports.foreign import (
     ForeignThreadState,
 )
@@ -269,6 +273,51 @@ async def test_data_in_a_new_place_keeps_the_webhook_when_its_import_ends(it):
     move_data(it)
     await service.close_bridge(it.runtime, it.job.run)
     assert it.discord.has_webhook
+
+
+@pytest.mark.parametrize("is_time_known", [True, False])
+@pytest.mark.parametrize("kind", ["message", "thread"])
+async def test_a_snapshot_sends_no_deletion_that_was_undone_later(it, kind, is_time_known):
+    async def delete():
+        if kind == "message":
+            await it.call("delete_message", channel_id=TALK, message_id=id)
+        else:
+            await it.call("delete_channel", channel_id=thread)
+
+    thread = await it.start_thread("Title")
+    [id] = await it.send("kept")
+    if not is_time_known:
+        await it.runtime.write(
+            [replace(await it.worker.link.find_pair(ANNOUNCEMENT_ID), after_id=0)]
+        )
+    for _ in range(2):  # Its own stamps don't pause the data that has left them.
+        await it.restart()
+        snapshot = await it.worker.link.find_pair(ANNOUNCEMENT_ID)
+        await delete()
+        it.discord.before("rename_thread" if kind == "thread" else "none", DOWN)
+        await it.worker._clean_up()
+        await drain(it.runtime, crossposts.NAME, crossposts.derive, rounds=1)
+        await it.undo()
+        await it.settle()
+    await it.restart()
+    assert await it.status("state") == ["live"]
+    await it.runtime.write([snapshot])
+    await delete()
+    await it.restart()
+    await it.settle()
+    assert await it.status("reason") == ["unknown_posts"]
+    assert (it.discord.texts(), it.discord.texts(it.discord.side[-1].id)) == (["kept"], ["Title"])
+
+
+async def test_the_bot_deletes_no_post_that_has_the_last_copy_of_a_lost_message(it):
+    it.use_up_budget()
+    deleted, lost = await it.send("a", "b")
+    lose(it, lost)
+    it.discord.remove_webhook()
+    await it.edit(deleted, None)
+    await it.settle()
+    assert (it.discord.texts(), await it.status("undeleted")) == ([combined("a", "b")], [1])
+    await service.close_bridge(it.runtime, it.job.run)
 
 
 async def test_a_snapshot_overwrites_no_newer_edit(it):

@@ -1,0 +1,1 @@
+ALTER TABLE scheduled_messages ADD COLUMN restricted INTEGER NOT NULL DEFAULT 0;
