@@ -109,11 +109,22 @@ class DamagedData:
         content[at + len(needle) - 1] ^= bit
         self.path.write_bytes(content)
 
-    def repair(self, *, with_backup: bool = False, dry_run: bool = False) -> RepairReport:
+    def repair(
+        self,
+        *,
+        with_backup: bool = False,
+        dry_run: bool = False,
+        keep_uncertain: bool | None = False,
+    ) -> RepairReport:
         backup = self.backup if with_backup else None
         shares: list[float] = []
         report = repair_metadata(
-            self.data, backup, self.originals, dry_run=dry_run, progress=shares.append
+            self.data,
+            backup,
+            self.originals,
+            dry_run=dry_run,
+            progress=shares.append,
+            keep_uncertain=keep_uncertain,
         )
         assert shares == sorted(shares)
         assert shares[-1] == 1

@@ -33,7 +33,8 @@ from hearth.core.guilds.bans import (
 from hearth.core.guilds.events import GuildBanAdd, GuildBanRemove, GuildMemberRemove
 from hearth.core.guilds.members import Member
 from hearth.core.ids import first_id
-from hearth.core.messages.models import Message, MessageType
+from hearth.core.messages.models import Message
+from hearth.core.messages.sweeps import MessageSweep
 from hearth.core.moderation.undo.models import ModeratorAction
 from hearth.core.operations import SYSTEM, operation
 from hearth.core.outbox import OutboxEntry
@@ -304,17 +305,21 @@ async def _run_sweeps(scope: GuildScope, sweeps: list[BanSweep]) -> None:
         a.id: a for a in await scope.runtime.metadata.get_moderator_actions(scope.guild.id, ids)
     }
 
-    def should_delete(message: Message) -> bool:
-        if message.type == MessageType.AUTO_MODERATION_ACTION:
-            return False  # An alert has the user as its author, but is evidence for moderators.
-        sweep = sweeps_by_user.get(message.author_id)
-        return sweep is not None and sweep.oldest <= message.id <= sweep.newest
-
     def action_of(message: Message) -> ModeratorAction | None:
         return actions.get(sweeps_by_user[message.author_id].action_id or 0)
 
     oldest = min(sweep.oldest for sweep in sweeps)
     for channel_id in await channels_active_since(scope, oldest):
-        await sweep_channel(scope, channel_id, oldest, should_delete, action_of)
+        in_channel = [
+            MessageSweep(
+                channel_id=channel_id,
+                author_id=sweep.user_id,
+                oldest=sweep.oldest,
+                newest=sweep.newest,
+                action_id=sweep.action_id or 0,
+            )
+            for sweep in sweeps
+        ]
+        await sweep_channel(scope, in_channel, action_of)
     titles = [ThreadSweep(s.user_id, s.oldest, s.newest, s.action_id) for s in sweeps]
     await sweep_threads(scope.runtime, scope.guild.id, titles)

@@ -1,7 +1,7 @@
 """Bulk deletion of messages, by ID or by scanning a channel."""
 
 import asyncio
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Sequence
 from typing import TypeVar
 
 from msgspec import Struct
@@ -13,13 +13,14 @@ from hearth.actions.messages.audit import (
 from hearth.actions.messages.consumers.unread import catch_up
 from hearth.actions.messages.delete import delete_messages
 from hearth.actions.messages.files.attachments import delete_files
-from hearth.actions.messages.lost import delete_if_lost
+from hearth.actions.messages.lost import delete_if_lost, record_missed_sweeps
 from hearth.actions.messages.render import decode_messages, preload_messages
 from hearth.actions.messages.undo import UndoActionResolver, begin_deletion, retain_for_undo
 from hearth.core.errors import MESSAGE_TOO_OLD, SYSTEM_MESSAGE, UNAUTHORIZED, ApiError
 from hearth.core.guilds.audit_log import AuditAction
-from hearth.core.ids import created_ms
-from hearth.core.messages.models import UNDELETABLE_TYPES, BulkDelete, Message, MessageType
+from hearth.core.ids import MAX_ID, created_ms
+from hearth.core.messages.models import UNDELETABLE_TYPES, BulkDelete, Message
+from hearth.core.messages.sweeps import MessageSweep
 from hearth.core.operations import Principal, operation
 from hearth.core.permissions import P
 from hearth.core.rate_limits import Rate
@@ -118,15 +119,6 @@ async def resume_bulk_deletion(scope: GuildScope, body: BulkDeletion) -> None:
 async def _run_deletion(scope: GuildScope, deletion: BulkDeletion) -> int:
     selection, kind, total = deletion.selection, deletion.kind, 0
     action_of = begin_deletion(scope, kind, deletion.target_id, deletion.action_id)
-
-    def matches(message: Message) -> bool:
-        return (
-            message.author_id == selection.author_id
-            # An alert has the user as its author, but is evidence for moderators.
-            and message.type != MessageType.AUTO_MODERATION_ACTION
-            and not (is_retry(scope) and message.id > deletion.action_id)
-        )
-
     for channel_id in selection.channel_ids:
         options = {"channel_id": str(channel_id)} if kind == AuditAction.MESSAGE_DELETE else None
         draft = AuditDraft(kind, deletion.target_id, options=options)
@@ -136,8 +128,14 @@ async def _run_deletion(scope: GuildScope, deletion: BulkDeletion) -> int:
                 targets = decode_messages(scope.runtime.log.get_many(keys))
                 total += len(await delete_with_undo(scope, channel_id, targets, action_of, audit))
             else:
-                oldest = selection.oldest
-                total += await sweep_channel(scope, channel_id, oldest, matches, action_of, audit)
+                sweep = MessageSweep(
+                    channel_id=channel_id,
+                    author_id=selection.author_id,
+                    oldest=selection.oldest,
+                    newest=deletion.action_id if is_retry(scope) else MAX_ID,
+                    action_id=deletion.action_id,
+                )
+                total += await sweep_channel(scope, [sweep], action_of, audit)
     return total
 
 
@@ -196,20 +194,26 @@ async def channels_active_since(scope: GuildScope, oldest: int) -> list[int]:
 
 async def sweep_channel(
     scope: GuildScope,
-    channel_id: int,
-    oldest: int,
-    should_delete: Callable[[Message], bool],
+    sweeps: Sequence[MessageSweep],
     action_of: UndoActionResolver,
     audit: DeletionAudit | None = None,
 ) -> int:
-    """Delete matching messages with IDs from `oldest` on, and return the count."""
+    """Run the sweeps of different authors in one channel, and count the deleted messages."""
+    channel_id = sweeps[0].channel_id
+    oldest = min(sweep.oldest for sweep in sweeps)
+    by_author = {sweep.author_id: sweep for sweep in sweeps}
     log, count = scope.runtime.log, 0
     await log.load_heads([channel_id])
     last = log.last_id(channel_id)
     before = 0 if last is None else last + 1
     while before > oldest:
         page = decode_messages(await log.page(channel_id, PAGE_SIZE, before=before))
-        targets = [message for message in page if message.id >= oldest and should_delete(message)]
+        targets = [
+            message
+            for message in page
+            if message.author_id in by_author and by_author[message.author_id].matches(message)
+        ]
         count += len(await delete_with_undo(scope, channel_id, targets, action_of, audit))
         before = page[-1].id if page else 0
+    await record_missed_sweeps(scope.runtime, sweeps)
     return count

@@ -9,6 +9,7 @@ from collections.abc import AsyncGenerator, Callable, Sequence
 from contextlib import asynccontextmanager, suppress
 
 from hearth.actions.messages.files.attachments import attachment_rows
+from hearth.actions.messages.lost import cancel_missed_sweeps
 from hearth.actions.messages.render import try_decode_message
 from hearth.core.commits import Entity
 from hearth.core.errors import ApiError
@@ -205,6 +206,7 @@ async def restore_messages(scope: GuildScope, action_ids: Sequence[int]) -> None
     # A running deletion finishes its page, then sees that its action was undone.
     async with undo_lock(scope):
         counts = await metadata.count_retained_messages(action_ids)
+    await cancel_missed_sweeps(scope.runtime, action_ids)
     restored: dict[int, list[int]] = {}
     pinned: set[int] = set()
     try:

@@ -39,7 +39,7 @@ EXIT_LOSSES = 3
 @click.option(
     "--keep-uncertain/--drop-uncertain",
     default=None,
-    help="Whether to use copies of messages that may have been deleted since. Default: stop.",
+    help="Whether to use copies of data that may have been deleted since. Default: stop.",
 )
 @click.option(
     "--without-backup", is_flag=True, help="Accept losses although the server has backups."
@@ -140,7 +140,16 @@ def _repair(
         request_check(data, "A repair has run.")  # That check updates the alert.
     if storage.metadata is None:
         step = partial(progress, "Metadata")
-        report.extend(repair_metadata(data, backup, originals, dry_run=dry_run, progress=step))
+        report.extend(
+            repair_metadata(
+                data,
+                backup,
+                originals,
+                dry_run=dry_run,
+                progress=step,
+                keep_uncertain=keep_uncertain,
+            )
+        )
     if storage.messages is None:
         step = partial(progress, "Messages")
         source = None if backup is None else backup / MESSAGES_FILE

@@ -14,7 +14,12 @@ from hearth.core.community.widget_avatars import resolve_widget_avatar
 from hearth.core.errors import ROUTE_NOT_FOUND, ApiError
 from hearth.core.ids import MAX_ID
 from hearth.core.messages.files.assets import Asset
-from hearth.core.messages.files.attachments import Attachment, StoredFile, has_valid_signature
+from hearth.core.messages.files.attachments import (
+    UNCONFIRMED_READER,
+    Attachment,
+    StoredFile,
+    has_valid_signature,
+)
 from hearth.core.messages.files.blobs import BlobNotFoundError, BlobStore
 from hearth.core.messages.files.cdn_urls import DEFAULT_AVATAR_PATH
 from hearth.core.messages.files.filenames import content_disposition
@@ -181,7 +186,9 @@ class FileRoutes:
         runtime, query = self._runtime, request.query
         if id > MAX_ID:
             raise ApiError(ROUTE_NOT_FOUND)
-        file = await runtime.metadata.file(id) or await runtime.metadata.get_report_file(id)
+        file = await runtime.metadata.file(id)
+        if file is None or file.reader_id == UNCONFIRMED_READER:
+            file = await runtime.metadata.get_report_file(id)
         if file is None or file.channel_id != channel_id:
             raise ApiError(ROUTE_NOT_FOUND)
         # The signature counts, not the current name: an edit may have renamed the file.

@@ -18,6 +18,7 @@ import msgspec
 from hearth.core.ports.errors import StorageOpenError
 from hearth.store.messages import journal, rewrite, swap
 from hearth.store.messages.salvage import containment
+from hearth.store.messages.salvage.deletions import Deletions
 from hearth.store.messages.tables import LogTables
 from hearth.store.messages.writer import LogWriter
 from hearth.util import child_process
@@ -65,7 +66,11 @@ async def compact(
 
 
 async def salvage(
-    writer: LogWriter, originals: Path, min_row: int, on_switch: Callable[[LogTables], None]
+    writer: LogWriter,
+    originals: Path,
+    min_row: int,
+    deletions: Deletions,
+    on_switch: Callable[[LogTables], None],
 ) -> None:
     """Like `compact`, for a log with damaged pages. Writes wait, because they could spread damage.
 
@@ -79,10 +84,12 @@ async def salvage(
     def work() -> int:
         try:
             writer.tombstones.checkpoint()
+            containment.write_deletions(originals, deletions)
             _, failure = child_process.run(command, must_stop=canceled.is_set)
             if failure is not None:
                 raise StorageOpenError(failure)
             _switch(writer, partial(loop.call_soon_threadsafe, on_switch), set())
+            writer.resume_tombstones()
         finally:
             swap.remove_stage(old.path)
             if writer.tables is old:  # Retries must not fill the disk with copies.

@@ -24,6 +24,7 @@ from hearth.core.messages.log import (
 from hearth.core.ports.errors import StorageOpenError
 from hearth.store.messages.journal_cache import JournalCache
 from hearth.store.messages.reader import LogReader
+from hearth.store.messages.salvage.deletions import Deletions
 from hearth.store.messages.swap import remove_stage
 from hearth.store.messages.tables import LogTables, message_key
 from hearth.store.messages.writer import BatchOutcome, LogWriter, QueuedEntry
@@ -153,11 +154,13 @@ class LmdbLog(LogReader):
 
         await self._replace_file(lambda: compact(self._writer, reserve_bytes, self._switch))
 
-    async def salvage(self, originals: Path, min_row: int) -> None:
+    async def salvage(self, originals: Path, min_row: int, deletions: Deletions) -> None:
         """Like `compact`, but keep only what is readable of a log with damaged pages."""
         from hearth.store.messages.compaction import salvage
 
-        await self._replace_file(lambda: salvage(self._writer, originals, min_row, self._switch))
+        await self._replace_file(
+            lambda: salvage(self._writer, originals, min_row, deletions, self._switch)
+        )
         self._cache.clear()
         self._last_pins.clear()
 

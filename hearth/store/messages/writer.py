@@ -101,9 +101,7 @@ class LogWriter:
     ) -> None:
         self.use_tables(tables)
         self.tombstones = TombstoneWriter(tables.path, sync=tables.env.flags()["sync"])
-        with tables.env.begin() as txn:
-            known_row = self.tombstones.resume(journal.last_row(txn, tables.journal))
-            self.tombstones.catch_up(journal.iter_rows(txn, tables.journal, known_row))
+        self.resume_tombstones()
         self.changed = deque[tuple[bytes, bytes]]()
         """Table and key of the rows that were committed while changes are tracked."""
         self._on_commit = on_commit
@@ -192,6 +190,13 @@ class LogWriter:
         self.tables = tables
         self._begin_plain: Begin = partial(tables.env.begin, write=True)
         self._begin: Begin = self._begin_plain
+
+    def resume_tombstones(self) -> None:
+        """Add the tombstones of journal rows that this writer has not written."""
+        tables = self.tables
+        with tables.env.begin() as txn:
+            known_row = self.tombstones.resume(journal.last_row(txn, tables.journal))
+            self.tombstones.catch_up(journal.iter_rows(txn, tables.journal, known_row))
 
     @contextmanager
     def _begin_tracked(self) -> Generator[Any]:

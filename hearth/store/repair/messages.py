@@ -12,10 +12,17 @@ from hearth.core.backups.manifest import MESSAGES_FILE
 from hearth.core.ids import created_ms
 from hearth.core.imports.claims.models import ERASED
 from hearth.core.messages.log import CONSUMERS
+from hearth.core.messages.sweeps import (
+    MISSED_SWEEP_MARKER,
+    SWEEPS_LOST_CURSOR,
+    MessageSweep,
+    decode_sweep,
+)
 from hearth.store.data_directory import delete_search_index
 from hearth.store.messages.gaps import Gap, LogGaps, read_gaps
 from hearth.store.messages.inspection import inspect_log
 from hearth.store.messages.salvage.containment import install_salvage, keep_original, stage_salvage
+from hearth.store.messages.salvage.deletions import Deletions
 from hearth.store.messages.salvage.rebuild import SalvageOptions
 from hearth.store.messages.swap import remove_stage
 from hearth.store.messages.tables import message_key
@@ -80,9 +87,41 @@ def _add_metadata(options: SalvageOptions, data: Path, metadata: str | None) -> 
     return replace(
         options,
         min_row=try_read(data, metadata, _read_furthest_cursor) or 0,
-        erased_keys=try_read(data, metadata, _read_erased_keys) or frozenset(),
-        erased_authors=try_read(data, metadata, _read_erased_authors) or frozenset(),
+        deletions=read_deletions(data, metadata),
     )
+
+
+def read_deletions(data: Path, metadata: str | None) -> Deletions:
+    """Return what a salvage must not bring back. `metadata` is the `storage.metadata` setting."""
+    sweeps = try_read(data, metadata, read_missed_sweeps)
+    copied_ids = try_read(data, metadata, _read_copied_ids) if sweeps else None
+    return Deletions(
+        keys=try_read(data, metadata, _read_erased_keys) or frozenset(),
+        authors=try_read(data, metadata, _read_erased_authors) or frozenset(),
+        sweeps=sweeps or {},
+        copied_ids=copied_ids or frozenset(),
+        may_lack_sweeps=sweeps is None or try_read(data, metadata, _has_lost_sweeps) is not False,
+    )
+
+
+def read_missed_sweeps(sql: SqlConnection) -> dict[int, list[MessageSweep]]:
+    """Return each channel's sweeps that have passed over a gap, and were not undone."""
+    undone = {row[0] for row in sql.all("SELECT id FROM moderator_actions WHERE undone = 1")}
+    query = "SELECT consumer, n FROM cursors WHERE consumer LIKE ?"
+    sweeps: dict[int, list[MessageSweep]] = {}
+    for name, newest in sql.all(query, [f"{MISSED_SWEEP_MARKER}%"]):
+        sweep = decode_sweep(int(name.removeprefix(MISSED_SWEEP_MARKER)), newest)
+        if sweep.action_id not in undone:
+            sweeps.setdefault(sweep.channel_id, []).append(sweep)
+    return sweeps
+
+
+def _has_lost_sweeps(sql: SqlConnection) -> bool:
+    return sql.one("SELECT 1 FROM cursors WHERE consumer = ?", [SWEEPS_LOST_CURSOR]) is not None
+
+
+def _read_copied_ids(sql: SqlConnection) -> frozenset[int]:
+    return frozenset(row[0] for row in sql.all("SELECT source_id FROM copies"))
 
 
 def _read_furthest_cursor(sql: SqlConnection) -> int:

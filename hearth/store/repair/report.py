@@ -2,6 +2,19 @@
 
 from msgspec import Struct
 
+from hearth.core.ports.errors import StorageOpenError
+
+
+class UncertainCopiesError(StorageOpenError):
+    """There are copies of missing data, but some of them may have been deleted since."""
+
+    def __init__(self, subject: str) -> None:
+        super().__init__(
+            f"There are older copies of {subject}. Hearth can't tell which of them were deleted or"
+            " edited since. Run `hearth admin repair` with --keep-uncertain to use them anyway, or"
+            " with --drop-uncertain."
+        )
+
 
 class RepairReport(Struct):
     """The results of a repair, in sentences. `is_whole` is False if something is lost."""

@@ -13,17 +13,21 @@ from msgspec.structs import replace
 
 from hearth.core.messages.log import EntryKind, LogEntry
 from hearth.core.messages.record import decode_record, encode_record
+from hearth.core.messages.sweeps import MessageSweep
 from hearth.core.ports.errors import StorageFullError, StorageOpenError
 from hearth.store.messages import rewrite, tombstones
 from hearth.store.messages.gaps import has_unrepaired_gaps
 from hearth.store.messages.inspection import inspect_log
 from hearth.store.messages.pages import Leaf, PageFile
 from hearth.store.messages.salvage.containment import install_salvage, stage_salvage
-from hearth.store.messages.salvage.history import History
-from hearth.store.messages.salvage.rebuild import SalvageOptions, UncertainCopiesError
+from hearth.store.messages.salvage.deletions import Deletions
+from hearth.store.messages.salvage.history import History, read_purged_channels
+from hearth.store.messages.salvage.rebuild import SalvageOptions
 from hearth.store.messages.scan import LogScan
 from hearth.store.messages.tables import message_key
+from hearth.store.repair.report import UncertainCopiesError
 from tests.support.contract.used_log import (
+    CHANNELS,
     MAP_BYTES,
     UsedLog,
     commit,
@@ -175,7 +179,9 @@ def test_the_operator_decides_on_copies_that_may_be_deleted(used, folder, keep):
         salvage(folder, backup=used.backup)
     assert not any(folder.iterdir())
     erased, *others = used.backed_up[b"messages"]
-    result = salvage(folder, backup=used.backup, keep_uncertain=keep, erased_keys={erased})
+    result = salvage(
+        folder, backup=used.backup, keep_uncertain=keep, deletions=Deletions(keys={erased})
+    )
     assert list(read_contents(folder)[b"messages"]) == (others if keep else [])
     assert result.gaps.messages
 
@@ -183,7 +189,7 @@ def test_the_operator_decides_on_copies_that_may_be_deleted(used, folder, keep):
 def test_an_account_that_was_purged_meanwhile_stays_purged(used, folder):
     (folder / "data.mdb").unlink()
     salvage(folder)
-    salvage(folder, backup=used.backup, erased_authors={1, 2})
+    salvage(folder, backup=used.backup, deletions=Deletions(authors=frozenset({1, 2})))
     found = read_contents(folder)[b"messages"]
     assert {decode_record(stored[5:]).author_id for stored in found.values()} == {3, 4}
 
@@ -215,7 +221,7 @@ async def test_an_open_log_is_salvaged_and_shows_its_gap(used, folder, tmp_path)
     log = open_log(folder)
     try:
         assert (await log.inspect()).is_broken
-        await log.salvage(tmp_path / "originals", 5_000)
+        await log.salvage(tmp_path / "originals", 5_000, Deletions())
         assert (tmp_path / "originals/messages/data.mdb").stat().st_ino == damaged
         await log.compact(0)
         assert log.gaps(channel) == [(first, message_key.unpack(keys[-1])[1])]
@@ -307,3 +313,83 @@ def test_gaps_outlast_damage_to_their_own_page(used, folder):
     salvage(folder)
     damage_file(folder / "data.mdb", "blank", page=find_page(folder, b"meta"))
     assert salvage(folder).gaps.missing == len(keys)
+
+
+async def test_a_repair_finishes_the_sweeps_that_passed_over_a_gap(used, folder):
+    whole = shutil.copy(folder / "data.mdb", folder.parent)
+    (folder / "data.mdb").unlink()
+    salvage(folder)
+    banned, expired = CHANNELS[0], CHANNELS[2]
+    sweeps = {
+        banned: [MessageSweep(channel_id=banned, author_id=1)],
+        expired: [MessageSweep(channel_id=expired, keeps_pins=True)],
+    }
+    salvage(folder, backup=Path(whole), deletions=Deletions(sweeps=sweeps))
+    messages = {
+        key: decode_record(stored[5:]) for key, stored in used.contents[b"messages"].items()
+    }
+    swept = {
+        key for key, each in messages.items() if (each.channel_id, each.author_id) == (banned, 1)
+    }
+    old = {key for key, each in messages.items() if each.channel_id == expired}
+    assert old & used.contents[b"pins"].keys()
+    swept |= old - used.contents[b"pins"].keys()
+    assert read_contents(folder)[b"messages"].keys() == messages.keys() - swept
+    log = open_log(folder)
+    (row,) = await log.journal(log.last_row() - 1, 1)
+    await log.close()
+    assert {*row.entries} == {(EntryKind.DELETE, *message_key.unpack(key)) for key in swept}
+    assert all(map(History(folder).is_deleted, swept))
+
+
+async def test_an_open_log_revives_no_swept_message_from_a_free_page(used, folder, tmp_path):
+    log = open_log(folder)
+    key = min(used.contents[b"messages"])
+    channel, id = message_key.unpack(key)
+    record = decode_record(log.get(channel, id))
+    await commit(
+        log, LogEntry(EntryKind.CREATE, channel, id + 1, encode_record(replace(record, id=id + 1)))
+    )
+    await log.close()
+    damage_file(folder / "data.mdb", "blank", page=find_page(folder, leaf=0))
+    unswept = shutil.copytree(folder, tmp_path / "unswept")
+    salvage(unswept)
+    assert key in read_contents(unswept)[b"messages"]
+    log = open_log(folder)
+    try:
+        sweep = MessageSweep(channel_id=channel, author_id=record.author_id)
+        await log.salvage(tmp_path / "originals", 0, Deletions(sweeps={channel: [sweep]}))
+        assert log.get(channel, id) is None
+        assert tombstones.was_deleted(folder, key)
+    finally:
+        await log.close()
+
+
+def test_the_operator_decides_on_old_gaps_once_their_sweeps_may_be_lost(used, folder):
+    blank_first_leaf(folder)
+    deletions = Deletions(may_lack_sweeps=True)
+    stage_salvage(folder, SalvageOptions(MAP_BYTES, backup=used.backup, deletions=deletions))
+    salvage(folder)
+    with pytest.raises(UncertainCopiesError):
+        salvage(folder, backup=used.backup, deletions=deletions)
+
+
+async def test_a_channel_that_is_purged_during_a_gap_stays_empty(used, folder):
+    channel = min(blank_first_leaf(folder))[:8]
+    salvage(folder)
+    log = open_log(folder)
+    await log.purge(int.from_bytes(channel))
+    await log.close()
+    assert not salvage(folder, backup=used.backup).restored
+    assert read_purged_channels(folder) == {int.from_bytes(channel), CHANNELS[1]}
+
+
+async def test_a_channel_that_an_import_has_filled_again_is_not_purged(used, folder):
+    log = open_log(folder)
+    record = decode_record(log.get(*message_key.unpack(min(used.contents[b"messages"]))))
+    imported = encode_record(replace(record, channel_id=CHANNELS[1]))
+    await commit(log, LogEntry(EntryKind.IMPORT, CHANNELS[1], record.id, imported))
+    await log.close()
+    assert read_purged_channels(folder) == set()
+    damage_file(folder / "data.mdb", "blank", page=find_page(folder, b"newest"))
+    assert read_purged_channels(folder) == set()

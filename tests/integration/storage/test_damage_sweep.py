@@ -15,7 +15,6 @@ from pathlib import Path
 import aiohttp
 import pytest
 
-from hearth.server.storage.integrity import EXIT_ALTERED_RULE
 from hearth.store.backups import age
 from tests.support.cli import hearth
 from tests.support.file_damage import blank_pages, damage_file
@@ -107,8 +106,7 @@ async def use_damaged(server: Server, used: UsedData) -> tuple[str, bool]:
             has_posted = await post(server, used, "meanwhile") == 200
             faults = server.admin_call("check_storage")["faults"]
         except (aiohttp.ClientError, OSError):
-            code = server.process.wait(30)
-            assert code < 0 or code == EXIT_ALTERED_RULE
+            assert server.process.wait(30) < 0
             server.kill()
             continue
         server.stop()
@@ -124,7 +122,10 @@ async def test_damage_loses_nothing_that_a_backup_has(used, server, seed):
     name, kind, has_backup = choose_file(server.data, rng), KINDS[seed % 5], seed % 2 == 0
     damage_file(server.data / name, kind, seed)
     outcome, has_posted = await use_damaged(server, used)
-    result = repair(server, *(["--backup", used.backup] if has_backup else []))
+    options = ["--backup", used.backup] if has_backup else []
+    if name == METADATA and kind in ("truncate", "delete"):  # One bad block needs no decision.
+        options.append("--keep-uncertain")
+    result = repair(server, *options)
     server.start()
     assert await find_intruders(server, used) == []
     assert server.admin_call("check_storage")["faults"] == []
@@ -214,3 +215,23 @@ def test_the_command_leads_to_the_backup_that_has_the_lost_messages(server, tmp_
     run(0, "backups", "run")
     name = re.search(r"--backup (\S+)", run(3, "admin", "repair", "--key", key))[1]
     assert "Nothing is lost" in run(0, "admin", "repair", "--key", key, "--backup", name)
+
+
+async def test_a_ban_deletes_the_messages_in_a_gap_too(used, server):
+    blank_pages(server.data / LOG, b"needle080")
+    assert not repair(server)["whole"]
+    server.start()
+    (bob_id,) = {text.split()[0] for text in used.view.messages.values() if "needle" in text}
+    async with AsyncExitStack() as stack:
+        ann = used.client(server, "ann", stack)
+        await ann.put(f"/guilds/{used.guild}/bans/{bob_id}", {"delete_message_days": 1})
+
+    async def is_swept() -> bool:
+        return "needle" not in str((await read_all(server, used)).messages)
+
+    await poll_until(is_swept)
+    assert server.stop() == 0
+    assert repair(server, "--backup", used.backup)["whole"]
+    server.start()
+    assert await is_swept()
+    assert server.admin_call("check_storage")["faults"] == []

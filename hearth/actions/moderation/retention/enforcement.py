@@ -12,6 +12,7 @@ from msgspec import Struct
 from hearth.actions.messages.bulk_delete import PAGE_SIZE, delete_with_undo
 from hearth.actions.messages.consumers.journal import throttle_since
 from hearth.actions.messages.copy_sync import replace_message
+from hearth.actions.messages.lost import record_missed_sweeps
 from hearth.actions.messages.orphans import delete_orphans, find_orphan_aggregate
 from hearth.actions.messages.render import decode_messages
 from hearth.actions.moderation.retention.exemptions import is_paused
@@ -113,8 +114,14 @@ async def _sweep_channel(runtime: Runtime, expiry: ChannelExpiry) -> None:
     async for messages in expiry.iter_batches(runtime):
         batch = ExpiryBatch([message.id for message in messages])
         await dispatch(runtime, expire_messages, SYSTEM, params, batch)
+    await _expire_lost_messages(runtime, expiry.channel)
     if await expiry.is_expired_thread(runtime):
         await dispatch(runtime, expire_thread, SYSTEM, params)
+
+
+async def _expire_lost_messages(runtime: Runtime, channel: Channel) -> None:
+    if runtime.log.gaps(channel.id):
+        await record_missed_sweeps(runtime, (await _current_expiry(runtime, channel)).as_sweeps())
 
 
 async def _sweep_orphan(runtime: Runtime, channel_id: int) -> None:
@@ -130,6 +137,7 @@ async def _sweep_orphan(runtime: Runtime, channel_id: int) -> None:
         expired = [*filter(expiry.is_expired, messages)]
         async with _expiring(runtime, aggregate_id, expired):
             await delete_orphans(runtime, aggregate_id, channel_id, (item.id for item in expired))
+    await _expire_lost_messages(runtime, channel)
 
 
 def _expiring(

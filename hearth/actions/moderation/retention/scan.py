@@ -12,6 +12,7 @@ from hearth.core.guilds.channels import Channel
 from hearth.core.ids import first_id
 from hearth.core.messages.files.attachments import Attachment
 from hearth.core.messages.models import Message, MessageType
+from hearth.core.messages.sweeps import MessageSweep
 from hearth.core.moderation.retention.files import expired_files
 from hearth.core.moderation.retention.forms import RetentionPreview
 from hearth.core.moderation.retention.models import (
@@ -74,6 +75,14 @@ class ChannelExpiry:
             return False
         changed = max(message.id, first_id(message.edited_at_ms or 0))
         return changed < self._cutoffs_for(message).messages
+
+    def as_sweeps(self) -> list[MessageSweep]:
+        """Return what expires, for a repair that finds more messages."""
+        channel_id = self.channel.id
+        return [
+            MessageSweep(channel_id=channel_id, newest=self.cutoffs.messages - 1, keeps_pins=True),
+            MessageSweep(channel_id=channel_id, newest=self._pin_cutoffs.messages - 1),
+        ]
 
     def expired_files(self, message: Message) -> Sequence[Attachment]:
         """Return the files that must go, with or without their message."""

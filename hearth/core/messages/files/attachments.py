@@ -54,6 +54,10 @@ class Attachment(Struct, frozen=True, gc=False, array_like=True, kw_only=True):
     waveform: str | None = None
 
 
+UNCONFIRMED_READER = 1
+"""Nobody's ID. It hides a file that a repair took from a backup, until its message is found."""
+
+
 @wire_name("StoredFile")
 class StoredFile(Struct, frozen=True, gc=False, kw_only=True):
     """The row that maps an attachment URL to its blob.

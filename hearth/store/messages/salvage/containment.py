@@ -9,14 +9,19 @@ from contextlib import closing
 from pathlib import Path
 
 import lmdb
+import msgspec
 
 from hearth.core.ports.errors import StorageFullError, StorageOpenError
+from hearth.store.filesystem import make_private_dirs
 from hearth.store.free_space import translate_lmdb_error
 from hearth.store.messages import rewrite, swap
 from hearth.store.messages.pages import PageFile
+from hearth.store.messages.salvage.deletions import Deletions
 from hearth.store.messages.salvage.rebuild import SalvageOptions, SalvageResult, rebuild_log
 from hearth.store.repair.originals import keep_copy
 from hearth.util.parent_process import init_child
+
+_DELETIONS_FILE = "deletions"
 
 
 def stage_salvage(
@@ -53,12 +58,23 @@ def install_salvage(folder: Path) -> None:
     swap.remove_stage(folder)
 
 
+def write_deletions(originals: Path, deletions: Deletions) -> None:
+    """Leave the input of `main` that is too large for an argument."""
+    make_private_dirs(originals)
+    (originals / _DELETIONS_FILE).write_bytes(msgspec.msgpack.encode(deletions))
+
+
 def main() -> None:
     """Stage a salvage for the server whose process ID is the first argument."""
     init_child(lambda: None)  # New messages wait for this process.
     folder, originals, map_size, min_row = sys.argv[2:]
     try:
-        stage_salvage(Path(folder), SalvageOptions(int(map_size), int(min_row)))
+        path = Path(originals, _DELETIONS_FILE)
+        deletions = msgspec.msgpack.decode(path.read_bytes(), type=Deletions)
+        path.unlink()
+        stage_salvage(
+            Path(folder), SalvageOptions(int(map_size), int(min_row), deletions=deletions)
+        )
         keep_original(Path(folder), Path(originals))
     except (StorageOpenError, StorageFullError, OSError) as error:
         sys.exit(str(error))

@@ -1,6 +1,7 @@
 """Decides whether an older copy of a row is still valid, from the tombstones and the journal."""
 
 from collections.abc import Iterable
+from contextlib import closing
 from math import inf
 from pathlib import Path
 from zlib import crc32
@@ -8,11 +9,26 @@ from zlib import crc32
 from hearth.core.messages.log import ADDITIONS, EntryKind, JournalRow
 from hearth.core.messages.record import verify_checksum
 from hearth.store.messages import tombstones
+from hearth.store.messages.pages import PageFile
+from hearth.store.messages.scan import LogScan
+from hearth.store.messages.swap import DATA_FILE
 from hearth.store.messages.tables import message_key
 from hearth.store.messages.tombstones import Tombstone
 
 _KEY_BYTES = message_key.size
 _CHANNEL_BYTES = 8
+
+
+def read_purged_channels(folder: Path) -> set[int]:
+    """Return the channels that a log, which may be damaged, proves to be deleted."""
+    with closing(PageFile(folder / DATA_FILE)) as file:
+        scan = LogScan(file)
+        purged = {key for rows in scan.iter_rows(b"purged") for key, _ in rows}
+        # An import can have filled a channel again.
+        in_use = {key for rows in scan.iter_rows(b"newest") for key, _ in rows}
+    if scan.holes[b"newest"]:
+        return set()
+    return {int.from_bytes(key) for key in purged - in_use}
 
 
 class History:

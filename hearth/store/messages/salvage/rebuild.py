@@ -16,8 +16,6 @@ from msgspec.structs import replace
 
 from hearth.core.ids import first_id
 from hearth.core.messages.log import EntryKind
-from hearth.core.messages.record import decode_record, verify_checksum
-from hearth.core.ports.errors import StorageOpenError
 from hearth.store.messages.gaps import (
     GAPS_KEY,
     MAX_KEY,
@@ -29,11 +27,13 @@ from hearth.store.messages.gaps import (
 )
 from hearth.store.messages.pages import PageFile, Row
 from hearth.store.messages.salvage import reconcile
+from hearth.store.messages.salvage.deletions import Deletions
 from hearth.store.messages.salvage.draft import DraftLog
 from hearth.store.messages.salvage.history import History
 from hearth.store.messages.scan import ROW_TESTS, LogScan
 from hearth.store.messages.swap import DATA_FILE
 from hearth.store.messages.tables import MAX_UINT64, LogTables, message_key
+from hearth.store.repair.report import UncertainCopiesError
 
 MARK_TABLES = b"pins", b"marks", b"tallies"
 
@@ -41,10 +41,6 @@ _CONTENT_TABLES = b"messages", *MARK_TABLES
 
 _ADDED_ROWS: dict[int, bytes] = {EntryKind.PIN: b"pins", EntryKind.MARK: b"marks"}
 """The table that gains a row with each of these journal entries."""
-
-
-class UncertainCopiesError(StorageOpenError):
-    """There are copies of missing messages, but some of them may have been deleted since."""
 
 
 class SalvageOptions(Struct, frozen=True):
@@ -57,9 +53,7 @@ class SalvageOptions(Struct, frozen=True):
     """A backup's data file."""
     keep_uncertain: bool | None = None
     """Whether to use copies that may be outdated. With None, they raise an error."""
-    erased_keys: frozenset[bytes] = frozenset()
-    erased_authors: frozenset[int] = frozenset()
-    """Deleted messages and purged users, according to the metadata."""
+    deletions: Deletions = Deletions()
     is_repair: bool = False
 
 
@@ -97,7 +91,9 @@ class _Rebuild:
         self._history = History(folder)
         self._earlier = read_gaps(folder / DATA_FILE)
         self._holes = scan.holes
-        self._erased = set(options.erased_keys)
+        self._erased = set(options.deletions.keys)
+        self._unannounced: set[bytes] = set()
+        """Erased messages whose deletion the journal's consumers have not seen."""
         self._counts = {table: tree.entries for table, tree in scan.trees.items()}
         """How many rows each table had, where that is known."""
         self._tree_row = 0
@@ -131,6 +127,7 @@ class _Rebuild:
         reconcile.delete_orphans(draft, gaps)
         last_row = max(self._history.last_row, self._options.min_row, 1)
         reconcile.correct_journal(draft, gaps, last_row)
+        reconcile.append_deletions(draft, sorted(self._unannounced), last_row)
         if gaps.by_table:
             draft.put(b"meta", GAPS_KEY, encode_gaps(gaps))
         progress(1.0)
@@ -238,11 +235,7 @@ class _Rebuild:
             current = [row for row in current if not self._history.contradicts(*row)]
         if not is_certain and not self._options.keep_uncertain:
             if current and self._options.keep_uncertain is None and table != b"nonces":
-                raise UncertainCopiesError(
-                    "There are older copies of missing messages or reactions, but Hearth can't tell"
-                    " which of them were deleted or edited since. Run `hearth admin repair` with"
-                    " --keep-uncertain to use them anyway, or with --drop-uncertain."
-                )
+                raise UncertainCopiesError("missing messages or reactions")
             return 0
         added = self._draft.add(table, current)
         if table == b"messages":
@@ -250,9 +243,12 @@ class _Rebuild:
         return added
 
     def _is_erased(self, key: bytes, stored: bytes) -> bool:
-        authors = self._options.erased_authors
-        if authors and decode_record(verify_checksum(key, stored)).author_id in authors:
+        is_pinned = self._draft.get(b"pins", key) is not None
+        deletions = self._options.deletions
+        if key not in self._erased and deletions.covers(key, stored, is_pinned=is_pinned):
             self._erased.add(key)
+            if not self._history.is_deleted(key):
+                self._unannounced.add(key)
         return key in self._erased
 
     def _note_losses(self, keys: list[bytes], as_of: int) -> None:
@@ -291,10 +287,12 @@ class _Rebuild:
             backup = LogScan(file)
             row, is_ancestor = self._locate_backup(backup)
             is_certain = is_ancestor and self._history.is_complete_after(row)
+            if self._earlier.messages and self._options.deletions.may_lack_sweeps:
+                is_certain = False
             as_of = row if is_ancestor else 0
             is_whole = is_certain or bool(self._options.keep_uncertain)
             own_gaps = read_gaps(path).by_table
-            for table in _CONTENT_TABLES:
+            for table in (*MARK_TABLES, b"messages"):  # A pin can protect its message.
                 wanted = KeyRanges(self._holes[table])
                 for rows in backup.iter_rows(table) if self._holes[table] else ():
                     copies = [each for each in rows if each[0] in wanted]

@@ -9,9 +9,12 @@ from hearth.store.messages.journal import encode_journal_row
 from hearth.store.messages.marks import mark_prefix
 from hearth.store.messages.salvage.draft import DraftLog
 from hearth.store.messages.tables import message_key
+from hearth.util.batches import batches
 
 MAX_EMPTY_ROWS = 200_000
 """Lost journal rows to replace. Consumers are rarely this far behind."""
+
+_ENTRIES_PER_ROW = 1_000
 
 _KEY_BYTES = message_key.size
 _NUMBER_BYTES = 8
@@ -78,6 +81,13 @@ def correct_journal(draft: DraftLog, gaps: LogGaps, last_row: int) -> None:
         if len(entries) < len(row.entries):
             draft.put(b"journal", row.n.to_bytes(_NUMBER_BYTES), encode_journal_row(entries))
     _fill_journal(draft, last_row)
+
+
+def append_deletions(draft: DraftLog, keys: list[bytes], last_row: int) -> None:
+    """Add journal rows, from which the consumers delete these messages' files and copies."""
+    for row, batch in enumerate(batches(keys, _ENTRIES_PER_ROW), last_row + 1):
+        entries = [(int(EntryKind.DELETE), *message_key.unpack(key)) for key in batch]
+        draft.put(b"journal", row.to_bytes(_NUMBER_BYTES), encode_journal_row(entries))
 
 
 def _fill_journal(draft: DraftLog, last_row: int) -> None:

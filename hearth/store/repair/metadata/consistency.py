@@ -2,6 +2,9 @@
 
 # ruff: noqa: S608
 from hearth.core.guilds.channels import ChannelType
+from hearth.core.imports.claims.models import ERASED
+from hearth.core.messages.erasure.models import DELETED_NAME
+from hearth.core.threads.models import searchable_name
 from hearth.core.users.auth.models import DELETED
 from hearth.core.users.models import deleted_username
 from hearth.core.users.relationships import RelationshipType
@@ -48,6 +51,12 @@ _BEFORE_REMOVALS = (
     "UPDATE channels SET auto_archive_duration = coalesce(auto_archive_duration, 1440),"
     " archive_changed_ms = coalesce(archive_changed_ms, 0)"
     f" WHERE {IS_THREAD} AND id IN (SELECT id FROM doubted_channels)",
+    # The backup has the titles that a ban or a purge has removed since.
+    f"UPDATE channels SET name = '{DELETED_NAME}', name_words = '{searchable_name(DELETED_NAME)}'"
+    f" WHERE {IS_THREAD} AND id IN (SELECT id FROM doubted_channels)"
+    " AND (id IN (SELECT thread_id FROM kept_titles)"
+    f" OR owner_id IN (SELECT user_id FROM erasures WHERE state = {ERASED}"
+    f" UNION SELECT id FROM imported_authors WHERE state = {ERASED}))",
     "DELETE FROM settings WHERE data = x''"
     " AND (user_id, kind) IN (SELECT user_id, kind FROM doubted_settings)",
     # Without a message, the server would delete the file as unsent.

@@ -2,14 +2,17 @@
 
 # ruff: noqa: S608
 import re
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 
+from hearth.core.messages.files.attachments import UNCONFIRMED_READER
 from hearth.core.messages.log import UNCONFIRMED_FILE_MARKER
+from hearth.core.messages.sweeps import SWEEPS_LOST_CURSOR
 from hearth.core.users.auth.models import DELETED
 from hearth.store.repair.metadata.draft import Draft, in_gap
 from hearth.store.repair.metadata.locks import MAX_NAMES
 from hearth.store.repair.metadata.policies import POLICIES
 from hearth.store.repair.metadata.shapes import Shape, Values, load_shapes
+from hearth.store.repair.report import UncertainCopiesError
 from hearth.store.sql.integrity import COSMETIC_COLUMNS
 
 RESTORED = "taken from the backup"
@@ -19,16 +22,20 @@ REBUILT = "replaced by placeholders"
 DISPUTED = "possibly altered"
 LOST = "lost"
 LEFT_OUT = "left in the backup, because they may have been deleted since"
+OLD_PROFILE = "with a profile from the backup, though it may have been cleared since"
+NO_PROFILE = "without the backup's profile, because it may have been cleared since"
 
 DELETED_USERNAME = "printf('deleted_user_%x', id)"
 
 
-def fill_gaps(draft: Draft) -> None:
-    """Apply each table's policy.
+def fill_gaps(draft: Draft, purged_ids: Collection[int], keep_uncertain: bool | None) -> None:
+    """Apply each table's policy. `purged_ids` are the channels that the log knows as deleted.
 
     Rows that are lost or may be outdated go to `scratch.doubted_TABLE`, where `_unsure` lists the
-    columns in question.
+    columns in question. Raises `UncertainCopiesError` if `keep_uncertain` is None but matters.
     """
+    draft.sql.execute("CREATE TABLE scratch.purged_channels (id INTEGER PRIMARY KEY)")
+    draft.sql.executemany("INSERT INTO purged_channels VALUES (?)", zip(purged_ids))
     shapes = load_shapes(draft.sql)
     for name in POLICIES:
         columns = ", ".join(shapes[name].types)
@@ -40,7 +47,10 @@ def fill_gaps(draft: Draft) -> None:
     deleted_since = {id for (id,) in draft.sql.execute("SELECT id FROM deleted_users")}
     if draft.has_backup:
         deleted_since -= {id for (id,) in draft.sql.execute(deleted.format("backup"))}
-    tables = [_TableFiller(draft, shapes[name], deleted_since) for name in POLICIES]
+    keeps = keep_uncertain is not False
+    tables = [
+        _TableFiller(draft, shapes[name], deleted_since, keeps_uncertain=keeps) for name in POLICIES
+    ]
     for table in tables:
         table.complete_remnants()
     incomplete = [table for table in tables if draft.has_gaps(table.name)]
@@ -48,9 +58,17 @@ def fill_gaps(draft: Draft) -> None:
         table.add_referenced(shapes)
     for table in incomplete:
         table.add_unwitnessed()
+        table.add_content()
     for table in incomplete:
         table.add_presumed()
         table.count_left_out()
+    if draft.has_gaps("cursors"):
+        draft.insert("main.cursors", {"consumer": SWEEPS_LOST_CURSOR, "n": 1})
+    counts = [
+        f"{POLICIES[each.name].label} ({each.uncertain})" for each in tables if each.uncertain
+    ]
+    if counts and keep_uncertain is None:
+        raise UncertainCopiesError(f"these records: {'; '.join(counts)}")
 
 
 def record_loss(draft: Draft, table: str, values: Values) -> None:
@@ -62,8 +80,13 @@ def record_loss(draft: Draft, table: str, values: Values) -> None:
 class _TableFiller:
     """Adds one table's missing rows. `deleted_since` has the users deleted after the backup."""
 
-    def __init__(self, draft: Draft, shape: Shape, deleted_since: set[int]) -> None:
+    def __init__(
+        self, draft: Draft, shape: Shape, deleted_since: set[int], *, keeps_uncertain: bool
+    ) -> None:
         self.name = shape.name
+        self.uncertain = 0
+        """How many rows depend on the operator's choice."""
+        self._keeps_uncertain = keeps_uncertain
         self._draft = draft
         self._shape = shape
         self._policy = POLICIES[shape.name]
@@ -96,11 +119,38 @@ class _TableFiller:
             if self._is_erased(row):
                 continue
             if self.name == "attachments":  # Its witness is in the message log.
-                self._add({"id": row["id"]}, set(), UNCONFIRMED)
+                self._add({"id": row["id"], "reader_id": UNCONFIRMED_READER}, set(), UNCONFIRMED)
                 marker = f"{UNCONFIRMED_FILE_MARKER}{row['id']}"
                 self._draft.insert("main.cursors", {"consumer": marker, "n": 0})
             else:
                 self._add({name: row[name] for name in self._shape.key}, set(), UNWITNESSED)
+
+    def add_content(self) -> None:
+        """Add the backup's rows that others prove, and the rest if the operator wants them."""
+        if not (self._draft.has_backup and self._policy.is_content):
+            return
+        query = (
+            f"SELECT *, ({self._policy.witness or 'false'}) AS _proven FROM backup.{self.name} b"
+        )
+        for row in self._draft.select(self._only_missing(query)):
+            if self._is_erased(row) or not self._has_parents(row):
+                continue
+            key = {name: row[name] for name in self._shape.key}
+            if row["_proven"]:
+                self._add(key, set())
+                continue
+            self.uncertain += 1
+            if self._keeps_uncertain:
+                self._add(key, set(), UNWITNESSED)
+
+    def _has_parents(self, row: Values) -> bool:
+        for column in self._shape.cascading:
+            table, key = self._shape.parents[column]
+            if row[column] is not None and not self._draft.find(
+                f"main.{table}", {key: row[column]}
+            ):
+                return False
+        return True
 
     def add_presumed(self) -> None:
         """Add the rows whose absence would be unsafe."""
@@ -132,7 +182,7 @@ class _TableFiller:
         missing = shape.types.keys() - known.keys()
         if self._draft.find(f"main.{self.name}", known) is not None:
             return  # A damaged rowid made one row look like two.
-        attempts = self._replacements(key, restored) if missing else [(known, DISPUTED)]
+        attempts = self._replacements(key, missing, restored) if missing else [(known, DISPUTED)]
         for replacement, outcome in attempts:
             row = replacement | known
             if self._draft.insert(f"main.{self.name}", row):
@@ -146,13 +196,22 @@ class _TableFiller:
                 return
         record_loss(self._draft, self.name, known)
 
-    def _replacements(self, key: Values, restored: str) -> list[tuple[Values, str]]:
+    def _replacements(
+        self, key: Values, missing: set[str], restored: str
+    ) -> list[tuple[Values, str]]:
         """Return the sources for a row's unknown columns with their outcomes, the best first."""
         policy = self._policy
         found: list[tuple[Values, str]] = []
         earlier = self._draft.find_in_backup(self.name, key) if policy.uses_backup else None
         if earlier is not None and not self._is_erased(earlier):
-            found.append((earlier, restored))
+            blanks = self._find_blanks(earlier, missing)
+            self.uncertain += bool(blanks)
+            if not blanks:
+                found.append((earlier, restored))
+            elif self._keeps_uncertain:
+                found.append((earlier, OLD_PROFILE))
+            else:
+                found.append((earlier | blanks, NO_PROFILE))
         if policy.template is not None:
             template = {
                 name: value.format_map(key) if isinstance(value, str) else value
@@ -160,6 +219,21 @@ class _TableFiller:
             }
             found.append((template, REBUILT))
         return found
+
+    def _find_blanks(self, earlier: Values, missing: set[str]) -> Values:
+        """Return empty values for whatever a user may have removed from the backup's row."""
+        erasable = missing.intersection(self._policy.erasable)
+        blanks = {name: self._shape.defaults[name] for name in erasable if earlier[name]}
+        if self.name == "users" and "username" in missing and self._may_be_deleted(earlier["id"]):
+            blanks |= {"username": f"recovered_{earlier['id']}", "skeleton": None}
+        return blanks
+
+    def _may_be_deleted(self, user_id: int) -> bool:
+        """Return whether the rows that would tell of an account's deletion are lost."""
+        if self._draft.find("main.accounts", {"user_id": user_id}):
+            return False
+        query = f"SELECT 1 WHERE {in_gap('accounts', '?1')} AND {in_gap('erasures', '?1')}"
+        return any(self._draft.select(query, [user_id]))
 
     def _is_erased(self, row: Values) -> bool:
         """Return whether the deletion of an account has removed or redacted a backup's row."""

@@ -69,10 +69,15 @@ _HIDES_FROM_ROLE = (
     "EXISTS (SELECT 1 FROM json_each(overwrites) WHERE value ->> 'type' = 0"
     f" AND value ->> 'id' <> guild_id AND value ->> 'deny' & {P.VIEW_CHANNEL:d})"
 )
-_UNCERTAIN_CHANNEL = (
-    f"id IN {_doubted('channels', 'id')}"
+_MAY_BE_DELETED = (
+    f"(id IN {_doubted('channels', 'id')}"
     f" OR id IN {_doubted('deleted_channels', 'channel_id')}"
-    f" OR {in_gap('deleted_channels', 'id')}"
+    f" OR {in_gap('deleted_channels', 'id')})"
+)
+_UNCERTAIN_CHANNEL = (
+    # A thread has no permissions of its own, so only its channel can hide it.
+    f"{_MAY_BE_DELETED}"
+    f" OR id IN (SELECT parent_id FROM channels WHERE {IS_THREAD} AND {_MAY_BE_DELETED})"
     f" OR ({_affects('guild_id', 'guild_id', 'members')} AND {_HIDES_FROM_ROLE})"
 )
 _UNCERTAIN_PRIVACY = (
@@ -169,14 +174,14 @@ LOCKS = (
         "channels",
         "overwrites = hide_channel(overwrites, guild_id), published = 0",
         "Channels that only administrators can see",
-        "The owner should check each one's permissions and age restriction, or delete it.",
+        "The owner should check each one's permissions, age restriction and threads, or delete it.",
         f"{_OPEN_CHANNEL} AND ({_UNCERTAIN_CHANNEL})",
     ),
     Lock(
         "channels",
         "locked = 1, invitable = 0",
         "Locked threads",
-        "A moderator can unlock them.",
+        "Some may have been deleted or renamed. A moderator can delete or unlock them.",
         f"{IS_THREAD} AND id IN {_doubted('channels', 'id')}",
     ),
     Lock(
@@ -246,6 +251,15 @@ LOCKS = (
         f"type = {RelationshipType.BLOCKED:d}",
         "Users whose uncertain friendships became blocks",
         "They can unblock each other.",
+    ),
+    Lock(
+        "settings",
+        "data = CAST(json_remove(CAST(data AS TEXT), '$.custom_status') AS BLOB)",
+        "Users whose custom status was cleared",
+        "They can set it again.",
+        f"kind = {JSON_SETTINGS} AND (user_id, kind) IN {_doubted('settings', 'user_id, kind')}"
+        " AND iif(json_valid(CAST(data AS TEXT)), CAST(data AS TEXT) ->> 'custom_status', NULL)"
+        " NOT NULL",
     ),
     Lock(
         "settings",

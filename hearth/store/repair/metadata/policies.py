@@ -10,6 +10,7 @@ from hearth.core.imports.claims.models import ANONYMIZED
 from hearth.core.messages.log import PURGE_MARKER
 from hearth.core.users.relationships import RelationshipType
 from hearth.core.users.settings import JSON_SETTINGS
+from hearth.store.metadata.queries.channels import IS_THREAD
 from hearth.store.repair.metadata.draft import in_gap
 
 NOBODY = 1
@@ -29,6 +30,12 @@ class Policy(NamedTuple):
     """Values that complete a row that the backup lacks. Without them, the row is lost."""
     presumed: str = ""
     """A query for the keys of the rows that a gap must be presumed to have had."""
+    witness: str = ""
+    """The condition under which other rows prove that the backup's row `b` still existed."""
+    is_content: bool = False
+    """Whether the operator decides on rows without a witness. They give no access."""
+    erasable: tuple[str, ...] = ()
+    """The columns that a user can clear. The operator decides on the backup's values."""
     uses_backup: bool = True
     quotes_users: bool = False
     """Whether an account's deletion redacts rows that mention it."""
@@ -43,6 +50,11 @@ def _bookkeeping(label: str, *, advice: str = "") -> Policy:
     return Policy(label, "true", advice=advice)
 
 
+def _content(label: str, *, quotes_users: bool = False) -> Policy:
+    """Return the policy for rows whose only risk is that somebody has deleted them."""
+    return Policy(label, is_content=True, quotes_users=quotes_users)
+
+
 def _transient(label: str, advice: str = "") -> Policy:
     """Return the policy for rows whose earlier state would repeat something."""
     return Policy(label, uses_backup=False, advice=advice)
@@ -53,13 +65,27 @@ _HUMANS = f"{_USERS} AND NOT bot AND id NOT IN deleted_users"
 _BOTS = "FROM members m JOIN applications a ON a.bot_id = m.user_id"
 _MEMBERS = "SELECT guild_id, user_id FROM members"
 _AUTHORS = f"SELECT * FROM ({_MEMBERS} UNION SELECT guild_id, user_id FROM departures)"
+_IMAGE_IS_USED = (
+    "b.emoji_id IN (SELECT id FROM emojis) OR b.sticker_id IN (SELECT id FROM stickers)"
+    " OR b.hash IN (SELECT avatar FROM users WHERE id = b.user_id"
+    " UNION SELECT banner FROM accounts WHERE user_id = b.user_id"
+    " UNION SELECT icon FROM guilds WHERE id = b.guild_id"
+    " UNION SELECT icon FROM roles WHERE id = b.role_id)"
+)
 _REPEAT_DELETIONS = "Check that recent deletions have finished."
 _IMPORT_AGAIN = "Another import can bring back content that was deleted."
 
 POLICIES = {
     # Accounts
-    "users": Policy("users", "true", {"username": "recovered_{id}", "skeleton": None}),
-    "accounts": Policy("account states and profiles", "true", {}, _USERS),
+    "users": Policy(
+        "users",
+        "true",
+        {"username": "recovered_{id}", "skeleton": None},
+        erasable=("global_name", "avatar", "imported_name"),
+    ),
+    "accounts": Policy(
+        "account states and profiles", "true", {}, _USERS, erasable=("bio", "pronouns", "banner")
+    ),
     "credentials": Policy("passwords", "", {"password_hash": ""}, _HUMANS, uses_backup=False),
     "second_factors": Policy("authenticators", "", {"secret": b"", "step": 0}, _HUMANS),
     "recovery_codes": Policy("backup codes"),
@@ -100,14 +126,14 @@ POLICIES = {
         {"enabled": 0, "changed_at_ms": 0},
         f"{_AUTHORS} WHERE guild_id IN (SELECT guild_id FROM bridged_channels)",
     ),
-    "notes": Policy("user notes"),
+    "notes": _content("user notes"),
     "notification_settings": _bookkeeping("notification settings"),
     "notification_decisions": _bookkeeping("notification histories"),
     "read_states": _bookkeeping("read marks"),
-    "mentions": Policy("unread mentions", template={}),
+    "mentions": Policy("unread mentions", template={}, is_content=True),
     "dismissed_mentions": _bookkeeping("dismissed mentions"),
     "pin_acks": _bookkeeping("read marks of pins"),
-    "saved_messages": Policy("saved messages"),
+    "saved_messages": _content("saved messages"),
     "scheduled_messages": _transient("scheduled messages"),
     "scheduled_logins": _bookkeeping("sessions of scheduled messages"),
     "digests": _bookkeeping("email digest times"),
@@ -120,7 +146,9 @@ POLICIES = {
     ),
     "channels": Policy(
         "channels, threads and DMs",
-        f"'{PURGE_MARKER}' || b.id NOT IN (SELECT consumer FROM cursors)",
+        f"'{PURGE_MARKER}' || b.id NOT IN (SELECT consumer FROM cursors)"
+        " AND b.id NOT IN purged_channels AND coalesce(b.parent_id NOT IN purged_channels"
+        f" OR NOT {IS_THREAD}, true)",
         {"name": "recovered-{id}"},
     ),
     "roles": Policy(
@@ -133,6 +161,7 @@ POLICIES = {
         "memberships",
         template={"joined_at_ms": 0},
         presumed="SELECT DISTINCT guild_id, user_id FROM thread_members",
+        erasable=("nick", "avatar", "bio", "banner"),
     ),
     "recipients": Policy(
         "DM memberships",
@@ -147,15 +176,15 @@ POLICIES = {
     "invite_targets": _transient("guest lists of invites"),
     "vanity_addresses": Policy("vanity URLs", template={}),
     "welcomes": Policy("rules and onboarding settings"),
-    "onboarding_answers": Policy("onboarding answers"),
+    "onboarding_answers": _content("onboarding answers"),
     "join_requests": _transient("join requests"),
-    "emojis": Policy("emojis"),
+    "emojis": _content("emojis"),
     "emoji_images": _bookkeeping("emoji images"),
-    "stickers": Policy("stickers"),
-    "sounds": Policy("soundboard sounds"),
-    "scheduled_events": Policy("scheduled events"),
-    "attendances": Policy("event responses"),
-    "templates": Policy("community templates"),
+    "stickers": _content("stickers"),
+    "sounds": _content("soundboard sounds"),
+    "scheduled_events": _content("scheduled events"),
+    "attendances": _content("event responses"),
+    "templates": _content("community templates"),
     "guild_exports": _transient("community exports"),
     # Moderation
     "bans": Policy(
@@ -167,22 +196,22 @@ POLICIES = {
     "departures": Policy(
         "sanctions of former members", "true", {"expelled": 1, "queued": 1, "mute": 0, "deaf": 0}
     ),
-    "automod_rules": Policy("AutoMod rules"),
+    "automod_rules": _content("AutoMod rules"),
     "retention_rules": _transient("retention rules"),
-    "audit_log": Policy("audit log entries", quotes_users=True),
-    "arrivals": Policy("records of how members joined"),
-    "former_names": Policy("former names"),
-    "member_flags": Policy("member flags"),
-    "moderator_notes": Policy("moderator notes"),
-    "reports": Policy("reports", quotes_users=True),
-    "report_authors": Policy("authors in reports"),
-    "report_files": Policy("files of reports"),
-    "appeals": Policy("appeals"),
+    "audit_log": _content("audit log entries", quotes_users=True),
+    "arrivals": _content("records of how members joined"),
+    "former_names": _content("former names"),
+    "member_flags": _content("member flags"),
+    "moderator_notes": _content("moderator notes"),
+    "reports": _content("reports", quotes_users=True),
+    "report_authors": _content("authors in reports"),
+    "report_files": _content("files of reports"),
+    "appeals": _content("appeals"),
     "ban_sweeps": _transient("message deletions after bans", _REPEAT_DELETIONS),
     "moderator_actions": Policy(
         "undoable actions", template={"action_type": 0, "effects": "[]"}, quotes_users=True
     ),
-    "deleted_channels": _transient("records of deleted channels"),
+    "deleted_channels": Policy("records of deleted channels"),
     "kept_members": Policy("undoable removals"),
     "kept_messages": Policy("undoable message deletions", quotes_users=True),
     "kept_blobs": Policy("files of undoable deletions", template={}),
@@ -194,7 +223,7 @@ POLICIES = {
         " OR (b.channel_id, b.message_id) NOT IN (SELECT channel_id, id FROM erased_messages)",
         {"filename": "recovered"},
     ),
-    "assets": Policy("avatars, icons and other images"),
+    "assets": Policy("avatars, icons and other images", witness=_IMAGE_IS_USED, is_content=True),
     "uploads": _transient("unsent uploads"),
     "upload_parts": _transient("parts of unsent uploads"),
     "open_polls": Policy("open polls"),
@@ -203,7 +232,7 @@ POLICIES = {
     "erased_messages": _bookkeeping("records of deleted messages"),
     # Bots
     "applications": Policy("applications", template={"name": "Recovered {id}"}),
-    "application_emojis": Policy("application emojis"),
+    "application_emojis": _content("application emojis"),
     "request_logs": _bookkeeping("request logs of bots"),
     "integrations": Policy(
         "integrations",
@@ -248,18 +277,18 @@ POLICIES = {
     "bridge_streams": _bookkeeping("bridge positions"),
     "bridge_pairs": _bookkeeping("links to bridged messages"),
     "bridge_titles": _bookkeeping("links to bridged titles"),
-    "bridge_changes": _transient("changes that wait for the bridge", _REPEAT_DELETIONS),
+    "bridge_changes": Policy("changes that wait for the bridge", advice=_REPEAT_DELETIONS),
     "bridge_members": _bookkeeping("roles and sanctions on Discord"),
     # The server
     "stored_settings": _transient(
         "console settings", "The config file applies instead. Check who may register."
     ),
-    "operator_log": Policy("operator log entries", quotes_users=True),
+    "operator_log": _content("operator log entries", quotes_users=True),
     "alerts": Policy("alerts"),
     "figures": _bookkeeping("statistics"),
     "cursors": Policy("positions of background work", f"b.consumer NOT LIKE '{PURGE_MARKER}%'"),
     "outbox": _transient("unfinished steps of changes", _REPEAT_DELETIONS),
-    "letters": _transient("unsent emails"),
+    "letters": Policy("unsent emails"),
     "waiting_users": _transient("waiting notifications"),
     "stream_positions": _transient("event stream positions"),
     "receipts": _bookkeeping("receipts of requests"),

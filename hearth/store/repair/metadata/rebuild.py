@@ -1,7 +1,7 @@
 """Builds a new metadata file from a damaged one and a backup."""
 
 import shutil
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from contextlib import closing
 from pathlib import Path
 
@@ -26,8 +26,11 @@ def rebuild(
     target: Path,
     report_path: Path,
     progress: Callable[[float], None],
+    *,
+    purged_ids: Collection[int],
+    keep_uncertain: bool | None,
 ) -> RepairReport:
-    """Write the file `target`, using its directory for temporary files."""
+    """Write the file `target`, using its directory for temporary files. See also `fill_gaps`."""
     report = RepairReport()
     image = target.with_name("image.db")
     image.touch(0o600)
@@ -50,7 +53,7 @@ def rebuild(
             )
         draft.sql.execute("BEGIN")
         draft.find("main.sqlite_schema", {})  # Makes this connection reload the schema.
-        fill_gaps(draft)
+        fill_gaps(draft, purged_ids, keep_uncertain)
         restore_consistency(draft)
         locks = apply_locks(draft)
         restore_consistency(draft)

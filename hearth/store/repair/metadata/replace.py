@@ -10,12 +10,13 @@ from pathlib import Path
 
 import msgspec
 
-from hearth.core.backups.manifest import METADATA_FILE
+from hearth.core.backups.manifest import MESSAGES_FILE, METADATA_FILE
 from hearth.core.ports.errors import StorageOpenError
 from hearth.store.backups.carry_over import immutable_uri, readonly_uri
 from hearth.store.data_directory import POSTGRES_ID_FILE, has_messages
 from hearth.store.filesystem import fsync_dir, make_private_dirs, write_durably
 from hearth.store.free_space import disk_full_error, free_bytes
+from hearth.store.messages.salvage.history import read_purged_channels
 from hearth.store.metadata.damage import find_damage
 from hearth.store.repair.metadata.rebuild import rebuild
 from hearth.store.repair.originals import set_aside
@@ -44,6 +45,7 @@ def repair_metadata(
     *,
     dry_run: bool,
     progress: Callable[[float], None],
+    keep_uncertain: bool | None = None,
 ) -> RepairReport:
     """Repair the SQLite metadata of `data`, and fill its gaps from the plain `backup`.
 
@@ -72,7 +74,15 @@ def repair_metadata(
             raise disk_full_error(data, needed)
         with _workspace(data, dry_run=dry_run) as target:
             source = None if is_blank else path
-            report = rebuild(source, earlier, target, originals / REPORT_FILE, progress)
+            report = rebuild(
+                source,
+                earlier,
+                target,
+                originals / REPORT_FILE,
+                progress,
+                purged_ids=read_purged_channels((data / MESSAGES_FILE).parent),
+                keep_uncertain=keep_uncertain,
+            )
             if problems := find_damage(target):
                 raise StorageOpenError(
                     f"{path} cannot be repaired, and is unchanged. Restore a backup. {problems[0]}"

@@ -53,6 +53,8 @@ class Shape:
             row[3]: (row[2], row[4] or "rowid") for row in references
         }
         """The table and column that each foreign key refers to."""
+        self.cascading: list[str] = [row[3] for row in references if row[6] == "CASCADE"]
+        """The columns whose parent takes the row with it."""
         self.indexes: list[IndexShape] = []
         for _, index, _, _, is_partial in sql.execute(f"PRAGMA main.index_list({name})").fetchall():
             columns = [row[2] for row in sql.execute(f"PRAGMA main.index_info({index})")]

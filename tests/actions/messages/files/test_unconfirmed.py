@@ -4,6 +4,7 @@ from msgspec.structs import replace
 
 from hearth.actions.messages.consumers import attachments
 from hearth.actions.messages.files.unconfirmed import settle_unconfirmed_files
+from hearth.core.messages.files.attachments import UNCONFIRMED_READER
 from hearth.core.messages.log import UNCONFIRMED_FILE_MARKER
 from tests.support.actions.app import ANN, TEXT
 from tests.support.actions.attachments import uploaded_file
@@ -26,13 +27,19 @@ def unlink(file):
     return replace(file, message_id=file.id)
 
 
+def hide(file):
+    return replace(file, reader_id=UNCONFIRMED_READER)
+
+
 async def settle(app, *files):
     metadata = app.leader.metadata
-    await app.leader.write(files)
+    await app.leader.write([*map(hide, files)])
     await metadata.set_cursors({f"{UNCONFIRMED_FILE_MARKER}{file.id}": 0 for file in files})
     await settle_unconfirmed_files(app.leader)
-    assert await metadata.markers(UNCONFIRMED_FILE_MARKER) == {}
-    return await metadata.files_by_id(file.id for file in files)
+    left = await metadata.files_by_id(file.id for file in files)
+    hidden = {file.id for file in left if file.reader_id}
+    assert (await metadata.markers(UNCONFIRMED_FILE_MARKER)).keys() == hidden
+    return left
 
 
 async def test_only_the_files_of_existing_messages_stay(app):
@@ -59,11 +66,14 @@ async def test_a_corrupt_message_keeps_its_file(app, monkeypatch):
     corrupt = set()  # Like LMDB's log, this one learns of a bad checksum only from a read.
     monkeypatch.setattr(app.leader.log, "_get", lambda *key: corrupt.add(key))
     monkeypatch.setattr(app.leader.log, "is_lost", lambda *key: key in corrupt)
-    assert await settle(app, file) == [file]
+    assert await settle(app, file) == [hide(file)]
 
 
-async def test_a_file_stays_if_its_message_may_be_in_a_gap(app, monkeypatch):
+async def test_a_file_is_hidden_while_its_message_may_be_in_a_gap(app, monkeypatch):
     file = await post_file(app)
     await delete_message(app, file)
     monkeypatch.setattr(app.leader.log, "gaps", lambda _: [(file.message_id, file.message_id)])
-    assert await settle(app, unlink(file)) == [unlink(file)]
+    assert await settle(app, unlink(file)) == [hide(unlink(file))]
+    monkeypatch.undo()
+    await settle_unconfirmed_files(app.leader)
+    assert await app.leader.metadata.files_by_id([file.id]) == []
