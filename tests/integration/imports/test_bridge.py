@@ -487,6 +487,8 @@ async def test_the_owner_sees_what_is_missing_and_can_finish_without_discord(it)
     await it.reach(undeleted=0)
     await shows(it.mod, it.text, "regret", "")
 
+    outlived = await say(it.bob, it.text, "outlived")
+    await find(it.mod, it.text, "outlived")
     [webhook] = await got(it.mod, f"{it.at}/webhooks")
     await call(it.mod, "DELETE", f"/webhooks/{webhook['id']}")
     await say(it.bob, it.text, "delayed")
@@ -495,6 +497,8 @@ async def test_the_owner_sees_what_is_missing_and_can_finish_without_discord(it)
     await it.pick()
     await find(it.ann, it.text, "meanwhile")
     await find(it.mod, it.text, "delayed")
+    await edit(it.bob, outlived, None)
+    await shows(it.mod, it.text, "outlived", "")
 
     identifies = it.front.identifies
     it.front.disconnect()

@@ -12,7 +12,9 @@ from msgspec.structs import replace
 from hearth.actions.imports.bridge import poster, worker
 from hearth.actions.imports.bridge.service import create_worker, finish_channels
 from hearth.actions.imports.job import ImportJob, encrypt_bot_token
+from hearth.actions.messages.consumers.journal import drain
 from hearth.actions.messages.render import decode_messages, try_fetch_message
+from hearth.actions.webhooks import crossposts
 from hearth.core.guilds.members import Member
 from hearth.core.imports.bridge.ports import RemoteEvent
 from hearth.core.messages.log import EntryKind, LogEntry
@@ -71,6 +73,10 @@ class BridgeEnv:
             elif not self.worker.writable.is_set():
                 return
         pytest.fail("The bridge never rests")
+
+    async def queue_changes(self) -> None:
+        """Put the latest changes into the queue, without sending them."""
+        await drain(self.runtime, crossposts.NAME, crossposts.derive, rounds=1)
 
     async def fail(self, error: Exception) -> None:
         """Take steps until one raises an error like this one."""

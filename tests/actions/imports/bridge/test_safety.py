@@ -11,9 +11,7 @@ from msgspec.structs import replace
 
 from hearth.actions.imports.bridge import service
 from hearth.actions.imports.bridge.link import BlockedError
-from hearth.actions.messages.consumers.journal import drain
 from hearth.actions.moderation.retention.exemptions import import_deadlines
-from hearth.actions.webhooks import crossposts
 from hearth.core.imports.bridge.models import ANNOUNCEMENT_ID
 from hearth.core.imports.foreign import (
     ForeignThreadState,
@@ -296,7 +294,7 @@ async def test_a_snapshot_sends_no_deletion_that_was_undone_later(it, kind, is_t
         await delete()
         it.discord.before("rename_thread" if kind == "thread" else "none", DOWN)
         await it.worker._clean_up()
-        await drain(it.runtime, crossposts.NAME, crossposts.derive, rounds=1)
+        await it.queue_changes()
         await it.undo()
         await it.settle()
     await it.restart()
