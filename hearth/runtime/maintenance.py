@@ -38,10 +38,14 @@ async def _purge_all(runtime: Runtime, channel_ids: list[int]) -> None:
 
 
 async def _purge(runtime: Runtime, channel_id: int) -> None:
-    """Purge a channel's messages, waiting out any storage outage."""
+    """Purge a channel's messages, waiting out any storage outage.
+
+    Unconfirmed data leaves them hidden, and `resume_purges` tries again.
+    """
     while True:
         try:
-            await runtime.log.purge(channel_id)
+            if await runtime.stamps.matches_messages():
+                await runtime.log.purge(channel_id)
         except StorageUnavailableError as error:
             await asyncio.sleep(error.retry_s)
         else:
@@ -49,7 +53,7 @@ async def _purge(runtime: Runtime, channel_id: int) -> None:
 
 
 async def resume_purges(runtime: Runtime) -> None:
-    """Finish the purges that a crash or a handover interrupted."""
+    """Finish the purges that a crash or a handover interrupted, or that had to wait."""
     async with runtime.messages.consumer_locks[PURGE_TASK]:
         deleted = await runtime.metadata.markers(PURGE_MARKER)
         led = {id for id, aggregate_id in deleted.items() if runtime.jobs.covers(aggregate_id)}
@@ -74,6 +78,8 @@ async def purge_orphans(runtime: Runtime, *, include_unknown: bool = False) -> N
     A channel that is merely missing from SQL may be newer than a restored database. Its messages
     are kept and marked, unless `include_unknown` is set.
     """
+    if include_unknown:
+        await runtime.stamps.require_own_messages()
     metadata = runtime.metadata
     async with runtime.messages.consumer_locks[PURGE_TASK]:
         # In this order, a channel that is deleted meanwhile has its marker.
@@ -134,6 +140,8 @@ async def redact(redaction: Awaitable[None]) -> None:
 
 async def trim_journal(runtime: Runtime) -> int:
     """Delete old journal rows that every consumer has read; return how many."""
+    if not await runtime.stamps.matches_messages():  # Another copy may not have read them.
+        return 0
     log, journals = runtime.log, led_journals(runtime)
     cursors = [await load_cursors(runtime, consumer, journals) for consumer in CONSUMERS]
     consumed = {journal: min(rows[journal] for rows in cursors) for journal in journals}

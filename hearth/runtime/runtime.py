@@ -232,7 +232,7 @@ class Runtime:
         self.messages = MessageState()
         self.notifications = NotificationState()
         self.operator = OperatorState()
-        self.stamps = StampState()
+        self.stamps = StampState(metadata, clock.wall())
         self.search = SearchState(search, search_shards)
         self.voice = VoiceServices()
 

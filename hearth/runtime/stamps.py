@@ -1,6 +1,6 @@
 """Keeps the history of stamps in SQL, and decides whether this data may delete in a store.
 
-For a service without a stamp, ask `runtime.stamps.may_be_copy()`.
+For a service without a stamp, ask `runtime.stamps.is_confirmed()`.
 """
 
 import asyncio
@@ -10,6 +10,7 @@ from contextlib import suppress
 from msgspec.structs import replace
 
 from hearth.core.operator.stamps import (
+    DOUBT_CURSOR,
     STAMP_MARKER,
     Stamp,
     StampedStore,
@@ -38,6 +39,10 @@ class StampLedger:
     async def load(self) -> dict[int, int]:
         """Return the `StampHistory`."""
         return await self._metadata.markers(self._prefix)
+
+    async def has_doubt(self) -> bool:
+        """Return whether this data may be a copy even if it knows the latest stamp."""
+        return bool(await self._metadata.cursor(DOUBT_CURSOR))
 
     async def reserve(self) -> int:
         """Return the next value, which is in the history before any store can have it."""
@@ -73,7 +78,7 @@ class StampLedger:
 class StoreGuard:
     """Guards a bucket or a keyspace. Every method can raise `StorageFullError`.
 
-    Any process may call `is_current`. Only the coordinator calls the other methods.
+    Any process may call `may_delete` and `is_current`. Only the coordinator calls the rest.
     """
 
     def __init__(self, store: StampedStore, ledger: StampLedger) -> None:
@@ -83,8 +88,12 @@ class StoreGuard:
         self.standing: Standing | None = None
         """The last result of `verify`, or None if the store has never responded to it."""
 
-    async def is_current(self) -> bool:
+    async def may_delete(self) -> bool:
         """Return whether this data may delete. It writes nothing, so it works in a full bucket."""
+        return not await self._ledger.has_doubt() and await self.is_current()
+
+    async def is_current(self) -> bool:
+        """Return whether this data knows the latest stamp, and no other copy has objected."""
         _, standing = await self._read()
         return standing is Standing.CURRENT
 
@@ -98,7 +107,10 @@ class StoreGuard:
                     await self.store.write_stamp(replace(stamp, is_disputed=True))
 
     async def renew(self) -> None:
-        """If this data is current, make all its existing snapshots and copies outdated."""
+        """If this data is current, make all its existing snapshots and copies outdated.
+
+        Doubted data does so too. After a real move, the old machine must not delete the new files.
+        """
         async with self._lock:
             stamp, standing = await self._read()
             if standing is Standing.CURRENT:

@@ -5,7 +5,6 @@ import os
 from collections.abc import AsyncGenerator, Sequence
 from contextlib import AsyncExitStack, asynccontextmanager
 from functools import partial
-from pathlib import Path
 from typing import TYPE_CHECKING
 
 from hearth.actions.imports.tasks import stop_import_tasks
@@ -32,15 +31,15 @@ from hearth.server.runtime_settings import build_runtime_settings
 from hearth.server.storage.checks import check_directory
 from hearth.server.storage.compaction import CompactFile, DataCompactor
 from hearth.server.storage.files import open_files, register_bucket_metrics
+from hearth.server.storage.location import check_location
 from hearth.server.upgrades.migration import prepare_migration, require_expected_data
 from hearth.store.backups.online import OnlineBackupWriter
 from hearth.store.data_directory import POSTGRES_ID_FILE
 from hearth.store.files.disk import DiskBlobStore
 from hearth.store.images.pool import ImagePool
 from hearth.store.known_addresses import KnownAddresses
-from hearth.store.location import LocationFile
 from hearth.store.lock import lock_directory
-from hearth.store.messages.backend import open_messages
+from hearth.store.messages.backend import STARTS_FILE, open_messages
 from hearth.store.messages.log import LmdbLog
 from hearth.store.metadata.backends import open_metadata
 from hearth.store.metadata.damage import explain_damage
@@ -56,6 +55,7 @@ from hearth.util.tasks import BackgroundTasks
 
 if TYPE_CHECKING:
     from hearth.server.cluster.agent import NodeAgent
+    from hearth.store.cassandra.heartbeat import Heartbeat
     from hearth.store.cassandra.log import CassandraLog
 
 
@@ -100,6 +100,7 @@ async def open_runtime(
         stack.push_async_callback(directory.close)
         await asyncio.to_thread(addresses.record, "metadata")
         await verify_secret_key(data, key, directory)
+        location = await check_location(data, directory, clock.wall(), is_node=agent is not None)
         greatest_id = await directory.greatest_id()
         index = await FtsIndex.open(data / "search.db")
         stack.push_async_callback(run_optional, index.close)
@@ -118,8 +119,10 @@ async def open_runtime(
                 reserve_bytes=reserve_bytes,
             )
         stack.push_async_callback(log.close)
+        heartbeat = None
         if not isinstance(log, LmdbLog):
-            await stack.enter_async_context(_send_heartbeats(log, data, is_node=agent is not None))
+            heartbeat = log.create_heartbeat(data, is_node=agent is not None)
+            await stack.enter_async_context(_send_heartbeats(heartbeat))
         await asyncio.to_thread(addresses.record, "messages")
         await asyncio.to_thread(write_data_version, data)
         if metrics is not None:
@@ -190,9 +193,15 @@ async def open_runtime(
             kind = database_stamps((data / POSTGRES_ID_FILE).read_text().strip())
             runtime.stamps.database = StampLedger(directory, kind)
         runtime.messages.compactor = DataCompactor(config, runtime, compacted)
-        if agent is None:
-            runtime.stamps.location = await asyncio.to_thread(LocationFile, data, clock.wall())
-            stack.callback(runtime.stamps.location.set_running, False)
+        runtime.stamps.location = location
+        if location is None:  # Nothing shows whether a node has run here before.
+            runtime.stamps.booted_at = runtime.stamps.started_at
+        else:
+            runtime.stamps.booted_at = location.booted_at
+            stack.callback(location.set_running, False)
+        if heartbeat is not None:
+            starts = data / STARTS_FILE if metadata is None else None
+            runtime.stamps.on_confirm = partial(heartbeat.confirm, starts)
         files.attach(runtime, config.storage)
         configure_imports(config, runtime)
         stack.push_async_callback(
@@ -207,12 +216,9 @@ async def open_runtime(
 
 
 @asynccontextmanager
-async def _send_heartbeats(
-    log: "CassandraLog", data: Path, *, is_node: bool
-) -> AsyncGenerator[None]:
+async def _send_heartbeats(heartbeat: "Heartbeat") -> AsyncGenerator[None]:
     from hearth.store.cassandra.heartbeat import HEARTBEAT_INTERVAL_S
 
-    heartbeat = log.create_heartbeat(data, is_node=is_node)
     tasks = BackgroundTasks()
     name = "keyspace-heartbeat"
     tasks.start(supervise(name, heartbeat.send, HEARTBEAT_INTERVAL_S), name=name)

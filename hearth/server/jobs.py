@@ -127,7 +127,7 @@ LOG_JOBS = (
     Job("objections", _COORDINATOR, apply_objections),
     Job("report-alert", _COORDINATOR, update_report_alert, HOUR_S, delay_s=STARTUP_DELAY_S),
     Job("orphaned-messages", _PROCESS, scan_for_orphans),
-    Job("channel-purges", _PARTITIONS, resume_purges),
+    Job("channel-purges", _PARTITIONS, resume_purges, HOUR_S),
     Job("account-purges", _COORDINATOR, finish_deletions),
     Job("ban-sweeps", _PARTITIONS, recover=resume_ban_sweeps),
     Job("temporary-members", _PARTITIONS, delay_s=RESUME_TIMEOUT_S,

@@ -1,11 +1,12 @@
-"""Records where a data directory last ran, so that it can tell a move from a copy.
+"""Records where a data directory last ran, so that it notices when it was moved or copied.
 
-A move stops the server, and never starts it in the old place again. Data in a new place is
-a copy if it was taken from a running server, or if the directory that it came from has run since.
+The two look alike, unless the data was taken from a running server, or the directory that it came
+from has run since.
 """
 
 import hashlib
 import logging
+import os
 import secrets
 from contextlib import suppress
 from pathlib import Path
@@ -24,8 +25,10 @@ LOCATION_FILE = "location.json"
 MACHINE_ID_FILE = Path("/etc/machine-id")
 BOOT_ID_FILE = Path("/proc/sys/kernel/random/boot_id")
 INTERFACES_DIR = Path("/sys/class/net")
+DISKS_DIR = Path("/sys/dev/block")
 
 _PERMANENT_ADDRESS = "0"
+_DISK_ID_FILES = "wwid", "serial", "device/wwid", "device/serial"
 
 
 class Location(Struct, frozen=True):
@@ -36,13 +39,15 @@ class Location(Struct, frozen=True):
     machine: str
     mac_addresses: frozenset[str]
     """A cloned VM often keeps its machine ID, but needs new addresses to join the network."""
+    disk_ids: frozenset[str] = frozenset()
+    """A container sees neither its host's machine ID nor its addresses, but does see these."""
 
     def matches(self, earlier: "Location") -> bool:
         """Return whether this is the same directory, even if it was renamed."""
         if (self.inode, self.machine) != (earlier.inode, earlier.machine):
             return False
-        is_comparable = self.mac_addresses and earlier.mac_addresses
-        if is_comparable and self.mac_addresses.isdisjoint(earlier.mac_addresses):
+        hardware = (self.mac_addresses, earlier.mac_addresses), (self.disk_ids, earlier.disk_ids)
+        if any(now and before and now.isdisjoint(before) for now, before in hardware):
             return False
         if self.path == earlier.path:
             return True
@@ -56,6 +61,7 @@ class LocationRecord(Struct):
     """The content of `LOCATION_FILE`. `server` is the same in all copies, and `run` is one start.
 
     `origin` is the path before the last move, and `origin_run` the last start there.
+    `booted_at` is the first start as `instance`, or 0 if an operator has confirmed that one.
     """
 
     location: Location
@@ -66,6 +72,8 @@ class LocationRecord(Struct):
     origin: str = ""
     origin_run: str = ""
     is_copy: bool = False
+    instance: str = ""
+    booted_at: float = 0
 
 
 class LocationFile:
@@ -81,6 +89,10 @@ class LocationFile:
             record.moved_at = wall
             record.origin = record.location.path
             record.origin_run = record.run
+        instance = identify_instance(data)
+        if record.instance not in ("", instance):
+            record.booted_at = wall
+        record.instance = instance
         record.location = location
         record.is_running = False
         self._record = record
@@ -88,6 +100,11 @@ class LocationFile:
     @property
     def moved_at(self) -> float:
         return self._record.moved_at
+
+    @property
+    def booted_at(self) -> float:
+        """When the data first ran after a reboot, which an exact clone looks like, or 0."""
+        return self._record.booted_at
 
     def is_copy(self) -> bool:
         record = self._record
@@ -106,13 +123,11 @@ class LocationFile:
                 self._record.run = secrets.token_hex(8)
             self._save()
 
-    def mark_as_copy(self) -> None:
-        self._record.is_copy = True
-        self._save()
-
     def confirm(self) -> None:
         record = self._record
-        self._record = LocationRecord(record.location, record.server, record.run, record.is_running)
+        self._record = LocationRecord(
+            record.location, record.server, record.run, record.is_running, instance=record.instance
+        )
         self._save()
 
     def _save(self) -> None:
@@ -123,6 +138,14 @@ class LocationFile:
             logger.info("location not recorded reason=%s", error)
 
 
+def has_moved(data: Path) -> bool:
+    """Return whether a directory is in a new place that no operator has confirmed."""
+    record = _read_record(data)
+    if record is None:
+        return False
+    return bool(record.moved_at) or not identify_location(data).matches(record.location)
+
+
 def identify_location(data: Path) -> Location:
     """Return where a directory is now."""
     addresses = frozenset(
@@ -131,7 +154,12 @@ def identify_location(data: Path) -> Location:
         if _read_text(device.parent / "addr_assign_type") == _PERMANENT_ADDRESS
     )
     machine = _hash(_read_text(MACHINE_ID_FILE))
-    return Location(str(data.resolve()), data.stat().st_ino, machine, addresses)
+    stat = data.stat()
+    disk = DISKS_DIR / f"{os.major(stat.st_dev)}:{os.minor(stat.st_dev)}"
+    if (disk / "partition").exists():
+        disk = disk.resolve().parent
+    disk_ids = frozenset(_hash(id) for name in _DISK_ID_FILES if (id := _read_text(disk / name)))
+    return Location(str(data.resolve()), stat.st_ino, machine, addresses, disk_ids)
 
 
 def identify_instance(data: Path) -> str:

@@ -28,6 +28,7 @@ def seeded_data(tmp_path_factory: pytest.TempPathFactory) -> Path:
     guild, _ = created.guild("Den", "ann")
     created.join(guild, "bob")
     assert created.stop() == 0
+    (created.data / "location.json").unlink()  # Its copies are servers of their own.
     return created.data
 
 

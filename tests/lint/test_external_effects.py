@@ -29,7 +29,7 @@ DELETIONS = {
         "actions/operator/export_files.py:remove_export",
         "actions/operator/export_files.py:sweep_exports",
     ],
-    "it needs the destination's claim, and a moved or doubted copy lets no backup expire": [
+    "it needs the destination's claim, and unconfirmed data lets no backup expire": [
         "store/backups/repository.py:_delete"
     ],
     "somebody has asked for it, or its job asks the keyspace's guard first": [
@@ -38,9 +38,11 @@ DELETIONS = {
         "actions/messages/lost.py:delete_if_lost",
         "actions/messages/orphans.py:delete_orphans",
         "actions/operator/moderation.py:delete_damaged_message",
-        "runtime/maintenance.py:_purge",
     ],
-    "it drops only journal rows that this data has read": ["runtime/maintenance.py:trim_journal"],
+    "it asks the keyspace's guard first": [
+        "runtime/maintenance.py:_purge",
+        "runtime/maintenance.py:trim_journal",
+    ],
     "it removes what it has just written under a random name": [
         "commands/doctor/files.py:_probe_bucket",
         "commands/doctor/presigned.py:check_presigned",
@@ -53,11 +55,11 @@ DELETIONS = {
         "server/network/port_mapper.py:_unmap_ports",
     ],
     "it runs only when the operator asks for a takeover": ["server/backups/backup_process.py:run"],
-    "it is part of a start, which leaves the keyspace to a running server": [
+    "it is part of a start, which leaves the keyspace to a running original": [
         "server/upgrades/migration.py:_take_snapshot"
     ],
     "the move checks the database's stamps first": ["store/transfer/metadata.py:copy_metadata"],
-    "it checks the keyspace's stamp first": [
+    "it checks first that the keyspace is this data's": [
         "store/cassandra/stored.py:move_to_disk",
         "store/transfer/messages.py:_reserve",
         "store/transfer/messages.py:complete",
@@ -101,7 +103,7 @@ CLIENTS = {
     "a repeated message is harmless": ["net/outbound/push/", "net/outbound/smtp.py"],
     "it orders certificates, and revokes none": ["net/tls/acme.py", "server/tls/issuers.py"],
     "it changes only mappings to this machine": ["net/outbound/nat_pmp.py"],
-    "a copy doesn't send the refresh tokens that it has inherited": ["net/outbound/oidc.py"],
+    "unconfirmed data doesn't send inherited refresh tokens": ["net/outbound/oidc.py"],
     "it overwrites only its own two test objects": ["store/files/presigned_probe.py"],
     "it only supports other clients": [
         "net/outbound/oidc_errors.py",

@@ -36,7 +36,7 @@ from hearth.core.imports.structure import StructureBuilder, collect_ids, convert
 from hearth.core.messages.erasure.models import DELETED_NAME
 from hearth.core.messages.expressions.stickers import APNG, GIF, PNG
 from hearth.core.messages.files.assets import Asset
-from hearth.core.messages.log import ORPHAN_MARKER
+from hearth.core.messages.log import ORPHAN_MARKER, PURGE_MARKER
 from hearth.core.threads.events import ThreadCreate
 from hearth.core.threads.models import ThreadCount
 from hearth.runtime.runtime import Runtime
@@ -68,6 +68,8 @@ async def find_conflicting_ids(runtime: Runtime, guild_id: int, ids: Sequence[in
     deleted = {id for id in ids if runtime.cached_aggregate_id_of(id) not in (None, guild_id)}
     # A channel with the ID of an orphan would reveal its messages.
     orphans = (await runtime.metadata.markers(ORPHAN_MARKER)).keys() & ids
+    if not await runtime.stamps.matches_messages():  # Deleted channels still have theirs too.
+        orphans |= (await runtime.metadata.markers(PURGE_MARKER)).keys() & ids
     return deleted | orphans | await runtime.metadata.ids_used_elsewhere(guild_id, ids)
 
 

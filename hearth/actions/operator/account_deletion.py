@@ -131,6 +131,8 @@ async def delete_user(scope: OperatorScope, body: UserDeleteForm) -> None:
     """
     runtime = scope.runtime
     user = await find_user(runtime, body.user)
+    if body.purge:
+        await runtime.stamps.require_own_messages()
     await log_operator_action(scope, "delete_user", user.id)
     params: dict[str, int | str] = {
         "user_id": user.id,

@@ -6,6 +6,7 @@
 | The user was removed | The account is locked. |
 | Anything else, for one account | Its grace period runs, and then it is locked. |
 | Anything else, for everybody | The operator gets an alert, and nobody is locked. |
+| Nothing, because the data is unconfirmed | The grace period runs, even during an outage. |
 """
 
 import asyncio
@@ -21,6 +22,7 @@ from msgspec.structs import replace
 from hearth.actions.operator.account_deletion import set_account_state
 from hearth.actions.operator.operator_log import log_operator_action
 from hearth.actions.operator.provisioning import GuildSelector, find_guild_id
+from hearth.actions.operator.stamps import record_doubt
 from hearth.actions.users.auth.sso import REFRESH_PURPOSE, confirmed_identity
 from hearth.actions.users.auth.sso_groups import change_identity, roles_by_guild, sync_groups
 from hearth.actions.users.auth.sso_removals import (
@@ -33,6 +35,7 @@ from hearth.core.encryption import unseal
 from hearth.core.errors import ApiError
 from hearth.core.operations import operation
 from hearth.core.operator.models import UNKNOWN_UID, OperatorLogEntry
+from hearth.core.operator.stamps import Doubt
 from hearth.core.ports.errors import StorageFullError, failure_reason
 from hearth.core.retry import FailureKind
 from hearth.core.users.auth.login_methods import RESTORED, IdentityChange, SsoIdentity
@@ -58,7 +61,7 @@ MAX_FAILURES = 8
 """A run stops sending requests after this many new failures in a row."""
 
 MAX_SPENT_TOKENS = 2
-"""Moved data whose first tokens are all rejected is a copy, whose original has replaced them."""
+"""If the first tokens after a reboot are all rejected, a clone's original may have used them."""
 
 MAX_PAUSE_S = 30
 """A run waits this long for a provider's `Retry-After`. A longer one counts as an outage."""
@@ -170,12 +173,12 @@ class _ProviderCheck:
         """Accounts without a working token, which only a login can confirm."""
         self._failed: list[SsoIdentity] = []
         self._skipped: list[SsoIdentity] = []
-        self._location = runtime.stamps.location
-        self._moved_at = 0.0 if self._location is None else self._location.moved_at
-        self._may_be_copy = False
+        self._withheld: list[SsoIdentity] = []
+        """Accounts whose tokens were not sent, because another copy of the data may need them."""
+        self._is_data_confirmed = False
+        self._trial_lock = asyncio.Lock()
+        self._has_passed_trial = False
         self._spent = 0
-        self._withheld = 0
-        """The number of tokens that were not sent, because the original may need them."""
         self.leaving: list[SsoIdentity] = []
         """Accounts whose current groups no longer grant one of their guilds."""
         self.next_at = runtime.clock.now() + self._policy.recheck_s
@@ -186,10 +189,7 @@ class _ProviderCheck:
         pending = await self._runtime.metadata.linked_user_ids(self._provider.issuer)
         random.shuffle(pending)  # Accounts that always fail must not hide the others.
         tasks = min(MIN_CONCURRENCY + len(pending) // USERS_PER_TASK, MAX_CONCURRENCY)
-        self._may_be_copy = await self._runtime.stamps.may_be_copy()
-        # A replayed token can end the original's session, so moved data begins one by one.
-        while pending and self._moved_at and not (self._confirmed or self._may_be_copy):
-            await self._drain([pending.pop()])
+        self._is_data_confirmed = await self._runtime.stamps.is_confirmed()
         await asyncio.gather(*(self._drain(pending) for _ in range(tasks)))
         if self.is_stopping:
             return ""
@@ -204,7 +204,7 @@ class _ProviderCheck:
         name = self._provider.name
         failure = self._problem and f"Account checks with {name} fail. {self._problem}"
         unknown_ids = await self._describe_unknown_ids()
-        parts = self._describe_copy(), self._describe_restore(), failure, unknown_ids
+        parts = self._describe_restore(), failure, unknown_ids
         return " ".join(filter(None, parts))
 
     async def _drain(self, pending: list[int]) -> None:
@@ -217,11 +217,27 @@ class _ProviderCheck:
     async def _check(self, identity: SsoIdentity) -> None:
         runtime = self._runtime
         token = unseal(runtime.settings.key, REFRESH_PURPOSE, identity.refresh_token or b"")
-        if token is None or self._is_backing_off(identity):
+        if token is None:
             return self._expired.append(identity)
-        is_inherited = self._provider.is_inherited(token, self._moved_at)
-        if is_inherited and self._may_be_copy:
-            self._withheld += 1
+        provider = self._provider
+        is_suspect = provider.is_inherited(token, runtime.stamps.booted_at)
+        if is_suspect and self._is_data_confirmed and not provider.has_expired(token):
+            # A reboot may hide a clone, whose original gets one interval to replace the token.
+            wall = runtime.clock.wall()
+            is_due = provider.is_inherited(token, wall - self._policy.recheck_s)
+            if not is_due and provider.is_inherited(token, wall):  # Unless the clock went back.
+                return None
+            async with self._trial_lock:  # A replay can end a session, so go one by one.
+                if not self._has_passed_trial:
+                    return await self._use_token(identity, token, is_trial=True)
+        return await self._use_token(identity, token, is_trial=False)
+
+    async def _use_token(self, identity: SsoIdentity, token: bytes, *, is_trial: bool) -> None:
+        runtime = self._runtime
+        is_inherited = self._provider.is_inherited(token, runtime.stamps.started_at)
+        if is_inherited and not self._is_data_confirmed:
+            return self._withheld.append(identity)
+        if self._is_backing_off(identity):
             return self._expired.append(identity)
         is_leased = abs(runtime.wall_ms() - (identity.sent_at_ms or 0)) < LEASE_MS
         if is_leased or not await self._wait_for_provider():
@@ -238,12 +254,13 @@ class _ProviderCheck:
             return self._record_failure(sent if error.maybe_processed else identity, error)
         self._failures = 0
         if isinstance(result, SsoProfile):
+            self._has_passed_trial |= is_trial
             return await self._record_profile(sent, result)
         logger.info("refresh token rejected user=%d kind=%s", identity.user_id, result.name.lower())
         if result is SsoRejection.REMOVED:
             await self._save(sent, identity)
             return self._losses.append((identity, None))
-        if is_inherited and identity.sent_at_ms is None and not self._confirmed:
+        if is_trial and identity.sent_at_ms is None:
             await self._count_spent_token()
         if identity.sent_at_ms == RESTORED:  # The provider has replaced the backup's token.
             await self._save(sent, sent := replace(identity, refresh_token=None))
@@ -252,9 +269,9 @@ class _ProviderCheck:
 
     async def _count_spent_token(self) -> None:
         self._spent += 1
-        if self._spent >= MAX_SPENT_TOKENS and self._location is not None:
-            self._may_be_copy = True
-            await asyncio.to_thread(self._location.mark_as_copy)
+        if self._spent >= MAX_SPENT_TOKENS:
+            self._is_data_confirmed = False
+            await record_doubt(self._runtime, Doubt.SPENT_TOKENS)
 
     def _is_backing_off(self, identity: SsoIdentity) -> bool:
         """Return whether a failed token rests. Providers limit failed requests, even for logins."""
@@ -331,6 +348,11 @@ class _ProviderCheck:
     async def _apply_grace(self) -> None:
         """Lock unconfirmed accounts, once their users have had time and the means to log in."""
         grace_ms, expired = self._policy.grace_ms, self._expired
+        # An outage doesn't stop this, or nothing would ever end a removed user's access.
+        for identity in self._withheld:
+            with _isolate(identity.user_id):
+                if not await self._is_in_grace(identity, grace_ms):
+                    await self._save(identity, _locked(identity))
         outage = await self._find_outage()
         for identity in expired if outage else [*expired, *self._failed]:
             with _isolate(identity.user_id):
@@ -375,17 +397,9 @@ class _ProviderCheck:
     async def _save(self, before: SsoIdentity, after: SsoIdentity) -> bool:
         return await change_identity(self._runtime, IdentityChange(before, after))
 
-    def _describe_copy(self) -> str:
-        if not self._withheld:
-            return ""
-        return (
-            f"This server may be a copy, so it leaves the refresh tokens of {self._provider.name}"
-            f" to the original. Users who don't log in there within sso.{self._id}.grace_hours are"
-            " locked here. If the original is gone, run `hearth admin confirm-data`."
-        )
-
     def _describe_restore(self) -> str:
-        restored = [identity for identity in self._expired if identity.sent_at_ms == RESTORED]
+        waiting = *self._expired, *self._withheld
+        restored = [identity for identity in waiting if identity.sent_at_ms == RESTORED]
         if not restored:
             return ""
         since_ms = min(item.unconfirmed_since_ms or self._runtime.wall_ms() for item in restored)

@@ -1,4 +1,4 @@
-"""Watches the stamps in the bucket and the keyspace, and asks the operator if they are wrong."""
+"""Watches the stamps in the bucket and the keyspace, and asks the operator to confirm the data."""
 
 import asyncio
 import logging
@@ -8,7 +8,7 @@ from contextlib import suppress
 from hearth.actions.operator.alerts import clear_alert, raise_alert
 from hearth.actions.operator.operator_log import log_operator_action
 from hearth.core.operations import operation
-from hearth.core.operator.stamps import Standing
+from hearth.core.operator.stamps import DOUBT_CURSOR, Doubt, Standing
 from hearth.core.ports.errors import StorageFullError, failure_reason
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import OperatorScope
@@ -25,6 +25,15 @@ IDLE_RENEWAL_INTERVAL_S = 3600.0
 
 STOP_TIMEOUT_S = 2.0
 
+_CAUSES: dict[int, str] = {
+    Doubt.MOVED: "This server's data was moved or copied, so its original may still be in use.",
+    Doubt.RESTORED: "This server's data was restored, so its original may still be in use.",
+    Doubt.SPENT_TOKENS: (
+        "The single sign-on provider rejects the tokens from before this machine started, so it may"
+        " be a clone."
+    ),
+}
+
 
 async def watch_stamps(runtime: Runtime) -> float | None:
     """Update the alert, renew the stamps if that is due, and return the seconds to wait."""
@@ -35,9 +44,10 @@ async def watch_stamps(runtime: Runtime) -> float | None:
         if runtime.stamps.database is not None:
             await runtime.stamps.database.replace_all()
             runtime.stamps.database = None
-        if not runtime.stamps.guards():
+        if runtime.stamps.guards():
+            await _renew_if_due(runtime)
+        elif await runtime.stamps.is_confirmed():
             return None
-        await _renew_if_due(runtime)
     except StorageFullError as error:  # The database has its own alerts.
         logger.debug("stamps not renewed reason=%s", failure_reason(error))
     return POLL_INTERVAL_S
@@ -59,12 +69,26 @@ async def renew_at_stop(runtime: Runtime) -> None:
 async def confirm_data(scope: OperatorScope) -> None:
     """Accept this data as the current one, so that it may change external services again."""
     await log_operator_action(scope, "confirm_data")
-    if scope.runtime.stamps.location is not None:
-        await asyncio.to_thread(scope.runtime.stamps.location.confirm)
-    errors = await _try_each(scope.runtime, StoreGuard.confirm)
-    await _verify(scope.runtime)
+    runtime, state = scope.runtime, scope.runtime.stamps
+    try:
+        if state.on_confirm is not None:
+            await state.on_confirm()
+        if state.location is not None:
+            await asyncio.to_thread(state.location.confirm)
+        await runtime.metadata.set_cursors({DOUBT_CURSOR: 0})
+    except StorageFullError as error:
+        raise error.to_api_error() from error
+    state.booted_at = 0
+    errors = await _try_each(runtime, StoreGuard.confirm)
+    await _verify(runtime)
     if errors:
         raise errors[0].to_api_error()
+
+
+async def record_doubt(runtime: Runtime, doubt: Doubt) -> None:
+    """Make this data unconfirmed, and alert the operator. Raises `StorageFullError`."""
+    await runtime.metadata.set_cursors({DOUBT_CURSOR: doubt.value})
+    await _verify(runtime)
 
 
 async def _try_each(
@@ -88,23 +112,38 @@ async def _verify(runtime: Runtime) -> None:
     await _try_each(runtime, StoreGuard.verify)
     state = runtime.stamps
     held = [guard for guard in state.guards() if guard.standing not in (None, Standing.CURRENT)]
-    if not held:
-        if all(guard.standing is not None for guard in state.guards()):
-            await clear_alert(runtime, ALERT_KEY)
-        return
-    effects = ["No files are deleted, and no backups are pruned."]
-    if state.keyspace in held:
-        effects.append("Retention and other deletions by age are paused.")
-    names = " and ".join(guard.store.name for guard in held)
-    text = (
-        f"Other data has been used with {names}. Either this server's data went back to an earlier"
-        f" state, or a second server uses the same storage. {' '.join(effects)}"
-    )
-    remedy = (
-        "Stop the server that is a copy, or bring back the newest data. On the server to keep, run"
-        " `hearth admin confirm-data`."
-    )
-    await raise_alert(runtime, ALERT_KEY, text, remedy)
+    cause = _CAUSES.get(await runtime.metadata.cursor(DOUBT_CURSOR), "")
+    if held:
+        cause = (
+            f"Other data has been used with {' and '.join(guard.store.name for guard in held)}."
+            " Either this server's data went back to an earlier state, or a second server uses the"
+            " same storage."
+        )
+    if cause and (effects := _describe_effects(runtime)):
+        remedy = (
+            "Make sure that only one server uses this storage and these settings, and that it has"
+            " the newest data. On that server, run `hearth admin confirm-data`."
+        )
+        await raise_alert(runtime, ALERT_KEY, f"{cause} {effects}", remedy)
+    elif all(guard.standing is not None for guard in state.guards()):
+        await clear_alert(runtime, ALERT_KEY)
+
+
+def _describe_effects(runtime: Runtime) -> str:
+    """Return what waits for a confirmation. A server without external services needs none."""
+    effects: list[str] = []
+    if runtime.stamps.guards():
+        effects.append("No files are deleted.")
+    if runtime.stamps.keyspace is not None:
+        effects.append("Purges, retention and other deletions by age are paused.")
+    if runtime.backups.schedule is not None:
+        effects.append("No backups are pruned.")
+    if any(provider.policy.recheck_s for provider in runtime.auth.sso_providers.values()):
+        effects.append(
+            "Single sign-on accounts aren't checked, and get locked unless their users log in"
+            " within sso.ID.grace_hours."
+        )
+    return " ".join(effects)
 
 
 async def _renew_if_due(runtime: Runtime) -> None:

@@ -43,8 +43,8 @@ def confirm_clock(operator: AdminClient, yes: bool) -> None:
 @yes_option
 @admin_command
 def confirm_data(operator: AdminClient, yes: bool) -> None:
-    """Accept this server's data after a return to a snapshot, or after a copy has run."""
-    confirm("Permanently delete the files that only newer data or another server uses?", yes)
+    """Accept this server's data after a move, a restore or a return to a snapshot."""
+    confirm("Permanently delete what only newer data or another server uses?", yes)
     operator.call("confirm_data")
     operator.show({}, "This server now counts as the original, and resumes what it held back.")
 

@@ -1,11 +1,12 @@
-"""Stamps, which show whether an external store was last used with this copy of the data.
+"""The rule for copies and snapshots: unconfirmed data deletes and spends nothing elsewhere.
 
-The server keeps replacing a random stamp in its bucket, keyspace and backup destination, and first
-adds each one to a history in SQL. A snapshot or a second copy of the data lacks the later stamps.
+Data is unconfirmed if it has a `Doubt`, or doesn't know the latest stamp. The server keeps
+replacing a random stamp in its bucket, keyspace and backup destination, and first adds each one to
+a history in SQL. A snapshot or a second copy of the data lacks the later stamps.
 """
 
 from collections.abc import Mapping
-from enum import Enum, auto
+from enum import Enum, IntEnum, auto
 from typing import Protocol
 
 from msgspec import Struct
@@ -13,10 +14,21 @@ from msgspec import Struct
 STAMP_MARKER = "stamp/"
 """The prefix of all histories among the cursors."""
 
+DOUBT_CURSOR = f"{STAMP_MARKER}doubt"
+"""Holds a `Doubt`, or 0. It is in SQL so that all workers and nodes see it."""
+
 BUCKET_STAMPS, KEYSPACE_STAMPS, BACKUP_STAMPS = "bucket", "keyspace", "backups"
 
 StampHistory = Mapping[int, int]
 """The term of each known stamp, or 0 until the store has accepted it."""
+
+
+class Doubt(IntEnum):
+    """Why data may be a copy, whatever the stamps say. Only the operator can end a doubt."""
+
+    MOVED = 1
+    RESTORED = 2
+    SPENT_TOKENS = 3
 
 
 class Stamp(Struct, frozen=True):
@@ -78,10 +90,6 @@ class DataLocation(Protocol):
 
     def set_running(self, is_running: bool) -> None:
         """Record a server's start or clean stop. Idempotent."""
-        ...
-
-    def mark_as_copy(self) -> None:
-        """Record that an external service has revealed the original."""
         ...
 
     def confirm(self) -> None:

@@ -1,16 +1,24 @@
 """Per-process state for the stamps in external stores."""
 
 import asyncio
+from collections.abc import Awaitable, Callable
 
-from hearth.core.operator.stamps import DataLocation, Standing
+from hearth.core.operator.stamps import DOUBT_CURSOR, DataLocation, Standing
 from hearth.core.ports.errors import StorageFullError
+from hearth.runtime.metadata import MetadataStore
 from hearth.runtime.stamps import StampLedger, StoreGuard
 
 
 class StampState:
     """The guards of the external stores that this server has, and their last renewal."""
 
-    def __init__(self) -> None:
+    def __init__(self, metadata: MetadataStore, wall: float) -> None:
+        self._metadata = metadata
+        self.started_at = wall
+        """Whatever this process got after this Unix time, no other copy has."""
+        self.booted_at = 0.0
+        """The Unix time of the last start that could have been a cloned machine's, or 0."""
+        self.on_confirm: Callable[[], Awaitable[None]] | None = None
         self.bucket: StoreGuard | None = None
         self.keyspace: StoreGuard | None = None
         self.database: StampLedger | None = None
@@ -27,20 +35,33 @@ class StampState:
         return [guard for guard in (self.bucket, self.keyspace) if guard is not None]
 
     async def matches_messages(self) -> bool:
-        """Return False if SQL may be older than the messages. Raises `StorageFullError`."""
-        return self.keyspace is None or await self.keyspace.is_current()
+        """Return False if the messages may be another copy's. Raises `StorageFullError`."""
+        return self.keyspace is None or await self.keyspace.may_delete()
+
+    async def require_own_messages(self) -> None:
+        """Raise `ApiError` unless an operator may delete messages in bulk."""
+        if not await self.matches_messages():
+            text = (
+                "This server's data is unconfirmed, so another server may need these messages. If"
+                " this is the server to keep, run `hearth admin confirm-data`, and try again."
+            )
+            raise StorageFullError(text, "data unconfirmed").to_api_error()
+
+    async def is_confirmed(self) -> bool:
+        """Return whether this data may destroy or spend something in a service without a stamp."""
+        return not await self._metadata.cursor(DOUBT_CURSOR) and await self._knows_stamps()
 
     async def may_be_copy(self) -> bool:
-        """Return whether this data is in a new place, and its original may still be in use.
+        """Return whether this data is in a new place, with evidence that its original kept running.
 
-        Ask before any effect on an external service that can't hold a stamp. It is false for the
-        original, after an ordinary move, and after `confirm_data`.
+        It is false after an ordinary move, so it never permits a deletion. See `is_confirmed`.
         """
         if self.location is None or not self.location.moved_at:
             return False
-        if await asyncio.to_thread(self.location.is_copy):
-            return True
+        return await asyncio.to_thread(self.location.is_copy) or not await self._knows_stamps()
+
+    async def _knows_stamps(self) -> bool:
         try:
-            return not all([await guard.is_current() for guard in self.guards()])
+            return all([await guard.is_current() for guard in self.guards()])
         except StorageFullError:
-            return any(guard.standing not in (None, Standing.CURRENT) for guard in self.guards())
+            return all(guard.standing in (None, Standing.CURRENT) for guard in self.guards())

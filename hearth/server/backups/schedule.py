@@ -36,7 +36,7 @@ from hearth.server.backups.request import BACKUP_WORK_DIR, SNAPSHOT, BackupReque
 from hearth.server.operator.stored_settings import LiveSettings
 from hearth.store.data_directory import POSTGRES_ID_FILE
 from hearth.store.filesystem import FileCopier, fsync_dir
-from hearth.store.location import Location, identify_instance, identify_location
+from hearth.store.location import Location, identify_instance
 from hearth.util import child_process
 from hearth.util.metrics import Metrics
 from hearth.util.shared_uplink import uplink_descriptor
@@ -69,7 +69,7 @@ STALL_TIMEOUT_S = 86_400.0
 """A backup that takes longer raises an alert. A lost network share can block forever."""
 
 MOVE_GRACE_S = 2 * 86_400.0
-"""How long a moved data directory prunes nothing. If it is a copy, the original can object."""
+"""How long tighter retention waits after a reboot. If this is a clone, the original can object."""
 
 _MAX_REPORT_BYTES = 64 << 20
 _RETRY_HINT = "Fix the cause, then run: hearth backups run"
@@ -78,8 +78,9 @@ _RETRY_HINT = "Fix the cause, then run: hearth backups run"
 class SchedulerState(Struct):
     """The data directory's random ID (`mark`), and what it knows of its backups at `place`.
 
-    `location` is the instance that was accepted last, with its `directory` and `retention`.
+    `location` is the instance that was accepted last, with its `retention`.
     `moved_at` is the first run as another one. Times are Unix seconds, and 0 means never.
+    Only earlier versions use `directory`.
     """
 
     mark: str
@@ -325,7 +326,7 @@ class BackupScheduler:
             return report
 
     async def _track_location(self, *, take_over: bool) -> None:
-        """Start or end the grace period after a move or a reboot, either of which may hide a copy.
+        """Start or end the grace period after a reboot, which may hide an exact clone.
 
         Further ones don't extend it, so that a machine that reboots every day still prunes.
         """
@@ -335,7 +336,6 @@ class BackupScheduler:
         if take_over or is_settled or state.location in ("", instance):
             state.location = instance
             state.moved_at = 0
-            state.directory = await asyncio.to_thread(identify_location, self._data)
             state.retention = self._get_retention()
         elif not state.moved_at:
             state.moved_at = wall
@@ -344,18 +344,13 @@ class BackupScheduler:
         settings = self._config.backups
         return settings.keep_days, settings.keep_weeks, settings.keep_months
 
-    def _is_as_accepted(self) -> bool:
-        """Return whether even an exact clone would prune only what its original does. Blocks."""
-        state = self._state
-        if state.directory is None or not identify_location(self._data).matches(state.directory):
-            return False
-        periods = zip(self._get_retention(), state.retention, strict=True)
-        return all(current >= accepted for current, accepted in periods)
-
     async def _may_prune(self) -> bool:
         """Return False if this data may be a copy, whose retention settings are not the owner's."""
-        if self._state.moved_at and not await asyncio.to_thread(self._is_as_accepted):
-            logger.info("backups not pruned for two days, because this server may be a copy")
+        periods = zip(self._get_retention(), self._state.retention, strict=True)
+        if any(current < accepted for current, accepted in periods):
+            logger.info("backups not pruned for two days, because this server may be a clone")
+            return False
+        if await self._stamps.has_doubt():
             return False
         try:
             return all([await guard.is_current() for guard in self._runtime.stamps.guards()])

@@ -258,7 +258,7 @@ def _open_secondary(
         data / BUCKET_STATE_DIR,
         metadata.referenced_blobs,
         wall=wall,
-        may_delete=guard.is_current,
+        may_delete=guard.may_delete,
         cache_bytes=config.media.cache_bytes,
         hold=hold,
     )
@@ -331,7 +331,7 @@ async def _open_bucket(
         data / BUCKET_STATE_DIR,
         metadata.referenced_blobs,
         wall=wall,
-        may_delete=guard.is_current,
+        may_delete=guard.may_delete,
         # A rollback needs files that were deleted since.
         keeps_all=lambda: wall() < keep_until or (data / SNAPSHOT_DIR).exists(),
         cache_bytes=config.media.cache_bytes,

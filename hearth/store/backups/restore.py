@@ -32,6 +32,7 @@ from hearth.store.backups.carry_over import (
     get_shared_key,
     immutable_uri,
     is_outdated,
+    mark_as_restored,
     pause_bridges,
     postpone_retention,
     readonly_uri,
@@ -255,6 +256,7 @@ def finalize_restore(
     log = None if MESSAGES_FILE in manifest.damaged_stores else stage / MESSAGES_FILE
     choices = keep_choices(stage / METADATA_FILE, log, sources)
     record_gap(stage, made_at, *newer)
+    mark_as_restored(stage / METADATA_FILE)
     choices += carry_refresh_tokens(stage / METADATA_FILE, *map(_metadata_uri, newer))
     retention = postpone_retention(stage / METADATA_FILE, *map(_metadata_uri, newer))
     retention += pause_bridges(stage / METADATA_FILE)

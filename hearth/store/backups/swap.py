@@ -28,6 +28,7 @@ from hearth.store.backups.carry_over import (
     carry_refresh_tokens,
     carry_stamps,
     get_shared_key,
+    mark_as_restored,
     pause_bridges,
     postpone_retention,
     readonly_uri,
@@ -197,6 +198,8 @@ def commit(data: Path, plan: RecoveryPlan) -> None:
     carry_refresh_tokens(stores[1], *([] if key is None else [stores[0]]))
     postpone_retention(stores[1], *([] if key is None else [stores[0]]))
     carry_stamps(*stores)
+    if key is None:  # This is another server's backup.
+        mark_as_restored(stores[1])
     pause_bridges(stores[1])
     unpublish_channels(stores[1], *([] if key is None else [stores[0]]))
     if updated != plan:

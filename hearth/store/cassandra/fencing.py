@@ -220,9 +220,9 @@ class StartupHistory:
         if last is not None and history and last not in history:
             raise StorageOpenError(
                 f"Another data directory has taken over the messages in {connection.location.name}."
-                " Start Hearth there: its accounts and communities are newer than those of"
-                f" {self._path.parent}. To return to the older ones, delete {self._path}. Hearth"
-                " then deletes the messages of communities that are missing here."
+                " Start Hearth there, because its accounts and communities may be newer than those"
+                f" of {self._path.parent}. To use these instead, delete {self._path}. The messages"
+                " of communities that are missing here then stay hidden."
             )
 
     def add(self, last: str | None) -> str:

@@ -1,6 +1,7 @@
 """Heartbeats in the `server` table, which keep a copy of the data from fencing a running server.
 
 They compare no clocks: a server is alive if its row changes. Fencing still decides who may write.
+Data that has moved is only a guest until it is confirmed, so its original can return at any time.
 """
 
 import asyncio
@@ -10,9 +11,10 @@ from pathlib import Path
 
 from hearth.core.ports.errors import StorageOpenError, StorageUnavailableError
 from hearth.store.cassandra.connection import CassandraConnection
+from hearth.store.cassandra.fencing import StartupHistory
 from hearth.store.cassandra.write_ahead import WriteAheadLog
 from hearth.store.filesystem import write_durably
-from hearth.store.location import identify_instance
+from hearth.store.location import has_moved, identify_instance
 
 HEARTBEAT_INTERVAL_S = 1.0
 
@@ -26,7 +28,10 @@ _POLL_INTERVAL_S = 0.25
 _STOP_TIMEOUT_S = 1.0
 
 _PREFIX = "heartbeat/"
-_NODE, _SERVER = "node", "server"
+_NODE, _SERVER, _GUEST = "node", "server", "guest"
+
+_IGNORED_KINDS = {_NODE: (_NODE, _GUEST), _SERVER: (_GUEST,), _GUEST: ()}
+"""Whom each kind doesn't wait for. Leases coordinate the nodes, and a guest gets fenced."""
 
 _INSERT = "INSERT INTO {}.server (name, value) VALUES (?, ?) USING TTL 86400"
 
@@ -37,13 +42,28 @@ class Heartbeat:
     def __init__(self, wal: WriteAheadLog, data: Path, *, is_node: bool) -> None:
         self._wal = wal
         self._name = _PREFIX + identify_instance(data)
-        self._kind = _NODE if is_node else _SERVER
+        self._kind = _get_kind(data, is_node=is_node)
 
     async def send(self) -> None:
         """Show that this process is alive, unless it was fenced. Outages have their own alert."""
         with suppress(StorageUnavailableError):
             self._wal.require_writable()
             await self._wal.session.write((_INSERT, (self._name, self._kind)))
+
+    async def confirm(self, starts: Path | None) -> None:
+        """Let a guest keep its original out. `starts` is the file of its `StartupHistory`.
+
+        Raises `StorageUnavailableError`.
+        """
+        if self._kind != _GUEST:
+            return
+        if starts is not None:
+            session = self._wal.session
+            rows = await session.select("SELECT value FROM {}.server WHERE name = 'start'")
+            id = await asyncio.to_thread(StartupHistory(starts).add, rows[0][0] if rows else None)
+            await session.write(("INSERT INTO {}.server (name, value) VALUES ('start', ?)", (id,)))
+        self._kind = _SERVER
+        await self.send()
 
     async def clear(self) -> None:
         """Spare the next server the wait."""
@@ -56,7 +76,7 @@ class Heartbeat:
 def require_no_other_server(connection: CassandraConnection, data: Path, *, is_node: bool) -> None:
     """Raise `StorageOpenError` if another data directory is using the keyspace.
 
-    The caller holds the lock of `data`. Nodes ignore each other, because leases coordinate them.
+    The caller holds the lock of `data`.
     """
     refused = data / REFUSED_FILE
     if refused.exists() or _is_other_server_alive(connection, data, is_node=is_node):
@@ -69,15 +89,22 @@ def require_no_other_server(connection: CassandraConnection, data: Path, *, is_n
         )
 
 
+def _get_kind(data: Path, *, is_node: bool) -> str:
+    if is_node:
+        return _NODE
+    return _GUEST if has_moved(data) else _SERVER
+
+
 def _is_other_server_alive(connection: CassandraConnection, data: Path, *, is_node: bool) -> bool:
     own = _PREFIX + identify_instance(data)
+    ignored = _IGNORED_KINDS[_get_kind(data, is_node=is_node)]
 
     def read_heartbeats() -> set[tuple[int, str]]:
         rows = connection.all("SELECT name, value, WRITETIME(value) FROM {}.server")
         return {
             (timestamp, name)
             for name, kind, timestamp in rows
-            if name.startswith(_PREFIX) and name != own and not (is_node and kind == _NODE)
+            if name.startswith(_PREFIX) and name != own and kind not in ignored
         }
 
     first = latest = read_heartbeats()

@@ -18,6 +18,7 @@ from hearth.store.cassandra.fencing import StartupHistory, read_partitions
 from hearth.store.cassandra.heartbeat import require_no_other_server
 from hearth.store.cassandra.tables import FORMAT, TABLES
 from hearth.store.cassandra.url import KeyspaceLocation
+from hearth.store.location import has_moved
 from hearth.store.storage_ids import DAMAGED_ID_HINT
 
 logger = logging.getLogger(__name__)
@@ -101,7 +102,8 @@ def prepare_keyspace(
         connection.all(_SET, ("cluster", "yes"))
     for outdated in stored.keys() & ({"filling"} if may_join else {"filling", "cluster"}):
         connection.all("DELETE FROM {}.server WHERE name = ?", (outdated,))
-    if starts is not None:
+    # A moved directory may be a copy, so only its confirmation locks the original out.
+    if starts is not None and not has_moved(local_log.parent):
         connection.all(_SET, ("start", starts.add(stored.get("start"))))
 
 

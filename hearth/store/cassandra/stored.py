@@ -34,9 +34,11 @@ from hearth.store.cassandra.url import parse_cassandra_url
 from hearth.store.data_directory import CASSANDRA_ID_FILE, POSTGRES_ID_FILE, delete_search_index
 from hearth.store.filesystem import FileCopier, fsync_dir, write_durably
 from hearth.store.free_space import translate_lmdb_error
+from hearth.store.location import has_moved
 from hearth.store.messages.backend import MESSAGES_DIR, STARTS_FILE, read_keyspace_id
 from hearth.store.messages.files import delete_log, install_log
 from hearth.store.sql.database import SqlConnection
+from hearth.store.transfer.stamps import has_doubt
 
 LEDGER_DIR, NEW_LOG_DIR = "messages.ledger", "messages.new"
 
@@ -117,11 +119,12 @@ class StoredKeyspace:
         """Raise `StorageOpenError` if `sql` may be outdated or copied. Call it before `fence`."""
         with self.connect() as connection:
             state = self.require_own(connection, any_format=True)
-        if state.get("stamp") and not has_current_stamp(state, read_stamp_history(sql)):
+        is_outdated = state.get("stamp") and not has_current_stamp(state, read_stamp_history(sql))
+        if is_outdated or has_doubt(sql) or has_moved(self._data):
             raise StorageOpenError(
-                f"Other data has been used with {self._location.name}, so the messages stay as they"
-                " are. Run this command on the server with the newest data. If that is gone, run"
-                " `hearth admin confirm-data` here, and try again."
+                f"Another copy of this data may need {self._location.name}, so the messages stay as"
+                " they are. If this is the server to keep, run `hearth admin confirm-data`, and try"
+                " again. To give a copy its own storage, restore a backup there."
             )
 
     # Changes

@@ -2,8 +2,13 @@
 
 import secrets
 
-from hearth.core.operator.stamps import STAMP_MARKER, Stamp, StampHistory
+from hearth.core.operator.stamps import DOUBT_CURSOR, STAMP_MARKER, Stamp, StampHistory
 from hearth.store.sql.database import SqlConnection
+
+
+def has_doubt(sql: SqlConnection) -> bool:
+    """Return whether this data may be a copy even if it knows the latest stamps."""
+    return bool(sql.all("SELECT 1 FROM cursors WHERE consumer = ? AND n > 0", (DOUBT_CURSOR,)))
 
 
 def read_history(sql: SqlConnection, kind: str) -> StampHistory:

@@ -5,19 +5,22 @@ from typing import Any
 import msgspec
 import pytest
 
+from hearth.actions.imports.convert_structure import find_conflicting_ids
 from hearth.actions.moderation.undo.expiry import erase_expired
 from hearth.actions.operator.expiry_alerts import update_expiry_alerts
-from hearth.actions.operator.stamps import watch_stamps
+from hearth.actions.operator.stamps import record_doubt, watch_stamps
 from hearth.actions.users.auth.revoked_sessions import REVOKED_LINK_KIND
 from hearth.actions.users.auth.tickets import SPENT_LINK_KIND
+from hearth.core.errors import ApiError
 from hearth.core.imports.models import ImportRun
 from hearth.core.moderation.retention.forms import ServerRetentionForm
 from hearth.core.operations import OPERATIONS, OPERATOR
-from hearth.core.operator.stamps import FOREIGN_STAMP, KEYSPACE_STAMPS
+from hearth.core.operator.stamps import FOREIGN_STAMP, KEYSPACE_STAMPS, Doubt
 from hearth.core.serialization import timestamp
 from hearth.core.users.auth.models import OneTimeLink
 from hearth.runtime.dispatch import dispatch_operation
 from hearth.runtime.expiry_clock import ExpiryClock
+from hearth.runtime.maintenance import purge_orphans
 from hearth.runtime.stamps import StampLedger, StoreGuard
 from hearth.server.jobs import CLEANUP_JOBS, EMAIL_JOBS, LOG_JOBS
 from hearth.store.metadata.schema import TABLES
@@ -135,6 +138,34 @@ async def test_a_database_behind_its_keyspace_erases_nothing_until_it_is_confirm
     await dispatch_operation(app.entry, OPERATIONS["confirm_data"], OPERATOR, {})
     assert (await run_jobs(app))["deleted_channels"] != deleted
     assert (await texts(app), await alerts(app)) == ([], {})
+
+
+async def test_moved_data_purges_and_trims_nothing_until_it_is_confirmed(
+    app: AppHarness, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    trims = []
+
+    async def trim(row, partition=0):
+        trims.append(row)
+        return 0
+
+    await post(app, "kept")
+    monkeypatch.setattr("hearth.runtime.maintenance.MIN_JOURNAL_AGE_S", 0)
+    for leader in app.leaders:
+        ledger = StampLedger(leader.metadata, KEYSPACE_STAMPS)
+        leader.stamps.keyspace = StoreGuard(FakeKeyspace(None), ledger)
+        monkeypatch.setattr(leader.log, "trim", trim)
+    await record_doubt(app.coordinator, Doubt.MOVED)
+    await app.call("delete_guild", ANN, guild_id=GUILD)
+    for name in "channel-purges", "trim-journal", "trim-journal":
+        await app.run_job(JOBS[name].run)
+    with pytest.raises(ApiError):
+        await purge_orphans(app.leader, include_unknown=True)
+    assert (TEXT in await app.leader.log.channels(), trims) == (True, [])
+    assert await find_conflicting_ids(app.leader, GUILD, [TEXT]) == {TEXT}
+    await dispatch_operation(app.entry, OPERATIONS["confirm_data"], OPERATOR, {})
+    await app.run_job(JOBS["channel-purges"].run)
+    assert TEXT not in await app.leader.log.channels()
 
 
 async def test_a_clock_behind_neither_stalls_rules_nor_ages_messages(

@@ -18,6 +18,7 @@ from hearth.actions.messages.files.direct_uploads import collect_direct_uploads
 from hearth.actions.messages.files.garbage_collection import BLOB_GRACE_S, collect_blobs
 from hearth.actions.operator.exports import resume_exports
 from hearth.actions.operator.stamps import IDLE_RENEWAL_INTERVAL_S, confirm_data, watch_stamps
+from hearth.commands.admin.all import admin
 from hearth.commands.transfer.files import files
 from hearth.config import Config, ServerConfig
 from hearth.config.sections import BackupsConfig
@@ -44,6 +45,7 @@ from hearth.store.files.bucket_claim import (
     read_bucket_claim,
     save_bucket_claim,
 )
+from hearth.store.location import LOCATION_FILE
 from tests.support.contract.blobs import access, config_of, put
 from tests.support.contract.repository import NONE_KEPT
 from tests.support.fakes.keyspace import FakeKeyspace
@@ -123,11 +125,31 @@ async def delete_unused(provider: FakeS3, runtime: Runtime) -> set[str]:
     return UNUSED - provider.objects.keys()
 
 
-async def test_a_restarted_or_moved_server_keeps_deleting(provider: FakeS3, tmp_path: Path) -> None:
-    async with serve(provider, tmp_path / "data"):
-        pass
-    async with serve(provider, copy_data(tmp_path / "data", "moved")) as runtime:
+async def test_a_copy_of_a_stopped_server_deletes_nothing_until_it_is_confirmed(
+    provider: FakeS3, tmp_path: Path
+) -> None:
+    data = tmp_path / "data"
+    for _ in range(2):
+        async with serve(provider, data) as runtime:
+            assert (await delete_unused(provider, runtime), alerts(runtime)) == (UNUSED, [])
+    copy = copy_data(data, "copy")
+    # The original waits too, because it may be the old machine of a real move.
+    for place in copy, copy, data:
+        async with serve(provider, place) as runtime:
+            assert await delete_unused(provider, runtime) == set()
+            assert alerts(runtime) == ["other-copy"]
+    async with serve(provider, copy) as runtime:
+        await dispatch(runtime, confirm_data, OPERATOR, {})
+    async with serve(provider, copy) as runtime:
         assert (await delete_unused(provider, runtime), alerts(runtime)) == (UNUSED, [])
+
+
+async def test_a_move_without_external_services_asks_nothing(tmp_path: Path) -> None:
+    for data in tmp_path / "data", tmp_path / "moved":
+        async with open_runtime(Config(server=ServerConfig(data=data))) as runtime:
+            await watch_stamps(runtime)
+            assert (alerts(runtime), await runtime.stamps.matches_messages()) == ([], True)
+        copy_data(data, "moved" if data.name == "data" else "unused")
 
 
 @pytest.mark.parametrize("since", ["stop", "new-row"])
@@ -218,6 +240,7 @@ async def test_copying_files_to_the_current_bucket_takes_it_unless_the_owner_obj
         await dispatch(original, confirm_data, OPERATOR, {})
         if owner == "earlier version":
             provider.objects[CLAIM_KEY] = b'{"place": "s3://files", "owner": "other"}'
+        (data / LOCATION_FILE).unlink()  # No backup has it.
         await copy_files(provider, data, "s3://files", HEARTH_STORAGE_FILES="s3://files")
         async with serve(provider, data) as restored:
             if owner == "running":
@@ -341,11 +364,16 @@ class Destination:
     def count(self) -> int:
         return len([*self._path.glob("backups/2*.json")])
 
+    async def confirm(self, data: Path) -> None:
+        async with open_runtime(Config(server=ServerConfig(data=data))) as runtime:
+            await dispatch(runtime, confirm_data, OPERATOR, {})
+
     async def back_up(self, data: Path, *, take_over: bool = False) -> dict[str, str]:
         """Run the scheduler two days later, without its child process. Return the remedies."""
         self._now += timedelta(days=2)
         config = Config(server=ServerConfig(data=data), backups=self._settings)
         async with open_runtime(config, clock=self.clock) as runtime:
+            runtime.stamps.location.set_running(True)
             if self.keyspace is not None:
                 add_keyspace(runtime, self.keyspace)
             creator, loop = runtime.backups.creator, asyncio.get_running_loop()
@@ -373,20 +401,21 @@ async def test_two_copies_prune_no_backups_until_one_takes_over(tmp_path: Path) 
     # Either one may be the original, so the writer keeps the backups that they share.
     assert await destination.back_up(data) == {"backup-place": "--take-over"}
     assert destination.count() == 2
-    assert (await destination.back_up(copy, take_over=True), destination.count()) == ({}, 1)
+    assert (await destination.back_up(copy, take_over=True), destination.count()) == ({}, 3)
+    await destination.confirm(copy)
     assert "backup" in await destination.back_up(data)
     assert (await destination.back_up(copy), destination.count()) == ({}, 1)
 
 
-async def test_a_fresh_copy_prunes_only_after_a_grace_period(tmp_path: Path) -> None:
+async def test_a_fresh_copy_prunes_only_once_it_is_confirmed(tmp_path: Path) -> None:
     destination, data = Destination(tmp_path / "backups"), tmp_path / "data"
     await destination.back_up(data)
-    for count in 2, 3:  # A container may look like another copy at each start.
-        data = copy_data(data, f"copy{count}")
-        destination.switch(tmp_path / "backups" / ".." / "backups")
-        assert (await destination.back_up(data), destination.count()) == ({}, count)
-        destination.clock.shift_s += MOVE_GRACE_S / 2
-    assert (await destination.back_up(copy_data(data, "last")), destination.count()) == ({}, 1)
+    copy = copy_data(data, "copy")
+    for count in 2, 3:
+        assert (await destination.back_up(copy), destination.count()) == ({}, count)
+        destination.clock.shift_s += 2 * MOVE_GRACE_S
+    await destination.confirm(copy)
+    assert (await destination.back_up(copy), destination.count()) == ({}, 1)
 
 
 async def test_an_exact_clone_prunes_no_more_than_its_original(
@@ -424,17 +453,42 @@ async def test_a_server_can_return_from_a_clone_of_its_destination(
         assert await destination.back_up(data) == {}
 
 
-async def test_an_older_database_makes_no_backup_unless_it_was_restored(tmp_path: Path) -> None:
-    destination, data = Destination(tmp_path / "backups"), tmp_path / "data"
-    await destination.back_up(data)
-    older = copy_data(data, "older")
-    await destination.back_up(data)
+def restore_in_console(data: Path, older: Path) -> None:
     shutil.copytree(older, data / swap.STAGING_DIR)
     entry = OperatorLogEntry(id=1, at_ms=1, uid=0, action="start_recovery", target_id=0)
     plan = swap.RecoveryPlan(entry=entry, backup="older", kept=swap.unused_name(data, 0))
     swap.save_plan(data / swap.STAGING_DIR / PLAN_FILE, plan)
     swap.commit(data, plan)
     swap.finish(data)
+
+
+@pytest.mark.parametrize("way", ["command", "console", "own console"])
+async def test_restored_data_is_unconfirmed_unless_it_replaces_itself(
+    tmp_path: Path, way: str
+) -> None:
+    data, backup = tmp_path / "data", tmp_path / "backup"
+    async with open_runtime(Config(server=ServerConfig(data=data))) as runtime:
+        assert runtime.backups.creator is not None
+        await runtime.backups.creator.create(str(backup), None)
+    target = data if way == "own console" else tmp_path / "target"
+    if way == "command":
+        args = ["--data", str(target), "restore", str(backup)]
+        result = await asyncio.to_thread(CliRunner().invoke, admin, args)
+        assert result.exit_code == 0, result.output
+    else:
+        async with open_runtime(Config(server=ServerConfig(data=target))):
+            pass
+        restore_in_console(target, copy_data(data, "older"))
+    async with open_runtime(Config(server=ServerConfig(data=target))) as runtime:
+        assert await runtime.stamps.is_confirmed() == (way == "own console")
+
+
+async def test_an_older_database_makes_no_backup_unless_it_was_restored(tmp_path: Path) -> None:
+    destination, data = Destination(tmp_path / "backups"), tmp_path / "data"
+    await destination.back_up(data)
+    older = copy_data(data, "older")
+    await destination.back_up(data)
+    restore_in_console(data, older)
     assert "backup" not in await destination.back_up(data)
     shutil.copy(older / "metadata.db", data)
     assert (await destination.back_up(data))["backup"] == "--take-over"

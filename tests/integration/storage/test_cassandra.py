@@ -22,7 +22,7 @@ from hearth.store.cassandra.connection import CassandraConnection
 from hearth.store.cassandra.tables import TABLES
 from hearth.store.cassandra.url import parse_cassandra_url
 from tests.support.cli import hearth
-from tests.support.harness import Client, Server, poll_until, wait_until
+from tests.support.harness import AdminError, Client, Server, poll_until, wait_until
 from tests.support.integration.transfer import refusal
 from tests.support.link.tcp import TcpProxy
 from tests.support.services import cassandra
@@ -364,6 +364,7 @@ async def test_a_directory_that_was_replaced_does_not_start(server: Server, ann:
     server.data = old.with_name("new")
     shutil.copytree(old, server.data)
     server.start()
+    server.admin_call("confirm_data")
     created = (await ann.post(f"/guilds/{guild}/channels", {"name": "new"})).body["id"]
     assert (await ann.post(f"/channels/{created}/messages", {"content": "hello"})).status == 200
     server.stop()
@@ -379,6 +380,34 @@ async def test_a_directory_that_was_replaced_does_not_start(server: Server, ann:
     await wait_until(lambda: "deletions by age are paused" in server.log.read_text())
     server.admin_call("confirm_data")
     assert "alert cleared key=other-copy" in server.log.read_text()
+
+
+async def test_the_original_loses_nothing_to_a_copy_of_its_stopped_data(
+    server: Server, ann: Client
+) -> None:
+    guild, channel = server.guild("Den", "ann")
+    place = f"/channels/{channel}/messages"
+    assert (await ann.post(place, {"content": "mine"})).status == 200
+    await ann.close()
+    server.stop()
+    own, original = server.env["HEARTH_STORAGE_MESSAGES"], server.data
+    server.data = shutil.copytree(original, original.with_name("staging"))
+    words = "messages", "copy", "--to", "disk", "--data", server.data
+    assert "confirm-data" in hearth(*words, HEARTH_STORAGE_MESSAGES=own).stderr
+    server.start()
+    await wait_until(lambda: "alert key=other-copy" in server.log.read_text())
+    assert (await ann.post(place, {"content": "staged"})).status == 200
+    await ann.close()
+    server.admin_call("delete_guild_as_operator", {"guild": str(guild)})
+    with pytest.raises(AdminError, match="confirm-data"):
+        server.admin_call("delete_user", {"user": "ann", "purge": True})
+    on_cassandra("admin", "--data", server.data, "compact")  # It waits for all purges.
+    ann.server = Server(original, HEARTH_STORAGE_MESSAGES=own).start()
+    try:
+        assert (await ann.post(place, {"content": "back"})).status == 200
+        assert await contents(ann, channel) == ["mine", "staged", "back"]
+    finally:
+        ann.server.kill()
 
 
 async def test_only_the_operator_deletes_orphans(server: Server, ann: Client) -> None:

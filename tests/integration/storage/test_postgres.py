@@ -12,7 +12,10 @@ from typing import Any
 
 import pytest
 
+from hearth.config import Config, ServerConfig
+from hearth.config.sections import StorageConfig
 from hearth.core.ports.errors import StorageOpenError
+from hearth.server.bootstrap import open_runtime
 from hearth.store.repair.storage_ids import repair_storage_ids
 from hearth.store.sql import postgres_claim, postgres_connection
 from tests.support.cli import hearth
@@ -179,6 +182,25 @@ def refusal(data: Path, url: str | None) -> str:
     assert "secret" not in done.stderr
     assert "Traceback" not in done.stderr
     return done.stderr
+
+
+async def test_a_duplicate_of_the_database_is_unconfirmed(
+    database: postgres.PostgresServer, tmp_path: Path
+) -> None:
+    """The directory stays the same, because that of a cluster's node shows nothing."""
+
+    async def is_confirmed(url: str) -> bool:
+        storage = StorageConfig(metadata=url)
+        config = Config(server=ServerConfig(data=tmp_path / "data"), storage=storage)
+        async with open_runtime(config) as runtime:
+            return await runtime.stamps.is_confirmed()
+
+    url = database.create()
+    assert await is_confirmed(url)
+    name = url.rpartition("/")[2]
+    database.run(f"CREATE DATABASE {name}_copy TEMPLATE {name}")
+    found = [await is_confirmed(url + suffix) for suffix in ("_copy", "_copy", "")]
+    assert found == [False, False, True]
 
 
 def test_an_old_version_is_a_fault(

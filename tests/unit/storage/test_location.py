@@ -1,5 +1,6 @@
 """A data directory tells a copy from a restart, a crash and a move."""
 
+import os
 import shutil
 from itertools import count
 from pathlib import Path
@@ -7,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from hearth.store import location
-from hearth.store.location import LOCATION_FILE, LocationFile
+from hearth.store.location import LOCATION_FILE, LocationFile, has_moved
 
 _wall = count(1)
 
@@ -16,7 +17,12 @@ _wall = count(1)
 def data(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     monkeypatch.setattr(location, "MACHINE_ID_FILE", tmp_path / "machine-id")
     monkeypatch.setattr(location, "INTERFACES_DIR", tmp_path / "net")
-    write(tmp_path, interface("eth0", "aa"))
+    monkeypatch.setattr(location, "BOOT_ID_FILE", tmp_path / "boot-id")
+    monkeypatch.setattr(location, "DISKS_DIR", tmp_path / "block")
+    write(tmp_path, interface("eth0", "aa") | {"sda/device/wwid": "a", "sda/sda1/partition": "1"})
+    device = tmp_path.stat().st_dev
+    (tmp_path / "block").mkdir()
+    (tmp_path / f"block/{os.major(device)}:{os.minor(device)}").symlink_to(tmp_path / "sda/sda1")
     (tmp_path / "data").mkdir()
     return tmp_path / "data"
 
@@ -46,13 +52,26 @@ def start(data: Path) -> LocationFile:
         pytest.param(interface("eth0", "bb", "1"), False, id="random address"),
         pytest.param({f"data/{LOCATION_FILE}": "\0"}, False, id="damaged record"),
         pytest.param(interface("eth0", "bb"), True, id="cloned VM"),
+        pytest.param({"sda/device/wwid": "b"}, True, id="container on a cloned disk"),
+        pytest.param({"sda/device/wwid": ""}, False, id="hidden disk"),
         pytest.param({"machine-id": "other"}, True, id="other machine"),
     ],
 )
 def test_data_that_was_not_stopped(data: Path, files: dict[str, str], is_copy: bool) -> None:
     start(data)
     write(data.parent, files)
-    assert start(data).is_copy() == is_copy
+    assert has_moved(data) == is_copy
+    assert (start(data).is_copy(), has_moved(data)) == (is_copy, is_copy)
+
+
+def test_a_reboot_is_remembered_until_it_is_confirmed(data: Path) -> None:
+    start(data)
+    assert not start(data).booted_at
+    write(data.parent, {"boot-id": "next"})
+    booted_at = start(data).booted_at
+    assert start(data).booted_at == booted_at > 0
+    start(data).confirm()
+    assert not start(data).booted_at
 
 
 def test_a_crashed_server_can_be_renamed(data: Path) -> None:

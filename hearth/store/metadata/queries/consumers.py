@@ -53,6 +53,17 @@ class CursorQueries(BaseQueries):
         """Return the stored cursors among these."""
         return await self._database.read(lambda c: read(c, names))
 
+    async def identify_postgres(self) -> int:
+        """Return a number that a PostgreSQL database shares with its standbys, but with no dump."""
+        oid = await self._value(
+            "SELECT oid::bigint FROM pg_database WHERE datname = current_database()"
+        )
+        may_read = "SELECT has_function_privilege('pg_control_system()', 'EXECUTE')::int"
+        system = 0
+        if await self._value(may_read):  # A hosted service may have revoked it.
+            system = await self._value("SELECT system_identifier FROM pg_control_system()")
+        return (system or 0) ^ (oid or 0)
+
     async def markers(self, prefix: str) -> dict[int, int]:
         """Return the cursors whose names are this prefix and an ID, by that ID."""
         source = "FROM cursors WHERE consumer LIKE ?"

@@ -1,68 +1,111 @@
-"""A copy of the data leaves refresh tokens to the original, and a snapshot locks nobody at once."""
-
-import shutil
+"""Unconfirmed data leaves refresh tokens to the original, and keeps no removed user for good."""
 
 import pytest
+from msgspec.structs import replace
 
 from hearth.actions.operator.sso_checks import MAX_SPENT_TOKENS
-from hearth.actions.operator.stamps import confirm_data
+from hearth.actions.operator.stamps import confirm_data, record_doubt, watch_stamps
 from hearth.core.operations import OPERATOR
+from hearth.core.operator.stamps import FOREIGN_STAMP, KEYSPACE_STAMPS, Doubt
+from hearth.core.users.auth.login_methods import RESTORED
 from hearth.runtime.dispatch import dispatch
-from hearth.store.location import LocationFile
-from tests.support.actions.sso import HOUR_S, club, one_process
+from hearth.runtime.stamps import StampLedger, StoreGuard
+from tests.support.actions.sso import HOUR_S, club, one_process, user_id
+from tests.support.fakes.keyspace import FakeKeyspace
 
 __all__ = ["club"]
 
 pytestmark = one_process
 
 
-@pytest.fixture
-def relocate(app, tmp_path):
-    def run(*, was_stopped):
-        (tmp_path / "old").mkdir()
-        original = LocationFile(tmp_path / "old", 0)
-        original.set_running(True)
-        original.set_running(not was_stopped)
-        app.clock.seconds += 1
-        data = shutil.copytree(tmp_path / "old", tmp_path / "new")
-        app.coordinator.stamps.location = LocationFile(data, app.clock.wall())
-
-    return run
+def restart(app, *, reboot=False):
+    app.clock.seconds += 1
+    stamps = app.coordinator.stamps
+    stamps.started_at = app.clock.wall()
+    if reboot:
+        stamps.booted_at = stamps.started_at
 
 
-async def test_a_copy_spends_only_its_own_tokens_and_fails_closed(club, relocate):
+def is_alerted(app):
+    return "other-copy" in [alert.key for alert in app.coordinator.alerts.active()]
+
+
+@pytest.mark.parametrize("cause", ["moved", "restored", "outdated"])
+async def test_unconfirmed_data_spends_only_its_own_tokens_and_fails_closed(app, club, cause):
     dan, _, _ = await club.log_in_three()
-    inherited = {*club.tokens}
-    relocate(was_stopped=False)
-    assert await club.keeps(dan)
-    assert "confirm-data" in club.alert
-    eve = await club.log_in("eve")
+    inherited, runtime = {*club.tokens}, app.coordinator
+    restart(app)
+    if cause == "outdated":
+        ledger = StampLedger(runtime.metadata, KEYSPACE_STAMPS)
+        runtime.stamps.keyspace = StoreGuard(FakeKeyspace(FOREIGN_STAMP), ledger)
+        await watch_stamps(runtime)
+    else:
+        await record_doubt(runtime, Doubt[cause.upper()])
+    for name in club.users if cause == "restored" else ():
+        (identity,) = await runtime.metadata.identities(await user_id(app, name))
+        await runtime.write([replace(identity, sent_at_ms=RESTORED)])
+    assert (await club.keeps(dan), is_alerted(app)) == (True, True)
+    assert ("not confirmed 3 of" in club.alert) == (cause == "restored")
     assert not await club.keeps(dan, 25 * HOUR_S)
+    eve = await club.log_in("eve")
     assert await club.keeps(eve)
     assert inherited <= club.tokens.keys()
+    del club.users["eve"]
+    assert not await club.keeps(eve)
 
 
-@pytest.mark.parametrize("was_stopped", [True, False], ids=["moved", "confirmed"])
-async def test_checks_continue_in_a_new_place(app, club, relocate, was_stopped):
+async def test_no_outage_or_restart_extends_the_wait(app, club, monkeypatch):
+    async def find_outage():
+        return "The last login failed."
+
+    dan, _, _ = await club.log_in_three()
+    monkeypatch.setattr(app.coordinator.auth.sso_providers["club"], "find_outage", find_outage)
+    await record_doubt(app.coordinator, Doubt.MOVED)
+    for is_kept in True, True, False:
+        restart(app, reboot=True)
+        assert await club.keeps(dan, 13 * HOUR_S) == is_kept
+
+
+async def test_checks_continue_after_a_confirmation(app, club):
     dan, eve, _ = await club.log_in_three()
-    relocate(was_stopped=was_stopped)
-    if not was_stopped:
-        await club.keeps(dan)
-        await dispatch(app.coordinator, confirm_data, OPERATOR, {})
+    restart(app, reboot=True)
+    await record_doubt(app.coordinator, Doubt.MOVED)
+    await club.keeps(dan)
+    await dispatch(app.coordinator, confirm_data, OPERATOR, {})
     del club.users["dan"]
     assert not await club.keeps(dan)
     assert await club.keeps(eve, 25 * HOUR_S)
-    assert club.alert == ""
+    assert (club.alert, is_alerted(app)) == ("", False)
 
 
-async def test_spent_tokens_reveal_a_copy_that_looked_like_a_move(club, relocate):
+async def test_an_exact_clone_lets_its_original_go_first(app, club):
     dan, _, _ = await club.log_in_three()
-    relocate(was_stopped=True)
-    club.tokens.clear()
+    inherited = {*club.tokens}
+    restart(app, reboot=True)
+    assert await club.keeps(dan, 60)
+    assert inherited == club.tokens.keys()
+    club.tokens.clear()  # The original has replaced them.
     for _ in range(2):
         assert await club.keeps(dan)
-    assert club.statuses.count(400) == MAX_SPENT_TOKENS
-    assert "may be a copy" in club.alert
+    assert (club.statuses.count(400), is_alerted(app)) == (MAX_SPENT_TOKENS, True)
+    assert not await club.keeps(dan, 25 * HOUR_S)
+
+
+async def test_reboots_delay_a_removal_by_one_interval_at_most(app, club):
+    dan, eve, _ = await club.log_in_three()
+    del club.users["dan"]
+    for is_kept in True, False:
+        restart(app, reboot=True)
+        assert await club.keeps(dan, 500) == is_kept
+    assert (await club.keeps(eve, 25 * HOUR_S), is_alerted(app)) == (True, False)
+
+
+async def test_tokens_that_expired_during_downtime_raise_no_doubt(app, club, monkeypatch):
+    dan, _, _ = await club.log_in_three()
+    monkeypatch.setattr(app.coordinator.auth.sso_providers["club"], "has_expired", lambda _: True)
+    club.tokens.clear()
+    restart(app, reboot=True)
+    assert (await club.keeps(dan), is_alerted(app)) == (True, False)
 
 
 async def test_the_spent_token_of_a_snapshot_is_no_removal(app, club):

@@ -1,0 +1,42 @@
+"""Makes data unconfirmed when its directory or its PostgreSQL database is in a new place."""
+
+import asyncio
+from pathlib import Path
+
+from hearth.core.operator.stamps import DOUBT_CURSOR, STAMP_MARKER, Doubt
+from hearth.store.data_directory import POSTGRES_ID_FILE
+from hearth.store.location import LOCATION_FILE, LocationFile
+from hearth.store.metadata import SqlMetadataStore
+
+
+async def check_location(
+    data: Path, metadata: SqlMetadataStore, wall: float, *, is_node: bool
+) -> LocationFile | None:
+    """Record a doubt if the data has moved. Raises `StorageFullError`.
+
+    Return the directory's location, unless it is a cluster node's, which is disposable.
+    """
+    location = await asyncio.to_thread(LocationFile, data, wall)
+    changes = await _compare_database(data, metadata)
+    if location.moved_at and not await metadata.cursor(DOUBT_CURSOR):
+        changes[DOUBT_CURSOR] = Doubt.MOVED.value
+    if changes:
+        await metadata.set_cursors(changes)
+    if is_node:
+        await asyncio.to_thread((data / LOCATION_FILE).unlink, missing_ok=True)
+        return None
+    return location
+
+
+async def _compare_database(data: Path, metadata: SqlMetadataStore) -> dict[str, int]:
+    """Return the cursors to store if the database is new, or was loaded from a dump."""
+    if not await asyncio.to_thread((data / POSTGRES_ID_FILE).exists):
+        return {}
+    # `hearth move` gives each target its own ID, so a migration raises no doubt.
+    id = await asyncio.to_thread((data / POSTGRES_ID_FILE).read_text)
+    name = f"{STAMP_MARKER}instance/{id.strip()}"
+    stored = await metadata.cursor(name)
+    instance = await metadata.identify_postgres()
+    if not stored:
+        return {name: instance}
+    return {} if stored == instance else {name: instance, DOUBT_CURSOR: Doubt.MOVED.value}
