@@ -69,9 +69,8 @@ def serve(config: Path | None, data: str | None, listen: tuple[str, ...]) -> Non
 def _serve_with_recovery(config: Config, options: _Options) -> None:
     """Run the server. Restores and rollbacks happen before or after, with the stores closed."""
     with gc_paused():
-        from hearth.core.ports.errors import AlteredRuleError
         from hearth.server.backups.apply_recovery import apply_recovery, resume_recovery
-        from hearth.server.storage.integrity import EXIT_ALTERED_RULE, fail_on_altered_rule
+        from hearth.server.storage.damaged_start import halt_on_damage
         from hearth.server.upgrades.migration import require_expected_data
         from hearth.server.upgrades.restart import (
             continue_after_stop,
@@ -90,12 +89,9 @@ def _serve_with_recovery(config: Config, options: _Options) -> None:
         if resume_recovery(config):  # A rollback has replaced the executable.
             request_restart()
             return
-    try:
-        with fail_on_altered_rule():
-            exit_code = _serve_until_stopped(config, options, is_cold_start=is_cold_start)
-    except AlteredRuleError as error:
-        click.echo(f"Error: {error}", err=True)
-        exit_code = EXIT_ALTERED_RULE
+    exit_code = halt_on_damage(
+        lambda: _serve_until_stopped(config, options, is_cold_start=is_cold_start)
+    )
     if exit_code:
         sys.exit(exit_code)
     if is_recovery_requested():

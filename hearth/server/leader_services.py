@@ -54,7 +54,6 @@ class LeaderServices:
 
     def __init__(self, runtime: Runtime, metrics: Metrics, worker: Worker | None) -> None:
         self._runtime, self._metrics = runtime, metrics
-        self._is_supervised = worker is not None
         self._settings = get_live_settings(runtime)
         config = self.config = self._settings.config  # Includes the values saved in the console.
         record_addresses(config)
@@ -91,7 +90,7 @@ class LeaderServices:
         assert runtime.messages.compactor is not None
         compaction = run_compaction_schedule(config, runtime.messages.compactor.run)
         checks = watch_services(runtime, cache_health, has_bucket=config.storage.files != DISK)
-        integrity = watch_integrity(config, runtime, is_supervised=self._is_supervised)
+        integrity = watch_integrity(config, runtime)
         # These use the message log, and so must stop before it closes.
         self._consumers = [
             *start_consumers(runtime),

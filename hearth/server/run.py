@@ -20,6 +20,7 @@ from typing import TYPE_CHECKING
 from hearth.actions.all import MODULES
 from hearth.actions.messages.expressions.emojis import migrate_emoji_images
 from hearth.actions.messages.files.unconfirmed import settle_unconfirmed_files
+from hearth.actions.messages.lost import forget_finished_sweeps
 from hearth.actions.users.auth.sessions import flush_token_uses
 from hearth.config import Config
 from hearth.net.admin_server import AdminServer
@@ -47,7 +48,7 @@ from hearth.server.storage.cache import (
     save_sessions,
     start_counter_sync,
 )
-from hearth.server.storage.integrity import note_altered_rule, require_unaltered_rules
+from hearth.server.storage.damaged_start import note_damage
 from hearth.server.storage.retry import enter_with_retry
 from hearth.server.tls.https import HttpsManager
 from hearth.server.voice import get_media_sockets, start_voice
@@ -103,13 +104,12 @@ async def serve(
     bus = _create_bus(worker)
     async with AsyncExitStack() as stack:
         stack.callback(signals.hold)  # A closed loop's handlers would swallow them.
-        stack.enter_context(note_altered_rule())
+        stack.enter_context(note_damage())
         runtime = await enter_with_retry(
             stack, lambda: open_runtime(config, metrics, bus=bus), stop
         )
         if runtime is None:  # Stopped while waiting for storage.
             return
-        await require_unaltered_rules(config, runtime)
         server = _Server(runtime, metrics, stop, worker, setup)
         await server.start(stack)
         await server.announce(on_ready, on_claim_link)
@@ -158,6 +158,8 @@ class _Server:
             await migrate_emoji_images(runtime)
         with optional_step("unconfirmed-files"):
             await settle_unconfirmed_files(runtime)
+        with optional_step("missed-sweeps"):
+            await forget_finished_sweeps(runtime)
         services.start_jobs(stack, cache_health, (self._leader or self._gateway).is_in_use)
         services.start_maintenance()
         self._admin_server = AdminServer(services.admin_calls, self._data_dir / "admin.sock")

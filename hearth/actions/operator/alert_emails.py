@@ -48,24 +48,6 @@ async def email_alerts(runtime: Runtime) -> None:
         await flush_alerts(runtime)
 
 
-async def raise_final_alert(runtime: Runtime, key: str, text: str, remedy: str) -> None:
-    """Store an alert, and email it without the queue, because the server is about to stop."""
-    await flush_alerts(runtime)
-    now_ms = runtime.wall_ms()
-    mailer = runtime.email.mailer
-    alert = runtime.alerts.by_key.get(key)
-    if alert is None or alert.raised_at_ms is None:
-        alert = Alert(key=key, text=text, remedy=remedy, raised_at_ms=now_ms)
-    try:
-        if mailer is not None and _is_due(alert, now_ms):
-            for email in [email async for _, email in _build_emails(runtime, [alert])]:
-                if (await mailer.send(email)).result != "later":
-                    alert = replace(alert, mailed_at_ms=now_ms)
-    finally:  # Any earlier, the alert job would email it too.
-        runtime.alerts.put(alert)
-        await flush_alerts(runtime)
-
-
 async def _build_emails(
     runtime: Runtime, alerts: list[Alert]
 ) -> AsyncIterator[tuple[int, OutgoingEmail]]:

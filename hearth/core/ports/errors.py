@@ -109,7 +109,11 @@ class StorageOpenError(Exception):
     """
 
 
-class AlteredRuleError(StorageOpenError):
+class DamagedMetadataError(StorageOpenError):
+    """The SQLite metadata is damaged, and another attempt fails too until it is repaired."""
+
+
+class AlteredRuleError(DamagedMetadataError):
     """Damage has changed an access rule, so using it could let the wrong people in."""
 
 

@@ -2,23 +2,14 @@
 
 import asyncio
 import logging
-import os
-import signal
 import time
-from collections.abc import Generator
-from contextlib import contextmanager
-from functools import cache, partial
 
-from hearth.actions.operator.alert_emails import raise_final_alert
 from hearth.actions.operator.alerts import clear_alert, raise_alert
 from hearth.config import Config
 from hearth.core.messages.log import CONSUMERS
-from hearth.core.ports.errors import AlteredRuleError, StorageOpenError
+from hearth.core.ports.errors import StorageOpenError
 from hearth.runtime.periodic import Backoff, supervise
 from hearth.runtime.runtime import Runtime
-from hearth.server.notifications.email import configure_email
-from hearth.server.operator.stored_settings import get_live_settings
-from hearth.server.optional_steps import run_optional
 from hearth.server.storage.compaction import EXPECTED_ERRORS
 from hearth.store.messages.log import LmdbLog
 from hearth.store.repair.originals import ORIGINALS_DIR, choose_originals
@@ -30,16 +21,12 @@ from hearth.store.suspicion import (
     read_suspicion,
     report_suspicion,
 )
-from hearth.util.shared_counters import create_shared_int
 
 logger = logging.getLogger(__name__)
 
 ALERT_KEY = "damage"
 
 ALTERED_RULE_ALERT = "damaged-rule"
-
-EXIT_ALTERED_RULE = 65
-"""EX_DATAERR. The systemd unit doesn't restart the server after it."""
 
 CHECK_INTERVAL_S = 86_400.0
 
@@ -52,57 +39,8 @@ _PAUSE_FACTOR = 10
 """Lasting damage keeps raising suspicion, so a pause of this many checks' time follows each."""
 
 
-@cache
-def _get_stop_flag() -> memoryview:
-    """Return the shared memory in which a leader notes that an altered rule has stopped it."""
-    return create_shared_int()
-
-
-@contextmanager
-def note_altered_rule() -> Generator[None]:
-    """Tell `fail_on_altered_rule` in the supervisor if that error ends the leader's block."""
-    try:
-        yield
-    except AlteredRuleError:
-        _get_stop_flag()[0] = 1
-        raise
-
-
-@contextmanager
-def fail_on_altered_rule() -> Generator[None]:
-    """Raise `AlteredRuleError` if one has stopped the server in this block, or in a fork of it."""
-    flag = _get_stop_flag()
-    flag[0] = 0
-    yield
-    if flag[0]:
-        raise AlteredRuleError(
-            "An access rule is damaged, and could let the wrong people in. Run"
-            " `hearth admin repair`."
-        )
-
-
-async def require_unaltered_rules(config: Config, runtime: Runtime) -> None:
-    """Alert the operators and raise `AlteredRuleError` if a start finds such damage."""
-    if config.storage.metadata is not None:
-        return
-    if is_suspected(config.server.data) or await runtime.metadata.has_altered_small_table():
-        try:
-            await _check_metadata(runtime)
-        except AlteredRuleError as error:
-            configure_email(get_live_settings(runtime).config, runtime)
-            await _announce_stop(runtime, error)
-            raise
-
-
-async def _announce_stop(runtime: Runtime, error: AlteredRuleError) -> None:
-    _get_stop_flag()[0] = 1
-    text = "Hearth has stopped, because disk damage has changed an access rule."
-    await run_optional(partial(raise_final_alert, runtime, ALTERED_RULE_ALERT, text, str(error)))
-
-
-async def watch_integrity(config: Config, runtime: Runtime, *, is_supervised: bool) -> None:
+async def watch_integrity(config: Config, runtime: Runtime) -> None:
     """Run the checks whenever they are due, until canceled."""
-    server_pid = os.getppid() if is_supervised else os.getpid()
     data = config.server.data
     started = time.monotonic()
     known_files = len(runtime.blobs.damaged())
@@ -118,14 +56,7 @@ async def watch_integrity(config: Config, runtime: Runtime, *, is_supervised: bo
             await runtime.metadata.empty_idle_wal()
             return None
         logger.info("checking the stores reason=%s", read_suspicion(data) or "schedule")
-        try:
-            await check_integrity(config, runtime)
-        except AlteredRuleError as error:
-            # The suspicion stays, so each start checks again.
-            logger.critical("stopping the server reason=%s", error)
-            await _announce_stop(runtime, error)
-            os.kill(server_pid, signal.SIGTERM)
-            return CHECK_INTERVAL_S
+        await check_integrity(config, runtime)
         clear_suspicion(data)
         return max(_PAUSE_FACTOR * (time.monotonic() - now), POLL_INTERVAL_S)
 
@@ -133,13 +64,14 @@ async def watch_integrity(config: Config, runtime: Runtime, *, is_supervised: bo
 
 
 async def check_integrity(config: Config, runtime: Runtime) -> None:
-    """Check the stores on this disk, and raise or clear the alert. Raises `AlteredRuleError`."""
+    """Check the stores on this disk, and raise or clear the alerts."""
     findings: list[str] = []
     if isinstance(runtime.log, LmdbLog):
         findings += _summarize("The message log", await _check_log(config, runtime, runtime.log))
     if config.storage.metadata is None:
-        findings += _summarize("The metadata", await _check_metadata(runtime))
-        await clear_alert(runtime, ALTERED_RULE_ALERT)
+        problems = await _check_metadata(runtime)
+        findings += _summarize("The metadata", problems)
+        await _update_rule_alert(runtime, problems)
     if files := runtime.blobs.damaged():
         findings.append(f"Uploaded files that are damaged or missing: {len(files)}.")
     node = runtime.alerts.node
@@ -168,12 +100,16 @@ async def _check_log(config: Config, runtime: Runtime, log: LmdbLog) -> list[str
         return [str(error)]
     if not inspection.is_broken:
         return inspection.problems
+    from hearth.store.repair.messages import read_deletions  # Few servers ever need it.
+
     logger.warning("salvaging the damaged message log")
     try:
+        data, metadata = config.server.data, config.storage.metadata
+        deletions = await asyncio.to_thread(read_deletions, data, metadata)
         cursors = await runtime.metadata.cursors([*CONSUMERS])
         async with runtime.files.gc_lock:  # No backup may be reading the old file.
             originals = choose_originals(config.server.data)
-            await log.salvage(originals, max(cursors.values(), default=0))
+            await log.salvage(originals, max(cursors.values(), default=0), deletions)
     except EXPECTED_ERRORS as error:
         return [f"Its readable part could not be copied. {error}"]
     return (await log.inspect()).problems
@@ -181,16 +117,18 @@ async def _check_log(config: Config, runtime: Runtime, log: LmdbLog) -> list[str
 
 async def _check_metadata(runtime: Runtime) -> list[str]:
     try:
-        problems = await runtime.metadata.check()
+        return await runtime.metadata.check()
     except StorageOpenError as error:
         return [str(error)]
-    for problem in problems:
-        if ALTERED_RULE in problem:
-            raise AlteredRuleError(
-                f"{problem} That could let the wrong people in. Run `hearth admin repair`, with"
-                " --key or --backup if you have a backup."
-            )
-    return problems
+
+
+async def _update_rule_alert(runtime: Runtime, problems: list[str]) -> None:
+    """This alert has its own key, so that it is emailed even while older damage is unrepaired."""
+    if any(ALTERED_RULE in problem for problem in problems):
+        text = "Disk damage has changed an access rule. Requests that depend on it fail."
+        await raise_alert(runtime, ALTERED_RULE_ALERT, text, _get_remedy(runtime))
+    else:
+        await clear_alert(runtime, ALTERED_RULE_ALERT)
 
 
 def _summarize(store: str, problems: list[str]) -> list[str]:

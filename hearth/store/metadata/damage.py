@@ -8,11 +8,11 @@ from contextlib import asynccontextmanager, closing
 from pathlib import Path
 from signal import SIGABRT, SIGBUS, SIGSEGV
 
-from hearth.core.ports.errors import StorageFullError, StorageOpenError
+from hearth.core.ports.errors import DamagedMetadataError, StorageFullError, StorageOpenError
 from hearth.store.metadata.check import find_problems
-from hearth.store.sql.integrity import READ_ERRORS, find_faults
+from hearth.store.sql.integrity import READ_ERRORS, REPAIR_HINT, find_faults
 from hearth.store.sql.migrate import load_migrations
-from hearth.store.sql.sqlite import REPAIR_HINT, SqliteConnection
+from hearth.store.sql.sqlite import SqliteConnection
 from hearth.store.sql.wal import BlockReader, require_intact_wal, wal_path
 from hearth.util import child_process
 
@@ -76,5 +76,5 @@ async def explain_damage(path: Path) -> AsyncGenerator[None]:
         if is_explained or not has_content:
             raise
         if problems := await asyncio.to_thread(find_damage, path):
-            raise StorageOpenError(f"{path} is damaged. {problems[0]} {REPAIR_HINT}") from error
+            raise DamagedMetadataError(f"{path} is damaged. {problems[0]} {REPAIR_HINT}") from error
         raise

@@ -10,8 +10,7 @@ from typing import Any, Generic, TypeVar, Union, get_args, get_origin, get_type_
 import msgspec
 from msgspec import Struct
 
-from hearth.store.metadata.spares import read_verified
-from hearth.store.sql.database import Row, SqlConnection, Value
+from hearth.store.sql.database import SqlConnection, Value
 
 Stored = TypeVar("Stored", bound=Struct)
 
@@ -50,6 +49,7 @@ class Table(Generic[Stored]):
         """Columns with server-generated IDs, for `max_id`."""
         self._to_column, self._to_field = _conversions(struct, json)
         self._column_types = [_column_type(struct, name, json) for name in self.columns]
+        self._select = f"SELECT {', '.join(self.columns)} FROM {name}"  # noqa: S608
         self._parents = tuple(parents)
         self._delete_by = tuple(delete_by) or self.key
         self._update_condition = (
@@ -147,25 +147,14 @@ class Table(Generic[Stored]):
         self, connection: SqlConnection, where: str, parameters: Sequence[Value] = ()
     ) -> Stored | None:
         """Return the row that matches `where`."""
-
-        def read(columns: Sequence[str], source: str, values: Sequence[Value]) -> list[Row]:
-            row = connection.one(f"SELECT {', '.join(columns)} {source}", values)
-            return [] if row is None else [row]
-
-        rest = f"WHERE {where}"
-        rows = read_verified(connection, read, self.name, self.columns, rest, parameters)
-        return self.from_row(rows[0]) if rows else None
+        row = connection.one(f"{self._select} WHERE {where}", parameters)
+        return None if row is None else self.from_row(row)
 
     def few(
         self, connection: SqlConnection, rest: str, parameters: Sequence[Value] = ()
     ) -> list[Stored]:
         """Return a small result set. `rest` is the SQL after the table name."""
-
-        def read(columns: Sequence[str], source: str, values: Sequence[Value]) -> list[Row]:
-            return connection.all(f"SELECT {', '.join(columns)} {source}", values)
-
-        rows = read_verified(connection, read, self.name, self.columns, rest, parameters)
-        return [self.from_row(row) for row in rows]
+        return [self.from_row(row) for row in connection.all(f"{self._select} {rest}", parameters)]
 
     def many(
         self, connection: SqlConnection, rest: str, parameters: Sequence[Value] = ()
@@ -177,7 +166,7 @@ class Table(Generic[Stored]):
         self, connection: SqlConnection, rest: str, parameters: Sequence[Value]
     ) -> list[list[Any]]:
         """Like `many`, but return the rows for a `reader`."""
-        return read_verified(connection, connection.bulk, self.name, self.columns, rest, parameters)
+        return connection.bulk(self.columns, f"FROM {self.name} {rest}", parameters)
 
     def group_by(
         self, connection: SqlConnection, column: str, ids: Collection[int], rest: str = ""

@@ -26,11 +26,7 @@ COSMETIC_COLUMNS = frozenset(
 ALTERED_RULE = "the two copies of an access rule differ"
 """The fault of a row that is still readable, so that a wrong value would take effect."""
 
-_PROGRESS_TABLES = "cursors", "imports"
-"""These have spare copies, but grant nothing."""
-
-_QUICK_CHECK_STEPS = 30_000
-"""SQLite's steps for one comparison before a start, which is enough for some hundred rows."""
+REPAIR_HINT = "Run `hearth admin repair`."
 
 _NICENESS = 5
 
@@ -68,22 +64,24 @@ def _check(sql: sqlite3.Connection, argument: str) -> str | None:
 
 
 def _compare_spare(sql: sqlite3.Connection, table: str) -> str | None:
-    """Find rows that only the spare copy has. SQLite doesn't count those of a partial index."""
+    """Find rows that only an index has. SQLite doesn't count those of a partial one."""
     rows = f"SELECT count(*) FROM {table}"  # noqa: S608
-    spares = f"{rows} INDEXED BY {table}_spare WHERE {SPARE_CONDITION}"
+    query = (
+        "SELECT name, sql FROM sqlite_schema WHERE tbl_name = ? AND sql LIKE 'CREATE%INDEX%WHERE%'"
+    )
     try:
-        if not sql.execute(f"PRAGMA index_info('{table}_spare')").fetchall():
+        partial: dict[str, str] = dict(sql.execute(query, [table]))
+        if f"{table}_spare" not in partial:
             return None
-        (is_equal,) = sql.execute(f"SELECT ({rows}) = ({spares})").fetchone()
+        for index, definition in partial.items():
+            where = definition[definition.rindex("WHERE") :]
+            counts = f"SELECT ({rows} NOT INDEXED {where}) = ({rows} INDEXED BY {index} {where})"
+            if sql.execute(counts).fetchone() != (1,):
+                return f"its index {index} has other rows"
     except READ_ERRORS as error:
         # Another version's query planner may refuse the index, which is no sign of damage.
         return None if str(error) == "no query solution" else str(error)
-    return None if is_equal else "its spare copy has other rows"
-
-
-def read_rule_columns(sql: sqlite3.Connection, table: str) -> tuple[str, ...]:
-    """Return the columns that have a spare copy and decide access, starting with the key."""
-    return () if table in _PROGRESS_TABLES else _read_index_columns(sql, f"{table}_spare")
+    return None
 
 
 def _read_index_columns(sql: sqlite3.Connection, index: str) -> tuple[str, ...]:
@@ -94,21 +92,10 @@ def _read_index_columns(sql: sqlite3.Connection, index: str) -> tuple[str, ...]:
     return tuple(name for name in (names or "").split(",") if name and name not in COSMETIC_COLUMNS)
 
 
-def has_altered_small_table(sql: sqlite3.Connection) -> bool:
-    """Return whether a rule is altered in one of the tables that are quick to compare."""
-    query = "SELECT tbl_name FROM sqlite_schema WHERE name = tbl_name || '_spare'"
-    tables = sql.execute(query).fetchall()
-    sql.set_progress_handler(lambda: True, _QUICK_CHECK_STEPS)
-    try:
-        return any(_has_altered_rule(sql, table) for (table,) in tables)
-    finally:
-        sql.set_progress_handler(None, 0)
-
-
 def _has_altered_rule(sql: sqlite3.Connection, table: str) -> bool:
     """Return whether a table and one of its indexes are readable, and disagree about access."""
     try:
-        if not read_rule_columns(sql, table):
+        if not _read_index_columns(sql, f"{table}_spare"):
             return False
         query = "SELECT name FROM pragma_index_list(?) WHERE NOT partial"
         indexes = [f"{table}_spare", *(name for (name,) in sql.execute(query, [table]))]

@@ -13,6 +13,7 @@ import msgspec
 from hearth.core.backups.manifest import METADATA_FILE
 from hearth.core.ports.errors import (
     ConflictError,
+    DamagedMetadataError,
     DatabaseUnavailableError,
     StorageFullError,
     StorageOpenError,
@@ -20,11 +21,10 @@ from hearth.core.ports.errors import (
 from hearth.core.retry import FailureKind
 from hearth.store.free_space import disk_full_error, free_bytes
 from hearth.store.sql.database import Database, Row, SqlConnection, Value
-from hearth.store.sql.integrity import find_faults, has_altered_small_table, read_rule_columns
+from hearth.store.sql.integrity import REPAIR_HINT, find_faults
+from hearth.store.sql.spares import Spares, compare_all, compare_first, compare_json, decode_rows
 from hearth.store.sql.sqlite_tools import sqlite_tools
 from hearth.store.suspicion import report_suspicion
-
-REPAIR_HINT = "Run `hearth admin repair`."
 
 _READONLY_CACHE_KIB = 256
 """Page cache per read-only connection. Every write invalidates it anyway."""
@@ -82,21 +82,19 @@ class SqliteConnection:
 
     placeholders: Mapping[type, str] = {int: "?", str: "?", bytes: "?"}
 
-    def __init__(self, raw: sqlite3.Connection, *, verifies_rules: bool = False) -> None:
+    def __init__(self, raw: sqlite3.Connection, spares: Spares | None = None) -> None:
         self._raw = raw
         self._is_reading = False
-        self._verifies_rules = verifies_rules
-        self._rule_columns: dict[str, tuple[str, ...]] = {}
+        self._spares = spares
 
-    def get_rule_columns(self, table: str) -> tuple[str, ...]:
-        """Return the columns that a read must compare with their spare copy."""
-        if self._verifies_rules and table not in self._rule_columns:
-            self._rule_columns[table] = read_rule_columns(self._raw, table)
-        return self._rule_columns.get(table, ())
+    def load_spares(self) -> Spares:
+        """Compare all further reads with the spare copies. The schema must be final."""
+        self._spares = Spares(self._raw)
+        return self._spares
 
-    def has_altered_small_table(self) -> bool:
-        """Compare the small tables of access rules with their indexes."""
-        return has_altered_small_table(self._raw)
+    def without_spares(self) -> "SqliteConnection":
+        """Return a view of this connection that reads only one copy."""
+        return SqliteConnection(self._raw)
 
     def empty_wal(self) -> None:
         """Move the WAL into the file, unless a reader or a full disk prevents it."""
@@ -114,12 +112,18 @@ class SqliteConnection:
         self._raw.interrupt()
 
     def execute(self, sql: str, parameters: Sequence[Value] = ()) -> None:
+        if self._spares is not None:
+            self._spares.verify_write(self._raw, sql, parameters)
         self._raw.execute(sql, parameters)
 
     def one(self, sql: str, parameters: Sequence[Value] = ()) -> Row | None:
+        if self._spares is not None and self._spares.covers(sql):
+            return self._spares.read(self._raw, compare_first, sql, parameters)
         return self._raw.execute(sql, parameters).fetchone()
 
     def all(self, sql: str, parameters: Sequence[Value] = ()) -> list[Row]:
+        if self._spares is not None and self._spares.covers(sql):
+            return self._spares.read(self._raw, compare_all, sql, parameters)
         return self._raw.execute(sql, parameters).fetchall()
 
     def bulk(
@@ -135,8 +139,10 @@ class SqliteConnection:
         # The aggregate gets the rows in the order of the inner SELECT. SQLite ignores this order
         # only for count, min and max.
         sql = f"SELECT json_group_array(json_array({names})) FROM (SELECT {inner} {source})"  # noqa: S608
+        if self._spares is not None and self._spares.covers(sql):
+            return self._spares.read(self._raw, compare_json, sql, parameters)
         row = self._raw.execute(sql, parameters).fetchone()
-        return _decode_rows(row[0])
+        return decode_rows(row[0])
 
     def in_condition(self, column: str, values: Iterable[int]) -> tuple[str, Value]:
         # The statement stays the same for any number of values, so SQLite can keep it prepared.
@@ -259,6 +265,12 @@ class SqliteEngine:
         self._readonly = readonly
         # Shared in-memory connections lock whole tables and never wait, so tests use only one.
         self.readers = readers if path else 0
+        self._spares: Spares | None = None
+
+    def verify_reads(self, first: SqlConnection) -> None:
+        """Make `first` and all later connections compare access rules with their spare copies."""
+        assert isinstance(first, SqliteConnection)
+        self._spares = first.load_spares()
 
     def connect(self, write: bool) -> SqliteConnection:
         """Return a new connection. A new file is readable by its owner only."""
@@ -285,7 +297,7 @@ class SqliteEngine:
         except BaseException:
             raw.close()
             raise
-        return SqliteConnection(raw, verifies_rules=True)
+        return SqliteConnection(raw, self._spares)
 
     def open_snapshot(self) -> "SqliteSnapshot":
         assert self._path is not None, "an in-memory database cannot be copied"
@@ -306,7 +318,9 @@ class SqliteEngine:
         if code & 0xFF == sqlite3.SQLITE_READONLY:
             return StorageFullError(f"{self._path} cannot be written: {error}.", "disk read-only")
         if code & 0xFF in (sqlite3.SQLITE_NOTADB, sqlite3.SQLITE_CORRUPT):
-            return StorageOpenError(f"{self._path} cannot be read: {error}.{self._suspect(error)}")
+            hint = self._suspect(error)
+            kind = DamagedMetadataError if hint else StorageOpenError
+            return kind(f"{self._path} cannot be read: {error}.{hint}")
         if failure := _UNAVAILABLE_CODES.get(code & 0xFF):
             hint = self._suspect(error) if code in _BAD_BLOCK_CODES else ""
             return DatabaseUnavailableError(
@@ -321,6 +335,11 @@ class SqliteEngine:
         # The error's text can quote a row.
         report_suspicion(f"{METADATA_FILE}: {type(error).__name__}")
         return f" {REPAIR_HINT}"
+
+
+def skip_spares(connection: SqlConnection) -> SqlConnection:
+    """Return a connection for reads that decide nothing about access or deletion."""
+    return connection.without_spares() if isinstance(connection, SqliteConnection) else connection
 
 
 async def compact_sqlite(database: Database, reserve_bytes: int, *fts_tables: str) -> None:
@@ -379,6 +398,3 @@ class SqliteSnapshot:
 
     def close(self) -> None:
         self._raw.close()
-
-
-_decode_rows = msgspec.json.Decoder(list[list[Any]]).decode

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import NamedTuple
 
-from hearth.core.ports.errors import StorageOpenError
+from hearth.core.ports.errors import DamagedMetadataError
 from hearth.store.filesystem import DAMAGE_ERRNOS
 
 BLOCK_BYTES = 4096
@@ -77,9 +77,9 @@ def wal_path(database: Path) -> Path:
 
 
 def require_intact_wal(database: Path) -> None:
-    """Raise `StorageOpenError` if opening the database would discard committed changes."""
+    """Raise `DamagedMetadataError` if opening the database would discard committed changes."""
     if read_wal(database).is_damaged:
-        raise StorageOpenError(
+        raise DamagedMetadataError(
             f"{wal_path(database)} is damaged. It has recent changes, so don't delete it. Run"
             " `hearth admin repair`."
         )

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from hearth.actions.operator.alert_emails import email_alerts, raise_final_alert
+from hearth.actions.operator.alert_emails import email_alerts
 from hearth.actions.operator.alerts import clear_alert, flush_alerts, raise_alert
 from hearth.actions.users.email_queue import send_due_emails
 from hearth.config import Config
@@ -158,14 +158,6 @@ async def test_an_alert_is_mailed_once_and_then_weekly(app: AppHarness, box: Mai
     await raise_alert(app.entry, *OVEN)
     assert await mailed(app, box) == []
     assert len(await mailed(app, box, DAY_S)) == 1
-
-
-async def test_a_final_alert_is_mailed_at_once_and_only_once(app: AppHarness, box: Mailbox) -> None:
-    for _ in range(2):
-        await raise_final_alert(app.coordinator, *OVEN)
-        assert "The oven is cold." in text_of(box.letters[-1])
-        app.coordinator.alerts = AlertState()
-    assert len(await mailed(app, box)) == 1
 
 
 async def test_a_mail_waits_until_somebody_can_get_it(app: AppHarness, box: Mailbox) -> None:

@@ -1,13 +1,17 @@
 """A real server on damaged metadata, before and after a repair."""
 
+import os
 import shutil
+import sqlite3
+import subprocess
+import sys
+from contextlib import closing
 from pathlib import Path
 
 import aiohttp
 import pytest
 
-from hearth.server.storage.integrity import EXIT_ALTERED_RULE
-from hearth.store.suspicion import clear_suspicion
+from hearth.server.storage.damaged_start import EXIT_NEEDS_REPAIR
 from tests.support.cli import hearth
 from tests.support.damaged_metadata import DamagedData
 from tests.support.file_damage import PAGE_BYTES
@@ -29,7 +33,7 @@ async def test_an_owner_learns_of_the_locks_and_lifts_them(tmp_path: Path) -> No
         data.destroy(table, keeps_witnesses=True)
     shutil.copy(data.path, server.data)
     refused = hearth("serve", "--data", server.data, "--listen", "127.0.0.1:0")
-    assert refused.returncode == 1
+    assert refused.returncode == EXIT_NEEDS_REPAIR
     assert "hearth admin repair" in refused.stderr
     assert "Traceback" not in refused.stderr
 
@@ -91,36 +95,69 @@ async def test_a_backup_brings_back_only_the_files_of_existing_messages(tmp_path
             server.kill()
 
 
+def flip_in_place(server: Server, copy: Path, table: str, needle: bytes) -> None:
+    """Flip a bit in a table of one page, without replacing the file."""
+    data = DamagedData(server.data / "metadata.db", copy)
+    data.flip(table, needle, bit=8)
+    offset = (data.pages(table)[0] - 1) * PAGE_BYTES
+    with (server.data / "metadata.db").open("r+b") as file:
+        file.seek(offset)
+        file.write(data.path.read_bytes()[offset : offset + PAGE_BYTES])
+
+
+def run_sql(server: Server, statement: str) -> None:
+    with closing(sqlite3.connect(server.data / "metadata.db", isolation_level=None)) as sql:
+        sql.execute(statement)
+
+
 @pytest.mark.parametrize("workers", variants("1", "2"))
-def test_a_flipped_permission_stops_the_server_until_a_repair(tmp_path: Path, workers: str) -> None:
+async def test_a_flipped_permission_closes_only_its_community(tmp_path: Path, workers: str) -> None:
     server = Server(tmp_path / "data").start()
+    ann = server.create_user("ann")
     try:
-        server.create_user("ann")
-        server.guild("Den", "ann")
+        guild, damaged = server.guild("Den", "ann")
+        _, intact = server.guild("Loft", "ann")
         assert server.stop() == 0
-        data = DamagedData(server.data / "metadata.db", tmp_path / "copy")
-        data.sql("UPDATE roles SET permissions = 0x12345670")
-        shutil.copy(data.path, server.data)
+        run_sql(server, f"UPDATE roles SET permissions = 0x12345670 WHERE id = {guild}")
+        flip_in_place(server, tmp_path / "copy", "roles", bytes.fromhex("12345670"))
         server.env["HEARTH_SERVER_WORKERS"] = workers
         server.start()
-        data.flip("roles", bytes.fromhex("12345670"), bit=8)
-        offset = (data.pages("roles")[0] - 1) * PAGE_BYTES
-        with (server.data / "metadata.db").open("r+b") as file:
-            file.seek(offset)
-            file.write(data.path.read_bytes()[offset : offset + PAGE_BYTES])
-        hearth("admin", "--data", server.data, "check")
-        assert server.process.wait(60) == EXIT_ALTERED_RULE
-        server.kill()
-        assert (
-            "Hearth has stopped" in hearth("admin", "--data", server.data, "alert", "list").stdout
-        )
-        clear_suspicion(server.data)  # A start finds the damage by itself.
-        options = "--data", server.data, "--listen", "127.0.0.1:0"
-        refused = hearth("serve", *options, HEARTH_SERVER_WORKERS=workers)
-        assert (refused.returncode, refused.stdout) == (EXIT_ALTERED_RULE, "")
-        assert "wrong people" in refused.stderr
+        assert (await ann.get(f"/channels/{damaged}/messages")).status >= 500
+
+        async def is_alerted() -> bool:
+            return "damaged-rule" in str(server.admin_call("list_alerts"))
+
+        await poll_until(is_alerted)
+        assert (await ann.post(f"/channels/{intact}/messages", {"content": "up"})).status == 200
+        assert server.stop() == 0
         assert hearth("admin", "--data", server.data, "repair").returncode == 3
         assert server.start().admin_call("check_storage")["faults"] == []
     finally:
+        await ann.close()
         if server.process is not None:
             server.kill()
+
+
+@pytest.mark.parametrize("workers", variants("1", "2"))
+def test_the_image_waits_for_a_repair_instead_of_exiting(tmp_path: Path, workers: str) -> None:
+    server = Server(tmp_path / "data").start()
+    assert server.stop() == 0
+    run_sql(server, "REPLACE INTO stored_settings VALUES (1, 0x12345670, x'00')")
+    flip_in_place(server, tmp_path / "copy", "stored_settings", bytes.fromhex("12345670"))
+    program = (
+        "from hearth.util import containers; containers.IMAGE_MARKER_FILE = '/';"
+        "import runpy; runpy.run_module('hearth', run_name='__main__')"
+    )
+    command = [sys.executable, "-c", program, "serve", "--data", server.data]
+    env = os.environ | server.env | {"HEARTH_SERVER_WORKERS": workers}
+    command += ["--listen", "127.0.0.1:0"]
+    process = subprocess.Popen(command, stderr=subprocess.PIPE, env=env, text=True)
+    try:
+        assert any("not serving until you run" in line for line in process.stderr)
+        assert hearth("admin", "--data", server.data, "repair").returncode in (0, 3)
+        assert process.poll() is None
+        process.terminate()
+        assert process.wait(30) == EXIT_NEEDS_REPAIR
+    finally:
+        process.kill()
+        process.communicate()

@@ -17,7 +17,6 @@ from hearth.store.metadata.queries.dms import load_open_dms
 from hearth.store.metadata.queries.email import EMAIL_ADDRESSES
 from hearth.store.metadata.queries.relationships import load_presence_watchers, load_user_states
 from hearth.store.metadata.queries.sanctions import suspended_condition
-from hearth.store.metadata.spares import read_verified
 from hearth.store.sql.database import MAX_BATCH_KEYS, SqlConnection
 
 _GUILDS, _DMS, _ACCOUNT, _FACTOR, _ADDRESS, _RELATIONSHIPS, _OTHERS = range(7)
@@ -58,7 +57,7 @@ _PROBE_QUERIES = [
 
 
 _TOKEN_OWNERS = (
-    "LEFT JOIN applications a ON a.bot_id = tokens.user_id"
+    "FROM tokens LEFT JOIN applications a ON a.bot_id = tokens.user_id"
     " LEFT JOIN second_factors f ON f.user_id = tokens.user_id WHERE tokens.hash IN ({})"
     f" AND NOT {suspended_condition('tokens.user_id')}"
 )
@@ -71,12 +70,12 @@ def _load_token_owners(connection: SqlConnection, hashes: list[bytes]) -> dict[b
     # Pad to one of three sizes, so that the statement cache stays effective.
     size = next(batch_size for batch_size in (1, 8, MAX_BATCH_KEYS) if batch_size >= len(hashes))
     columns = [connection.to_hex("tokens.hash"), "tokens.user_id", "f.user_id", "a.flags"]
-    rest = _TOKEN_OWNERS.format(",".join("?" * size))
+    source = _TOKEN_OWNERS.format(",".join("?" * size))
     padded = hashes + hashes[:1] * (size - len(hashes))
-    rows = read_verified(connection, connection.bulk, "tokens", columns, rest, padded)
+    rows = connection.bulk(columns, source, padded)
     return {
         bytes.fromhex(hash): TokenOwner(user_id, factor is not None, flags or 0)
-        for hash, user_id, factor, flags, *_ in rows
+        for hash, user_id, factor, flags in rows
     }
 
 

@@ -44,8 +44,8 @@ def load_presence_watchers(connection: SqlConnection, user_ids: list[int]) -> di
         " JOIN recipients p ON p.channel_id = me.channel_id AND p.user_id <> me.user_id"
         f" WHERE {requested} AND me.open = 1 AND p.open = 1"
         " AND NOT EXISTS (SELECT 1 FROM relationships b WHERE b.type = ?"
-        " AND (b.user_id = me.user_id AND b.other_id = p.user_id"
-        " OR b.user_id = p.user_id AND b.other_id = me.user_id))) AS others ORDER BY id"
+        " AND b.user_id IN (me.user_id, p.user_id) AND b.other_id IN (me.user_id, p.user_id)))"
+        " AS others ORDER BY id"
     )
     watchers: dict[int, list[int]] = {}
     for seen, id in connection.bulk(["seen", "id"], source, (ids, FRIEND, ids, BLOCKED)):
@@ -54,7 +54,11 @@ def load_presence_watchers(connection: SqlConnection, user_ids: list[int]) -> di
 
 
 # This form uses the small index channels_unarchived, and reads no row of an archived thread.
-_ACTIVE = "AND EXISTS (SELECT 1 FROM channels WHERE id + 0 = +channel_id AND archived = 0)"
+# The range is for the spare copy, which would otherwise be scanned.
+_ACTIVE = (
+    "AND EXISTS (SELECT 1 FROM channels WHERE id + 0 = +channel_id AND archived = 0"
+    " AND id BETWEEN +channel_id AND +channel_id)"
+)
 
 
 def load_user_states(
