@@ -14,7 +14,7 @@ from hearth.config import Config
 from hearth.core.backups.manifest import MESSAGES_FILE, METADATA_FILE
 from hearth.core.ids import SnowflakeGenerator
 from hearth.core.messages.log import CommitCallback, LogEntry
-from hearth.core.operator.stamps import KEYSPACE_STAMPS, database_stamps
+from hearth.core.operator.stamps import DOUBT_CURSOR, KEYSPACE_STAMPS, database_stamps
 from hearth.core.ports.clock import Clock
 from hearth.core.ports.workers import CommitBus, LocalPlacement, Placement
 from hearth.runtime.bus import MemoryBus
@@ -101,6 +101,8 @@ async def open_runtime(
         await asyncio.to_thread(addresses.record, "metadata")
         await verify_secret_key(data, key, directory)
         location = await check_location(data, directory, clock.wall(), is_node=agent is not None)
+        cluster = 0 if agent is None else await directory.identify_postgres()
+        is_doubted = bool(await directory.cursor(DOUBT_CURSOR))
         greatest_id = await directory.greatest_id()
         index = await FtsIndex.open(data / "search.db")
         stack.push_async_callback(run_optional, index.close)
@@ -113,6 +115,7 @@ async def open_runtime(
                 new=not greatest_id,
                 alone=metadata is None,
                 holder=None if agent is None else agent.holder.id,
+                only_cluster=cluster if is_doubted else 0,
                 on_fenced=(lambda: None) if agent is None else agent.on_fenced,
                 wall=clock.wall,
                 map_size_bytes=config.storage.map_size_bytes,
@@ -121,7 +124,7 @@ async def open_runtime(
         stack.push_async_callback(log.close)
         heartbeat = None
         if not isinstance(log, LmdbLog):
-            heartbeat = log.create_heartbeat(data, is_node=agent is not None)
+            heartbeat = log.create_heartbeat(data, cluster=cluster)
             await stack.enter_async_context(_send_heartbeats(heartbeat))
         await asyncio.to_thread(addresses.record, "messages")
         await asyncio.to_thread(write_data_version, data)

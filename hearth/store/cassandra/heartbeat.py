@@ -28,6 +28,7 @@ _POLL_INTERVAL_S = 0.25
 _STOP_TIMEOUT_S = 1.0
 
 _PREFIX = "heartbeat/"
+_CLUSTER_SEPARATOR = "@"
 _NODE, _SERVER, _GUEST = "node", "server", "guest"
 
 _IGNORED_KINDS = {_NODE: (_NODE, _GUEST), _SERVER: (_GUEST,), _GUEST: ()}
@@ -37,12 +38,17 @@ _INSERT = "INSERT INTO {}.server (name, value) VALUES (?, ?) USING TTL 86400"
 
 
 class Heartbeat:
-    """The heartbeat of the process that has locked the directory `data`."""
+    """The heartbeat of the process that has locked the directory `data`.
 
-    def __init__(self, wal: WriteAheadLog, data: Path, *, is_node: bool) -> None:
+    `cluster` identifies a node's database, and is 0 outside a cluster.
+    """
+
+    def __init__(self, wal: WriteAheadLog, data: Path, *, cluster: int) -> None:
         self._wal = wal
         self._name = _PREFIX + identify_instance(data)
-        self._kind = _get_kind(data, is_node=is_node)
+        if cluster:
+            self._name += f"{_CLUSTER_SEPARATOR}{cluster}"
+        self._kind = _get_kind(data, is_node=bool(cluster))
 
     async def send(self) -> None:
         """Show that this process is alive, unless it was fenced. Outages have their own alert."""
@@ -73,13 +79,16 @@ class Heartbeat:
                 await self._wal.session.write((delete, (self._name,)))
 
 
-def require_no_other_server(connection: CassandraConnection, data: Path, *, is_node: bool) -> None:
+def require_no_other_server(
+    connection: CassandraConnection, data: Path, *, is_node: bool, only_cluster: int = 0
+) -> None:
     """Raise `StorageOpenError` if another data directory is using the keyspace.
 
-    The caller holds the lock of `data`.
+    The caller holds the lock of `data`. An unconfirmed node passes its own cluster as
+    `only_cluster`, so that it leaves the keyspace to any other.
     """
     refused = data / REFUSED_FILE
-    if refused.exists() or _is_other_server_alive(connection, data, is_node=is_node):
+    if refused.exists() or _is_other_server_alive(connection, data, only_cluster, is_node=is_node):
         with suppress(OSError):
             write_durably(refused, b"")
         raise StorageOpenError(
@@ -95,17 +104,23 @@ def _get_kind(data: Path, *, is_node: bool) -> str:
     return _GUEST if has_moved(data) else _SERVER
 
 
-def _is_other_server_alive(connection: CassandraConnection, data: Path, *, is_node: bool) -> bool:
+def _is_other_server_alive(
+    connection: CassandraConnection, data: Path, only_cluster: int, *, is_node: bool
+) -> bool:
     own = _PREFIX + identify_instance(data)
     ignored = _IGNORED_KINDS[_get_kind(data, is_node=is_node)]
 
+    def is_other(name: str, kind: str) -> bool:
+        instance, _, cluster = name.partition(_CLUSTER_SEPARATOR)
+        if not name.startswith(_PREFIX) or instance == own:
+            return False
+        if only_cluster and cluster:
+            return cluster != str(only_cluster)
+        return kind not in ignored
+
     def read_heartbeats() -> set[tuple[int, str]]:
         rows = connection.all("SELECT name, value, WRITETIME(value) FROM {}.server")
-        return {
-            (timestamp, name)
-            for name, kind, timestamp in rows
-            if name.startswith(_PREFIX) and name != own and kind not in ignored
-        }
+        return {(timestamp, name) for name, kind, timestamp in rows if is_other(name, kind)}
 
     first = latest = read_heartbeats()
     deadline = time.monotonic() + WATCH_S

@@ -63,12 +63,13 @@ def prepare_keyspace(
     may_join: bool,
     save_id: Callable[[str], None],
     starts: StartupHistory | None,
+    only_cluster: int = 0,
 ) -> None:
     """Make sure that a keyspace has this server's messages. Raises `StorageOpenError`.
 
     `known` is the data directory's keyspace ID, if it has one. Otherwise, `save_id` gets that of a
     `new` server, or of the cluster that this node `may_join`. `starts` applies if the directory
-    also holds the metadata.
+    also holds the metadata. `only_cluster` is passed to `require_no_other_server`.
     """
     name = connection.location.name
     for text, remedy in find_keyspace_problems(connection):
@@ -87,7 +88,9 @@ def prepare_keyspace(
     if may_join and not known and not has_local:
         save_id(known := stored["id"])
     _require_own(connection, stored, known, starts)
-    require_no_other_server(connection, local_log.parent, is_node=may_join)
+    require_no_other_server(
+        connection, local_log.parent, is_node=may_join, only_cluster=only_cluster
+    )
     if new:
         rows = connection.run(read_partitions(connection.session), SCHEMA_TIMEOUT_S)
         if any(row.checkpoint.count for row in rows.values()):

@@ -95,9 +95,9 @@ class CassandraLog:
             raise
         return cls(wal, wall, cache_bytes)
 
-    def create_heartbeat(self, data: Path, *, is_node: bool) -> Heartbeat:
+    def create_heartbeat(self, data: Path, *, cluster: int) -> Heartbeat:
         """Return the heartbeat of this log's writer."""
-        return Heartbeat(self._wal, data, is_node=is_node)
+        return Heartbeat(self._wal, data, cluster=cluster)
 
     async def end_writes(self) -> None:
         if not self._closed:

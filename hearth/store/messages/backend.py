@@ -37,6 +37,7 @@ async def open_messages(
     reserve_bytes: int,
     alone: bool = True,
     holder: int | None = None,
+    only_cluster: int = 0,
     on_fenced: Callable[[], object] = lambda: None,
 ) -> "LmdbLog | CassandraLog":
     """Open the message log in `data`. `address` is the `messages` setting, or None for local.
@@ -45,13 +46,14 @@ async def open_messages(
     metadata.
 
     In a cluster, `holder` is this process's lease holder ID, and the log starts without partitions.
-    Otherwise, it takes all of them, and fences every other writer.
+    Otherwise, it takes all of them, and fences every other writer. With `only_cluster`, a node
+    refuses to start while one of another cluster is running.
 
     Raises `StorageOpenError`, or `StorageUnreachableError` if a known keyspace is unavailable.
     """
     if address is not None:
         location, writer = await asyncio.to_thread(
-            _prepare_keyspace, data, address, holder, new=new, alone=alone
+            _prepare_keyspace, data, address, holder, only_cluster, new=new, alone=alone
         )
         from hearth.store.cassandra.log import CassandraLog
 
@@ -111,7 +113,7 @@ def missing_keyspace_error(data: Path) -> StorageOpenError:
 
 
 def _prepare_keyspace(
-    data: Path, address: str, holder: int | None, *, new: bool, alone: bool
+    data: Path, address: str, holder: int | None, only_cluster: int, *, new: bool, alone: bool
 ) -> tuple["KeyspaceLocation", int]:
     """Return the keyspace, and this process's ID as its writer."""
     with _connect(data, address) as connection:
@@ -126,6 +128,7 @@ def _prepare_keyspace(
             may_join=holder is not None,
             save_id=lambda id: write_database_id(data / CASSANDRA_ID_FILE, id),
             starts=StartupHistory(data / STARTS_FILE) if alone and holder is None else None,
+            only_cluster=only_cluster,
         )
         return connection.location, -begin_epoch(connection) if holder is None else holder
 

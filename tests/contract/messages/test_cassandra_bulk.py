@@ -311,7 +311,7 @@ async def test_a_copy_fences_only_a_server_whose_heartbeat_has_stopped(
     await populate(tmp_path)
     keyspace.move_from_disk(sql)
     async with opened() as log:
-        original = log.create_heartbeat(tmp_path.parent, is_node=True)
+        original = log.create_heartbeat(tmp_path.parent, cluster=1)
         with pytest.raises(StorageOpenError, match="may be a copy"):
             await fence_during_heartbeats(is_node=False)
         await original.clear()  # The original restarts.
@@ -324,6 +324,30 @@ async def test_a_copy_fences_only_a_server_whose_heartbeat_has_stopped(
     monkeypatch.setattr(heartbeat, "WATCH_S", 0.1)
     keyspace.fence()
     assert "heartbeat" not in repr(cassandra.shared_connection().all(names))
+
+
+async def test_an_unconfirmed_node_joins_only_its_own_cluster(
+    tmp_path: Path, sql: SqlConnection, keyspace: StoredKeyspace
+) -> None:
+    def start(only_cluster: int) -> None:
+        heartbeat.require_no_other_server(
+            cassandra.shared_connection(), tmp_path, is_node=True, only_cluster=only_cluster
+        )
+
+    await populate(tmp_path)
+    keyspace.move_from_disk(sql)
+    async with opened() as log:
+        node = log.create_heartbeat(tmp_path.parent, cluster=1)
+        await node.send()
+        for cluster in 0, 1:
+            await asyncio.to_thread(start, cluster)
+        refused = asyncio.create_task(asyncio.to_thread(start, 2))
+        while not refused.done():
+            await node.send()
+            await asyncio.sleep(0.1)
+        await node.clear()
+        with pytest.raises(StorageOpenError, match="may be a copy"):
+            await refused
 
 
 async def test_a_stamp_replaces_one_from_a_clock_that_was_ahead(

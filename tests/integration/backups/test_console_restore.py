@@ -307,8 +307,10 @@ async def test_a_new_machine_restores_and_leaves_the_destination_alone(
     assert await step(server, "prepare", **request) == ""
     await run_restarting_step(server, "restore", **confirmation(server))
     assert await history(server, lived) == [*TEXTS, *FILES]
-    (alert,) = (await wait_for_state(server, lambda state: state["alerts"]))["alerts"]
-    assert "--take-over" in alert["remedy"]
+    alerts = (await wait_for_state(server, lambda state: len(state["alerts"]) == 2))["alerts"]
+    remedies = {alert["key"]: alert["remedy"] for alert in alerts}
+    assert "--take-over" in remedies["backup"]
+    assert "confirm-data" in remedies["other-copy"]
     assert files_in(place) == before
     assert await run_task(server, "take_over") == []
     assert len(server.admin_call("show_server")["machine"]["backups"]["kept"]) == 2

@@ -55,7 +55,7 @@ async def test_a_new_machine_restores_with_a_typed_password(sftp: SftpServer, st
     assert await step(server, "prepare", **first, place=place) == ""
     await run_restarting_step(server, "restore", **confirmation(server))
     assert await history(server, lived) == [*TEXTS, *FILES]
-    await wait_for_state(server, lambda state: state["alerts"])
+    await wait_for_state(server, lambda state: "--take-over" in str(state["alerts"]))
     assert files_in(sftp.home) == before
     assert await run_task(server, "take_over") == []
     assert len(server.admin_call("show_server")["machine"]["backups"]["kept"]) == 2

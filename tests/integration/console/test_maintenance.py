@@ -220,6 +220,8 @@ async def test_a_restored_server_knows_its_destination_and_takes_it_over(tmp_pat
     args = "backups", "restore", "--place", place, "--key", "-", "--data", second.data
     assert hearth(*args, stdin=keys["private_key"]).returncode == 0
     second.start()
+    await wait_for_state(second, lambda state: len(state["alerts"]) == 2)
+    second.admin_call("confirm_data")
     (alert,) = (await wait_for_state(second, lambda state: state["alerts"]))["alerts"]
     assert "--take-over" in alert["remedy"]  # The console shows its button for these words.
     assert await run_task(second, "take_over") == []

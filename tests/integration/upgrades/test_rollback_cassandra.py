@@ -258,6 +258,7 @@ async def test_the_next_version_leaves_a_running_server_alone_and_can_be_rolled_
 
     server.kill()
     bot = earlier_versions.bot_client(other.start(), lived)
+    other.admin_call("confirm_data")  # A mere copy could not roll the keyspace back.
     await bot.post(f"/channels/{lived['channel']}/messages", {"content": "later"})
     await bot.close()
     other.kill()
