@@ -15,7 +15,7 @@ class StampState:
     def __init__(self, metadata: MetadataStore, wall: float) -> None:
         self._metadata = metadata
         self.started_at = wall
-        """Whatever this process got after this Unix time, no other copy has."""
+        """No other copy has the tokens that this process got after this Unix time."""
         self.booted_at = 0.0
         """The Unix time of the last start that could have been a cloned machine's, or 0."""
         self.on_confirm: Callable[[], Awaitable[None]] | None = None

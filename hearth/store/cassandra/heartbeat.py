@@ -32,7 +32,7 @@ _CLUSTER_SEPARATOR = "@"
 _NODE, _SERVER, _GUEST = "node", "server", "guest"
 
 _IGNORED_KINDS = {_NODE: (_NODE, _GUEST), _SERVER: (_GUEST,), _GUEST: ()}
-"""Whom each kind doesn't wait for. Leases coordinate the nodes, and a guest gets fenced."""
+"""The kinds that a start doesn't wait for. Leases coordinate the nodes, and a guest gets fenced."""
 
 _INSERT = "INSERT INTO {}.server (name, value) VALUES (?, ?) USING TTL 86400"
 
