@@ -21,7 +21,6 @@ ON_DEMAND = (
     "hearth.actions.imports.bridge.reconcile",
     "hearth.actions.imports.bridge.rules",
     "hearth.actions.imports.bridge.service",
-    "hearth.actions.imports.bridge.stamp",
     "hearth.actions.imports.bridge.titles",
     "hearth.actions.imports.bridge.unconnected",
     "hearth.actions.imports.bridge.worker",

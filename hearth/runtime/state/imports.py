@@ -7,6 +7,7 @@ from math import inf
 
 from msgspec import Struct, field
 
+from hearth.core.imports.bridge.backlogs import Backlogs
 from hearth.core.imports.bridge.ports import BridgeClient, RemoteAccess
 from hearth.core.imports.models import SourceSpec
 from hearth.core.imports.ports import (
@@ -46,8 +47,7 @@ class BridgeStatus:
         """The permissions that the bot lacks."""
         self.lag_ms: dict[int, int] = {}
         self.unsent_titles: dict[int, int] = {}
-        self.arrivals: dict[tuple[int, int], range] = {}
-        """By guild or channel, and author: the milliseconds that their last free message waited."""
+        self.backlogs = Backlogs()
         self.writer_ids: set[int] = set()
         self.counted_at = -inf
 

@@ -123,12 +123,13 @@ test("the page names each obstacle, and offers its fix", async () => {
     },
     { id: "2", name: "b", state: "paused", reason: "webhook_deleted", one_sided: [], missing_permissions: ["MANAGE_WEBHOOKS"] },
     { id: "3", name: "c", state: "live", reason: "token_refused", one_sided: [], missing_permissions: [], undeleted: 3 },
+    { id: "4", name: "d", state: "off", reason: "restored", one_sided: [], missing_permissions: [], undeleted: 5 },
   ];
   reply = { state: "running", invite_url: "/authorize", gaps: [], active_members: 8, arrived_members: 2, channels };
   const { container } = render(() => <Bridge guildId={GUILD} />);
   await eventually(() => screen.getByRole("button", { name: "Resume" }));
   expect(container.textContent).toMatch(/no live.*2 of 8.*Lag: 2 hours.*Waiting: 4.*moved its webhook.*Manage webhooks/);
-  expect(container.textContent).toMatch(/failing.*token.*refuses to delete: 3/);
+  expect(container.textContent).toMatch(/failing.*token.*refuses to delete: 3.*when you resume: 5/);
   expect(screen.getByRole("link").getAttribute("href")).toBe("/authorize");
 });
 

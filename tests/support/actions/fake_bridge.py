@@ -156,6 +156,7 @@ class FakeBridge(FakeSource):
         await self._enter("rename_thread")
         if name is None:
             self.side.remove(self.channel(thread_id))
+            self.said.pop(thread_id, None)
         else:
             self.channel(thread_id).name = name
 

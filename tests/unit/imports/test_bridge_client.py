@@ -57,6 +57,12 @@ async def test_a_thread_on_a_deleted_announcement_stands_alone():
     assert api.body == {"name": "a", "type": 10}
 
 
+async def test_the_bot_unarchives_a_thread_to_delete_a_message():
+    api = ScriptedApi(DiscordRejectedError(400, 50083), {}, None)
+    await DiscordBridge(api, "", 1).delete_message(2, 3)
+    assert api.responses == []
+
+
 async def test_a_post_says_where_it_has_landed():
     discord = client({"id": "4", "channel_id": "7"})
     assert await discord.post(WebhookTarget(3, ""), {}, ()) == (4, 7)

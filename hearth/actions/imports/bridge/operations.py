@@ -3,7 +3,7 @@
 from msgspec.structs import replace
 
 from hearth.actions.imports import ledger
-from hearth.actions.imports.bridge.state import save_state, update_state
+from hearth.actions.imports.bridge.state import count_undeleted, save_state, update_state
 from hearth.actions.imports.operations import apply_import_step, import_object
 from hearth.actions.messages.bulk_delete import channels_active_since
 from hearth.actions.messages.render import decode_messages
@@ -211,7 +211,7 @@ async def _channel_object(
     reason = next(filter(None, reasons), None)
     if row and row.is_held and state == "one_way":
         reason = "held"
-    undeleted = len(await runtime.metadata.list_undeleted_pairs(id)) if row else 0
+    undeleted = await count_undeleted(runtime, row) if row else 0
     if state not in (PAUSED, STARTING):  # Until then, new titles only wait.
         undeleted += status.unsent_titles.get(id, 0)
     waited_ms = oldest_id and max(runtime.wall_ms() - created_ms(oldest_id), 0)

@@ -22,16 +22,16 @@ from hearth.actions.imports.bridge.link import (
 from hearth.actions.imports.bridge.poster import (
     edit_post,
     forum_fields,
+    post_notice,
     post_once,
     read_own_post,
     recover_post,
 )
-from hearth.actions.imports.bridge.stamp import leave_stamp
 from hearth.actions.imports.bridge.titles import open_thread
 from hearth.actions.messages.copy_sync import replace_message
 from hearth.actions.messages.render import try_fetch_message
 from hearth.core.guilds.channels import Channel
-from hearth.core.ids import MAX_ID, created_ms
+from hearth.core.ids import created_ms
 from hearth.core.imports.bridge.models import (
     EDIT_DROPPED,
     FINISHED,
@@ -56,6 +56,7 @@ from hearth.core.imports.bridge.ports import (
     WEBHOOK_GONE,
     RemoteAccess,
 )
+from hearth.core.imports.foreign import ForeignChannel
 from hearth.core.imports.ports import DiscordRejectedError, ImportSourceError, RateLimitedError
 from hearth.core.messages.models import Message, MessageFlag
 from hearth.core.permissions import P
@@ -74,6 +75,11 @@ REMOVALS_PER_POST = 25
 LOOKAHEAD = 100
 """How many waiting posts are searched for those of one channel or thread."""
 
+UNDO_NOTICE = "A deletion in Hearth was undone before it had crossed the bridge."
+
+_NOT_FOUND = UNKNOWN_MESSAGE, UNKNOWN_CHANNEL
+"""A webhook also gets these for the posts of its predecessor, and for its own after a move."""
+
 _FAILURES = DiscordRejectedError, ImportSourceError, *CONTENT_ERRORS
 
 
@@ -85,8 +91,6 @@ class OutboundWriter:
         self._removals_in_a_row = 0
         self._has_turn = False
         """Whether the next post goes although removals wait."""
-        self._has_stamped = False
-        """Whether the current run of undone removals has left a stamp. One is enough."""
         self._limited_until = 0.0
         self._failing_since: dict[int, float] = {}
         """When each message began to fail although Discord responds."""
@@ -105,7 +109,6 @@ class OutboundWriter:
             self._removals_in_a_row += 1
             return 0.0
         self._has_turn, self._removals_in_a_row = bool(removals), 0
-        self._has_stamped &= bool(removals)
         if self._must_wait:
             return 0.0 if removals else inf
         edits = await queued("edits", 1)
@@ -140,18 +143,6 @@ class OutboundWriter:
         stream_ids = {pair.stream_id for pair in pairs}
         lost_ids = {id for id in stream_ids if await self._link.is_lost_thread(id)}
         return [pair for pair in pairs if pair.stream_id not in lost_ids]
-
-    async def count_undeleted(self) -> int:
-        """Count the copies whose removal has failed, or waits because the data may be outdated."""
-        link, metadata = self._link, self._runtime.metadata
-        ids = {pair.id for pair in await metadata.list_undeleted_pairs(link.id)}
-        if link.row.is_outdated:
-            ids.update(pair.id for pair in await self._list_orphans())
-            for change in await metadata.list_bridge_changes(link.id, "removals", MAX_ID):
-                pair = await link.find_pair(change.message_id)
-                if pair and pair.outbound and not pair.removed:
-                    ids.add(pair.id)
-        return len(ids)
 
     async def _settle(self, changes: Sequence[BridgeChange], reason: str | None = None) -> None:
         """Take changes off the queue, and tell their authors about a failure."""
@@ -324,13 +315,13 @@ class OutboundWriter:
         """Take a message off Discord. If that fails, `queue_orphans` tries again later."""
         link, message = self._link, await self._fetch(channel, pair.id)
         if message and message.bridge in SENT_MARKS and pair.version != UNDELETED:
-            await self._record_undo()
+            await self._announce_undo()
             return
         if channel and self._runtime.log.is_lost(stream.id, pair.id):
             return  # An undo may have come before the damage.
         removed = replace(pair, removed=True, version="", after_id=0)
         try:
-            await self._take_out(channel, stream, removed)
+            await self._remove_copy(channel, stream, removed)
         except DiscordRejectedError as denied:
             if denied.code == UNKNOWN_CHANNEL:
                 await self._runtime.write([removed])
@@ -344,25 +335,25 @@ class OutboundWriter:
         if message and message.bridge in (OUTBOUND, None):
             await link.report_failure(stream.id, pair.id, "removed")
 
-    async def _record_undo(self) -> None:
-        """Warn off a snapshot that still has this removal in its queue."""
-        if self._has_stamped:
-            return
+    async def _announce_undo(self) -> None:
+        """Leave a post on Discord, which stops a snapshot that still has the removal queued."""
+        link = self._link
+        minute = self._runtime.wall_ms() // 60_000  # As the notice's ID, it limits their number.
+        access = link.status.access.get(link.id)
+        channel = access.channel if access else ForeignChannel(id=link.id, type=0)
         try:
-            await leave_stamp(self._link)
+            with suppress(DiscordRejectedError):
+                await post_notice(link, channel, minute, UNDO_NOTICE)
         except ImportSourceError:  # Only an outage may hold up the queue.
-            await self._link.require_discord()
-        self._has_stamped = True
+            await link.require_discord()
 
-    async def _take_out(
+    async def _remove_copy(
         self, channel: Channel | None, stream: BridgeStream, removed: BridgePair
     ) -> None:
-        self._has_stamped = False
         try:
             await self._rewrite(channel, stream, removed, None)
         except DiscordRejectedError as denied:
-            # A webhook doesn't find the posts of its predecessor, or its own after a move.
-            if not (await self._handle_lost_webhook(denied) or denied.code == UNKNOWN_MESSAGE):
+            if not (await self._handle_lost_webhook(denied) or denied.code in _NOT_FOUND):
                 raise
             await self._delete_as_bot(channel, stream, removed)
 
@@ -511,7 +502,7 @@ class OutboundWriter:
         return len(ids) == 1
 
     async def _handle_lost_webhook(self, denied: DiscordRejectedError) -> bool:
-        if denied.code == UNKNOWN_MESSAGE:  # A moved webhook doesn't find its old posts.
+        if denied.code in _NOT_FOUND:
             try:
                 await self._link.require_webhook()
             except DiscordRejectedError as cause:

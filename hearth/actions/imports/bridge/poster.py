@@ -8,6 +8,7 @@ import asyncio
 import logging
 from collections.abc import AsyncIterator, Sequence
 from contextlib import suppress
+from functools import partial
 from typing import Any
 
 from msgspec.structs import replace
@@ -20,7 +21,7 @@ from hearth.core.imports.bridge.models import OMITTED, BridgePair, BridgeStream,
 from hearth.core.imports.bridge.payloads import BRIDGE_NAME
 from hearth.core.imports.bridge.ports import UNKNOWN_CHANNEL, Files, RemotePost, WebhookTarget
 from hearth.core.imports.foreign import ForeignChannel, ForeignMessage
-from hearth.core.imports.ports import DiscordRejectedError, RateLimitedError
+from hearth.core.imports.ports import DiscordRejectedError, ImportSourceError, RateLimitedError
 from hearth.core.permissions import P
 
 logger = logging.getLogger(__name__)
@@ -73,13 +74,15 @@ async def _locate_forum(link: ChannelLink, thread_id: int) -> int | None:
 
 
 async def _take_back(link: ChannelLink, stream_id: int, id: int, *, has_thread: bool) -> None:
-    """Delete a post from the wrong channel. A refusal must not prevent the pause."""
-    try:
-        await link.client.delete_post(link.webhook(stream_id if has_thread else 0), id)
-        if has_thread:
-            await link.client.rename_thread(stream_id, None)
-    except DiscordRejectedError:
-        logger.warning("bridge failed to delete a misplaced post channel=%d id=%d", stream_id, id)
+    """Delete a post from the wrong channel. Only an outage may delay the pause."""
+    target = link.webhook(stream_id if has_thread else 0)
+    requests = [partial(link.client.rename_thread, stream_id, None)] if has_thread else []
+    for request in (*requests, partial(link.client.delete_post, target, id)):
+        try:
+            return await request()
+        except (DiscordRejectedError, ImportSourceError):
+            await link.require_discord()
+            logger.warning("bridge failed to delete a misplaced post id=%d", id)
 
 
 async def read_own_post(

@@ -1,6 +1,7 @@
 """Applies each side's sanctions, and the members' own choices, to what crosses the bridge."""
 
 from collections.abc import Sequence
+from math import inf
 
 import msgspec
 from msgspec.structs import replace
@@ -75,28 +76,25 @@ async def require_unsanctioned(
             timeout_ms = departure.timeout_until_ms
     if member.holds & Hold.AUTOMOD or await _is_banned(link, user_id, author_id):
         raise ApiError(MISSING_PERMISSIONS)
-    history = History(link, written_ms)
+    history, channel, now_ms = History(link, written_ms), scope.channel, runtime.wall_ms()
     member = replace(member, communication_disabled_until_ms=None)
-    is_timed_out = (timeout_ms or 0) > runtime.wall_ms()
-    is_locked = scope.channel.locked and "locked" in await list_local_changes(
-        link, scope.channel.id
-    )
-    is_muted = await _is_muted(link, scope.snapshot, scope.channel, member, author_id)
-    for place_id, is_restricted in (
-        (guild_id, is_timed_out),
-        (scope.channel.id, is_locked or is_muted),
-    ):
-        if not is_restricted:
-            link.status.arrivals[place_id, author_id] = range(written_ms, runtime.wall_ms())
-        elif written_ms in link.status.arrivals.get((place_id, author_id), ()):
+    is_locked = channel.locked and "locked" in await list_local_changes(link, channel.id)
+    is_muted = await _is_muted(link, scope.snapshot, channel, member, author_id)
+    ends_at_ms = {
+        ("timeout", guild_id): timeout_ms or 0,
+        ("lock", channel.id): inf if is_locked else 0,
+        ("thread mute" if channel.is_thread else "mute", link.id): inf if is_muted else 0,
+    }
+    for restriction, end_ms in ends_at_ms.items():
+        if link.status.backlogs.is_stopped((*restriction, author_id), written_ms, end_ms, now_ms):
             raise ApiError(MISSING_PERMISSIONS)
-    if is_timed_out and await history.was_timed_out(user_id):
+    if (timeout_ms or 0) > now_ms and await history.was_timed_out(user_id):
         raise ApiError(MISSING_PERMISSIONS)
-    if is_locked and await history.was_locked(scope.channel.id):
+    if is_locked and await history.was_locked(channel.id):
         raise ApiError(MISSING_PERMISSIONS)
     if is_muted:
         snapshot = await history.rewind_permissions(scope.snapshot)
-        channel = snapshot.channels.get(scope.channel.id, scope.channel)
+        channel = snapshot.channels.get(channel.id, channel)
         if await _is_muted(link, snapshot, channel, await history.rewind_member(member), author_id):
             raise ApiError(MISSING_PERMISSIONS)
 

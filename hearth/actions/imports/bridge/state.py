@@ -1,4 +1,4 @@
-"""Changes a bridged channel's stored state together with what its members see."""
+"""A bridged channel's stored state, which changes together with what its members see."""
 
 from typing import Any
 
@@ -45,3 +45,16 @@ async def update_state(runtime: Runtime, row: BridgedChannel, **fields: Any) -> 
             current = replace(current, **fields)
             await save_state(runtime, aggregate, current)
     return current
+
+
+async def count_undeleted(runtime: Runtime, row: BridgedChannel) -> int:
+    """Count the copies whose removal has failed, or waits because the data may be outdated."""
+    metadata = runtime.metadata
+    ids = {pair.id for pair in await metadata.list_undeleted_pairs(row.id)}
+    if row.is_outdated:
+        ids.update(pair.id for pair in await metadata.list_orphaned_pairs(row.id))
+        for change in await metadata.list_bridge_changes(row.id, "removals", MAX_ID):
+            pair = await metadata.get_bridge_pair(row.id, change.message_id)
+            if pair and pair.outbound and not pair.removed:
+                ids.add(pair.id)
+    return len(ids)

@@ -90,6 +90,22 @@ async def send_titles(link: ChannelLink) -> int:
     return failures
 
 
+async def keep_earlier_copies(link: ChannelLink) -> None:
+    """Spare the copies of threads that were deleted after an earlier bridge had finished."""
+    metadata = link.runtime.metadata
+    pairs = await metadata.list_orphaned_pairs(link.id)
+    titles = await metadata.list_outbound_titles(link.id)
+    threads = await metadata.threads(link.guild_id, [title.id for title in titles])
+    kept_ids = {thread.channel.id for thread in threads}
+    digest = digest_title(DELETED_NAME)
+    await link.runtime.write(
+        [
+            *(replace(pair, removed=True, version="") for pair in pairs),
+            *(replace(title, digest=digest) for title in titles if title.id not in kept_ids),
+        ]
+    )
+
+
 async def _record_side(link: ChannelLink, stream: BridgeStream) -> None:
     title = BridgeTitle(id=stream.id, channel_id=link.id, outbound=False, digest="")
     try:

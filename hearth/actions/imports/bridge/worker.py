@@ -19,8 +19,8 @@ from hearth.actions.imports.bridge.link import (
 from hearth.actions.imports.bridge.outbound import CLEANUP_RETRY_S, OutboundWriter
 from hearth.actions.imports.bridge.poster import post_notice, recover_post
 from hearth.actions.imports.bridge.reconcile import Reconciler
-from hearth.actions.imports.bridge.stamp import check_stamp
-from hearth.actions.imports.bridge.titles import send_titles
+from hearth.actions.imports.bridge.state import count_undeleted
+from hearth.actions.imports.bridge.titles import keep_earlier_copies, send_titles
 from hearth.actions.imports.job import (
     ImportJob,
     is_disk_full,
@@ -134,7 +134,6 @@ class ChannelWorker:
             with suppress(DiscordRejectedError, BlockedError):  # Removals need only the webhook.
                 await recover_post(link)
                 await self._reader.find_unknown_posts()
-            await check_stamp(link)
             await self._check_stamps()
             if link.has_moved:
                 await link.pause_as_outdated(models.MOVED)
@@ -174,7 +173,7 @@ class ChannelWorker:
     async def _clean_up(self) -> None:
         """Follow renamed and deleted threads, and repeat deletions."""
         link = self.link
-        if link.row.is_outdated:
+        if link.row.is_outdated or not link.row.first_id:
             return
         link.cleanup_at = inf
         failures = link.status.unsent_titles[link.id] = await send_titles(link)
@@ -229,6 +228,7 @@ class ChannelWorker:
                 channel, agreement = await self._prepare()
                 if link.row.state == models.STARTING:
                     await self.load_imported()
+                    await keep_earlier_copies(link)
                     await link.update(first_id=runtime.make_id())
         if (row := link.row).state != models.STARTING or not row.first_id:
             return
@@ -288,7 +288,7 @@ class ChannelWorker:
         if link.row.awaits_resume:  # Only the owner can say whether a backlog may cross.
             queued, _ = await link.runtime.metadata.measure_bridge_queue(link.id)
             gaps["bridge_waiting"] = max(gaps["bridge_waiting"] + queued, 1)
-        undeleted = await self._writer.count_undeleted()
+        undeleted = await count_undeleted(link.runtime, link.row)
         gaps["bridge_undeleted"] = undeleted + link.status.unsent_titles.get(link.id, 0)
         return gaps
 

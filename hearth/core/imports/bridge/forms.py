@@ -41,7 +41,7 @@ class BridgeChannelObject(Struct, kw_only=True):
     missing_permissions: list[str]
     queued: int
     undeleted: int
-    """The number of copies that Discord has refused to delete so far."""
+    """The number of copies that Discord has refused to delete, or that outdated data would."""
     lag_ms: int | None
     """The age of the oldest queued change, or else the delay of the last message."""
     has_backlog: bool

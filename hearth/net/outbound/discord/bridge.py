@@ -251,7 +251,8 @@ class DiscordBridge(DiscordSource):
 
     async def delete_message(self, stream_id: int, message_id: int) -> None:
         route = f"{MESSAGES_ROUTE}/{{}}"
-        await self._api.request("DELETE", route, (stream_id, message_id), {}, None)
+        request = partial(self._api.request, "DELETE", route, (stream_id, message_id), {}, None)
+        await self._request_unarchived(stream_id, request)
 
     async def react(self, stream_id: int, message_id: int, emoji: str) -> None:
         route = f"{MESSAGES_ROUTE}/{{}}/reactions/{{}}/@me"
@@ -319,14 +320,20 @@ class DiscordBridge(DiscordSource):
         files: Files = (),
     ) -> object:
         route = f"{_WEBHOOK_ROUTE}/messages/{{}}"
-        request, parts = self._api.request, (*target[:2], message_id)
+        parts, query = (*target[:2], message_id), _thread_query(target)
+        request = partial(self._api.request, method, route, parts, query, body, files)
+        return await self._request_unarchived(target.thread_id, request)
+
+    async def _request_unarchived(
+        self, thread_id: int, request: Callable[[], Awaitable[object]]
+    ) -> object:
         try:
-            return await request(method, route, parts, _thread_query(target), body, files)
+            return await request()
         except DiscordRejectedError as denied:
             if denied.code != _THREAD_ARCHIVED:
                 raise
-            await request("PATCH", "/channels/{}", (target.thread_id,), {}, {"archived": False})
-            return await request(method, route, parts, _thread_query(target), body, files)
+            await self._api.request("PATCH", "/channels/{}", (thread_id,), {}, {"archived": False})
+            return await request()
 
 
 def _parse_post(response: object) -> RemotePost:

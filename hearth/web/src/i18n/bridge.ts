@@ -20,6 +20,7 @@ export const bridge = texts("bridge", {
   lag: "Lag: {time}",
   queued: "Waiting: {count}",
   undeleted: "Copies that Discord refuses to delete: {count}. Check the bot's permissions.",
+  heldDeletions: "Deletions that go to Discord when you resume: {count}. Undo any that you don't want first.",
   reasons: {
     visibility_here: "Its visibility or age restriction changed here. Check both sides, then resume.",
     visibility_there: "Its visibility or age restriction changed on Discord. Check both sides, then resume.",

@@ -13,7 +13,7 @@ from hearth.core.imports.foreign import ForeignChannel
 from hearth.core.imports.ports import DiscordRejectedError, ImportSourceError
 from hearth.core.permissions import P
 from tests.support.actions.app import BOB
-from tests.support.actions.fake_bridge import DENIED, DOWN
+from tests.support.actions.fake_bridge import DENIED, DOWN, GONE
 from tests.support.actions.fake_source import NEWS, OLD, ROLE, TALK, THREAD
 
 
@@ -32,16 +32,26 @@ async def test_a_moved_webhook_gets_no_post(it):
     assert it.discord.texts() == ["private"]
 
 
-@pytest.mark.parametrize("fault", ["none", "response", "delete_post", "refused"])
+@pytest.mark.parametrize("fault", ["none", "response", "outage", "refused"])
 @pytest.mark.parametrize("source", [TALK, NEWS])
 async def test_a_post_that_lands_in_another_channel_is_taken_back(it, source, fault):
     async def move():
         it.discord.webhook_channel_id = OLD + 99
 
+    async def break_down():
+        it.discord.before("get_access", DOWN)
+        raise DOWN
+
     it.discord.community.channels.append(ForeignChannel(id=OLD + 99, type=0))
     await it.connect(source)
     it.discord.before("post", move)
-    it.discord.before(*(("delete_post", DENIED) if fault == "refused" else (fault, DOWN)))
+    if fault == "refused":
+        it.discord.before("rename_thread", ImportSourceError("two_factor_required"))
+        it.discord.before("delete_post", DENIED)
+    elif fault == "outage":
+        it.discord.before("delete_post" if source == TALK else "rename_thread", break_down)
+    else:
+        it.discord.before(fault, DOWN)
     if source == TALK:
         await it.say("private")
     else:
@@ -92,6 +102,17 @@ async def test_a_retraction_reaches_a_post_that_has_lost_its_webhook(it, cause, 
         await it.connect()
     assert [text for text in it.discord.texts() if text != "new"] == ["stays"]
     assert (await it.mark(neighbor), await it.status("undeleted")) == ("removed", [0])
+
+
+async def test_a_deletion_reaches_a_thread_that_the_webhook_has_left(it):
+    id = await it.say("spam", thread := await it.start_thread("Title"))
+    await it.settle()
+    it.discord.webhook_channel_id = NEWS
+    it.discord.before("delete_post", GONE)
+    await it.call("delete_message", channel_id=thread, message_id=id)
+    await it.settle()
+    assert it.discord.texts(it.discord.side[-1].id) == ["Title"]
+    assert await it.status("reason") == ["webhook_deleted"]
 
 
 async def test_a_copy_that_the_bot_may_not_delete_is_listed_until_it_is_gone(it):
@@ -290,18 +311,21 @@ async def test_a_restriction_spares_what_was_written_before_it(it, kind):
     assert await it.texts(THREAD) == ["word0", "live", "before", "also"]
 
 
-@pytest.mark.parametrize("kind", RESTRICTIONS)
-async def test_a_restriction_stops_the_backlog_that_is_arriving(it, kind):
+@pytest.mark.parametrize(
+    ("kind", "delay_s"), [*((kind, 0) for kind in RESTRICTIONS), ("lock", 601)]
+)
+async def test_a_prompt_restriction_stops_the_backlog_that_is_arriving(it, kind, delay_s):
     await it.claim()
     it.discord.write("first", THREAD)
     second = it.discord.write("second", THREAD)
     it.discord.said[THREAD].pop()  # The restriction comes between two pages.
     it.clock.seconds += 60
     await it.settle()
+    it.clock.seconds += delay_s
     await restrict_bob(it, kind)
     it.discord.said[THREAD].append(second)
     await it.settle()
-    assert (await it.texts(THREAD), it.discord.refused) == (["word0", "first"], [second.id])
+    assert await it.texts(THREAD) == ["word0", "first", *(["second"] if delay_s else [])]
 
 
 async def test_a_backlog_does_not_pass_the_timeout_that_it_triggers(it):
@@ -310,8 +334,10 @@ async def test_a_backlog_does_not_pass_the_timeout_that_it_triggers(it):
     await pause(it)
     for text in ("hello", "spam", "more"):
         it.discord.write(text)
+    it.clock.seconds += 3601
+    it.discord.write("after the timeout")
     await it.connect()
-    assert await it.texts() == ["hello"]
+    assert [text.split("\n")[0] for text in await it.texts()] == ["hello", "after the timeout"]
 
 
 async def test_a_read_only_channel_takes_what_was_written_before(it):

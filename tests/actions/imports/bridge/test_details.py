@@ -5,14 +5,14 @@ from datetime import UTC, datetime
 import pytest
 
 from hearth.actions.imports.bridge import service
+from hearth.actions.imports.bridge.outbound import UNDO_NOTICE
 from hearth.actions.imports.bridge.unconnected import list_unsynced_channels
 from hearth.core.errors import IMPORT_STEP_IMPOSSIBLE, ApiError
-from hearth.core.imports.bridge.models import ANNOUNCEMENT_ID
 from hearth.core.imports.foreign import ForeignReference, ForeignUser
 from hearth.core.imports.ports import ImportSourceError
 from hearth.core.permissions import P
 from tests.support.actions.app import BOB
-from tests.support.actions.fake_bridge import BOT, DOWN
+from tests.support.actions.fake_bridge import BOT, DENIED, DOWN
 from tests.support.actions.fake_source import NEWS, OLD, ROLE, TALK
 
 
@@ -95,23 +95,16 @@ async def test_a_late_first_attempt_at_a_forum_post_is_not_copied_back(it):
     assert (await it.status("state"), [*await it.threads()]) == (["live"], ["Ours"])
 
 
-@pytest.mark.parametrize("announcement", ["works", "fails", "deleted", "unknown"])
-async def test_undone_deletions_keep_their_copies_whatever_becomes_of_the_stamp(it, announcement):
+@pytest.mark.parametrize("failure", [None, DOWN, DENIED])
+async def test_undone_deletions_keep_their_copies_and_share_a_notice(it, failure):
     ids = await it.send("a", "b")
-    pair = await it.worker.link.find_pair(ANNOUNCEMENT_ID)
-    if announcement == "fails":
-        it.discord.before("edit_post", DOWN)
-    elif announcement == "deleted":
-        it.discord.remove(pair.remote_id)
-    elif announcement == "unknown":
-        await it.runtime.write([], [pair])
     await it.call("bulk_delete_messages", {"messages": [*map(str, ids)]}, channel_id=TALK)
     await it.queue_changes()
     await it.undo()
+    it.discord.before("post", failure)
     await it.settle()
-    await it.restart()
     assert (it.discord.texts(), await it.status("state", "queued")) == (["a", "b"], ["live", 0])
-    assert [*it.discord.edited_ids] == ([pair.remote_id] if announcement == "works" else [])
+    assert [each.content for each in it.discord.said[TALK]].count(UNDO_NOTICE) == 1
 
 
 async def test_a_removal_that_waits_when_the_import_ends_asks_discord_nothing(it):

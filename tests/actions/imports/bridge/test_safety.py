@@ -4,15 +4,16 @@ import asyncio
 import inspect
 from contextlib import suppress
 from functools import partial
+from math import inf
 from types import SimpleNamespace
 
 import pytest
-from msgspec.structs import replace
 
+from hearth.actions.imports import ledger
 from hearth.actions.imports.bridge import service
 from hearth.actions.imports.bridge.link import BlockedError
 from hearth.actions.moderation.retention.exemptions import import_deadlines
-from hearth.core.imports.bridge.models import ANNOUNCEMENT_ID
+from hearth.core.imports.bridge.models import BridgedChannel
 from hearth.core.imports.foreign import (
     ForeignThreadState,
 )
@@ -273,38 +274,49 @@ async def test_data_in_a_new_place_keeps_the_webhook_when_its_import_ends(it):
     assert it.discord.has_webhook
 
 
-@pytest.mark.parametrize("is_time_known", [True, False])
 @pytest.mark.parametrize("kind", ["message", "thread"])
-async def test_a_snapshot_sends_no_deletion_that_was_undone_later(it, kind, is_time_known):
+async def test_a_snapshot_sends_no_deletion_that_was_undone_later(it, kind):
     async def delete():
         if kind == "message":
             await it.call("delete_message", channel_id=TALK, message_id=id)
         else:
             await it.call("delete_channel", channel_id=thread)
+        await it.queue_changes()
 
     thread = await it.start_thread("Title")
     [id] = await it.send("kept")
-    if not is_time_known:
-        await it.runtime.write(
-            [replace(await it.worker.link.find_pair(ANNOUNCEMENT_ID), after_id=0)]
-        )
-    for _ in range(2):  # Its own stamps don't pause the data that has left them.
-        await it.restart()
-        snapshot = await it.worker.link.find_pair(ANNOUNCEMENT_ID)
-        await delete()
-        it.discord.before("rename_thread" if kind == "thread" else "none", DOWN)
-        await it.worker._clean_up()
-        await it.queue_changes()
-        await it.undo()
-        await it.settle()
-    await it.restart()
-    assert await it.status("state") == ["live"]
-    await it.runtime.write([snapshot])
+    await delete()
+    it.discord.before("rename_thread", DOWN)
+    await it.worker._clean_up()
+    await it.undo()
+    while await it.worker.write() < inf:
+        pass
+    # The snapshot has the deletion, but nothing that came after it.
+    await it.runtime.write([], await it.worker.link.list_pairs(it.discord.said[TALK][-1].id))
+    await it.runtime.write([], [ledger.build_page(TALK, [it.discord.said[TALK][-1].id])])
     await delete()
     await it.restart()
     await it.settle()
-    assert await it.status("reason") == ["unknown_posts"]
+    assert await it.status("reason", "undeleted") == ["unknown_posts", 1]
+    await it.undo()
+    await it.connect()
     assert (it.discord.texts(), it.discord.texts(it.discord.side[-1].id)) == (["kept"], ["Title"])
+
+
+async def test_a_second_bridge_deletes_no_copy_that_the_first_has_left(it):
+    thread = await it.start_thread("Title")
+    await it.settle()
+    await it.finish()
+    await it.call("delete_channel", channel_id=thread)
+    it.discord.remove_webhook()
+    row = BridgedChannel(id=TALK, guild_id=OLD, import_id=it.job.run.id)
+    await it.runtime.write([row])
+    await it.restart()
+    await it.settle()
+    await it.compare()
+    copy = it.discord.side[-1]
+    assert await it.status("state") == ["live"]
+    assert (copy.name, it.discord.texts(copy.id)) == ("Title", ["Title"])
 
 
 async def test_the_bot_deletes_no_post_that_has_the_last_copy_of_a_lost_message(it):

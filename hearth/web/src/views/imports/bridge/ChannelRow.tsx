@@ -19,6 +19,8 @@ const states: Partial<Record<string, string>> = text.states;
 const reasons: Partial<Record<string, string>> = text.reasons;
 const permissionNames: Partial<Record<string, string>> = permissions.names;
 
+const OUTDATED_REASONS = new Set(["moved", "restored", "unknown_posts"]);
+
 const explain = (reason: string): string | undefined =>
   reasons[reason] ?? (reason && reason !== "missing_permissions" ? text.failing({ reason }) : undefined);
 
@@ -37,6 +39,8 @@ export function ChannelRow(props: {
   const stored = () => channels[props.channel.id];
   const isPicked = () => state() !== "one_way" && state() !== "off";
   const missing = () => props.channel.missing_permissions.map((name) => permissionNames[name] ?? name).join(", ");
+  const describeUndeleted = (count: number) =>
+    OUTDATED_REASONS.has(props.channel.reason ?? "") ? text.heldDeletions({ count }) : text.undeleted({ count });
   const confirmChange = (enabled: boolean) => {
     const { channel, onChange } = props;
     const [delivers, setDelivers] = createSignal(true);
@@ -85,7 +89,7 @@ export function ChannelRow(props: {
       </Show>
       <Show when={explain(props.channel.reason ?? "")}>{(reason) => <p class="small">{reason()}</p>}</Show>
       <Show when={props.channel.one_sided.join(", ")}>{(names) => <p class="small">{text.oneSided({ names: names() })}</p>}</Show>
-      <Show when={props.channel.undeleted}>{(count) => <p class="small">{text.undeleted({ count: count() })}</p>}</Show>
+      <Show when={props.channel.undeleted}>{(count) => <p class="small">{describeUndeleted(count())}</p>}</Show>
       <Show when={missing()}>
         <p class="small">{text.missing({ permissions: missing() })}</p>
       </Show>
