@@ -1,7 +1,9 @@
 """The repair of files: uploads, the key and certificates, from plain and encrypted backups."""
 
 import asyncio
+import errno
 import io
+import os
 import shutil
 from collections.abc import AsyncIterator
 from pathlib import Path
@@ -21,6 +23,8 @@ from hearth.server.bootstrap import open_runtime
 from hearth.store.backups.restore import read_manifest
 from hearth.store.files.bucket import blob_key
 from hearth.store.repair.files import RepairReport, repair_files
+from hearth.store.repair.originals import keep_copy, set_aside
+from hearth.store.repair.preconditions import require_usable_backup
 from tests.support.cli import hearth
 from tests.support.contract.repository import BackupEnv, flip
 from tests.support.file_damage import KINDS, damage_file
@@ -201,3 +205,26 @@ async def test_the_command_repairs_from_an_encrypted_backup(tmp_path: Path) -> N
     done = await asyncio.to_thread(hearth, "admin", "repair", *options)
     assert done.returncode == 0, done
     assert [path.read_bytes() for path in paths] == contents
+
+
+async def test_a_backup_with_a_damaged_store_is_refused(site: BackupEnv) -> None:
+    backup = await back_up(site)
+    require_usable_backup(site.data, backup, None)
+    flip(backup / "messages/data.mdb")
+    with pytest.raises(StorageOpenError, match="damaged too"):
+        require_usable_backup(site.data, backup, None)
+
+
+@pytest.mark.parametrize("keep", [set_aside, keep_copy])
+def test_an_original_is_copied_to_another_disk(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, keep: Any
+) -> None:
+    def refuse(*paths: Path) -> None:
+        raise OSError(errno.EXDEV, "Invalid cross-device link")
+
+    monkeypatch.setattr(Path, "rename", refuse)
+    monkeypatch.setattr(os, "link", refuse)
+    (tmp_path / "store").write_bytes(b"damaged")
+    keep(tmp_path / "store", tmp_path / "originals/store")
+    assert (tmp_path / "originals/store").read_bytes() == b"damaged"
+    assert (tmp_path / "store").exists() == (keep is keep_copy)

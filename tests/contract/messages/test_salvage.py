@@ -393,3 +393,44 @@ async def test_a_channel_that_an_import_has_filled_again_is_not_purged(used, fol
     assert read_purged_channels(folder) == set()
     damage_file(folder / "data.mdb", "blank", page=find_page(folder, b"newest"))
     assert read_purged_channels(folder) == set()
+
+
+async def test_a_restored_message_is_not_a_deleted_one(used, folder):
+    key = min(used.contents[b"messages"])
+    place = message_key.unpack(key)
+    log = open_log(folder)
+    record = log.get(*place)
+    await commit(log, LogEntry(EntryKind.DELETE, *place))
+    await commit(log, LogEntry(EntryKind.RESTORE, *place, record))
+    await log.close()
+    backup = Path(shutil.copy(folder / "data.mdb", folder.parent))
+    (folder / "data.mdb").unlink()
+    salvage(folder, backup=backup)
+    assert key in read_contents(folder)[b"messages"]
+
+
+@pytest.mark.parametrize("kind", [EntryKind.DELETE, EntryKind.UPDATE])
+async def test_a_lost_meta_page_does_not_undo_the_last_change(used, folder, kind):
+    key = min(used.contents[b"messages"])
+    place = message_key.unpack(key)
+    log = open_log(folder)
+    edited = encode_record(replace(decode_record(log.get(*place)), content="x", edited_at_ms=9999))
+    await commit(log, LogEntry(kind, *place, edited if kind is EntryKind.UPDATE else None))
+    await log.close()
+    expected = read_contents(folder)[b"messages"]
+    with closing(PageFile(folder / "data.mdb")) as file:
+        damage_file(folder / "data.mdb", "blank", page=file.metas[0].txn_id % 2)
+    salvage(folder, backup=used.backup)
+    assert read_contents(folder)[b"messages"] == expected
+
+
+def test_a_pointer_beyond_the_file_loses_nothing(used, folder):
+    """As in Mithril-mine/libmdbx#234."""
+    content = bytearray((folder / "data.mdb").read_bytes())
+    start = find_page(folder) * PAGE_BYTES
+    node = int.from_bytes(content[start + 16 : start + 18], "little")
+    content[start + node + 3] ^= 0x80
+    (folder / "data.mdb").write_bytes(content)
+    assert inspect_log(folder, MAP_BYTES).is_broken
+    assert not salvage(folder).gaps.by_table
+    assert read_contents(folder) == used.contents

@@ -164,3 +164,15 @@ async def test_the_log_proves_that_a_thread_was_deleted(data: DamagedData, purge
     destroy(data, "channels")
     data.repair(with_backup=True, keep_uncertain=True)
     assert data.sql(f"SELECT id FROM channels WHERE id = {THREAD}") == []
+
+
+def test_a_report_does_not_quote_an_author_who_was_erased_since(
+    data: DamagedData, tmp_path: Path
+) -> None:
+    data.sql("UPDATE imported_authors SET state = 0")
+    data.sql("UPDATE reports SET user_id = (SELECT id FROM imported_authors)")
+    data.backup = Path(shutil.copy(data.path, tmp_path)).parent
+    data.sql("UPDATE imported_authors SET state = 2")
+    data.blank(*data.pages("reports"))
+    data.repair(with_backup=True, keep_uncertain=True)
+    assert data.sql("SELECT id FROM reports") == []

@@ -8,13 +8,15 @@ import json
 import random
 import re
 import shutil
-from contextlib import AsyncExitStack, suppress
+import sqlite3
+from contextlib import AsyncExitStack, closing, suppress
 from dataclasses import replace
 from pathlib import Path
 
 import aiohttp
 import pytest
 
+from hearth.core.messages.files.attachments import UNCONFIRMED_READER
 from hearth.store.backups import age
 from tests.support.cli import hearth
 from tests.support.file_damage import blank_pages, damage_file
@@ -235,3 +237,11 @@ async def test_a_ban_deletes_the_messages_in_a_gap_too(used, server):
     server.start()
     assert await is_swept()
     assert server.admin_call("check_storage")["faults"] == []
+
+
+async def test_an_unconfirmed_file_is_not_served(used, server):
+    with closing(sqlite3.connect(server.data / METADATA, isolation_level=None)) as sql:
+        sql.execute(
+            f"UPDATE attachments SET reader_id = {UNCONFIRMED_READER} WHERE filename = '0.png'"
+        )
+    assert (await read_all(server.start(), used)).files.keys() == {"160.png"}

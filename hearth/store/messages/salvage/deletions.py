@@ -19,9 +19,7 @@ class Deletions(Struct, frozen=True):
     may_lack_sweeps: bool = False
 
     def covers(self, key: bytes, stored: bytes, *, is_pinned: bool) -> bool:
-        """Return whether a message would be gone if it had been readable."""
-        if key in self.keys:
-            return True
+        """Return whether a purge or a sweep would have deleted a message, had it been readable."""
         sweeps = self.sweeps.get(message_key.unpack(key)[0], [])
         if not (sweeps or self.authors):
             return False

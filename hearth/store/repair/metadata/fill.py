@@ -27,6 +27,13 @@ NO_PROFILE = "without the backup's profile, because it may have been cleared sin
 
 DELETED_USERNAME = "printf('deleted_user_%x', id)"
 
+_REDACTED_SINCE = (
+    "SELECT user_id AS id FROM (SELECT * FROM main.erasures EXCEPT SELECT * FROM backup.erasures)"
+    " UNION SELECT id FROM (SELECT id, state FROM main.imported_authors WHERE state"
+    " EXCEPT SELECT id, state FROM backup.imported_authors)"
+)
+"""The users and imported authors whose names or messages were erased after the backup."""
+
 
 def fill_gaps(draft: Draft, purged_ids: Collection[int], keep_uncertain: bool | None) -> None:
     """Apply each table's policy. `purged_ids` are the channels that the log knows as deleted.
@@ -45,11 +52,14 @@ def fill_gaps(draft: Draft, purged_ids: Collection[int], keep_uncertain: bool | 
     deleted += " UNION SELECT user_id FROM {0}.erasures"
     draft.sql.execute(f"CREATE TEMP VIEW deleted_users AS {deleted.format('main')}")
     deleted_since = {id for (id,) in draft.sql.execute("SELECT id FROM deleted_users")}
+    redacted_since: set[int] = set()
     if draft.has_backup:
         deleted_since -= {id for (id,) in draft.sql.execute(deleted.format("backup"))}
+        redacted_since = {id for (id,) in draft.sql.execute(_REDACTED_SINCE)}
     keeps = keep_uncertain is not False
     tables = [
-        _TableFiller(draft, shapes[name], deleted_since, keeps_uncertain=keeps) for name in POLICIES
+        _TableFiller(draft, shapes[name], deleted_since, redacted_since, keeps_uncertain=keeps)
+        for name in POLICIES
     ]
     for table in tables:
         table.complete_remnants()
@@ -81,7 +91,13 @@ class _TableFiller:
     """Adds one table's missing rows. `deleted_since` has the users deleted after the backup."""
 
     def __init__(
-        self, draft: Draft, shape: Shape, deleted_since: set[int], *, keeps_uncertain: bool
+        self,
+        draft: Draft,
+        shape: Shape,
+        deleted_since: set[int],
+        redacted_since: set[int],
+        *,
+        keeps_uncertain: bool,
     ) -> None:
         self.name = shape.name
         self.uncertain = 0
@@ -91,6 +107,7 @@ class _TableFiller:
         self._shape = shape
         self._policy = POLICIES[shape.name]
         self._deleted_since = deleted_since
+        self._redacted_since = redacted_since
 
     def complete_remnants(self) -> None:
         """Add the rows of which some values have survived."""
@@ -244,4 +261,6 @@ class _TableFiller:
             ids.add(row["id"])
         if self._policy.quotes_users:
             ids.update(map(int, re.findall("[0-9]{1,19}", repr(row))))
+            if not ids.isdisjoint(self._redacted_since):
+                return True
         return not ids.isdisjoint(self._deleted_since)

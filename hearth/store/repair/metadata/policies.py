@@ -143,6 +143,7 @@ POLICIES = {
         "communities",
         in_gap("roles", "b.id"),  # Otherwise, its @everyone role would be a witness.
         {"name": "Recovered {id}", "owner_id": NOBODY},
+        erasable=("description", "icon", "banner", "splash"),
     ),
     "channels": Policy(
         "channels, threads and DMs",

@@ -77,3 +77,7 @@ async def test_a_file_is_hidden_while_its_message_may_be_in_a_gap(app, monkeypat
     monkeypatch.undo()
     await settle_unconfirmed_files(app.leader)
     assert await app.leader.metadata.files_by_id([file.id]) == []
+
+
+async def test_a_file_that_was_never_sent_is_deleted(app):
+    assert await settle(app, replace(await post_file(app), message_id=None)) == []
