@@ -16,6 +16,7 @@ ON_DEMAND = (
     "hearth.actions.imports.bridge.inbound",
     "hearth.actions.imports.bridge.link",
     "hearth.actions.imports.bridge.one_sided",
+    "hearth.actions.imports.bridge.one_way",
     "hearth.actions.imports.bridge.outbound",
     "hearth.actions.imports.bridge.poster",
     "hearth.actions.imports.bridge.reconcile",

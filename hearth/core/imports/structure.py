@@ -38,6 +38,7 @@ from hearth.core.imports.foreign import (
     ForeignGuild,
     ForeignRole,
     ForeignSticker,
+    ForeignTag,
     ForeignThreadState,
 )
 from hearth.core.imports.sanitize import LossTracker, as_timestamp_ms, clamp, valid_id
@@ -298,16 +299,7 @@ class StructureBuilder:
         return replace(
             result,
             flags=forum.flags & sum(ChannelFlag),
-            available_tags=tuple(
-                ForumTag(
-                    id=tag.id,
-                    name=self._losses.clean_name(tag.name, 50, "tag"),
-                    moderated=tag.moderated,
-                    emoji_id=valid_id(tag.emoji_id),
-                    emoji_name=normalize_emoji(tag.emoji_name or ""),
-                )
-                for tag in tags[:MAX_TAGS]
-            ),
+            available_tags=tuple(build_tag(tag, self._losses) for tag in tags[:MAX_TAGS]),
             default_reaction_id=emoji and valid_id(emoji.emoji_id),
             default_reaction_name=emoji and normalize_emoji(emoji.emoji_name or ""),
         )
@@ -485,3 +477,14 @@ def _valid_color(color: int | None) -> int | None:
 def sanitize_emoji_name(name: str | None) -> str:
     """Sanitize a custom emoji name to the allowed characters and length."""
     return re.sub(r"[^A-Za-z0-9_]", "_", (name or "")[:32]).ljust(2, "_")
+
+
+def build_tag(tag: ForeignTag, losses: LossTracker) -> ForumTag:
+    """Return a forum's tag."""
+    return ForumTag(
+        id=tag.id,
+        name=losses.clean_name(tag.name, 50, "tag"),
+        moderated=tag.moderated,
+        emoji_id=valid_id(tag.emoji_id),
+        emoji_name=normalize_emoji(tag.emoji_name or ""),
+    )

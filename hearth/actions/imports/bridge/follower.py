@@ -1,6 +1,7 @@
 """Makes local copies follow the edits, renames and deletions of their originals on Discord."""
 
 from collections.abc import Iterable
+from contextlib import suppress
 
 from msgspec.structs import replace
 
@@ -15,6 +16,7 @@ from hearth.actions.messages.lost import delete_if_lost
 from hearth.actions.messages.render import try_fetch_message
 from hearth.actions.threads.purge import ThreadSweep, change_thread, sweep_thread
 from hearth.core.guilds.channels import Channel, ChannelType
+from hearth.core.guilds.events import ChannelUpdate
 from hearth.core.ids import MAX_ID, created_ms
 from hearth.core.imports.bridge.models import (
     OFF,
@@ -30,10 +32,12 @@ from hearth.core.imports.claims.models import FormerAccess
 from hearth.core.imports.foreign import ForeignChannel, ForeignMessage, ForeignUser
 from hearth.core.imports.ports import DiscordRejectedError
 from hearth.core.imports.sanitize import LossTracker, as_timestamp_ms
+from hearth.core.imports.structure import build_tag
 from hearth.core.messages.erasure.models import DELETED_NAME
 from hearth.core.messages.models import USER_MESSAGE_TYPES, Message, MessageFlag
 from hearth.core.operations import SYSTEM
 from hearth.core.threads.events import ThreadMembersUpdate
+from hearth.core.threads.forums import MAX_TAGS
 from hearth.runtime.dispatch import dispatch
 
 REFUSED = "/refused"
@@ -42,6 +46,10 @@ REFUSED = "/refused"
 DROPPED = f"{REFUSED}/dropped"
 
 DROPPED_TEXT = "-# Edited on Discord while the bridge was paused"
+REFUSED_TEXT = "-# Edited on Discord, but the new text wasn't accepted"
+
+_TAG = "tag"
+"""The ledger's kind for tags that the bridge has added."""
 
 
 # On a crash: a job repeats the step.
@@ -123,7 +131,7 @@ class Follower:
         is_dropped = has_new_text and edited_ms < created_ms(link.row.skipped_id)
         try:
             if is_dropped:
-                rest = _without_additions(local, foreign)
+                rest = _without_additions(local, foreign, DROPPED_TEXT)
                 await attempt(link, self._copier.edit(stream, local, rest, has_new_text=False))
                 version += DROPPED
             else:
@@ -131,6 +139,10 @@ class Follower:
                 version = await attempt(link, edit) or version + INCOMPLETE
         except RefusedError:
             version += REFUSED
+            if has_new_text:
+                rest = _without_additions(local, foreign, REFUSED_TEXT)
+                with suppress(RefusedError):
+                    await attempt(link, self._copier.edit(stream, local, rest, has_new_text=False))
             await self._client.react(stream.remote_id, foreign.id, REFUSED_EMOJI)
         await link.runtime.write([stream, self._copier.pair(stream, local.id, foreign, version)])
 
@@ -185,6 +197,24 @@ class Follower:
         title = BridgeTitle(id=stream.id, channel_id=link.id, outbound=False, digest=digest)
         if title != known:
             await link.runtime.write([stream, title])
+
+    async def add_tags(self, forum: ForeignChannel) -> None:
+        """Give a forum the tags that Discord has gained since the import, each only once."""
+        link, runtime = self._link, self._link.runtime
+        known_ids = {
+            tag.id for tag in (await link.load_snapshot()).channels[link.id].available_tags
+        }
+        new = [tag for tag in forum.available_tags if link.row.import_id < tag.id <= MAX_ID]
+        if known_ids.issuperset(tag.id for tag in new):
+            return
+        known_ids |= (await ledger.load_imported_ids(runtime, link.guild_id)).get(_TAG, set())
+        added = [build_tag(tag, LossTracker()) for tag in new if tag.id not in known_ids]
+        async with locked_guild(runtime, link.guild_id) as aggregate:
+            before = (await link.load_snapshot()).channels[link.id]
+            after = replace(before, available_tags=(*before.available_tags, *added)[:MAX_TAGS])
+            if after != before:
+                rows = ledger.build_entries(link.guild_id, _TAG, [tag.id for tag in added])
+                await runtime.commit(aggregate, [after], [], [ChannelUpdate(after)], rows)
 
     async def drop_renames(self) -> None:
         """Keep a dropped backlog's titles out. A rename has no time that would show it later."""
@@ -271,12 +301,12 @@ def _is_renamed(local: Channel, known: BridgeTitle | None, name: str) -> bool:
     return is_untouched and local.name != LossTracker().clean_name(name, 100, "thread")
 
 
-def _without_additions(local: Message, foreign: ForeignMessage) -> ForeignMessage:
-    """Return what an edit has left of a copy. Even a dropped edit retracts the rest."""
+def _without_additions(local: Message, foreign: ForeignMessage, note: str) -> ForeignMessage:
+    """Return what an edit has left of a copy. Even one that can't cross retracts the rest."""
     known = {key for file in local.attachments for key in (file.id, (file.filename, file.size))}
     return replace(
         foreign,
-        content=foreign.content if foreign.content == local.content else DROPPED_TEXT,
+        content=foreign.content if foreign.content == local.content else note,
         attachments=[f for f in foreign.attachments if known & {f.id, (f.filename, f.size)}],
         embeds=(),
         components=(),

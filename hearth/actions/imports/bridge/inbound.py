@@ -113,9 +113,10 @@ class InboundReader:
                         await self.follower.compare_thread(stream)
             if self._uncompared:
                 await self._compare_page(next(iter(self._uncompared)))
-        except BaseException:
+        except BaseException as error:
             self.listed_id = self._start_id
             self._unread.update(self._announced)
+            gap |= isinstance(error, BlockedError)  # A bot that is locked out gets no events.
             self.notify(RemoteEvent(has_gap=gap))
             self._changed.update(changed)
             self._updated.update(updated)
@@ -126,6 +127,7 @@ class InboundReader:
         """Find the streams with new messages, including threads that are archived by now."""
         link, newest = self._link, dict[int, int]()
         if access := await link.verify():
+            await self.follower.add_tags(access.channel)
             listed_id = self._client.current_id(-60_000)
             newest = await self.list_streams(access, 0 if link.is_finishing else self.listed_id)
             for remote_id, last_id in newest.items():
@@ -138,7 +140,7 @@ class InboundReader:
         else:
             self.listed_id = self._start_id
             with suppress(DiscordRejectedError):
-                await link.fetch_access()  # The owner's page shows what still differs.
+                await link.watch_pause()
         if has_gap:
             streams = await link.runtime.metadata.list_bridge_streams(link.id)
             read = {stream.remote_id: max(stream.last_id, stream.remote_id) for stream in streams}

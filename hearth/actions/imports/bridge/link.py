@@ -11,6 +11,7 @@ from msgspec.structs import replace
 from hearth.actions.guilds.raid_detection import post_alert
 from hearth.actions.imports import ledger
 from hearth.actions.imports.bridge.state import update_state
+from hearth.actions.imports.job import ImportJob
 from hearth.actions.messages.copy_sync import replace_message
 from hearth.actions.messages.render import try_fetch_message
 from hearth.core.commits import Entity
@@ -81,6 +82,9 @@ class ChannelDeletedError(BlockedError):
 class ChannelLink:
     """One bridged channel with its threads."""
 
+    is_one_way = False
+    """Whether the import, and not the bridge, brings the channel's new messages."""
+
     def __init__(self, runtime: Runtime, client: BridgeClient, row: BridgedChannel) -> None:
         self.runtime, self.client, self.row = runtime, client, row
         self.id, self.guild_id = row.id, row.guild_id
@@ -118,6 +122,13 @@ class ChannelLink:
             return False
         offset_ms = int(location.moved_at * 1000) - self.runtime.wall_ms()
         return 0 < self.row.resumed_id < self.client.current_id(offset_ms)
+
+    async def load_imported(self, job: ImportJob) -> None:
+        """Read where the import left off."""
+        cursors = await job.load_cursors()
+        imported = await ledger.load_imported_ids(self.runtime, self.guild_id)
+        self.imported_parts = imported[ledger.PART]
+        self.imported_cursors = {i: cursors.get(i, 0) for i in (self.id, *imported[ledger.THREAD])}
 
     async def reload(self) -> None:
         """Read the state, which the owner can change at any time."""
@@ -204,6 +215,12 @@ class ChannelLink:
             if access and (reason := await self._find_divergence(access)):
                 await self.pause(reason)
         return access if self.row.state == LIVE else None
+
+    async def watch_pause(self) -> None:
+        """Note what differs for the owner's page. Once the sides match, new text may wait too."""
+        access = await self.fetch_access()
+        if self.row.state == PAUSED and self.row.reason.startswith("visibility"):
+            await self._find_divergence(access)
 
     async def _fetch_readable(self, *, fresh: bool = False) -> RemoteAccess | None:
         """Return the remote channel unless it is gone. Wait while the bot can't read it."""

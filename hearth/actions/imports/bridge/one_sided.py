@@ -58,26 +58,33 @@ async def _find_one_sided(
             if former.channel_id == link.id and (former.allow | former.deny) & P.VIEW_CHANNEL:
                 here[author_id] = bool(former.allow & P.VIEW_CHANNEL)
     user_ids = {id for id, _ in here.items() ^ there.items()}
-    user_ids |= await _find_excluded_there(link, access)
+    user_ids |= await _find_excluded(link, access)
     await runtime.load_users(user_ids)
     return {id for id in user_ids if not runtime.user(id).bot}
 
 
-async def _find_excluded_there(link: ChannelLink, access: RemoteAccess) -> set[int]:
-    """Return the readers in Hearth whose Discord account is banned, or lacks the roles."""
+async def _find_excluded(link: ChannelLink, access: RemoteAccess) -> set[int]:
+    """Return the people with both accounts whom a ban or their roles keep out of one side."""
     metadata, snapshot = link.runtime.metadata, await link.load_snapshot()
-    channel, readers = snapshot.channels[link.id], dict[int, int]()
-    for claim in await metadata.list_guild_claims(link.guild_id):
-        member = snapshot.members.get(claim.user_id)
-        is_owner = claim.user_id == snapshot.required_guild.owner_id
-        if member and not is_owner and can_view_channel(snapshot, member, channel):
-            readers[claim.author_id] = claim.user_id
+    channel, owner_id = snapshot.channels[link.id], snapshot.required_guild.owner_id
+    claims = await metadata.list_guild_claims(link.guild_id)
+    user_ids = {claim.author_id: claim.user_id for claim in claims if claim.user_id != owner_id}
+    bans = await metadata.bans_for_users(link.guild_id, [*user_ids.values()])
+    banned_ids = {ban.user_id for ban in bans}
     seen = {each.id: each for each in await metadata.list_claimed_bridge_members(link.guild_id)}
     excluded: set[int] = set()
-    for author in await metadata.get_authors(link.guild_id, readers):
+    for author in await metadata.get_authors(link.guild_id, user_ids):
         await link.runtime.load.yield_if_due()
+        user_id, remote_id = user_ids[author.id], author.foreign_id or author.id
+        member = snapshot.members.get(user_id)
+        if member is None and user_id not in banned_ids:
+            continue
+        reads_here = member is not None and can_view_channel(snapshot, member, channel)
         there = seen.get(author.id) or BridgeMember(id=author.id, roles=author.roles)
-        bits = link.client.get_permissions(access, author.foreign_id or author.id, there.roles)
-        if there.is_banned or not bits & P.VIEW_CHANNEL:
-            excluded.add(readers[author.id])
+        bits = link.client.get_permissions(access, remote_id, there.roles)
+        reads_there = bool(bits & P.VIEW_CHANNEL) and not there.is_banned
+        if reads_there and not reads_here and user_id not in link.row.one_sided_ids:
+            reads_there = bool(await link.client.get_member(remote_id))  # They may have left.
+        if reads_here != reads_there:
+            excluded.add(user_id)
     return excluded

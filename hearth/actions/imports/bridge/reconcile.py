@@ -6,7 +6,7 @@ from collections.abc import Awaitable, Callable
 from hearth.actions.imports import ledger
 from hearth.actions.imports.bridge.conversion import INCOMPLETE
 from hearth.actions.imports.bridge.copier import REFUSED_EMOJI, Copier
-from hearth.actions.imports.bridge.follower import DROPPED
+from hearth.actions.imports.bridge.follower import DROPPED, REFUSED
 from hearth.actions.imports.bridge.inbound import COMPARED_HISTORY_MS, InboundReader
 from hearth.actions.imports.bridge.link import ChannelLink, ignoring_deleted
 from hearth.core.commits import Entity
@@ -51,6 +51,8 @@ class Reconciler:
     async def _check_stream(self, remote_id: int) -> None:
         link = self._link
         stream = await link.find_stream(remote_id, remote=True)
+        if stream is None and link.is_one_way:
+            return
         if stream and await link.was_deleted_here(stream):
             self._gaps["bridge_incomplete"] += await link.is_lost_thread(stream.id)
             return
@@ -79,12 +81,21 @@ class Reconciler:
         if message.id > link.takeover_id or message.edited_timestamp:
             pair = await link.find_pair(message.id, remote=True)
         if pair and pair.removed:
-            is_refused = not (pair.outbound or message.webhook_id)
+            is_refused = not pair.outbound and message.webhook_id != link.row.webhook_id
             self._gaps["bridge_rejected"] += is_refused and _is_written(message)
             return
-        self._gaps["bridge_dropped"] += bool(pair and DROPPED in pair.version)
+        if pair and REFUSED in pair.version:
+            self._gaps["bridge_dropped" if DROPPED in pair.version else "bridge_rejected"] += 1
+        if pair and pair.outbound and await self._has_unknown_edit(message):
+            self._gaps["bridge_incomplete"] += 1
         is_lost = link.runtime.log.is_lost(stream.id, pair.id if pair else message.id)
         self._gaps["bridge_incomplete"] += is_lost or bool(pair and INCOMPLETE in pair.version)
+
+    async def _has_unknown_edit(self, post: ForeignMessage) -> bool:
+        """Return whether newer data has edited a post, whose text this data therefore lacks."""
+        known_id = max(pair.after_id for pair in await self._link.list_pairs(post.id))
+        edited_ms = as_timestamp_ms(post.edited_timestamp) or 0
+        return known_id >= post.id and edited_ms > created_ms(known_id)
 
     def _seal_drop(self, remote_id: int, stream: BridgeStream | None, last_id: int) -> None:
         """Keep a later import from bringing the messages that the owner has dropped."""
@@ -108,8 +119,8 @@ class Reconciler:
     ) -> None:
         link = self._link
         is_passed = stream is not None and message.id <= stream.last_id
-        if is_passed and message.id < link.takeover_id:
-            return  # The import's report says why it left this out.
+        if link.is_one_way or (is_passed and message.id < link.takeover_id):
+            return  # The import brings it, or its report says why not.
         if await link.find_pair(message.id, remote=True):
             return
         if not await self._reader.is_original(stream, message):

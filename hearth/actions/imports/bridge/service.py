@@ -1,6 +1,7 @@
 """Starts, runs and ends the bridge of one import. Each channel has a task for each direction."""
 
 import asyncio
+from collections import Counter
 from collections.abc import Awaitable, Iterable
 from contextlib import suppress
 from math import inf
@@ -10,6 +11,7 @@ from msgspec.structs import replace
 
 from hearth.actions.imports.authors import AuthorImporter
 from hearth.actions.imports.bridge.link import ChannelDeletedError, ChannelLink
+from hearth.actions.imports.bridge.one_way import OneWayLink, list_one_way_links, reconcile_one_way
 from hearth.actions.imports.bridge.outbound import OutboundWriter
 from hearth.actions.imports.bridge.rules import remember_member
 from hearth.actions.imports.bridge.worker import (
@@ -28,7 +30,9 @@ from hearth.actions.messages.consumers.journal import drain
 from hearth.actions.webhooks import crossposts
 from hearth.core.commits import Commit
 from hearth.core.errors import ApiError
+from hearth.core.guilds.audit_log import AuditAction
 from hearth.core.guilds.channels import Channel
+from hearth.core.guilds.events import AuditLogEntryCreate
 from hearth.core.guilds.models import Guild
 from hearth.core.guilds.roles import Role
 from hearth.core.imports.bridge import models
@@ -49,6 +53,15 @@ from hearth.runtime.runtime import Runtime
 T = TypeVar("T")
 
 CLEANUP_TIMEOUT_S = 3.0
+
+MAX_ONE_WAY_CHANNELS = 4
+"""How many unconnected channels the finish reads at a time."""
+
+_ACCESS_ACTIONS = (
+    AuditAction.MEMBER_BAN_ADD,
+    AuditAction.MEMBER_BAN_REMOVE,
+    AuditAction.MEMBER_ROLE_UPDATE,
+)
 
 
 # On a crash: a job repeats the step.
@@ -144,6 +157,8 @@ def _wake_workers(workers: dict[int, ChannelWorker], aggregate: Aggregate, commi
     rows = (*commit.save, *commit.delete)
     channel_ids = {row.id for row in rows if isinstance(row, Channel)}
     affects_all = any(isinstance(row, Guild | Role) for row in rows)
+    entries = (event.entry for event in commit.events if isinstance(event, AuditLogEntryCreate))
+    affects_all |= any(entry.action_type in _ACCESS_ACTIONS for entry in entries)
     for id, worker in workers.items():
         if affects_all or id in channel_ids:
             worker.notify(RemoteEvent())
@@ -173,13 +188,14 @@ def _open_client(runtime: Runtime, run: ImportRun) -> BridgeClient:
 async def create_worker(
     job: ImportJob, client: BridgeClient, row: models.BridgedChannel
 ) -> ChannelWorker:
-    runtime, service = job.runtime, get_source_service(job.run)
-    authors = await AuthorImporter.open(
-        runtime, row.guild_id, service, row.guild_id, client.read_file
-    )
-    worker = ChannelWorker(job, ChannelLink(runtime, client, row), authors)
-    await worker.load_imported()
-    return worker
+    link = ChannelLink(job.runtime, client, row)
+    await link.load_imported(job)
+    return ChannelWorker(job, link, await _open_authors(job, client))
+
+
+async def _open_authors(job: ImportJob, client: BridgeClient) -> AuthorImporter:
+    guild_id, service = job.run.guild_id or 0, get_source_service(job.run)
+    return await AuthorImporter.open(job.runtime, guild_id, service, guild_id, client.read_file)
 
 
 async def finish_channels(job: ImportJob) -> None:
@@ -203,15 +219,24 @@ async def _reconcile_channels(job: ImportJob, workers: list[ChannelWorker]) -> N
     """Write the gaps into the import's report, and stop at one that the owner can still close."""
     gaps: list[ImportLoss] = []
     snapshot = (await job.runtime.load_aggregate(job.run.guild_id or 0)).snapshot
-    for worker, counts in zip(workers, await _gather(w.reconcile() for w in workers), strict=True):
-        channel = snapshot and snapshot.channel(worker.link.id)
+    client, turns = workers[0].link.client, asyncio.Semaphore(MAX_ONE_WAY_CHANNELS)
+
+    async def reconcile_in_turn(link: OneWayLink) -> Counter[str]:
+        async with turns:
+            return await reconcile_one_way(job, link, await _open_authors(job, client))
+
+    one_way = await list_one_way_links(job, client)
+    links = [*(worker.link for worker in workers), *one_way]
+    steps = [*(worker.reconcile() for worker in workers), *map(reconcile_in_turn, one_way)]
+    for link, counts in zip(links, await _gather(steps), strict=True):
+        channel = snapshot and snapshot.channel(link.id)
         for reason, count in (+counts).items():
             gaps.append(
                 ImportLoss(reason=reason, subject=channel.name if channel else "", count=count)
             )
     others = (loss for loss in job.run.losses if loss.reason not in models.GAP_REASONS)
     job.run = replace(job.run, losses=merge_losses(others, gaps))
-    await job.save(repeated=workers[0].link.client.take_losses())
+    await job.save(repeated=client.take_losses())
     for gap in gaps:
         if gap.reason in models.BLOCKING_GAPS:
             raise ImportSourceError(gap.reason, gap.subject)

@@ -27,10 +27,11 @@ async def save_state(
             bridge = channel.bridge
             if bridge is None or bridge.since_id == MAX_ID:  # Format 0073 marked pauses so.
                 bridge = ChannelBridge("", runtime.make_id())
-            since_id = max(bridge.since_id, row.withheld_id)
-            bridge = replace(bridge, since_id=since_id, agreement=row.agreement)
         elif row.state == STARTING or (row.awaits_resume and not row.has_stale_queue):
             bridge = channel.bridge  # New messages wait as in an outage.
+        if bridge is not None:
+            since_id = max(bridge.since_id, row.withheld_id)
+            bridge = replace(bridge, since_id=since_id, agreement=row.agreement)
         if bridge != channel.bridge:
             changed.append(replace(channel, bridge=bridge))
     events = [*map(ChannelUpdate, changed), *map(AuditLogEntryCreate, audit)]

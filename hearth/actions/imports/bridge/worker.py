@@ -6,7 +6,6 @@ from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from math import inf
 
-from hearth.actions.imports import ledger
 from hearth.actions.imports.authors import AuthorImporter
 from hearth.actions.imports.bridge.copier import REFUSED_EMOJI, Copier
 from hearth.actions.imports.bridge.inbound import InboundReader
@@ -192,13 +191,6 @@ class ChannelWorker:
                 await post_notice(link, channel, id, PAUSE_NOTICE)
         self._notice_id = id
 
-    async def load_imported(self) -> None:
-        """Read where the import left off."""
-        link, cursors = self.link, await self._job.load_cursors()
-        imported = await ledger.load_imported_ids(link.runtime, link.guild_id)
-        link.imported_parts = imported[ledger.PART]
-        link.imported_cursors = {i: cursors.get(i, 0) for i in (link.id, *imported[ledger.THREAD])}
-
     async def _prepare(self) -> tuple[ForeignChannel, models.Agreement]:
         """Check that both sides match, and open the webhook."""
         link, runtime = self.link, self.link.runtime
@@ -227,7 +219,7 @@ class ChannelWorker:
             async with self._job.after_round():
                 channel, agreement = await self._prepare()
                 if link.row.state == models.STARTING:
-                    await self.load_imported()
+                    await link.load_imported(self._job)
                     await keep_earlier_copies(link)
                     await link.update(first_id=runtime.make_id())
         if (row := link.row).state != models.STARTING or not row.first_id:

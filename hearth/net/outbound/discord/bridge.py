@@ -88,6 +88,7 @@ class DiscordBridge(DiscordSource):
             self._changed_at = monotonic()
             await on_event(RemoteEvent(has_gap=name in _GAP_EVENTS))
         elif name in ("CHANNEL_UPDATE", "CHANNEL_DELETE"):
+            self._changed_at = monotonic()  # The cached guild says which channels the bot can read.
             await on_event(RemoteEvent(get_id(data)))
         elif name == "THREAD_UPDATE":
             await on_event(RemoteEvent(get_id(data, "parent_id"), get_id(data), is_updated=True))

@@ -1,0 +1,122 @@
+"""Hearth ends up with what Discord shows, or the owner learns what differs."""
+
+from datetime import UTC, datetime
+
+import pytest
+
+from hearth.actions.imports.bridge.follower import REFUSED_TEXT
+from hearth.actions.imports.bridge.link import BlockedError
+from hearth.core.imports.foreign import ForeignEmoji, ForeignReaction, ForeignTag, ForeignUser
+from hearth.core.permissions import P
+from tests.support.actions.app import BOB
+from tests.support.actions.fake_source import EVE, NEWS, OLD, TALK, THREAD
+
+
+def edit_on_discord(it, message, text):
+    it.clock.seconds += 1
+    message.content = text
+    message.edited_timestamp = datetime.fromtimestamp(it.clock.wall(), UTC).isoformat()
+
+
+@pytest.mark.parametrize("is_held", [False, True])
+async def test_finish_updates_an_unconnected_channel_unless_that_would_leak(imported, is_held):
+    it, message = imported, imported.discord.said[THREAD][0]
+    await it.connect(NEWS)
+    edit_on_discord(it, message, "edited")
+    message.reactions = [
+        ForeignReaction(emoji=ForeignEmoji(name="🎉"), count=1, users=[ForeignUser(id=EVE)])
+    ]
+    it.discord.channel(THREAD).name = "renamed"
+    it.discord.write("The import's last round brings this.", it.discord.add_thread("new").id)
+    it.discord.write("And this.")
+    it.discord.channel(TALK).nsfw = is_held
+    assert await it.finish() == {}
+    [copy] = await it.call("list_messages", channel_id=THREAD)
+    name = (await it.call("get_channel", channel_id=THREAD))["name"]
+    expected = ("word0", 0, "side") if is_held else ("edited", 1, "renamed")
+    assert (copy["content"], len(copy.get("reactions", ())), name) == expected
+    assert (await it.texts(), "bridged" in await it.call("get_channel", channel_id=TALK)) == (
+        [],
+        False,
+    )
+
+
+async def test_a_new_tag_crosses_once(imported):
+    it = imported
+    await it.connect(NEWS)
+    tag = ForeignTag(id=it.discord.make_id(), name="solved")
+    it.discord.channel(NEWS).available_tags = [tag]
+    post = it.discord.add_thread("Help", parent_id=NEWS, applied_tags=[tag.id])
+    it.discord.write("a", post.id, id=post.id)
+    await it.settle()
+    copy = await it.call("get_channel", channel_id=(await it.threads())["Help"])
+    assert copy["applied_tags"] == [str(tag.id)]
+    await it.call("update_channel", {"available_tags": []}, channel_id=NEWS)
+    await it.settle()
+    assert (await it.call("get_channel", channel_id=NEWS))["available_tags"] == []
+
+
+async def test_a_rejected_edit_retracts_the_old_text_and_finish_lists_all_rejections(it):
+    message = it.discord.write("my address")
+    await it.settle()
+    rule = {"name": "Words", "event_type": 1, "trigger_type": 1, "enabled": True}
+    rule |= {"trigger_metadata": {"keyword_filter": ["spam"]}, "actions": [{"type": 1}]}
+    await it.call("create_auto_moderation_rule", rule)
+    edit_on_discord(it, message, "spam")
+    it.discord.write("spam", author=ForeignUser(id=OLD + 98, username="CI"), webhook_id=OLD + 98)
+    await it.compare()
+    assert await it.texts() == [REFUSED_TEXT]
+    assert await it.finish() == {"bridge_rejected": 2}
+
+
+async def test_finish_lists_an_edit_that_only_newer_data_had(it):
+    await it.send("a")
+    edit_on_discord(it, it.discord.said[TALK][-1], "b")
+    assert await it.finish() == {"bridge_incomplete": 1}
+
+
+async def test_changes_that_the_bot_could_not_see_arrive_when_it_can(it):
+    message = it.discord.write("private")
+    await it.settle()
+    it.discord.permissions &= ~P.READ_MESSAGE_HISTORY
+    await it.fail(BlockedError("missing_permissions"))
+    it.discord.said[TALK].remove(message)
+    it.discord.permissions |= P.READ_MESSAGE_HISTORY
+    await it.settle()
+    assert await it.texts() == []
+
+
+@pytest.mark.parametrize("reopens", [False, True])
+async def test_text_from_a_pause_in_which_both_sides_match_crosses_but_does_not_leak(it, reopens):
+    async def restrict(nsfw):
+        it.discord.channel(TALK).nsfw = nsfw
+        await it.settle()
+        await it.call("update_channel", {"nsfw": nsfw}, channel_id=TALK)
+        await it.settle()
+
+    await restrict(True)
+    await it.say("adults")
+    if reopens:
+        await restrict(False)
+    await it.connect()
+    assert it.discord.texts() == ([] if reopens else ["adults"])
+
+
+@pytest.mark.parametrize("cause", ["ban", "role", "left_discord", "left_hearth"])
+async def test_the_owner_learns_of_a_person_whom_only_hearth_excludes(it, cause):
+    await it.claim()
+    if cause == "role":
+        role_id = int((await it.call("create_guild_role", {"name": "jail"}))["id"])
+        await it.overwrite(role_id, P.VIEW_CHANNEL)
+        await it.settle()
+        await it.connect()
+        await it.call("add_guild_member_role", user_id=BOB, role_id=role_id)
+    elif cause == "left_hearth":
+        await it.call("leave_guild", who=BOB)
+    else:
+        await it.call("ban_user_from_guild", {}, user_id=BOB)
+    if cause == "left_discord":
+        it.discord.members.clear()
+    await it.settle()
+    [state, names] = await it.status("state", "one_sided")
+    assert (state, "bob" in names) == ("live", cause in ("ban", "role"))
