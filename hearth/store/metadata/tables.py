@@ -2,7 +2,7 @@
 
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
-from functools import cache
+from functools import cache, cached_property
 from itertools import chain
 from types import CodeType, UnionType
 from typing import Any, Generic, TypeVar, Union, get_args, get_origin, get_type_hints
@@ -47,15 +47,32 @@ class Table(Generic[Stored]):
         self.columns = struct.__struct_fields__
         self.ids = tuple(ids)
         """Columns with server-generated IDs, for `max_id`."""
-        self._to_column, self._to_field = _conversions(struct, json)
-        self._column_types = [_column_type(struct, name, json) for name in self.columns]
+        self._json = tuple(json)
         self._select = f"SELECT {', '.join(self.columns)} FROM {name}"  # noqa: S608
         self._parents = tuple(parents)
         self._delete_by = tuple(delete_by) or self.key
         self._update_condition = (
             f" WHERE excluded.{monotonic} > {name}.{monotonic}" if monotonic else ""
         )
-        self.from_row = self.reader()
+
+    # These wait for their first use, because a start needs few of the tables.
+
+    @cached_property
+    def from_row(self) -> Callable[[Sequence[Any]], Stored]:
+        """Return the default `reader`."""
+        return self.reader()
+
+    @cached_property
+    def _to_column(self) -> "Conversions":
+        return _conversions(self.struct, self._json)[0]
+
+    @cached_property
+    def _to_field(self) -> "Conversions":
+        return _conversions(self.struct, self._json)[1]
+
+    @cached_property
+    def _column_types(self) -> list[type]:
+        return [_column_type(self.struct, name, self._json) for name in self.columns]
 
     @property
     def json_columns(self) -> list[str]:
@@ -160,13 +177,8 @@ class Table(Generic[Stored]):
         self, connection: SqlConnection, rest: str, parameters: Sequence[Value] = ()
     ) -> list[Stored]:
         """Return a large result set. The table must not have binary columns."""
-        return [self.from_row(row) for row in self.read_rows(connection, rest, parameters)]
-
-    def read_rows(
-        self, connection: SqlConnection, rest: str, parameters: Sequence[Value]
-    ) -> list[list[Any]]:
-        """Like `many`, but return the rows for a `reader`."""
-        return connection.bulk(self.columns, f"FROM {self.name} {rest}", parameters)
+        rows = connection.bulk(self.columns, f"FROM {self.name} {rest}", parameters)
+        return [*map(self.from_row, rows)]
 
     def group_by(
         self, connection: SqlConnection, column: str, ids: Collection[int], rest: str = ""

@@ -76,6 +76,7 @@ class Spares:
         self._damaged: set[str] = set()
         self._small_until: dict[str, float] = {}
         self._large: set[str] = set()
+        self._build_join = lru_cache(_CACHED_STATEMENTS)(_build_join)
         self._build_twin = lru_cache(_CACHED_STATEMENTS)(self._build_twin)
 
     def covers(self, query: str) -> bool:
@@ -107,6 +108,21 @@ class Spares:
             return _run(raw, compare, query, query, parameters)[0]
         self._require_intact(raw, tables)
         return result  # The query leaves SQLite a choice, as a limit without an order does.
+
+    def read_agreed(
+        self,
+        raw: sqlite3.Connection,
+        table: str,
+        columns: Sequence[str],
+        condition: str,
+        parameters: Sequence[Value],
+    ) -> list[list[Any]]:
+        """Return only the rows on which both copies agree. The caller must notice missing ones."""
+        sql = self._build_join(raw, table, tuple(columns), condition)
+        try:
+            return decode_rows(raw.execute(sql, parameters).fetchone()[0])
+        except (sqlite3.DatabaseError, msgspec.DecodeError, UnicodeDecodeError):
+            return []
 
     def verify_write(self, raw: sqlite3.Connection, sql: str, parameters: Sequence[Value]) -> None:
         """Raise `AlteredRuleError` if damage would change which rows a statement affects."""
@@ -259,6 +275,20 @@ def _derive_selection(sql: str) -> tuple[str, int] | None:
     conditions = where.split(" OR ") if _KEY_LIST.fullmatch(where) else [where]
     parts = (f"SELECT rowid FROM {table} WHERE {condition}" for condition in conditions)
     return " UNION ALL ".join(parts), assignments.count("?")
+
+
+def _build_join(
+    raw: sqlite3.Connection, table: str, columns: tuple[str, ...], condition: str
+) -> str:
+    """Return a query for the spare rows that equal their originals, as one JSON array."""
+    names = ", ".join(f"s.{name}" for name in columns)
+    rule = (name for name, _ in _read_json(raw, _COLUMNS, table) if name not in COSMETIC_COLUMNS)
+    equal = " AND ".join(f"own.{name} IS s.{name}" for name in rule)
+    return (
+        f"SELECT CAST(json_group_array(json_array({names})) AS BLOB)"
+        f" FROM (SELECT rowid AS n, * FROM {_spare_rows(table)} AND {condition}) s"
+        f" CROSS JOIN {table} own ON own.rowid = s.n AND {equal}"
+    )
 
 
 def _spare_rows(table: str) -> str:

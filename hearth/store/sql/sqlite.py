@@ -144,6 +144,14 @@ class SqliteConnection:
         row = self._raw.execute(sql, parameters).fetchone()
         return decode_rows(row[0])
 
+    def bulk_agreed(
+        self, table: str, columns: Sequence[str], condition: str, parameters: Sequence[Value]
+    ) -> list[list[Any]]:
+        """See `Spares.read_agreed`."""
+        if self._spares is None:
+            return []
+        return self._spares.read_agreed(self._raw, table, columns, condition, parameters)
+
     def in_condition(self, column: str, values: Iterable[int]) -> tuple[str, Value]:
         # The statement stays the same for any number of values, so SQLite can keep it prepared.
         parameter = msgspec.json.encode(list(values)).decode()
@@ -335,6 +343,25 @@ class SqliteEngine:
         # The error's text can quote a row.
         report_suspicion(f"{METADATA_FILE}: {type(error).__name__}")
         return f" {REPAIR_HINT}"
+
+
+def bulk_counted(
+    connection: SqlConnection,
+    table: str,
+    columns: Sequence[str],
+    condition: str,
+    parameters: Sequence[Value],
+    count: int,
+) -> list[list[Any]]:
+    """Like `SqlConnection.bulk`, but faster if the table's key selects exactly `count` rows.
+
+    `condition` may end with an order and a limit, but must not name another table.
+    """
+    if isinstance(connection, SqliteConnection):
+        rows = connection.bulk_agreed(table, columns, condition, parameters)
+        if len(rows) == count:
+            return rows
+    return connection.bulk(columns, f"FROM {table} WHERE {condition}", parameters)
 
 
 def skip_spares(connection: SqlConnection) -> SqlConnection:

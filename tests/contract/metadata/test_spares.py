@@ -13,13 +13,14 @@ from hearth.core.threads.models import ThreadFilter
 from hearth.core.users.auth.models import SUSPENDED
 from hearth.store.metadata import SqlMetadataStore
 from hearth.store.metadata.damage import find_damage
+from hearth.store.metadata.queries import members
 from hearth.store.sql import spares
 from tests.contract.samples import entities
 from tests.contract.samples.entities import ANN, BOB, BOT, CATEGORY, CHANNEL, GUILD
 from tests.support.damaged_metadata import USER_IDS, DamagedData, create_metadata
 from tests.support.file_damage import PAGE_BYTES
 
-USER = USER_IDS[0]
+USER = USER_IDS[5]
 TOKEN = entities.token.hash
 
 
@@ -39,6 +40,7 @@ def data(source, tmp_path):
 def table_size(request, monkeypatch):
     if request.param == "large":
         monkeypatch.setattr(spares, "MAX_SCANNED_ROWS", 0)
+        monkeypatch.setattr(members, "_PAGE_SIZE", 2)
 
 
 def damage(data, trees, change):
@@ -155,6 +157,24 @@ CASES = {
         "",
         "automod_rules_guild",
         _MOVE.format("automod_rules"),
+        lambda s: s.load_snapshot(GUILD),
+    ),
+    "hold on a member": (
+        "UPDATE members SET holds = 2",
+        "members",
+        f"UPDATE members SET holds = 4 WHERE user_id = {USER}",
+        lambda s: s.load_snapshot(GUILD),
+    ),
+    "hidden member": (
+        "",
+        "members_spare",
+        f"DELETE FROM members WHERE user_id = {USER}",
+        lambda s: s.load_snapshot(GUILD),
+    ),
+    "user who reads as a bot": (
+        "",
+        "users_spare",
+        f"UPDATE users SET bot = 1 WHERE id = {USER}",
         lambda s: s.load_snapshot(GUILD),
     ),
     "retention exemption": (

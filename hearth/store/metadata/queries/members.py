@@ -3,6 +3,8 @@
 from collections.abc import Callable, Iterable
 from typing import Any
 
+from msgspec.structs import replace
+
 from hearth.core.cluster.partitions import PartitionFilter
 from hearth.core.guilds.members import Member
 from hearth.core.users.models import User
@@ -10,6 +12,7 @@ from hearth.store.metadata.base import BaseQueries, in_partitions
 from hearth.store.metadata.queries.users import USERS
 from hearth.store.metadata.tables import Table
 from hearth.store.sql.database import SqlConnection
+from hearth.store.sql.sqlite import bulk_counted
 from hearth.util.batches import batches
 
 UserLookup = Callable[[int], User | None]
@@ -19,17 +22,31 @@ MEMBERS = Table(Member, "members", ["guild_id", "user_id"])
 _PAGE_SIZE = 2_000
 """Rows decoded at a time. They take about a millisecond, in which the event loop cannot run."""
 
-_GUILD_ID, _USER_ID = map(MEMBERS.columns.index, ("guild_id", "user_id"))
 _ID = USERS.columns.index("id")
 
 
 def load_guild_members(
     connection: SqlConnection, guild_id: int, get_cached: UserLookup | None
 ) -> dict[int, Member]:
-    """Return a guild's members by user ID.
+    """Return a guild's members by user ID."""
+    members = _load_pages(connection, guild_id, get_cached, expects_full_pages=True)
+    if len(members) < _PAGE_SIZE:
+        return members
+    # A page is full even if damage hides one of its rows.
+    count = connection.one("SELECT count(*) FROM members WHERE guild_id = ?", (guild_id,))
+    if count is not None and count[0] == len(members):
+        return members
+    return _load_pages(connection, guild_id, get_cached, expects_full_pages=False)
 
-    Equal IDs and equal sets of roles share one object, which saves a third of the memory.
-    """
+
+def _load_pages(
+    connection: SqlConnection,
+    guild_id: int,
+    get_cached: UserLookup | None,
+    *,
+    expects_full_pages: bool,
+) -> dict[int, Member]:
+    """Equal IDs and equal sets of roles share one object, which saves a third of the memory."""
     members: dict[int, Member] = {}
     ids: dict[int, int] = {}
     sets: dict[str, tuple[int, ...]] = {}
@@ -41,14 +58,21 @@ def load_guild_members(
         return role_ids
 
     decode_member = MEMBERS.reader(roles=intern_roles)
+    alike: dict[tuple[Any, ...], Member] = {}
     after = -1
-    while rows := _read_page(connection, guild_id, after):
+    while rows := _read_page(connection, guild_id, after, expects_full_pages and bool(members)):
         for row in rows:
-            after = row[_USER_ID]
+            after = row[0]
             if get_cached and (user := get_cached(after)):
-                after = row[_USER_ID] = user.id
-            row[_GUILD_ID] = guild_id
-            members[after] = decode_member(row)
+                after = user.id
+            # Most members differ only in their first two columns, and a copy is much cheaper.
+            rest = tuple(row[2:])
+            if (model := alike.get(rest)) is not None:
+                members[after] = replace(model, user_id=after, joined_at_ms=row[1])
+                continue
+            members[after] = decode_member((guild_id, after, row[1], *rest))
+            if len(alike) < _PAGE_SIZE:
+                alike[rest] = members[after]
         if len(rows) < _PAGE_SIZE:
             break
     return members
@@ -60,15 +84,23 @@ def load_member_users(connection: SqlConnection, user_ids: Iterable[int]) -> dic
     users: dict[int, User] = {}
     for page in batches(sorted(ids), _PAGE_SIZE):
         condition, parameter = connection.in_condition("id", page)
-        for row in connection.bulk(USERS.columns, f"FROM users WHERE {condition}", (parameter,)):
+        rows = bulk_counted(connection, "users", USERS.columns, condition, (parameter,), len(page))
+        for row in rows:
             user_id = row[_ID] = ids[row[_ID]]
             users[user_id] = USERS.from_row(row)
     return users
 
 
-def _read_page(connection: SqlConnection, guild_id: int, after: int) -> list[list[Any]]:
-    rest = "WHERE guild_id = ? AND user_id > ? ORDER BY user_id LIMIT ?"
-    return MEMBERS.read_rows(connection, rest, (guild_id, after, _PAGE_SIZE))
+def _read_page(
+    connection: SqlConnection, guild_id: int, after: int, is_likely_full: bool
+) -> list[list[Any]]:
+    """Return rows without their first column, which is the guild's ID."""
+    columns = MEMBERS.columns[1:]
+    condition = "guild_id = ? AND user_id > ? ORDER BY user_id LIMIT ?"
+    parameters = guild_id, after, _PAGE_SIZE
+    if is_likely_full:
+        return bulk_counted(connection, "members", columns, condition, parameters, _PAGE_SIZE)
+    return connection.bulk(columns, f"FROM members WHERE {condition}", parameters)
 
 
 class MemberQueries(BaseQueries):
