@@ -1,7 +1,6 @@
 """The `@operation` decorator, the operation registry, and the types of callers and results."""
 
 import hashlib
-import inspect
 from collections.abc import Awaitable, Callable
 from types import NoneType
 from typing import Any, TypeVar, get_args, get_origin, get_type_hints
@@ -214,8 +213,10 @@ def operation(
         if operation_id in OPERATIONS:
             raise ValueError(f"operation {operation_id} is declared twice")
         hints = get_type_hints(handler)
-        scope, *parameters = inspect.signature(handler).parameters
-        returns = hints["return"]
+        returns = hints.pop("return")
+        # Each start declares all operations, so this avoids `inspect.signature` and a second pass.
+        scope, *parameters = hints
+        body = get_type_hints(handler, include_extras=True)["body"] if "body" in hints else None
         OPERATIONS[operation_id] = Operation(
             name=operation_id,
             method=method,
@@ -227,7 +228,7 @@ def operation(
             bucket=hashlib.sha256((bucket or operation_id).encode()).hexdigest()[:16],
             commits=commits,
             parameters={p: hints[p] for p in parameters if p not in ("body", "query")},
-            body=get_type_hints(handler, include_extras=True).get("body"),
+            body=body,
             body_is_list=get_origin(hints.get("body")) is list,
             query=hints.get("query"),
             returns=returns,

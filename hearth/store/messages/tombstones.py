@@ -37,7 +37,8 @@ COMPACTION = 103
 MAX_FILE_BYTES = 16 << 20
 """Room for half a million changes. Beyond it, a start or a compaction drops the older half."""
 
-_CHECKPOINT_ROWS = 10_000
+_CHECKPOINT_ROWS = 1_000
+"""A start after a crash reads up to this many journal rows."""
 
 _ENTRY = struct.Struct(">7sB16sI")
 _ENTRY_BYTES = _ENTRY.size + 4
