@@ -14,6 +14,7 @@ its client resumes or it expires.
 import secrets
 from collections import Counter
 from collections.abc import Awaitable, Callable, Collection, Iterable
+from contextlib import suppress
 from functools import partial
 
 from hearth.actions.users.server_config import server_config_object
@@ -35,7 +36,7 @@ from hearth.core.guilds.models import Snapshot
 from hearth.core.messages.dms.models import Recipient
 from hearth.core.messages.events import MessageAck
 from hearth.core.oauth.integrations import Integration
-from hearth.core.ports.errors import StorageFullError
+from hearth.core.ports.errors import DamagedMetadataError, StorageFullError
 from hearth.core.threads.events import ThreadEvent
 from hearth.core.users.events import AuthSessionChange, EventsLost
 from hearth.core.users.models import Token
@@ -133,7 +134,10 @@ class Hub:
         """Load the guilds that a pending session can access, preserving their order."""
         await self.catch_up(guild_ids)
         if self.members is None:
-            loaded = [await self.runtime.load_aggregate(guild_id) for guild_id in guild_ids]
+            loaded: list[Aggregate] = []
+            for guild_id in guild_ids:
+                with suppress(DamagedMetadataError):  # It must not close the user's other guilds.
+                    loaded.append(await self.runtime.load_aggregate(guild_id))
         else:
             loaded = await self.members.load_guilds(session, guild_ids)
         await self.presences.load(session, loaded)

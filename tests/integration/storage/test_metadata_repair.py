@@ -129,6 +129,10 @@ async def test_a_flipped_permission_closes_only_its_community(tmp_path: Path, wo
 
         await poll_until(is_alerted)
         assert (await ann.post(f"/channels/{intact}/messages", {"content": "up"})).status == 200
+        if workers == "1":  # A worker doesn't learn why its leader can't load a guild.
+            session = await ann.connect()
+            await ann.post(f"/channels/{intact}/messages", {"content": "live"})
+            assert (await session.event("MESSAGE_CREATE"))["content"] == "live"
         assert server.stop() == 0
         assert hearth("admin", "--data", server.data, "repair").returncode == 3
         assert server.start().admin_call("check_storage")["faults"] == []
