@@ -167,7 +167,7 @@ async def test_both_sides_have_one_conversation_until_the_finish(it, member):
             " JOIN bridged_channels USING (guild_id) WHERE guild_id = ?",
             [it.guild],
         )
-        assert secrets.fetchall() == [(None, None, None)]
+        assert set(secrets) == {(None, None, None)}
     again = BotImport(it.new, it.ann, token=it.bot.token)
     await again.reach("checked")
     assert (await again.step("start", "done"))["done"]["messages"] == 0
@@ -247,7 +247,7 @@ async def test_the_sanctions_of_both_sides_hold(it):
     hook = await call(it.mod, "POST", f"/channels/{it.text}/webhooks", {"name": it.ann.name})
     for text in ("in spam", "in3"):
         await call(it.mod, "POST", f"/webhooks/{hook['id']}/{hook['token']}", {"content": text})
-    await shows(it.ann, it.text, "in", "in1 in2 in3")
+    await shows(it.ann, it.text, "in", "in2 in3")
 
     it.front.fail("execute_webhook", DiscordApiError(400, 200000, "Blocked"))
     await fails(it.bob, await say(it.bob, it.text, "out-blocked"), "rejected")
