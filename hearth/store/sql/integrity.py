@@ -16,7 +16,7 @@ READ_ERRORS = sqlite3.DatabaseError, UnicodeDecodeError
 
 COSMETIC_COLUMNS = frozenset(
     {
-        "accent_color", "avatar", "banner", "bio", "color", "created_at_ms", "description",
+        "accent_color", "avatar", "banner", "bio", "color", "description",
         "global_name", "icon", "joined_at_ms", "locale", "name", "name_words", "nick", "nickname",
         "open", "os", "platform", "pronouns", "reason", "since_ms", "topic", "used_at_ms",
     }

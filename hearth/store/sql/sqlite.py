@@ -1,4 +1,4 @@
-"""The SQLite engine (version 3.38 or later)."""
+"""The SQLite engine (version 3.38 or later). Before 3.40, joins with spare copies are slow."""
 
 import os
 import sqlite3

@@ -133,3 +133,16 @@ async def test_what_has_expired_in_a_gap_stays_deleted(app, monkeypatch, keep_pi
     await set_rule(app, GUILD, message_days=12, keep_pins=keep_pins)
     await run_for(app, 0)
     assert await gap.fill(pinned=[pinned]) == [pinned] * keep_pins + [edited, young]
+
+
+async def test_a_lost_message_that_is_on_hold_does_not_expire(app, monkeypatch):
+    id = await post(app, "old")
+    await app.call("create_pin", ANN, channel_id=TEXT, message_id=id)
+    await set_rule(app, GUILD, message_days=7, keep_pins=True)
+    await run_for(app, 10)
+    await app.call("delete_pin", ANN, channel_id=TEXT, message_id=id)
+    gap = Gap(app, monkeypatch)
+    await run_for(app, 0)
+    assert await gap.fill() == [id]
+    await run_for(app, 2)
+    assert await gap.fill() == []

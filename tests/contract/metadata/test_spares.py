@@ -92,6 +92,12 @@ CASES = {
         "UPDATE applications SET bot_id = bot_id + 1",
         lambda s: s.is_suspended(BOT),
     ),
+    "expiry of an invite": (
+        "",
+        "invites",
+        "UPDATE invites SET created_at_ms = created_at_ms + (1 << 38)",
+        lambda s: s.invite(entities.invite.code),
+    ),
     "second factor": (
         "",
         "second_factors",

@@ -120,7 +120,11 @@ async def _sweep_channel(runtime: Runtime, expiry: ChannelExpiry) -> None:
 
 
 async def _expire_lost_messages(runtime: Runtime, channel: Channel) -> None:
-    if runtime.log.gaps(channel.id):
+    if not runtime.log.gaps(channel.id):
+        return
+    # A marker can't exempt a message that is on hold, so it waits until no hold is left.
+    aggregate_id, now_ms = channel.guild_id or channel.id, runtime.expiry_clock.now_ms()
+    if await runtime.metadata.next_retention_deadline(aggregate_id, now_ms) is None:
         await record_missed_sweeps(runtime, (await _current_expiry(runtime, channel)).as_sweeps())
 
 

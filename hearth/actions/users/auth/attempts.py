@@ -54,8 +54,8 @@ async def begin_attempt(scope: Scope, name: str, user_id: int | None) -> LoginAt
     is_known_ip = False
     if user_id is not None:
         address = hash_ip_address(runtime, request_info(scope, "address"))
-        tokens = await runtime.metadata.user_tokens(user_id) if address is not None else []
-        is_known_ip = any(token.address == address for token in tokens)
+        if address is not None:
+            is_known_ip = await runtime.metadata.has_token_from(user_id, address)
     attempt = LoginAttempt(scope, name, is_known_ip)
     await attempt.begin()
     return attempt

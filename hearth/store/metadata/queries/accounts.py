@@ -18,6 +18,7 @@ from hearth.store.metadata.queries.sanctions import suspended_condition
 from hearth.store.metadata.queries.users import USERS
 from hearth.store.metadata.tables import Table
 from hearth.store.sql.database import SqlConnection
+from hearth.store.sql.sqlite import skip_spares
 
 ACCOUNTS = Table(Account, "accounts", ["user_id"])
 CREDENTIALS = Table(Credential, "credentials", ["user_id"])
@@ -62,6 +63,14 @@ class AccountQueries(BaseQueries):
     async def user_tokens(self, user_id: int) -> list[Token]:
         """Return every token of a user, oldest first."""
         return await self._few(TOKENS, "WHERE user_id = ? ORDER BY created_at_ms, hash", user_id)
+
+    async def has_token_from(self, user_id: int, address: bytes) -> bool:
+        """Return whether a user has logged in from an address. Anybody can cause this query."""
+        where = "user_id = ? AND address = ?"
+        token = await self._database.read(
+            lambda connection: TOKENS.one(skip_spares(connection), where, (user_id, address))
+        )
+        return token is not None
 
     async def token_uses(self, user_id: int) -> dict[bytes, int]:
         """Return when each of a user's tokens was last used: epoch milliseconds by hash."""

@@ -15,9 +15,14 @@ DEPARTURES = Table(Departure, "departures", ["guild_id", "user_id"])
 
 def suspended_condition(column: str) -> str:
     """Return the condition that the user in `column` is suspended, or a bot whose owner is."""
+    # The spare copy of the applications has to be scanned, so only a bot gets that far.
+    owner = (
+        "SELECT o.owner_id FROM users so CROSS JOIN applications o"  # noqa: S608
+        f" WHERE so.id = {column} AND so.bot = 1 AND o.bot_id = so.id"
+    )
     return (
-        f"EXISTS (SELECT 1 FROM accounts s WHERE s.disabled = {SUSPENDED} AND s.user_id IN"  # noqa: S608
-        f" ({column}, (SELECT o.owner_id FROM applications o WHERE o.bot_id = {column})))"
+        f"EXISTS (SELECT 1 FROM accounts s WHERE s.disabled = {SUSPENDED}"  # noqa: S608
+        f" AND s.user_id IN ({column}, ({owner})))"
     )
 
 

@@ -120,8 +120,8 @@ class UndoQueries(BaseQueries):
         def read(connection: SqlConnection) -> list[tuple[DeletedChannel, Channel]]:
             columns = ["d.action_id", *(f"c.{name}" for name in CHANNELS.columns)]
             source = (
-                "FROM deleted_channels d JOIN channels c ON c.id = d.channel_id"
-                " WHERE +c.guild_id = ? ORDER BY d.channel_id"
+                "FROM deleted_channels d CROSS JOIN channels c"
+                " WHERE c.id = d.channel_id AND +c.guild_id = ? ORDER BY d.channel_id"
             )
             rows = connection.bulk(columns, source, (guild_id,))
             deleted = [(row[0], CHANNELS.from_row(row[1:])) for row in rows]
