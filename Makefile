@@ -17,6 +17,8 @@ TURN :=
 VENV := .venv$(EXTRA_VENV:%=/%)
 BIN := $(VENV)/bin
 export PYRIGHT_PYTHON_IGNORE_WARNINGS := 1
+# Go's compiler, tsc and the linter need less CPU time if they collect garbage less often.
+export GOGC ?= 400
 # Keep bytecode: without it, each start of Python compiles all modules again.
 unexport PYTHONDONTWRITEBYTECODE
 RUN := $(VENV)/.stamp-run

@@ -172,6 +172,9 @@ fi
 
 [ "$tier" != fast ] || exit 0
 
+# With the companion's build options, Go compiles its standard library once for all programs.
+export CGO_ENABLED=0 GOFLAGS="${GOFLAGS:-} -trimpath"
+
 # provide FOLDER COMMAND...: fills a folder of the cache, which all clones on this machine share.
 provide() {
     folder=$cache/$1
@@ -193,10 +196,7 @@ unpack() {
 }
 
 # Debian's Pebble lacks profiles and renewal windows.
-# With the companion's build options, Go compiles its standard library once for both.
-pebble() {
-    CGO_ENABLED=0 GOBIN=$folder go install -trimpath github.com/letsencrypt/pebble/v2/cmd/pebble@v2.10.3
-}
+pebble() { GOBIN=$folder go install github.com/letsencrypt/pebble/v2/cmd/pebble@v2.10.3; }
 
 # Maven's own unpacking truncates long names.
 keycloak() {
