@@ -22,12 +22,9 @@ def write(build: Build, out: Path) -> Path:
     blobs: dict[str, bytes] = {}
 
     def add(kind: str, content: bytes) -> dict[str, Any]:
-        blobs[_digest(content)] = content
-        return {
-            "mediaType": f"{_MEDIA_TYPE}.{kind}",
-            "digest": _digest(content),
-            "size": len(content),
-        }
+        digest = _digest(content)
+        blobs[digest] = content
+        return {"mediaType": f"{_MEDIA_TYPE}.{kind}", "digest": digest, "size": len(content)}
 
     def path_of(digest: str) -> str:
         return f"blobs/{digest.replace(':', '/')}"
