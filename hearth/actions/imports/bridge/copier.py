@@ -33,7 +33,7 @@ from hearth.actions.messages.system_messages import find_by_step_nonce, step_non
 from hearth.actions.threads.purge import change_thread
 from hearth.actions.threads.threads import announce_thread
 from hearth.actions.threads.update import set_thread_flag
-from hearth.core.errors import MISSING_PERMISSIONS, ApiError
+from hearth.core.errors import MESSAGE_BLOCKED, MISSING_PERMISSIONS, ApiError
 from hearth.core.guilds.channels import FORUM_TYPES, Channel, ChannelType
 from hearth.core.ids import created_ms
 from hearth.core.imports.bridge.models import (
@@ -126,10 +126,11 @@ class Copier:
     ) -> str:
         """Apply an edit to a copy, and return its version. Only new text needs a good standing."""
         runtime, scope = self._runtime, await self._open(stream.id, foreign)
-        if has_new_text:
+        if has_new_text and not self._link.is_one_way:
             await self._admit(scope, foreign)
         draft, version, _ = await self.converter.convert(scope.channel, stream, foreign, before)
-        await screen_message(scope, draft, before)
+        if not self._link.is_one_way:
+            await screen_message(scope, draft, before)
         async with self.authors.apply_claims([draft]) as messages:
             for message in messages:
                 await load_message_users(runtime, [message])
@@ -258,6 +259,8 @@ class Copier:
 
     async def _screen_title(self, thread: ForeignChannel, start: ForeignMessage) -> InboundScope:
         scope = await self._open(self._link.id, start)
+        if self._link.is_one_way:
+            return scope
         await self._admit(scope, start)
         place = scope.channel
         if thread.type == ChannelType.PRIVATE_THREAD:  # An alert must not quote its title.
@@ -328,6 +331,11 @@ def _by(author: ForeignUser) -> ForeignMessage:
 class RefusedError(Exception):
     """Hearth's rules refuse a text."""
 
+    def __init__(self, *, is_blocked: bool = False) -> None:
+        super().__init__()
+        self.is_blocked = is_blocked
+        """Whether AutoMod objects to the text itself, whoever wrote it."""
+
 
 async def _require_refusal(link: ChannelLink, error: ApiError) -> None:
     """Raise if the cause of an error may pass, as an outage or the channel's deletion can."""
@@ -342,7 +350,7 @@ async def attempt(link: ChannelLink, write: Awaitable[T]) -> T | None:
         return await write
     except ApiError as exc:
         await _require_refusal(link, exc)
-        raise RefusedError from exc
+        raise RefusedError(is_blocked=exc.error is MESSAGE_BLOCKED) from exc
     except CONTENT_ERRORS:
         logger.exception("bridge failed to copy a message")
         return None

@@ -137,9 +137,10 @@ class Follower:
             else:
                 edit = self._copier.edit(stream, local, foreign, has_new_text=has_new_text)
                 version = await attempt(link, edit) or version + INCOMPLETE
-        except RefusedError:
+        except RefusedError as refusal:
             version += REFUSED
-            if has_new_text:
+            # A sanction forbids changes, so it must not erase what was allowed.
+            if has_new_text and refusal.is_blocked:
                 rest = _without_additions(local, foreign, REFUSED_TEXT)
                 with suppress(RefusedError):
                     await attempt(link, self._copier.edit(stream, local, rest, has_new_text=False))
@@ -201,19 +202,21 @@ class Follower:
     async def add_tags(self, forum: ForeignChannel) -> None:
         """Give a forum the tags that Discord has gained since the import, each only once."""
         link, runtime = self._link, self._link.runtime
-        known_ids = {
-            tag.id for tag in (await link.load_snapshot()).channels[link.id].available_tags
-        }
         new = [tag for tag in forum.available_tags if link.row.import_id < tag.id <= MAX_ID]
-        if known_ids.issuperset(tag.id for tag in new):
+        if not new:
             return
-        known_ids |= (await ledger.load_imported_ids(runtime, link.guild_id)).get(_TAG, set())
-        added = [build_tag(tag, LossTracker()) for tag in new if tag.id not in known_ids]
         async with locked_guild(runtime, link.guild_id) as aggregate:
             before = (await link.load_snapshot()).channels[link.id]
-            after = replace(before, available_tags=(*before.available_tags, *added)[:MAX_TAGS])
+            ids = {tag.id for tag in before.available_tags}
+            names = {tag.name for tag in before.available_tags}
+            tags = (build_tag(tag, LossTracker()) for tag in new if tag.id not in ids)
+            if not (missing := [tag for tag in tags if tag.name not in names]):
+                return
+            added_ids = (await ledger.load_imported_ids(runtime, link.guild_id)).get(_TAG, ())
+            missing = [tag for tag in missing if tag.id not in added_ids]
+            after = replace(before, available_tags=(*before.available_tags, *missing)[:MAX_TAGS])
             if after != before:
-                rows = ledger.build_entries(link.guild_id, _TAG, [tag.id for tag in added])
+                rows = ledger.build_entries(link.guild_id, _TAG, [tag.id for tag in missing])
                 await runtime.commit(aggregate, [after], [], [ChannelUpdate(after)], rows)
 
     async def drop_renames(self) -> None:

@@ -83,7 +83,7 @@ class ChannelLink:
     """One bridged channel with its threads."""
 
     is_one_way = False
-    """Whether the import, and not the bridge, brings the channel's new messages."""
+    """Whether the import, and not the bridge, brings new messages. It applies no moderation."""
 
     def __init__(self, runtime: Runtime, client: BridgeClient, row: BridgedChannel) -> None:
         self.runtime, self.client, self.row = runtime, client, row

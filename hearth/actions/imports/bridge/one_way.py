@@ -15,6 +15,7 @@ from hearth.actions.imports.bridge.reconcile import Reconciler
 from hearth.actions.imports.bridge.unconnected import list_unsynced_channels
 from hearth.actions.imports.job import ImportJob
 from hearth.core.guilds.channels import ChannelType
+from hearth.core.imports.bridge.audience import is_wider, local_audience, propose
 from hearth.core.imports.bridge.models import LIVE, OFF, BridgedChannel
 from hearth.core.imports.bridge.ports import BridgeClient, RemoteAccess
 from hearth.core.imports.ports import DiscordRejectedError
@@ -30,8 +31,13 @@ class OneWayLink(ChannelLink):
         """Keep the row in memory."""
 
     async def verify(self, known: RemoteAccess | None = None) -> RemoteAccess | None:
-        """Return the remote channel. `list_one_way_links` has compared the audiences."""
-        return known or self.status.access[self.id]
+        """Return the remote channel, unless it has become more private than Hearth's."""
+        access, snapshot = known or await self.fetch_access(), await self.load_snapshot()
+        channel = snapshot.channels[self.id]
+        there = propose(snapshot, channel, access.guild, access.channel)
+        if is_wider(local_audience(snapshot, channel), there.remote, there.accepted):
+            return None
+        return access
 
 
 async def list_one_way_links(job: ImportJob, client: BridgeClient) -> list[OneWayLink]:

@@ -16,6 +16,7 @@ from hearth.core.imports.bridge.models import OFF, BridgeStream
 from hearth.core.imports.bridge.ports import RemoteAccess
 from hearth.core.imports.foreign import ForeignMessage
 from hearth.core.imports.models import UNMARKED, ImportCursor
+from hearth.core.imports.ports import DiscordRejectedError
 from hearth.core.imports.sanitize import as_timestamp_ms
 from hearth.core.messages.events import MessagesRestore
 from hearth.core.messages.log import MessageMarks
@@ -45,7 +46,12 @@ class Reconciler:
         imported = await ledger.load_imported_ids(link.runtime, link.guild_id)
         self._unmarked = imported.get(UNMARKED, set())
         for remote_id in await self._reader.list_streams(access, 0):
-            await ignoring_deleted(self._check_stream(remote_id))
+            try:
+                await ignoring_deleted(self._check_stream(remote_id))
+            except DiscordRejectedError:
+                if not link.is_one_way:
+                    raise
+                self._gaps["bridge_incomplete"] += 1
         return self._gaps
 
     async def _check_stream(self, remote_id: int) -> None:

@@ -57,6 +57,9 @@ CLEANUP_TIMEOUT_S = 3.0
 MAX_ONE_WAY_CHANNELS = 4
 """How many unconnected channels the finish reads at a time."""
 
+RELAY_DELAY_S = 30.0
+"""If that takes longer than this, the connected channels go on relaying meanwhile."""
+
 _ACCESS_ACTIONS = (
     AuditAction.MEMBER_BAN_ADD,
     AuditAction.MEMBER_BAN_REMOVE,
@@ -206,37 +209,53 @@ async def finish_channels(job: ImportJob) -> None:
         return
     client = _open_client(runtime, run)
     try:
+        has_ended_none = all(row.state != models.FINISHED for row in rows)
+        will_fail = any(row.state == models.PAUSED and row.awaits_resume for row in rows)
+        counts = await _update_one_way(job, client) if has_ended_none and not will_fail else {}
+        rows = await runtime.metadata.list_bridged_channels(run.guild_id or 0, run.id)
         workers = [await create_worker(job, client, row) for row in rows]
         await _check_data(workers)
-        if all(row.state != models.FINISHED for row in rows):
-            await _reconcile_channels(job, workers)
+        if has_ended_none:
+            await _reconcile_channels(job, workers, counts)
         await _gather(worker.finish() for worker in workers)
     finally:
         await client.close()
 
 
-async def _reconcile_channels(job: ImportJob, workers: list[ChannelWorker]) -> None:
+async def _update_one_way(job: ImportJob, client: BridgeClient) -> dict[int, Counter[str]]:
+    """Reconcile the unconnected channels, and return their gaps."""
+    turns = asyncio.Semaphore(MAX_ONE_WAY_CHANNELS)
+
+    async def reconcile_in_turn(link: OneWayLink) -> tuple[int, Counter[str]]:
+        async with turns:
+            return link.id, await reconcile_one_way(job, link, await _open_authors(job, client))
+
+    async def keep_bridging() -> None:
+        await asyncio.sleep(RELAY_DELAY_S)
+        await run_bridge(job)
+
+    relay = asyncio.create_task(keep_bridging())
+    try:
+        return dict(await _gather(map(reconcile_in_turn, await list_one_way_links(job, client))))
+    finally:
+        await cancel_tasks([relay])
+
+
+async def _reconcile_channels(
+    job: ImportJob, workers: list[ChannelWorker], one_way: dict[int, Counter[str]]
+) -> None:
     """Write the gaps into the import's report, and stop at one that the owner can still close."""
     gaps: list[ImportLoss] = []
     snapshot = (await job.runtime.load_aggregate(job.run.guild_id or 0)).snapshot
-    client, turns = workers[0].link.client, asyncio.Semaphore(MAX_ONE_WAY_CHANNELS)
-
-    async def reconcile_in_turn(link: OneWayLink) -> Counter[str]:
-        async with turns:
-            return await reconcile_one_way(job, link, await _open_authors(job, client))
-
-    one_way = await list_one_way_links(job, client)
-    links = [*(worker.link for worker in workers), *one_way]
-    steps = [*(worker.reconcile() for worker in workers), *map(reconcile_in_turn, one_way)]
-    for link, counts in zip(links, await _gather(steps), strict=True):
-        channel = snapshot and snapshot.channel(link.id)
-        for reason, count in (+counts).items():
+    for worker, counts in zip(workers, await _gather(w.reconcile() for w in workers), strict=True):
+        channel = snapshot and snapshot.channel(worker.link.id)
+        for reason, count in (counts + one_way.get(worker.link.id, Counter[str]())).items():
             gaps.append(
                 ImportLoss(reason=reason, subject=channel.name if channel else "", count=count)
             )
     others = (loss for loss in job.run.losses if loss.reason not in models.GAP_REASONS)
     job.run = replace(job.run, losses=merge_losses(others, gaps))
-    await job.save(repeated=client.take_losses())
+    await job.save(repeated=workers[0].link.client.take_losses())
     for gap in gaps:
         if gap.reason in models.BLOCKING_GAPS:
             raise ImportSourceError(gap.reason, gap.subject)

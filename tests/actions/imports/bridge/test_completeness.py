@@ -1,15 +1,19 @@
 """Hearth ends up with what Discord shows, or the owner learns what differs."""
 
+import asyncio
 from datetime import UTC, datetime
 
 import pytest
 
+from hearth.actions.imports.bridge import service
 from hearth.actions.imports.bridge.follower import REFUSED_TEXT
 from hearth.actions.imports.bridge.link import BlockedError
 from hearth.core.imports.foreign import ForeignEmoji, ForeignReaction, ForeignTag, ForeignUser
 from hearth.core.permissions import P
 from tests.support.actions.app import BOB
+from tests.support.actions.fake_bridge import DENIED
 from tests.support.actions.fake_source import EVE, NEWS, OLD, TALK, THREAD
+from tests.support.harness import wait_until
 
 
 def edit_on_discord(it, message, text):
@@ -18,8 +22,11 @@ def edit_on_discord(it, message, text):
     message.edited_timestamp = datetime.fromtimestamp(it.clock.wall(), UTC).isoformat()
 
 
-@pytest.mark.parametrize("is_held", [False, True])
-async def test_finish_updates_an_unconnected_channel_unless_that_would_leak(imported, is_held):
+@pytest.mark.parametrize("state", ["open", "read_only", "private", "private_later"])
+async def test_finish_updates_an_unconnected_channel_unless_that_would_leak(imported, state):
+    async def restrict():
+        it.discord.channel(TALK).nsfw = True
+
     it, message = imported, imported.discord.said[THREAD][0]
     await it.connect(NEWS)
     edit_on_discord(it, message, "edited")
@@ -29,11 +36,17 @@ async def test_finish_updates_an_unconnected_channel_unless_that_would_leak(impo
     it.discord.channel(THREAD).name = "renamed"
     it.discord.write("The import's last round brings this.", it.discord.add_thread("new").id)
     it.discord.write("And this.")
-    it.discord.channel(TALK).nsfw = is_held
+    if state == "read_only":
+        await it.overwrite(OLD, P.SEND_MESSAGES | P.SEND_MESSAGES_IN_THREADS)
+        edit_on_discord(it, message, "edited")
+    elif state == "private":
+        await restrict()
+    elif state == "private_later":
+        it.discord.before("read_on", restrict)
     assert await it.finish() == {}
     [copy] = await it.call("list_messages", channel_id=THREAD)
     name = (await it.call("get_channel", channel_id=THREAD))["name"]
-    expected = ("word0", 0, "side") if is_held else ("edited", 1, "renamed")
+    expected = ("word0", 0, "side") if "private" in state else ("edited", 1, "renamed")
     assert (copy["content"], len(copy.get("reactions", ())), name) == expected
     assert (await it.texts(), "bridged" in await it.call("get_channel", channel_id=TALK)) == (
         [],
@@ -54,6 +67,10 @@ async def test_a_new_tag_crosses_once(imported):
     await it.call("update_channel", {"available_tags": []}, channel_id=NEWS)
     await it.settle()
     assert (await it.call("get_channel", channel_id=NEWS))["available_tags"] == []
+    await it.call("update_channel", {"available_tags": [{"name": "both"}]}, channel_id=NEWS)
+    it.discord.channel(NEWS).available_tags = [ForeignTag(id=it.discord.make_id(), name="both")]
+    await it.settle()
+    assert len((await it.call("get_channel", channel_id=NEWS))["available_tags"]) == 1
 
 
 async def test_a_rejected_edit_retracts_the_old_text_and_finish_lists_all_rejections(it):
@@ -120,3 +137,35 @@ async def test_the_owner_learns_of_a_person_whom_only_hearth_excludes(it, cause)
     await it.settle()
     [state, names] = await it.status("state", "one_sided")
     assert (state, "bob" in names) == ("live", cause in ("ban", "role"))
+
+
+async def test_an_edit_under_a_sanction_keeps_the_old_text(it):
+    message = it.discord.write("history")
+    await it.settle()
+    await it.overwrite(OLD, P.SEND_MESSAGES)
+    edit_on_discord(it, message, "changed")
+    await it.compare()
+    assert (await it.texts(), await it.finish()) == (["history"], {"bridge_rejected": 1})
+
+
+async def test_finish_lists_an_unreadable_part_of_an_unconnected_channel(imported):
+    it = imported
+    await it.connect(NEWS)
+    edit_on_discord(it, it.discord.said[THREAD][0], "edited")
+    it.discord.before("read_on", DENIED)
+    assert (await it.finish(), await it.texts(THREAD)) == ({"bridge_incomplete": 1}, ["edited"])
+
+
+async def test_connected_channels_relay_while_finish_reads_the_others(imported, monkeypatch):
+    async def wait_for_post():
+        await wait_until(lambda: "meanwhile" in str(it.discord.bodies))
+
+    it = imported
+    await it.connect(NEWS)
+    monkeypatch.setattr(service, "RELAY_DELAY_S", 0)
+    monkeypatch.setattr(it.discord, "listen", lambda _: asyncio.Event().wait(), raising=False)
+    it.clock.seconds += 60
+    body = {"name": "Help", "message": {"content": "meanwhile"}}
+    await it.call("create_thread", body, channel_id=NEWS)
+    it.discord.before("read_on", wait_for_post)
+    assert await it.finish() == {}

@@ -111,6 +111,7 @@ async def test_a_failing_step_shows_its_reason_and_only_a_bug_is_logged(it, capl
 
 async def test_a_finish_that_fails_can_be_repeated(it):
     await it.worker.link.update(last_notice="Moved")
+    it.discord.community.channels[:] = [it.discord.channel(TALK)]  # It gets all the hooks.
     for request, hooks, reason in (
         ("get_access", [None, DOWN, DOWN, DOWN], "source_unreachable"),
         ("read_on", [BlockedError("unreachable")], "source_unreachable"),
