@@ -90,7 +90,15 @@ class PeerClosedError(ConnectionError):
 
 
 class RemoteError(Exception):
-    """The peer failed to handle the request."""
+    """The peer failed to handle the request. `reason` is the body of its FAILED frame."""
+
+    def __init__(self, reason: bytes = b"") -> None:
+        super().__init__()
+        self.reason = reason
+
+
+DAMAGED_METADATA = b"damaged metadata"
+"""The reason for a request that fails until the metadata is repaired."""
 
 
 class RpcConnection(asyncio.Protocol):
@@ -252,4 +260,4 @@ class RpcConnection(asyncio.Protocol):
         if kind is FrameKind.ANSWER:
             response.set_result(data)
         else:
-            response.set_exception(RemoteError())
+            response.set_exception(RemoteError(data))

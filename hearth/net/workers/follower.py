@@ -17,12 +17,19 @@ from hearth.core.fingerprints import fingerprint_format
 from hearth.core.guilds.models import Snapshot
 from hearth.core.messages.files.attachments import Upload
 from hearth.core.operations import OPERATIONS, OperationResult, Principal
+from hearth.core.ports.errors import DamagedMetadataError
 from hearth.core.ports.workers import LeaderChangedError
 from hearth.core.rate_limits import RateLimitStatus
 from hearth.net.cluster.bus.records import Replayed
 from hearth.net.cluster.channel_heads import ChannelHead, ChannelHeadCache
 from hearth.net.workers.backlog import RequestBacklog
-from hearth.net.workers.connection import FrameKind, PeerClosedError, RemoteError, RpcConnection
+from hearth.net.workers.connection import (
+    DAMAGED_METADATA,
+    FrameKind,
+    PeerClosedError,
+    RemoteError,
+    RpcConnection,
+)
 from hearth.net.workers.leader import (
     NO_ROW,
     NO_SESSIONS,
@@ -64,6 +71,10 @@ RETRY_DELAY_S = 0.02
 
 ERROR_DELAY_S = 1.0
 """Delay before reconnecting to a leader after an unexpected error."""
+
+
+class _RemoteDamageError(ApiError, DamagedMetadataError):
+    """The leader has failed a request because its metadata is damaged."""
 
 
 class LeaderClient:
@@ -426,8 +437,9 @@ class LeaderClient:
                         break
         except TimeoutError:
             pass
-        except RemoteError:
-            raise ApiError(INTERNAL) from None
+        except RemoteError as error:
+            is_damaged = error.reason == DAMAGED_METADATA
+            raise (_RemoteDamageError if is_damaged else ApiError)(INTERNAL) from None
         raise ApiError(SHUTTING_DOWN, headers={"Retry-After": "1"})
 
     # Session transfers (see `session_transfer`)

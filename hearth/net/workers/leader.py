@@ -22,7 +22,7 @@ from hearth.core.guilds.channels import Channel
 from hearth.core.guilds.models import Snapshot
 from hearth.core.messages.log import LogEntry, MessageLog
 from hearth.core.operations import SYSTEM, Principal
-from hearth.core.ports.errors import StorageUnavailableError
+from hearth.core.ports.errors import DamagedMetadataError, StorageUnavailableError
 from hearth.core.users.presence import SessionPresence, SessionPresences
 from hearth.net.cluster.bus.replay import find_missed
 from hearth.net.cluster.channel_heads import (
@@ -36,7 +36,13 @@ from hearth.net.gateway.connection import OFFLINE_DELAY_S, Gateway
 from hearth.net.rest.app import VoiceProtocolFactory
 from hearth.net.voice.connection import VoiceConnection
 from hearth.net.voice.protocol import VoiceClientInfo
-from hearth.net.workers.connection import FrameKind, PeerClosedError, RemoteError, RpcConnection
+from hearth.net.workers.connection import (
+    DAMAGED_METADATA,
+    FrameKind,
+    PeerClosedError,
+    RemoteError,
+    RpcConnection,
+)
 from hearth.net.workers.service import DRAIN_TIMEOUT_S, RpcService, ask_all
 from hearth.net.workers.session_transfer import (
     SessionTransfers,
@@ -510,11 +516,12 @@ class Leader(RpcService):
             response = await self._handle_request(connection, kind, data)
         except (PeerClosedError, ApiError):  # A third worker has exited, or this one is exiting.
             connection.send(FrameKind.FAILED, b"", number)
-        except Exception:
+        except Exception as error:
             logger.exception(
                 "worker request failed worker=%d kind=%s", connection.worker, kind.name
             )
-            connection.send(FrameKind.FAILED, b"", number)
+            reason = DAMAGED_METADATA if isinstance(error, DamagedMetadataError) else b""
+            connection.send(FrameKind.FAILED, reason, number)
         else:
             connection.send(FrameKind.ANSWER, response, number)
         finally:

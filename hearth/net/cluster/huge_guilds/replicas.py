@@ -22,6 +22,7 @@ from hearth.core.guilds.partial import (
     required_members,
 )
 from hearth.core.operations import SYSTEM
+from hearth.core.ports.errors import DamagedMetadataError
 from hearth.core.visibility import VisibilityIndex
 from hearth.net.cluster.huge_guilds.rosters import Rosters
 from hearth.net.gateway import ready
@@ -81,9 +82,17 @@ class PartialReplicas:
         with_all, remaining = ready.needs_all_members(session), iter(guild_ids)
         replicas: list[Aggregate] = []
         while batch := [*islice(remaining, MAX_CONCURRENT_LOADS)]:
-            loads = (self.load_member(i, session.user_id, with_all=with_all) for i in batch)
-            replicas += await asyncio.gather(*loads)
+            loads = (self._load_intact(i, session.user_id, with_all=with_all) for i in batch)
+            replicas += (each for each in await asyncio.gather(*loads) if each is not None)
         return replicas
+
+    async def _load_intact(
+        self, guild_id: int, user_id: int, *, with_all: bool
+    ) -> Aggregate | None:
+        try:
+            return await self.load_member(guild_id, user_id, with_all=with_all)
+        except DamagedMetadataError:  # It must not close the user's other guilds.
+            return None
 
     async def load_rosters(self, replicas: Iterable[Aggregate]) -> dict[int, Roster]:
         return await self._rosters.load(replicas)
