@@ -4,6 +4,7 @@ import time
 from collections.abc import Callable
 
 from hearth.core.ports.errors import (
+    DamagedMetadataError,
     StorageFullError,
     StorageOpenError,
     StorageUnavailableError,
@@ -49,7 +50,8 @@ class StoreHealth:
     def failed(self, error: BaseException) -> None:
         """Record a failed request."""
         failure, now = classify(error), self._now()
-        if failure is FailureKind.ITEM:
+        # Damage leads to a check, which raises its own alert.
+        if failure is FailureKind.ITEM or isinstance(error, DamagedMetadataError):
             return
         self._failed_at = now
         if failure is FailureKind.OPERATOR:

@@ -12,7 +12,7 @@ from hearth.runtime.periodic import Backoff, supervise
 from hearth.runtime.runtime import Runtime
 from hearth.server.storage.compaction import EXPECTED_ERRORS
 from hearth.store.messages.log import LmdbLog
-from hearth.store.repair.originals import ORIGINALS_DIR, choose_originals
+from hearth.store.repair.originals import ORIGINALS_DIR, choose_originals, has_originals
 from hearth.store.sql.integrity import ALTERED_RULE
 from hearth.store.suspicion import (
     clear_suspicion,
@@ -44,6 +44,9 @@ async def watch_integrity(config: Config, runtime: Runtime) -> None:
     data = config.server.data
     started = time.monotonic()
     known_files = len(runtime.blobs.damaged())
+    # A salvage keeps the originals first, so they outlast a stop that comes before its alert.
+    if await asyncio.to_thread(has_originals, data):
+        report_suspicion("There are damaged originals.")
 
     async def check_if_due() -> float | None:
         nonlocal known_files
@@ -66,18 +69,21 @@ async def watch_integrity(config: Config, runtime: Runtime) -> None:
 async def check_integrity(config: Config, runtime: Runtime) -> None:
     """Check the stores on this disk, and raise or clear the alerts."""
     findings: list[str] = []
+    has_altered_rule = False
     if isinstance(runtime.log, LmdbLog):
         findings += _summarize("The message log", await _check_log(config, runtime, runtime.log))
     if config.storage.metadata is None:
         problems = await _check_metadata(runtime)
-        findings += _summarize("The metadata", problems)
-        await _update_rule_alert(runtime, problems)
+        has_altered_rule = any(ALTERED_RULE in problem for problem in problems)
+        await _update_rule_alert(runtime, is_altered=has_altered_rule)
+        if not has_altered_rule:  # One alert is enough.
+            findings += _summarize("The metadata", problems)
     if files := runtime.blobs.damaged():
         findings.append(f"Uploaded files that are damaged or missing: {len(files)}.")
     node = runtime.alerts.node
     if findings:
         await raise_alert(runtime, ALERT_KEY, " ".join(findings), _get_remedy(runtime), node=node)
-    elif await asyncio.to_thread(_has_originals, config):
+    elif not has_altered_rule and await asyncio.to_thread(has_originals, config.server.data):
         text = (
             "The data was damaged, and Hearth has repaired what it could. The disk may be failing."
         )
@@ -122,9 +128,9 @@ async def _check_metadata(runtime: Runtime) -> list[str]:
         return [str(error)]
 
 
-async def _update_rule_alert(runtime: Runtime, problems: list[str]) -> None:
+async def _update_rule_alert(runtime: Runtime, *, is_altered: bool) -> None:
     """This alert has its own key, so that it is emailed even while older damage is unrepaired."""
-    if any(ALTERED_RULE in problem for problem in problems):
+    if is_altered:
         text = "Disk damage has changed an access rule. Requests that depend on it fail."
         await raise_alert(runtime, ALTERED_RULE_ALERT, text, _get_remedy(runtime))
     else:
@@ -142,7 +148,3 @@ def _get_remedy(runtime: Runtime) -> str:
     if runtime.backups.schedule is not None:
         return "Stop Hearth, and run `hearth admin repair --key FILE` with your backup key."
     return "Stop Hearth, and run `hearth admin repair`. With a backup, add `--backup DIRECTORY`."
-
-
-def _has_originals(config: Config) -> bool:
-    return any((config.server.data / ORIGINALS_DIR).glob("*"))

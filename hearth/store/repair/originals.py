@@ -21,6 +21,11 @@ def choose_originals(data: Path) -> Path:
     return data / ORIGINALS_DIR / time.strftime("%Y%m%d-%H%M%S", time.gmtime())
 
 
+def has_originals(data: Path) -> bool:
+    """Return whether a salvage or a repair has left files that the operator hasn't deleted."""
+    return any((data / ORIGINALS_DIR).glob("*"))
+
+
 def set_aside(source: Path, target: Path) -> None:
     """Move a file to `target`, or next to it if that exists. A missing file is ignored."""
     if not os.path.lexists(source):
