@@ -22,7 +22,9 @@ RESTORE_DIR = "restore.part"
 PLAN_FILE = "order.json"
 """Marks a restore requested from the console, which the next start completes."""
 
-_REMEDY = "Unless a copy is unfinished or a disk is not mounted, run `hearth admin repair`."
+_REMEDY = (
+    "Check that the data is fully copied and its disk is mounted. If so, run `hearth admin repair`."
+)
 
 
 def has_data(data: Path) -> bool:

@@ -137,6 +137,7 @@ from hearth.store.location import LocationRecord
 from hearth.store.messages.gaps import LogGaps
 from hearth.store.messages.inspection import Inspection
 from hearth.store.messages.pages import Meta
+from hearth.store.messages.salvage.deletions import Deletions
 from hearth.store.metadata.queries.notifications import _ClientSettings
 from hearth.store.repair.report import RepairReport
 from hearth.store.search.download import Download
@@ -180,6 +181,7 @@ FORMATS: dict[str, object] = {
     "backup_request": BackupRequest,
     "backup_state": SchedulerState,
     "data_location": LocationRecord,
+    "damage_deletions": Deletions,
     "damage_gaps": LogGaps,
     "damage_inspection": Inspection,
     "damage_report": RepairReport,

@@ -60,7 +60,7 @@ def repair(
     Stop the server first. Exits with 3 if something stays lost.
     """
     from hearth.commands.repair_backup import fetch_backup
-    from hearth.store.repair.originals import choose_originals
+    from hearth.store.repair.originals import ORIGINALS_DIR, choose_originals, has_originals
     from hearth.store.repair.startup import DOWNLOAD_DIR, delete_download
 
     if place is not None and key is None:
@@ -91,12 +91,18 @@ def repair(
                 " key, or --without-backup to accept the loss. Nothing was changed."
             )
         report = run(dry_run=dry_run)
-    if earlier is not None and not report.is_whole:
+    if earlier is not None and report.lacks_content:
         report.lines.append(
             f"Some messages were lost before this backup. To get them, add: --backup {earlier}"
         )
-    kept = str(originals) if originals.exists() else None
-    value = {"whole": report.is_whole, "report": report.lines, "backup": backup, "originals": kept}
+    # An automatic salvage or an earlier repair may have left originals too.
+    kept = str(data / ORIGINALS_DIR) if has_originals(data) else None
+    value = {
+        "whole": report.is_whole,
+        "report": [*report.lines, *report.details],
+        "backup": backup,
+        "originals": str(originals) if originals.exists() else kept,
+    }
     operator.show(value, *report.lines, *_conclude(report, backup, kept, dry_run=dry_run))
     if not report.is_whole:
         sys.exit(EXIT_LOSSES)
@@ -177,17 +183,24 @@ def _repair(
 def _conclude(
     report: "RepairReport", backup: str | None, originals: str | None, *, dry_run: bool
 ) -> list[str]:
+    cleanup: list[str] = []
+    if originals is not None:
+        cleanup.append(
+            f"The damaged originals are in {originals}. When Hearth runs again and all looks right,"
+            " delete that directory, and run `hearth admin alert clear damage`."
+        )
     if not report.lines:
-        return ["Nothing is damaged."]
+        return ["Nothing is damaged.", *cleanup]
     lines: list[str] = []
     if backup is not None:
         lines.append(f"Backup used: {backup}")
     if report.is_whole:
         lines.append("Nothing is lost.")
-    elif backup is None:
-        lines.append("To get lost messages and files from a backup, repair with --key or --backup.")
-    if originals is not None:
-        lines.append(f"The damaged files are in {originals}.")
+    elif backup is None and report.lacks_content:
+        lines.append(
+            "A backup may have the lost messages or files. Before it expires, repair again with"
+            " --key FILE, or with --backup DIRECTORY for a plain one."
+        )
     if dry_run:
         return [*lines, "This was a dry run, so nothing was changed."]
-    return [*lines, "The repair is complete. You can start Hearth."]
+    return [*lines, "The repair is complete. You can start Hearth.", *cleanup]

@@ -196,7 +196,8 @@ ENGLISH: Final = Translations(
     bridge_attention="**The Discord bridge needs attention in {channel}.** Permissions have "
     "changed on one side. See Community settings → Discord bridge.",
     repair_alert="**Parts of this community are locked after a repair of the server's data.** "
-    "Community settings → Audit log says what to check, and how to unlock it.",
+    "Community settings → Audit log says what to check, and how to unlock it. A locked channel or"
+    " thread may have been deleted before, so check that before you reopen it.",
     claim_code="Your code: **{code}**\n"
     "The account `{account}` at <{server}> asks for your old messages. If this account is yours,"
     " enter the code there within 15 minutes.\n"

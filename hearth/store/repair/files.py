@@ -59,6 +59,7 @@ def repair_files(
         repair.repair_bucket_claim(bucket.location.name)
     repair.repair_uploads(Uploads(data, metadata, bucket), progress)
     repair.delete_derived_data()
+    repair.report.lacks_content = not repair.report.is_whole
     return repair.report
 
 

@@ -66,7 +66,8 @@ def repair_messages(
     is_damaged = inspect_log(file.parent, options.map_size_bytes).is_damaged
     if not (is_damaged or gaps.needs_repair or (gaps.by_table and options.backup)):
         return _describe_gaps(RepairReport(), gaps, data, metadata)
-    options = _add_metadata(replace(options, is_repair=True), data, metadata)
+    claimers = try_read(data, metadata, _read_claimers) or {}
+    options = _add_metadata(replace(options, is_repair=True, claimers=claimers), data, metadata)
     result = stage_salvage(file.parent, options, progress)
     if dry_run:
         remove_stage(file.parent)
@@ -124,6 +125,11 @@ def _read_copied_ids(sql: SqlConnection) -> frozenset[int]:
     return frozenset(row[0] for row in sql.all("SELECT source_id FROM copies"))
 
 
+def _read_claimers(sql: SqlConnection) -> dict[int, int | None]:
+    query = "SELECT a.id, c.user_id FROM imported_authors a LEFT JOIN claims c ON author_id = a.id"
+    return {row[0]: row[1] for row in sql.all(query)}
+
+
 def _read_furthest_cursor(sql: SqlConnection) -> int:
     rows = (sql.one("SELECT n FROM cursors WHERE consumer = ?", [name]) for name in CONSUMERS)
     return max((row[0] for row in rows if row is not None), default=0)
@@ -152,6 +158,7 @@ def _describe_gaps(
         report.add_loss(_describe_gap(gap, names))
     if gaps.by_table.keys() - {b"messages"}:
         report.add_loss("Some reactions, poll votes or pins may be lost.")
+    report.lacks_content = not report.is_whole
     return report
 
 

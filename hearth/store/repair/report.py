@@ -21,6 +21,10 @@ class RepairReport(Struct):
 
     lines: list[str] = []
     is_whole: bool = True
+    details: list[str] = []
+    """Lines that are too technical for the terminal."""
+    lacks_content: bool = False
+    """Whether messages or files are lost, which a later repair can still take from a backup."""
 
     def add_loss(self, line: str) -> None:
         """Add a line about something that is gone."""
@@ -31,3 +35,5 @@ class RepairReport(Struct):
         """Add the report of another store."""
         self.lines += other.lines
         self.is_whole &= other.is_whole
+        self.details += other.details
+        self.lacks_content |= other.lacks_content

@@ -194,6 +194,21 @@ def test_an_account_that_was_purged_meanwhile_stays_purged(used, folder):
     assert {decode_record(stored[5:]).author_id for stored in found.values()} == {3, 4}
 
 
+@pytest.mark.parametrize(("claimer", "author"), [(None, 1), (77, 77), (88, 88)])
+def test_a_message_from_the_backup_belongs_to_its_current_claimant(
+    used, folder, tmp_path, claimer, author
+):
+    def fill(backup, claimer):
+        shutil.rmtree(folder)
+        salvage(folder, backup=backup, keep_uncertain=True, claimers={1: claimer})
+        found = read_contents(folder)[b"messages"]
+        return {decode_record(stored[5:]).author_id for stored in found.values()}
+
+    assert fill(used.backup, 77) == {77, 2, 3, 4}
+    claimed = shutil.copy(folder / "data.mdb", tmp_path / "claimed.mdb")
+    assert fill(claimed, claimer) == {author, 2, 3, 4}
+
+
 def test_a_full_disk_changes_nothing(folder, monkeypatch):
     before = sorted(folder.iterdir())
     with pytest.raises(StorageOpenError, match="map_size_bytes"):

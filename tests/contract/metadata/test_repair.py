@@ -71,7 +71,7 @@ def test_a_bad_block_costs_nothing_that_a_backup_has(data: DamagedData, seed: in
     after = data.rows()
     for name in (name for name in POLICIES if before[name] - after[name]):
         assert not report.is_whole
-        assert not POLICIES[name].uses_backup or "bridge to Discord is paused" in report.lines[-1]
+        assert not POLICIES[name].uses_backup or "Discord is paused" in "".join(report.lines)
 
 
 PLACES: dict[str, Callable[[DamagedData], list[int]]] = {

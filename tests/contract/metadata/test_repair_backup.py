@@ -2,6 +2,7 @@
 
 import asyncio
 import os
+import re
 import shutil
 import sqlite3
 from contextlib import closing
@@ -11,7 +12,7 @@ import pytest
 
 from hearth.core.messages.files.attachments import UNCONFIRMED_READER
 from hearth.store.repair.messages import read_deletions
-from hearth.store.repair.metadata.policies import POLICIES
+from hearth.store.repair.metadata.policies import NOBODY, POLICIES
 from hearth.store.repair.report import UncertainCopiesError
 from tests.contract.samples.entities import CHANNEL, GUILD
 from tests.support.contract.used_log import open_log
@@ -138,11 +139,8 @@ def test_a_custom_status_does_not_come_back(data: DamagedData, tmp_path: Path) -
 
 def is_hidden(data: DamagedData, channel_id: int) -> bool:
     denied = f"value ->> 'id' = {GUILD} AND value ->> 'deny' & 1024"
-    return bool(
-        data.sql(
-            f"SELECT 1 FROM channels c, json_each(overwrites) WHERE c.id = {channel_id} AND {denied}"
-        )
-    )
+    query = f"SELECT 1 FROM channels c, json_each(overwrites) WHERE c.id = {channel_id}"
+    return bool(data.sql(f"{query} AND {denied}"))
 
 
 def test_a_thread_that_may_be_deleted_is_hidden_with_its_channel(data: DamagedData) -> None:
@@ -176,3 +174,52 @@ def test_a_report_does_not_quote_an_author_who_was_erased_since(
     data.blank(*data.pages("reports"))
     data.repair(with_backup=True, keep_uncertain=True)
     assert data.sql("SELECT id FROM reports") == []
+
+
+@pytest.mark.parametrize(("table", "keep"), [("deleted_channels", None), ("channels", False)])
+def test_the_owner_learns_that_a_hidden_channel_may_be_a_deleted_one(
+    data: DamagedData, table: str, keep: bool | None
+) -> None:
+    channels = data.sql("SELECT id FROM channels ORDER BY id")
+    data.sql(f"UPDATE channels SET overwrites = '[]' WHERE id = {CHANNEL}")
+    data.sql(f"REPLACE INTO deleted_channels SELECT {CHANNEL}, id FROM moderator_actions")
+    destroy(data, *{table, "deleted_channels"})
+    report = data.repair(with_backup=True, keep_uncertain=keep)
+    assert data.sql("SELECT id FROM channels ORDER BY id") == channels
+    assert is_hidden(data, CHANNEL)
+    assert report.lines[1].startswith("Hidden channels that may have been deleted")
+    assert data.sql(f"SELECT 1 FROM audit_log WHERE reason LIKE '%have been deleted%{CHANNEL}%'")
+
+
+def test_nobody_sees_a_community_or_a_group_that_may_be_deleted(data: DamagedData) -> None:
+    data.path.unlink()
+    report = "\n".join(data.repair(with_backup=True, keep_uncertain=True).lines)
+    assert data.sql("SELECT DISTINCT user_id FROM members") == [NOBODY]
+    groups = "SELECT id FROM channels WHERE type = 3"
+    assert data.sql(f"SELECT 1 FROM recipients WHERE channel_id IN ({groups})") == []
+    for lock in ("Communities without an owner", "Suspended accounts"):
+        assert re.search(f"{lock}.*may have been deleted", report)
+
+
+def test_an_account_from_the_backup_does_not_prove_that_it_still_exists(data: DamagedData) -> None:
+    data.sql(f"UPDATE accounts SET disabled = 0x41424344 WHERE user_id = {USER}")
+    data.flip("accounts", b"ABCD")
+    destroy(data, "users", "erasures")
+    data.repair(with_backup=True)
+    assert data.sql(f"SELECT username FROM users WHERE id = {USER}") == [f"recovered_{USER}"]
+
+
+def test_the_report_starts_with_what_needs_action(data: DamagedData) -> None:
+    data.sql("UPDATE users SET imported_in = NULL")
+    data.sql("DELETE FROM origins")
+    data.sql("REPLACE INTO bans (guild_id, user_id) SELECT guild_id, user_id FROM departures")
+    data.sql("DELETE FROM imported_pages")
+    data.backup = Path(shutil.copy(data.path, data.data.parent)).parent
+    destroy(data, "departures", "outbox", "ban_sweeps", "imported_pages")
+    lines = data.repair(with_backup=True).lines
+    text = "\n".join(lines)
+    assert lines[1].startswith("Communities with paused invites")
+    assert "They stay banned" in text
+    assert text.count("Ask moderators to search") == 1
+    assert [each for each in ("let them in", "import", "unknown number") if each in text] == []
+    assert "unknown number" in (data.originals / "metadata-report.txt").read_text()

@@ -18,6 +18,8 @@ import pytest
 
 from hearth.core.messages.files.attachments import UNCONFIRMED_READER
 from hearth.store.backups import age
+from hearth.store.repair.messages import salvage_messages
+from hearth.store.suspicion import is_suspected
 from tests.support.cli import hearth
 from tests.support.file_damage import blank_pages, damage_file
 from tests.support.harness import AdminError, Server, poll_until
@@ -183,7 +185,9 @@ async def test_an_operator_gets_from_a_crash_to_a_whole_server(used, server, wor
     before = (server.data / LOG).read_bytes()
     assert "in #general" in repair(server, "--dry-run")["report"][-1]
     assert (server.data / LOG).read_bytes() == before
-    assert repair(server, "--backup", used.backup)["whole"]
+    done = hearth("admin", "--data", server.data, "repair", "--backup", used.backup)
+    assert done.returncode == 0
+    assert re.search(f"{server.data / 'damaged'}\\. .*alert clear damage", done.stdout)
     assert repair(server)["report"] == []
     server.start()
     view = await read_all(server, used)
@@ -213,16 +217,21 @@ def test_the_command_leads_to_the_backup_that_has_the_lost_messages(server, tmp_
     run(0, "backups", "run")
     blank_pages(server.data / LOG, b"needle080")
     assert "--key FILE" in run(1, "admin", "repair")
-    run(3, "admin", "repair", "--without-backup")
+    assert "again with --key FILE" in run(3, "admin", "repair", "--without-backup")
     run(0, "backups", "run")
     name = re.search(r"--backup (\S+)", run(3, "admin", "repair", "--key", key))[1]
     assert "Nothing is lost" in run(0, "admin", "repair", "--key", key, "--backup", name)
 
 
-async def test_a_ban_deletes_the_messages_in_a_gap_too(used, server):
+async def test_a_salvage_that_was_not_announced_raises_the_alert_and_bans_reach_its_gap(
+    used, server
+):
     blank_pages(server.data / LOG, b"needle080")
-    assert not repair(server)["whole"]
+    salvage_messages(server.data, None, 1 << 30)
+    # This is all that a kill or a stop leaves in the worst case: no alert, and no suspicion.
+    assert not is_suspected(server.data)
     server.start()
+    await wait_for_alert(server, "Messages that are missing")
     (bob_id,) = {text.split()[0] for text in used.view.messages.values() if "needle" in text}
     async with AsyncExitStack() as stack:
         ann = used.client(server, "ann", stack)

@@ -47,6 +47,7 @@ async def test_an_owner_learns_of_the_locks_and_lifts_them(tmp_path: Path) -> No
             return f"<@{ann.id}>" in (await ann.get(messages)).body[0]["content"]
 
         await poll_until(is_mentioned)
+        assert "may have been deleted" in (await ann.get(messages)).body[0]["content"]
         entries = (await ann.get(f"/guilds/{guild}/audit-logs")).body["audit_log_entries"]
         assert any("can only read: 2 (ann, bob)" in entry.get("reason", "") for entry in entries)
         alerts = server.admin_call("list_alerts")["alerts"]
@@ -129,12 +130,15 @@ async def test_a_flipped_permission_closes_only_its_community(tmp_path: Path, wo
 
         await poll_until(is_alerted)
         assert (await ann.post(f"/channels/{intact}/messages", {"content": "up"})).status == 200
-        if workers == "1":  # A worker doesn't learn why its leader can't load a guild.
-            session = await ann.connect()
-            await ann.post(f"/channels/{intact}/messages", {"content": "live"})
-            assert (await session.event("MESSAGE_CREATE"))["content"] == "live"
+        session = await ann.connect()
+        await ann.post(f"/channels/{intact}/messages", {"content": "live"})
+        assert (await session.event("MESSAGE_CREATE"))["content"] == "live"
+        keys = {alert["key"] for alert in server.admin_call("list_alerts")["alerts"]}
+        assert not keys & {"damage", "database"}
         assert server.stop() == 0
-        assert hearth("admin", "--data", server.data, "repair").returncode == 3
+        done = hearth("admin", "--data", server.data, "repair")
+        assert done.returncode == 3
+        assert "lost messages" not in done.stdout
         assert server.start().admin_call("check_storage")["faults"] == []
     finally:
         await ann.close()

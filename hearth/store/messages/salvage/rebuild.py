@@ -15,7 +15,9 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from hearth.core.ids import first_id
+from hearth.core.imports.authors import reattribute
 from hearth.core.messages.log import EntryKind
+from hearth.core.messages.record import add_checksum, decode_record, encode_record, verify_checksum
 from hearth.store.messages.gaps import (
     GAPS_KEY,
     MAX_KEY,
@@ -55,6 +57,8 @@ class SalvageOptions(Struct, frozen=True):
     """Whether to use copies that may be outdated. With None, they raise an error."""
     deletions: Deletions = Deletions()
     is_repair: bool = False
+    claimers: dict[int, int | None] = {}
+    """Each imported author's current claimant, if any."""
 
 
 class SalvageResult(Struct, frozen=True):
@@ -237,10 +241,20 @@ class _Rebuild:
             if current and self._options.keep_uncertain is None and table != b"nonces":
                 raise UncertainCopiesError("missing messages or reactions")
             return 0
+        if table == b"messages" and self._options.claimers:
+            current = [(key, self._apply_claims(key, stored)) for key, stored in current]
         added = self._draft.add(table, current)
         if table == b"messages":
             self._note_losses([key for key, _ in rows], as_of)
         return added
+
+    def _apply_claims(self, key: bytes, stored: bytes) -> bytes:
+        """Catch up on the claims that were made or reversed while a message was in a gap."""
+        message, claimers = decode_record(verify_checksum(key, stored)), self._options.claimers
+        # Other mentions stay as they are, because they may name another guild's authors.
+        ids = {message.author_id, *(move.author_id for move in message.moves or ())}
+        current = reattribute(message, {id: claimers[id] for id in ids if id in claimers})
+        return stored if current == message else add_checksum(key, encode_record(current))
 
     def _is_erased(self, key: bytes, stored: bytes) -> bool:
         is_pinned = self._draft.get(b"pins", key) is not None

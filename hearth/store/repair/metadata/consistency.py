@@ -37,8 +37,10 @@ _BEFORE_REMOVALS = (
     f"UPDATE guilds SET owner_id = {NOBODY} WHERE owner_id NOT IN (SELECT id FROM users)",
     f"INSERT OR IGNORE INTO users (id, username) SELECT {NOBODY}, '{deleted_username(NOBODY)}'"
     f" WHERE {NOBODY} IN (SELECT owner_id FROM guilds UNION SELECT user_id FROM integrations)",
+    # The backup's owner may have left the guild since, or deleted it.
     "INSERT OR IGNORE INTO members (guild_id, user_id, joined_at_ms)"
-    " SELECT id, owner_id, 0 FROM guilds",
+    f" SELECT id, owner_id, 0 FROM guilds WHERE owner_id = {NOBODY}"
+    " OR id NOT IN (SELECT id FROM doubted_guilds WHERE _unsure LIKE '%owner_id%')",
     "INSERT OR IGNORE INTO roles (id, guild_id, name) SELECT id, id, '@everyone' FROM guilds",
     "UPDATE roles SET name = '@everyone', guild_id = id"
     " WHERE id IN (SELECT id FROM doubted_roles INTERSECT SELECT id FROM guilds)",

@@ -3,6 +3,7 @@
 # ruff: noqa: S608
 import re
 from collections.abc import Collection, Mapping
+from functools import cached_property
 
 from hearth.core.messages.files.attachments import UNCONFIRMED_READER
 from hearth.core.messages.log import UNCONFIRMED_FILE_MARKER
@@ -247,10 +248,24 @@ class _TableFiller:
 
     def _may_be_deleted(self, user_id: int) -> bool:
         """Return whether the rows that would tell of an account's deletion are lost."""
-        if self._draft.find("main.accounts", {"user_id": user_id}):
+        if not self._is_in_gap("erasures", user_id):
             return False
-        query = f"SELECT 1 WHERE {in_gap('accounts', '?1')} AND {in_gap('erasures', '?1')}"
-        return any(self._draft.select(query, [user_id]))
+        if user_id in self._partial_accounts:
+            return True
+        has_account = self._draft.find("main.accounts", {"user_id": user_id}) is not None
+        return not has_account and self._is_in_gap("accounts", user_id)
+
+    def _is_in_gap(self, table: str, rowid: int) -> bool:
+        return any(self._draft.select(f"SELECT 1 WHERE {in_gap(table, '?')}", [rowid]))
+
+    @cached_property
+    def _partial_accounts(self) -> set[int]:
+        """The accounts whose row is incomplete, and so doesn't show whether they were deleted."""
+        return {
+            values["user_id"]
+            for values, unsure in self._draft.remnants("accounts")
+            if "user_id" in values and ("disabled" in unsure or "disabled" not in values)
+        }
 
     def _is_erased(self, row: Values) -> bool:
         """Return whether the deletion of an account has removed or redacted a backup's row."""

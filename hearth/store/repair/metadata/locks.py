@@ -74,12 +74,14 @@ _MAY_BE_DELETED = (
     f" OR id IN {_doubted('deleted_channels', 'channel_id')}"
     f" OR {in_gap('deleted_channels', 'id')})"
 )
-_UNCERTAIN_CHANNEL = (
+_MAY_SHOW_DELETED = (
     # A thread has no permissions of its own, so only its channel can hide it.
-    f"{_MAY_BE_DELETED}"
-    f" OR id IN (SELECT parent_id FROM channels WHERE {IS_THREAD} AND {_MAY_BE_DELETED})"
-    f" OR ({_affects('guild_id', 'guild_id', 'members')} AND {_HIDES_FROM_ROLE})"
+    f"({_MAY_BE_DELETED}"
+    f" OR id IN (SELECT parent_id FROM channels WHERE {IS_THREAD} AND {_MAY_BE_DELETED}))"
 )
+_HIDE_CHANNEL = "overwrites = hide_channel(overwrites, guild_id), published = 0"
+_DOUBTED_DEPARTURE = f"(guild_id, user_id) IN {_doubted('departures', 'guild_id, user_id')}"
+_IS_BANNED = "(guild_id, user_id) IN (SELECT guild_id, user_id FROM bans)"
 _UNCERTAIN_PRIVACY = (
     f"id IN (SELECT user_id FROM doubted_settings WHERE kind = {JSON_SETTINGS})"
     f" OR {in_gap('relationships')}"
@@ -96,7 +98,8 @@ LOCKS = (
         "accounts",
         f"disabled = {SUSPENDED}, operator = 0",
         "Suspended accounts",
-        "Run `hearth admin user enable NAME`, and for operators `hearth admin operator add NAME`.",
+        "Some may have been deleted or suspended on purpose. For the others, run"
+        " `hearth admin user enable NAME`, and for operators `hearth admin operator add NAME`.",
         f"user_id IN {_doubted('accounts', 'user_id')} AND user_id NOT IN deleted_users",
     ),
     Lock(
@@ -152,7 +155,8 @@ LOCKS = (
         "guilds",
         f"owner_id = {NOBODY}",
         "Communities without an owner",
-        "The operator can run `hearth admin guild join` and `hearth admin guild transfer`.",
+        "Some may have been deleted, so ask their last owners first. For the others, the operator"
+        " can run `hearth admin guild join` and `hearth admin guild transfer`.",
         "id IN (SELECT id FROM doubted_guilds WHERE _unsure LIKE '%owner_id%')",
     ),
     Lock(
@@ -172,10 +176,19 @@ LOCKS = (
     ),
     Lock(
         "channels",
-        "overwrites = hide_channel(overwrites, guild_id), published = 0",
+        _HIDE_CHANNEL,
+        "Hidden channels that may have been deleted, or may have deleted threads",
+        "Only administrators can see them. The owner should first delete again whatever was"
+        " deleted, and then check the others' age restrictions and edit their permissions.",
+        f"{_OPEN_CHANNEL} AND {_MAY_SHOW_DELETED}",
+    ),
+    Lock(
+        "channels",
+        _HIDE_CHANNEL,
         "Channels that only administrators can see",
-        "The owner should check each one's permissions, age restriction and threads, or delete it.",
-        f"{_OPEN_CHANNEL} AND ({_UNCERTAIN_CHANNEL})",
+        "The owner should check the members' roles, and then edit each channel's permissions.",
+        f"{_OPEN_CHANNEL} AND {_MAY_SHOW_DELETED} IS NOT TRUE"
+        f" AND {_affects('guild_id', 'guild_id', 'members')} AND {_HIDES_FROM_ROLE}",
     ),
     Lock(
         "channels",
@@ -217,6 +230,14 @@ LOCKS = (
         "expelled = 1, queued = 1",
         "Former members who can only read if they return",
         "A moderator can then let them in under Community settings → Raid protection.",
+        f"{_DOUBTED_DEPARTURE} AND NOT {_IS_BANNED}",
+    ),
+    Lock(
+        "departures",
+        "expelled = 1, queued = 1",
+        "Banned users whose other sanctions are uncertain",
+        "They stay banned.",
+        f"{_DOUBTED_DEPARTURE} AND {_IS_BANNED}",
     ),
     Lock(
         "integrations",

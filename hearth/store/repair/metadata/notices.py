@@ -28,10 +28,27 @@ from hearth.store.sql.sqlite import SqliteConnection
 
 LOCKS_ALERT = "repair-locks"
 
+_IMPORT_TABLES = "import", "bridge", "author_sweeps", "objections"
+"""Prefixes of the tables that matter only after an import."""
+
+
+def report_advice(draft: Draft, report: RepairReport) -> None:
+    """Add each remedy for a loss that no lock covers, once."""
+    unused = () if _may_have_imported(draft) else _IMPORT_TABLES
+    labels: dict[str, list[str]] = {}
+    for table, policy in POLICIES.items():
+        if not (policy.advice and (draft.outcomes[table] or draft.has_gaps(table))):
+            continue
+        if table.startswith(unused) and not draft.outcomes[table]:
+            report.details.append(f"Some {policy.label} may be missing. {policy.advice}")
+        else:
+            labels.setdefault(policy.advice, []).append(policy.label)
+    for advice, names in labels.items():
+        report.lines.append(f"Some {' or '.join(names)} may be missing. {advice}")
+
 
 def report_tables(draft: Draft, report: RepairReport) -> None:
     """Add a line for each table with replaced or lost rows, and one for those with gaps."""
-    advice: list[str] = []
     for table, policy in POLICIES.items():
         outcomes = draft.outcomes[table]
         for outcome, number in outcomes.items():
@@ -43,11 +60,9 @@ def report_tables(draft: Draft, report: RepairReport) -> None:
                 report.lines.append(line)
             else:
                 report.add_loss(line)
-        if policy.advice and (outcomes or draft.has_gaps(table)):
-            advice.append(f"Some {policy.label} may be missing. {policy.advice}")
     if labels := [policy.label for table, policy in POLICIES.items() if draft.has_gaps(table)]:
-        report.add_loss(f"An unknown number of these may be lost: {'; '.join(labels)}.")
-    report.lines += advice
+        report.add_loss("Other records may be lost without a trace.")
+        report.details.append(f"An unknown number of these may be lost: {'; '.join(labels)}.")
 
 
 def leave_notices(draft: Draft, locks: Sequence[AppliedLock], report_path: str) -> None:
@@ -79,6 +94,11 @@ def leave_notices(draft: Draft, locks: Sequence[AppliedLock], report_path: str) 
     for guild_id in {guild_id for lock in locks for guild_id in lock.by_guild}:
         rows += _mention_owner(draft, guild_id, next(ids))
     schema.write(connection, schema.group_by_table(rows), [])
+
+
+def _may_have_imported(draft: Draft) -> bool:
+    query = "SELECT 1 FROM users WHERE imported_in NOT NULL UNION ALL SELECT 1 FROM origins LIMIT 1"
+    return draft.has_gaps("users") or any(draft.select(query))
 
 
 def _name_rows(draft: Draft, table: str, outcome: str) -> str:

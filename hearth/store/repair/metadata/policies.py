@@ -72,7 +72,10 @@ _IMAGE_IS_USED = (
     " UNION SELECT icon FROM guilds WHERE id = b.guild_id"
     " UNION SELECT icon FROM roles WHERE id = b.role_id)"
 )
-_REPEAT_DELETIONS = "Check that recent deletions have finished."
+_REPEAT_DELETIONS = (
+    "Ask moderators to search for the messages that they deleted shortly before the damage, also"
+    " through a ban, and to delete those that are still there."
+)
 _IMPORT_AGAIN = "Another import can bring back content that was deleted."
 
 POLICIES = {

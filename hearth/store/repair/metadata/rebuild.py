@@ -10,7 +10,7 @@ from hearth.store.repair.metadata.consistency import restore_consistency
 from hearth.store.repair.metadata.draft import Draft
 from hearth.store.repair.metadata.fill import fill_gaps
 from hearth.store.repair.metadata.locks import apply_locks
-from hearth.store.repair.metadata.notices import leave_notices, report_tables
+from hearth.store.repair.metadata.notices import leave_notices, report_advice, report_tables
 from hearth.store.repair.metadata.pages import write_image
 from hearth.store.repair.metadata.policies import POLICIES
 from hearth.store.repair.metadata.salvage import find_version, salvage, upgrade
@@ -32,6 +32,7 @@ def rebuild(
 ) -> RepairReport:
     """Write the file `target`, using its directory for temporary files. See also `fill_gaps`."""
     report = RepairReport()
+    tables = RepairReport()  # These lines need no action, so they come last.
     image = target.with_name("image.db")
     image.touch(0o600)
     may_be_stale = damaged is not None and write_image(damaged, image)
@@ -57,15 +58,17 @@ def rebuild(
         restore_consistency(draft)
         locks = apply_locks(draft)
         restore_consistency(draft)
-        report_tables(draft, report)
+        for lock in locks:
+            report.add_loss(lock.text)
+        report_advice(draft, report)
+        report_tables(draft, tables)
         leave_notices(draft, locks, str(report_path))
         draft.sql.execute("COMMIT")
         affects_bridge = any(
             draft.outcomes[name] or draft.has_gaps(name) for name in _BRIDGE_TABLES
         )
-    for lock in locks:
-        report.add_loss(lock.text)
     if affects_bridge:
         for line in pause_bridges(target):
             report.add_loss(line)
+    report.extend(tables)
     return report

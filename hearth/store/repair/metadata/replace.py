@@ -141,6 +141,11 @@ def _summarize(report: RepairReport, *, has_backup: bool, dry_run: bool) -> None
     verb = "can be rebuilt" if dry_run else "was rebuilt"
     ending = "with this result:" if report.lines else "without any loss."
     report.lines.insert(0, f"The damaged or missing {METADATA_FILE} {verb}, {ending}")
+    if dry_run:  # It writes no report file.
+        report.lines += report.details
+        report.details = []
+    elif report.details:
+        report.lines.append(f"For details, see {REPORT_FILE} among the damaged originals.")
     if dry_run and not (report.is_whole or has_backup):
         report.lines.append(
             "If you have a backup, use it now. A later repair cannot fill gaps in the metadata."
@@ -150,7 +155,8 @@ def _summarize(report: RepairReport, *, has_backup: bool, dry_run: bool) -> None
 def _install(data: Path, originals: Path, report: RepairReport) -> None:
     path = data / METADATA_FILE
     make_private_dirs(originals)
-    write_durably(originals / REPORT_FILE, "\n".join([*report.lines, ""]).encode())
+    text = "\n".join([*report.lines, *report.details, ""])
+    write_durably(originals / REPORT_FILE, text.encode())
     delete_session_files(data)  # Their clients would keep what the repair has changed.
     # The file goes first. Without its WAL, it would look intact and be outdated.
     for suffix in ("", "-wal", "-shm"):
