@@ -10,7 +10,8 @@ from contextlib import suppress
 from msgspec.structs import replace
 
 from hearth.core.operator.stamps import (
-    DOUBT_CURSOR,
+    BUCKET_STAMPS,
+    BUCKET_TAKEOVER_CURSOR,
     STAMP_MARKER,
     Stamp,
     StampedStore,
@@ -33,6 +34,7 @@ class StampLedger:
 
     def __init__(self, metadata: MetadataStore, kind: str) -> None:
         self._metadata = metadata
+        self._kind = kind
         self._prefix = f"{STAMP_MARKER}{kind}/"
         self._reserved = 0
 
@@ -42,7 +44,12 @@ class StampLedger:
 
     async def has_doubt(self) -> bool:
         """Return whether this data may be a copy even if it knows the latest stamp."""
-        return bool(await self._metadata.cursor(DOUBT_CURSOR))
+        metadata = self._metadata
+        if not await metadata.has_doubt():
+            return False
+        if self._kind != BUCKET_STAMPS or metadata.unsaved_doubt is not None:
+            return True
+        return not await metadata.cursor(BUCKET_TAKEOVER_CURSOR)
 
     async def reserve(self) -> int:
         """Return the next value, which is in the history before any store can have it."""

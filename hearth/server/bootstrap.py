@@ -14,7 +14,7 @@ from hearth.config import Config
 from hearth.core.backups.manifest import MESSAGES_FILE, METADATA_FILE
 from hearth.core.ids import SnowflakeGenerator
 from hearth.core.messages.log import CommitCallback, LogEntry
-from hearth.core.operator.stamps import DOUBT_CURSOR, KEYSPACE_STAMPS, database_stamps
+from hearth.core.operator.stamps import KEYSPACE_STAMPS, database_stamps
 from hearth.core.ports.clock import Clock
 from hearth.core.ports.workers import CommitBus, LocalPlacement, Placement
 from hearth.runtime.bus import MemoryBus
@@ -69,11 +69,12 @@ async def open_runtime(
     *,
     placement: Placement | None = None,
     partitions: LedPartitions | None = None,
+    is_serving: bool = False,
 ) -> AsyncGenerator[Runtime]:
     """Open the runtime, with exclusive use of the data directory until the block ends.
 
     `metrics` counts the message log's commits. In a cluster, `agent` already holds the lock,
-    and the runtime starts with empty `partitions`.
+    and the runtime starts with empty `partitions`. `is_serving` is false for offline commands.
 
     Raises `AlreadyRunningError`, `StorageOpenError`, `StorageFullError`, OSError.
     """
@@ -100,9 +101,11 @@ async def open_runtime(
         stack.push_async_callback(directory.close)
         await asyncio.to_thread(addresses.record, "metadata")
         await verify_secret_key(data, key, directory)
-        location = await check_location(data, directory, clock.wall(), is_node=agent is not None)
+        location = await check_location(
+            data, directory, clock.wall(), is_node=agent is not None, is_serving=is_serving
+        )
         cluster = 0 if agent is None else await directory.identify_postgres()
-        is_doubted = bool(await directory.cursor(DOUBT_CURSOR))
+        is_doubted = await directory.has_doubt()
         greatest_id = await directory.greatest_id()
         index = await FtsIndex.open(data / "search.db")
         stack.push_async_callback(run_optional, index.close)
@@ -197,14 +200,10 @@ async def open_runtime(
             runtime.stamps.database = StampLedger(directory, kind)
         runtime.messages.compactor = DataCompactor(config, runtime, compacted)
         runtime.stamps.location = location
-        if location is None:  # Nothing shows whether a node has run here before.
-            runtime.stamps.booted_at = runtime.stamps.started_at
-        else:
-            runtime.stamps.booted_at = location.booted_at
+        if location is not None:
             stack.callback(location.set_running, False)
-        if heartbeat is not None:
-            starts = data / STARTS_FILE if metadata is None else None
-            runtime.stamps.on_confirm = partial(heartbeat.confirm, starts)
+        if is_doubted and heartbeat is not None and metadata is None:
+            runtime.stamps.on_confirm = partial(heartbeat.record_start, data / STARTS_FILE)
         files.attach(runtime, config.storage)
         configure_imports(config, runtime)
         stack.push_async_callback(

@@ -106,7 +106,7 @@ async def serve(
         stack.callback(signals.hold)  # A closed loop's handlers would swallow them.
         stack.enter_context(note_damage())
         runtime = await enter_with_retry(
-            stack, lambda: open_runtime(config, metrics, bus=bus), stop
+            stack, lambda: open_runtime(config, metrics, bus=bus, is_serving=True), stop
         )
         if runtime is None:  # Stopped while waiting for storage.
             return

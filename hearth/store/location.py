@@ -8,6 +8,7 @@ import hashlib
 import logging
 import os
 import secrets
+import time
 from contextlib import suppress
 from pathlib import Path
 from threading import Lock
@@ -61,7 +62,7 @@ class LocationRecord(Struct):
     """The content of `LOCATION_FILE`. `server` is the same in all copies, and `run` is one start.
 
     `origin` is the path before the last move, and `origin_run` the last start there.
-    `booted_at` is the first start as `instance`, or 0 if an operator has confirmed that one.
+    `is_unconfirmed` is missing after a move under a version that asked for no confirmation.
     """
 
     location: Location
@@ -72,8 +73,7 @@ class LocationRecord(Struct):
     origin: str = ""
     origin_run: str = ""
     is_copy: bool = False
-    instance: str = ""
-    booted_at: float = 0
+    is_unconfirmed: bool = False
 
 
 class LocationFile:
@@ -84,15 +84,13 @@ class LocationFile:
         self._lock = Lock()
         location = identify_location(data)
         record = _read_record(data) or LocationRecord(location, secrets.token_hex(16))
-        if not location.matches(record.location):
+        self.has_just_moved = not location.matches(record.location)
+        if self.has_just_moved:
             record.is_copy |= record.is_running
             record.moved_at = wall
             record.origin = record.location.path
             record.origin_run = record.run
-        instance = identify_instance(data)
-        if record.instance not in ("", instance):
-            record.booted_at = wall
-        record.instance = instance
+            record.is_unconfirmed = True
         record.location = location
         record.is_running = False
         self._record = record
@@ -101,10 +99,9 @@ class LocationFile:
     def moved_at(self) -> float:
         return self._record.moved_at
 
-    @property
-    def booted_at(self) -> float:
-        """When the data first ran after a reboot, which an exact clone looks like, or 0."""
-        return self._record.booted_at
+    def needs_confirmation(self) -> bool:
+        """Return whether the directory is in a new place that no operator has accepted."""
+        return self._record.is_unconfirmed or self.is_copy()
 
     def is_copy(self) -> bool:
         record = self._record
@@ -125,10 +122,12 @@ class LocationFile:
 
     def confirm(self) -> None:
         record = self._record
-        self._record = LocationRecord(
-            record.location, record.server, record.run, record.is_running, instance=record.instance
-        )
-        self._save()
+        self._record = LocationRecord(record.location, record.server, record.run, record.is_running)
+        if record.is_running:
+            self._save()
+        else:  # A command may run outside the server's container, so the next start decides.
+            with self._lock, suppress(OSError):
+                self._path.unlink()
 
     def _save(self) -> None:
         try:
@@ -140,10 +139,7 @@ class LocationFile:
 
 def has_moved(data: Path) -> bool:
     """Return whether a directory is in a new place that no operator has confirmed."""
-    record = _read_record(data)
-    if record is None:
-        return False
-    return bool(record.moved_at) or not identify_location(data).matches(record.location)
+    return LocationFile(data, time.time()).needs_confirmation()
 
 
 def identify_location(data: Path) -> Location:

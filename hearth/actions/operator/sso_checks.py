@@ -22,7 +22,6 @@ from msgspec.structs import replace
 from hearth.actions.operator.account_deletion import set_account_state
 from hearth.actions.operator.operator_log import log_operator_action
 from hearth.actions.operator.provisioning import GuildSelector, find_guild_id
-from hearth.actions.operator.stamps import record_doubt
 from hearth.actions.users.auth.sso import REFRESH_PURPOSE, confirmed_identity
 from hearth.actions.users.auth.sso_groups import change_identity, roles_by_guild, sync_groups
 from hearth.actions.users.auth.sso_removals import (
@@ -35,7 +34,6 @@ from hearth.core.encryption import unseal
 from hearth.core.errors import ApiError
 from hearth.core.operations import operation
 from hearth.core.operator.models import UNKNOWN_UID, OperatorLogEntry
-from hearth.core.operator.stamps import Doubt
 from hearth.core.ports.errors import StorageFullError, failure_reason
 from hearth.core.retry import FailureKind
 from hearth.core.users.auth.login_methods import RESTORED, IdentityChange, SsoIdentity
@@ -59,9 +57,6 @@ LEASE_MS = 60_000
 
 MAX_FAILURES = 8
 """A run stops sending requests after this many new failures in a row."""
-
-MAX_SPENT_TOKENS = 2
-"""If the first tokens after a reboot are all rejected, a clone's original may have used them."""
 
 MAX_PAUSE_S = 30
 """A run waits this long for a provider's `Retry-After`. A longer one counts as an outage."""
@@ -176,9 +171,6 @@ class _ProviderCheck:
         self._withheld: list[SsoIdentity] = []
         """Accounts whose tokens were not sent, because another copy of the data may need them."""
         self._is_data_confirmed = False
-        self._trial_lock = asyncio.Lock()
-        self._has_passed_trial = False
-        self._spent = 0
         self.leaving: list[SsoIdentity] = []
         """Accounts whose current groups no longer grant one of their guilds."""
         self.next_at = runtime.clock.now() + self._policy.recheck_s
@@ -219,21 +211,6 @@ class _ProviderCheck:
         token = unseal(runtime.settings.key, REFRESH_PURPOSE, identity.refresh_token or b"")
         if token is None:
             return self._expired.append(identity)
-        provider = self._provider
-        is_suspect = provider.is_inherited(token, runtime.stamps.booted_at)
-        if is_suspect and self._is_data_confirmed and not provider.has_expired(token):
-            # A reboot may hide a clone, whose original gets one interval to replace the token.
-            wall = runtime.clock.wall()
-            is_due = provider.is_inherited(token, wall - self._policy.recheck_s)
-            if not is_due and provider.is_inherited(token, wall):  # Unless the clock went back.
-                return None
-            async with self._trial_lock:  # A replay can end a session, so go one by one.
-                if not self._has_passed_trial:
-                    return await self._use_token(identity, token, is_trial=True)
-        return await self._use_token(identity, token, is_trial=False)
-
-    async def _use_token(self, identity: SsoIdentity, token: bytes, *, is_trial: bool) -> None:
-        runtime = self._runtime
         is_inherited = self._provider.is_inherited(token, runtime.stamps.started_at)
         if is_inherited and not self._is_data_confirmed:
             return self._withheld.append(identity)
@@ -254,24 +231,15 @@ class _ProviderCheck:
             return self._record_failure(sent if error.maybe_processed else identity, error)
         self._failures = 0
         if isinstance(result, SsoProfile):
-            self._has_passed_trial |= is_trial
             return await self._record_profile(sent, result)
         logger.info("refresh token rejected user=%d kind=%s", identity.user_id, result.name.lower())
         if result is SsoRejection.REMOVED:
             await self._save(sent, identity)
             return self._losses.append((identity, None))
-        if is_trial and identity.sent_at_ms is None:
-            await self._count_spent_token()
         if identity.sent_at_ms == RESTORED:  # The provider has replaced the backup's token.
             await self._save(sent, sent := replace(identity, refresh_token=None))
         self._was_idle |= result is SsoRejection.IDLE
         return (self._expired if result is SsoRejection.EXPIRED else self._ambiguous).append(sent)
-
-    async def _count_spent_token(self) -> None:
-        self._spent += 1
-        if self._spent >= MAX_SPENT_TOKENS:
-            self._is_data_confirmed = False
-            await record_doubt(self._runtime, Doubt.SPENT_TOKENS)
 
     def _is_backing_off(self, identity: SsoIdentity) -> bool:
         """Return whether a failed token rests. Providers limit failed requests, even for logins."""

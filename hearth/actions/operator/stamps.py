@@ -8,7 +8,7 @@ from contextlib import suppress
 from hearth.actions.operator.alerts import clear_alert, raise_alert
 from hearth.actions.operator.operator_log import log_operator_action
 from hearth.core.operations import operation
-from hearth.core.operator.stamps import DOUBT_CURSOR, Doubt, Standing
+from hearth.core.operator.stamps import BUCKET_TAKEOVER_CURSOR, DOUBT_CURSOR, Doubt, Standing
 from hearth.core.ports.errors import StorageFullError, failure_reason
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import OperatorScope
@@ -25,22 +25,13 @@ IDLE_RENEWAL_INTERVAL_S = 3600.0
 
 STOP_TIMEOUT_S = 2.0
 
-_CAUSES: dict[int, str] = {
-    Doubt.MOVED: "This server's data was moved or copied, so its original may still be in use.",
-    Doubt.RESTORED: "This server's data was restored, so its original may still be in use.",
-    Doubt.SPENT_TOKENS: (
-        "The single sign-on provider rejects the tokens from before this machine started, so it may"
-        " be a clone."
-    ),
-}
-
 
 async def watch_stamps(runtime: Runtime) -> float | None:
     """Update the alert, renew the stamps if that is due, and return the seconds to wait."""
     if runtime.stamps.location is not None:
         await asyncio.to_thread(runtime.stamps.location.set_running, True)
     try:
-        await _verify(runtime)
+        await verify_stamps(runtime)
         if runtime.stamps.database is not None:
             await runtime.stamps.database.replace_all()
             runtime.stamps.database = None
@@ -75,20 +66,13 @@ async def confirm_data(scope: OperatorScope) -> None:
             await state.on_confirm()
         if state.location is not None:
             await asyncio.to_thread(state.location.confirm)
-        await runtime.metadata.set_cursors({DOUBT_CURSOR: 0})
+        await runtime.metadata.end_doubt()
     except StorageFullError as error:
         raise error.to_api_error() from error
-    state.booted_at = 0
     errors = await _try_each(runtime, StoreGuard.confirm)
-    await _verify(runtime)
+    await verify_stamps(runtime)
     if errors:
         raise errors[0].to_api_error()
-
-
-async def record_doubt(runtime: Runtime, doubt: Doubt) -> None:
-    """Make this data unconfirmed, and alert the operator. Raises `StorageFullError`."""
-    await runtime.metadata.set_cursors({DOUBT_CURSOR: doubt.value})
-    await _verify(runtime)
 
 
 async def _try_each(
@@ -108,18 +92,22 @@ async def _try_each(
     return errors
 
 
-async def _verify(runtime: Runtime) -> None:
+async def verify_stamps(runtime: Runtime) -> None:
+    """Compare the stamps, and raise or clear the alert. Raises `StorageFullError`."""
     await _try_each(runtime, StoreGuard.verify)
     state = runtime.stamps
     held = [guard for guard in state.guards() if guard.standing not in (None, Standing.CURRENT)]
-    cause = _CAUSES.get(await runtime.metadata.cursor(DOUBT_CURSOR), "")
+    cause = ""
     if held:
         cause = (
             f"Other data has been used with {' and '.join(guard.store.name for guard in held)}."
             " Either this server's data went back to an earlier state, or a second server uses the"
             " same storage."
         )
-    if cause and (effects := _describe_effects(runtime)):
+    elif doubt := await runtime.metadata.cursor(DOUBT_CURSOR):
+        event = "restored" if doubt == Doubt.RESTORED else "moved or copied"
+        cause = f"This server's data was {event}, so its original may still be in use."
+    if cause and (effects := await _describe_effects(runtime, is_outdated=bool(held))):
         remedy = (
             "Make sure that only one server uses this storage and these settings, and that it has"
             " the newest data. On that server, run `hearth admin confirm-data`."
@@ -129,14 +117,17 @@ async def _verify(runtime: Runtime) -> None:
         await clear_alert(runtime, ALERT_KEY)
 
 
-def _describe_effects(runtime: Runtime) -> str:
+async def _describe_effects(runtime: Runtime, *, is_outdated: bool) -> str:
     """Return what waits for a confirmation. A server without external services needs none."""
     effects: list[str] = []
-    if runtime.stamps.guards():
+    has_bucket = runtime.stamps.bucket is not None
+    awaits_bucket = has_bucket and not await runtime.metadata.cursor(BUCKET_TAKEOVER_CURSOR)
+    if is_outdated or awaits_bucket or runtime.stamps.keyspace is not None:
         effects.append("No files are deleted.")
     if runtime.stamps.keyspace is not None:
         effects.append("Purges, retention and other deletions by age are paused.")
-    if runtime.backups.schedule is not None:
+    schedule = runtime.backups.schedule
+    if schedule is not None and (is_outdated or not await schedule.has_taken_over()):
         effects.append("No backups are pruned.")
     if any(provider.policy.recheck_s for provider in runtime.auth.sso_providers.values()):
         effects.append(

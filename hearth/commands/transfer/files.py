@@ -159,7 +159,7 @@ async def _take_over(config: Config, bucket: "S3Bucket", claim: "BucketClaim") -
 
     from hearth.core.operator.stamps import BUCKET_STAMPS
     from hearth.store.files.bucket_claim import CLAIM_KEY, BucketClaim, BucketStamp, StampedClaim
-    from hearth.store.transfer.stamps import add_to_history
+    from hearth.store.transfer.stamps import add_to_history, confirm_for_bucket
     from hearth.store.upgrades.metadata import StoredMetadata
 
     stored = StampedClaim(claim.place, claim.owner)
@@ -167,6 +167,7 @@ async def _take_over(config: Config, bucket: "S3Bucket", claim: "BucketClaim") -
         stored = msgspec.json.decode(await bucket.get(CLAIM_KEY) or b"", type=StampedClaim)
     with StoredMetadata(config.server.data, config.storage.metadata).edit() as sql:
         stamp = add_to_history(sql, BUCKET_STAMPS, stored.stamp)
+        confirm_for_bucket(sql)
     if stored.stamp is not None:
         return BucketClaim(claim.place, stored.owner)
     # A version without stamps stops deleting only if the owner changes.

@@ -51,6 +51,10 @@ class BackupSchedule(Protocol):
         """
         ...
 
+    async def has_taken_over(self) -> bool:
+        """Return whether a takeover lets unconfirmed data prune at this destination."""
+        ...
+
     def state(self) -> BackupsState:
         """Return the last known state, without contacting the destination."""
         ...

@@ -17,6 +17,9 @@ STAMP_MARKER = "stamp/"
 DOUBT_CURSOR = f"{STAMP_MARKER}doubt"
 """Holds a `Doubt`, or 0. It is in SQL so that all workers and nodes see it."""
 
+BUCKET_TAKEOVER_CURSOR = f"{STAMP_MARKER}bucket-takeover"
+"""Is 1 if `hearth files copy` has confirmed the data for its bucket since the latest doubt."""
+
 BUCKET_STAMPS, KEYSPACE_STAMPS, BACKUP_STAMPS = "bucket", "keyspace", "backups"
 
 StampHistory = Mapping[int, int]
@@ -28,7 +31,6 @@ class Doubt(IntEnum):
 
     MOVED = 1
     RESTORED = 2
-    SPENT_TOKENS = 3
 
 
 class Stamp(Struct, frozen=True):

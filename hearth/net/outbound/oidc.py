@@ -213,7 +213,7 @@ class OidcClient:
         if (
             (maybe_used and state.rotates)
             or state.client_id != self._client_id
-            or self.has_expired(token)
+            or (state.expires_at_s is not None and state.expires_at_s < self._clock.wall())
         ):
             revoked = SsoRejection.EXPIRED
         # A retry after a lost response would use the token twice.
@@ -233,11 +233,6 @@ class OidcClient:
         """Return whether a token is older than the Unix time `since`, and may work only once."""
         state = msgspec.msgpack.decode(token, type=RefreshState)
         return state.rotates and state.issued_at_s < since
-
-    def has_expired(self, token: bytes) -> bool:
-        """Return whether a token has outlived the time that the provider gave it."""
-        state = msgspec.msgpack.decode(token, type=RefreshState)
-        return state.expires_at_s is not None and state.expires_at_s < self._clock.wall()
 
     async def find_outage(self) -> str:
         """Return why logins fail, as far as that is known without a token."""

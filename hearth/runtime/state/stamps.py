@@ -3,7 +3,7 @@
 import asyncio
 from collections.abc import Awaitable, Callable
 
-from hearth.core.operator.stamps import DOUBT_CURSOR, DataLocation, Standing
+from hearth.core.operator.stamps import DataLocation, Standing
 from hearth.core.ports.errors import StorageFullError
 from hearth.runtime.metadata import MetadataStore
 from hearth.runtime.stamps import StampLedger, StoreGuard
@@ -16,8 +16,6 @@ class StampState:
         self._metadata = metadata
         self.started_at = wall
         """No other copy has the tokens that this process got after this Unix time."""
-        self.booted_at = 0.0
-        """The Unix time of the last start that could have been a cloned machine's, or 0."""
         self.on_confirm: Callable[[], Awaitable[None]] | None = None
         self.bucket: StoreGuard | None = None
         self.keyspace: StoreGuard | None = None
@@ -49,7 +47,7 @@ class StampState:
 
     async def is_confirmed(self) -> bool:
         """Return whether this data may destroy or spend something in a service without a stamp."""
-        return not await self._metadata.cursor(DOUBT_CURSOR) and await self._knows_stamps()
+        return not await self._metadata.has_doubt() and await self._knows_stamps()
 
     async def may_be_copy(self) -> bool:
         """Return whether this data is in a new place, with evidence that its original kept running.

@@ -21,6 +21,7 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from hearth.actions.operator.alerts import clear_alert, raise_alert
+from hearth.actions.operator.stamps import verify_stamps
 from hearth.config import Config
 from hearth.core.backups.manifest import REPAIR_HINT, BackupError
 from hearth.core.backups.retention import BackupRecord
@@ -36,7 +37,7 @@ from hearth.server.backups.request import BACKUP_WORK_DIR, SNAPSHOT, BackupReque
 from hearth.server.operator.stored_settings import LiveSettings
 from hearth.store.data_directory import POSTGRES_ID_FILE
 from hearth.store.filesystem import FileCopier, fsync_dir
-from hearth.store.location import Location, identify_instance
+from hearth.store.location import Location, identify_instance, identify_location
 from hearth.util import child_process
 from hearth.util.metrics import Metrics
 from hearth.util.shared_uplink import uplink_descriptor
@@ -80,7 +81,7 @@ class SchedulerState(Struct):
 
     `location` is the instance that was accepted last, with its `retention`.
     `moved_at` is the first run as another one. Times are Unix seconds, and 0 means never.
-    Only earlier versions use `directory`.
+    `taken_over_in` is where unconfirmed data ran a takeover. Only earlier versions use `directory`.
     """
 
     mark: str
@@ -93,6 +94,7 @@ class SchedulerState(Struct):
     moved_at: float = 0
     directory: Location | None = None
     retention: tuple[int, int, int] = 0, 0, 0
+    taken_over_in: Location | None = None
 
 
 def last_due(times: Sequence[str], wall: float) -> float:
@@ -222,6 +224,11 @@ class BackupScheduler:
     async def run(self, *, test: bool, take_over: bool) -> BackupReport:
         return await self._run(test=test, take_over=take_over)
 
+    async def has_taken_over(self) -> bool:
+        if (location := self._state.taken_over_in) is None:
+            return False
+        return (await asyncio.to_thread(identify_location, self._data)).matches(location)
+
     def state(self) -> BackupsState:
         times, wall = self._config.backups.at, self._runtime.clock.wall()
         return BackupsState(
@@ -289,6 +296,7 @@ class BackupScheduler:
             try:
                 await self._clean()
                 await self._track_location(take_over=take_over)
+                await self._track_doubt(take_over=take_over)
                 # Persist the ID before the destination sees it.
                 await asyncio.to_thread(self._save)
                 request = BackupRequest(
@@ -340,6 +348,14 @@ class BackupScheduler:
         elif not state.moved_at:
             state.moved_at = wall
 
+    async def _track_doubt(self, *, take_over: bool) -> None:
+        """Let a takeover confirm the data for this destination, but not for a later copy."""
+        if not await self._stamps.has_doubt():
+            self._state.taken_over_in = None
+        elif take_over:
+            self._state.taken_over_in = await asyncio.to_thread(identify_location, self._data)
+            await verify_stamps(self._runtime)
+
     def _get_retention(self) -> tuple[int, int, int]:
         settings = self._config.backups
         return settings.keep_days, settings.keep_weeks, settings.keep_months
@@ -350,7 +366,7 @@ class BackupScheduler:
         if any(current < accepted for current, accepted in periods):
             logger.info("backups not pruned for two days, because this server may be a clone")
             return False
-        if await self._stamps.has_doubt():
+        if await self._stamps.has_doubt() and not await self.has_taken_over():
             return False
         try:
             return all([await guard.is_current() for guard in self._runtime.stamps.guards()])
@@ -484,7 +500,9 @@ class BackupScheduler:
             state = SchedulerState(secrets.token_hex(16))
         if state.place == destination:
             return state
-        return replace(state, place=destination, made_at=0, passed_at=0, count=0, kept=[])
+        return replace(
+            state, place=destination, made_at=0, passed_at=0, count=0, kept=[], taken_over_in=None
+        )
 
     def _save(self) -> None:
         path = self._data / BACKUP_STATE_FILE

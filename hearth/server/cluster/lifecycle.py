@@ -67,6 +67,7 @@ async def serve_partitions(
                 agent=agent,
                 placement=network.placement,
                 partitions=partitions,
+                is_serving=True,
             ),
             stop,
             # The first leader holds up all others, which may be able to reach the storage.

@@ -3,25 +3,31 @@
 import asyncio
 from pathlib import Path
 
-from hearth.core.operator.stamps import DOUBT_CURSOR, STAMP_MARKER, Doubt
+from hearth.core.operator.stamps import BUCKET_TAKEOVER_CURSOR, DOUBT_CURSOR, STAMP_MARKER, Doubt
 from hearth.store.data_directory import POSTGRES_ID_FILE
 from hearth.store.location import LOCATION_FILE, LocationFile
 from hearth.store.metadata import SqlMetadataStore
 
 
 async def check_location(
-    data: Path, metadata: SqlMetadataStore, wall: float, *, is_node: bool
+    data: Path, metadata: SqlMetadataStore, wall: float, *, is_node: bool, is_serving: bool
 ) -> LocationFile | None:
     """Record a doubt if the data has moved. Raises `StorageFullError`.
 
+    An offline command only keeps it in memory, because it may run outside the server's container.
     Return the directory's location, unless it is a cluster node's, which is disposable.
     """
     location = await asyncio.to_thread(LocationFile, data, wall)
     changes = await _compare_database(data, metadata)
-    if location.moved_at and not await metadata.cursor(DOUBT_CURSOR):
+    is_unconfirmed = await asyncio.to_thread(location.needs_confirmation)
+    if location.has_just_moved or (is_unconfirmed and not await metadata.has_doubt()):
         changes[DOUBT_CURSOR] = Doubt.MOVED.value
-    if changes:
+    if DOUBT_CURSOR in changes:
+        changes[BUCKET_TAKEOVER_CURSOR] = 0
+    if is_serving and changes:
         await metadata.set_cursors(changes)
+    elif DOUBT_CURSOR in changes:
+        metadata.unsaved_doubt = changes
     if is_node:
         await asyncio.to_thread((data / LOCATION_FILE).unlink, missing_ok=True)
         return None
@@ -34,7 +40,7 @@ async def _compare_database(data: Path, metadata: SqlMetadataStore) -> dict[str,
         return {}
     # `hearth move` gives each target its own ID, so a migration raises no doubt.
     id = await asyncio.to_thread((data / POSTGRES_ID_FILE).read_text)
-    name = f"{STAMP_MARKER}instance/{id.strip()}"
+    name = f"{STAMP_MARKER}postgres/{id.strip()}"
     stored = await metadata.cursor(name)
     instance = await metadata.identify_postgres()
     if not stored:

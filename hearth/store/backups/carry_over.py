@@ -18,7 +18,7 @@ from hearth.core.encryption import AEAD_MIGRATION, NONCE_BYTES
 from hearth.core.imports.authors import ALL_GUILDS, hash_author_id
 from hearth.core.imports.claims.models import ANONYMIZED
 from hearth.core.operator.models import OperatorLogEntry
-from hearth.core.operator.stamps import DOUBT_CURSOR, STAMP_MARKER, Doubt
+from hearth.core.operator.stamps import BUCKET_TAKEOVER_CURSOR, DOUBT_CURSOR, STAMP_MARKER, Doubt
 from hearth.core.operator.stored_settings import decrypt_settings, encrypt_settings
 from hearth.core.users.auth.login_methods import RESTORED
 from hearth.core.users.auth.models import DELETED, SUSPENDED
@@ -284,8 +284,8 @@ def mark_as_restored(restored: Path) -> None:
     """Make data unconfirmed, because the server that it came from may still run. Raises OSError."""
     try:
         with closing(_open(f"{restored.absolute().as_uri()}?mode=rw")) as sql, sql:
-            row = DOUBT_CURSOR, Doubt.RESTORED.value
-            sql.execute("INSERT OR REPLACE INTO cursors (consumer, n) VALUES (?, ?)", row)
+            rows = (DOUBT_CURSOR, Doubt.RESTORED.value), (BUCKET_TAKEOVER_CURSOR, 0)
+            sql.executemany("INSERT OR REPLACE INTO cursors (consumer, n) VALUES (?, ?)", rows)
     except sqlite3.DatabaseError as error:
         tolerate_corruption(error, "mark of a restore")
 

@@ -1,7 +1,6 @@
 """Heartbeats in the `server` table, which keep a copy of the data from fencing a running server.
 
 They compare no clocks: a server is alive if its row changes. Fencing still decides who may write.
-Data that has moved is only a guest until it is confirmed, so its original can return at any time.
 """
 
 import asyncio
@@ -14,7 +13,7 @@ from hearth.store.cassandra.connection import CassandraConnection
 from hearth.store.cassandra.fencing import StartupHistory
 from hearth.store.cassandra.write_ahead import WriteAheadLog
 from hearth.store.filesystem import write_durably
-from hearth.store.location import has_moved, identify_instance
+from hearth.store.location import identify_instance
 
 HEARTBEAT_INTERVAL_S = 1.0
 
@@ -29,10 +28,7 @@ _STOP_TIMEOUT_S = 1.0
 
 _PREFIX = "heartbeat/"
 _CLUSTER_SEPARATOR = "@"
-_NODE, _SERVER, _GUEST = "node", "server", "guest"
-
-_IGNORED_KINDS = {_NODE: (_NODE, _GUEST), _SERVER: (_GUEST,), _GUEST: ()}
-"""The kinds that a start doesn't wait for. Leases coordinate the nodes, and a guest gets fenced."""
+_NODE, _SERVER = "node", "server"
 
 _INSERT = "INSERT INTO {}.server (name, value) VALUES (?, ?) USING TTL 86400"
 
@@ -48,7 +44,7 @@ class Heartbeat:
         self._name = _PREFIX + identify_instance(data)
         if cluster:
             self._name += f"{_CLUSTER_SEPARATOR}{cluster}"
-        self._kind = _get_kind(data, is_node=bool(cluster))
+        self._kind = _NODE if cluster else _SERVER
 
     async def send(self) -> None:
         """Show that this process is alive, unless it was fenced. Outages have their own alert."""
@@ -56,20 +52,15 @@ class Heartbeat:
             self._wal.require_writable()
             await self._wal.session.write((_INSERT, (self._name, self._kind)))
 
-    async def confirm(self, starts: Path | None) -> None:
-        """Let a guest keep its original out. `starts` is the file of its `StartupHistory`.
+    async def record_start(self, starts: Path) -> None:
+        """Lock the original of moved data out. `starts` is the file of the `StartupHistory`.
 
         Raises `StorageUnavailableError`.
         """
-        if self._kind != _GUEST:
-            return
-        if starts is not None:
-            session = self._wal.session
-            rows = await session.select("SELECT value FROM {}.server WHERE name = 'start'")
-            id = await asyncio.to_thread(StartupHistory(starts).add, rows[0][0] if rows else None)
-            await session.write(("INSERT INTO {}.server (name, value) VALUES ('start', ?)", (id,)))
-        self._kind = _SERVER
-        await self.send()
+        session = self._wal.session
+        rows = await session.select("SELECT value FROM {}.server WHERE name = 'start'")
+        id = await asyncio.to_thread(StartupHistory(starts).add, rows[0][0] if rows else None)
+        await session.write(("INSERT INTO {}.server (name, value) VALUES ('start', ?)", (id,)))
 
     async def clear(self) -> None:
         """Spare the next server the wait."""
@@ -84,31 +75,34 @@ def require_no_other_server(
 ) -> None:
     """Raise `StorageOpenError` if another data directory is using the keyspace.
 
-    The caller holds the lock of `data`. An unconfirmed node passes its own cluster as
-    `only_cluster`, so that it leaves the keyspace to any other.
+    The caller holds the lock of `data`. Nodes ignore each other, because leases coordinate them,
+    but an unconfirmed one passes its own cluster as `only_cluster`, and yields to any other.
     """
-    refused = data / REFUSED_FILE
-    if refused.exists() or _is_other_server_alive(connection, data, only_cluster, is_node=is_node):
+    refused, name = data / REFUSED_FILE, connection.location.name
+    if not refused.exists():
+        other = _find_live_server(connection, data, only_cluster, is_node=is_node)
+        if other is None:
+            return
+        # This refusal isn't stored, because the others may be peers from before a database's move.
+        if is_node and other == _NODE:
+            raise StorageOpenError(
+                f"Nodes of another database are running with {name}, so this data may be a copy."
+                " If the database has moved, restart them. Otherwise, use a separate keyspace."
+            )
         with suppress(OSError):
             write_durably(refused, b"")
-        raise StorageOpenError(
-            f"Another server was running with {connection.location.name}, so this data may be a"
-            " copy. To run both, restore a backup into a separate keyspace. To replace the other"
-            f" server, stop it, delete {refused}, and try again."
-        )
+    raise StorageOpenError(
+        f"Another server was running with {name}, so this data may be a copy, or outdated. If the"
+        " server has moved, retire this one. If the other is the copy, stop it, delete"
+        f" {refused}, and try again. To run both, restore a backup into a separate keyspace."
+    )
 
 
-def _get_kind(data: Path, *, is_node: bool) -> str:
-    if is_node:
-        return _NODE
-    return _GUEST if has_moved(data) else _SERVER
-
-
-def _is_other_server_alive(
+def _find_live_server(
     connection: CassandraConnection, data: Path, only_cluster: int, *, is_node: bool
-) -> bool:
+) -> str | None:
+    """Return the kind of another server whose heartbeat changes, if there is one."""
     own = _PREFIX + identify_instance(data)
-    ignored = _IGNORED_KINDS[_get_kind(data, is_node=is_node)]
 
     def is_other(name: str, kind: str) -> bool:
         instance, _, cluster = name.partition(_CLUSTER_SEPARATOR)
@@ -116,19 +110,19 @@ def _is_other_server_alive(
             return False
         if only_cluster and cluster:
             return cluster != str(only_cluster)
-        return kind not in ignored
+        return not (is_node and kind == _NODE)
 
-    def read_heartbeats() -> set[tuple[int, str]]:
+    def read_heartbeats() -> set[tuple[int, str, str]]:
         rows = connection.all("SELECT name, value, WRITETIME(value) FROM {}.server")
-        return {(timestamp, name) for name, kind, timestamp in rows if is_other(name, kind)}
+        return {(timestamp, name, kind) for name, kind, timestamp in rows if is_other(name, kind)}
 
     first = latest = read_heartbeats()
     deadline = time.monotonic() + WATCH_S
     while latest and time.monotonic() < deadline:
         time.sleep(_POLL_INTERVAL_S)
         latest = read_heartbeats()
-        if latest - first:
-            return True
-    for crashed in latest:
-        connection.all("DELETE FROM {}.server USING TIMESTAMP ? WHERE name = ?", crashed)
-    return False
+        for _, _, kind in latest - first:
+            return kind
+    for timestamp, name, _ in latest:
+        connection.all("DELETE FROM {}.server USING TIMESTAMP ? WHERE name = ?", (timestamp, name))
+    return None

@@ -2,13 +2,27 @@
 
 import secrets
 
-from hearth.core.operator.stamps import DOUBT_CURSOR, STAMP_MARKER, Stamp, StampHistory
+from hearth.core.operator.stamps import (
+    BUCKET_TAKEOVER_CURSOR,
+    DOUBT_CURSOR,
+    STAMP_MARKER,
+    Stamp,
+    StampHistory,
+)
 from hearth.store.sql.database import SqlConnection
 
 
 def has_doubt(sql: SqlConnection) -> bool:
     """Return whether this data may be a copy even if it knows the latest stamps."""
     return bool(sql.all("SELECT 1 FROM cursors WHERE consumer = ? AND n > 0", (DOUBT_CURSOR,)))
+
+
+def confirm_for_bucket(sql: SqlConnection) -> None:
+    """Let this data delete in its bucket, even if it has a doubt."""
+    insert = (
+        "INSERT INTO cursors (consumer, n) VALUES (?, 1) ON CONFLICT (consumer) DO UPDATE SET n = 1"
+    )
+    sql.execute(insert, (BUCKET_TAKEOVER_CURSOR,))
 
 
 def read_history(sql: SqlConnection, kind: str) -> StampHistory:

@@ -8,14 +8,14 @@ import pytest
 from hearth.actions.imports.convert_structure import find_conflicting_ids
 from hearth.actions.moderation.undo.expiry import erase_expired
 from hearth.actions.operator.expiry_alerts import update_expiry_alerts
-from hearth.actions.operator.stamps import record_doubt, watch_stamps
+from hearth.actions.operator.stamps import watch_stamps
 from hearth.actions.users.auth.revoked_sessions import REVOKED_LINK_KIND
 from hearth.actions.users.auth.tickets import SPENT_LINK_KIND
 from hearth.core.errors import ApiError
 from hearth.core.imports.models import ImportRun
 from hearth.core.moderation.retention.forms import ServerRetentionForm
 from hearth.core.operations import OPERATIONS, OPERATOR
-from hearth.core.operator.stamps import FOREIGN_STAMP, KEYSPACE_STAMPS, Doubt
+from hearth.core.operator.stamps import DOUBT_CURSOR, FOREIGN_STAMP, KEYSPACE_STAMPS, Doubt
 from hearth.core.serialization import timestamp
 from hearth.core.users.auth.models import OneTimeLink
 from hearth.runtime.dispatch import dispatch_operation
@@ -155,7 +155,7 @@ async def test_moved_data_purges_and_trims_nothing_until_it_is_confirmed(
         ledger = StampLedger(leader.metadata, KEYSPACE_STAMPS)
         leader.stamps.keyspace = StoreGuard(FakeKeyspace(None), ledger)
         monkeypatch.setattr(leader.log, "trim", trim)
-    await record_doubt(app.coordinator, Doubt.MOVED)
+    await app.coordinator.metadata.set_cursors({DOUBT_CURSOR: Doubt.MOVED.value})
     await app.call("delete_guild", ANN, guild_id=GUILD)
     for name in "channel-purges", "trim-journal", "trim-journal":
         await app.run_job(JOBS[name].run)

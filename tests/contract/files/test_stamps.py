@@ -34,9 +34,10 @@ from hearth.runtime.runtime import Runtime
 from hearth.runtime.stamps import HISTORY_SIZE, StampLedger, StoreGuard
 from hearth.server.backups.backup_process import run_backup
 from hearth.server.backups.request import BACKUP_WORK_DIR, SNAPSHOT, BackupRequest
-from hearth.server.backups.schedule import MOVE_GRACE_S, BackupScheduler
+from hearth.server.backups.schedule import MOVE_GRACE_S
 from hearth.server.bootstrap import open_runtime
 from hearth.store.backups import age, swap
+from hearth.store.backups.carry_over import mark_as_restored
 from hearth.store.data_directory import PLAN_FILE
 from hearth.store.files import bucket
 from hearth.store.files.bucket_claim import (
@@ -82,7 +83,8 @@ async def provider(monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[FakeS3]:
 
 @asynccontextmanager
 async def serve(provider: FakeS3, data: Path) -> AsyncGenerator[Runtime]:
-    async with open_runtime(config_of(provider, data), clock=ShiftedClock()) as runtime:
+    config = config_of(provider, data)
+    async with open_runtime(config, clock=ShiftedClock(), is_serving=True) as runtime:
         await watch_stamps(runtime)
         yield runtime
 
@@ -144,9 +146,24 @@ async def test_a_copy_of_a_stopped_server_deletes_nothing_until_it_is_confirmed(
         assert (await delete_unused(provider, runtime), alerts(runtime)) == (UNUSED, [])
 
 
+async def test_a_command_from_another_machine_deletes_nothing_and_leaves_no_doubt(
+    provider: FakeS3, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    data = tmp_path / "data"
+    async with serve(provider, data):
+        pass
+    (tmp_path / "machine-id").write_text("host")
+    with monkeypatch.context() as patch:
+        patch.setattr("hearth.store.location.MACHINE_ID_FILE", tmp_path / "machine-id")
+        async with open_runtime(config_of(provider, data), clock=ShiftedClock()) as runtime:
+            assert await delete_unused(provider, runtime) == set()
+    async with serve(provider, data) as runtime:
+        assert (await delete_unused(provider, runtime), alerts(runtime)) == (UNUSED, [])
+
+
 async def test_a_move_without_external_services_asks_nothing(tmp_path: Path) -> None:
     for data in tmp_path / "data", tmp_path / "moved":
-        async with open_runtime(Config(server=ServerConfig(data=data))) as runtime:
+        async with open_runtime(Config(server=ServerConfig(data=data)), is_serving=True) as runtime:
             await watch_stamps(runtime)
             assert (alerts(runtime), await runtime.stamps.matches_messages()) == ([], True)
         copy_data(data, "moved" if data.name == "data" else "unused")
@@ -241,12 +258,17 @@ async def test_copying_files_to_the_current_bucket_takes_it_unless_the_owner_obj
         if owner == "earlier version":
             provider.objects[CLAIM_KEY] = b'{"place": "s3://files", "owner": "other"}'
         (data / LOCATION_FILE).unlink()  # No backup has it.
+        mark_as_restored(data / "metadata.db")
         await copy_files(provider, data, "s3://files", HEARTH_STORAGE_FILES="s3://files")
         async with serve(provider, data) as restored:
             if owner == "running":
                 await watch_stamps(original)
             deleted = await delete_unused(provider, restored)
             assert deleted == (set() if owner == "running" else UNUSED)
+            await watch_stamps(restored)
+            assert bool(alerts(restored)) == (owner == "running")
+    async with serve(provider, copy_data(data, "copy")) as copy:
+        assert await delete_unused(provider, copy) == set()
 
 
 async def test_a_store_reveals_a_copy_that_looked_like_a_move(
@@ -372,7 +394,7 @@ class Destination:
         """Run the scheduler two days later, without its child process. Return the remedies."""
         self._now += timedelta(days=2)
         config = Config(server=ServerConfig(data=data), backups=self._settings)
-        async with open_runtime(config, clock=self.clock) as runtime:
+        async with open_runtime(config, clock=self.clock, is_serving=True) as runtime:
             runtime.stamps.location.set_running(True)
             if self.keyspace is not None:
                 add_keyspace(runtime, self.keyspace)
@@ -386,7 +408,7 @@ class Destination:
             async def run(request: BackupRequest) -> BackupReport:
                 return await run_backup(replace(request, uplink_descriptor=-1), self._now, snapshot)
 
-            scheduler = BackupScheduler(config, runtime)
+            scheduler = runtime.backups.schedule
             scheduler._run_process = run
             await scheduler.run(test=False, take_over=take_over)
             return {alert.key: alert.remedy.rpartition(" ")[2] for alert in runtime.alerts.active()}
@@ -401,8 +423,7 @@ async def test_two_copies_prune_no_backups_until_one_takes_over(tmp_path: Path) 
     # Either one may be the original, so the writer keeps the backups that they share.
     assert await destination.back_up(data) == {"backup-place": "--take-over"}
     assert destination.count() == 2
-    assert (await destination.back_up(copy, take_over=True), destination.count()) == ({}, 3)
-    await destination.confirm(copy)
+    assert (await destination.back_up(copy, take_over=True), destination.count()) == ({}, 1)
     assert "backup" in await destination.back_up(data)
     assert (await destination.back_up(copy), destination.count()) == ({}, 1)
 
@@ -416,6 +437,24 @@ async def test_a_fresh_copy_prunes_only_once_it_is_confirmed(tmp_path: Path) -> 
         destination.clock.shift_s += 2 * MOVE_GRACE_S
     await destination.confirm(copy)
     assert (await destination.back_up(copy), destination.count()) == ({}, 1)
+
+
+@pytest.mark.parametrize("change", ["copy", "destination"])
+async def test_a_takeover_confirms_one_directory_for_one_destination(
+    tmp_path: Path, change: str
+) -> None:
+    destination, data = Destination(tmp_path / "backups"), tmp_path / "data"
+    await destination.back_up(data)
+    mark_as_restored(data / "metadata.db")
+    for take_over in True, False:
+        assert await destination.back_up(data, take_over=take_over) == {}
+        assert destination.count() == 1
+    if change == "copy":
+        data = copy_data(data, "copy")
+    else:
+        destination.switch(copy_data(tmp_path / "backups", "other"))
+    await destination.back_up(data)
+    assert destination.count() == 2
 
 
 async def test_an_exact_clone_prunes_no_more_than_its_original(

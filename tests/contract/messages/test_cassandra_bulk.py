@@ -348,6 +348,7 @@ async def test_an_unconfirmed_node_joins_only_its_own_cluster(
         await node.clear()
         with pytest.raises(StorageOpenError, match="may be a copy"):
             await refused
+        await asyncio.to_thread(start, 2)  # The other nodes have stopped.
 
 
 async def test_a_stamp_replaces_one_from_a_clock_that_was_ahead(

@@ -402,6 +402,9 @@ async def test_the_original_loses_nothing_to_a_copy_of_its_stopped_data(
     with pytest.raises(AdminError, match="confirm-data"):
         server.admin_call("delete_user", {"user": "ann", "purge": True})
     on_cassandra("admin", "--data", server.data, "compact")  # It waits for all purges.
+    assert "retire this one" in refusal(original, own)
+    server.stop()
+    (original / "messages.refused").unlink()
     ann.server = Server(original, HEARTH_STORAGE_MESSAGES=own).start()
     try:
         assert (await ann.post(place, {"content": "back"})).status == 200

@@ -189,16 +189,17 @@ async def test_a_duplicate_of_the_database_is_unconfirmed(
 ) -> None:
     """The directory stays the same, because that of a cluster's node shows nothing."""
 
-    async def is_confirmed(url: str) -> bool:
+    async def is_confirmed(url: str, is_serving: bool = True) -> bool:
         storage = StorageConfig(metadata=url)
         config = Config(server=ServerConfig(data=tmp_path / "data"), storage=storage)
-        async with open_runtime(config) as runtime:
+        async with open_runtime(config, is_serving=is_serving) as runtime:
             return await runtime.stamps.is_confirmed()
 
     url = database.create()
     assert await is_confirmed(url)
     name = url.rpartition("/")[2]
     database.run(f"CREATE DATABASE {name}_copy TEMPLATE {name}")
+    assert not await is_confirmed(f"{url}_copy", is_serving=False)
     found = [await is_confirmed(url + suffix) for suffix in ("_copy", "_copy", "")]
     assert found == [False, False, True]
 

@@ -1,5 +1,6 @@
 """A data directory tells a copy from a restart, a crash and a move."""
 
+import json
 import os
 import shutil
 from itertools import count
@@ -17,7 +18,6 @@ _wall = count(1)
 def data(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     monkeypatch.setattr(location, "MACHINE_ID_FILE", tmp_path / "machine-id")
     monkeypatch.setattr(location, "INTERFACES_DIR", tmp_path / "net")
-    monkeypatch.setattr(location, "BOOT_ID_FILE", tmp_path / "boot-id")
     monkeypatch.setattr(location, "DISKS_DIR", tmp_path / "block")
     write(tmp_path, interface("eth0", "aa") | {"sda/device/wwid": "a", "sda/sda1/partition": "1"})
     device = tmp_path.stat().st_dev
@@ -64,14 +64,22 @@ def test_data_that_was_not_stopped(data: Path, files: dict[str, str], is_copy: b
     assert (start(data).is_copy(), has_moved(data)) == (is_copy, is_copy)
 
 
-def test_a_reboot_is_remembered_until_it_is_confirmed(data: Path) -> None:
-    start(data)
-    assert not start(data).booted_at
-    write(data.parent, {"boot-id": "next"})
-    booted_at = start(data).booted_at
-    assert start(data).booted_at == booted_at > 0
-    start(data).confirm()
-    assert not start(data).booted_at
+@pytest.mark.parametrize("is_copy", [False, True])
+def test_a_move_under_an_earlier_version_needs_no_confirmation(data: Path, is_copy: bool) -> None:
+    start(data).set_running(False)
+    record = json.loads((data / LOCATION_FILE).read_text())
+    del record["is_unconfirmed"], record["location"]["disk_ids"]
+    record |= {"moved_at": 1, "origin": str(data), "is_copy": is_copy}
+    (data / LOCATION_FILE).write_text(json.dumps(record))
+    assert (has_moved(data), start(data).needs_confirmation()) == (is_copy, is_copy)
+
+
+def test_a_confirmation_from_outside_the_container_counts_inside(data: Path) -> None:
+    start(data).set_running(False)
+    write(data.parent, {"machine-id": "host"})
+    LocationFile(data, 1).confirm()
+    write(data.parent, {"machine-id": ""})
+    assert not start(data).needs_confirmation()
 
 
 def test_a_crashed_server_can_be_renamed(data: Path) -> None:

@@ -99,10 +99,6 @@ class SsoProvider(Protocol):
         """Return whether a token is older than the Unix time `since`, and may work only once."""
         ...
 
-    def has_expired(self, token: bytes) -> bool:
-        """Return whether a token has outlived the time that the provider gave it."""
-        ...
-
     async def find_outage(self) -> str:
         """Return why logins fail, as far as that is known without a token."""
         ...

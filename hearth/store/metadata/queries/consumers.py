@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator, Mapping, Sequence
 
+from hearth.core.operator.stamps import DOUBT_CURSOR
 from hearth.store.metadata.base import BaseQueries
 from hearth.store.sql.database import SqlConnection
 
@@ -45,6 +46,9 @@ def _write(connection: SqlConnection, cursors: Mapping[str, int]) -> None:
 class CursorQueries(BaseQueries):
     """Queries for cursors."""
 
+    unsaved_doubt: Mapping[str, int] | None = None
+    """The cursors that would record a move, if an offline command has noticed one."""
+
     async def cursor(self, consumer: str) -> int:
         """Return the last journal row that a consumer has finished; 0 at first."""
         return (await self.cursors([consumer])).get(consumer, 0)
@@ -53,16 +57,25 @@ class CursorQueries(BaseQueries):
         """Return the stored cursors among these."""
         return await self._database.read(lambda c: read(c, names))
 
+    async def has_doubt(self) -> bool:
+        """Return whether this data may be a copy even if it knows the latest stamps."""
+        return self.unsaved_doubt is not None or bool(await self.cursor(DOUBT_CURSOR))
+
+    async def end_doubt(self) -> None:
+        """Record that the operator has confirmed this data."""
+        await self.set_cursors({**(self.unsaved_doubt or {}), DOUBT_CURSOR: 0})
+        self.unsaved_doubt = None
+
     async def identify_postgres(self) -> int:
-        """Return a number that a PostgreSQL database shares with its standbys, but with no dump."""
-        oid = await self._value(
-            "SELECT oid::bigint FROM pg_database WHERE datname = current_database()"
+        """Return a number that a PostgreSQL database keeps in a failover and in `pg_upgrade`.
+
+        A duplicate changes the database's OID, and a loaded dump changes the table's.
+        """
+        identity = await self._value(
+            "SELECT (oid::bigint << 31) # 'hearth_server'::regclass::oid::bigint"
+            " FROM pg_database WHERE datname = current_database()"
         )
-        may_read = "SELECT has_function_privilege('pg_control_system()', 'EXECUTE')::int"
-        system = 0
-        if await self._value(may_read):  # A hosted service may have revoked it.
-            system = await self._value("SELECT system_identifier FROM pg_control_system()")
-        return (system or 0) ^ (oid or 0)
+        return identity or 0
 
     async def markers(self, prefix: str) -> dict[int, int]:
         """Return the cursors whose names are this prefix and an ID, by that ID."""

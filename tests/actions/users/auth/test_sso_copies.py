@@ -3,10 +3,9 @@
 import pytest
 from msgspec.structs import replace
 
-from hearth.actions.operator.sso_checks import MAX_SPENT_TOKENS
-from hearth.actions.operator.stamps import confirm_data, record_doubt, watch_stamps
+from hearth.actions.operator.stamps import confirm_data, watch_stamps
 from hearth.core.operations import OPERATOR
-from hearth.core.operator.stamps import FOREIGN_STAMP, KEYSPACE_STAMPS, Doubt
+from hearth.core.operator.stamps import DOUBT_CURSOR, FOREIGN_STAMP, KEYSPACE_STAMPS, Doubt
 from hearth.core.users.auth.login_methods import RESTORED
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.stamps import StampLedger, StoreGuard
@@ -18,12 +17,14 @@ __all__ = ["club"]
 pytestmark = one_process
 
 
-def restart(app, *, reboot=False):
+def restart(app):
     app.clock.seconds += 1
-    stamps = app.coordinator.stamps
-    stamps.started_at = app.clock.wall()
-    if reboot:
-        stamps.booted_at = stamps.started_at
+    app.coordinator.stamps.started_at = app.clock.wall()
+
+
+async def record_doubt(runtime, doubt):
+    await runtime.metadata.set_cursors({DOUBT_CURSOR: doubt.value})
+    await watch_stamps(runtime)
 
 
 def is_alerted(app):
@@ -62,13 +63,13 @@ async def test_no_outage_or_restart_extends_the_wait(app, club, monkeypatch):
     monkeypatch.setattr(app.coordinator.auth.sso_providers["club"], "find_outage", find_outage)
     await record_doubt(app.coordinator, Doubt.MOVED)
     for is_kept in True, True, False:
-        restart(app, reboot=True)
+        restart(app)
         assert await club.keeps(dan, 13 * HOUR_S) == is_kept
 
 
 async def test_checks_continue_after_a_confirmation(app, club):
     dan, eve, _ = await club.log_in_three()
-    restart(app, reboot=True)
+    restart(app)
     await record_doubt(app.coordinator, Doubt.MOVED)
     await club.keeps(dan)
     await dispatch(app.coordinator, confirm_data, OPERATOR, {})
@@ -78,34 +79,20 @@ async def test_checks_continue_after_a_confirmation(app, club):
     assert (club.alert, is_alerted(app)) == ("", False)
 
 
-async def test_an_exact_clone_lets_its_original_go_first(app, club):
-    dan, _, _ = await club.log_in_three()
-    inherited = {*club.tokens}
-    restart(app, reboot=True)
-    assert await club.keeps(dan, 60)
-    assert inherited == club.tokens.keys()
-    club.tokens.clear()  # The original has replaced them.
-    for _ in range(2):
-        assert await club.keeps(dan)
-    assert (club.statuses.count(400), is_alerted(app)) == (MAX_SPENT_TOKENS, True)
-    assert not await club.keeps(dan, 25 * HOUR_S)
-
-
-async def test_reboots_delay_a_removal_by_one_interval_at_most(app, club):
+async def test_a_restart_delays_no_removal(app, club):
     dan, eve, _ = await club.log_in_three()
     del club.users["dan"]
-    for is_kept in True, False:
-        restart(app, reboot=True)
-        assert await club.keeps(dan, 500) == is_kept
-    assert (await club.keeps(eve, 25 * HOUR_S), is_alerted(app)) == (True, False)
+    restart(app)
+    assert not await club.keeps(dan, 60)
+    assert await club.keeps(eve, 25 * HOUR_S)
 
 
-async def test_tokens_that_expired_during_downtime_raise_no_doubt(app, club, monkeypatch):
+async def test_a_provider_that_lost_its_sessions_raises_no_doubt(app, club):
     dan, _, _ = await club.log_in_three()
-    monkeypatch.setattr(app.coordinator.auth.sso_providers["club"], "has_expired", lambda _: True)
+    restart(app)
     club.tokens.clear()
-    restart(app, reboot=True)
-    assert (await club.keeps(dan), is_alerted(app)) == (True, False)
+    assert [await club.keeps(dan, seconds) for seconds in (1000, 25 * HOUR_S)] == [True, True]
+    assert await app.coordinator.stamps.is_confirmed()
 
 
 async def test_the_spent_token_of_a_snapshot_is_no_removal(app, club):
