@@ -1,11 +1,11 @@
-"""An unmodified discord.js in a separate process, and a new guild for each test."""
+"""An unmodified discord.js in a separate process, and a new client and guild for each test."""
 
 from collections.abc import AsyncIterator, Iterator
 from pathlib import Path
 
 import pytest
 
-from tests.support.conformance.discord_js import INSTALLED, RECORDER, JsGuildEnv
+from tests.support.conformance.discord_js import INSTALLED, RECORDER, JsGuildEnv, run_host
 from tests.support.harness import Server
 
 
@@ -26,11 +26,18 @@ def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
         assert running.stop() == 0
 
 
+@pytest.fixture(scope="package")
+def host() -> Iterator[Path]:
+    """The socket of the Node process that the clients share."""
+    with run_host() as path:
+        yield path
+
+
 @pytest.fixture
-async def guild_env(server: Server) -> AsyncIterator[JsGuildEnv]:
+async def guild_env(server: Server, host: Path) -> AsyncIterator[JsGuildEnv]:
     """A new guild."""
     if server.process is None:
         server.start()
-    env = JsGuildEnv(server)
+    env = JsGuildEnv(server, host)
     yield env
     await env.close()

@@ -108,7 +108,7 @@ async def test_typing_and_presence(guild_env: JsGuildEnv) -> None:
 
 async def test_a_lost_connection_is_resumed(guild_env: JsGuildEnv) -> None:
     async with TcpProxy(guild_env.server.port) as tcp_proxy:
-        node = await guild_env.node(tcp_proxy.url)
+        node = await guild_env.node(tcp_proxy.url, own_process=True)
         for number in range(5):
             await guild_env.say(guild_env.bob, str(number))
         await node.event("messageCreate", content="4")
@@ -164,7 +164,7 @@ async def test_a_restart_that_rejects_connections_starts_a_new_session(
     guild_env: JsGuildEnv,
 ) -> None:
     """Missed messages are in the channel's history."""
-    node = await guild_env.node()
+    node = await guild_env.node(own_process=True)
     await node.event("shardReady")
     assert await asyncio.to_thread(guild_env.server.stop) == 0
     for _ in range(2):  # the second message is sent after the first refused connection
@@ -178,7 +178,7 @@ async def test_a_restart_that_rejects_connections_starts_a_new_session(
 
 
 async def test_a_crash_starts_a_new_session(guild_env: JsGuildEnv) -> None:
-    node = await guild_env.node()
+    node = await guild_env.node(own_process=True)
     await node.event("shardReady")
     await guild_env.say(guild_env.bob, "before")
     await node.event("messageCreate", content="before")
