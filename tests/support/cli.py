@@ -13,8 +13,10 @@ from tests.support import fork_server
 TIMEOUT_S = 60
 
 
-def hearth(*words: str | Path, stdin: str = "", **env: str) -> subprocess.CompletedProcess[str]:
-    """Run `hearth WORDS` to its end. `env` is added to the environment."""
+def hearth(
+    *words: str | Path, stdin: str = "", program: str = "", **env: str
+) -> subprocess.CompletedProcess[str]:
+    """Run `hearth WORDS`, or else a Python `program`, to its end. `env` adds to the environment."""
     with (
         tempfile.TemporaryFile() as given,
         tempfile.TemporaryFile() as out,
@@ -23,7 +25,9 @@ def hearth(*words: str | Path, stdin: str = "", **env: str) -> subprocess.Comple
         given.write(stdin.encode())
         given.seek(0)
         reported = [str(word) for word in words]
-        running = fork_server.start(reported, {**os.environ, **env}, err, stdin=given, stdout=out)
+        running = fork_server.start(
+            reported, {**os.environ, **env}, err, stdin=given, stdout=out, program=program
+        )
         try:
             code = running.wait(TIMEOUT_S)
         except subprocess.TimeoutExpired:

@@ -21,7 +21,7 @@ import sysconfig
 import threading
 from functools import cache
 from pathlib import Path
-from typing import IO
+from typing import IO, Any
 
 from tests.support.paths import SITECUSTOMIZE_DIR
 
@@ -149,12 +149,14 @@ def start(
     stdin: IO[bytes] | None = None,
     stdout: IO[bytes] | None = None,
     prefix: tuple[str, ...] = (),
+    program: str = "",
     listener: socket.socket | None = None,
     namespace_pid: int | None = None,
 ) -> AnyProcess:
     """Start `hearth WORDS`. Without `stdout`, output goes to a pipe.
 
     The command inherits `listener`, and joins the user and network namespaces of `namespace_pid`.
+    `program` is Python source that replaces the command, as in `python -c PROGRAM WORDS`.
     """
     global _server
     pythonpath = filter(None, [str(SITECUSTOMIZE_DIR), env.get("PYTHONPATH")])
@@ -167,7 +169,7 @@ def start(
             prefix = *enter_command(namespace_pid), *prefix
         if passed:
             prefix = sys.executable, "-c", _ACTIVATE, str(*passed), *prefix
-        command = [*prefix, sys.executable, "-m", "hearth", *words]
+        command = [*prefix, *_command_line(program, words)]
         out = subprocess.PIPE if stdout is None else stdout
         return subprocess.Popen(
             command, stdin=stdin, stdout=out, stderr=stderr, text=True, env=env, pass_fds=passed
@@ -176,7 +178,15 @@ def start(
         _server = _server or _ForkServer()
     env = _without_flushes(env)
     request = {"words": words, "env": env, "cwd": os.getcwd(), "namespace_pid": namespace_pid}
+    if program:
+        request["program"] = program
     return _server.start(json.dumps(request), stdin, stdout, stderr, passed)
+
+
+def _command_line(program: str, words: list[str]) -> list[str]:
+    if program:
+        return [sys.executable, "-c", program, *words]
+    return [sys.executable, "-m", "hearth", *words]
 
 
 def enter_command(pid: int) -> tuple[str, ...]:
@@ -231,12 +241,12 @@ class _ForkServer:
         self._process.wait()
 
 
-def _serve_forks(line: socket.socket) -> bool:
-    """Fork once for each request. Return True in the fork, and False when the requests end."""
+def _serve_forks(line: socket.socket) -> dict[str, Any] | None:
+    """Fork once for each request. Return it in the fork, and None when the requests end."""
     while True:
         data, descriptors, *_ = socket.recv_fds(line, _MAX_REQUEST_BYTES, 5)
         if not data:
-            return False
+            return None
         if os.fork() == 0:
             break
         for item in descriptors:
@@ -268,8 +278,9 @@ def _serve_forks(line: socket.socket) -> bool:
     if request["namespace_pid"]:
         _enter_namespaces(request["namespace_pid"])
     sys.argv = ["hearth", *request["words"]]
-    sys.orig_argv = [sys.executable, "-m", *sys.argv]  # A server restarts itself with these.
-    return True
+    # A server restarts itself with these.
+    sys.orig_argv = _command_line(request.get("program", ""), request["words"])
+    return request
 
 
 def _reap(*_: object) -> None:
@@ -314,11 +325,14 @@ def _main() -> None:
     gc.freeze()
     gc.enable()
     signal.signal(signal.SIGCHLD, _reap)
-    if _serve_forks(socket.socket(fileno=int(sys.argv[1]))):
+    if request := _serve_forks(socket.socket(fileno=int(sys.argv[1]))):
         _apply_constants()
-        crash_injection.arm()
         try:
-            main()
+            if program := request.get("program"):
+                exec(program, {"__name__": "__main__"})
+            else:
+                crash_injection.arm()
+                main()
         except SystemExit as end:
             if isinstance(end.code, int):
                 codes.append(end.code)

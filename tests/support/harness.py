@@ -119,6 +119,8 @@ class Server:
         self.env = {**os.environ, **ours, **env}
         self.prefix: tuple[str, ...] = ()
         """A command prefix, such as a wrapper program."""
+        self.program = ""
+        """Python source that replaces the command, also after a restart."""
         self.words: tuple[str, ...] = ()
         """Further options of the command."""
         self.listener: socket.socket | None = None
@@ -145,6 +147,7 @@ class Server:
                 self.env,
                 log,
                 prefix=self.prefix,
+                program=self.program,
                 listener=self.listener,
                 namespace_pid=self.namespace_pid,
             )

@@ -4,7 +4,6 @@ import os
 import pty
 import signal
 import socket
-import sys
 from contextlib import closing
 from pathlib import Path
 
@@ -14,7 +13,7 @@ from tests.support.harness import Gateway, Server, wait_until
 from tests.support.variants import variants
 
 PROGRAM = """
-import pkgutil, signal, sys, time
+import pkgutil, signal, time
 from hearth.cli import main
 
 def fail(*args, **options):
@@ -33,7 +32,6 @@ def terminate():
 for name, value in {%s}.items():
     owner, _, attribute = name.rpartition(".")
     setattr(pkgutil.resolve_name("hearth." + owner), attribute, value)
-sys.argv[:4] = ["hearth"]
 main()
 """
 
@@ -58,7 +56,7 @@ def faulty_server(tmp_path, faults, **env):
     """Return a server in which these names have other values, also after a restart."""
     server = Server(tmp_path / "data", **env)
     values = ", ".join(f"{name!r}: {value}" for name, value in faults.items())
-    server.prefix = (sys.executable, "-c", PROGRAM % values)
+    server.program = PROGRAM % values
     return server
 
 

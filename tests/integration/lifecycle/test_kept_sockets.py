@@ -5,7 +5,6 @@ import os
 import signal
 import socket
 import ssl
-import sys
 from collections.abc import AsyncIterator, Iterator
 from contextlib import ExitStack
 from pathlib import Path
@@ -35,8 +34,11 @@ class Restartable(Server):
         self.env.pop("HEARTH_SERVER_WORKERS", None)
         self.config, self._script = folder / "config.toml", folder / "hearth.py"
         self.install("")
-        program = f"exec {sys.executable} -P {self._script} serve --data {self.data} --config $0"
-        self.prefix = ("sh", "-c", program, str(self.config))
+        # The addresses must come from the config file, not from the harness.
+        arguments = ["serve", "--data", str(self.data), "--config", str(self.config)]
+        self.program = (
+            f"import runpy, sys; sys.argv[1:] = {arguments}; runpy.run_path({str(self._script)!r})"
+        )
 
     def install(self, patch: str) -> None:
         self._script.write_text(f"from hearth.cli import main\n{patch}\nmain()\n")
