@@ -93,7 +93,8 @@ async def test_lost_uploads_are_named_and_deleted_ones_stay_deleted(site: Backup
     upload(site.data, deleted).unlink()
     flip(upload(site.data, lost))
     # A hard link shares the damage.
-    assert repair(site, site.root / "linked") == RepairReport(["Lost: the image avatars/1."], False)
+    expected = RepairReport(["Lost: the image avatars/1."], False, lacks_content=True)
+    assert repair(site, site.root / "linked") == expected
     assert not upload(site.data, lost).exists()
     assert repair(site, backup).is_whole
     assert upload(site.data, lost).exists()
