@@ -6,7 +6,7 @@ from typing import Any
 from playwright.async_api import Browser, Page, expect
 
 from tests.support.e2e.accessibility import Inspector
-from tests.support.e2e.browser import WebUser
+from tests.support.e2e.browser import WebUser, navigate
 from tests.support.harness import Client, Server
 
 
@@ -83,10 +83,9 @@ async def fill_in(page: Page, bot: Client, inspector: Inspector) -> None:
     await press(page, "Tab", "Tab", "Enter")
 
 
-async def limit(ann: WebUser, server: Server, guild: str, inspector: Inspector) -> None:
+async def limit(ann: WebUser, guild: str, inspector: Inspector) -> None:
     """Give `/purge` to Bob, and keep `/note` for another channel."""
     page = ann.page
-    await page.goto(f"{server.url}/settings/guild/{guild}/bots")
     await page.get_by_role("button", name="Command permissions").click()
     await page.get_by_label("Permissions for").select_option(label="/note")
     await page.get_by_role("button", name="Add channel").click()
@@ -103,7 +102,7 @@ async def limit(ann: WebUser, server: Server, guild: str, inspector: Inspector) 
     await inspector.look(page, "limits")
     await page.get_by_role("button", name="Save permissions").click()
     await expect(page.get_by_text("Permissions saved.")).to_be_visible()
-    await page.goto(f"{server.url}/settings/guild/{guild}/audit")
+    await navigate(page, f"/settings/guild/{guild}/audit")
     await expect(page.get_by_text("changed helper's command permissions")).to_have_count(2)
     assert ann.faults == []
 
@@ -176,7 +175,8 @@ async def test_a_member_uses_commands(
         await expect(composer).to_have_value("/purge all:yes")
 
         await composer.fill("/")
-        await limit(await WebUser.open(browser, server, "ann"), server, guild, inspector)
+        owner = await WebUser.open(browser, server, "ann", path=f"/settings/guild/{guild}/bots")
+        await limit(owner, guild, inspector)
         await expect(of_bots).to_have_text(["/kiln fire", "/purge"])
     finally:
         await bot.close()

@@ -9,7 +9,7 @@ import pytest_asyncio
 from playwright.async_api import Browser, Page, Route, expect
 
 from tests.support.e2e.accessibility import Inspector
-from tests.support.e2e.browser import WebUser
+from tests.support.e2e.browser import logged_in
 from tests.support.harness import Client, Server
 from tests.support.integration.attachments import form
 from tests.support.samples.components import (
@@ -112,7 +112,7 @@ async def test_a_member_uses_components_and_modals(
     server: Server, browser: Browser, waiter: InteractionBot
 ) -> None:
     await waiter.send({"content": "Hungry?", "components": ROWS})
-    reader = await WebUser.open(browser, server, "bob", viewport={"width": 1024, "height": 900})
+    reader = await logged_in(browser, server, "bob", viewport={"width": 1024, "height": 900})
     page, eye = reader.page, Inspector()
     await open_without_a_jump(page, f"{server.url}/channels/{waiter.guild}/{waiter.channel}")
     await press_buttons(page, waiter)

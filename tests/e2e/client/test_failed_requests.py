@@ -5,7 +5,7 @@ from collections.abc import Callable
 
 from playwright.async_api import Browser, Route, expect
 
-from tests.support.e2e.browser import TIMEOUT_MS, WebUser
+from tests.support.e2e.browser import TIMEOUT_MS, WebUser, logged_in, navigate
 from tests.support.harness import POLL_INTERVAL_S, Client, Server
 
 
@@ -77,7 +77,7 @@ async def test_nothing_typed_or_chosen_is_lost(
         await page.keyboard.press("Escape")
     assert (await clients("ann").get(f"/users/@me/notes/{bob}")).body["note"] == "owes me a book"
     # Days that are chosen before the server has answered belong together.
-    await page.goto(f"{server.url}/settings/notifications")
+    await navigate(page, "/settings/notifications")
     await page.get_by_role("button", name="Add quiet hours").click()
     answer = asyncio.Event()
 
@@ -101,12 +101,12 @@ async def test_nothing_typed_or_chosen_is_lost(
 
 
 async def test_failed_code_is_reported_and_retried(server: Server, browser: Browser) -> None:
-    ann = await WebUser.open(browser, server, "ann")
+    ann = await logged_in(browser, server, "ann")
     page = ann.page
     failure = page.get_by_text("Couldn't load part of this page.")
     # Keys that are typed before the quick switcher has loaded still reach it.
     await page.route("**/assets/chat-*", _lose)
-    await page.reload()
+    await page.goto(server.url)
     await ann.connected()
     await page.evaluate("window.original = true")
     await page.keyboard.press("Control+k")

@@ -6,7 +6,7 @@ from collections.abc import Callable
 
 from playwright.async_api import Browser, Page, Route, WebSocket, expect
 
-from tests.support.e2e.browser import SENT_MESSAGES, WebUser
+from tests.support.e2e.browser import SENT_MESSAGES, WebUser, logged_in, store_token_js, visitor
 from tests.support.gateway_frames import FrameDecoder
 from tests.support.harness import Client, Server, poll_until
 
@@ -41,7 +41,7 @@ async def test_changes_during_the_load_are_shown(
     guild, channel = await channel_of(ann)
     path = f"/channels/{channel}/messages"
     written = [(await ann.post(path, {"content": text})).body["id"] for text in "abcd"]
-    reader = await WebUser.open(browser, server, "ann")
+    reader = await logged_in(browser, server, "ann")
     sockets: list[WebSocket] = []
     reader.page.on("websocket", lambda socket: sockets.append(socket))
     read, free = await hold(reader.page, f"**{path}?limit=50")
@@ -68,7 +68,7 @@ async def test_changes_before_the_connection_are_shown(
     written = [
         (await ann.post(path, {"content": text})).body["id"] for text in ("one", "two", "three")
     ]
-    reader = await WebUser.open(browser, server, "ann")
+    reader = await logged_in(browser, server, "ann")
     # The early connection fails. The client makes its own when its scripts are there.
     await reader.page.add_init_script("""
         let path = "/nothing";
@@ -127,7 +127,7 @@ async def test_the_typeface_arrives_late_and_keeps_the_scroll_position(
     for _ in range(4):
         # Inter's "1" is much narrower than the fallback's, so the lines break differently.
         await ann.post(f"/channels/{channel}/messages", {"content": "1111 " * 200 + "Лиса"})
-    page = (await WebUser.open(browser, server, "ann")).page
+    page = (await logged_in(browser, server, "ann")).page
     requested, release = await hold(page, "**/inter-latin-wght-normal-*")
     await page.goto(f"{server.url}/channels/{guild}/{channel}", wait_until="commit")
     last = page.locator(SENT_MESSAGES).last
@@ -146,7 +146,7 @@ async def test_the_typeface_arrives_late_and_keeps_the_scroll_position(
 
 async def test_an_old_token_leads_to_the_log_in(server: Server, browser: Browser) -> None:
     """The server rejects the early connection and the early request."""
-    reader = await WebUser.open(browser, server, "ann")
-    await reader.page.evaluate("localStorage.setItem('hearth.token', JSON.stringify('MQ.x.y'))")
-    await reader.page.goto(f"{server.url}/channels/1/2")
+    reader = await visitor(browser)
+    async with await reader.page.add_init_script(store_token_js("MQ.x.y")):
+        await reader.page.goto(f"{server.url}/channels/1/2")
     await expect(reader.page.get_by_label("Username", exact=True)).to_be_focused()

@@ -4,7 +4,7 @@ from collections.abc import Callable
 
 from playwright.async_api import Browser, expect
 
-from tests.support.e2e.browser import WebUser
+from tests.support.e2e.browser import WebUser, logged_in
 from tests.support.e2e.scenarios import scenario
 from tests.support.harness import PASSWORD, Client, Server
 
@@ -49,7 +49,7 @@ async def test_a_newcomer_applies_chooses_a_role_and_is_welcomed(
     await save()
 
     await server.create_user("dan", PASSWORD).close()
-    dan = await WebUser.open(browser, server, "dan")
+    dan = await logged_in(browser, server, "dan")
     await dan.page.goto(f"{server.url}/invite/den")
     await dan.page.get_by_role("button", name="Join").click()
     form = dan.page.get_by_role("dialog", name="Apply to join Den")

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from playwright.async_api import Browser, Page, expect
 
 from tests.support.e2e.accessibility import AXE, violations
-from tests.support.e2e.browser import WebUser
+from tests.support.e2e.browser import WebUser, logged_in
 from tests.support.e2e.crop_dialog import apply_crop
 from tests.support.e2e.scenarios import scenario
 from tests.support.harness import Client, Server
@@ -79,15 +79,13 @@ async def test_a_series_is_planned_attended_and_started(
 async def test_a_community_is_listed_copied_and_shown_elsewhere(
     server: Server, browser: Browser, clients: Callable[[str], Client]
 ) -> None:
-    ann = await WebUser.open(browser, server, "ann")
-    page = ann.page
-    await ann.go("Den")
-    guild = page.url.split("/")[4]
+    guild = (await clients("ann").get("/users/@me/guilds")).body[0]["id"]
     await clients("ann").call("PATCH", f"/guilds/{guild}", json={"description": "Board games"})
     stage = await clients("ann").post(f"/guilds/{guild}/channels", {"name": "Hall", "type": 13})
     live = {"channel_id": stage.body["id"], "topic": "New rules", "privacy_level": 1}
     await clients("ann").post("/stage-instances", live)
-    await page.goto(f"{server.url}/settings/guild/{guild}/discovery")
+    ann = await WebUser.open(browser, server, "ann", path=f"/settings/guild/{guild}/discovery")
+    page = ann.page
     async with page.expect_response(lambda item: item.request.method == "PATCH"):
         await page.get_by_role("switch", name="List this community").check()
     await inspect(page)
@@ -104,7 +102,7 @@ async def test_a_community_is_listed_copied_and_shown_elsewhere(
     await inspect(page)
 
     server.admin_call("create_user", {"username": "cat"})
-    cat = await WebUser.open(browser, server, "cat")
+    cat = await logged_in(browser, server, "cat")
     page = cat.page
     times = {"scheduled_start_time": "2070-01-01T10:00Z", "scheduled_end_time": "2070-01-01T11:00Z"}
     picnic = {"name": "Picnic", "entity_type": 3, "entity_metadata": {"location": "Park"}, **times}

@@ -9,7 +9,7 @@ from playwright.async_api import Browser, expect
 
 from hearth.store.backups.swap import LAST_RESULT_FILE, RecoveryPlan, save_plan
 from tests.support.e2e.accessibility import axe_widths
-from tests.support.e2e.browser import WebUser
+from tests.support.e2e.browser import WebUser, navigate
 from tests.support.e2e.restore import Owner
 from tests.support.e2e.setup_page import visit
 from tests.support.harness import PASSWORD, Server
@@ -76,7 +76,7 @@ async def test_each_take_over_has_a_button_and_no_command(
     owner = Owner(page, axe_width)
     for path in ("/", "/console/backups", "/console/overview"):
         if path != "/":
-            await page.goto(server.url + path)
+            await navigate(page, path)
         is_paused = doubt == "other_copy" and path != "/"
         await owner.sees("Check their destination, keys and retention" if is_paused else words)
         await expect(page.get_by_text("--take-over")).to_have_count(0)

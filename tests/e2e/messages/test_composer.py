@@ -6,7 +6,7 @@ from typing import Any
 
 from playwright.async_api import Browser, expect
 
-from tests.support.e2e.browser import SENT_MESSAGES, WebUser
+from tests.support.e2e.browser import SENT_MESSAGES, WebUser, logged_in, navigate
 from tests.support.harness import Client, Server
 from tests.support.samples.images import data_uri, still
 
@@ -34,7 +34,7 @@ async def test_a_channel_that_disappears_keeps_its_draft(
     reader = await WebUser.open(browser, server, "bob")
     page, keys = reader.page, reader.page.keyboard
     for name, channel in created.items():
-        await page.goto(f"{server.url}/channels/{guild}/{channel}")
+        await navigate(page, f"/channels/{guild}/{channel}")
         await expect(page.get_by_placeholder(f"Message #{name}")).to_be_visible()
         await keys.type(f"half a {name} ")
         if name == "deleted":
@@ -190,7 +190,7 @@ async def test_the_composer_says_why_a_message_waits(
     ann, bob = clients("ann"), clients("bob")
     guild, channel = await _place(ann)
     await ann.patch(f"/channels/{channel}", {"rate_limit_per_user": 55})
-    reader = await WebUser.open(browser, server, "bob")
+    reader = await logged_in(browser, server, "bob")
     page = reader.page
     await page.clock.install()
     await page.goto(f"{server.url}/channels/{guild}/{channel}")

@@ -17,18 +17,17 @@ LONGER_MS = 1000
 async def test_a_long_press_opens_the_menu(
     server: Server, browser: Browser, clients: Callable[[str], Client]
 ) -> None:
-    ann = await WebUser.open(
-        browser, server, "ann", viewport={"width": 390, "height": 844}, has_touch=True,
-        is_mobile=True, reduced_motion="reduce",
-    )  # fmt: skip
-    page = ann.page
     client = clients("ann")
     guild = (await client.get("/users/@me/guilds")).body[0]["id"]
     channel = (await client.get(f"/guilds/{guild}")).body["system_channel_id"]
     reported = [f"line {number}" for number in range(30)]
     for text in reported:
         await client.post(f"/channels/{channel}/messages", {"content": text})
-    await page.goto(f"{server.url}/channels/{guild}")
+    ann = await WebUser.open(
+        browser, server, "ann", path=f"/channels/{guild}", viewport={"width": 390, "height": 844},
+        has_touch=True, is_mobile=True, reduced_motion="reduce",
+    )  # fmt: skip
+    page = ann.page
     await ann.expect_messages(reported)
     finger = Finger(await page.context.new_cdp_session(page))
     menu = page.get_by_role("menu", name="Message")

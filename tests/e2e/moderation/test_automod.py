@@ -24,11 +24,10 @@ async def test_a_rule_a_report_and_an_appeal(
     bob_id = (await member.get("/users/@me")).body["id"]
     for text in ("Nice catalog", "Buy my c\u0430t"):
         await member.post(f"/channels/{general}/messages", {"content": text})
-    ann, inspector = await WebUser.open(browser, server, "ann"), Inspector()
-    page = ann.page
+    ann = await WebUser.open(browser, server, "ann", path=f"/settings/guild/{guild}/automod")
+    page, inspector = ann.page, Inspector()
 
     # A rule is rejected with the place of its fault, runs dry, and is saved.
-    await page.goto(f"{server.url}/settings/guild/{guild}/automod")
     await page.get_by_role("region", name="Custom words").get_by_role("button").click()
     await page.get_by_label("Words", exact=True).fill("dog, cat")
     await page.get_by_label("Regex patterns").fill("a(?=b)")

@@ -169,13 +169,17 @@ async def test_actions_of_the_members_page_can_be_undone(
     with closing(sqlite3.connect(server.data / "metadata.db")) as database, database:
         database.execute("UPDATE members SET joined_at_ms = 1")
     server.start()
-    reader = await WebUser.open(browser, server, "ann")
+    reader = await WebUser.open(browser, server, "ann", path=f"/settings/guild/{guild}/audit")
     page = reader.page
 
     def button(name: str):
         return page.get_by_role("button", name=name, exact=True)
 
-    await page.goto(f"{server.url}/settings/guild/{guild}/audit")
+    async def leave_panel_for(tab: str) -> None:
+        await page.get_by_role("dialog").get_by_role("button", name="Close").click()
+        await expect(page.get_by_role("dialog")).to_have_count(0)
+        await navigate(page, f"/settings/guild/{guild}/{tab}")
+
     await button("Bo").first.click()
     reported = page.get_by_role("dialog").get_by_text("Cheap pots")
     await expect(reported).to_be_visible()
@@ -191,12 +195,13 @@ async def test_actions_of_the_members_page_can_be_undone(
         if undo:
             await button("Undo").click()
             await expect(button("Kick")).to_be_visible()
-    await page.goto(f"{server.url}/settings/guild/{guild}/bans")
+    await expect(page.get_by_label("Reason")).to_have_count(0)
+    await leave_panel_for("bans")
     await button("bob").click()
     await page.get_by_role("dialog").get_by_role("button", name="Unban").click()
     await expect(page.get_by_text("Not a member")).to_be_visible()
 
-    await page.goto(f"{server.url}/settings/guild/{guild}/members")
+    await leave_panel_for("members")
     await page.get_by_label("Select cat").check()
     await button("Prune members").click()
     await expect(page.get_by_role("dialog").get_by_role("listitem")).to_contain_text(["cat"])

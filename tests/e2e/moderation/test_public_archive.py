@@ -13,9 +13,9 @@ async def test_writers_see_that_a_channel_is_public(server, browser, clients):
     api = clients("ann")
     guild = (await api.get("/users/@me/guilds")).body[0]["id"]
     forum = (await api.post(f"/guilds/{guild}/channels", {"name": "help", "type": 15})).body["id"]
-    ann, inspector = await WebUser.open(browser, server, "ann"), Inspector()
+    ann = await WebUser.open(browser, server, "ann", path=f"/channels/{guild}/{forum}")
+    inspector = Inspector()
     page, notice = ann.page, ann.page.get_by_role("note")
-    await page.goto(f"{server.url}/channels/{guild}/{forum}")
     await page.get_by_role("link", name="help").click(button="right")
     await page.get_by_role("menuitem", name="Edit channel").click()
     await page.get_by_role("radio", name="Public archive").check(force=True)

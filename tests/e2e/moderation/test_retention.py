@@ -6,7 +6,7 @@ from collections.abc import Callable
 from playwright.async_api import Browser, expect
 
 from tests.support.e2e.accessibility import Inspector
-from tests.support.e2e.browser import WebUser
+from tests.support.e2e.browser import WebUser, navigate
 from tests.support.harness import PASSWORD, Client, Server
 
 IMAGES = os.environ.get("HEARTH_PICTURES")
@@ -63,7 +63,7 @@ async def test_rules_are_previewed_and_shown_to_members(
         await expect(page.get_by_role("note")).to_contain_text(f"deleted after {shown} days.")
     assert ann.faults == []
 
-    await page.goto(f"{server.url}/console/retention")
+    await navigate(page, "/console/retention")
     await page.get_by_label("Keep files").fill("90")
     await preview.click()
     await save.click()
@@ -72,7 +72,7 @@ async def test_rules_are_previewed_and_shown_to_members(
     await expect(page.get_by_text("Server rule:")).to_be_visible()
     await look("server")
 
-    await page.goto(f"{server.url}/settings/guild/{guild}/retention")
+    await navigate(page, f"/settings/guild/{guild}/retention")
     await expect(page.get_by_text("Files are deleted after 90 days.")).to_be_visible()
     await page.get_by_label("Keep audit log").fill("30")
     await preview.click()

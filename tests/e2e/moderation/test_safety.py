@@ -3,7 +3,7 @@
 from playwright.async_api import expect
 
 from tests.support.e2e.accessibility import Inspector
-from tests.support.e2e.browser import WebUser
+from tests.support.e2e.browser import WebUser, navigate
 
 
 async def test_age_restricted_messages_wait_for_a_confirmation(server, browser, clients):
@@ -50,7 +50,7 @@ async def test_a_member_reports_a_stranger_and_turns_off_dms(server, browser, cl
     await page.get_by_role("dialog").locator("[type=submit]").click()
     await expect(page.get_by_role("dialog")).to_have_count(0)
 
-    await page.goto(f"{server.url}/settings/privacy")
+    await navigate(page, "/settings/privacy")
     for label in ("Den", "Community members"):
         async with page.expect_response("**/users/@me/settings"):
             await page.get_by_role("switch", name=label, exact=True).uncheck()
@@ -61,7 +61,7 @@ async def test_a_member_reports_a_stranger_and_turns_off_dms(server, browser, cl
 
     ann = await WebUser.open(browser, server, "ann")
     await expect(ann.page.get_by_text("Reports about direct messages")).to_be_visible()
-    await ann.page.goto(f"{server.url}/console/reports")
+    await navigate(ann.page, "/console/reports")
     await expect(ann.page.get_by_text("Direct message from cat")).to_be_visible()
     await expect(ann.page.get_by_text("buy now")).to_be_visible()
     assert (ann.faults, bob.faults, inspector.faults) == ([], [], [])

@@ -19,9 +19,9 @@ async def test_the_verification_level_is_set_and_explained(
     invite = (await owner.post(f"/channels/{general}/invites", {})).body["code"]
     await member.delete(f"/users/@me/guilds/{guild}")
     await member.post(f"/invites/{invite}", {})
-    ann = await Speaker.come(browser, server, "ann", 440)
+    settings = f"/settings/guild/{guild}/overview"
+    ann = await Speaker.come(browser, server, "ann", 440, path=settings)
     bob = await Speaker.come(browser, server, "bob", 440)
-    await ann.page.goto(f"{server.url}/settings/guild/{guild}/overview")
     await ann.page.get_by_label("Verification level").select_option("3")
     skipped = ann.page.get_by_text("This server can't send email")
     await expect(skipped.last).to_be_visible()

@@ -14,7 +14,7 @@ import pytest
 from playwright.async_api import Browser, Page, expect
 
 from hearth.core.users.auth.totp import PERIOD_S, code_at
-from tests.support.e2e.browser import WebUser, navigate, visitor
+from tests.support.e2e.browser import WebUser, logged_in, navigate, visitor
 from tests.support.harness import PASSWORD, Client, Server
 from tests.support.services.oidc import provider
 
@@ -153,10 +153,10 @@ async def test_a_user_without_a_password_comes_and_goes(
 
 
 async def test_an_account_is_linked_and_unlinked(browser: Browser, server: Server) -> None:
-    page = (await WebUser.open(browser, server, "bob")).page
+    page = (await logged_in(browser, server, "bob")).page
     await page.goto(f"{server.url}/login/sso/club?code=a&state=b")
     await expect(page.get_by_text("was started in another browser")).to_be_visible()
-    await page.goto(f"{server.url}/settings/security")
+    await navigate(page, "/settings/security")
     for agreed in (False, True):
         await press(page, "Link")
         await page.get_by_role("dialog").get_by_label("Current password").fill(PASSWORD)

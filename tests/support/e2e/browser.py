@@ -98,6 +98,12 @@ TIMEOUT_MS = 30_000
 expect.set_options(timeout=TIMEOUT_MS)
 
 
+def store_token_js(token: str) -> str:
+    """Return a script that stores a token, as a login does."""
+    store = f"localStorage.setItem('hearth.token', JSON.stringify({json.dumps(token)}))"
+    return f"if (window === top) {store}"
+
+
 class WebUser:
     """A user who uses the client."""
 
@@ -155,8 +161,7 @@ class WebUser:
         instance = cls(await (await browser.new_context(**context)).new_page())
         # Playwright's `storage_state` would start a second renderer just to store the token.
         # The script runs for the first load only, so that logging out lasts.
-        store_token = f"localStorage.setItem('hearth.token', JSON.stringify({json.dumps(token)}))"
-        async with await instance.page.add_init_script(f"if (window === top) {store_token}"):
+        async with await instance.page.add_init_script(store_token_js(token)):
             # Every page in a call has a script, so calls keep their latency.
             await instance.page.add_init_script(script or LARGE_AUDIO_BUFFER_JS)
             await instance.page.goto(url + path)
@@ -297,6 +302,18 @@ async def visitor(browser: Browser, **context: Any) -> WebUser:
     context.setdefault("reduced_motion", "reduce")
     context.setdefault("service_workers", "block")
     return WebUser(await (await browser.new_context(**context)).new_page())
+
+
+async def logged_in(browser: Browser, server: Server, name: str, **context: Any) -> WebUser:
+    """Return a user with a blank page, for a test that prepares the first load.
+
+    Every load stores the token again, so logging out doesn't last.
+    """
+    user = await visitor(browser, **context)
+    token = server.admin_call("create_token", {"user": name})["token"]
+    await user.page.add_init_script(store_token_js(token))
+    await user.page.add_init_script(LARGE_AUDIO_BUFFER_JS)
+    return user
 
 
 async def create_invite(ann: Client) -> str:
