@@ -12,6 +12,14 @@ from tests.support import fork_server
 
 TIMEOUT_S = 60
 
+WITH_SMALL_FILES = """
+import resource
+from hearth.cli import main
+resource.setrlimit(resource.RLIMIT_FSIZE, (100_000, 100_000))
+main()
+"""
+"""A `program` that runs the command, which can then write no file of over 100 kB."""
+
 
 def hearth(
     *words: str | Path, stdin: str = "", program: str = "", **env: str

@@ -5,7 +5,6 @@ import hashlib
 import json
 import os
 import random
-import resource
 import shutil
 import subprocess
 import sys
@@ -17,7 +16,7 @@ from typing import Any
 import aiohttp
 import pytest
 
-from tests.support.cli import hearth
+from tests.support.cli import WITH_SMALL_FILES, hearth
 from tests.support.harness import PASSWORD, Client, Server, poll_until, wait_until
 from tests.support.integration.backups import history, made, open_to_others, send
 
@@ -226,14 +225,7 @@ def test_restoring_to_a_full_disk_is_rejected(backup: Path, tmp_path: Path) -> N
         ("--data", tmp_path / "b", "restore", backup),
         ("--data", data, "backup", target),
     ):
-        done = subprocess.run(
-            [sys.executable, "-m", "hearth", "admin", *map(str, args)],
-            preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_FSIZE, (100_000, 100_000)),
-            capture_output=True,
-            text=True,
-            check=False,
-            timeout=60,
-        )
+        done = hearth("admin", *args, program=WITH_SMALL_FILES)
         assert done.returncode == 1
         assert "Free at least" in done.stderr
     assert sorted(path.name for path in tmp_path.iterdir()) == ["data"]

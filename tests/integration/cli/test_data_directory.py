@@ -67,8 +67,17 @@ def words(path: tuple[str, ...], folder: Path) -> list[str]:
 @pytest.mark.parametrize("name", sorted(COMMANDS.keys() - CREATE - WITHOUT_DATA))
 def test_other_commands_create_no_data_directory(name: str, tmp_path: Path) -> None:
     data = tmp_path / "typo"
-    done = hearth(*COMMANDS[name], *words(COMMANDS[name], tmp_path), HEARTH_SERVER_DATA=str(data))
-    assert (done.returncode, done.stdout) == (1, ""), done
+    args, env = (
+        [*COMMANDS[name], *words(COMMANDS[name], tmp_path)],
+        {"HEARTH_SERVER_DATA": str(data)},
+    )
+    if args[0] == "admin":  # These are the most, and they leave the test's process as it is.
+        done = CliRunner().invoke(main, args, env=env)
+        status = done.exit_code
+    else:
+        done = hearth(*args, **env)
+        status = done.returncode
+    assert (status, done.stdout) == (1, ""), done
     assert done.stderr.startswith(f"Error: There is no data in {data}."), done
     assert list(tmp_path.iterdir()) == []
 
