@@ -2,13 +2,10 @@
 
 import asyncio
 import json
-import os
 import shutil
 import signal
 import socket
 import sqlite3
-import subprocess
-import sys
 import time
 from contextlib import closing
 from pathlib import Path
@@ -49,7 +46,7 @@ from tests.support.integration.console_restore import (
 from tests.support.integration.maintenance import change_settings, run_task, wait_for_state
 from tests.support.integration.rollback import expect_error, good, kill_at, upgrade
 from tests.support.integration.self_upgrade import MIGRATION, Machine
-from tests.support.paths import GOLDEN_FORMATS, ROOT
+from tests.support.paths import GOLDEN_FORMATS
 from tests.support.services.s3 import S3Server, settings
 from tests.support.setup_server import SetupServer
 from tests.support.sizes import size
@@ -373,8 +370,7 @@ def test_a_killed_swap_leaves_the_old_or_the_new_data(tmp_path: Path, offset: in
     for number in every_third(range(1, 200, size(3, 1)), offset):
         shutil.rmtree(data, ignore_errors=True)
         shutil.copytree(ready, data)
-        env = os.environ | kill_at(number, data)
-        code = subprocess.run([sys.executable, "-c", _SWAP, data], env=env, cwd=ROOT)
+        code = hearth(data, program=_SWAP, **kill_at(number, data))
         if (data / "restore.part").exists():
             assert "Start the server" in expect_error(
                 hearth("admin", "--data", data, "user", "list")
