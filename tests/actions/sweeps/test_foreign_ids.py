@@ -20,10 +20,9 @@ import pytest
 from hearth.core.errors import ApiError
 from hearth.core.operations import OPERATIONS
 from hearth.core.permissions import P
-from hearth.store.metadata.schema import TABLES
 from hearth.store.sql.database import SqlConnection
 from tests.support.actions import exports
-from tests.support.actions.app import BACKGROUND_TABLES
+from tests.support.actions.app import all_rows
 from tests.support.sweeps.id_exceptions import IGNORED, NOT_SWEPT, REFERENCES, SHARED
 from tests.support.sweeps.recipes import CHANNELS, RECIPES
 from tests.support.sweeps.requests import Request, Slot, client_operations, is_listed
@@ -223,9 +222,8 @@ class Sweep:
         def read(connection: SqlConnection) -> None:
             (changes,) = connection.all("SELECT total_changes()")[0]
             if changes != self._rows[0]:
-                names = {table.name for table in TABLES} - BACKGROUND_TABLES
-                rows = {(n, row) for n in names for row in connection.all(f"SELECT * FROM {n}")}
-                self._rows = changes, rows
+                tables = all_rows(connection).items()
+                self._rows = changes, {(name, row) for name, rows in tables for row in rows}
 
         await self.app.leader.metadata._database.read(read)
         return self._rows[1]

@@ -41,7 +41,8 @@ from hearth.store.metadata import SqlMetadataStore
 from hearth.store.metadata.schema import TABLES
 from hearth.store.search.fts import FtsIndex
 from hearth.store.search.shards import ShardDirectory
-from hearth.store.sql.database import SqlConnection
+from hearth.store.sql.database import Row, SqlConnection
+from hearth.store.sql.sqlite import SqliteConnection
 from hearth.util.tasks import BackgroundTasks
 from tests.support.actions.cluster import LEADERS, InProcessRpc, MemoryCluster
 from tests.support.cluster.presence import share_presence
@@ -70,8 +71,11 @@ BACKGROUND_TABLES = {"read_states", "interactions", "ephemeral_messages", "webho
 """Tables that earlier calls fill in the background."""
 
 
-def all_rows(connection: SqlConnection) -> dict[str, object]:
+def all_rows(connection: SqlConnection) -> dict[str, set[Row]]:
     """Return the rows of each table, except the background tables."""
+    if isinstance(connection, SqliteConnection):
+        # Comparing each table with its spare copy is slow, and finds only damage to a file.
+        connection = connection.without_spares()
     names = {table.name for table in TABLES} - BACKGROUND_TABLES
     return {name: set(connection.all(f"SELECT * FROM {name}")) for name in names}
 
