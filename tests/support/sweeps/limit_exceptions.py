@@ -25,6 +25,8 @@ UNTRIED = {
     r"imports.bridge.* (MAX_ACTIVITY_PAGES|MAX_ENTRIES|MIN_FULL_PAGE)": "It bounds a scan.",
     r"imports.bridge.drafts .* MAX_PINGS": "Discord's limit shortens a list, and rejects nothing.",
     r"imports.bridge.* MAX_THREAD_LOOKUPS": "It bounds queries, and rejects nothing.",
+    r"imports.bridge.service .* MAX_ONE_WAY_CHANNELS": "It paces work, and rejects nothing.",
+    r"imports.bridge.follower add_tags MAX_TAGS": "It truncates a copy, which no request runs.",
     r".* MAX_CLOCK_RATE": "It is a speed, which the expiry clock's own tests check.",
     r".* (MAX_DEFERRED_ROWS|MIN_SNAPSHOT_DOCUMENTS)": "It only schedules indexing.",
     r".* MAX_NAME_INPUT_LENGTH": "It cuts input that is invalid at any such length.",
