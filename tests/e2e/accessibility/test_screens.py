@@ -66,8 +66,12 @@ class Visit:
 
     async def open(self, path: str) -> Page:
         """Return ann's page at a path."""
-        await wait_for_history(self.ann.page)
-        await self.ann.page.goto(self.server.url + path)
+        if self.narrow:
+            # The previous test may have left a pane over the page.
+            await wait_for_history(self.ann.page)
+            await self.ann.page.goto(self.server.url + path)
+        else:
+            await navigate(self.ann.page, path)
         await self.ann.connected()
         return self.ann.page
 
@@ -129,18 +133,20 @@ async def visit(
 async def test_screens_without_an_account_are_accessible(visit: Visit) -> None:
     """Check the forms to log in and to create accounts, and the voice check."""
     page, eye = visit.stranger, visit.eye
+    await page.goto(f"{visit.server.url}/register")
+    await expect(page.get_by_role("heading", name="You need an invite")).to_be_visible()
+    await eye.look(page, "/register")
     for entry, title in (
         ("/login", "Welcome back"),
-        ("/register", "You need an invite"),
         (f"/invite/{visit.invite}", "Join Den"),
         ("/#claim=abc", "This link no longer works"),
         ("/#reset=abc", "This link no longer works"),
     ):
-        await page.goto(visit.server.url + entry)
+        await navigate(page, entry)
         await expect(page.get_by_role("heading", name=title)).to_be_visible()
         await eye.look(page, entry)
     # The voice check needs no account.
-    await page.goto(f"{visit.server.url}/voice-check")
+    await navigate(page, "/voice-check")
     await expect(page.get_by_role("heading", name="Voice works on this network.")).to_be_visible()
     await expect(page.get_by_text("Responded in")).to_have_count(2)
     await eye.look(page, "voice check")

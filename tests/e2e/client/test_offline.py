@@ -2,7 +2,6 @@
 
 import asyncio
 import hashlib
-import json
 import re
 import time
 from collections.abc import Callable
@@ -14,7 +13,15 @@ import pytest
 from playwright.async_api import Browser, BrowserContext, Error, Page, expect
 
 from hearth.actions.users.auth.sessions import session_id_hash
-from tests.support.e2e.browser import CHROMIUM, HEADLESS_SHELL, LOW_CPU_ARGS, WebUser, navigate
+from tests.support.e2e.browser import (
+    CHROMIUM,
+    HEADLESS_SHELL,
+    LOW_CPU_ARGS,
+    WebUser,
+    logged_in,
+    navigate,
+    store_token_js,
+)
 from tests.support.e2e.offline import KEPT, READY
 from tests.support.harness import PASSWORD, Client, Server, poll_until
 from tests.support.samples.images import data_uri, still
@@ -268,10 +275,10 @@ async def test_an_answer_ends_the_pause_between_two_attempts_to_connect(
     server: Server, browser: Browser
 ) -> None:
     """The page connects as soon as it learns that the server is back, not up to 15 s later."""
-    reader = await WebUser.open(browser, server, "ann")
+    reader = await logged_in(browser, server, "ann")
     page = reader.page
     await page.clock.install()
-    await page.reload()
+    await page.goto(server.url)
     await reader.go("Den")
     await reader.connected()
     await asyncio.to_thread(server.stop)
@@ -387,9 +394,7 @@ async def test_unsent_messages_survive_a_restart_of_the_browser(
 
     first = await launch()
     reader = WebUser(await first.new_page())
-    await reader.page.goto(f"{server.url}/login")
-    token = json.dumps(ann.token)
-    await reader.page.evaluate("token => { localStorage['hearth.token'] = token; }", token)
+    await reader.page.add_init_script(store_token_js(ann.token))
     await reader.page.goto(place)
     await reader.connected()
     await asyncio.to_thread(server.stop)

@@ -10,7 +10,7 @@ from playwright.async_api import Browser, Route, expect
 from hearth import __version__
 from hearth.store.backups.age import generate_private_key
 from tests.support.e2e.accessibility import axe_widths
-from tests.support.e2e.browser import WebUser
+from tests.support.e2e.browser import WebUser, navigate
 from tests.support.e2e.console import TASK_MS, console, prove
 from tests.support.e2e.restore import Owner
 from tests.support.harness import PASSWORD, Server, poll_until
@@ -34,8 +34,8 @@ async def test_an_owner_restores_a_lost_server(
         page = (await WebUser.open(browser, new, "newcomer", path="/console/certificate")).page
         owner = Owner(page, axe_width)
         await owner.sees("docs/install/https.md")
-        for name, path in (("friends", "/"), ("welcome", "/welcome")):
-            await page.goto(new.url + path)
+        for name, path in (("friends", "/channels/@me"), ("welcome", "/welcome")):
+            await navigate(page, path)
             await owner.sees("Replacing a lost server?")
             await owner.look(name)
         await page.get_by_role("link", name="Restore a backup").click()

@@ -7,7 +7,7 @@ from collections.abc import Callable
 from playwright.async_api import Browser, Route, expect
 
 from hearth.core.permissions import P
-from tests.support.e2e.browser import WebUser
+from tests.support.e2e.browser import WebUser, navigate
 from tests.support.harness import PASSWORD, Client, Server
 
 SHARING = "navigator.share = async (data) => { window.shared = data.url }"
@@ -68,7 +68,7 @@ async def test_a_starter_set_becomes_a_community_with_a_checklist(
     await api.put(f"/guilds/{guild}/members/{bob_id}/roles/{roles['Moderator']['id']}")
     assert await posts() == [200, 200]
 
-    await page.goto(f"{server.url}/settings/guild/{guild}")
+    await navigate(page, f"/settings/guild/{guild}")
     for label, choice in (
         ("Welcome channel", "#news"),
         ("Default notifications", "Only @mentions"),
@@ -106,7 +106,9 @@ async def test_the_invite_and_the_welcome_channel_show_what_holds(
     invites = (await api.get(f"/guilds/{guild}/invites")).body
     assert [invite["max_uses"] for invite in invites if invite["code"] == code] == [1]
 
-    await page.goto(f"{server.url}/settings/guild/{guild}")
+    await page.keyboard.press("Escape")
+    await expect(dialog).to_have_count(0)
+    await navigate(page, f"/settings/guild/{guild}")
     await expect(page.get_by_label("Welcome channel")).to_have_value("")
     async with page.expect_response(re.compile(rf"/guilds/{guild}$")):
         await page.get_by_label("Welcome channel").select_option(channel["system_channel_id"])

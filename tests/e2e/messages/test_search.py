@@ -6,7 +6,7 @@ from collections.abc import Callable
 
 from playwright.async_api import Browser, Route, expect
 
-from tests.support.e2e.browser import WebUser, wait_indexed
+from tests.support.e2e.browser import WebUser, logged_in, wait_indexed
 from tests.support.harness import Client, Server
 
 Clients = Callable[[str], Client]
@@ -109,7 +109,7 @@ async def test_a_search_typed_while_the_panel_loads(
 ) -> None:
     """Letters and Enter right after Ctrl F start a search."""
     _, _, guild, general, _ = await _talk(clients)
-    reader = await WebUser.open(browser, server, "bob")
+    reader = await logged_in(browser, server, "bob")
     page, keys = reader.page, reader.page.keyboard
     loads = asyncio.Event()
 

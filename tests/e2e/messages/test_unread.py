@@ -5,7 +5,7 @@ from datetime import UTC, datetime, timedelta
 
 from playwright.async_api import Browser, expect
 
-from tests.support.e2e.browser import WebUser
+from tests.support.e2e.browser import WebUser, logged_in
 from tests.support.e2e.phone import Finger
 from tests.support.harness import Client, Server
 
@@ -33,7 +33,7 @@ async def test_messages_are_marked_as_unread(
         clients("ann"), clients("bob"), ["kiln"], ["one", "two", "three"]
     )
     ((channel, _),) = found.items()
-    this_tab = await WebUser.open(browser, server, "ann")
+    this_tab = await logged_in(browser, server, "ann")
     there = await WebUser.open(browser, server, "ann")
     page = this_tab.page
     unread = there.page.get_by_role("link", name="kiln, unread")
