@@ -21,6 +21,7 @@ from hearth.core.messages.models import MessageCreateForm
 from hearth.core.operations import OPERATIONS, OPERATOR, Principal
 from hearth.runtime.dispatch import dispatch_operation
 from hearth.server.bootstrap import open_runtime
+from hearth.server.storage.damaged_start import EXIT_NEEDS_REPAIR
 from tests.support.cli import hearth as command
 from tests.support.harness import Client, Server
 from tests.support.sizes import SOAK
@@ -362,7 +363,7 @@ def test_check_names_a_destroyed_file(stopped: tuple[Server, int, int], file: st
     assert code == 1
     assert Path(file).name.split(".")[0] in text or file.split("/")[0] in text, text
     started = command("serve", "--data", server.data, "--listen", "127.0.0.1:0")
-    assert started.returncode == 1
+    assert started.returncode == (EXIT_NEEDS_REPAIR if file == "metadata.db" else 1)
     assert "Traceback" not in started.stderr
     assert len(started.stderr.splitlines()) == 1, started.stderr
     shutil.rmtree(server.data)
