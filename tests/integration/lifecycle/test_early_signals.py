@@ -60,6 +60,8 @@ def test_a_restart_during_the_imports_takes_effect(tmp_path: Path, case: str) ->
     name, workers = case.split("-")
     with serve(tmp_path, "import", name, int(workers)) as server:
         read_until(server, "restarting program=" if workers == "1" else "workers replaced")
+        if workers == "1":  # Until the exec, a thread that is still ending can die of the signal.
+            read_until(server, "ready listeners=")
         server.terminate()
 
 
