@@ -125,6 +125,8 @@ async def open_runtime(
                 reserve_bytes=reserve_bytes,
             )
         stack.push_async_callback(log.close)
+        if is_serving:  # A start that the log refuses leaves the metadata as it was.
+            await directory.save_doubt()
         heartbeat = None
         if not isinstance(log, LmdbLog):
             heartbeat = log.create_heartbeat(data, cluster=cluster)

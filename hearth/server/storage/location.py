@@ -12,9 +12,9 @@ from hearth.store.metadata import SqlMetadataStore
 async def check_location(
     data: Path, metadata: SqlMetadataStore, wall: float, *, is_node: bool, is_serving: bool
 ) -> LocationFile | None:
-    """Record a doubt if the data has moved. Raises `StorageFullError`.
+    """Note a doubt in memory if the data has moved. Raises `StorageFullError`.
 
-    An offline command only keeps it in memory, because it may run outside the server's container.
+    An offline command never saves it, because it may run outside the server's container.
     Return the directory's location, unless it is a cluster node's, which is disposable.
     """
     location = await asyncio.to_thread(LocationFile, data, wall)
@@ -24,10 +24,9 @@ async def check_location(
         changes[DOUBT_CURSOR] = Doubt.MOVED.value
     if DOUBT_CURSOR in changes:
         changes[BUCKET_TAKEOVER_CURSOR] = 0
-    if is_serving and changes:
-        await metadata.set_cursors(changes)
-    elif DOUBT_CURSOR in changes:
         metadata.unsaved_doubt = changes
+    elif is_serving and changes:
+        await metadata.set_cursors(changes)
     if is_node:
         await asyncio.to_thread((data / LOCATION_FILE).unlink, missing_ok=True)
         return None

@@ -61,6 +61,12 @@ class CursorQueries(BaseQueries):
         """Return whether this data may be a copy even if it knows the latest stamps."""
         return self.unsaved_doubt is not None or bool(await self.cursor(DOUBT_CURSOR))
 
+    async def save_doubt(self) -> None:
+        """Store the doubt that this start has found, if there is one."""
+        if self.unsaved_doubt is not None:
+            await self.set_cursors(self.unsaved_doubt)
+        self.unsaved_doubt = None
+
     async def end_doubt(self) -> None:
         """Record that the operator has confirmed this data."""
         await self.set_cursors({**(self.unsaved_doubt or {}), DOUBT_CURSOR: 0})
