@@ -21,7 +21,6 @@ from hearth import __version__
 from hearth.commands.config import load_config
 from hearth.commands.doctor.upgrades import check_versions
 from hearth.core.moderation.retention.models import GRACE_MS
-from hearth.core.operator.stamps import BUCKET_TAKEOVER_CURSOR, DOUBT_CURSOR
 from hearth.server.bootstrap import open_runtime
 from hearth.server.storage.files import open_files
 from hearth.server.upgrades.snapshot_expiry import run_snapshot_expiry
@@ -207,9 +206,6 @@ def test_the_snapshot_is_a_backup(data: Path, tmp_path: Path) -> None:
     old = content_hashes(data)
     good(upgrade(data))
     good(hearth("admin", "restore", data / "upgrades/snapshot", "--data", tmp_path / "other"))
-    with closing(sqlite3.connect(tmp_path / "other/metadata.db")) as sql, sql:
-        added = DOUBT_CURSOR, BUCKET_TAKEOVER_CURSOR  # Restored data is unconfirmed.
-        assert sql.execute("DELETE FROM cursors WHERE consumer IN (?, ?)", added).rowcount == 2
     assert content_hashes(tmp_path / "other") == old
 
 

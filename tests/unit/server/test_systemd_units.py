@@ -9,7 +9,7 @@ import pytest
 
 from hearth.net.workers.service import DRAIN_TIMEOUT_S
 from hearth.server.cluster.lifecycle import SHUTDOWN_TIMEOUT_S
-from hearth.server.storage.integrity import EXIT_ALTERED_RULE
+from hearth.server.storage.damaged_start import EXIT_NEEDS_REPAIR
 from hearth.server.workers.supervisor import HANDOVER_TIMEOUT_S
 from hearth.sfu.transport.udp import RECEIVE_BUFFER_BYTES
 from tests.support.paths import ROOT
@@ -55,7 +55,7 @@ def test_the_service_outlives_its_children_and_repeated_failures():
     service = unit("hearth.service")
     assert service["Service"]["OOMPolicy"] == ["continue"]
     assert service["Unit"]["StartLimitIntervalSec"] == ["0"]
-    assert service["Service"]["RestartPreventExitStatus"] == [str(EXIT_ALTERED_RULE)]
+    assert service["Service"]["RestartPreventExitStatus"] == [str(EXIT_NEEDS_REPAIR)]
 
 
 def test_the_service_has_no_privilege_but_low_ports():
