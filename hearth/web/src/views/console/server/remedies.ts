@@ -47,6 +47,7 @@ const OF_ALERT: Record<string, Remedy[]> = {
   "background-task": [checks, { words: "updates", page: "updates" }],
   "compaction": [checks],
   "damage": [checks],
+  "damaged-rule": [checks],
   "file-move": [checks],
   "mail": [mail],
   "push-google": [mail, checks],
