@@ -146,6 +146,7 @@ async def test_a_message_during_the_last_check_still_arrives(it):
     async def write():
         it.discord.write("last")
 
+    it.discord.community.channels[:] = [it.discord.channel(TALK)]  # It gets all the hooks.
     it.discord.before("read_on", write, None, GONE)
     it.discord.before("get_access", None, DOWN)
     assert (await it.finish(), await it.texts()) == ({}, ["last"])
