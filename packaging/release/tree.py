@@ -23,6 +23,7 @@ from release.base import (
     run,
 )
 from release.launchers import compile_launcher, replace_hevc_encoder
+from release.padding import remove_padding
 
 _TAG = PYTHON.replace("python", "cpython-").replace(".", "")
 
@@ -120,9 +121,11 @@ def _add_launchers(build: Build) -> None:
 
 
 def _strip(build: Build, packages: Path) -> None:
-    """Remove debug symbols. Libraries in NAME.libs stay as they are: strip can break them."""
+    """Remove debug symbols. Libraries in NAME.libs only lose padding: strip can break them."""
     modules = [path for path in packages.rglob("*.so") if path.parent.suffix != ".libs"]
     run(build.architecture.tool("strip"), "--strip-unneeded", *modules)
+    for library in packages.glob("*.libs/*"):
+        remove_padding(library)
 
 
 def _compile_bytecode(build: Build) -> None:
