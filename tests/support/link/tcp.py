@@ -55,8 +55,9 @@ class TcpProxy:
         """Cut every connection without a close frame. New connections wait for `reconnect`."""
         self._whole.clear()
         self.strand()
-        while self._ends:
-            self._ends.pop().transport.abort()
+        for end in self._ends:
+            end.transport.abort()
+        self._ends.clear()
 
     def strand(self) -> None:
         """Stop forwarding on every open connection, without telling either end."""

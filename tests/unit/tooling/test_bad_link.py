@@ -1,6 +1,7 @@
 """The bad link is as bad as the tests and benchmarks on it assume."""
 
 import asyncio
+import gc
 import socket
 from contextlib import ExitStack
 
@@ -62,6 +63,7 @@ async def test_a_connection_survives_silence_but_not_a_change_of_address() -> No
                 client.send(b"lost")
                 client.close()
                 await expect_nothing(server)
+            gc.collect()  # Only the link holds the stranded connections now, and must close them.
         assert len(hosts) == 2
 
 
