@@ -1,11 +1,13 @@
 """Holds the server's signals back while it has no event loop to handle them.
 
-A blocked signal stays pending, even across an exec and in a container's first process. This module
-loads before all others, so it must import next to nothing.
+A blocked signal stays pending, even across an exec and in a container's first process, but only if
+every thread blocks it. No thread can change another's mask, so all of them block these signals for
+life, except for one receiver. This module loads before all others, so it imports next to nothing.
 """
 
 import os
 import signal
+import threading
 
 STOP_SIGNALS = frozenset({signal.SIGTERM, signal.SIGINT})
 
@@ -25,8 +27,32 @@ HAS_TERMINAL = _has_terminal()
 """Whether SIGHUP means that a terminal has closed. After that, there is no way to tell."""
 
 
+class _Receiver(threading.Thread):
+    """Lets the kernel deliver signals. Python still runs their handlers in the main thread."""
+
+    def __init__(self) -> None:
+        super().__init__(name="signals", daemon=True)
+        self._stopping = threading.Event()
+
+    def run(self) -> None:
+        self._stopping.wait()
+        # The kernel's thread outlives `join`.
+        signal.pthread_sigmask(signal.SIG_BLOCK, SERVER_SIGNALS)
+
+    def stop(self) -> None:
+        self._stopping.set()
+        self.join()
+
+
+_receiver: _Receiver | None = None
+
+
 def hold() -> None:
     """Keep the server's signals pending until `release`. Call this in the main thread."""
+    global _receiver
+    if _receiver is not None:
+        _receiver.stop()
+        _receiver = None
     signal.pthread_sigmask(signal.SIG_BLOCK, SERVER_SIGNALS)
     for number in SERVER_SIGNALS:
         if signal.getsignal(number) is not signal.SIG_IGN:
@@ -34,14 +60,19 @@ def hold() -> None:
 
 
 def _keep_pending(number: int, _frame: object) -> None:
-    """Move a signal to the main thread. Threads that began before `hold` still receive signals."""
+    """Move a signal to the main thread. Threads older than the first `hold` receive them too."""
     signal.pthread_sigmask(signal.SIG_BLOCK, {number})
     signal.raise_signal(number)
 
 
 def release() -> None:
     """Deliver all pending and future signals. Their handlers must be in place."""
+    global _receiver
     signal.pthread_sigmask(signal.SIG_SETMASK, ())
+    if _receiver is None:
+        _receiver = _Receiver()
+        _receiver.start()
+    signal.pthread_sigmask(signal.SIG_BLOCK, SERVER_SIGNALS)  # Later threads inherit this.
 
 
 def is_stop_pending() -> bool:

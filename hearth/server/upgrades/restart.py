@@ -15,6 +15,7 @@ from collections.abc import Callable, Generator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
+from hearth.server.upgrades.installation import get_executable
 from hearth.server.workers.reexec import dry_run, own_command
 from hearth.util import kept_sockets, signals
 
@@ -42,6 +43,7 @@ STOP_TIMEOUT_S = 60.0
 _restart_requested, _recovery_requested = asyncio.Event(), asyncio.Event()
 _successor_takes_signals = asyncio.Event()
 _plan_file: Path | None = None
+_own_program: tuple[int, int] | None = None
 _stop_timer: threading.Timer | None = None
 _spare_sockets: list[int] = []
 """Copies of the inherited sockets, which the server closes when it stops."""
@@ -136,8 +138,9 @@ def exec_on_restart(plan_file: Path) -> Generator[None]:
 
     `plan_file` exists once the console has prepared a restore or a rollback.
     """
-    global _plan_file
+    global _plan_file, _own_program
     _plan_file = plan_file
+    _own_program = _identify_program()
     kept_sockets.receive()
     is_passed = os.environ.get("LISTEN_PID") == str(os.getpid())
     count = int(os.environ.get("LISTEN_FDS", "0")) if is_passed else 0
@@ -156,12 +159,28 @@ def exec_on_restart(plan_file: Path) -> Generator[None]:
     kept_sockets.release()
 
 
+def _identify_program() -> tuple[int, int] | None:
+    """Return a value that changes when another version is installed."""
+    try:
+        status = os.stat(get_executable() or __file__)
+    except OSError:
+        return None
+    return status.st_ino, status.st_ctime_ns
+
+
+def _can_pass_on_signals() -> bool:
+    """Return whether the successor will unblock the signals. A restore has no dry run to ask."""
+    if _successor_takes_signals.is_set():
+        return True
+    return _own_program is not None and _own_program == _identify_program()
+
+
 def _reset_handlers() -> None:
     """Drop the pending restarts, which this one satisfies, and prepare for any successor."""
     stops = _get_stop_signals()
     for number in signals.SERVER_SIGNALS - stops:
         signal.signal(number, signal.SIG_IGN)
-    # A leftover thread can still receive a stop, and the exec would discard its Python handler.
+    # An older successor needs them unblocked, and the exec would discard their Python handlers.
     for number in stops:
         signal.signal(number, signal.SIG_DFL)
 
@@ -187,10 +206,7 @@ def start_stop_timer() -> None:
     if _stop_timer is None:
         _stop_timer = threading.Timer(STOP_TIMEOUT_S, force_stop)
         _stop_timer.daemon = True
-        # The thread lives until the exec, so it must leave the signals pending too.
-        mask = signal.pthread_sigmask(signal.SIG_BLOCK, signals.SERVER_SIGNALS)
         _stop_timer.start()
-        signal.pthread_sigmask(signal.SIG_SETMASK, mask)
 
 
 def continue_after_stop() -> None:
@@ -208,6 +224,6 @@ def _exec_if_requested() -> None:
         for i, spare in enumerate(_spare_sockets):
             os.dup2(spare, _LISTEN_FDS_START + i)
         # The mask of this thread survives the exec.
-        held = signals.SERVER_SIGNALS if _successor_takes_signals.is_set() else ()
+        held = signals.SERVER_SIGNALS if _can_pass_on_signals() else ()
         signal.pthread_sigmask(signal.SIG_SETMASK, held)
         os.execve(command[0], command, os.environ | kept_sockets.pass_on())  # noqa: S606

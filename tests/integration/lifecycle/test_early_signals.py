@@ -9,16 +9,21 @@ from pathlib import Path
 
 import pytest
 
+from hearth.store.backups.swap import STAGING_DIR
+from hearth.store.data_directory import PLAN_FILE
 from tests.support.variants import variants
 
 PROGRAM = """
-import os, sys
+import os, sys, threading, time
 
 def send_once(event, args):
+    if event == "sqlite3.connect":  # Like a slow DNS lookup, this thread outlives the event loop.
+        threading.Thread(target=time.sleep, args=[600], daemon=True).start()
     is_due = event == {moment!r} and (event != "import" or args[0] == "click")
     if is_due and not os.path.exists("sent"):
         open("sent", "w").close()
         os.kill(os.getpid(), {number})
+        time.sleep(0.1)  # Lets another thread take the signal.
 
 sys.addaudithook(send_once)
 from hearth.cli import main
@@ -60,12 +65,15 @@ def test_a_restart_during_the_imports_takes_effect(tmp_path: Path, case: str) ->
     name, workers = case.split("-")
     with serve(tmp_path, "import", name, int(workers)) as server:
         read_until(server, "restarting program=" if workers == "1" else "workers replaced")
-        if workers == "1":  # Until the exec, a thread that is still ending can die of the signal.
-            read_until(server, "ready listeners=")
         server.terminate()
 
 
-def test_a_stop_survives_the_exec(tmp_path: Path) -> None:
+@pytest.mark.parametrize("cause", variants("SIGUSR2", "SIGUSR1"))
+def test_a_stop_survives_the_exec(tmp_path: Path, cause: str) -> None:
     with serve(tmp_path, "os.exec", "SIGTERM") as server:
         read_until(server, "ready listeners=")
-        server.send_signal(signal.SIGUSR2)
+        if cause == "SIGUSR1":  # A recovery restarts without a dry run, even if its plan is void.
+            plan = tmp_path / "data" / STAGING_DIR / PLAN_FILE
+            plan.parent.mkdir()
+            plan.touch()
+        server.send_signal(signal.Signals[cause])
