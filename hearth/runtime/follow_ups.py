@@ -12,6 +12,7 @@ from msgspec import Struct
 from hearth.core.encryption import unseal
 from hearth.core.errors import INVALID_FORM, ApiError
 from hearth.core.operations import OPERATIONS, SYSTEM
+from hearth.core.operator.stamps import UNCONFIRMED_REASON
 from hearth.core.outbox import OutboxEntry, SealedBody
 from hearth.core.ports.errors import StorageFullError, failure_reason
 from hearth.runtime.dispatch import dispatch_operation
@@ -129,6 +130,8 @@ async def _run(runtime: Runtime, entry: OutboxEntry, *, is_retry: bool) -> None:
         # A rejected step is dropped: its guild, channel or user is gone.
         if not isinstance(error, ApiError) or error.error.status >= 500:
             logger.warning("step delayed name=%s reason=%s", entry.operation, failure_reason(error))
+        if failure_reason(error) == UNCONFIRMED_REASON:  # That can take days.
+            runtime.outbox.backoffs[entry.id] = 0, runtime.clock.now() + POLL_INTERVAL_S
     except Exception:
         logger.exception("step failed name=%s id=%d", entry.operation, entry.id)
         if is_retry:

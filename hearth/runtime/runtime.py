@@ -68,6 +68,7 @@ from hearth.core.messages.outlines import outline_events
 from hearth.core.messages.search.index import SearchIndex
 from hearth.core.messages.search.shards import ShardFiles
 from hearth.core.notifications.push.models import StoredDevice
+from hearth.core.operator.stamps import HARMLESS_KINDS
 from hearth.core.outbox import OutboxEntry
 from hearth.core.ports.clock import Clock
 from hearth.core.ports.errors import ConflictError, DatabaseUnavailableError, StorageFullError
@@ -735,12 +736,15 @@ class Runtime:
 
         The future resolves once the entry is durable and its events are published. It fails with
         `EntryNotFoundError`, `EntryExistsError` or `EntryLimitError` if the log cannot apply the
-        entry (see `EntryKind`), and with `ApiError` if the disk is full.
+        entry (see `EntryKind`), and with `ApiError` if the disk is full. Unconfirmed data raises
+        `ApiError` instead of overwriting or deleting anything in a keyspace.
 
         For one event about several entries, pass `collect` instead of `events`.
         """
         if self._commits_ended:
             raise ApiError(SHUTTING_DOWN, headers={"Retry-After": "1"})
+        if self.stamps.protects_messages and entry.kind not in HARMLESS_KINDS:
+            self.stamps.require_changeable([entry.id])
         done: asyncio.Future[None] = asyncio.get_running_loop().create_future()
         entry.context = PendingAppend(aggregate, self.require_led(aggregate), events, done, collect)
         entry.aggregate_id = aggregate.id

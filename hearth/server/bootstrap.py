@@ -8,7 +8,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from hearth.actions.imports.tasks import stop_import_tasks
-from hearth.actions.operator.stamps import renew_at_stop
+from hearth.actions.operator.stamps import renew_at_stop, watch_protection
 from hearth.actions.users.auth.sessions import flush_token_uses
 from hearth.config import Config
 from hearth.core.backups.manifest import MESSAGES_FILE, METADATA_FILE
@@ -31,15 +31,16 @@ from hearth.server.runtime_settings import build_runtime_settings
 from hearth.server.storage.checks import check_directory
 from hearth.server.storage.compaction import CompactFile, DataCompactor
 from hearth.server.storage.files import open_files, register_bucket_metrics
-from hearth.server.storage.location import check_location
+from hearth.server.storage.location import check_location, forget_other_servers
 from hearth.server.upgrades.migration import prepare_migration, require_expected_data
 from hearth.store.backups.online import OnlineBackupWriter
 from hearth.store.data_directory import POSTGRES_ID_FILE
+from hearth.store.database_owner import count_start, require_own_database
 from hearth.store.files.disk import DiskBlobStore
 from hearth.store.images.pool import ImagePool
 from hearth.store.known_addresses import KnownAddresses
 from hearth.store.lock import lock_directory
-from hearth.store.messages.backend import STARTS_FILE, open_messages
+from hearth.store.messages.backend import open_messages
 from hearth.store.messages.log import LmdbLog
 from hearth.store.metadata.backends import open_metadata
 from hearth.store.metadata.damage import explain_damage
@@ -48,6 +49,7 @@ from hearth.store.search.fts import FtsIndex
 from hearth.store.search.shards import ShardDirectory
 from hearth.store.secret_key import load_secret_key, verify_secret_key
 from hearth.store.suspicion import watch_for_damage
+from hearth.store.upgrades.metadata import StoredMetadata
 from hearth.store.upgrades.snapshot import write_data_version
 from hearth.util.clock import SystemClock
 from hearth.util.metrics import Metrics
@@ -70,11 +72,13 @@ async def open_runtime(
     placement: Placement | None = None,
     partitions: LedPartitions | None = None,
     is_serving: bool = False,
+    is_confirming: bool = False,
 ) -> AsyncGenerator[Runtime]:
     """Open the runtime, with exclusive use of the data directory until the block ends.
 
     `metrics` counts the message log's commits. In a cluster, `agent` already holds the lock,
     and the runtime starts with empty `partitions`. `is_serving` is false for offline commands.
+    With `is_confirming`, data opens even if it is a copy, or another copy has replaced it.
 
     Raises `AlreadyRunningError`, `StorageOpenError`, `StorageFullError`, OSError.
     """
@@ -87,6 +91,8 @@ async def open_runtime(
             stack.callback(os.close, lock_directory(data))
         metadata = config.storage.metadata
         await asyncio.to_thread(check_directory, config)
+        if is_confirming:
+            await asyncio.to_thread(forget_other_servers, data)
         await stack.enter_async_context(explain_damage(data / METADATA_FILE))
         key = await asyncio.to_thread(load_secret_key, data)
         stack.enter_context(watch_for_damage(data))
@@ -95,7 +101,11 @@ async def open_runtime(
             await asyncio.to_thread(contain_damage, data, metadata, config.storage.map_size_bytes)
         addresses = KnownAddresses(data, config.storage)
         fence = None if agent is None else agent.leadership
+        stored = StoredMetadata(data, metadata)
+        owns_database = metadata is not None and agent is None
         with addresses.fail_if_changed():
+            if owns_database and not is_confirming:
+                await asyncio.to_thread(require_own_database, stored)
             keep_until = await prepare_migration(config, clock.wall(), agent)
             directory = await open_metadata(data, metadata, fence)
         stack.push_async_callback(directory.close)
@@ -107,6 +117,9 @@ async def open_runtime(
         cluster = 0 if agent is None else await directory.identify_postgres()
         is_doubted = await directory.has_doubt()
         greatest_id = await directory.greatest_id()
+        stamps = None
+        if is_serving and agent is None:  # A node can't be confirmed unless it runs.
+            stamps = await StampLedger(directory, KEYSPACE_STAMPS).load()
         index = await FtsIndex.open(data / "search.db")
         stack.push_async_callback(run_optional, index.close)
         shards = ShardDirectory(data / "search", index, reserve_bytes)
@@ -118,6 +131,7 @@ async def open_runtime(
                 new=not greatest_id,
                 alone=metadata is None,
                 holder=None if agent is None else agent.holder.id,
+                stamps=stamps,
                 only_cluster=cluster if is_doubted else 0,
                 on_fenced=(lambda: None) if agent is None else agent.on_fenced,
                 wall=clock.wall,
@@ -127,7 +141,8 @@ async def open_runtime(
         stack.push_async_callback(log.close)
         if is_serving:  # A start that the log refuses leaves the metadata as it was.
             await directory.save_doubt()
-        heartbeat = None
+        if owns_database and (is_serving or is_confirming):
+            await count_start(stored, directory)
         if not isinstance(log, LmdbLog):
             heartbeat = log.create_heartbeat(data, cluster=cluster)
             await stack.enter_async_context(_send_heartbeats(heartbeat))
@@ -194,6 +209,7 @@ async def open_runtime(
         else:
             compacted["search/*.db"] = shards.compact
             runtime.stamps.keyspace = _create_keyspace_guard(runtime, log)
+            await _protect_messages(runtime)
         compacted["search.db"] = index.compact
         if metadata is None:
             compacted[METADATA_FILE] = directory.compact
@@ -204,8 +220,6 @@ async def open_runtime(
         runtime.stamps.location = location
         if location is not None:
             stack.callback(location.set_running, False)
-        if is_doubted and heartbeat is not None and metadata is None:
-            runtime.stamps.on_confirm = partial(heartbeat.record_start, data / STARTS_FILE)
         files.attach(runtime, config.storage)
         configure_imports(config, runtime)
         stack.push_async_callback(
@@ -237,6 +251,14 @@ def _create_keyspace_guard(runtime: Runtime, log: "CassandraLog") -> StoreGuard:
     from hearth.store.cassandra.stamp import KeyspaceStamp
 
     return StoreGuard(KeyspaceStamp(log.session), StampLedger(runtime.metadata, KEYSPACE_STAMPS))
+
+
+async def _protect_messages(runtime: Runtime) -> None:
+    """Decide before the first request whether it may change messages. An outage means no."""
+    runtime.stamps.protects_messages = True
+    if not runtime.has_peers:  # A node doesn't know the greatest ID of all partitions.
+        runtime.stamps.inherited_id = runtime.make_id()
+    await watch_protection(runtime)
 
 
 def _register_cassandra_metrics(metrics: Metrics, log: "CassandraLog") -> None:

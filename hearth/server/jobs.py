@@ -30,7 +30,7 @@ from hearth.actions.operator.account_deletion import finish_deletions
 from hearth.actions.operator.dm_reports import update_report_alert
 from hearth.actions.operator.exports import prune_exports, resume_exports
 from hearth.actions.operator.sso_checks import recheck_identities
-from hearth.actions.operator.stamps import watch_stamps
+from hearth.actions.operator.stamps import watch_protection, watch_stamps
 from hearth.actions.threads import auto_archive
 from hearth.actions.users import email_queue
 from hearth.actions.users.auth.revoked_sessions import prune_revocations
@@ -100,6 +100,7 @@ LOG_JOBS = (
     Job("alerts", _COORDINATOR, run_alerts),
     # Timers.
     Job("stamps", _COORDINATOR, watch_stamps),
+    Job("message-protection", _PROCESS, watch_protection),
     Job("polls", _PARTITIONS, end_due_polls),
     Job("threads", _PARTITIONS, auto_archive.maintain_threads, auto_archive.POLL_INTERVAL_S,
         delay_s=STARTUP_DELAY_S),

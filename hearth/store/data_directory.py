@@ -16,6 +16,9 @@ POSTGRES_ID_FILE = "metadata.postgresql"
 CASSANDRA_ID_FILE = "messages.cassandra"
 """Holds the expected ID of the Cassandra keyspace. Exists only if the messages are there."""
 
+REFUSED_FILE = "messages.refused"
+"""Keeps a copy that retries its start from taking the keyspace while the original restarts."""
+
 RESTORE_DIR = "restore.part"
 """Subdirectory that exists while a restore is running."""
 

@@ -47,9 +47,26 @@ class Location(Struct, frozen=True):
         """Return whether this is the same directory, even if it was renamed."""
         if (self.inode, self.machine) != (earlier.inode, earlier.machine):
             return False
-        hardware = (self.mac_addresses, earlier.mac_addresses), (self.disk_ids, earlier.disk_ids)
-        if any(now and before and now.isdisjoint(before) for now, before in hardware):
+        if _differ(self.mac_addresses, earlier.mac_addresses):
             return False
+        if _differ(self.disk_ids, earlier.disk_ids):
+            return False
+        return self._has_path_of(earlier)
+
+    def is_same_storage(self, earlier: "Location") -> bool:
+        """Like `matches`, but tolerate new hardware around the same disk.
+
+        One changed ID is too little to refuse a start: containers and network cards get replaced.
+        """
+        if self.inode != earlier.inode or not self._has_path_of(earlier):
+            return False
+        if self.disk_ids and earlier.disk_ids:
+            return not self.disk_ids.isdisjoint(earlier.disk_ids)
+        return self.machine == earlier.machine or not _differ(
+            self.mac_addresses, earlier.mac_addresses
+        )
+
+    def _has_path_of(self, earlier: "Location") -> bool:
         if self.path == earlier.path:
             return True
         try:  # A cloned file system has the same inode numbers.
@@ -142,6 +159,12 @@ def has_moved(data: Path) -> bool:
     return LocationFile(data, time.time()).needs_confirmation()
 
 
+def was_copied(data: Path) -> bool:
+    """Return whether the last server ran on other files than these. A move copies them too."""
+    record = _read_record(data)
+    return record is not None and not identify_location(data).is_same_storage(record.location)
+
+
 def identify_location(data: Path) -> Location:
     """Return where a directory is now."""
     addresses = frozenset(
@@ -162,6 +185,11 @@ def identify_instance(data: Path) -> str:
     """Return an ID that differs for every copy of a directory, but also changes at each reboot."""
     stat = data.stat()
     return _hash(f"{_read_text(BOOT_ID_FILE)} {stat.st_dev} {stat.st_ino}")
+
+
+def _differ(ids: frozenset[str], earlier: frozenset[str]) -> bool:
+    """Return whether hardware was replaced. IDs that are hidden show nothing."""
+    return bool(ids and earlier) and ids.isdisjoint(earlier)
 
 
 def _read_record(data: Path) -> LocationRecord | None:

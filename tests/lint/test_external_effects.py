@@ -32,7 +32,7 @@ DELETIONS = {
     "it needs the destination's claim, and unconfirmed data lets no backup expire": [
         "store/backups/repository.py:_delete"
     ],
-    "somebody has asked for it, or its job asks the keyspace's guard first": [
+    "`Runtime.append` refuses it while the data is unconfirmed": [
         "actions/messages/delete.py:delete_messages",
         "actions/messages/delete.py:remove_message",
         "actions/messages/lost.py:delete_if_lost",

@@ -89,6 +89,7 @@ async def delete_selection(
 ) -> int:
     """Delete messages as one action, which survives a crash. Return their number."""
     runtime, user_id = scope.runtime, scope.caller.user_id
+    runtime.stamps.require_changeable(selection.message_ids or [selection.oldest])
     deletion = BulkDeletion(selection, runtime.make_id(), kind, target_id, user_id, scope.reason)
     step = Step("resume_bulk_deletion", {"guild_id": scope.guild.id}, deletion)
 
@@ -163,6 +164,7 @@ async def delete_with_undo(
     audit: DeletionAudit | None = None,
 ) -> list[int]:
     """Delete messages like `delete_messages`, with their files, and keep copies for an undo."""
+    scope.runtime.stamps.require_changeable(message.id for message in messages)
     if messages:  # Load archived threads, so that their readers get the event.
         await scope.runtime.archived_threads.load(scope.aggregate, channel_id)
     if audit is not None:

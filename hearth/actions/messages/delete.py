@@ -66,6 +66,7 @@ async def delete_message(scope: MessageScope, message_id: int) -> None:
     is_author = message.author_id == scope.caller.user_id
     if not is_author:
         scope.require(P.MANAGE_MESSAGES)
+    scope.runtime.stamps.require_changeable([message_id])
     resolve_action = begin_deletion(scope, AuditAction.MESSAGE_DELETE, message.author_id)
     if not is_author and scope.snapshot.guild is not None:
         options = {"channel_id": str(scope.channel.id)}

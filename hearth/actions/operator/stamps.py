@@ -23,6 +23,9 @@ POLL_INTERVAL_S = 60.0
 IDLE_RENEWAL_INTERVAL_S = 3600.0
 """Renewals are rare while SQL gets no new IDs, because a bucket may keep every version."""
 
+PROTECTED_POLL_INTERVAL_S = 2.0
+"""How soon a leader notices that another one has confirmed the data."""
+
 STOP_TIMEOUT_S = 2.0
 
 
@@ -44,6 +47,15 @@ async def watch_stamps(runtime: Runtime) -> float | None:
     return POLL_INTERVAL_S
 
 
+async def watch_protection(runtime: Runtime) -> float | None:
+    """Keep this leader's write path up to date, and return the seconds to wait."""
+    if runtime.stamps.keyspace is None:
+        return None
+    with suppress(StorageFullError):  # Outages have their own alerts.
+        await runtime.stamps.update_protection()
+    return PROTECTED_POLL_INTERVAL_S if runtime.stamps.protects_messages else POLL_INTERVAL_S
+
+
 async def renew_at_stop(runtime: Runtime) -> None:
     """Make the snapshots of this server's last minute outdated too.
 
@@ -62,8 +74,6 @@ async def confirm_data(scope: OperatorScope) -> None:
     await log_operator_action(scope, "confirm_data")
     runtime, state = scope.runtime, scope.runtime.stamps
     try:
-        if state.on_confirm is not None:
-            await state.on_confirm()
         if state.location is not None:
             await asyncio.to_thread(state.location.confirm)
         await runtime.metadata.end_doubt()
@@ -95,6 +105,7 @@ async def _try_each(
 async def verify_stamps(runtime: Runtime) -> None:
     """Compare the stamps, and raise or clear the alert. Raises `StorageFullError`."""
     await _try_each(runtime, StoreGuard.verify)
+    await watch_protection(runtime)
     state = runtime.stamps
     held = [guard for guard in state.guards() if guard.standing not in (None, Standing.CURRENT)]
     cause = ""
@@ -125,6 +136,7 @@ async def _describe_effects(runtime: Runtime, *, is_outdated: bool) -> str:
     if is_outdated or awaits_bucket or runtime.stamps.keyspace is not None:
         effects.append("No files are deleted.")
     if runtime.stamps.keyspace is not None:
+        effects.append("Existing messages can't be edited or deleted.")
         effects.append("Purges, retention and other deletions by age are paused.")
     schedule = runtime.backups.schedule
     if schedule is not None and (is_outdated or not await schedule.has_taken_over()):

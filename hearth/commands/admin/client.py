@@ -119,7 +119,8 @@ class AdminClient:
         responses: list[bytes] = []
 
         async def work() -> None:
-            async with open_runtime(self.config) as runtime:
+            is_confirming = request["operation"] == "confirm_data"
+            async with open_runtime(self.config, is_confirming=is_confirming) as runtime:
                 if request["operation"] not in _SESSION_SAFE_OPERATIONS:
                     delete_session_files(data)
                 responses.append(

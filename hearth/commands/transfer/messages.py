@@ -35,6 +35,7 @@ def copy(to: str, config: Path | None, data: str | None) -> None:
     """
     # Only this command needs these modules.
     from hearth.store.data_directory import require_intact
+    from hearth.store.database_owner import require_own_database
     from hearth.store.lock import lock_directory
     from hearth.store.messages.backend import read_keyspace_id
     from hearth.store.upgrades.keyspace import keyspace_at
@@ -77,7 +78,9 @@ def copy(to: str, config: Path | None, data: str | None) -> None:
                 )
             require_intact(folder, uses_postgres=settings.storage.metadata is not None)
             keyspace = keyspace_at(folder, address, map_size_bytes)
-            with StoredMetadata(folder, settings.storage.metadata).edit() as sql:
+            metadata = StoredMetadata(folder, settings.storage.metadata)
+            require_own_database(metadata)
+            with metadata.edit() as sql:
                 if to == DISK:
                     result = keyspace.move_to_disk(sql, settings.storage.reserve_bytes)
                 else:

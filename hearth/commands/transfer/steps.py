@@ -16,6 +16,7 @@ from hearth.core.backups.manifest import METADATA_FILE
 from hearth.core.ports.errors import StorageOpenError, StorageUnavailableError
 from hearth.server.storage.files import get_bucket_location
 from hearth.store.data_directory import POSTGRES_ID_FILE, require_intact
+from hearth.store.database_owner import require_own_database
 from hearth.store.filesystem import FileCopier
 from hearth.store.messages.backend import read_keyspace_id, require_driver
 from hearth.store.sql.database import SqlConnection
@@ -79,6 +80,8 @@ class StorageTransfer:
     def complete(self) -> list[TransferComparison]:
         """Copy the rest while the server is stopped, and compare both sides. Raises like `copy`."""
         self._prepare()
+        if "messages" in self._parts:  # Their move rewrites the database's cursors.
+            require_own_database(StoredMetadata(self._data, self._source.metadata))
         with ExitStack() as stack:
             database_lock = None
             if self._source.metadata is not None:

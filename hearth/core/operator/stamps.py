@@ -11,6 +11,8 @@ from typing import Protocol
 
 from msgspec import Struct
 
+from hearth.core.messages.log import ADDITIONS, EntryKind
+
 STAMP_MARKER = "stamp/"
 """The prefix of all histories among the cursors."""
 
@@ -21,6 +23,11 @@ BUCKET_TAKEOVER_CURSOR = f"{STAMP_MARKER}bucket-takeover"
 """Is 1 if `hearth files copy` has confirmed the data for its bucket since the latest doubt."""
 
 BUCKET_STAMPS, KEYSPACE_STAMPS, BACKUP_STAMPS = "bucket", "keyspace", "backups"
+
+HARMLESS_KINDS = ADDITIONS | {EntryKind.MARK, EntryKind.PIN}
+"""The changes that overwrite nothing. Unconfirmed data makes no others in a keyspace."""
+
+UNCONFIRMED_REASON = "data unconfirmed"
 
 StampHistory = Mapping[int, int]
 """The term of each known stamp, or 0 until the store has accepted it."""

@@ -1,9 +1,11 @@
 """Per-process state for the stamps in external stores."""
 
 import asyncio
-from collections.abc import Awaitable, Callable
+from collections.abc import Iterable
 
-from hearth.core.operator.stamps import DataLocation, Standing
+from hearth.core.errors import STORAGE_FULL, ApiError
+from hearth.core.ids import MAX_ID
+from hearth.core.operator.stamps import UNCONFIRMED_REASON, DataLocation, Standing
 from hearth.core.ports.errors import StorageFullError
 from hearth.runtime.metadata import MetadataStore
 from hearth.runtime.stamps import StampLedger, StoreGuard
@@ -16,7 +18,11 @@ class StampState:
         self._metadata = metadata
         self.started_at = wall
         """No other copy has the tokens that this process got after this Unix time."""
-        self.on_confirm: Callable[[], Awaitable[None]] | None = None
+        self.protects_messages = False
+        """The last result of `update_protection`, for the write path, which can't wait."""
+        self.inherited_id = MAX_ID
+        """Messages with greater IDs were posted through this process, so no copy needs them."""
+        self._protection_lock = asyncio.Lock()
         self.bucket: StoreGuard | None = None
         self.keyspace: StoreGuard | None = None
         self.database: StampLedger | None = None
@@ -39,11 +45,20 @@ class StampState:
     async def require_own_messages(self) -> None:
         """Raise `ApiError` unless an operator may delete messages in bulk."""
         if not await self.matches_messages():
-            text = (
-                "This server's data is unconfirmed, so another server may need these messages. If"
-                " this is the server to keep, run `hearth admin confirm-data`, and try again."
-            )
-            raise StorageFullError(text, "data unconfirmed").to_api_error()
+            raise _unconfirmed_error()
+
+    async def update_protection(self) -> None:
+        """Protect the keyspace's messages, or end that. Raises `StorageFullError`."""
+        async with self._protection_lock:  # A slow read must not undo a confirmation.
+            self.protects_messages = not await self.matches_messages()
+
+    def require_changeable(self, message_ids: Iterable[int]) -> None:
+        """Raise `ApiError` if another copy may need one of these messages as it is.
+
+        `Runtime.append` does this for each entry. Call it before a change that has several steps.
+        """
+        if self.protects_messages and any(id <= self.inherited_id for id in message_ids):
+            raise _unconfirmed_error()
 
     async def is_confirmed(self) -> bool:
         """Return whether this data may destroy or spend something in a service without a stamp."""
@@ -63,3 +78,14 @@ class StampState:
             return all([await guard.is_current() for guard in self.guards()])
         except StorageFullError:
             return all(guard.standing in (None, Standing.CURRENT) for guard in self.guards())
+
+
+def _unconfirmed_error() -> ApiError:
+    """Return a 503, so that queued work waits for the confirmation."""
+    text = (
+        "This server's data is unconfirmed, so another server may need these messages. If"
+        " this is the server to keep, run `hearth admin confirm-data`, and try again."
+    )
+    error = ApiError(STORAGE_FULL, {"message": text, "reason": UNCONFIRMED_REASON})
+    error.__cause__ = StorageFullError(text, UNCONFIRMED_REASON)
+    return error

@@ -10,20 +10,24 @@ import os
 import sqlite3
 import time
 from contextlib import closing, suppress
+from functools import partial
 from pathlib import Path
 from typing import NamedTuple
 
 from hearth.config import Config
 from hearth.core.backups.manifest import MESSAGES_FILE, METADATA_FILE
+from hearth.core.operator.stamps import KEYSPACE_STAMPS, StampHistory
 from hearth.core.ports.errors import StorageOpenError, StorageUnreachableError
 from hearth.server.storage.files import check_files
 from hearth.store.data_directory import has_data, has_messages, require_intact
+from hearth.store.database_owner import require_own_database
 from hearth.store.known_addresses import KnownAddresses
 from hearth.store.messages.backend import check_messages
 from hearth.store.metadata.backends import import_postgres
 from hearth.store.metadata.queries.assets import referenced_blobs
 from hearth.store.secret_key import load_secret_key, read_fingerprint, require_own_key
 from hearth.store.sql.migrate import require_known_migrations
+from hearth.store.transfer.stamps import read_history
 from hearth.store.transfer.state import get_storage_layout, require_no_transfer
 from hearth.store.upgrades.metadata import StoredMetadata, known_schema
 from hearth.store.upgrades.snapshot import require_no_rollback
@@ -75,6 +79,7 @@ def check_stores(config: Config) -> None:
             new=not contents.has_users,
             alone=storage.metadata is None,
             map_size_bytes=storage.map_size_bytes,
+            load_stamps=partial(_load_keyspace_stamps, config),
         )
     asyncio.run(check_files(config, has_files=contents.has_files))
 
@@ -88,6 +93,8 @@ def _check_metadata(config: Config, key: bytes) -> _Contents:
         import_postgres()(metadata.address, metadata.id(), new=not has_messages(data)).check()
     elif metadata.file.exists():
         _scan_pages(metadata.file)
+    if config.cluster.address is None:
+        require_own_database(metadata)
     schema = metadata.schema()
     require_known_migrations(schema, known_schema())
     has_users = bool(schema) and metadata.has_users()
@@ -98,6 +105,11 @@ def _check_metadata(config: Config, key: bytes) -> _Contents:
         return _Contents(has_users, has_files=has_users)
     with metadata.connect() as connection:
         return _Contents(has_users, has_files=bool(referenced_blobs(connection, b"", 1)))
+
+
+def _load_keyspace_stamps(config: Config) -> StampHistory:
+    with StoredMetadata(config.server.data, config.storage.metadata).connect() as connection:
+        return read_history(connection, KEYSPACE_STAMPS)
 
 
 def _scan_pages(path: Path) -> None:

@@ -4,8 +4,10 @@ import asyncio
 from pathlib import Path
 
 from hearth.core.operator.stamps import BUCKET_TAKEOVER_CURSOR, DOUBT_CURSOR, STAMP_MARKER, Doubt
-from hearth.store.data_directory import POSTGRES_ID_FILE
+from hearth.store.data_directory import POSTGRES_ID_FILE, REFUSED_FILE
+from hearth.store.database_owner import START_COUNT_FILE
 from hearth.store.location import LOCATION_FILE, LocationFile
+from hearth.store.messages.backend import STARTS_FILE
 from hearth.store.metadata import SqlMetadataStore
 
 
@@ -17,6 +19,9 @@ async def check_location(
     An offline command never saves it, because it may run outside the server's container.
     Return the directory's location, unless it is a cluster node's, which is disposable.
     """
+    if is_node:
+        for name in LOCATION_FILE, START_COUNT_FILE:
+            await asyncio.to_thread((data / name).unlink, missing_ok=True)
     location = await asyncio.to_thread(LocationFile, data, wall)
     changes = await _compare_database(data, metadata)
     is_unconfirmed = await asyncio.to_thread(location.needs_confirmation)
@@ -27,10 +32,13 @@ async def check_location(
         metadata.unsaved_doubt = changes
     elif is_serving and changes:
         await metadata.set_cursors(changes)
-    if is_node:
-        await asyncio.to_thread((data / LOCATION_FILE).unlink, missing_ok=True)
-        return None
-    return location
+    return None if is_node else location
+
+
+def forget_other_servers(data: Path) -> None:
+    """Let data open the keyspace for its confirmation. A running server still keeps it out."""
+    for name in STARTS_FILE, REFUSED_FILE:
+        (data / name).unlink(missing_ok=True)
 
 
 async def _compare_database(data: Path, metadata: SqlMetadataStore) -> dict[str, int]:

@@ -204,6 +204,17 @@ def begin_epoch(connection: CassandraConnection, first: int = MAX_ID, last_at: i
     )
 
 
+def superseded_error(connection: CassandraConnection) -> StorageOpenError:
+    """Return the error for data that another copy has replaced in a keyspace."""
+    return StorageOpenError(
+        f"Another data directory has taken over the messages in {connection.location.name}, or this"
+        " data went back to an earlier state. Its accounts, bans and permissions may be outdated,"
+        " so start Hearth with the newest data. To keep this data instead, stop the other server,"
+        " and run `hearth admin confirm-data` here. The messages of channels that are missing here"
+        " then stay hidden."
+    )
+
+
 class StartupHistory:
     """A data directory's recent startup IDs, in a file that backups exclude.
 
@@ -218,12 +229,7 @@ class StartupHistory:
         """Raise `StorageOpenError` if another data directory has made the start `last`."""
         history = self._read()
         if last is not None and history and last not in history:
-            raise StorageOpenError(
-                f"Another data directory has taken over the messages in {connection.location.name}."
-                " Start Hearth there, because its accounts and communities may be newer than those"
-                f" of {self._path.parent}. To use these instead, delete {self._path}. The messages"
-                " of communities that are missing here then stay hidden."
-            )
+            raise superseded_error(connection)
 
     def add(self, last: str | None) -> str:
         """Store the ID of a new start durably, and return it.

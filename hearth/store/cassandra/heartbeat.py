@@ -10,8 +10,8 @@ from pathlib import Path
 
 from hearth.core.ports.errors import StorageOpenError, StorageUnavailableError
 from hearth.store.cassandra.connection import CassandraConnection
-from hearth.store.cassandra.fencing import StartupHistory
 from hearth.store.cassandra.write_ahead import WriteAheadLog
+from hearth.store.data_directory import REFUSED_FILE
 from hearth.store.filesystem import write_durably
 from hearth.store.location import identify_instance
 
@@ -19,9 +19,6 @@ HEARTBEAT_INTERVAL_S = 1.0
 
 WATCH_S = 6.0
 """A server counts as crashed after its heartbeat has stood still for this long."""
-
-REFUSED_FILE = "messages.refused"
-"""Keeps a copy that retries its start from taking over while the original restarts."""
 
 _POLL_INTERVAL_S = 0.25
 _STOP_TIMEOUT_S = 1.0
@@ -52,16 +49,6 @@ class Heartbeat:
             self._wal.require_writable()
             await self._wal.session.write((_INSERT, (self._name, self._kind)))
 
-    async def record_start(self, starts: Path) -> None:
-        """Lock the original of moved data out. `starts` is the file of the `StartupHistory`.
-
-        Raises `StorageUnavailableError`.
-        """
-        session = self._wal.session
-        rows = await session.select("SELECT value FROM {}.server WHERE name = 'start'")
-        id = await asyncio.to_thread(StartupHistory(starts).add, rows[0][0] if rows else None)
-        await session.write(("INSERT INTO {}.server (name, value) VALUES ('start', ?)", (id,)))
-
     async def clear(self) -> None:
         """Spare the next server the wait."""
         delete = "DELETE FROM {}.server WHERE name = ?"
@@ -91,10 +78,12 @@ def require_no_other_server(
             )
         with suppress(OSError):
             write_durably(refused, b"")
+    # A node has no offline commands.
+    remedy = f"delete {refused}" if is_node else "run `hearth admin confirm-data` here"
     raise StorageOpenError(
         f"Another server was running with {name}, so this data may be a copy, or outdated. If the"
-        " server has moved, retire this one. If the other is the copy, stop it, delete"
-        f" {refused}, and try again. To run both, restore a backup into a separate keyspace."
+        " server has moved, retire this one. If the other is the copy, stop it, and"
+        f" {remedy}. To run both, restore a backup into a separate keyspace."
     )
 
 

@@ -6,6 +6,7 @@ from collections.abc import Callable, Generator
 from contextlib import contextmanager
 from pathlib import Path
 
+from hearth.core.operator.stamps import StampHistory
 from hearth.core.ports.errors import (
     StorageOpenError,
     StorageUnavailableError,
@@ -14,8 +15,9 @@ from hearth.core.ports.errors import (
 from hearth.core.retry import FailureKind
 from hearth.store.cassandra.connection import SCHEMA_TIMEOUT_S, CassandraConnection
 from hearth.store.cassandra.errors import NO_TABLETS
-from hearth.store.cassandra.fencing import StartupHistory, read_partitions
+from hearth.store.cassandra.fencing import StartupHistory, read_partitions, superseded_error
 from hearth.store.cassandra.heartbeat import require_no_other_server
+from hearth.store.cassandra.stamp import has_current_stamp
 from hearth.store.cassandra.tables import FORMAT, TABLES
 from hearth.store.cassandra.url import KeyspaceLocation
 from hearth.store.location import has_moved
@@ -63,13 +65,15 @@ def prepare_keyspace(
     may_join: bool,
     save_id: Callable[[str], None],
     starts: StartupHistory | None,
+    stamps: StampHistory | None = None,
     only_cluster: int = 0,
 ) -> None:
     """Make sure that a keyspace has this server's messages. Raises `StorageOpenError`.
 
     `known` is the data directory's keyspace ID, if it has one. Otherwise, `save_id` gets that of a
     `new` server, or of the cluster that this node `may_join`. `starts` applies if the directory
-    also holds the metadata. `only_cluster` is passed to `require_no_other_server`.
+    also holds the metadata. `stamps` is given if the data is about to serve outside a cluster.
+    `only_cluster` is passed to `require_no_other_server`.
     """
     name = connection.location.name
     for text, remedy in find_keyspace_problems(connection):
@@ -91,6 +95,8 @@ def prepare_keyspace(
     require_no_other_server(
         connection, local_log.parent, is_node=may_join, only_cluster=only_cluster
     )
+    if stamps is not None and not has_current_stamp(stored, stamps):
+        raise superseded_error(connection)
     if new:
         rows = connection.run(read_partitions(connection.session), SCHEMA_TIMEOUT_S)
         if any(row.checkpoint.count for row in rows.values()):
@@ -105,8 +111,8 @@ def prepare_keyspace(
         connection.all(_SET, ("cluster", "yes"))
     for outdated in stored.keys() & ({"filling"} if may_join else {"filling", "cluster"}):
         connection.all("DELETE FROM {}.server WHERE name = ?", (outdated,))
-    # A moved directory may be a copy, so only its confirmation locks the original out.
-    if starts is not None and not has_moved(local_log.parent):
+    # A command that only tries out a copy doesn't lock the original out.
+    if starts is not None and (stamps is not None or not has_moved(local_log.parent)):
         connection.all(_SET, ("start", starts.add(stored.get("start"))))
 
 
@@ -117,6 +123,7 @@ def check_keyspace(
     *,
     new: bool,
     starts: StartupHistory | None,
+    load_stamps: Callable[[], StampHistory],
 ) -> None:
     """Raise like `prepare_keyspace` outside a cluster, but only read."""
     for text, remedy in find_keyspace_problems(connection):
@@ -125,6 +132,9 @@ def check_keyspace(
     if stored.get("id"):
         stored.setdefault("format", FORMAT)  # A start migrates the first format beforehand.
         _require_own(connection, stored, known, starts)
+        # In this order, the history has the stamp even if the running server renews it.
+        if stored.get("stamp") and not has_current_stamp(stored, load_stamps()):
+            raise superseded_error(connection)
     else:
         _require_new_server(connection.location.name, stored, local_log, new=new)
 

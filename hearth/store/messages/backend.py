@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 import lmdb
 
 from hearth.core.cluster.partitions import PARTITIONS
+from hearth.core.operator.stamps import StampHistory
 from hearth.core.ports.errors import StorageOpenError, StorageUnreachableError
 from hearth.store.data_directory import CASSANDRA_ID_FILE, has_messages, require_messages
 from hearth.store.messages.log import LmdbLog
@@ -37,6 +38,7 @@ async def open_messages(
     reserve_bytes: int,
     alone: bool = True,
     holder: int | None = None,
+    stamps: StampHistory | None = None,
     only_cluster: int = 0,
     on_fenced: Callable[[], object] = lambda: None,
 ) -> "LmdbLog | CassandraLog":
@@ -47,13 +49,14 @@ async def open_messages(
 
     In a cluster, `holder` is this process's lease holder ID, and the log starts without partitions.
     Otherwise, it takes all of them, and fences every other writer. With `only_cluster`, a node
-    refuses to start while one of another cluster is running.
+    refuses to start while one of another cluster is running. With `stamps`, a server refuses to
+    start if other data has used the keyspace since.
 
     Raises `StorageOpenError`, or `StorageUnreachableError` if a known keyspace is unavailable.
     """
     if address is not None:
         location, writer = await asyncio.to_thread(
-            _prepare_keyspace, data, address, holder, only_cluster, new=new, alone=alone
+            _prepare_keyspace, data, address, holder, only_cluster, stamps, new=new, alone=alone
         )
         from hearth.store.cassandra.log import CassandraLog
 
@@ -66,7 +69,13 @@ async def open_messages(
 
 
 def check_messages(
-    data: Path, address: str | None, *, new: bool, alone: bool, map_size_bytes: int
+    data: Path,
+    address: str | None,
+    *,
+    new: bool,
+    alone: bool,
+    map_size_bytes: int,
+    load_stamps: Callable[[], StampHistory],
 ) -> None:
     """Raise like `open_messages` outside a cluster, but only read."""
     if address is None:
@@ -80,7 +89,9 @@ def check_messages(
 
         starts = StartupHistory(data / STARTS_FILE) if alone else None
         known = read_keyspace_id(data)
-        check_keyspace(connection, data / MESSAGES_DIR, known, new=new, starts=starts)
+        check_keyspace(
+            connection, data / MESSAGES_DIR, known, new=new, starts=starts, load_stamps=load_stamps
+        )
 
 
 def _check_header(path: Path, map_size_bytes: int) -> None:
@@ -113,7 +124,14 @@ def missing_keyspace_error(data: Path) -> StorageOpenError:
 
 
 def _prepare_keyspace(
-    data: Path, address: str, holder: int | None, only_cluster: int, *, new: bool, alone: bool
+    data: Path,
+    address: str,
+    holder: int | None,
+    only_cluster: int,
+    stamps: StampHistory | None,
+    *,
+    new: bool,
+    alone: bool,
 ) -> tuple["KeyspaceLocation", int]:
     """Return the keyspace, and this process's ID as its writer."""
     with _connect(data, address) as connection:
@@ -128,6 +146,7 @@ def _prepare_keyspace(
             may_join=holder is not None,
             save_id=lambda id: write_database_id(data / CASSANDRA_ID_FILE, id),
             starts=StartupHistory(data / STARTS_FILE) if alone and holder is None else None,
+            stamps=stamps,
             only_cluster=only_cluster,
         )
         return connection.location, -begin_epoch(connection) if holder is None else holder

@@ -46,6 +46,7 @@ from hearth.store.backups.offline import (
     get_bucket_url,
     link_blobs,
 )
+from hearth.store.database_owner import require_own_database
 from hearth.store.filesystem import FileCopier, digest_file, fsync_dir, read_or_empty, write_durably
 from hearth.store.messages.backend import read_keyspace_id
 from hearth.store.transfer.file_state import is_transferring
@@ -172,6 +173,7 @@ def prepare(stores: RollbackStores, upgrade: UpgradeRecord, reserve_bytes: int) 
     A failure leaves the data unchanged. Raises `StorageFullError`, `StorageOpenError` or OSError.
     """
     metadata, keyspace, nodes = stores.metadata, stores.keyspace, stores.nodes
+    require_own_database(metadata)
     epoch = None if nodes is None else nodes.require_stopped()
     if keyspace is not None:
         with metadata.connect(claim=True) as sql:

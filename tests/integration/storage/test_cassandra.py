@@ -376,10 +376,7 @@ async def test_a_directory_that_was_replaced_does_not_start(server: Server, ann:
     for path in server.data.glob("metadata.db-*"):
         path.unlink()
     shutil.copy(old / "metadata.db", server.data)
-    server.start()
-    await wait_until(lambda: "deletions by age are paused" in server.log.read_text())
-    server.admin_call("confirm_data")
-    assert "alert cleared key=other-copy" in server.log.read_text()
+    assert "went back to an earlier state" in refusal(server.data, own)
 
 
 async def test_the_original_loses_nothing_to_a_copy_of_its_stopped_data(
@@ -387,7 +384,7 @@ async def test_the_original_loses_nothing_to_a_copy_of_its_stopped_data(
 ) -> None:
     guild, channel = server.guild("Den", "ann")
     place = f"/channels/{channel}/messages"
-    assert (await ann.post(place, {"content": "mine"})).status == 200
+    mine = (await ann.post(place, {"content": "mine"})).body["id"]
     await ann.close()
     server.stop()
     own, original = server.env["HEARTH_STORAGE_MESSAGES"], server.data
@@ -395,20 +392,27 @@ async def test_the_original_loses_nothing_to_a_copy_of_its_stopped_data(
     words = "messages", "copy", "--to", "disk", "--data", server.data
     assert "confirm-data" in hearth(*words, HEARTH_STORAGE_MESSAGES=own).stderr
     server.start()
+    assert "confirm-data" in (await ann.delete(f"{place}/{mine}")).body["message"]
     await wait_until(lambda: "alert key=other-copy" in server.log.read_text())
-    assert (await ann.post(place, {"content": "staged"})).status == 200
+    staged = (await ann.post(place, {"content": "typo"})).body["id"]
+    assert (await ann.patch(f"{place}/{staged}", {"content": "staged"})).status == 200
     await ann.close()
     server.admin_call("delete_guild_as_operator", {"guild": str(guild)})
     with pytest.raises(AdminError, match="confirm-data"):
         server.admin_call("delete_user", {"user": "ann", "purge": True})
     on_cassandra("admin", "--data", server.data, "compact")  # It waits for all purges.
-    assert "retire this one" in refusal(original, own)
+    assert "bans and permissions may be outdated" in refusal(original, own)
+    words = "admin", "--data", original, "confirm-data"
+    assert "retire this one" in hearth(*words, HEARTH_STORAGE_MESSAGES=own).stderr
     server.stop()
-    (original / "messages.refused").unlink()
+    assert "confirm-data" in refusal(original, own)
+    on_cassandra(*words)
+    assert "confirm-data" in refusal(server.data, own)
     ann.server = Server(original, HEARTH_STORAGE_MESSAGES=own).start()
     try:
         assert (await ann.post(place, {"content": "back"})).status == 200
         assert await contents(ann, channel) == ["mine", "staged", "back"]
+        assert (await ann.delete(f"{place}/{mine}")).status == 204
     finally:
         ann.server.kill()
 

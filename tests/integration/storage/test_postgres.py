@@ -4,6 +4,7 @@ rejections.
 
 import asyncio
 import json
+import shutil
 import subprocess
 import sys
 from collections.abc import AsyncIterator, Iterator
@@ -12,10 +13,16 @@ from typing import Any
 
 import pytest
 
+from hearth.actions.operator.stamps import confirm_data, watch_stamps
 from hearth.config import Config, ServerConfig
 from hearth.config.sections import StorageConfig
+from hearth.core.operations import OPERATOR
 from hearth.core.ports.errors import StorageOpenError
+from hearth.core.users.models import User
+from hearth.runtime.dispatch import dispatch
 from hearth.server.bootstrap import open_runtime
+from hearth.server.storage.checks import check_stores
+from hearth.store.database_owner import START_COUNT_FILE
 from hearth.store.repair.storage_ids import repair_storage_ids
 from hearth.store.sql import postgres_claim, postgres_connection
 from tests.support.cli import hearth
@@ -202,6 +209,44 @@ async def test_a_duplicate_of_the_database_is_unconfirmed(
     assert not await is_confirmed(f"{url}_copy", is_serving=False)
     found = [await is_confirmed(url + suffix) for suffix in ("_copy", "_copy", "")]
     assert found == [False, False, True]
+
+
+async def test_only_the_confirmed_directory_opens_a_shared_database(
+    database: postgres.PostgresServer, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    storage = StorageConfig(metadata=database.create())
+
+    def configure(data: Path) -> Config:
+        return Config(server=ServerConfig(data=data), storage=storage)
+
+    async def serve(data: Path) -> None:
+        async with open_runtime(configure(data), is_serving=True) as runtime:
+            await watch_stamps(runtime)
+            await runtime.write([User(id=(id := runtime.make_id()), username=str(id))])
+
+    async def confirm(data: Path) -> None:
+        async with open_runtime(configure(data), is_confirming=True) as runtime:
+            await dispatch(runtime, confirm_data, OPERATOR, {})
+
+    async def assert_refused(data: Path) -> None:
+        with pytest.raises(StorageOpenError, match="confirm-data"):
+            await asyncio.to_thread(check_stores, configure(data))
+        for is_serving in True, False:
+            with pytest.raises(StorageOpenError, match="confirm-data"):
+                async with open_runtime(configure(data), is_serving=is_serving):
+                    pass
+
+    await serve(original := tmp_path / "data")
+    await assert_refused(copy := shutil.copytree(original, tmp_path / "copy"))
+    await serve(original)
+    for kept, other in (copy, original), (original, copy):
+        await confirm(kept)
+        await assert_refused(other)
+        await serve(kept)
+        await assert_refused(other)
+    (original / START_COUNT_FILE).unlink()  # As after an upgrade, in a new container.
+    monkeypatch.setattr("hearth.store.location.MACHINE_ID_FILE", original / "metadata.postgresql")
+    await serve(original)
 
 
 def test_an_old_version_is_a_fault(

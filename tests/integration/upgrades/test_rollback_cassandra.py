@@ -246,7 +246,8 @@ async def test_the_next_version_leaves_a_running_server_alone_and_can_be_rolled_
     for item in (server, other):
         stack.callback(end, item)
     lived = await earlier_versions.populate(server.start())
-    shutil.copytree(server.data, other.data, ignore=shutil.ignore_patterns("*.sock", "messages"))
+    ignore = shutil.ignore_patterns("*.sock", "messages", "location.json")  # An exact clone.
+    shutil.copytree(server.data, other.data, ignore=ignore)
     other.prefix = "env", "-C", str(earlier_versions.next_version(tmp_path / "next", "9.0.0", NEXT))
     starts = "SELECT epoch FROM {}.epochs WHERE log = 0"
     before = cassandra.shared_connection().all(starts)
@@ -258,7 +259,6 @@ async def test_the_next_version_leaves_a_running_server_alone_and_can_be_rolled_
 
     server.kill()
     bot = earlier_versions.bot_client(other.start(), lived)
-    other.admin_call("confirm_data")  # A mere copy could not roll the keyspace back.
     await bot.post(f"/channels/{lived['channel']}/messages", {"content": "later"})
     await bot.close()
     other.kill()

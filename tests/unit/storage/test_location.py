@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from hearth.store import location
-from hearth.store.location import LOCATION_FILE, LocationFile, has_moved
+from hearth.store.location import LOCATION_FILE, LocationFile, has_moved, was_copied
 
 _wall = count(1)
 
@@ -80,6 +80,31 @@ def test_a_confirmation_from_outside_the_container_counts_inside(data: Path) -> 
     LocationFile(data, 1).confirm()
     write(data.parent, {"machine-id": ""})
     assert not start(data).needs_confirmation()
+
+
+@pytest.mark.parametrize(
+    ("files", "is_copied"),
+    [
+        pytest.param({}, False, id="reboot"),
+        pytest.param({"machine-id": "other"}, False, id="new container"),
+        pytest.param(interface("eth0", "bb"), False, id="replaced card"),
+        pytest.param(interface("eth0", "bb") | {"machine-id": "b"}, False, id="reattached volume"),
+        pytest.param({"sda/device/wwid": "", "machine-id": "b"}, False, id="hidden disk"),
+        pytest.param({"sda/device/wwid": "b"}, True, id="cloned disk"),
+        pytest.param(
+            interface("eth0", "bb") | {"sda/device/wwid": "", "machine-id": "b"},
+            True,
+            id="cloned VM with a hidden disk",
+        ),
+    ],
+)
+def test_only_other_storage_counts_as_copied(
+    data: Path, files: dict[str, str], is_copied: bool
+) -> None:
+    start(data)
+    write(data.parent, files)
+    assert was_copied(data) == is_copied
+    assert was_copied(shutil.copytree(data, data.with_name("copy")))
 
 
 def test_a_crashed_server_can_be_renamed(data: Path) -> None:

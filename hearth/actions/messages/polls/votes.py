@@ -99,6 +99,8 @@ async def _vote(scope: ChannelScope, message_id: int, chosen: list[int]) -> None
         raise ApiError(POLL_EXPIRED)
     _check_choice(poll, chosen)
     _, before = poll_votes(poll, marks_by_id.get(message_id))
+    if {*before} - {*chosen}:
+        runtime.stamps.require_changeable([message_id])
     # Add before removing: on a full disk the addition fails and the old vote survives.
     changes = [
         *((EntryKind.MARK, PollVoteAdd, id) for id in sorted({*chosen}) if id not in before),
@@ -167,6 +169,7 @@ async def poll_expire(scope: MessageScope, message_id: int) -> MessageObject:
     if poll.counts is not None:
         raise ApiError(POLL_EXPIRED)
     scope.runtime.require_log_space()
+    scope.runtime.stamps.require_changeable([message_id])
     await schedule_poll_end(scope.runtime, message, scope.runtime.wall_ms())
     await _finalize_poll(scope, message_id)
     return (await render_messages(scope, [require_message(scope, message_id)]))[0]

@@ -70,6 +70,7 @@ export const refusals = texts("refusals", {
     "account deleted": "This account was deleted.",
     "read-only member": "You can message them once you can post in a community you share.",
     "disk full": "The server's disk is full. Tell the server operator.",
+    "data unconfirmed": "Existing messages can't be changed yet. Ask the server operator to run hearth admin confirm-data.",
     "guild quota": "This community has used up its file storage. Delete old files first.",
     "user quota": "You have used up your file storage. Delete some of your files first.",
   },

@@ -7,9 +7,11 @@ from hearth.actions.operator.stamps import confirm_data, watch_stamps
 from hearth.core.operations import OPERATOR
 from hearth.core.operator.stamps import DOUBT_CURSOR, FOREIGN_STAMP, KEYSPACE_STAMPS, Doubt
 from hearth.core.users.auth.login_methods import RESTORED
+from hearth.core.users.auth.models import SUSPENDED
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.stamps import StampLedger, StoreGuard
-from tests.support.actions.sso import HOUR_S, club, one_process, user_id
+from tests.support.actions.app import MODS
+from tests.support.actions.sso import GROUPS, HOUR_S, club, one_process, user_id
 from tests.support.fakes.keyspace import FakeKeyspace
 
 __all__ = ["club"]
@@ -102,3 +104,28 @@ async def test_the_spent_token_of_a_snapshot_is_no_removal(app, club):
     club.configure(recheck_s="900", rejected_token="lock")
     assert await club.keeps(dan)
     assert not await club.keeps(dan, 25 * HOUR_S)
+
+
+@pytest.mark.parametrize("policy", [{}, {"rejected_token": "lock"}], ids=["default", "strict"])
+@pytest.mark.parametrize("spent", [["dan"], ["dan", "eve", "fay"]], ids=["one", "all"])
+async def test_tokens_that_an_exact_clone_has_spent_cost_only_a_login(app, club, policy, spent):
+    club.configure(required_group="members", groups=GROUPS, **policy)
+    dan, _, _ = await club.log_in_three({"groups": ["members", "board"]})
+    id, member = await user_id(app), await club.member()
+    assert MODS in member.roles
+    await club.keeps(dan)
+    # The clone has the tokens' successors, which this server never sees.
+    club.tokens = {f"{t}2" if name in spent else t: name for t, name in club.tokens.items()}
+    await club.keeps(dan)
+    await club.log_in("eve", {"groups": ["members"]})  # Shows that the provider works.
+    for _ in range(3):
+        await club.keeps(dan, 25 * HOUR_S)
+    assert not await club.keeps(dan), "no access outlasts the grace period"
+    assert (await app.coordinator.metadata.account(id)).disabled == SUSPENDED
+    assert await club.member() == member
+
+    dan = await club.log_in("dan", {"groups": ["members", "board"]})
+    assert await club.keeps(dan, 25 * HOUR_S)
+    assert (await user_id(app), await club.member()) == (id, member)
+    del club.users["dan"]
+    assert not await club.keeps(dan), "the checks work again"
