@@ -4,6 +4,7 @@ Each lock is an ordinary setting, so that the usual controls lift it.
 """
 
 # ruff: noqa: S608
+from collections.abc import Iterable
 from contextlib import suppress
 from typing import NamedTuple
 
@@ -74,7 +75,7 @@ _MAY_BE_DELETED = (
     f" OR id IN {_doubted('deleted_channels', 'channel_id')}"
     f" OR {in_gap('deleted_channels', 'id')})"
 )
-_MAY_SHOW_DELETED = (
+MAY_SHOW_DELETED = (
     # A thread has no permissions of its own, so only its channel can hide it.
     f"({_MAY_BE_DELETED}"
     f" OR id IN (SELECT parent_id FROM channels WHERE {IS_THREAD} AND {_MAY_BE_DELETED}))"
@@ -180,14 +181,14 @@ LOCKS = (
         "Hidden channels that may have been deleted, or may have deleted threads",
         "Only administrators can see them. The owner should first delete again whatever was"
         " deleted, and then check the others' age restrictions and edit their permissions.",
-        f"{_OPEN_CHANNEL} AND {_MAY_SHOW_DELETED}",
+        f"{_OPEN_CHANNEL} AND {MAY_SHOW_DELETED}",
     ),
     Lock(
         "channels",
         _HIDE_CHANNEL,
         "Channels that only administrators can see",
         "The owner should check the members' roles, and then edit each channel's permissions.",
-        f"{_OPEN_CHANNEL} AND {_MAY_SHOW_DELETED} IS NOT TRUE"
+        f"{_OPEN_CHANNEL} AND {MAY_SHOW_DELETED} IS NOT TRUE"
         f" AND {_affects('guild_id', 'guild_id', 'members')} AND {_HIDES_FROM_ROLE}",
     ),
     Lock(
@@ -326,14 +327,14 @@ LOCKS = (
 )
 
 
-def apply_locks(draft: Draft) -> list[AppliedLock]:
+def apply_locks(draft: Draft, locks: Iterable[Lock]) -> list[AppliedLock]:
     """Apply the locks, and describe those that have affected anything."""
     sql = draft.sql
     sql.create_function("hide_channel", 2, _hide_channel)
     sql.create_function("restrict_contact", 2, _restrict_contact)
     sql.execute(f"INSERT OR IGNORE INTO settings SELECT id, {JSON_SETTINGS}, x'' {_PRIVATE_USERS}")
     applied: list[AppliedLock] = []
-    for lock in LOCKS:
+    for lock in locks:
         key = ", ".join(MODELS[lock.table].key)
         where = lock.where or f"({key}) IN {_doubted(lock.table, key)}"
         names = _Names()

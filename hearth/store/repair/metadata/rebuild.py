@@ -7,9 +7,10 @@ from pathlib import Path
 
 from hearth.store.backups.carry_over import pause_bridges
 from hearth.store.repair.metadata.consistency import restore_consistency
+from hearth.store.repair.metadata.dependents import DEPENDENT_LOCKS, has_unsure_bridge, list_unsure
 from hearth.store.repair.metadata.draft import Draft
 from hearth.store.repair.metadata.fill import fill_gaps
-from hearth.store.repair.metadata.locks import apply_locks
+from hearth.store.repair.metadata.locks import LOCKS, apply_locks
 from hearth.store.repair.metadata.notices import leave_notices, report_advice, report_tables
 from hearth.store.repair.metadata.pages import write_image
 from hearth.store.repair.metadata.policies import POLICIES
@@ -56,7 +57,8 @@ def rebuild(
         draft.find("main.sqlite_schema", {})  # Makes this connection reload the schema.
         fill_gaps(draft, purged_ids, keep_uncertain)
         restore_consistency(draft)
-        locks = apply_locks(draft)
+        list_unsure(draft)
+        locks = apply_locks(draft, (*LOCKS, *DEPENDENT_LOCKS))
         restore_consistency(draft)
         for lock in locks:
             report.add_loss(lock.text)
@@ -64,7 +66,7 @@ def rebuild(
         report_tables(draft, tables)
         leave_notices(draft, locks, str(report_path))
         draft.sql.execute("COMMIT")
-        affects_bridge = any(
+        affects_bridge = has_unsure_bridge(draft) or any(
             draft.outcomes[name] or draft.has_gaps(name) for name in _BRIDGE_TABLES
         )
     if affects_bridge:
