@@ -66,8 +66,7 @@ def repair_messages(
     is_damaged = inspect_log(file.parent, options.map_size_bytes).is_damaged
     if not (is_damaged or gaps.needs_repair or (gaps.by_table and options.backup)):
         return _describe_gaps(RepairReport(), gaps, data, metadata)
-    claimers = try_read(data, metadata, _read_claimers) or {}
-    options = _add_metadata(replace(options, is_repair=True, claimers=claimers), data, metadata)
+    options = _add_metadata(replace(options, is_repair=True), data, metadata)
     result = stage_salvage(file.parent, options, progress)
     if dry_run:
         remove_stage(file.parent)
@@ -102,6 +101,7 @@ def read_deletions(data: Path, metadata: str | None) -> Deletions:
         sweeps=sweeps or {},
         copied_ids=copied_ids or frozenset(),
         may_lack_sweeps=sweeps is None or try_read(data, metadata, _has_lost_sweeps) is not False,
+        claimers=try_read(data, metadata, _read_claimers) or {},
     )
 
 

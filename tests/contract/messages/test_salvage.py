@@ -200,7 +200,8 @@ def test_a_message_from_the_backup_belongs_to_its_current_claimant(
 ):
     def fill(backup, claimer):
         shutil.rmtree(folder)
-        salvage(folder, backup=backup, keep_uncertain=True, claimers={1: claimer})
+        deletions = Deletions(claimers={1: claimer})
+        salvage(folder, backup=backup, keep_uncertain=True, deletions=deletions)
         found = read_contents(folder)[b"messages"]
         return {decode_record(stored[5:]).author_id for stored in found.values()}
 

@@ -11,8 +11,7 @@ from pathlib import Path
 import pytest
 
 from hearth.core.messages.files.attachments import UNCONFIRMED_READER
-from hearth.store.repair.identity import try_read
-from hearth.store.repair.messages import _read_claimers, read_deletions
+from hearth.store.repair.messages import read_deletions
 from hearth.store.repair.metadata.policies import NOBODY, POLICIES
 from hearth.store.repair.report import UncertainCopiesError
 from tests.contract.samples.entities import CHANNEL, GUILD
@@ -228,6 +227,6 @@ def test_the_report_starts_with_what_needs_action(data: DamagedData) -> None:
 
 def test_a_reversed_claim_leaves_an_author_without_a_claimant(data: DamagedData) -> None:
     (author,), (user,) = (data.sql(f"SELECT {name}_id FROM claims") for name in ("author", "user"))
-    assert try_read(data.data, None, _read_claimers) == {author: user}
+    assert read_deletions(data.data, None).claimers == {author: user}
     data.sql("DELETE FROM claims")
-    assert try_read(data.data, None, _read_claimers) == {author: None}
+    assert read_deletions(data.data, None).claimers == {author: None}

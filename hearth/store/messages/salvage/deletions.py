@@ -17,6 +17,8 @@ class Deletions(Struct, frozen=True):
     copied_ids: frozenset[int] = frozenset()
     """Messages with a copy, such as a forward, whose pin would protect them too."""
     may_lack_sweeps: bool = False
+    claimers: dict[int, int | None] = {}
+    """Each imported author's current claimant, if any. A reversed claim must not come back."""
 
     def covers(self, key: bytes, stored: bytes, *, is_pinned: bool) -> bool:
         """Return whether a purge or a sweep would have deleted a message, had it been readable."""

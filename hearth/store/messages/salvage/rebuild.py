@@ -57,8 +57,6 @@ class SalvageOptions(Struct, frozen=True):
     """Whether to use copies that may be outdated. With None, they raise an error."""
     deletions: Deletions = Deletions()
     is_repair: bool = False
-    claimers: dict[int, int | None] = {}
-    """Each imported author's current claimant, if any."""
 
 
 class SalvageResult(Struct, frozen=True):
@@ -241,7 +239,7 @@ class _Rebuild:
             if current and self._options.keep_uncertain is None and table != b"nonces":
                 raise UncertainCopiesError("missing messages or reactions")
             return 0
-        if table == b"messages" and self._options.claimers:
+        if table == b"messages" and self._options.deletions.claimers:
             current = [(key, self._apply_claims(key, stored)) for key, stored in current]
         added = self._draft.add(table, current)
         if table == b"messages":
@@ -250,7 +248,8 @@ class _Rebuild:
 
     def _apply_claims(self, key: bytes, stored: bytes) -> bytes:
         """Catch up on the claims that were made or reversed while a message was in a gap."""
-        message, claimers = decode_record(verify_checksum(key, stored)), self._options.claimers
+        message = decode_record(verify_checksum(key, stored))
+        claimers = self._options.deletions.claimers
         # Other mentions stay as they are, because they may name another guild's authors.
         ids = {message.author_id, *(move.author_id for move in message.moves or ())}
         current = reattribute(message, {id: claimers[id] for id in ids if id in claimers})
