@@ -15,7 +15,7 @@ from typing import Any, TypeVar
 
 import msgspec
 
-from hearth.core.ports.errors import AlteredRuleError
+from hearth.core.ports.errors import AlteredRuleError, DamagedMetadataError
 from hearth.store.sql.database import Row, Value
 from hearth.store.sql.integrity import (
     ALTERED_RULE,
@@ -24,6 +24,7 @@ from hearth.store.sql.integrity import (
     SPARE_CONDITION,
     find_table_fault,
 )
+from hearth.store.sql.lookups import Lookups, derive_wanted
 from hearth.store.suspicion import report_suspicion
 
 Result = TypeVar("Result")
@@ -41,12 +42,17 @@ GRANT_TABLES = frozenset(
         "recipients", "roles", "scheduled_messages", "thread_members", "users", "webhooks",
     }
 )  # fmt: skip
-"""A missing row of these lets nobody in. Once one is too large to scan, such a search compares only
-the rows that it finds. All other tables are scanned at any size."""
+"""Once one of these is too large to scan, such a search compares the rows that it finds, and checks
+the index entries around its keys. Other tables are scanned at any size, as are all for a write."""
+
+COMPLETE = "/* complete */"
+"""Marks a query that must not miss a row at any size, such as the list for a revocation."""
+
+_ALTERED_INDEX = "an index differs from its rows"
 
 _SIZE_TTL_S = 5.0
 
-_CACHED_STATEMENTS = 512
+CACHED_STATEMENTS = 512
 
 _SCHEMA = (
     "SELECT json_group_array(tbl_name) FROM sqlite_schema"
@@ -61,9 +67,12 @@ WHERE (SELECT name FROM pragma_index_info(list.name) WHERE seqno = 0)
 
 _COLUMNS = "SELECT json_group_array(json_array(name, pk)) FROM pragma_table_info(?)"
 
-_INSERT = re.compile(r"INSERT INTO \w+ \([^)]*\) SELECT (?!v\.\*)(.*?)(?: ON CONFLICT .*)?", re.S)
-_CHANGE = re.compile(r"(?:DELETE FROM|UPDATE) (\w+)((?: SET [^()]*?)?) WHERE (.*)", re.S)
-_KEY_LIST = re.compile(r"\([\w =?]+\)(?: OR \([\w =?]+\))+")
+_INDEXED_TABLES = (
+    "SELECT json_group_array(DISTINCT tbl_name) FROM sqlite_schema"
+    " WHERE type = 'index' AND name IN (SELECT value FROM json_each(?))"
+)
+
+_INDEX_SEARCH = re.compile(r"INDEX (\w+) \((\w+=\?(?: AND \w+=\?)*)")
 
 decode_rows = msgspec.json.Decoder(list[list[Any]]).decode
 
@@ -76,12 +85,14 @@ class Spares:
         self._damaged: set[str] = set()
         self._small_until: dict[str, float] = {}
         self._large: set[str] = set()
-        self._build_join = lru_cache(_CACHED_STATEMENTS)(_build_join)
-        self._build_twin = lru_cache(_CACHED_STATEMENTS)(self._build_twin)
+        self._build_join = lru_cache(CACHED_STATEMENTS)(_build_join)
+        self._build_twin = lru_cache(CACHED_STATEMENTS)(self._build_twin)
+        self._build_probes = lru_cache(CACHED_STATEMENTS)(_build_probes)
+        self._find_searched = lru_cache(CACHED_STATEMENTS)(self._find_searched)
 
     def covers(self, query: str) -> bool:
-        """Return whether a statement is a query that may read a table with a spare copy."""
-        return bool(_find_tables(query, self._tables)) and _is_query(query)
+        """Return whether a statement is a query that is marked, or may read a spare's table."""
+        return bool(COMPLETE in query or _find_tables(query, self._tables)) and _is_query(query)
 
     def read(
         self,
@@ -92,10 +103,18 @@ class Spares:
     ) -> Result:
         """Return the result of a query that `covers` accepts. Raises `AlteredRuleError`."""
         tables = _find_tables(query, self._tables)
-        large = tuple(table for table in tables if self._is_too_large(raw, table))
+        large: tuple[str, ...] = ()
+        if COMPLETE in query:
+            tables = self._find_searched(raw, query, len(parameters))
+        else:
+            large = tuple(table for table in tables if self._is_too_large(raw, table))
+        if not tables:
+            return _run(raw, compare, query, query, parameters)[0]
         try:
+            if large:
+                self._verify_keys(raw, query, parameters, large)
             for skips_cosmetics in (False, True):
-                twin = self._build_twin(raw, query, len(parameters), large, skips_cosmetics)
+                twin = self._build_twin(raw, query, len(parameters), tables, large, skips_cosmetics)
                 result, agrees = _run(raw, compare, query, twin, parameters)
                 if agrees:
                     if skips_cosmetics:
@@ -106,7 +125,7 @@ class Spares:
                 raise
             # A bad block in the spare copy must not take the intact table with it.
             return _run(raw, compare, query, query, parameters)[0]
-        self._require_intact(raw, tables)
+        self.require_intact(raw, tables)
         return result  # The query leaves SQLite a choice, as a limit without an order does.
 
     def read_agreed(
@@ -124,19 +143,47 @@ class Spares:
         except (sqlite3.DatabaseError, msgspec.DecodeError, UnicodeDecodeError):
             return []
 
-    def verify_write(self, raw: sqlite3.Connection, sql: str, parameters: Sequence[Value]) -> None:
-        """Raise `AlteredRuleError` if damage would change which rows a statement affects."""
-        if _find_tables(sql, self._tables) and (selection := _derive_selection(sql)):
-            query, skipped = selection
-            self.read(raw, compare_unread, query, parameters[skipped:])
+    def verify_selection(
+        self, raw: sqlite3.Connection, query: str, parameters: Sequence[Value]
+    ) -> None:
+        """Raise `DamagedMetadataError` if damage would change the rows that a write chooses."""
+        query = f"{query} {COMPLETE}"
+        if self._find_searched(raw, query, len(parameters)):
+            self.read(raw, compare_unread, query, parameters)
 
-    def _require_intact(self, raw: sqlite3.Connection, tables: Sequence[str]) -> None:
+    def require_intact(self, raw: sqlite3.Connection, tables: Sequence[str]) -> None:
+        """Check these tables, and raise `DamagedMetadataError` if one is damaged."""
         if self._damaged.isdisjoint(tables):
             self._damaged.update(table for table in tables if find_table_fault(raw, table))
         for table in self._damaged.intersection(tables):
-            problem = f"Table {table} is damaged: {ALTERED_RULE}."
-            report_suspicion(problem)
-            raise AlteredRuleError(f"{problem} {REPAIR_HINT}")
+            raise self.report_damage(table)
+
+    def report_damage(self, table: str) -> DamagedMetadataError:
+        """Ask for a check of the stores, and return the error for a damaged table."""
+        is_rule = table in self._tables
+        problem = f"Table {table} is damaged: {ALTERED_RULE if is_rule else _ALTERED_INDEX}."
+        report_suspicion(problem)
+        error = AlteredRuleError if is_rule else DamagedMetadataError
+        return error(f"{problem} {REPAIR_HINT}")
+
+    def _verify_keys(
+        self,
+        raw: sqlite3.Connection,
+        query: str,
+        parameters: Sequence[Value],
+        large: tuple[str, ...],
+    ) -> None:
+        for table, sql, positions in self._build_probes(raw, query, len(parameters), large):
+            if raw.execute(sql, [parameters[i] for i in positions]).fetchone()[0]:
+                self.require_intact(raw, [table])
+
+    def _find_searched(
+        self, raw: sqlite3.Connection, query: str, parameter_count: int
+    ) -> tuple[str, ...]:
+        """Return a query's tables that have a spare copy, or that it reads through an index."""
+        plan = msgspec.json.encode([*_explain(raw, query, parameter_count)]).decode()
+        indexed = _read_json(raw, _INDEXED_TABLES, plan)
+        return tuple(sorted({*_find_tables(query, self._tables), *indexed}))
 
     def _is_too_large(self, raw: sqlite3.Connection, table: str) -> bool:
         if table not in GRANT_TABLES:
@@ -153,16 +200,19 @@ class Spares:
         raw: sqlite3.Connection,
         query: str,
         parameter_count: int,
+        tables: tuple[str, ...],
         large: tuple[str, ...],
         skips_cosmetics: bool,
     ) -> str:
-        """Return a query that reads the spare copies instead."""
+        """Return a query that reads the spare copies instead, and scans the tables without one."""
         words = _split_words(query)
         plan = _explain(raw, query, parameter_count) if large else set[str]()
         rowid = "rowid AS rowid, " if "rowid" in words else ""
         shadows: list[str] = []
-        for table in _find_tables(query, self._tables):
-            if table in large and not plan.isdisjoint(_read_json(raw, _SECONDARY_INDEXES, table)):
+        for table in tables:
+            if table not in self._tables:
+                rows = f"* FROM main.{table} NOT INDEXED"
+            elif table in large and not plan.isdisjoint(_read_json(raw, _SECONDARY_INDEXES, table)):
                 rows = f"* FROM main.{table} own WHERE {_matches_spare(raw, table, words)}"
             else:
                 columns = _mix_columns(raw, table) if skips_cosmetics else "*"
@@ -256,25 +306,10 @@ def _is_query(sql: str) -> bool:
     return sql.lstrip()[:6].upper().startswith(("SELECT", "WITH"))
 
 
-@lru_cache(_CACHED_STATEMENTS)
+@lru_cache(CACHED_STATEMENTS)
 def _find_tables(sql: str, tables: frozenset[str]) -> tuple[str, ...]:
     """Return the tables that a statement names. A column of the same name does no harm."""
     return tuple(sorted(tables & _split_words(sql)))
-
-
-@lru_cache(_CACHED_STATEMENTS)
-def _derive_selection(sql: str) -> tuple[str, int] | None:
-    """Return the query that chooses a write's rows, and how many parameters precede its own."""
-    if insert := _INSERT.fullmatch(sql):
-        return f"SELECT {insert[1]}", 0
-    change = _CHANGE.fullmatch(sql)
-    if change is None:
-        return None
-    table, assignments, where = change.groups()
-    # SQLite would scan a partial index for a list of alternatives.
-    conditions = where.split(" OR ") if _KEY_LIST.fullmatch(where) else [where]
-    parts = (f"SELECT rowid FROM {table} WHERE {condition}" for condition in conditions)
-    return " UNION ALL ".join(parts), assignments.count("?")
 
 
 def _build_join(
@@ -312,10 +347,32 @@ def _mix_columns(raw: sqlite3.Connection, table: str) -> str:
     return ", ".join(columns)
 
 
+def _build_probes(
+    raw: sqlite3.Connection, query: str, parameter_count: int, large: tuple[str, ...]
+) -> list[tuple[str, str, list[int]]]:
+    """Return a table, a query for doubt and its parameters' positions, per search of an index."""
+    if "limit" in _split_words(query):
+        return []  # A probe reads all entries of a key, which is too much for one page of them.
+    searches = _INDEX_SEARCH.findall(_read_plan(raw, query, parameter_count))
+    probes: list[tuple[str, str, list[int]]] = []
+    for table in large:
+        secondary = _read_json(raw, _SECONDARY_INDEXES, table)
+        for terms in {terms for index, terms in searches if index in secondary}:
+            wanted, keys, positions = derive_wanted(query, re.findall(r"(\w+)=", terms))
+            if keys:
+                doubt = Lookups(raw, table).build_doubt(keys, may_scan=False)
+                probes.append((table, f"WITH {wanted} SELECT {doubt}", positions))
+    return probes
+
+
+def _read_plan(raw: sqlite3.Connection, query: str, parameter_count: int) -> str:
+    steps = raw.execute(f"EXPLAIN QUERY PLAN {query}", [None] * parameter_count)
+    return " ".join(step[-1] for step in steps)
+
+
 def _explain(raw: sqlite3.Connection, query: str, parameter_count: int) -> set[str]:
     """Return the words of a query's plan, which include the names of its indexes."""
-    steps = raw.execute(f"EXPLAIN QUERY PLAN {query}", [None] * parameter_count)
-    return _split_words(" ".join(step[-1] for step in steps))
+    return _split_words(_read_plan(raw, query, parameter_count))
 
 
 def _has_more_rows(raw: sqlite3.Connection, table: str, count: int) -> bool:

@@ -24,7 +24,9 @@ from hearth.store.sql.database import Database, Row, SqlConnection, Value
 from hearth.store.sql.integrity import REPAIR_HINT, find_faults
 from hearth.store.sql.spares import Spares, compare_all, compare_first, compare_json, decode_rows
 from hearth.store.sql.sqlite_tools import sqlite_tools
+from hearth.store.sql.write_guard import WriteGuard
 from hearth.store.suspicion import report_suspicion
+from hearth.util.batches import batches
 
 _READONLY_CACHE_KIB = 256
 """Page cache per read-only connection. Every write invalidates it anyway."""
@@ -66,6 +68,9 @@ _GARBLED_ERRORS = msgspec.DecodeError, UnicodeDecodeError, sqlite3.OperationalEr
 
 _RETRY_AFTER_S = 5
 
+_VERIFIED_KEYS = 10_000
+"""Keys per statement. SQLite accepts 32,766 parameters."""
+
 _BACKUP_PAGES, _PAGE_BYTES = 1_024, 4_096
 """Pages that are copied at a time, and the size of each."""
 
@@ -86,10 +91,12 @@ class SqliteConnection:
         self._raw = raw
         self._is_reading = False
         self._spares = spares
+        self._guard = None if spares is None else WriteGuard(raw, spares)
 
     def load_spares(self) -> Spares:
         """Compare all further reads with the spare copies. The schema must be final."""
         self._spares = Spares(self._raw)
+        self._guard = WriteGuard(self._raw, self._spares)
         return self._spares
 
     def without_spares(self) -> "SqliteConnection":
@@ -112,9 +119,15 @@ class SqliteConnection:
         self._raw.interrupt()
 
     def execute(self, sql: str, parameters: Sequence[Value] = ()) -> None:
-        if self._spares is not None:
-            self._spares.verify_write(self._raw, sql, parameters)
-        self._raw.execute(sql, parameters)
+        if self._guard is None:
+            self._raw.execute(sql, parameters)
+        else:
+            self._guard.execute(sql, parameters)
+
+    def verify_keys(self, table: str, column: str, values: Sequence[Value], scans: bool) -> None:
+        """See `WriteGuard.verify_keys`."""
+        if self._guard is not None:
+            self._guard.verify_keys(table, column, values, scans)
 
     def one(self, sql: str, parameters: Sequence[Value] = ()) -> Row | None:
         if self._spares is not None and self._spares.covers(sql):
@@ -362,6 +375,24 @@ def bulk_counted(
         if len(rows) == count:
             return rows
     return connection.bulk(columns, f"FROM {table} WHERE {condition}", parameters)
+
+
+def verify_keys(
+    connection: SqlConnection,
+    table: str,
+    column: str,
+    values: Sequence[Value],
+    *,
+    scans: bool = False,
+) -> None:
+    """Raise `DamagedMetadataError` if a search for these values would miss a row or find another.
+
+    Call this before a search in a table without a spare copy decides what is deleted. It notices
+    altered index entries, and with `scans` also entries that have vanished.
+    """
+    if isinstance(connection, SqliteConnection):
+        for batch in batches(values, _VERIFIED_KEYS):
+            connection.verify_keys(table, column, batch, scans)
 
 
 def skip_spares(connection: SqlConnection) -> SqlConnection:

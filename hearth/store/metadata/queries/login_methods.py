@@ -6,6 +6,7 @@ from hearth.core.users.auth.login_methods import LEAVING, Passkey, SsoIdentity, 
 from hearth.core.users.auth.models import DELETED, SUSPENDED
 from hearth.store.metadata.base import BaseQueries
 from hearth.store.metadata.tables import Table
+from hearth.store.sql.spares import COMPLETE
 
 PASSKEYS = Table(Passkey, "passkeys", ids=["id"])
 USED_CHALLENGES = Table(UsedChallenge, "used_challenges", ["user_id", "challenge"])
@@ -26,7 +27,7 @@ class LoginMethodQueries(BaseQueries):
 
     async def passkeys(self, user_id: int) -> list[Passkey]:
         """Return a user's passkeys, oldest first."""
-        return await self._few(PASSKEYS, "WHERE user_id = ? ORDER BY id", user_id)
+        return await self._few(PASSKEYS, f"WHERE user_id = ? ORDER BY id {COMPLETE}", user_id)
 
     async def used_challenges(self, user_id: int) -> list[UsedChallenge]:
         """Return a user's used passkey challenges, including expired ones."""

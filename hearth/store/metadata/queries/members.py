@@ -12,6 +12,7 @@ from hearth.store.metadata.base import BaseQueries, in_partitions
 from hearth.store.metadata.queries.users import USERS
 from hearth.store.metadata.tables import Table
 from hearth.store.sql.database import SqlConnection
+from hearth.store.sql.spares import COMPLETE
 from hearth.store.sql.sqlite import bulk_counted
 from hearth.util.batches import batches
 
@@ -117,7 +118,9 @@ class MemberQueries(BaseQueries):
         They leave with their last session.
         """
         led = " OR ".join(in_partitions(column, partitions) for column in ("guild_id", "user_id"))
-        return await self._many(MEMBERS, f"WHERE temporary = 1 AND roles = '[]' AND ({led})")
+        return await self._many(
+            MEMBERS, f"WHERE temporary = 1 AND roles = '[]' AND ({led}) {COMPLETE}"
+        )
 
     async def temporary_memberships(self, user_ids: list[int]) -> list[Member]:
         """Like `temporary_members`, but for up to a few hundred users."""

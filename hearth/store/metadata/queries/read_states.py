@@ -151,11 +151,11 @@ class ReadStateQueries(BaseQueries):
 
     async def cap_read_states(self, id: int, partitions: PartitionFilter = None) -> None:
         """Clamp the read states of these partitions' channels to the message ID `id`."""
-        statement = "UPDATE read_states SET last_message_id = ?1 WHERE last_message_id > ?1"
+        statement = "UPDATE read_states SET last_message_id = ? WHERE last_message_id > ?"
         if partitions is not None:
             led = in_partitions("COALESCE(guild_id, id)", partitions)
             statement += f" AND channel_id IN (SELECT id FROM channels WHERE {led})"  # noqa: S608
-        await self._database.write(lambda c: c.execute(statement, (id,)))
+        await self._database.write(lambda c: c.execute(statement, (id, id)))
 
     async def mention_counts(
         self, user_id: int, targets: Iterable[int], muted: Iterable[int] = ()

@@ -9,6 +9,7 @@ from hearth.store.metadata.base import BaseQueries
 from hearth.store.metadata.queries.invites import INVITES
 from hearth.store.metadata.tables import Table
 from hearth.store.sql.database import SqlConnection
+from hearth.store.sql.spares import COMPLETE
 
 DEPARTURES = Table(Departure, "departures", ["guild_id", "user_id"])
 
@@ -47,4 +48,4 @@ class SanctionQueries(BaseQueries):
 
     async def list_invites_by_user(self, user_id: int) -> list[Invite]:
         """Return the invites that a user created, in all guilds."""
-        return await self._many(INVITES, "WHERE inviter_id = ? ORDER BY code", user_id)
+        return await self._many(INVITES, f"WHERE inviter_id = ? ORDER BY code {COMPLETE}", user_id)
