@@ -322,6 +322,9 @@ def test_a_killed_repair_continues(
         patch.setattr(Path, "rename", rename_or_die)
         with pytest.raises(SystemExit):
             data.repair()
+    before = data.path.exists(), sorted(os.listdir(data.data))
+    data.repair(dry_run=True)
+    assert (data.path.exists(), sorted(os.listdir(data.data))) == before
     assert data.repair().lines[0].endswith("without any loss.")
     assert data.sql(f"SELECT 1 FROM tokens {_MINE}") == []
     assert sorted(os.listdir(data.data)) == ["messages", "metadata.db", "originals"]

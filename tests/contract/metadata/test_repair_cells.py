@@ -10,8 +10,12 @@ from pathlib import Path
 import pytest
 
 from hearth.core.ports.errors import StorageFullError, StorageOpenError
-from hearth.store.repair.metadata import replace
+from hearth.store.data_directory import CASSANDRA_ID_FILE, POSTGRES_ID_FILE
+from hearth.store.repair.identity import require_same_server
+from hearth.store.repair.metadata import rebuild, replace
+from hearth.store.repair.metadata.pages import write_image
 from hearth.store.repair.preconditions import require_repairable
+from hearth.store.repair.uploads import Uploads
 from hearth.store.sql.wal import wal_path
 from tests.support.damaged_metadata import USER_IDS, DamagedData, create_metadata
 from tests.support.file_damage import PAGE_BYTES
@@ -158,3 +162,115 @@ def test_newer_data_and_an_unmounted_disk_are_not_damage(data: DamagedData) -> N
     (data.data / "messages").symlink_to(data.data / "disk" / "messages")
     with pytest.raises(StorageOpenError, match="Mount its disk"):
         require_repairable(data.data, None, None)
+
+
+def test_a_tie_between_two_copies_goes_to_the_valid_reference(data: DamagedData) -> None:
+    data.sql(f"UPDATE guilds SET owner_id = {USER_IDS[1]}")
+    others = "type = 'index' AND tbl_name = 'guilds' AND name <> 'guilds_spare'"
+    names = data.sql(f"SELECT name FROM sqlite_schema WHERE {others}")
+    data.blank(*[page for name in names for page in data.pages(name)])
+    data.flip("guilds", USER_IDS[1].to_bytes(8))
+    assert data.repair().is_whole
+    assert data.sql("SELECT owner_id FROM guilds") == [USER_IDS[1]]
+
+
+def undo_write(data: DamagedData, statement: str, *names: str) -> None:
+    """Run a statement whose write to these tables or indexes the disk loses."""
+    earlier = data.path.read_bytes()
+    data.sql(statement)
+    pages = [page for name in names for page in data.pages(name)]
+    with data.path.open("r+b") as file:
+        for page in pages:
+            file.seek((page - 1) * PAGE_BYTES)
+            file.write(earlier[(page - 1) * PAGE_BYTES : page * PAGE_BYTES])
+
+
+def test_a_backup_does_not_settle_a_permission_that_differs_in_one_bit(data: DamagedData) -> None:
+    undo_write(data, "UPDATE roles SET permissions = permissions & (permissions - 1)", "roles")
+    assert not data.repair(with_backup=True).is_whole
+    assert data.sql("SELECT max(permissions) FROM roles") == [0]
+
+
+@pytest.mark.parametrize("stale", [["tokens", "tokens_user"], ["tokens_spare", "tokens_user"]])
+def test_a_damaged_wal_lets_no_majority_revive_a_session(
+    data: DamagedData, monkeypatch: pytest.MonkeyPatch, stale: list[str]
+) -> None:
+    undo_write(data, f"DELETE FROM tokens WHERE user_id = {USER_IDS[1]}", *stale)
+    monkeypatch.setattr(rebuild, "write_image", lambda *paths: not write_image(*paths))
+    data.repair()
+    assert data.sql(f"SELECT 1 FROM tokens WHERE user_id = {USER_IDS[1]}") == []
+    assert data.sql(f"SELECT 1 FROM tokens WHERE user_id = {USER_IDS[2]}") == [1]
+
+
+def test_a_name_that_another_user_has_taken_does_not_come_back(data: DamagedData) -> None:
+    first, last = USER_IDS[0], USER_IDS[-1]
+    data.sql(f"UPDATE users SET username = 'renamed' WHERE id = {first}")
+    data.sql(f"UPDATE users SET username = 'user{first}' WHERE id = {last}")
+    names = data.sql("SELECT name FROM sqlite_schema WHERE type = 'index' AND tbl_name = 'users'")
+    data.blank(data.pages("users")[1], *[page for name in names for page in data.pages(name)])
+    data.repair(with_backup=True)
+    assert data.sql(f"SELECT id FROM users WHERE username = 'user{first}'") == [last]
+    assert data.sql(f"SELECT username FROM users WHERE id = {first}") == [f"recovered_{first}"]
+
+
+def test_a_backup_is_known_by_its_first_account_if_the_key_is_lost(data: DamagedData) -> None:
+    require_same_server(data.data, data.backup)
+    data.sql("DELETE FROM accounts")
+    with pytest.raises(StorageOpenError, match="another server"):
+        require_same_server(data.data, data.backup)
+
+
+def test_data_that_has_moved_to_a_database_is_not_rebuilt(data: DamagedData) -> None:
+    (data.data / CASSANDRA_ID_FILE).write_text("id")
+    with pytest.raises(StorageOpenError, match=r"storage\.messages"):
+        require_repairable(data.data, None, None)
+    (data.data / POSTGRES_ID_FILE).write_text("id")
+    data.path.unlink()
+    assert data.repair(with_backup=True).lines == []
+    assert not data.path.exists()
+
+
+def test_no_upload_counts_as_unused_while_its_table_is_damaged(data: DamagedData) -> None:
+    uploads = Uploads(data.data, None, None)
+    assert uploads.survey(lambda share: None).is_complete
+    edit(data, "attachments", hide_cells)
+    assert not uploads.survey(lambda share: None).is_complete
+
+
+def test_a_second_factor_that_only_one_copy_has_still_applies(data: DamagedData) -> None:
+    undo_write(
+        data, f"INSERT INTO second_factors VALUES ({USER_IDS[1]}, x'01', 0)", "second_factors"
+    )
+    data.repair(with_backup=True)
+    assert data.sql(f"SELECT 1 FROM second_factors WHERE user_id = {USER_IDS[1]}") == [1]
+
+
+def test_a_ban_of_which_only_the_user_is_known_pauses_invites(data: DamagedData) -> None:
+    data.sql("UPDATE guilds SET invites_disabled_until_ms = NULL")
+    names = data.sql("SELECT name FROM sqlite_schema WHERE tbl_name = 'bans'")
+    names.remove("bans_user")
+    data.blank(*[page for name in names for page in data.pages(name)])
+    data.repair()
+    assert data.sql("SELECT invites_disabled_until_ms > 4e12 FROM guilds") == [1]
+
+
+def test_a_page_whose_last_version_the_wal_has_lost_is_not_trusted(data: DamagedData) -> None:
+    live = Path(shutil.copy(data.path, data.data.parent / "live.db"))
+    with closing(sqlite3.connect(live, isolation_level=None)) as sql:
+        sql.execute("UPDATE roles SET permissions = 0")
+        for _ in range(4):
+            sql.execute("UPDATE cursors SET n = n + 1")
+        content = bytearray(wal_path(live).read_bytes())
+    content[1000] ^= 1  # Within the first frame's page.
+    wal_path(data.path).write_bytes(content)
+    data.repair(with_backup=True)
+    assert data.sql("SELECT max(permissions) FROM roles") == [0]
+
+
+def test_no_upload_counts_as_lost_during_a_transfer(
+    data: DamagedData, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    uploads = Uploads(data.data, None, None)
+    assert uploads.survey(lambda share: None).needed
+    monkeypatch.setattr("hearth.store.repair.uploads.is_transferring", lambda data: True)
+    assert not uploads.survey(lambda share: None).needed
