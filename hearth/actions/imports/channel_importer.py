@@ -189,6 +189,7 @@ class ChannelImporter:
         if new:
             converter, authors = importer.converter, importer.authors
             page = await convert_messages.convert_page(converter, channel, new, authors.resolve)
+            await importer.filter.screen_page(channel, new, page)
         losses = importer.take_conversion_losses()
         reasons = (skipped.get(entry.id) for entry in batch)
         losses += [

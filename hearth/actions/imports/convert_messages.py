@@ -129,7 +129,7 @@ async def convert_page(
         if (record := builder.build(message, parts.get(message.id, NO_MEDIA))) is not None:
             result.messages.append(record)
             if record.attachments or record.poll or record.reference:
-                result.rows += _build_rows(record)
+                result.rows += build_rows(record)
     result.rows += copier.assets.values()
     if result.messages and result.messages[0].type == MessageType.THREAD_STARTER_MESSAGE:
         # This message opens the thread, and is not counted.
@@ -192,7 +192,8 @@ def _is_plain(foreign: ForeignMessage, max_length: int) -> bool:
     )
 
 
-def _build_rows(message: Message) -> list[Entity]:
+def build_rows(message: Message) -> list[Entity]:
+    """Return the SQL rows that belong to a converted message."""
     id, channel_id, poll = message.id, message.channel_id, message.poll
     rows: list[Entity] = [*attachment_rows(id, channel_id, message.author_id, message.attachments)]
     if poll is not None and poll.counts is None:

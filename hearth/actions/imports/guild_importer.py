@@ -8,6 +8,7 @@ from msgspec.structs import replace
 
 from hearth.actions.imports import convert_structure, ledger
 from hearth.actions.imports.authors import AuthorImporter
+from hearth.actions.imports.bridge.sync_filter import SyncFilter
 from hearth.actions.imports.claims.restore_permissions import with_denials
 from hearth.actions.imports.converter import ImportConverter
 from hearth.actions.imports.job import (
@@ -71,6 +72,7 @@ class GuildImporter:
         self.foreign = foreign
         self.converter = ImportConverter(self.runtime, source, foreign.id)
         self.authors: AuthorImporter
+        self.filter: SyncFilter
         self.is_new = False
         """Whether this round has created the guild."""
         self._imported: dict[str, set[int]] = {}
@@ -93,6 +95,7 @@ class GuildImporter:
         importer.authors = await AuthorImporter.open(
             runtime, foreign.id, get_source_service(run), foreign.id, source.read_file, token
         )
+        importer.filter = SyncFilter(job, importer.authors, min(creators, default=run.id))
         return importer
 
     async def _create(self) -> None:
@@ -188,8 +191,9 @@ class GuildImporter:
             page = [thread for thread in page if thread.parent_id not in bridged]
             new = [thread for thread in page if thread.id not in imported]
             async for batch in throttle.batches(new, THREAD_COST):
+                screened = [await self.filter.screen_thread(thread) for thread in batch]
                 build_change = await convert_structure.prepare_threads(
-                    self.converter, batch, self.authors.resolve
+                    self.converter, screened, self.authors.resolve
                 )
                 await self._commit(build_change, ledger.THREAD)
             await self._import_access(page, new, imported)

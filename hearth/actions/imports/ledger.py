@@ -13,6 +13,9 @@ from hearth.runtime.runtime import Runtime
 GUILD, PART, THREAD = "guild", "part", "thread"
 """Ledger entry kinds. Parts are roles, channels, emojis and stickers."""
 
+REJECTED = "rejected"
+"""The entry kind for a message that moderation has kept out of a synced channel."""
+
 JOURNAL_BATCH_SIZE = 1_000
 """Journal entries read before yielding to the event loop."""
 

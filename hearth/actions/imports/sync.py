@@ -1,7 +1,7 @@
 """The main import loop. Each round imports everything that is new at the source."""
 
 import asyncio
-from contextlib import suppress
+from contextlib import aclosing, suppress
 
 from hearth.actions.imports import ledger
 from hearth.actions.imports.bridge.service import (
@@ -111,13 +111,15 @@ async def _sync_once(
         if not job.run.is_reimport:  # A later run cannot tell which members are new.
             await job.save(done=ImportCounts(members=max(members - job.run.done.members, 0)))
     await job.save(phase="threads")
-    targets += await importer.import_threads(throttle, skipped)
-    if is_first and not importer.is_new:
-        await ledger.record_modified_messages(
-            job.runtime, importer.foreign.id, {target.id for target in targets}
-        )
-    await job.save(phase="messages", repeated=importer.collect_recurring_losses())
-    await _import_messages(importer, throttle, targets, revisit=is_first and job.run.is_reimport)
+    async with aclosing(importer.filter):
+        targets += await importer.import_threads(throttle, skipped)
+        if is_first and not importer.is_new:
+            await ledger.record_modified_messages(
+                job.runtime, importer.foreign.id, {target.id for target in targets}
+            )
+        await job.save(phase="messages", repeated=importer.collect_recurring_losses())
+        revisit = is_first and job.run.is_reimport
+        await _import_messages(importer, throttle, targets, revisit=revisit)
     await throttle.wait_until_indexed()
     follows = job.run.follow
     if not follows:

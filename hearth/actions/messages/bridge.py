@@ -8,7 +8,14 @@ from collections.abc import Iterable
 from hearth.actions.messages.consumers.journal import iter_messages, message_keys
 from hearth.core.commits import Entity
 from hearth.core.imports.bridge.audience import bridged_root, bridged_since, is_restricted
-from hearth.core.imports.bridge.models import EDIT_DROPPED, INBOUND, OUTBOUND, PAUSED, BridgeChange
+from hearth.core.imports.bridge.models import (
+    CONSENT_EXPIRY_MARKER,
+    EDIT_DROPPED,
+    INBOUND,
+    OUTBOUND,
+    PAUSED,
+    BridgeChange,
+)
 from hearth.core.imports.models import UNMARKED, ImportedEntity
 from hearth.core.messages.log import EntryKind, JournalRow
 from hearth.core.messages.scheduled.models import ScheduledForm, ScheduledMessage
@@ -37,12 +44,26 @@ async def has_consent(
     runtime: Runtime, guild_id: int, user_ids: Iterable[int], written_ms: int
 ) -> bool:
     """Return whether these users let their messages cross, and did when the text was written."""
+    metadata, expired_ms = runtime.metadata, await load_consent_expiry_ms(runtime, guild_id)
     for user_id in set(user_ids):
-        for choice in await runtime.metadata.list_bridge_consents(user_id):
-            applies = choice.guild_id == guild_id
-            if applies and (not choice.enabled or written_ms < choice.changed_at_ms):
+        choices = await metadata.list_bridge_consents(user_id)
+        if choice := next((each for each in choices if each.guild_id == guild_id), None):
+            if not (choice.enabled and expired_ms < choice.changed_at_ms <= written_ms):
                 return False
+        # Bots and webhooks can't opt out, so the data has lost no choice of theirs.
+        elif expired_ms and any(not user.bot for user in await metadata.users([user_id])):
+            return False
     return True
+
+
+async def load_consent_expiry_ms(runtime: Runtime, guild_id: int) -> int:
+    """Return the time up to which a guild's data may lack opt-outs, or 0."""
+    return await runtime.metadata.cursor(f"{CONSENT_EXPIRY_MARKER}{guild_id}")
+
+
+async def expire_consents(runtime: Runtime, guild_id: int) -> None:
+    """Keep each member's messages in Hearth until they have chosen again."""
+    await runtime.metadata.set_cursors({f"{CONSENT_EXPIRY_MARKER}{guild_id}": runtime.wall_ms()})
 
 
 async def is_restricted_now(runtime: Runtime, channel_id: int) -> bool:

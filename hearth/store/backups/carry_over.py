@@ -16,6 +16,7 @@ from msgspec.structs import replace
 from hearth.core.backups.manifest import KEY_FILE
 from hearth.core.encryption import AEAD_MIGRATION, NONCE_BYTES
 from hearth.core.imports.authors import ALL_GUILDS, hash_author_id
+from hearth.core.imports.bridge.models import CONSENT_EXPIRY_MARKER
 from hearth.core.imports.claims.models import ANONYMIZED
 from hearth.core.operator.models import OperatorLogEntry
 from hearth.core.operator.stamps import BUCKET_TAKEOVER_CURSOR, DOUBT_CURSOR, STAMP_MARKER, Doubt
@@ -242,13 +243,18 @@ def unpublish_channels(restored: Path, *newer: str) -> list[str]:
 def pause_bridges(restored: Path) -> list[str]:
     """Keep restored data from posting to Discord again. Return the operator's warning.
 
-    Queued messages may have crossed since the backup. Raises OSError.
+    Since the backup, queued messages may have crossed, and members opted out. Raises OSError.
     """
     try:
         with closing(_open(f"{restored.absolute().as_uri()}?mode=rw")) as sql, sql:
             if not _columns(sql, "bridged_channels"):
                 return []
             sql.execute("UPDATE channels SET bridge = NULL WHERE bridge NOT NULL")
+            sql.execute(
+                "REPLACE INTO cursors (consumer, n) SELECT DISTINCT ? || guild_id, ?"
+                " FROM bridged_channels WHERE state <> 'finished'",
+                (CONSENT_EXPIRY_MARKER, int(time.time() * 1000)),
+            )
             sql.execute(
                 "UPDATE bridged_channels SET reason = 'restored'"
                 " WHERE state = 'off' AND first_id > 0"

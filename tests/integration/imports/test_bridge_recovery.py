@@ -173,6 +173,8 @@ async def test_a_restore_repeats_nothing_and_retention_leaves_discord_alone(it, 
     await it.reach(it.forum, state="off", reason="restored")
     await fails(it.bob, queued, "paused")
     await it.pick()
+    await say(it.bob, it.text, "out-unasked")
+    await call(it.bob, "PUT", f"/users/@me/bridge-consents/{it.guild}", {"enabled": True})
     await say(it.bob, it.text, "out3")
     await shows(it.mod, it.text, "out", "out1 out2 out3")
     await shows(it.ann, it.text, "in", "in1")

@@ -9,9 +9,11 @@ from typing import Any
 import pytest
 from msgspec.structs import replace
 
+from hearth.actions.imports import sync
 from hearth.actions.imports.bridge import poster, worker
 from hearth.actions.imports.bridge.service import create_worker, finish_channels
 from hearth.actions.imports.job import ImportJob, encrypt_bot_token
+from hearth.actions.imports.throttle import ImportThrottle
 from hearth.actions.messages.consumers.journal import drain
 from hearth.actions.messages.render import decode_messages, try_fetch_message
 from hearth.actions.webhooks import crossposts
@@ -88,6 +90,16 @@ class BridgeEnv:
         """Let the bridge look for changes that no event has reported."""
         self.worker.notify(RemoteEvent(has_gap=True))
         await self.settle()
+
+    async def sync(self) -> None:
+        """Run a round of the import, which reads the unconnected channels."""
+        await sync._sync_once(self.job, self.discord, ImportThrottle(self.runtime), is_first=False)
+
+    async def block(self, word: str, action: dict[str, Any] | None = None) -> None:
+        """Add an AutoMod rule, by default one that blocks."""
+        rule = {"name": "Words", "event_type": 1, "trigger_type": 1, "enabled": True}
+        rule |= {"trigger_metadata": {"keyword_filter": [word]}, "actions": [action or {"type": 1}]}
+        await self.call("create_auto_moderation_rule", rule)
 
     async def finish(self) -> dict[str, int]:
         """Finish the channel, and return its gaps."""

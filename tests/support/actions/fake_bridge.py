@@ -3,9 +3,10 @@
 from collections import defaultdict, deque
 from collections.abc import Awaitable, Callable, Sequence
 from copy import deepcopy
+from datetime import UTC, datetime
 from typing import Any
 
-from hearth.core.ids import MAX_ID, first_id
+from hearth.core.ids import MAX_ID, created_ms, first_id
 from hearth.core.imports.bridge.models import BridgeMember
 from hearth.core.imports.bridge.ports import (
     BRIDGE_PERMISSIONS,
@@ -225,8 +226,10 @@ class FakeBridge(FakeSource):
         self, target: WebhookTarget, message_id: int, body: dict[str, Any], files: Files
     ) -> RemotePost:
         await self._enter("edit_post")
-        self._find_post(target, message_id).content = body["content"]
+        post = self._find_post(target, message_id)
         self.edited_ids[message_id] = self.make_id()
+        edited_at = datetime.fromtimestamp(created_ms(self.edited_ids[message_id]) / 1000, UTC)
+        post.content, post.edited_timestamp = body["content"], edited_at.isoformat()
         await self._enter("response")
         return await self.read_post(target, message_id)
 

@@ -19,6 +19,7 @@ from hearth.actions.imports.convert_messages import convert_page
 from hearth.actions.imports.convert_structure import prepare_threads
 from hearth.actions.imports.job import ImportJob, locked_guild
 from hearth.actions.messages.automod import screen_message, screen_texts
+from hearth.actions.messages.automod_actions import ViolationLocation, execute_actions
 from hearth.actions.messages.create import store_message
 from hearth.actions.messages.edit import send_edit
 from hearth.actions.messages.files.attachments import attachment_rows
@@ -126,11 +127,10 @@ class Copier:
     ) -> str:
         """Apply an edit to a copy, and return its version. Only new text needs a good standing."""
         runtime, scope = self._runtime, await self._open(stream.id, foreign)
-        if has_new_text and not self._link.is_one_way:
+        if has_new_text:
             await self._admit(scope, foreign)
         draft, version, _ = await self.converter.convert(scope.channel, stream, foreign, before)
-        if not self._link.is_one_way:
-            await screen_message(scope, draft, before)
+        await screen_message(scope, draft, before)
         async with self.authors.apply_claims([draft]) as messages:
             for message in messages:
                 await load_message_users(runtime, [message])
@@ -153,6 +153,15 @@ class Copier:
                 )
                 await send_edit(scope, before, after)
         return version
+
+    async def screen(self, foreign: ForeignMessage, message: Message) -> InboundScope:
+        """Apply the rules to a message that the import has converted, and is about to store."""
+        scope = await self._open(message.channel_id, foreign)
+        await self._admit(scope, foreign)
+        await screen_message(scope, message, _BLANK)
+        location = ViolationLocation(scope.channel, message.id)
+        await execute_actions(scope, scope.caller.user_id, scope.automod_matches, location)
+        return scope
 
     def pair(
         self, stream: BridgeStream, id: int, foreign: ForeignMessage, version: str
@@ -181,7 +190,7 @@ class Copier:
             self.converter.open_import(), channel, [bare], self.authors.resolve
         )
         await runtime.write([row for row in page.rows if isinstance(row, Asset)])
-        excluded = await self._find_excluded([mark.user_id for mark in page.marks if mark.user_id])
+        excluded = await self.find_excluded([mark.user_id for mark in page.marks if mark.user_id])
         aggregate = await runtime.load_aggregate(link.guild_id)
         marks = (mark for mark in page.marks if mark.user_id not in excluded)
         appended = [runtime.append(aggregate, mark) for mark in marks]
@@ -190,7 +199,7 @@ class Copier:
             if error is not None and not is_moot:
                 raise error
 
-    async def _find_excluded(self, author_ids: Sequence[int]) -> set[int]:
+    async def find_excluded(self, author_ids: Sequence[int]) -> set[int]:
         """Return the bridge's bot, and the authors who are banned in Hearth."""
         link, metadata = self._link, self._runtime.metadata
         claims = await metadata.get_claims(link.guild_id, author_ids)
@@ -224,7 +233,7 @@ class Copier:
             scope = await self._open(link.id, first)  # The owner has dropped its title too.
             await self._store_thread(scope, id, thread, first, DELETED_NAME)
             return
-        scope = await self._screen_title(thread, first)
+        scope = await self.screen_title(thread, first)
         if scope.channel.type in FORUM_TYPES and scope.snapshot.automod_rules:
             # A blocked post must not leave its title.
             await screen_message(scope, replace(_BLANK, content=first.content), _BLANK)
@@ -249,7 +258,7 @@ class Copier:
         """
         name, is_settled = LossTracker().clean_name(thread.name, 100, "thread"), True
         try:
-            await self._screen_title(thread, _by(ForeignUser(id=thread.owner_id or 0)))
+            await self.screen_title(thread, _by(ForeignUser(id=thread.owner_id or 0)))
         except ApiError as error:
             await _require_refusal(self._link, error)
             name, is_settled = DELETED_NAME, error.error is not MISSING_PERMISSIONS
@@ -257,10 +266,9 @@ class Copier:
             await change_thread(await self._link.system_scope(), stream.id, name=name)
         return is_settled
 
-    async def _screen_title(self, thread: ForeignChannel, start: ForeignMessage) -> InboundScope:
+    async def screen_title(self, thread: ForeignChannel, start: ForeignMessage) -> InboundScope:
+        """Apply the rules to a title. `start` says who wrote it, and when."""
         scope = await self._open(self._link.id, start)
-        if self._link.is_one_way:
-            return scope
         await self._admit(scope, start)
         place = scope.channel
         if thread.type == ChannelType.PRIVATE_THREAD:  # An alert must not quote its title.
@@ -312,16 +320,18 @@ class Copier:
         author_id = await self._resolve_author(foreign)
         if await self._runtime.metadata.get_erased_author_ids(self._link.guild_id, [author_id]):
             raise ApiError(MISSING_PERMISSIONS)
-        return await open_scope(self._link, channel_id, author_id)
+        return await open_scope(self._link, channel_id, author_id, self._written_ms(foreign))
 
     async def _admit(self, scope: InboundScope, foreign: ForeignMessage) -> None:
-        written_ms = self._runtime.wall_ms()
-        if foreign.id:  # A title has no time of its own.
-            remote_ms = as_timestamp_ms(foreign.edited_timestamp) or created_ms(foreign.id)
-            now_ms = created_ms(self._link.client.current_id())
-            written_ms = self._runtime.wall_ms() - max(now_ms - remote_ms, 0)
         author_id = await self._resolve_author(foreign)
-        await require_unsanctioned(self._link, scope, author_id, written_ms)
+        await require_unsanctioned(self._link, scope, author_id, self._written_ms(foreign))
+
+    def _written_ms(self, foreign: ForeignMessage) -> int:
+        if not foreign.id:  # A title has no time of its own.
+            return self._runtime.wall_ms()
+        remote_ms = as_timestamp_ms(foreign.edited_timestamp) or created_ms(foreign.id)
+        now_ms = created_ms(self._link.client.current_id())
+        return self._runtime.wall_ms() - max(now_ms - remote_ms, 0)
 
 
 def _by(author: ForeignUser) -> ForeignMessage:

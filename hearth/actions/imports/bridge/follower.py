@@ -144,7 +144,8 @@ class Follower:
                 rest = _without_additions(local, foreign, REFUSED_TEXT)
                 with suppress(RefusedError):
                     await attempt(link, self._copier.edit(stream, local, rest, has_new_text=False))
-            await self._client.react(stream.remote_id, foreign.id, REFUSED_EMOJI)
+            if not link.is_one_way:  # Nobody there was told what the reaction means.
+                await self._client.react(stream.remote_id, foreign.id, REFUSED_EMOJI)
         await link.runtime.write([stream, self._copier.pair(stream, local.id, foreign, version)])
 
     async def delete(self, stream: BridgeStream, remote_ids: Iterable[int]) -> None:

@@ -11,6 +11,7 @@ from functools import partial
 from msgspec.structs import replace
 
 from hearth.actions.imports import ledger
+from hearth.actions.imports.bridge.announcement import check_announcement
 from hearth.actions.imports.bridge.conversion import INCOMPLETE
 from hearth.actions.imports.bridge.copier import REFUSED_EMOJI, Copier, RefusedError, attempt
 from hearth.actions.imports.bridge.follower import Follower
@@ -171,6 +172,7 @@ class InboundReader:
         """Look for signs that this data is outdated. Unlike reading, this works during a pause."""
         link, resumed_id = self._link, self._link.row.resumed_id
         access = await link.fetch_access()
+        await check_announcement(link, access.channel)
         for remote_id, last_id in (await self.list_streams(access, resumed_id)).items():
             stream = await link.find_stream(remote_id, remote=True)
             after = max(stream.last_id if stream else 0, resumed_id)

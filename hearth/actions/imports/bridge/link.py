@@ -12,6 +12,7 @@ from hearth.actions.guilds.raid_detection import post_alert
 from hearth.actions.imports import ledger
 from hearth.actions.imports.bridge.state import update_state
 from hearth.actions.imports.job import ImportJob
+from hearth.actions.messages.bridge import expire_consents
 from hearth.actions.messages.copy_sync import replace_message
 from hearth.actions.messages.render import try_fetch_message
 from hearth.core.commits import Entity
@@ -25,6 +26,7 @@ from hearth.core.imports.bridge.budget import PostBudget
 from hearth.core.imports.bridge.models import (
     FINISHED,
     LIVE,
+    MOVED,
     NO_THREAD,
     OFF,
     PAUSED,
@@ -46,6 +48,7 @@ from hearth.core.imports.bridge.ports import (
 )
 from hearth.core.imports.foreign import ForeignMessage
 from hearth.core.imports.ports import DiscordRejectedError, ImportSourceError
+from hearth.core.imports.sanitize import as_timestamp_ms
 from hearth.core.messages.log import PURGE_MARKER
 from hearth.core.operations import SYSTEM
 from hearth.core.permissions import P
@@ -83,7 +86,7 @@ class ChannelLink:
     """One bridged channel with its threads."""
 
     is_one_way = False
-    """Whether the import, and not the bridge, brings new messages. It applies no moderation."""
+    """Whether the import, and not the bridge, brings new messages."""
 
     def __init__(self, runtime: Runtime, client: BridgeClient, row: BridgedChannel) -> None:
         self.runtime, self.client, self.row = runtime, client, row
@@ -157,6 +160,8 @@ class ChannelLink:
             if self.row.has_stale_queue or self.row.reason == reason:
                 return
             logger.warning("bridge paused channel=%d reason=%s", self.id, reason)
+            if reason != MOVED:
+                await expire_consents(runtime, self.guild_id)
             rows = await runtime.metadata.list_bridged_channels(self.guild_id, self.row.import_id)
             for row in rows:
                 if row.first_id and row.state != FINISHED and not row.has_stale_queue:
@@ -301,6 +306,12 @@ class ChannelLink:
     async def list_pairs(self, remote_id: int) -> list[BridgePair]:
         """Return a remote message's pairs. The ID 0 finds the post that has no response yet."""
         return await self.runtime.metadata.list_bridge_pairs(self.id, remote_id)
+
+    async def has_unknown_edit(self, post: ForeignMessage, after_id: int = 0) -> bool:
+        """Return whether other data has edited one of the bridge's posts since a remote ID."""
+        known_id = max(pair.after_id for pair in await self.list_pairs(post.id))
+        edited_ms = as_timestamp_ms(post.edited_timestamp) or 0
+        return known_id >= post.id and edited_ms > created_ms(max(known_id, after_id))
 
     async def find_counterpart(self, stream_id: int, id: int, *, remote: bool = False) -> int:
         """Return a message's ID on the other side, or 0. Imported messages have the same one."""

@@ -5,6 +5,7 @@ from msgspec.structs import replace
 from hearth.actions.imports import ledger
 from hearth.actions.imports.bridge.state import count_undeleted, save_state, update_state
 from hearth.actions.imports.operations import apply_import_step, import_object
+from hearth.actions.messages.bridge import has_consent
 from hearth.actions.messages.bulk_delete import channels_active_since
 from hearth.actions.messages.render import decode_messages
 from hearth.core.errors import (
@@ -147,8 +148,7 @@ async def get_bridge_consent(scope: HumanScope, guild_id: int) -> BridgeToggle:
     metadata, user_id = scope.runtime.metadata, scope.caller.user_id
     if guild_id not in await metadata.user_guild_ids(user_id):
         raise ApiError(UNKNOWN_GUILD)
-    choices = await metadata.list_bridge_consents(user_id)
-    return BridgeToggle(all(each.enabled for each in choices if each.guild_id == guild_id))
+    return BridgeToggle(await has_consent(scope.runtime, guild_id, [user_id], MAX_ID))
 
 
 @operation("PUT", _CONSENT_PATH, commits=True, extension=True)
@@ -163,6 +163,7 @@ async def set_bridge_consent(scope: HumanScope, guild_id: int, body: BridgeToggl
             changed_at_ms=runtime.wall_ms(),
         )
         await runtime.commit(scope.aggregate, [], [], [ArchiveConsentUpdate(user_id)], [row])
+        runtime.imports.bridges[guild_id].wakeup.set()
 
 
 def _has_backlog(row: BridgedChannel) -> bool:

@@ -326,12 +326,12 @@ class OutboundWriter:
             if denied.code == UNKNOWN_CHANNEL:
                 await self._runtime.write([removed])
             else:
-                await self._mark_undeleted(pair.id)
+                await self._mark_undeleted(pair)
         except _FAILURES as error:
             await link.require_discord()
             logger.warning("bridge failed to remove a copy id=%d error=%r", pair.id, error)
             link.cleanup_at = min(link.cleanup_at, self._runtime.clock.now() + CLEANUP_RETRY_S)
-            await self._mark_undeleted(pair.id)
+            await self._mark_undeleted(pair)
         if message and message.bridge in (OUTBOUND, None):
             await link.report_failure(stream.id, pair.id, "removed")
 
@@ -376,10 +376,9 @@ class OutboundWriter:
             await link.report_failure(stream.id, other.id, "removed")
         await self._runtime.write([replace(pair, removed=True, version="") for pair in pairs])
 
-    async def _mark_undeleted(self, id: int) -> None:
-        pair = await self._link.find_pair(id)  # The failed request may have changed the row.
-        if pair and not pair.removed:
-            await self._runtime.write([replace(pair, version=UNDELETED)])
+    async def _mark_undeleted(self, pair: BridgePair) -> None:
+        pair = await self._link.find_pair(pair.id) or pair  # The request may have changed the row.
+        await self._runtime.write([replace(pair, version=UNDELETED)])
 
     async def _rewrite(
         self, channel: Channel | None, stream: BridgeStream, pair: BridgePair, draft: Draft | None

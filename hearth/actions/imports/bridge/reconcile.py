@@ -37,6 +37,7 @@ class Reconciler:
         self._link, self._reader, self._copier, self._write = link, reader, copier, write
         self._gaps = Counter[str]()
         self._unmarked: set[int] = set()
+        self._rejected: set[int] = set()
         self.seals: list[Entity] = []
         """Rows to store once the finish is certain. Another attempt would misread them."""
 
@@ -45,6 +46,7 @@ class Reconciler:
         link = self._link
         imported = await ledger.load_imported_ids(link.runtime, link.guild_id)
         self._unmarked = imported.get(UNMARKED, set())
+        self._rejected = imported.get(ledger.REJECTED, set())
         for remote_id in await self._reader.list_streams(access, 0):
             try:
                 await ignoring_deleted(self._check_stream(remote_id))
@@ -74,7 +76,9 @@ class Reconciler:
                     await self._check_missing(access, stream, message)
                 elif access and stream and _may_have_changed(message):
                     await self._reader.follower.compare(stream, message.id, message)
-                if access and stream:
+                if message.id in self._rejected:
+                    self._gaps["bridge_rejected"] += 1
+                elif access and stream:
                     await self._count_flaws(stream, message)
             if access and stream and (channel := await link.load_channel(stream.id)):
                 await self._add_marks(channel, stream, page, after)
@@ -92,16 +96,10 @@ class Reconciler:
             return
         if pair and REFUSED in pair.version:
             self._gaps["bridge_dropped" if DROPPED in pair.version else "bridge_rejected"] += 1
-        if pair and pair.outbound and await self._has_unknown_edit(message):
+        if pair and pair.outbound and await link.has_unknown_edit(message):
             self._gaps["bridge_incomplete"] += 1
         is_lost = link.runtime.log.is_lost(stream.id, pair.id if pair else message.id)
         self._gaps["bridge_incomplete"] += is_lost or bool(pair and INCOMPLETE in pair.version)
-
-    async def _has_unknown_edit(self, post: ForeignMessage) -> bool:
-        """Return whether newer data has edited a post, whose text this data therefore lacks."""
-        known_id = max(pair.after_id for pair in await self._link.list_pairs(post.id))
-        edited_ms = as_timestamp_ms(post.edited_timestamp) or 0
-        return known_id >= post.id and edited_ms > created_ms(known_id)
 
     def _seal_drop(self, remote_id: int, stream: BridgeStream | None, last_id: int) -> None:
         """Keep a later import from bringing the messages that the owner has dropped."""

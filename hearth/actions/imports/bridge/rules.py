@@ -14,7 +14,7 @@ from hearth.core.guilds.audit_log import AuditAction
 from hearth.core.guilds.channels import Channel, ChannelType
 from hearth.core.guilds.members import Hold, Member
 from hearth.core.guilds.models import Snapshot
-from hearth.core.ids import created_ms
+from hearth.core.ids import MAX_ID, created_ms, first_id
 from hearth.core.imports.authors import author_hashes
 from hearth.core.imports.bridge.models import BridgeMember
 from hearth.core.imports.bridge.ports import RemoteAccess
@@ -42,8 +42,18 @@ class InboundScope(ChannelScope):
             self._permissions |= P.MANAGE_THREADS
 
 
-async def open_scope(link: ChannelLink, channel_id: int, author_id: int) -> InboundScope:
-    """Return the scope of an imported author, or of their claimant."""
+def _newest_rule_id(link: ChannelLink, written_ms: int) -> int:
+    """Return the ID of the newest ban or AutoMod rule that can apply to a text.
+
+    The bridge's backlog is subject to all of them. The import also brings history, which isn't.
+    """
+    return first_id(written_ms + 1) if link.is_one_way else MAX_ID
+
+
+async def open_scope(
+    link: ChannelLink, channel_id: int, author_id: int, written_ms: int
+) -> InboundScope:
+    """Return the scope in which an imported author, or their claimant, has written a text."""
     runtime, guild_id = link.runtime, link.guild_id
     claims = await runtime.metadata.get_claims(guild_id, [author_id])
     user_id = claims[0].user_id if claims else author_id
@@ -55,6 +65,10 @@ async def open_scope(link: ChannelLink, channel_id: int, author_id: int) -> Inbo
     )
     scope = InboundScope(runtime, aggregate, caller, {"channel_id": channel_id})
     scope.authorize()
+    rules, newest_id = scope.snapshot.automod_rules, _newest_rule_id(link, written_ms)
+    if any(id > newest_id for id in rules):
+        rules = {id: rule for id, rule in rules.items() if id <= newest_id}
+        scope.snapshot = replace(scope.snapshot, automod_rules=rules)
     return scope
 
 
@@ -74,7 +88,8 @@ async def require_unsanctioned(
         member = with_hold(member, await find_profile_violation(scope, member))
         for departure in await metadata.list_departures(guild_id, [user_id]):
             timeout_ms = departure.timeout_until_ms
-    if member.holds & Hold.AUTOMOD or await _is_banned(link, user_id, author_id):
+    newest_id = _newest_rule_id(link, written_ms)
+    if member.holds & Hold.AUTOMOD or await _is_banned(link, user_id, [author_id], newest_id):
         raise ApiError(MISSING_PERMISSIONS)
     history, channel, now_ms = History(link, written_ms), scope.channel, runtime.wall_ms()
     member = replace(member, communication_disabled_until_ms=None)
@@ -99,9 +114,12 @@ async def require_unsanctioned(
             raise ApiError(MISSING_PERMISSIONS)
 
 
-async def _is_banned(link: ChannelLink, user_id: int, *alias_ids: int) -> bool:
+async def _is_banned(
+    link: ChannelLink, user_id: int, alias_ids: Sequence[int] = (), newest_id: int = MAX_ID
+) -> bool:
     bans = await link.runtime.metadata.bans_for_users(link.guild_id, [user_id, *alias_ids])
-    return bool(bans) or await link.runtime.sanctions.is_suspended(user_id)
+    is_banned = any(ban.id <= newest_id for ban in bans)
+    return is_banned or await link.runtime.sanctions.is_suspended(user_id)
 
 
 async def list_local_changes(link: ChannelLink, thread_id: int) -> set[str]:
@@ -136,15 +154,18 @@ async def _is_muted(
     roles = [id for id in remote.roles if id in snapshot.roles] if remote else []
     overwrites = snapshot.channels[link.id].overwrites
     own = (each for each in overwrites if each.id in (member.user_id, *member.roles))
-    is_jailed = any(each.deny & P.SEND_MESSAGES for each in own)
-    if may(P.SEND_MESSAGES, roles) or not (is_jailed or may(P.VIEW_CHANNEL, roles)):
+    sends = P.SEND_MESSAGES_IN_THREADS if channel.is_thread else P.SEND_MESSAGES
+    is_jailed = any(each.deny & (P.SEND_MESSAGES | sends) for each in own)
+    # Owners make an unconnected channel read-only so that it mirrors Discord, not to stop that.
+    is_read_only = not link.is_one_way and may(P.VIEW_CHANNEL, roles)
+    if may(P.SEND_MESSAGES, roles) or not (is_jailed or is_read_only):
         return False
     access = await link.fetch_access()
     unmirrored = {each.id for each in access.channel.permission_overwrites or ()}
     unmirrored -= {each.id for each in overwrites}
     unmirrored |= {role.id for role in access.guild.roles if role.permissions & P.ADMINISTRATOR}
     roles = [id for id in roles if id not in unmirrored]
-    needs = P.VIEW_CHANNEL | (P.SEND_MESSAGES_IN_THREADS if channel.is_thread else P.SEND_MESSAGES)
+    needs = P.VIEW_CHANNEL | sends
     return link.client.get_permissions(access, 0, roles) & needs == needs
 
 

@@ -109,7 +109,7 @@ async def run_bridge(job: ImportJob) -> None:
     status.wakeup.clear()
     if not await runtime.metadata.list_bridged_channels(guild_id, job.run.id):
         await status.wakeup.wait()
-    client = status.client = _open_client(runtime, job.run)
+    client = status.client = open_client(runtime, job.run)
     tasks = [runtime.tasks.start(client.listen(on_event), name="bridge-gateway")]
     missed_members, backoff = asyncio.Event(), Backoff(POLL_INTERVAL_S, SCAN_INTERVAL_S)
     members = supervise(
@@ -183,7 +183,8 @@ async def cancel_tasks(tasks: list[asyncio.Task[None]]) -> None:
     await asyncio.gather(*tasks, return_exceptions=True)
 
 
-def _open_client(runtime: Runtime, run: ImportRun) -> BridgeClient:
+def open_client(runtime: Runtime, run: ImportRun) -> BridgeClient:
+    """Return a client for an import's source, which the caller closes."""
     token = decrypt_bot_token(runtime, run) or "none"  # Webhooks work without one.
     return runtime.imports.open_bridge(token, run.guild_id or 0, run.address)
 
@@ -207,7 +208,7 @@ async def finish_channels(job: ImportJob) -> None:
     rows = await runtime.metadata.list_bridged_channels(run.guild_id or 0, run.id)
     if all(row.state == models.FINISHED and not row.webhook_token for row in rows):
         return
-    client = _open_client(runtime, run)
+    client = open_client(runtime, run)
     try:
         has_ended_none = all(row.state != models.FINISHED for row in rows)
         will_fail = any(row.state == models.PAUSED and row.awaits_resume for row in rows)
@@ -276,7 +277,7 @@ async def close_bridge(runtime: Runtime, run: ImportRun) -> None:
     metadata, guild_id = runtime.metadata, run.guild_id or 0
     if not (rows := await metadata.list_bridged_channels(guild_id, run.id)):
         return
-    client = _open_client(runtime, run)
+    client = open_client(runtime, run)
     links = [ChannelLink(runtime, client, row) for row in rows]
 
     async def delete_webhook(link: ChannelLink) -> None:

@@ -7,9 +7,11 @@ from contextlib import suppress
 from math import inf
 
 from hearth.actions.imports.authors import AuthorImporter
-from hearth.actions.imports.bridge.copier import REFUSED_EMOJI, Copier
+from hearth.actions.imports.bridge.announcement import announce, record_opt_outs, touch_announcement
+from hearth.actions.imports.bridge.copier import Copier
 from hearth.actions.imports.bridge.inbound import InboundReader
 from hearth.actions.imports.bridge.link import (
+    CLOCK_MARGIN_MS,
     WEBHOOK_KEY_PURPOSE,
     BlockedError,
     ChannelDeletedError,
@@ -24,10 +26,11 @@ from hearth.actions.imports.job import (
     ImportJob,
     is_disk_full,
 )
+from hearth.actions.messages.bridge import expire_consents, load_consent_expiry_ms
 from hearth.actions.messages.consumers.journal import drain
 from hearth.actions.webhooks import crossposts
 from hearth.core.errors import ApiError
-from hearth.core.ids import MAX_ID
+from hearth.core.ids import MAX_ID, created_ms
 from hearth.core.imports.bridge import models
 from hearth.core.imports.bridge.audience import holds, is_wider, local_audience, propose
 from hearth.core.imports.bridge.ports import (
@@ -50,12 +53,8 @@ MIN_RETRY_DELAY_S = 0.5
 
 FINISH_RETRIES = 2
 
-ANNOUNCEMENT = (
-    "This channel is now bridged to <{url}>. Messages, names and files from here are copied there,"
-    " and so are edits and deletions. Names that end in “· Hearth” write from there. {emoji} marks"
-    " a message that didn't cross. To keep your messages out, have their copies deleted or report"
-    " a problem, ask an administrator."
-)
+OPT_OUT_INTERVAL_S = 10.0
+"""The least time between two edits of an announcement, however often members change their mind."""
 
 PAUSE_NOTICE = (
     "The bridge to Hearth is paused. Messages from here wait, and may be copied when it resumes."
@@ -78,6 +77,8 @@ class ChannelWorker:
         self.is_checked = asyncio.Event()
         """Set once no channel of the bridge can show any more that this data is outdated."""
         self._scanned_at, self._notice_id = -inf, 0
+        self._opt_outs_at = -inf
+        self._created_id = link.client.current_id(-CLOCK_MARGIN_MS)
 
     def notify(self, event: RemoteEvent) -> None:
         """Wake the reader, and retry a start or a deletion that waits for permissions."""
@@ -167,6 +168,9 @@ class ChannelWorker:
             await self._start()
             if not link.is_waiting:
                 return 0.0
+        now = runtime.clock.now()
+        if wait_s == inf and now >= self._opt_outs_at and await record_opt_outs(link):
+            self._opt_outs_at = now + OPT_OUT_INTERVAL_S
         return wait_s
 
     async def _clean_up(self) -> None:
@@ -202,9 +206,17 @@ class ChannelWorker:
         if not holds(agreement, local_audience(snapshot, channel)):
             raise BlockedError("audience_differs")
         webhook = await link.client.open_webhook(link.id)
+        if not link.row.webhook_id and link.row.import_id < webhook.id < self._created_id:
+            await self._expire_consents(created_ms(webhook.id))
         sealed = runtime.seal(WEBHOOK_KEY_PURPOSE, webhook.token.encode())
         await link.update(webhook_id=webhook.id, webhook_token=sealed)
         return access.channel, agreement
+
+    async def _expire_consents(self, connected_ms: int) -> None:
+        """Handle data from before this channel was connected. One expiry serves all channels."""
+        runtime, guild_id = self.link.runtime, self.link.guild_id
+        if await load_consent_expiry_ms(runtime, guild_id) < connected_ms:
+            await expire_consents(runtime, guild_id)
 
     async def _start(self) -> None:
         link, runtime = self.link, self.link.runtime
@@ -224,8 +236,7 @@ class ChannelWorker:
                     await link.update(first_id=runtime.make_id())
         if (row := link.row).state != models.STARTING or not row.first_id:
             return
-        text = ANNOUNCEMENT.format(url=runtime.settings.origin, emoji=REFUSED_EMOJI)
-        await post_notice(link, channel, models.ANNOUNCEMENT_ID, text)
+        await announce(link, channel)
         drops = row.skipped_id == MAX_ID
         if drops:
             await self._reader.follower.drop_renames()
@@ -299,6 +310,9 @@ class ChannelWorker:
         except DiscordRejectedError as denied:
             if denied.code not in (UNKNOWN_CHANNEL, *WEBHOOK_GONE):
                 raise ImportSourceError("post_refused") from None
+        if link.row.state == models.LIVE and not link.row.last_notice:
+            with suppress(DiscordRejectedError, BlockedError):
+                await touch_announcement(link)
         await link.runtime.write(self._reconciler.seals)
         await link.update(state=models.FINISHED)
         with suppress(DiscordRejectedError):

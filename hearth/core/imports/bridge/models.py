@@ -35,6 +35,9 @@ MOVED, COPIED = "moved", "copied"
 OUTDATED_REASONS = "restored", "unknown_posts", MOVED, COPIED
 """Pauses after which Discord may know more than this data does. Nothing there is changed."""
 
+CONSENT_EXPIRY_MARKER = "bridge_consent_expiry/"
+"""With a guild's ID, names the cursor that holds when its data last proved outdated, in ms."""
+
 BLOCKING_GAPS = "bridge_waiting", "bridge_unreadable"
 """The gaps that the owner can still close. They call off a finish."""
 

@@ -146,6 +146,14 @@ class BridgeQueries(BaseQueries):
         """Return a user's choices in all guilds."""
         return await self._few(CONSENTS, "WHERE user_id = ? ORDER BY guild_id", user_id)
 
+    async def get_last_bridge_opt_out_ms(self, guild_id: int) -> int:
+        """Return the time of a guild's newest opt-out, or 0."""
+        statement = (
+            "SELECT max(changed_at_ms) FROM bridge_consents WHERE guild_id = ? AND enabled = 0"
+        )
+        row = await self._database.read(lambda c: c.one(statement, (guild_id,)))
+        return (row[0] or 0) if row else 0
+
     async def count_arrivals(self, guild_id: int, user_ids: Collection[int]) -> tuple[int, int]:
         """Count the human authors who are, or were claimed by, these users, and the members."""
 

@@ -222,3 +222,25 @@ async def test_a_thread_that_is_closed_to_the_bot_is_read_later(it):
     assert await it.texts(THREAD) == ["word0"]
     await it.settle()
     assert await it.texts(THREAD) == ["word0", "late"]
+
+
+async def test_a_message_that_the_converter_leaves_out_is_refused(it):
+    message, link = it.discord.write("unknown", type=999), it.worker.link
+    await it.worker._reader.copy(await link.fetch_access(), await link.find_stream(TALK), message)
+    assert (await link.find_pair(message.id, remote=True)).removed
+
+
+async def test_a_private_thread_can_vanish_while_its_members_are_compared(it, monkeypatch):
+    async def get_member(user_id):
+        del (await it.worker.link.load_snapshot()).threads[local.id]
+        await it.runtime.write([], [local])
+        return BridgeMember(id=user_id)
+
+    thread = it.discord.add_thread("Private", type=12, member_ids=[EVE, BOT])
+    it.discord.write("hi", thread.id)
+    await it.settle()
+    local = await it.worker.link.load_channel((await it.threads())["Private"])
+    thread.member_ids.remove(EVE)
+    monkeypatch.setattr(it.discord, "get_member", get_member)
+    await it.compare()
+    assert (await it.threads(), await it.status("state")) == ({}, ["live"])

@@ -15,6 +15,7 @@ from hearth.core.bots.interactions.message_metadata import InteractionRecord
 from hearth.core.imports.bridge.payloads import NEUTRAL_TITLE
 from hearth.core.imports.bridge.ports import BRIDGE_PERMISSIONS
 from hearth.core.imports.foreign import (
+    ForeignChannel,
     ForeignOverwrite,
 )
 from hearth.core.imports.ports import DiscordRejectedError, RateLimitedError
@@ -288,3 +289,18 @@ async def test_an_erased_author_may_post_only_if_their_account_is_known(it, id):
     author = replace(await rules.find_author(it.worker.link, EVE), id=id, foreign_id=None)
     access = await it.worker.link.fetch_access()
     assert bool(await rules._author_permissions(it.worker.link, access, author, [])) == (id == EVE)
+
+
+async def test_a_failed_post_spares_older_ones_in_the_forum_that_its_webhook_moved_to(imported):
+    it, discord = imported, imported.discord
+    await it.connect(NEWS)
+    discord.community.channels.append(ForeignChannel(id=OLD + 99, type=15))
+    older = discord.add_thread("Older", parent_id=OLD + 99)
+    discord.write_as_webhook("text", older.id, id=older.id)
+    it.clock.seconds += 3600
+    await it.call("create_thread", {"name": "Ours", "message": {"content": "a"}}, channel_id=NEWS)
+    discord.before("post", DOWN)
+    await it.fail(DOWN)
+    discord.webhook_channel_id = OLD + 99
+    await it.settle()
+    assert (await it.status("reason"), discord.texts(older.id)) == (["webhook_deleted"], ["text"])

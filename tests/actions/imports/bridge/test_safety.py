@@ -13,12 +13,13 @@ from hearth.actions.imports import ledger
 from hearth.actions.imports.bridge import service
 from hearth.actions.imports.bridge.link import BlockedError
 from hearth.actions.moderation.retention.exemptions import import_deadlines
-from hearth.core.imports.bridge.models import BridgedChannel
+from hearth.core.imports.bridge.models import ANNOUNCEMENT_ID, BridgedChannel
 from hearth.core.imports.foreign import (
     ForeignThreadState,
 )
 from hearth.core.imports.ports import ImportSourceError
 from hearth.core.messages.log import PURGE_MARKER
+from tests.support.actions.app import BOB
 from tests.support.actions.fake_bridge import DOWN
 from tests.support.actions.fake_source import NEWS, OLD, TALK, THREAD
 
@@ -343,6 +344,7 @@ async def test_a_snapshot_overwrites_no_newer_edit(it):
     await it.settle()
     await it.connect()
     assert it.discord.texts() == ["newer"]
+    await it.call("set_bridge_consent", {"enabled": True}, BOB)
     await it.edit(id, "newest")
     await it.settle()
     assert it.discord.texts() == ["newest"]
@@ -410,6 +412,24 @@ async def test_a_missed_deletion_reaches_a_lost_copy(it):
     assert not await log.fetch([lost])
 
 
+async def test_a_thread_that_is_being_purged_does_not_count_as_lost(it):
+    id = await it.start_thread("Title")
+    await it.settle()
+    await it.runtime.write([], [await it.worker.link.load_channel(id)])
+    await it.runtime.metadata.set_cursors({f"{PURGE_MARKER}{id}": 0})
+    assert not await it.worker.link.is_lost_thread(id)
+
+
+async def test_a_bridge_ends_although_damage_took_its_announcement_and_origin(it):
+    announcement = await it.worker.link.find_pair(ANNOUNCEMENT_ID)
+    await it.runtime.write([], [announcement])
+    await it.restart()
+    assert await it.status("state") == ["live"]
+    await it.runtime.write([], [await it.runtime.metadata.get_import_origin(OLD)])
+    await service.close_bridge(it.runtime, it.job.run)
+    assert (await it.status("state"), it.discord.has_webhook) == (["finished"], False)
+
+
 async def test_a_thread_whose_row_is_lost_keeps_its_copy(it):
     id = await it.start_thread("Title")
     await it.settle()
@@ -436,6 +456,7 @@ async def test_an_edit_that_a_copy_drops_gets_a_note_and_can_be_repeated(it, res
     await it.edit(deleted, None)
     await it.settle()
     assert (await it.mark(edited), it.discord.texts()) == ("edit_dropped", [combined("a")])
+    await it.call("set_bridge_consent", {"enabled": True}, BOB)
     await it.edit(edited, "again")
     await it.settle()
     assert (await it.mark(edited), it.discord.texts()) == ("outbound", [combined("again")])
