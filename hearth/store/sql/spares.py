@@ -74,6 +74,8 @@ _INDEXED_TABLES = (
 
 _INDEX_SEARCH = re.compile(r"INDEX (\w+) \((\w+=\?(?: AND \w+=\?)*)")
 
+_SEVERAL_SEARCHES = re.compile(r" OR |\(SELECT (?!value FROM json_each)")
+
 decode_rows = msgspec.json.Decoder(list[list[Any]]).decode
 
 
@@ -147,9 +149,13 @@ class Spares:
         self, raw: sqlite3.Connection, query: str, parameters: Sequence[Value]
     ) -> None:
         """Raise `DamagedMetadataError` if damage would change the rows that a write chooses."""
-        query = f"{query} {COMPLETE}"
-        if self._find_searched(raw, query, len(parameters)):
-            self.read(raw, compare_unread, query, parameters)
+        tables = self._find_searched(raw, query, len(parameters))
+        # A scan would be slow for the frequent writes to large tables without a spare copy.
+        may_probe = self._tables.isdisjoint(tables) and not _SEVERAL_SEARCHES.search(query)
+        if may_probe and self._build_probes(raw, query, len(parameters), tables):
+            self._verify_keys(raw, query, parameters, tables)
+        elif tables:
+            self.read(raw, compare_unread, f"{query} {COMPLETE}", parameters)
 
     def require_intact(self, raw: sqlite3.Connection, tables: Sequence[str]) -> None:
         """Check these tables, and raise `DamagedMetadataError` if one is damaged."""
@@ -171,9 +177,9 @@ class Spares:
         raw: sqlite3.Connection,
         query: str,
         parameters: Sequence[Value],
-        large: tuple[str, ...],
+        tables: tuple[str, ...],
     ) -> None:
-        for table, sql, positions in self._build_probes(raw, query, len(parameters), large):
+        for table, sql, positions in self._build_probes(raw, query, len(parameters), tables):
             if raw.execute(sql, [parameters[i] for i in positions]).fetchone()[0]:
                 self.require_intact(raw, [table])
 
@@ -348,14 +354,14 @@ def _mix_columns(raw: sqlite3.Connection, table: str) -> str:
 
 
 def _build_probes(
-    raw: sqlite3.Connection, query: str, parameter_count: int, large: tuple[str, ...]
+    raw: sqlite3.Connection, query: str, parameter_count: int, tables: tuple[str, ...]
 ) -> list[tuple[str, str, list[int]]]:
     """Return a table, a query for doubt and its parameters' positions, per search of an index."""
     if "limit" in _split_words(query):
         return []  # A probe reads all entries of a key, which is too much for one page of them.
     searches = _INDEX_SEARCH.findall(_read_plan(raw, query, parameter_count))
     probes: list[tuple[str, str, list[int]]] = []
-    for table in large:
+    for table in tables:
         secondary = _read_json(raw, _SECONDARY_INDEXES, table)
         for terms in {terms for index, terms in searches if index in secondary}:
             wanted, keys, positions = derive_wanted(query, re.findall(r"(\w+)=", terms))

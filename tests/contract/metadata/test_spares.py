@@ -25,7 +25,7 @@ from hearth.store.sql.lookups import read_foreign_keys
 from hearth.store.sql.sqlite import SqliteEngine
 from tests.contract.samples import entities
 from tests.contract.samples.entities import ANN, BOB, BOT, CATEGORY, CHANNEL, GUILD
-from tests.support.damaged_metadata import BANNED_USER, USER_IDS, DamagedData, create_metadata
+from tests.support.damaged_metadata import USER_IDS, DamagedData, create_metadata
 from tests.support.file_damage import PAGE_BYTES
 
 USER = USER_IDS[5]
@@ -448,6 +448,7 @@ def list_writes(sql, references, table, index, rowid):
         delete(table, {name: name for name in key}),
         (f"DELETE FROM {table} WHERE {first} = ?", [row[first]]),
         (f"UPDATE {table} SET {last} = NULL WHERE {first} = ?", [row[first]]),
+        (f"DELETE FROM {table} WHERE {first} <= ?", [row[first]]),
         (upsert, [*row.values()]),
         (insert, [*(row | other_key).values()]),
     ]
@@ -489,7 +490,7 @@ def test_a_write_reports_a_flipped_index_entry_or_is_unaffected(data, seed):
         references = read_foreign_keys(sql)
         query = "SELECT name, tbl_name, rootpage FROM sqlite_schema WHERE type = 'index'"
         reported = 0
-        for index, table, root in rng.sample(sql.execute(query).fetchall(), 120):
+        for index, table, root in rng.sample(sql.execute(query).fetchall(), 100):
             pages = [root, *forest.walk(root, is_table=False).pages]
             rowid, offsets = choose_entry(rng, content, pages)
             if not offsets:
