@@ -406,7 +406,7 @@ async def test_the_original_loses_nothing_to_a_copy_of_its_stopped_data(
     assert "retire this one" in hearth(*words, HEARTH_STORAGE_MESSAGES=own).stderr
     server.stop()
     assert "confirm-data" in refusal(original, own)
-    on_cassandra(*words)
+    assert hearth(*words, HEARTH_STORAGE_MESSAGES=own).returncode == 0
     assert "confirm-data" in refusal(server.data, own)
     ann.server = Server(original, HEARTH_STORAGE_MESSAGES=own).start()
     try:
