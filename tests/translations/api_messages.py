@@ -27,7 +27,8 @@ EXCLUDED = (
     "core/moderation/undo/models.py",
     # The content of bridged messages, which is the same for every reader.
     "actions/imports/bridge/conversion.py", "actions/imports/bridge/drafts.py",
-    "actions/imports/bridge/worker.py", "core/imports/bridge/",
+    "actions/imports/bridge/announcement.py", "actions/imports/bridge/worker.py",
+    "core/imports/bridge/",
     # Only operators read these.
     "actions/console/", "actions/operator/", "core/operator/", "runtime/future_ids.py",
     "runtime/maintenance.py", "actions/imports/export_writer.py", "actions/imports/tasks.py",
