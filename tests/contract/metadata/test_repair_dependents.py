@@ -25,7 +25,8 @@ NEEDS_NO_LOCK = {
         guild_exports imports imported_authors claims claim_requests claim_secrets audit_log
         moderator_actions kept_members kept_messages kept_blobs kept_titles reports report_files
         moderator_notes appeals""",
-    "It admits nobody while invites are paused.": "vanity_addresses join_requests origins",
+    "It admits nobody while invites are paused.": "vanity_addresses origins",
+    "It admits nobody until a moderator approves it.": "join_requests",
     "It is useless while its account is suspended.": """
         credentials second_factors recovery_codes passkeys identities mail_addresses harvests
         relationships notes digests""",
