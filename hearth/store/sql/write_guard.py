@@ -16,7 +16,7 @@ from hearth.store.sql.lookups import ForeignKey, Lookups, list_values, read_fore
 from hearth.store.sql.spares import CACHED_STATEMENTS, Spares
 
 _INSERT = re.compile(r"INSERT INTO (\w+) \(([^)]*)\)\s(.*?)(?: ON CONFLICT .*)?", re.S)
-_CHANGE = re.compile(r"(?:DELETE FROM|UPDATE) (\w+)( SET [^()]*?)?(?: WHERE (.*))?", re.S)
+_CHANGE = re.compile(r"(?:DELETE FROM|UPDATE) (\w+)( SET (?:(?!SELECT).)*?)?(?: WHERE (.*))?", re.S)
 _KEY_LIST = re.compile(r"(\(\w+ = \?(?: AND \w+ = \?)*\))(?: OR \1)*")
 _WRITE = re.compile(r"\s*(?:INSERT|REPLACE|UPDATE|DELETE|WITH)\b", re.I)
 
