@@ -95,6 +95,7 @@ def source(tmp_path_factory: pytest.TempPathFactory) -> Path:
             UPDATE channels SET overwrites = '[{{"id":{ROLE},"type":0,"allow":8192,"deny":2048}}]',
                 position = 0x41424344 WHERE id = {CHANNEL};
             UPDATE command_permissions SET overwrites = replace(overwrites, 'false', 'true');
+            UPDATE applications SET flags = 0x41424344;
             UPDATE guilds SET afk_timeout = 0x41424344;
             UPDATE roles SET position = 0x41424344 WHERE id = {ROLE};
         """)
@@ -127,7 +128,7 @@ def test_somebody_has_decided_on_each_table_with_a_reference(source: Path) -> No
 
 @pytest.mark.parametrize(
     ("table", "closed"),
-    [("channels", OF_CHANNEL), ("guilds", {"archive"}), ("roles", set())],
+    [("channels", {"archive"}), ("guilds", {"archive"}), ("roles", set()), ("applications", set())],
 )
 def test_a_flipped_setting_closes_only_what_it_may_affect(
     data: DamagedData, table: str, closed: set[str]
@@ -135,6 +136,12 @@ def test_a_flipped_setting_closes_only_what_it_may_affect(
     data.flip(table, b"ABCD")
     data.repair()
     assert list_closed(data) == closed
+
+
+def test_a_flipped_overwrite_closes_all_that_depends_on_the_channel(data: DamagedData) -> None:
+    data.flip("channels", b'"deny":2048')
+    data.repair()
+    assert list_closed(data) == OF_CHANNEL
 
 
 @pytest.mark.parametrize(

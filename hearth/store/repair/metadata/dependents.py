@@ -8,20 +8,30 @@ Such an object may have been deleted or restricted, so nothing may grant or publ
 from hearth.core.errors import MISSING_ACCESS
 from hearth.store.metadata.queries.channels import IS_THREAD
 from hearth.store.repair.metadata.draft import Draft
-from hearth.store.repair.metadata.locks import MAY_SHOW_DELETED, Lock
+from hearth.store.repair.metadata.locks import Lock, may_show_deleted
 from hearth.store.repair.metadata.policies import POLICIES
 
+
+def _doubts(*columns: str) -> str:
+    """Return the condition that a doubted row is lost, or unsure in one of these columns."""
+    tests = (f"instr(' ' || _unsure || ' ', ' {name} ')" for name in columns)
+    return f"(_unsure = '' OR {' OR '.join(tests)})"
+
+
+_CHANNEL_ACCESS = _doubts("id", "guild_id", "parent_id", "type", "overwrites", "nsfw", "bridge")
+
+# A revocation is final, and a flipped setting casts no doubt on the object itself.
 _UNSURE = {
-    # A flipped setting casts no doubt on the guild itself.
     "guilds": "SELECT id FROM doubted_guilds WHERE _unsure LIKE '%owner_id%'",
-    "channels": f"WITH places AS (SELECT id FROM channels WHERE {MAY_SHOW_DELETED}"
+    "channels": f"WITH places AS (SELECT id FROM channels WHERE {may_show_deleted(_CHANNEL_ACCESS)}"
     " OR guild_id IN unsure_guilds)"
     f" SELECT id FROM channels WHERE id IN places OR ({IS_THREAD} AND parent_id IN places)",
-    # Neither does one on a role, and @everyone can't be deleted.
+    # @everyone can't be deleted.
     "roles": "SELECT id FROM doubted_roles WHERE _unsure LIKE '%permissions%'"
     " EXCEPT SELECT id FROM guilds",
     "users": "SELECT user_id FROM doubted_accounts",
-    "applications": "SELECT id FROM doubted_applications",
+    "applications": "SELECT id FROM doubted_applications"
+    f" WHERE {_doubts('id', 'bot_id', 'owner_id')}",
 }
 
 _OF_CHANNEL = "channel_id IN unsure_channels"

@@ -65,21 +65,27 @@ def _revoke(table: str) -> Lock:
     return Lock(table, "", f"Revoked {POLICIES[table].label}", "Their owners can create new ones.")
 
 
+def may_show_deleted(doubt: str) -> str:
+    """Return the condition that a channel or one of its threads may have been deleted.
+
+    `doubt` selects the doubted channels that count as such.
+    """
+    is_unsure = (
+        f"(id IN (SELECT id FROM doubted_channels WHERE {doubt})"
+        f" OR id IN {_doubted('deleted_channels', 'channel_id')}"
+        f" OR {in_gap('deleted_channels', 'id')})"
+    )
+    # A thread has no permissions of its own, so only its channel can hide it.
+    parents = f"SELECT parent_id FROM channels WHERE {IS_THREAD} AND {is_unsure}"
+    return f"({is_unsure} OR id IN ({parents}))"
+
+
 _OPEN_CHANNEL = f"guild_id NOT NULL AND NOT {IS_THREAD}"
 _HIDES_FROM_ROLE = (
     "EXISTS (SELECT 1 FROM json_each(overwrites) WHERE value ->> 'type' = 0"
     f" AND value ->> 'id' <> guild_id AND value ->> 'deny' & {P.VIEW_CHANNEL:d})"
 )
-_MAY_BE_DELETED = (
-    f"(id IN {_doubted('channels', 'id')}"
-    f" OR id IN {_doubted('deleted_channels', 'channel_id')}"
-    f" OR {in_gap('deleted_channels', 'id')})"
-)
-MAY_SHOW_DELETED = (
-    # A thread has no permissions of its own, so only its channel can hide it.
-    f"({_MAY_BE_DELETED}"
-    f" OR id IN (SELECT parent_id FROM channels WHERE {IS_THREAD} AND {_MAY_BE_DELETED}))"
-)
+_MAY_SHOW_DELETED = may_show_deleted("true")
 _HIDE_CHANNEL = "overwrites = hide_channel(overwrites, guild_id), published = 0"
 _DOUBTED_DEPARTURE = f"(guild_id, user_id) IN {_doubted('departures', 'guild_id, user_id')}"
 _IS_BANNED = "(guild_id, user_id) IN (SELECT guild_id, user_id FROM bans)"
@@ -181,14 +187,14 @@ LOCKS = (
         "Hidden channels that may have been deleted, or may have deleted threads",
         "Only administrators can see them. The owner should first delete again whatever was"
         " deleted, and then check the others' age restrictions and edit their permissions.",
-        f"{_OPEN_CHANNEL} AND {MAY_SHOW_DELETED}",
+        f"{_OPEN_CHANNEL} AND {_MAY_SHOW_DELETED}",
     ),
     Lock(
         "channels",
         _HIDE_CHANNEL,
         "Channels that only administrators can see",
         "The owner should check the members' roles, and then edit each channel's permissions.",
-        f"{_OPEN_CHANNEL} AND {MAY_SHOW_DELETED} IS NOT TRUE"
+        f"{_OPEN_CHANNEL} AND {_MAY_SHOW_DELETED} IS NOT TRUE"
         f" AND {_affects('guild_id', 'guild_id', 'members')} AND {_HIDES_FROM_ROLE}",
     ),
     Lock(
