@@ -14,6 +14,7 @@ from hearth.store.data_directory import CASSANDRA_ID_FILE, POSTGRES_ID_FILE
 from hearth.store.repair.identity import require_same_server
 from hearth.store.repair.metadata import rebuild, replace
 from hearth.store.repair.metadata.pages import write_image
+from hearth.store.repair.metadata.policies import NOBODY
 from hearth.store.repair.preconditions import require_repairable
 from hearth.store.repair.uploads import Uploads
 from hearth.store.sql.wal import wal_path
@@ -274,3 +275,36 @@ def test_no_upload_counts_as_lost_during_a_transfer(
     assert uploads.survey(lambda share: None).needed
     monkeypatch.setattr("hearth.store.repair.uploads.is_transferring", lambda data: True)
     assert not uploads.survey(lambda share: None).needed
+
+
+def renumber_second_row(page, cells) -> None:
+    page[rowid_at(page, cells[1])] ^= 1
+
+
+def test_a_renumbered_row_beside_a_gap_does_not_count_as_lost(data: DamagedData) -> None:
+    data.sql("DELETE FROM tokens WHERE rowid = 3")
+    before = data.rows()
+    names = data.sql("SELECT name FROM sqlite_schema WHERE tbl_name = 'tokens'")
+    names.remove("tokens_spare")
+    data.blank(*[data.pages(name)[-1] for name in names])
+    edit(data, "tokens", renumber_second_row)
+    assert data.repair().is_whole
+    assert data.rows() == before
+
+
+def test_a_fragment_that_no_index_lists_revives_no_deleted_row(data: DamagedData) -> None:
+    row = f"id = {USER_IDS[1] + 2}"
+    data.sql(f"UPDATE attachments SET filename = 'regretted' WHERE {row}")
+    undo_write(data, f"DELETE FROM attachments WHERE {row}", "attachments")
+    data.flip("attachments", b"regretted", bit=0x80)
+    data.repair(with_backup=True)
+    assert data.sql(f"SELECT 1 FROM attachments WHERE {row}") == []
+
+
+def test_a_tie_between_two_valid_owners_goes_to_neither(data: DamagedData) -> None:
+    undo_write(data, f"UPDATE guilds SET owner_id = {USER_IDS[1]}", "guilds")
+    others = "type = 'index' AND tbl_name = 'guilds' AND name <> 'guilds_spare'"
+    names = data.sql(f"SELECT name FROM sqlite_schema WHERE {others}")
+    data.blank(*[page for name in names for page in data.pages(name)])
+    data.repair(with_backup=True)
+    assert data.sql("SELECT owner_id FROM guilds") == [NOBODY]
