@@ -79,7 +79,7 @@ class History:
         for change in await self._list_changes(member.user_id, AuditAction.MEMBER_ROLE_UPDATE):
             if change.key == "$add":
                 roles -= {int(role["id"]) for role in change.new}
-            elif change.key == "$remove":
+            else:
                 roles |= {int(role["id"]) for role in change.new}
         existing = (await self._link.load_snapshot()).roles
         return replace(member, roles=tuple(roles.intersection(existing)))
@@ -89,10 +89,9 @@ class History:
         channel = snapshot.channels[self._link.id]
         rules = {each.id: each for each in channel.overwrites}
         for change in await self._list_changes(channel.id, *_OVERWRITE_ACTIONS):
-            if change.key in ("allow", "deny"):
-                blank = Overwrite(int(change.options["id"]), int(change.options["type"]))
-                rule = rules.get(blank.id, blank)
-                rules[rule.id] = replace(rule, **{change.key: int(change.old or 0)})
+            blank = Overwrite(int(change.options["id"]), int(change.options["type"]))
+            rule = rules.get(blank.id, blank)
+            rules[rule.id] = replace(rule, **{change.key: int(change.old or 0)})
         channel = replace(channel, overwrites=tuple(rules.values()))
         role = snapshot.roles[self._link.guild_id]
         bits = await self._load_value(

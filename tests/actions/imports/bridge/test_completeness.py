@@ -5,10 +5,15 @@ from datetime import UTC, datetime
 
 import pytest
 
+from hearth.actions.imports import ledger
 from hearth.actions.imports.bridge import service
 from hearth.actions.imports.bridge.follower import REFUSED_TEXT
 from hearth.actions.imports.bridge.link import BlockedError
+from hearth.core.imports.bridge.models import BridgeMember
+from hearth.core.imports.bridge.ports import RemoteEvent
 from hearth.core.imports.foreign import ForeignEmoji, ForeignReaction, ForeignTag, ForeignUser
+from hearth.core.imports.models import UNMARKED
+from hearth.core.imports.ports import ImportSourceError
 from hearth.core.permissions import P
 from tests.support.actions.app import BOB
 from tests.support.actions.fake_bridge import DENIED
@@ -169,3 +174,37 @@ async def test_connected_channels_relay_while_finish_reads_the_others(imported, 
     await it.call("create_thread", body, channel_id=NEWS)
     it.discord.before("read_on", wait_for_post)
     assert await it.finish() == {}
+
+
+async def test_finish_stops_at_a_connected_channel_that_it_cannot_read_again(it):
+    it.discord.community.channels[:] = [it.discord.channel(TALK)]  # It gets all the hooks.
+    it.discord.before("read_on", DENIED)
+    with pytest.raises(ImportSourceError, match="bridge_unreadable"):
+        await it.finish()
+
+
+async def test_the_ledger_ignores_a_reaction_that_leaves_a_new_message(it):
+    [id] = await it.send("a")
+    for name in ("add_my_message_reaction", "delete_my_message_reaction"):
+        await it.call(name, channel_id=TALK, message_id=id, emoji_name="🎉")
+    await it.queue_changes()
+    assert UNMARKED not in await ledger.load_imported_ids(it.runtime, OLD)
+
+
+async def test_the_list_of_members_is_read_again_after_a_failure(it, monkeypatch):
+    async def iter_member_states():
+        if next(failures, None):
+            raise DENIED
+        yield BridgeMember(id=EVE, timeout_until_ms=1 << 50)
+        has_read.set()
+
+    failures, has_read = iter([True]), asyncio.Event()
+    monkeypatch.setattr(service, "POLL_INTERVAL_S", 0.01)
+    gap = RemoteEvent(has_gap=True)
+    monkeypatch.setattr(it.discord, "listen", lambda on_event: on_event(gap), raising=False)
+    monkeypatch.setattr(it.discord, "iter_member_states", iter_member_states, raising=False)
+    task = asyncio.create_task(service.run_bridge(it.job))
+    try:
+        await wait_until(has_read.is_set)
+    finally:
+        await service.cancel_tasks([task])

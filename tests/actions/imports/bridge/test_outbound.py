@@ -9,6 +9,7 @@ from msgspec.structs import replace
 from hearth.actions.imports.bridge import link, outbound, rules
 from hearth.actions.imports.bridge.link import BlockedError
 from hearth.actions.imports.job import locked_guild
+from hearth.actions.messages.bridge import is_restricted_now
 from hearth.actions.messages.scheduled import send_due_messages
 from hearth.actions.threads.purge import change_thread
 from hearth.core.bots.interactions.message_metadata import InteractionRecord
@@ -304,3 +305,15 @@ async def test_a_failed_post_spares_older_ones_in_the_forum_that_its_webhook_mov
     discord.webhook_channel_id = OLD + 99
     await it.settle()
     assert (await it.status("reason"), discord.texts(older.id)) == (["webhook_deleted"], ["text"])
+
+
+async def test_a_waiting_post_that_has_lost_its_mark_gets_a_note(it):
+    id = await it.say("a")
+    await it.queue_changes()
+    await it.alter(id, bridge=None)
+    await it.settle()
+    assert (await it.mark(id), it.discord.texts()) == ("paused", [])
+
+
+async def test_a_channel_outside_any_guild_is_not_restricted(it):
+    assert not await is_restricted_now(it.runtime, it.runtime.make_id())

@@ -460,3 +460,34 @@ async def test_an_edit_that_a_copy_drops_gets_a_note_and_can_be_repeated(it, res
     await it.edit(edited, "again")
     await it.settle()
     assert (await it.mark(edited), it.discord.texts()) == ("outbound", [combined("again")])
+
+
+async def test_a_stale_edit_of_a_deleted_message_does_not_hold_up_its_removal(it):
+    [id] = await it.send("a")
+    await it.edit(id, "b")
+    await it.queue_changes()
+    await it.worker.link.pause_as_outdated()
+    await it.edit(id, None)
+    await it.connect()
+    assert (it.discord.texts(), await it.status("queued")) == ([], [0])
+
+
+async def test_a_post_that_cannot_be_split_keeps_the_last_copy_of_a_lost_message(it):
+    it.use_up_budget()
+    deleted, lost = await it.send("a", "b")
+    lose(it, lost)
+    post = it.discord.said[TALK][-1]
+    content = post.content = combined("a", "b", "c")
+    await it.edit(deleted, None)
+    await it.settle()
+    assert (post.content, await it.status("undeleted")) == (content, [1])
+
+
+async def test_an_undo_is_announced_before_the_channel_was_ever_fetched(it):
+    [id] = await it.send("kept")
+    await it.call("delete_message", channel_id=TALK, message_id=id)
+    await it.queue_changes()
+    await it.undo()
+    it.worker.link.status.access.clear()
+    await it.worker._writer.step()
+    assert "undone" in it.discord.said[TALK][-1].content
