@@ -3,6 +3,8 @@
 A copy that shared the database would change the original's accounts, channels and journal cursors
 with nearly every request. No write is harmless, so a copy doesn't open it until it is confirmed.
 A node's directory has neither of the files that these checks read.
+
+A repair skips them. It only reads the database, and a damaged copy needs it before a confirmation.
 """
 
 import asyncio

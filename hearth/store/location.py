@@ -16,6 +16,7 @@ from threading import Lock
 import msgspec
 from msgspec import Struct
 
+from hearth.core.backups.manifest import KEY_FILE
 from hearth.store.filesystem import write_durably
 
 logger = logging.getLogger(__name__)
@@ -42,10 +43,12 @@ class Location(Struct, frozen=True):
     """A cloned VM often keeps its machine ID, but needs new addresses to join the network."""
     disk_ids: frozenset[str] = frozenset()
     """A container sees neither its host's machine ID nor its addresses, but does see these."""
+    key_ctime_ns: int = 0
+    """FAT, FUSE and overlays may renumber inodes at each mount. A copied key gets a new ctime."""
 
     def matches(self, earlier: "Location") -> bool:
         """Return whether this is the same directory, even if it was renamed."""
-        if (self.inode, self.machine) != (earlier.inode, earlier.machine):
+        if self.machine != earlier.machine or not self._has_files_of(earlier):
             return False
         if _differ(self.mac_addresses, earlier.mac_addresses):
             return False
@@ -58,7 +61,7 @@ class Location(Struct, frozen=True):
 
         One changed ID is too little to refuse a start: containers and network cards get replaced.
         """
-        if self.inode != earlier.inode or not self._has_path_of(earlier):
+        if not self._has_files_of(earlier) or not self._has_path_of(earlier):
             return False
         if self.disk_ids and earlier.disk_ids:
             return not self.disk_ids.isdisjoint(earlier.disk_ids)
@@ -66,11 +69,17 @@ class Location(Struct, frozen=True):
             self.mac_addresses, earlier.mac_addresses
         )
 
+    def _has_files_of(self, earlier: "Location") -> bool:
+        if self.inode == earlier.inode:
+            return True
+        return self.key_ctime_ns != 0 and self.key_ctime_ns == earlier.key_ctime_ns
+
     def _has_path_of(self, earlier: "Location") -> bool:
         if self.path == earlier.path:
             return True
         try:  # A cloned file system has the same inode numbers.
-            return Path(earlier.path).samefile(self.path)
+            is_server = (Path(earlier.path) / LOCATION_FILE).exists()
+            return not is_server or Path(earlier.path).samefile(self.path)
         except OSError:
             return True
 
@@ -178,7 +187,11 @@ def identify_location(data: Path) -> Location:
     if (disk / "partition").exists():
         disk = disk.resolve().parent
     disk_ids = frozenset(_hash(id) for name in _DISK_ID_FILES if (id := _read_text(disk / name)))
-    return Location(str(data.resolve()), stat.st_ino, machine, addresses, disk_ids)
+    key_ctime_ns = 0
+    with suppress(OSError):  # Two directories may mount the same key, but each has its own spare.
+        keys = data.glob(f"{KEY_FILE}*")
+        key_ctime_ns = max((key.lstat().st_ctime_ns for key in keys), default=0)
+    return Location(str(data.resolve()), stat.st_ino, machine, addresses, disk_ids, key_ctime_ns)
 
 
 def identify_instance(data: Path) -> str:

@@ -3,6 +3,7 @@
 import json
 import os
 import shutil
+import time
 from itertools import count
 from pathlib import Path
 
@@ -109,7 +110,24 @@ def test_only_other_storage_counts_as_copied(
 
 def test_a_crashed_server_can_be_renamed(data: Path) -> None:
     start(data)
-    assert not start(data.rename(data.with_name("renamed"))).moved_at
+    renamed = data.rename(data.with_name("renamed"))
+    data.mkdir()  # A package or a service manager creates it again.
+    assert (was_copied(renamed), start(renamed).moved_at) == (False, 0)
+
+
+def test_a_mount_may_renumber_the_inodes(data: Path) -> None:
+    (data / "key").touch()
+    start(data)
+    record = json.loads((data / LOCATION_FILE).read_text())
+    record["location"]["inode"] += 1
+    (data / LOCATION_FILE).write_text(json.dumps(record))
+    assert (was_copied(data), has_moved(data)) == (False, False)
+    time.sleep(0.02)  # The kernel's clock for files is coarse.
+    copy = shutil.copytree(data, data.with_name("copy"))
+    shutil.rmtree(data)
+    record["location"]["inode"] = copy.stat().st_ino + 1
+    (copy / LOCATION_FILE).write_text(json.dumps(record))
+    assert (was_copied(copy), has_moved(copy)) == (True, True)
 
 
 def test_a_copy_of_a_running_server_stays_one_until_it_is_confirmed(data: Path) -> None:
