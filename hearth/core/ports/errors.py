@@ -109,6 +109,10 @@ class StorageOpenError(Exception):
     """
 
 
+class SupersededDataError(StorageOpenError):
+    """Another copy of the data has used the keyspace since, so this one needs a confirmation."""
+
+
 class DamagedMetadataError(StorageOpenError):
     """The SQLite metadata is damaged, and another attempt fails too until it is repaired."""
 

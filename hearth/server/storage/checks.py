@@ -17,7 +17,7 @@ from typing import NamedTuple
 from hearth.config import Config
 from hearth.core.backups.manifest import MESSAGES_FILE, METADATA_FILE
 from hearth.core.operator.stamps import KEYSPACE_STAMPS, StampHistory
-from hearth.core.ports.errors import StorageOpenError, StorageUnreachableError
+from hearth.core.ports.errors import StorageOpenError, StorageUnreachableError, SupersededDataError
 from hearth.server.storage.files import check_files
 from hearth.store.data_directory import has_data, has_messages, require_intact
 from hearth.store.database_owner import require_own_database
@@ -73,15 +73,32 @@ def check_stores(config: Config) -> None:
     if config.cluster.address is not None:
         return  # `check_node` compares the other stores with those of the cluster.
     with suppress(StorageUnreachableError), addresses.fail_if_changed():
-        check_messages(
-            data,
-            storage.messages,
-            new=not contents.has_users,
-            alone=storage.metadata is None,
-            map_size_bytes=storage.map_size_bytes,
-            load_stamps=partial(_load_keyspace_stamps, config),
-        )
+        _check_messages(config, new=not contents.has_users)
     asyncio.run(check_files(config, has_files=contents.has_files))
+
+
+def require_newest_data(config: Config) -> None:
+    """Raise `SupersededDataError`, but no error that incomplete settings could cause."""
+    if config.storage.messages is None or config.cluster.address is not None:
+        return
+    try:
+        check_directory(config)
+        _check_messages(config, new=False)
+    except StorageOpenError as error:
+        if isinstance(error, SupersededDataError):
+            raise
+
+
+def _check_messages(config: Config, *, new: bool) -> None:
+    storage = config.storage
+    check_messages(
+        config.server.data,
+        storage.messages,
+        new=new,
+        alone=storage.metadata is None,
+        map_size_bytes=storage.map_size_bytes,
+        load_stamps=partial(_load_keyspace_stamps, config),
+    )
 
 
 def _check_metadata(config: Config, key: bytes) -> _Contents:

@@ -13,7 +13,7 @@ from hearth.net.listeners import INHERITED, bind_sockets, unlink_unix_sockets
 from hearth.net.rest.trust_page import CA_FILE
 from hearth.net.tls.certificate import ServerCertificate
 from hearth.server.storage.cache import check_cache
-from hearth.server.storage.checks import check_stores
+from hearth.server.storage.checks import check_stores, require_newest_data
 from hearth.server.storage.files import check_files
 from hearth.server.upgrades.migration import preflight_upgrade
 from hearth.server.workers.reexec import REPLACES_DATA_ENV
@@ -72,6 +72,7 @@ def check_start(config: Config, *, is_cold_start: bool) -> None:
             asyncio.run(check_rejoin(config))
     else:  # The shell of `hearth upgrade` may lack the server's variables.
         require_no_transfer(config.server.data, get_storage_layout(config.storage))
+        require_newest_data(config)
     preflight_upgrade(config)
     asyncio.run(check_cache(config))
 

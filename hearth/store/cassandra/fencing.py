@@ -20,7 +20,7 @@ from msgspec import Struct
 
 from hearth.core.cluster.partitions import PARTITIONS
 from hearth.core.ids import MAX_ID
-from hearth.core.ports.errors import StorageOpenError, StorageUnavailableError
+from hearth.core.ports.errors import StorageOpenError, StorageUnavailableError, SupersededDataError
 from hearth.store.cassandra.connection import SCHEMA_TIMEOUT_S, CassandraConnection
 from hearth.store.cassandra.mutations import in_lists, write_mutations
 from hearth.store.cassandra.session import CassandraSession, Rows
@@ -204,9 +204,9 @@ def begin_epoch(connection: CassandraConnection, first: int = MAX_ID, last_at: i
     )
 
 
-def superseded_error(connection: CassandraConnection) -> StorageOpenError:
+def superseded_error(connection: CassandraConnection) -> SupersededDataError:
     """Return the error for data that another copy has replaced in a keyspace."""
-    return StorageOpenError(
+    return SupersededDataError(
         f"Another data directory has taken over the messages in {connection.location.name}, or this"
         " data went back to an earlier state. Its accounts, bans and permissions may be outdated,"
         " so start Hearth with the newest data. To keep this data instead, stop the other server,"

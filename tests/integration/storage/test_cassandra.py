@@ -17,6 +17,7 @@ import aiohttp
 import pytest
 
 from hearth.core.ports.errors import StorageOpenError
+from hearth.server.workers.reexec import DRY_RUN_ENV
 from hearth.store.cassandra import keyspace
 from hearth.store.cassandra.connection import CassandraConnection
 from hearth.store.cassandra.tables import TABLES
@@ -377,6 +378,10 @@ async def test_a_directory_that_was_replaced_does_not_start(server: Server, ann:
         path.unlink()
     shutil.copy(old / "metadata.db", server.data)
     assert "went back to an earlier state" in refusal(server.data, own)
+    # `hearth upgrade` stops before it installs, unless its shell lacks the server's settings.
+    words, dry_run = ("serve", "--data", server.data), {DRY_RUN_ENV: "1"}
+    assert "confirm-data" in hearth(*words, **dry_run, HEARTH_STORAGE_MESSAGES=own).stderr
+    assert hearth(*words, **dry_run, HEARTH_STORAGE_MESSAGES=f"{own}_other").returncode == 0
 
 
 async def test_the_original_loses_nothing_to_a_copy_of_its_stopped_data(
