@@ -11,7 +11,11 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from hearth.actions.messages.render import decode_messages
-from hearth.actions.threads.update import set_thread_flag, update_thread_notices
+from hearth.actions.threads.update import (
+    require_changeable_notices,
+    set_thread_flag,
+    update_thread_notices,
+)
 from hearth.core.commits import Entity
 from hearth.core.errors import UNAUTHORIZED, ApiError
 from hearth.core.guilds.channels import Channel
@@ -158,6 +162,9 @@ async def _save_thread(
     scope: GuildScope, thread: Channel, store_only: Sequence[Entity] = ()
 ) -> None:
     if _is_in_snapshot(scope, thread.id):
+        before = scope.snapshot.channel(thread.id)
+        if before is not None and before.name != thread.name:
+            await require_changeable_notices(scope, thread.id)
         await scope.commit(save=[thread], store_only=store_only, events=[ThreadUpdate(thread.id)])
         await update_thread_notices(scope, thread.id)
     else:

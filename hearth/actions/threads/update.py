@@ -94,6 +94,7 @@ async def update_thread(scope: ChannelScope, body: ChannelPatch) -> ThreadObject
         return await render_current_thread(scope)
     after = replace(before, **values)
     if "name" in values:
+        await require_changeable_notices(scope, after.id)
         await screen_title(scope, after)
         in_public = writes_in_public(scope, body)
         after = replace(after, renamed_by=scope.caller.user_id, renamed_in_public=in_public)
@@ -183,6 +184,14 @@ async def _is_own_unanswered_post(scope: ChannelScope) -> bool:
         and runtime.log.last_id(post.id) in (None, post.id)
         and not runtime.log.gaps(post.id)
     )
+
+
+async def require_changeable_notices(scope: GuildScope, thread_id: int) -> None:
+    """Raise `ApiError` if a rename would leave the old title in a notice. Nothing retries that."""
+    runtime = scope.runtime
+    if runtime.stamps.protects_messages:
+        notices = await runtime.metadata.copies_of([thread_id])
+        runtime.stamps.require_changeable(notice.id for notice in notices)
 
 
 async def update_thread_notices(scope: GuildScope, thread_id: int) -> None:

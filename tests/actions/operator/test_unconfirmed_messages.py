@@ -4,7 +4,11 @@ from contextlib import suppress
 
 import pytest
 
+from hearth.actions.messages.consumers.journal import drain
+from hearth.actions.messages.polls.votes import end_due_polls
+from hearth.actions.operator.purge import purge_users
 from hearth.actions.operator.stamps import confirm_data, watch_protection, watch_stamps
+from hearth.actions.webhooks import crossposts
 from hearth.core.errors import STORAGE_FULL, ApiError
 from hearth.core.messages.log import EntryKind, LogEntry, MessageLog
 from hearth.core.operations import OPERATOR
@@ -13,6 +17,7 @@ from hearth.runtime.dispatch import dispatch
 from hearth.runtime.follow_ups import POLL_INTERVAL_S, drain_outbox
 from hearth.runtime.stamps import StampLedger, StoreGuard
 from tests.support.actions.app import ANN, BOB, GUILD, TEXT
+from tests.support.actions.bridge import imported, it  # noqa: F401
 from tests.support.actions.retention import texts
 from tests.support.fakes.keyspace import FakeKeyspace
 
@@ -129,3 +134,49 @@ async def test_a_ban_applies_at_once_and_its_sweep_waits(app):
     await confirm(app)
     await retry()
     assert await texts(app) == []
+
+
+async def assert_waits(app, step):
+    """Take a step of a job, which fails until the data is confirmed."""
+    with pytest.raises(ApiError) as caught:
+        await step()
+    assert caught.value.error is STORAGE_FULL
+    await confirm(app)
+    await step()
+
+
+async def test_a_poll_ends_after_the_confirmation(app):
+    answers = [{"poll_media": {"text": text}} for text in "ab"]
+    form = {"question": {"text": "?"}, "answers": answers, "duration": 1}
+    poll = await post(app, BOB, "poll", poll=form)
+    await share_keyspace(app)
+    app.clock.seconds += 3601
+    await assert_waits(app, lambda: app.run_job(end_due_polls))
+    assert (await app.call("get_message", BOB, **poll))["poll"]["results"]["is_finalized"]
+
+
+async def test_a_purge_continues_after_the_confirmation(app):
+    await post(app, BOB, "secret")
+    await share_keyspace(app)
+    await assert_waits(app, lambda: purge_users(app.coordinator, [BOB]))
+    assert await texts(app) == []
+
+
+async def test_a_deletion_on_discord_arrives_after_the_confirmation(it):  # noqa: F811
+    original = it.discord.write("regret")
+    await it.settle()
+    await share_keyspace(it.app)
+    it.discord.remove(original.id)
+    await assert_waits(it.app, it.settle)
+    assert await it.texts() == []
+
+
+async def test_a_rename_leaves_no_old_title_in_a_notice(app):
+    thread = await app.call("create_thread", BOB, {"name": "secret", "type": 11}, **IN_TEXT)
+    await app.run_job(drain, crossposts.NAME, crossposts.derive)
+    await share_keyspace(app)
+    params = {"channel_id": int(thread["id"])}
+    await assert_waits(app, lambda: app.call("update_channel", ANN, {"name": "plain"}, **params))
+    assert [each["content"] for each in await app.call("list_messages", BOB, **IN_TEXT)] == [
+        "plain"
+    ]
