@@ -11,6 +11,7 @@ from hearth.actions.imports.bridge.link import ChannelLink
 from hearth.actions.messages.automod import find_profile_violation, with_hold
 from hearth.core.errors import MISSING_PERMISSIONS, UNKNOWN_CHANNEL, ApiError
 from hearth.core.guilds.audit_log import AuditAction
+from hearth.core.guilds.bans import Ban
 from hearth.core.guilds.channels import Channel, ChannelType
 from hearth.core.guilds.members import Hold, Member
 from hearth.core.guilds.models import Snapshot
@@ -88,8 +89,7 @@ async def require_unsanctioned(
         member = with_hold(member, await find_profile_violation(scope, member))
         for departure in await metadata.list_departures(guild_id, [user_id]):
             timeout_ms = departure.timeout_until_ms
-    newest_id = _newest_rule_id(link, written_ms)
-    if member.holds & Hold.AUTOMOD or await _is_banned(link, user_id, [author_id], newest_id):
+    if member.holds & Hold.AUTOMOD or await _is_banned(link, user_id, [author_id], written_ms):
         raise ApiError(MISSING_PERMISSIONS)
     history, channel, now_ms = History(link, written_ms), scope.channel, runtime.wall_ms()
     member = replace(member, communication_disabled_until_ms=None)
@@ -115,11 +115,31 @@ async def require_unsanctioned(
 
 
 async def _is_banned(
-    link: ChannelLink, user_id: int, alias_ids: Sequence[int] = (), newest_id: int = MAX_ID
+    link: ChannelLink, user_id: int, alias_ids: Sequence[int] = (), written_ms: int | None = None
 ) -> bool:
     bans = await link.runtime.metadata.bans_for_users(link.guild_id, [user_id, *alias_ids])
-    is_banned = any(ban.id <= newest_id for ban in bans)
-    return is_banned or await link.runtime.sanctions.is_suspended(user_id)
+    for ban in bans:
+        if written_ms is None or await _covers(link, ban, written_ms):
+            return True
+    return await link.runtime.sanctions.is_suspended(user_id)
+
+
+async def _covers(link: ChannelLink, ban: Ban, written_ms: int) -> bool:
+    """Return whether a ban applies to a text, or would have deleted it had it arrived in time."""
+    if ban.id <= _newest_rule_id(link, written_ms):
+        return True
+    entries = await link.runtime.metadata.audit_entries(
+        link.guild_id,
+        _AUDIT_PAGE_SIZE,
+        after=first_id(written_ms),
+        action_type=AuditAction.MEMBER_BAN_ADD,
+        target_id=ban.user_id,
+    )
+    for entry in entries:
+        seconds = msgspec.json.decode(entry.options or b"{}").get("delete_message_seconds", 0)
+        if created_ms(entry.id) - int(seconds) * 1000 < written_ms:
+            return True
+    return False
 
 
 async def list_local_changes(link: ChannelLink, thread_id: int) -> set[str]:

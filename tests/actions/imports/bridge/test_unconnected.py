@@ -124,3 +124,14 @@ async def test_finish_changes_nothing_in_a_channel_whose_history_is_hidden(impor
     old.content, old.edited_timestamp = "edited", stamp(it)
     it.discord.permissions &= ~P.READ_MESSAGE_HISTORY
     assert (await it.finish(), await it.texts(THREAD)) == ({}, ["word0"])
+
+
+async def test_a_ban_that_deletes_messages_covers_those_that_arrive_later(imported):
+    it = imported
+    it.discord.write("history")
+    it.clock.seconds += 7200
+    it.discord.write("spam")
+    await it.call("ban_user_from_guild", {"delete_message_seconds": 3600}, user_id=EVE)
+    await it.runtime.tasks.wait("ban-sweep")
+    await it.sync()
+    assert await it.texts() == ["history"]
