@@ -2,6 +2,7 @@
 
 import asyncio
 import os
+import signal
 import subprocess
 import sys
 import time
@@ -64,12 +65,16 @@ def run(
 ) -> tuple[str, str | None]:
     """Run a program to completion. Return its output, and why it failed or else None."""
     deadline, env = time.monotonic() + timeout_s, {**os.environ, **env}
+    # The child inherits this thread's mask, and a server's threads block SIGTERM.
+    mask = signal.pthread_sigmask(signal.SIG_SETMASK, ())
     try:
         process = subprocess.Popen(  # noqa: S603
             command, env=env, stdin=DEVNULL, stdout=PIPE, stderr=PIPE, errors="replace"
         )
     except OSError as error:
         return "", f"{command[0]}: {error.strerror}"
+    finally:
+        signal.pthread_sigmask(signal.SIG_SETMASK, mask)
     with process:
         try:
             while not must_stop() and time.monotonic() < deadline:

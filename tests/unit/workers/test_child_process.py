@@ -60,3 +60,13 @@ async def test_a_child_ignores_group_signals_and_dies_with_its_parent() -> None:
 
 def test_an_orphan_exits_at_once() -> None:
     assert child_process.run([sys.executable, "-c", CHILD, "0"]) == ("", None)
+
+
+def test_a_program_takes_the_signals_that_its_parent_blocks() -> None:
+    mask = signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGTERM})
+    try:
+        output, _ = child_process.run(["grep", "SigBlk", "/proc/self/status"])
+    finally:
+        blocked = signal.pthread_sigmask(signal.SIG_SETMASK, mask)
+    assert int(output.split()[1], 16) == 0
+    assert signal.SIGTERM in blocked
