@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from hearth.core.imports.bridge.models import CONSENT_EXPIRY_MARKER
 from hearth.store.repair.metadata.dependents import DEPENDENT_LOCKS
 from hearth.store.repair.metadata.shapes import HISTORY_TABLE, load_shapes
 from tests.contract.samples.entities import CHANNEL, GUILD, ROLE
@@ -138,10 +139,20 @@ def test_a_flipped_setting_closes_only_what_it_may_affect(
     assert list_closed(data) == closed
 
 
-def test_a_flipped_overwrite_closes_all_that_depends_on_the_channel(data: DamagedData) -> None:
+def test_a_flipped_overwrite_hides_the_channel_but_revokes_nothing(data: DamagedData) -> None:
     data.flip("channels", b'"deny":2048')
     data.repair()
-    assert list_closed(data) == OF_CHANNEL
+    assert list_closed(data) == {"archive"}
+    overwrites = f"channels, json_each(overwrites) WHERE channels.id = {CHANNEL}"
+    hides = f"value ->> 'id' = {GUILD} AND value ->> 'deny' & 1024"
+    assert data.sql(f"SELECT 1 FROM {overwrites} AND {hides}")
+
+
+def test_lost_cursors_expire_the_consent_to_the_bridge(data: DamagedData) -> None:
+    data.destroy("cursors", keeps_witnesses=False)
+    data.repair()
+    assert list_closed(data) == {"bridge"}
+    assert data.sql(f"SELECT 1 FROM cursors WHERE consumer LIKE '{CONSENT_EXPIRY_MARKER}%'")
 
 
 @pytest.mark.parametrize(

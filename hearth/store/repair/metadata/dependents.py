@@ -18,13 +18,14 @@ def _doubts(*columns: str) -> str:
     return f"(_unsure = '' OR {' OR '.join(tests)})"
 
 
-_CHANNEL_ACCESS = _doubts("id", "guild_id", "parent_id", "type", "overwrites", "nsfw", "bridge")
+# Doubtful overwrites only hide a channel: its invites and webhooks don't depend on them.
+_CHANNEL_IDENTITY = _doubts("id", "guild_id", "parent_id", "type", "bridge")
 
 # A revocation is final, and a flipped setting casts no doubt on the object itself.
 _UNSURE = {
     "guilds": "SELECT id FROM doubted_guilds WHERE _unsure LIKE '%owner_id%'",
-    "channels": f"WITH places AS (SELECT id FROM channels WHERE {may_show_deleted(_CHANNEL_ACCESS)}"
-    " OR guild_id IN unsure_guilds)"
+    "channels": "WITH places AS (SELECT id FROM channels"
+    f" WHERE {may_show_deleted(_CHANNEL_IDENTITY)} OR guild_id IN unsure_guilds)"
     f" SELECT id FROM channels WHERE id IN places OR ({IS_THREAD} AND parent_id IN places)",
     # @everyone can't be deleted.
     "roles": "SELECT id FROM doubted_roles WHERE _unsure LIKE '%permissions%'"

@@ -18,7 +18,8 @@ from hearth.store.repair.metadata.salvage import find_version, salvage, upgrade
 from hearth.store.repair.report import RepairReport
 from hearth.store.sql.migrate import load_migrations
 
-_BRIDGE_TABLES = [name for name in POLICIES if name.startswith(("bridge", "import"))]
+# The cursors hold the time at which members' consent to the bridge expired.
+_BRIDGE_TABLES = [name for name in POLICIES if name.startswith(("bridge", "import", "cursors"))]
 
 
 def rebuild(
