@@ -8,6 +8,7 @@ from hearth.core.operations import OPERATIONS
 
 ON_DEMAND = (
     "hearth.actions.imports.backfill",
+    "hearth.actions.imports.bridge.announcement",
     "hearth.actions.imports.bridge.conversion",
     "hearth.actions.imports.bridge.copier",
     "hearth.actions.imports.bridge.drafts",
@@ -22,6 +23,7 @@ ON_DEMAND = (
     "hearth.actions.imports.bridge.reconcile",
     "hearth.actions.imports.bridge.rules",
     "hearth.actions.imports.bridge.service",
+    "hearth.actions.imports.bridge.sync_filter",
     "hearth.actions.imports.bridge.titles",
     "hearth.actions.imports.bridge.unconnected",
     "hearth.actions.imports.bridge.worker",
