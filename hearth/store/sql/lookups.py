@@ -5,13 +5,12 @@ key hides its own row, or sends the search past its neighbors.
 """
 
 # ruff: noqa: S608
+import json
 import re
 import sqlite3
 from collections.abc import Mapping, Sequence
 from itertools import takewhile
 from typing import NamedTuple
-
-import msgspec
 
 from hearth.store.sql.integrity import SPARE_CONDITION
 
@@ -62,15 +61,16 @@ class ForeignKey(NamedTuple):
 
 
 def read_foreign_keys(raw: sqlite3.Connection) -> list[ForeignKey]:
-    return msgspec.json.decode(raw.execute(_FOREIGN_KEYS).fetchone()[0], type=list[ForeignKey])
+    rows = json.loads(raw.execute(_FOREIGN_KEYS).fetchone()[0])
+    return [ForeignKey(*row) for row in rows]
 
 
 class Lookups:
     """The ways to search one table."""
 
     def __init__(self, raw: sqlite3.Connection, table: str) -> None:
-        found = raw.execute(_INDEXES, [table]).fetchone()[0]
-        indexes = {index.name: index for index in msgspec.json.decode(found, type=list[Index])}
+        rows = json.loads(raw.execute(_INDEXES, [table]).fetchone()[0])
+        indexes: dict[str, Index] = {row[0]: Index(*row) for row in rows}
         self._table = table
         self._spare = indexes.pop(f"{table}_spare", None)
         self._indexes = [*indexes.values()]
