@@ -185,16 +185,17 @@ ENGLISH: Final = Translations(
     raid_alert=Plural(
         {
             "one": "**Possible raid:** {count} account joined in a short time. It and all further "
-            "newcomers can only read until a moderator decides under Community settings → Raids.",
+            "newcomers can only read until a moderator decides under Community settings → "
+            "Raid protection.",
             "other": "**Possible raid:** {count} accounts joined in a short time. They and all "
             "further newcomers can only read until a moderator decides under Community settings "
-            "→ Raids.",
+            "→ Raid protection.",
         }
     ),
     bridge_paused="**The Discord bridge is paused in {channel}.** Messages don't cross until the "
-    "owner resumes it under Community settings → Discord bridge.",
+    "owner resumes it under Community settings → Integrations → Discord bridge.",
     bridge_attention="**The Discord bridge needs attention in {channel}.** Permissions have "
-    "changed on one side. See Community settings → Discord bridge.",
+    "changed on one side. See Community settings → Integrations → Discord bridge.",
     repair_alert="**Parts of this community are locked after a repair of the server's data.** "
     "Community settings → Audit log says what to check, and how to unlock it. A locked channel or"
     " thread may have been deleted before, so check that before you reopen it.",

@@ -5,9 +5,9 @@ import { afterEach, beforeEach, expect, test } from "vitest";
 import { createPrivacyDraft } from "../src/parts/guilds/channels/privacyDraft.ts";
 import { PrivacyFields } from "../src/parts/guilds/channels/PrivacyFields.tsx";
 import { Markdown } from "../src/parts/messages/markup/Markdown.tsx";
+import { guildPages, settingsSections } from "../src/parts/shell/settingsPages.ts";
 import { PrivateFace } from "../src/parts/users/Face.tsx";
 import { Avatar } from "../src/ui/Avatar.tsx";
-import { guildPages } from "../src/views/settings/guildPages.ts";
 import { GUILD_PAGE_TEXTS } from "../src/views/settings/guildPageTexts.ts";
 import { searchPages } from "../src/views/settings/searchPages.ts";
 import { ann, bob, GROUP, GUILD, guild, logIn, receive, ROLE, storedChannel, TEXT, VOICE } from "./support/session.ts";
@@ -43,9 +43,9 @@ test("groups and voice channels have an icon in place of a letter or #", () => {
   expect(container.textContent).toBe("#general general");
 });
 
-test("each page of the community settings has its own icon", () => {
+test("each section of the community settings has its own icon", () => {
   becomeOwner();
-  expect(new Set(pages().map((page) => page.icon)).size).toBe(Object.keys(GUILD_PAGE_TEXTS).length);
+  expect(new Set(settingsSections(GUILD).map((section) => section.icon)).size).toBe(Object.keys(GUILD_PAGE_TEXTS).length);
 });
 
 test.each([
@@ -55,6 +55,9 @@ test.each([
   ["vanity", "invites"],
   ["role color", "roles"],
   ["spam", "automod"],
+  ["appeals", "appeals"],
+  ["onboarding", "onboarding"],
+  ["sharing", "discovery"],
   ["(.*", undefined],
 ])("searching the settings for %s leads to %s", (query, tab) => {
   becomeOwner();

@@ -26,13 +26,13 @@ async def test_a_newcomer_applies_chooses_a_role_and_is_welcomed(
         await button.click()
         await expect(page.locator("button[type=submit]:disabled:not([aria-busy])")).to_be_visible()
 
-    await page.get_by_role("link", name="Rules").click()
+    await page.get_by_role("link", name="Onboarding").click()
     await page.get_by_role("switch", name="Show this form").check()
     await page.get_by_role("textbox", name="Rules").fill("Be kind\nNo spam")
     await page.get_by_role("button", name="Add question").click()
     await page.get_by_role("textbox", name="Question 1").fill("Why?")
     await save()
-    await page.get_by_role("link", name="Onboarding").click()
+    await page.get_by_role("main").get_by_role("link", name="Onboarding").click()
     await page.get_by_role("switch", name="Ask these questions").check()
     await page.get_by_role("button", name="Add question").click()
     await page.get_by_role("textbox", name="Question 1").fill("Your craft?")
@@ -58,6 +58,7 @@ async def test_a_newcomer_applies_chooses_a_role_and_is_welcomed(
     await form.get_by_role("button", name="Send request").click()
     await expect(dan.page.get_by_text("Waiting for a moderator")).to_be_visible()
 
+    await page.get_by_role("link", name="Members").click()
     await page.get_by_role("link", name="Join requests").click()
     await expect(page.get_by_role("article")).to_contain_text("I like clay")
     await page.get_by_role("button", name="Approve").click()

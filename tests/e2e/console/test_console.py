@@ -382,7 +382,7 @@ async def test_forms_say_what_a_choice_means(
     await navigate(page, f"/settings/guild/{guild}/overview")
     await page.get_by_label("Description").fill("Our place")
     await page.get_by_label("Welcome channel").select_option(str(channel))
-    await page.get_by_role("link", name="Rules").click()
+    await page.get_by_role("link", name="Onboarding").click()
     await page.get_by_role("textbox", name="Rules").fill("Be kind")
     await expect(page.get_by_role("switch", name="Show this form")).to_be_checked()
     await page.get_by_role("switch", name="Show this form").uncheck()

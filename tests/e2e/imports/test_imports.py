@@ -210,8 +210,7 @@ async def test_an_owner_exports_a_community_and_another_server_imports_it(
     await ann.say("Remember this")
     await expect(page.locator("article").filter(has_text="Remember this")).to_be_visible()
     guild = page.url.split("/")[4]
-    await navigate(page, f"/settings/guild/{guild}")
-    await page.get_by_role("link", name="Export").click()
+    await navigate(page, f"/settings/guild/{guild}/export")
     await _press(page, "Create export")
     await _prove(page)
     async with page.expect_download() as download:

@@ -88,6 +88,7 @@ async def test_a_passkey_logs_in_and_confirms(browser: Browser, server: Server) 
     await expect(page.get_by_role("button", name="Delete account")).to_be_disabled()
     guild = server.admin_call("find_guild", {"guild": "Den"})["id"]
     await navigate(page, f"/settings/guild/{guild}")
+    await page.get_by_role("link", name="Data and ownership").click()
     await page.get_by_role("link", name="Transfer ownership").click()
     await page.get_by_label("New owner").fill("bob")
     await page.get_by_role("option", name="bob").click()

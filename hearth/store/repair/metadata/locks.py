@@ -263,7 +263,7 @@ LOCKS = (
         "overwrites = json_array(json_object('id', guild_id, 'type', 1,"
         " 'permission', json('false')))",
         "Command permissions that now deny everyone",
-        "The owner can set them under Community settings → Bots.",
+        "The owner can set them under Community settings → Integrations → Bots.",
     ),
     Lock(
         "retention_rules",

@@ -50,7 +50,7 @@ export const imports = texts("imports", {
       download: "Start an export of the entire history, and download the zip file when it's ready.",
     },
     hearth: {
-      open: "As the community's owner, open Community settings → Export on the other server.",
+      open: "As the community's owner, open Community settings → Data and ownership → Export on the other server.",
       download: "Create an export, and download the zip file.",
     },
   },

@@ -23,9 +23,9 @@ export const settings = texts("settings", {
     emoji: "Emoji",
     log: "Request log",
   },
-  tabs: { privacy: "Privacy", cases: "Reports and bans", account: "Account", security: "Security", sessions: "Devices", authorized: "Authorized apps", appearance: "Appearance", notifications: "Notifications", keys: "Keybinds", voice: "Voice and video", applications: "Applications" },
+  tabs: { privacy: "Privacy", cases: "Reports and bans", profile: "Profiles", account: "Account", security: "Security", sessions: "Devices", authorized: "Authorized apps", appearance: "Appearance", notifications: "Notifications", keys: "Keybinds", voice: "Voice and video", applications: "Applications" },
   moderation: "Moderation",
-  communityGroups: { general: "General", newcomers: "New members", expressions: "Emoji and sounds", apps: "Apps", sharing: "Sharing", data: "Data and ownership" },
+  communityGroups: { people: "People", expressions: "Emoji and sounds", advanced: "Advanced", integrations: "Integrations", sharing: "Sharing", data: "Data and ownership" },
   communityTabs: {
     imported: "Imported members",
     bridge: "Discord bridge",

@@ -32,7 +32,6 @@ export const userProfile = texts("userProfile", {
     watch: "Watch stream",
   },
   editor: {
-    title: "Profiles",
     scope: "Profile to edit",
     main: "Main profile",
     guildHint: "This profile appears only in this community. Anything you leave empty comes from your main profile.",

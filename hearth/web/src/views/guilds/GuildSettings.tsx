@@ -1,5 +1,5 @@
 // Settings of a community: overview and invites here, the larger pages in files of their own.
-import { type Component, createEffect, createSignal, type JSX, Match, on, Show, Suspense, Switch } from "solid-js";
+import { type Component, createEffect, createSignal, type JSX, on, Show, Suspense } from "solid-js";
 import { createResource } from "../../ui/loading/resource.ts";
 import { changeGuild, listInvites } from "../../actions/guilds/guilds.ts";
 import { ownAuthority } from "../../actions/console/setup.ts";
@@ -22,7 +22,7 @@ import { attempt, say } from "../../ui/toast.tsx";
 import { draftOf } from "../../parts/shell/drafts.ts";
 import { MoreSettings } from "./MoreSettings.tsx";
 import { Defaults } from "./Defaults.tsx";
-import { deskPage } from "../moderation/pages.ts";
+import type { GuildTab } from "../../parts/shell/settingsPages.ts";
 import styles from "../settings/Settings.module.css";
 import { Transfer } from "./Transfer.tsx";
 import { Placeholder } from "../../parts/shell/LoadStatus.tsx";
@@ -46,94 +46,68 @@ import OwnTemplate from "../community/discovery/OwnTemplate.tsx";
 import GuildExport from "../imports/GuildExport.tsx";
 import Retention from "../moderation/Retention.tsx";
 import Widget from "../community/discovery/Widget.tsx";
+import Members from "../moderation/Members.tsx";
+import JoinRequests from "../moderation/JoinRequests.tsx";
+import Raids from "../moderation/Raids.tsx";
+import Reports from "../moderation/Reports.tsx";
+import Automod from "../moderation/Automod.tsx";
+import Bans from "../moderation/Bans.tsx";
+import Appeals from "../moderation/Appeals.tsx";
+import Undo from "../moderation/Undo.tsx";
+import AuditLog from "../moderation/AuditLog.tsx";
 
-const OUTSIDE = new Map<string, Component<{ guildId: Id }>>([
-  ["imported", Authors],
-  ["bridge", Bridge],
-  ["discovery", Listing],
-  ["template", OwnTemplate],
-  ["export", GuildExport],
-  ["retention", Retention],
-  ["widget", Widget],
-]);
+const VIEWS: Record<GuildTab, Component<{ guildId: Id }>> = {
+  overview: Overview,
+  roles: Roles,
+  invites: Invites,
+  imported: Authors,
+  rules: Rules,
+  onboarding: Onboarding,
+  welcome: Greeting,
+  emoji: Emojis,
+  stickers: Stickers,
+  soundboard: Sounds,
+  members: Members,
+  requests: JoinRequests,
+  raids: Raids,
+  reports: Reports,
+  automod: Automod,
+  bans: Bans,
+  appeals: Appeals,
+  undo: Undo,
+  audit: AuditLog,
+  bots: Bots,
+  webhooks: Webhooks,
+  bridge: Bridge,
+  discovery: Listing,
+  template: OwnTemplate,
+  widget: Widget,
+  retention: Retention,
+  export: GuildExport,
+  transfer: Transfer,
+};
+const VIEWS_BY_TAB = new Map(Object.entries(VIEWS));
 
 export default function GuildSettings(props: { guildId: Id; tab: string }): JSX.Element {
   return (
     <Show when={guilds[props.guildId]} fallback={<p>{text.notMember}</p>}>
-      <Switch>
-        <Match when={props.tab === "overview"}>
-          <Overview guildId={props.guildId} />
-        </Match>
-        <Match when={props.tab === "transfer"}>
-          <Transfer guildId={props.guildId} />
-        </Match>
-        <Match when={props.tab === "roles"}>
+      <Show when={VIEWS_BY_TAB.get(props.tab)} keyed>
+        {(Section) => (
           <Suspense fallback={<Placeholder />}>
-            <Roles guildId={props.guildId} />
+            <Section guildId={props.guildId} />
           </Suspense>
-        </Match>
-        <Match when={props.tab === "bots"}>
-          <Suspense fallback={<Placeholder />}>
-            <Bots guildId={props.guildId} />
-          </Suspense>
-        </Match>
-        <Match when={props.tab === "emoji"}>
-          <Suspense fallback={<Placeholder />}>
-            <Emojis guildId={props.guildId} />
-          </Suspense>
-        </Match>
-        <Match when={props.tab === "soundboard"}>
-          <Suspense fallback={<Placeholder />}>
-            <Sounds guildId={props.guildId} />
-          </Suspense>
-        </Match>
-        <Match when={props.tab === "stickers"}>
-          <Suspense fallback={<Placeholder />}>
-            <Stickers guildId={props.guildId} />
-          </Suspense>
-        </Match>
-        <Match when={OUTSIDE.get(props.tab)} keyed>
-          {(Page) => (
-            <Suspense fallback={<Placeholder />}>
-              <Page guildId={props.guildId} />
-            </Suspense>
-          )}
-        </Match>
-        <Match when={props.tab === "invites"}>
-          <Invites guildId={props.guildId} />
-        </Match>
-        <Match when={props.tab === "rules"}>
-          <Suspense fallback={<Placeholder />}>
-            <Rules guildId={props.guildId} />
-          </Suspense>
-        </Match>
-        <Match when={props.tab === "onboarding"}>
-          <Suspense fallback={<Placeholder />}>
-            <Onboarding guildId={props.guildId} />
-          </Suspense>
-        </Match>
-        <Match when={props.tab === "welcome"}>
-          <Suspense fallback={<Placeholder />}>
-            <Greeting guildId={props.guildId} />
-          </Suspense>
-        </Match>
-        <Match when={props.tab === "webhooks"}>
-          <div class={styles.section}>
-            <h1>{settings.communityTabs.webhooks}</h1>
-            <Suspense fallback={<Placeholder />}>
-              <WebhookList guildId={props.guildId} />
-            </Suspense>
-          </div>
-        </Match>
-        <Match when={deskPage(props.tab)} keyed>
-          {({ Page }) => (
-            <Suspense fallback={<Placeholder />}>
-              <Page guildId={props.guildId} />
-            </Suspense>
-          )}
-        </Match>
-      </Switch>
+        )}
+      </Show>
     </Show>
+  );
+}
+
+function Webhooks(props: { guildId: Id }): JSX.Element {
+  return (
+    <div class={styles.section}>
+      <h1>{settings.communityTabs.webhooks}</h1>
+      <WebhookList guildId={props.guildId} />
+    </div>
   );
 }
 

@@ -14,10 +14,11 @@ import { Button, IconButton } from "../../ui/Button.tsx";
 import type { IconName } from "../../ui/Icon.tsx";
 import { narrow } from "../../ui/media.ts";
 import { match, navigate, path } from "../../ui/router.ts";
-import { guildPages } from "./guildPages.ts";
+import { guildPages, type PageGroup, pageOf, USER_PAGES } from "../../parts/shell/settingsPages.ts";
+import { SectionTabs } from "./SectionTabs.tsx";
 import styles from "./Settings.module.css";
-import { type PageGroup, SettingsLayout } from "./SettingsLayout.tsx";
-import { USER_PAGES, userPageView } from "./userPages.ts";
+import { SettingsLayout } from "./SettingsLayout.tsx";
+import { USER_VIEWS } from "./userPages.ts";
 import { ViewerHost } from "../../parts/messages/media/ViewerHost.tsx";
 import { Placeholder } from "../../parts/shell/LoadStatus.tsx";
 import { serverName } from "../../store/shell/identity.ts";
@@ -50,6 +51,7 @@ export default function Settings(): JSX.Element {
     if (guildId()) return guildPages(guildId() as string);
     return application() ? [["", APPLICATION_TABS.map(([tab, name, icon]) => ({ tab, name, icon }))]] : USER_PAGES;
   };
+  const page = () => pageOf(groups(), tab());
   const title = () => (guildId() ? (guilds[guildId() as string]?.name ?? text.title) : (application()?.name ?? text.title));
   const close = () => returnToMainWindow(guildId() && `/channels/${guildId()}`);
   const keys = (event: KeyboardEvent) => {
@@ -93,6 +95,7 @@ export default function Settings(): JSX.Element {
           <Show when={!narrow()}>
             <IconButton class={styles.close} icon="close" label={text.close} onClick={close} />
           </Show>
+          <Show when={page()?.sections && page()}>{(tabbed) => <SectionTabs page={tabbed()} base={base()} current={tab()} />}</Show>
           <Suspense fallback={<Placeholder />}>
             <Switch>
               <Match when={guildId()} keyed>
@@ -101,7 +104,7 @@ export default function Settings(): JSX.Element {
               <Match when={developing()}>
                 <Applications id={developing()?.id} tab={tab()} />
               </Match>
-              <Match when={userPageView(tab())} keyed>
+              <Match when={USER_VIEWS.get(tab())} keyed>
                 {(Page) => <Page />}
               </Match>
             </Switch>

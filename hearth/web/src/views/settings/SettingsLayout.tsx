@@ -10,13 +10,11 @@ import { loaded } from "../../ui/loaded.ts";
 import { createResource } from "../../ui/loading/resource.ts";
 import { narrow } from "../../ui/media.ts";
 import { follow, match, navigateUp, path } from "../../ui/router.ts";
-import type { PageLink } from "./guildPages.ts";
+import { type PageGroup, pageOf } from "../../parts/shell/settingsPages.ts";
 import { searchPages } from "./searchPages.ts";
 import styles from "./SettingsLayout.module.css";
 import { LegalLinks } from "../../parts/shell/LegalLinks.tsx";
 import { parentPage } from "../../ui/pages/subpage.ts";
-
-export type PageGroup<Page = PageLink> = [heading: string, pages: Page[]];
 
 interface LayoutProps {
   title: string;
@@ -63,6 +61,7 @@ export function SettingsLayout(props: LayoutProps): JSX.Element {
   const [texts] = createResource(searching, () => props.loadTexts?.());
   const results = createMemo(() => (searching() ? searchPages(props.groups.flatMap(([, pages]) => pages), query(), loaded(texts)) : []));
   const groups = (): PageGroup[] => (searching() ? [["", results()]] : props.groups);
+  const currentLink = () => pageOf(groups(), props.currentTab)?.tab;
   const onSearchKey = (event: KeyboardEvent) => {
     if (!searching()) return;
     if (event.key === "Enter") layout.querySelector("nav")?.querySelector<HTMLElement>("li a")?.click();
@@ -106,7 +105,7 @@ export function SettingsLayout(props: LayoutProps): JSX.Element {
           </Show>
           <Index each={groups()}>
             {(group) => (
-              <Group group={group()} base={props.base} current={listOnly() ? "" : props.currentTab} onClick={select} />
+              <Group group={group()} base={props.base} current={listOnly() ? undefined : currentLink()} onClick={select} />
             )}
           </Index>
           <div class={styles.actions}>{props.actions}</div>
@@ -118,7 +117,7 @@ export function SettingsLayout(props: LayoutProps): JSX.Element {
   );
 }
 
-function Group(props: { group: PageGroup; base: string; current: string; onClick: typeof follow }): JSX.Element {
+function Group(props: { group: PageGroup; base: string; current?: string; onClick: typeof follow }): JSX.Element {
   const heading = () => props.group[0] || undefined;
   return (
     <div>

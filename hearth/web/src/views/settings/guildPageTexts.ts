@@ -1,4 +1,4 @@
-// The catalogs behind each page of the community settings, so that a search finds a setting in every language.
+// The catalogs behind each section of the community settings, so that a search finds a setting in every language.
 import { automod } from "../../i18n/automod.ts";
 import { bridge } from "../../i18n/bridge.ts";
 import { cases } from "../../i18n/cases.ts";
@@ -12,16 +12,16 @@ import { oauth } from "../../i18n/oauth.ts";
 import { permissions } from "../../i18n/permissions.ts";
 import { raids } from "../../i18n/raids.ts";
 import { roleSettings } from "../../i18n/roleSettings.ts";
-import type { settings } from "../../i18n/settings.ts";
 import { soundboard } from "../../i18n/soundboard.ts";
 import { verification } from "../../i18n/verification.ts";
 import { welcoming } from "../../i18n/welcoming.ts";
+import type { GuildTab } from "../../parts/shell/settingsPages.ts";
 
 const { keywords } = navigation;
 const { requests, ...raidProtection } = raids;
 const { emojiRolesHint, ...overview } = communitySettings;
 
-export const GUILD_PAGE_TEXTS: Record<keyof typeof settings.communityTabs, unknown> = {
+export const GUILD_PAGE_TEXTS: Record<GuildTab, unknown> = {
   overview: [community.overview, community.defaults, verification, overview],
   roles: [community.roles, roleSettings, permissions.names],
   members: [desk.members, desk.act],

@@ -3,6 +3,7 @@ import { type JSX, Match, Show, Switch } from "solid-js";
 import { createResource } from "../../../ui/loading/resource.ts";
 import { loadProfile } from "../../../actions/users/profiles.ts";
 import type { Id } from "../../../core/api/types.ts";
+import { settings } from "../../../i18n/settings.ts";
 import { userProfile } from "../../../i18n/userProfile.ts";
 import { guildList, guilds } from "../../../store/guilds/guilds.ts";
 import { myId } from "../../../store/users/session.ts";
@@ -21,7 +22,7 @@ export default function ProfileEditor(): JSX.Element {
   const choose = (id: string) => navigate(id ? `${path()}#${id}` : path(), { replace: true });
   return (
     <div class={page.section}>
-      <h1>{text.title}</h1>
+      <h1>{settings.tabs.profile}</h1>
       <Show when={guildList().length}>
         <SelectField
           label={text.scope}
