@@ -9,6 +9,7 @@ import { firstLine } from "../src/parts/messages/markup/plainText.ts";
 import { MessageBody } from "../src/parts/messages/MessageBody.tsx";
 import Alert from "../src/parts/moderation/automod/Alert.tsx";
 import { GatedQuote } from "../src/parts/moderation/GatedQuote.tsx";
+import { Excerpt } from "../src/parts/notifications/inbox/Row.tsx";
 import { Header } from "../src/parts/shell/Header.tsx";
 import { MessageCard } from "../src/parts/shell/Panel.tsx";
 import { channelName } from "../src/store/guilds/channels.ts";
@@ -60,7 +61,8 @@ const PLACES: Record<string, () => JSX.Element> = {
   "thread title": () => <>{channelName(storedChannel(THREAD))}</>,
 };
 for (const [kind, sample] of Object.entries(MESSAGES)) {
-  PLACES[`${kind} in the inbox, pins or search`] = () => <MessageCard message={sample} />;
+  PLACES[`${kind} in pins or search`] = () => <MessageCard message={sample} />;
+  PLACES[`${kind} in the inbox`] = () => <Excerpt message={sample} />;
   PLACES[`${kind} in a link card or reply`] = () => <MessagePreview message={sample} />;
   PLACES[`${kind} in a notification or reminder`] = () => <>{firstLine(sample, GUILD)}</>;
 }

@@ -216,7 +216,7 @@ async def test_unread_mentions_are_equal_on_two_devices(
     await poll_until(mentioned)
     await other.page.get_by_role("button", name="Inbox").click()
     inbox = other.page.get_by_role("complementary", name="Inbox")
-    await inbox.get_by_role("button", name="Jump").click()
+    await inbox.get_by_role("link", name="look").click()
     await other.expect_messages(["@ann look"])
     await inbox.get_by_role("button", name="Done").click()
     await expect(inbox.get_by_text("No recent mentions.")).to_be_visible()

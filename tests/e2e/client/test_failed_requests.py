@@ -33,10 +33,10 @@ async def test_one_failed_request_costs_one_part_of_the_page(
     await expect(cards.first).to_contain_text("Can't reach the server.")
     await expect(cards.nth(1)).to_contain_text("hello 10")
     # Previews load as they come into view, and the list keeps the focus and its position.
-    await cards.first.focus()
+    await cards.first.get_by_role("link").focus()
     for number in range(10, -1, -1):
         await page.keyboard.press("ArrowDown")
-        await expect(cards.nth(11 - number)).to_be_focused()
+        await expect(cards.nth(11 - number).get_by_role("link")).to_be_focused()
         await expect(cards.nth(11 - number)).to_contain_text(f"hello {number}")
     await page.route("**/users/@me/devices", _lose)
     await page.goto(f"{server.url}/settings/notifications")

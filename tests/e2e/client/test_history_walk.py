@@ -38,7 +38,7 @@ WAYS = {
     "search": "[data-find]",
     "search result": "aside[aria-label=Search] article time",
     "inbox": "header [aria-label=Inbox]",
-    "mention": "aside[aria-label=Inbox] article > :last-child > button:first-child",
+    "mention": "aside[aria-label=Inbox] article a",
     "settings page": "nav[aria-label=Settings] a:is([href$=keys], [href$=appearance])",
     "close settings": "[aria-label='Close settings']",
 }

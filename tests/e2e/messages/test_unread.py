@@ -1,5 +1,6 @@
 """Marking as unread, the inbox, and saved messages with reminders."""
 
+import re
 from collections.abc import Callable
 from datetime import UTC, datetime, timedelta
 
@@ -84,7 +85,7 @@ async def test_one_key_goes_through_the_unread_channels(
     await expect(cards.first).not_to_contain_text("line 1")
     await page.keyboard.press("d")
     await expect(cards).to_have_count(1)
-    await expect(cards.first).to_be_focused()
+    await expect(cards.first.get_by_role("link")).to_be_focused()
     await expect(cards.first).to_contain_text("#clay · Den")
     await page.keyboard.press("d")
     await expect(inbox.get_by_text("You're all caught up.")).to_be_visible()
@@ -140,6 +141,12 @@ async def test_catching_up_in_one_pass(
     cards = page.get_by_role("complementary", name="Inbox").get_by_role("article")
     await expect(dialog).to_have_count(0)
     await expect(cards).to_contain_text(["1 new message", "#adults"])
+    # A swipe clears one row, and a tap opens another.
+    await finger.drag(cards.first.get_by_role("button"), right=-150)
+    await finger.up()
+    await expect(cards).to_have_count(1)
+    await cards.get_by_role("link").tap()
+    await expect(page).to_have_url(re.compile(adults))
     assert ann.faults == []
 
 

@@ -216,7 +216,7 @@ async def test_links_search_and_inbox_lead_into_archived_threads_on_a_phone(
     await open_tab(page, "Inbox")
     await page.get_by_role("radio", name="Mentions").check()
     mention = page.get_by_role("article").filter(has_text="Named")
-    await mention.get_by_role("button", name="Jump").tap()
+    await mention.get_by_role("link").tap()
     await expect(title).to_have_text("Named")
 
     # The thread stays on screen in a new session, and goes when the user is removed.

@@ -23,7 +23,6 @@ export const later = texts("later", {
     mentions: "Mentions",
     unread: "Unread",
     saved: "Saved",
-    jump: "Jump",
     done: "Done",
     read: "Mark as read",
     remove: "Remove",

@@ -58,14 +58,24 @@ export function Loading(): JSX.Element {
   return <For each={[1, 2, 3]}>{() => <div class={styles.ghost} />}</For>;
 }
 
-/** A list of messages from the server. An empty list shows `nothing`. */
-export function MessageList(props: {
-  label: string;
+interface MessagesProps {
   found: Resource<Message[]>;
   icon: IconName;
   nothing: string;
   children: (message: Message) => JSX.Element;
-}): JSX.Element {
+}
+
+/** A scrolling list of messages from the server. */
+export function MessageList(props: MessagesProps & { label: string }): JSX.Element {
+  return (
+    <div class={styles.list} tabindex="0" role="group" aria-label={props.label}>
+      <Messages {...props} />
+    </div>
+  );
+}
+
+/** Messages from the server. An empty list shows `nothing`. */
+export function Messages(props: MessagesProps): JSX.Element {
   // Unchanged messages keep their elements across a reload, and so the focus.
   let previous = new Map<string, Message>();
   const stable = (messages: Message[] = []) => {
@@ -73,22 +83,20 @@ export function MessageList(props: {
     return [...previous.values()];
   };
   return (
-    <div class={styles.list} tabindex="0" role="group" aria-label={props.label}>
-      <LoadError of={props.found}>
-        <Suspense fallback={<Loading />}>
-          <For
-            each={stable(props.found.latest)}
-            fallback={
-              <Show when={props.found.state !== "pending"}>
-                <Nothing icon={props.icon}>{props.nothing}</Nothing>
-              </Show>
-            }
-          >
-            {props.children}
-          </For>
-        </Suspense>
-      </LoadError>
-    </div>
+    <LoadError of={props.found}>
+      <Suspense fallback={<Loading />}>
+        <For
+          each={stable(props.found.latest)}
+          fallback={
+            <Show when={props.found.state !== "pending"}>
+              <Nothing icon={props.icon}>{props.nothing}</Nothing>
+            </Show>
+          }
+        >
+          {props.children}
+        </For>
+      </Suspense>
+    </LoadError>
   );
 }
 

@@ -162,6 +162,12 @@ export function names(message: Message): boolean {
   return message.mention_roles.some((id) => held.includes(id));
 }
 
+/** Return whether a message is one of those that its channel's badge counts. */
+export function isUnreadMention(message: Message): boolean {
+  const channel = channels[message.channel_id];
+  return Boolean(channel && mentionsIn(channel) && isNewIn(channel, message.id) && names(message));
+}
+
 /** Replace a channel's read position and mention count with the server's. */
 export function setReadState(state: UnreadStateObject): void {
   setReads(state.id, { last: state.last_read_id, mentions: state.mention_count, mentionIds: [], countedTo: state.last_message_id });

@@ -24,7 +24,7 @@ import styles from "./PrivateList.module.css";
 const text = tabs.preview;
 const DAY_MS = 86_400_000;
 
-function shortTime(ms: number): string {
+export function shortTime(ms: number): string {
   const days = Math.round((dayOf(today()) - dayOf(ms)) / DAY_MS);
   if (days < 1) return clockTime(ms);
   return days < 7 ? formatter({ weekday: "short" }).format(ms) : numericDate(ms);

@@ -5,14 +5,12 @@ import { createResource } from "../../../ui/loading/resource.ts";
 import { dismissMention, listMentions } from "../../../actions/messages/lists.ts";
 import type { Message } from "../../../core/api/types.ts";
 import { later } from "../../../i18n/later.ts";
-import { standsOut } from "../../../store/notifications/reads.ts";
+import { isUnreadMention, standsOut } from "../../../store/notifications/reads.ts";
 import { Button } from "../../../ui/Button.tsx";
 import { loaded } from "../../../ui/loaded.ts";
-import { attempt } from "../../../ui/toast.tsx";
-import { jumpTo } from "../../messages/jump.ts";
 import { keepFresh } from "../../messages/keepFresh.ts";
-import { CardFoot, MessageCard, MessageList } from "../../shell/Panel.tsx";
-import { whereIs } from "./unreadChannels.ts";
+import { Messages } from "../../shell/Panel.tsx";
+import { MessageRow, Rows } from "./Row.tsx";
 import { guilds } from "../../../store/guilds/guilds.ts";
 import { place } from "../../../store/shell/place.ts";
 import { below, Menu, type MenuItem, type Spot } from "../../../ui/Menu.tsx";
@@ -39,25 +37,17 @@ export function Mentions(): JSX.Element {
   const toggle = (key: keyof typeof include): MenuItem => ({ text: text[key], toggle: true, checked: include[key], run: () => setInclude(key, !include[key]) });
   const filters = () => [toggle("everyone"), toggle("roles"), ...(guildId() ? [toggle("everywhere")] : [])];
   keepFresh(() => loaded(list), refetch, (name, d) => name === "NOTIFICATION_PREFERENCES_UPDATE" || (name === "MESSAGE_CREATE" && standsOut(d as Message)));
-  const dismiss = (message: Message) =>
-    attempt(() => dismissMention(message.id)).then((done) => done && mutate((all) => all?.filter((one) => one.id !== message.id)));
-  const cards = (
-    <MessageList label={text.mentions} found={list} icon="at" nothing={text.noMentions}>
-      {(message) => (
-        <MessageCard message={message} where={whereIs(message.channel_id)}>
-          <CardFoot>
-            <Button onClick={() => jumpTo(message)}>{text.jump}</Button>
-            <Button kind="quiet" onClick={() => void dismiss(message)}>
-              {text.done}
-            </Button>
-          </CardFoot>
-        </MessageCard>
-      )}
-    </MessageList>
-  );
+  const dismiss = async (message: Message) => {
+    await dismissMention(message.id);
+    mutate((all) => all?.filter((one) => one.id !== message.id));
+  };
   return (
     <>
-      {cards}
+      <Rows label={text.mentions}>
+        <Messages found={list} icon="at" nothing={text.noMentions}>
+          {(message) => <MessageRow message={message} isUnread={isUnreadMention(message)} clear={{ label: text.done, icon: "check", run: () => dismiss(message) }} />}
+        </Messages>
+      </Rows>
       <div class={styles.tools}>
         <Button kind="quiet" icon="sort" aria-haspopup="menu" aria-expanded={menu() !== null} onClick={(event) => setMenu(below(event.currentTarget))}>
           {text.filter}

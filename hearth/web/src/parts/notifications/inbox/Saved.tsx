@@ -6,15 +6,13 @@ import { stamp } from "../../../core/time/time.ts";
 import { later } from "../../../i18n/later.ts";
 import { type SavedMessage, saved } from "../../../store/messages/saved.ts";
 import { isFuture, today } from "../../../store/time/clock.ts";
-import { Button, IconButton } from "../../../ui/Button.tsx";
-import { attempt } from "../../../ui/toast.tsx";
+import { IconButton } from "../../../ui/Button.tsx";
 import { keepFresh } from "../../messages/keepFresh.ts";
 import { openDialog } from "../../shell/dialogs.ts";
-import { jumpTo } from "../../messages/jump.ts";
-import panel from "../../shell/Panel.module.css";
-import { CardFoot, Loading, MessageCard, Nothing } from "../../shell/Panel.tsx";
+import { Loading, Nothing } from "../../shell/Panel.tsx";
 import styles from "./Inbox.module.css";
-import { whereIs } from "./unreadChannels.ts";
+import { MessageRow, Row, Rows } from "./Row.tsx";
+import { Avatar } from "../../../ui/Avatar.tsx";
 import { LoadError } from "../../../ui/loading/LoadError.tsx";
 
 const text = later.inbox;
@@ -32,7 +30,7 @@ export function Saved(): JSX.Element {
   void reload();
   keepFresh(() => saved.list?.flatMap((entry) => entry.message ?? []), reload);
   return (
-    <div class={panel.list} tabindex="0" role="group" aria-label={text.saved}>
+    <Rows label={text.saved}>
       <LoadError of={load}>
         <Show when={saved.list} fallback={<Loading />}>
           {(list) => (
@@ -42,45 +40,33 @@ export function Saved(): JSX.Element {
           )}
         </Show>
       </LoadError>
-    </div>
+    </Rows>
   );
 }
 
 function Entry(props: { one: SavedMessage }): JSX.Element {
   const data = () => props.one.save_data;
   const due = () => (data().due_at ? Date.parse(data().due_at as string) : null);
-  const Due = () => (
-    <Show when={due()}>
-      {(at) => <p class="small soft">{(isFuture(at()) ? text.dueAt : text.wasDue)({ time: stamp(at(), today()) })}</p>}
-    </Show>
-  );
-  const Remove = () => (
-    <Button kind={props.one.message ? "quiet" : "plain"} onClick={() => void attempt(() => unsave(data().channel_id, data().message_id))}>
-      {text.remove}
-    </Button>
-  );
+  const clear = { label: text.remove, icon: "close", run: () => unsave(data().channel_id, data().message_id) } as const;
   return (
     <Show
       when={props.one.message}
       fallback={
-        <article class={styles.card}>
-          <p class="soft">{text.lost}</p>
-          <CardFoot>
-            <Remove />
-          </CardFoot>
-        </article>
+        <Row title={text.saved} face={<Avatar id={data().message_id} name="" icon="bookmark" size={40} />} messageId={data().message_id} clear={clear}>
+          {text.lost}
+        </Row>
       }
     >
       {(message) => (
-        <MessageCard message={message()} where={whereIs(data().channel_id)}>
-          <Due />
-          <CardFoot>
-            <Button onClick={() => jumpTo(message())}>{text.jump}</Button>
-            <Remove />
-            <span class="grow" />
-            <IconButton icon="clock" label={text.remind} onClick={() => openDialog({ kind: "remind", message: message() })} />
-          </CardFoot>
-        </MessageCard>
+        <MessageRow
+          message={message()}
+          clear={clear}
+          tools={<IconButton icon="clock" size={18} label={text.remind} onClick={() => openDialog({ kind: "remind", message: message() })} />}
+        >
+          <Show when={due()}>
+            {(at) => <span class={styles.note}>{(isFuture(at()) ? text.dueAt : text.wasDue)({ time: stamp(at(), today()) })}</span>}
+          </Show>
+        </MessageRow>
       )}
     </Show>
   );

@@ -1,0 +1,204 @@
+// The inbox's rows. A tap opens one. A swipe, its button or a key clears it.
+import { createSignal, type JSX, onCleanup, onMount, Show } from "solid-js";
+import { meetThread } from "../../../actions/threads/meeting.ts";
+import { createdMs } from "../../../core/api/snowflake.ts";
+import type { Id, Message } from "../../../core/api/types.ts";
+import { pressed } from "../../../core/shell/keys.ts";
+import { later } from "../../../i18n/later.ts";
+import { channels } from "../../../store/guilds/channels.ts";
+import { authorName } from "../../../store/guilds/guilds.ts";
+import { isMessageGated, sourceGate } from "../../../store/moderation/ageGate.ts";
+import { IconButton } from "../../../ui/Button.tsx";
+import { Icon, type IconName } from "../../../ui/Icon.tsx";
+import { narrow } from "../../../ui/media.ts";
+import { onSwipe, slideOut } from "../../../ui/swipe.ts";
+import { attempt } from "../../../ui/toast.tsx";
+import { shortTime } from "../../messages/dms/DmPreview.tsx";
+import { jumpTo } from "../../messages/jump.ts";
+import { MessagePreview } from "../../messages/markup/Markdown.tsx";
+import { isWrittenByPerson } from "../../messages/messageMenu.ts";
+import { systemText } from "../../messages/system.ts";
+import { AppMark, AuthorFace } from "../../users/Face.tsx";
+import styles from "./Inbox.module.css";
+import { whereIs } from "./unreadChannels.ts";
+
+export const CLEAR_KEY = "d";
+/** The type of a system message whose preview is the text that it reports. */
+const AUTOMOD_ALERT = 24;
+
+/** The action that takes a row out of its list. */
+interface Clear {
+  label: string;
+  icon: IconName;
+  run: () => unknown;
+}
+
+interface RowProps {
+  title: string;
+  face: JSX.Element;
+  /** The message whose time is shown. */
+  messageId?: Id | null;
+  isUnread?: boolean;
+  link?: { href: string; open: () => void };
+  clear: Clear;
+  /** Further buttons. */
+  tools?: JSX.Element;
+  /** Stands outside the link, so it may have controls. */
+  footer?: JSX.Element;
+  ref?: (row: HTMLElement) => void;
+  children: JSX.Element;
+}
+
+const rowsIn = (list: Element | null) => [...(list?.querySelectorAll<HTMLElement>("article:not([hidden])") ?? [])];
+const focusRow = (row: Element | undefined) => row?.querySelector<HTMLElement>("a, button")?.focus();
+
+export const channelPath = (id: Id): string => `/channels/${channels[id]?.guild_id ?? "@me"}/${id}`;
+
+/** The scrolling list. With `clearsFirst`, the key also works while no row has the focus. */
+export function Rows(props: { label: string; clearsFirst?: boolean; children: JSX.Element }): JSX.Element {
+  let list!: HTMLDivElement;
+  function onKeyDown(event: KeyboardEvent): void {
+    const target = event.target as HTMLElement;
+    if (event.ctrlKey || event.metaKey || event.altKey || target.closest("[role=menu]")) return;
+    const rows = rowsIn(list);
+    const at = rows.findIndex((row) => row.contains(target));
+    if (pressed(event) === CLEAR_KEY) {
+      const row = rows[props.clearsFirst ? Math.max(at, 0) : at];
+      row?.querySelector<HTMLElement>("[data-clear]")?.click();
+    } else if (at >= 0 && event.key === "ArrowDown") focusRow(rows[at + 1]);
+    else if (at >= 0 && event.key === "ArrowUp") focusRow(rows[at - 1]);
+    else return;
+    event.preventDefault();
+  }
+  // The tabs above the list are included, because they have the focus when the list opens.
+  onMount(() => {
+    const panel = list.closest("aside");
+    panel?.addEventListener("keydown", onKeyDown);
+    onCleanup(() => panel?.removeEventListener("keydown", onKeyDown));
+  });
+  return (
+    <div ref={list} class={styles.rows} tabindex="-1" role="group" aria-label={props.label} data-controls>
+      {props.children}
+    </div>
+  );
+}
+
+export function Row(props: RowProps): JSX.Element {
+  let row!: HTMLElement;
+  let front!: HTMLDivElement;
+  // The row goes at once, and comes back if the server refuses.
+  const [isClearing, setClearing] = createSignal(false);
+  async function clear(): Promise<void> {
+    const { run } = props.clear;
+    setClearing(true);
+    await attempt(async () => await run());
+    setClearing(false);
+  }
+  function clearAndMoveOn(): void {
+    const list = row.parentElement;
+    const rows = rowsIn(list);
+    const at = rows.indexOf(row);
+    const next = rows[at + 1] ?? rows[at - 1];
+    if (next) focusRow(next);
+    else list?.focus();
+    void clear();
+  }
+  function open(event: MouseEvent): void {
+    if (event.ctrlKey || event.metaKey || event.shiftKey) return;
+    event.preventDefault();
+    props.link?.open();
+  }
+  onMount(() => {
+    props.ref?.(row);
+    onSwipe(row, (direction) => {
+      // On a tablet, a swipe to the right closes the panel.
+      if (direction !== "left" && !(direction === "right" && narrow())) return undefined;
+      row.dataset.swipe = direction;
+      return slideOut(front, direction, () => void clear());
+    });
+  });
+  return (
+    <article
+      ref={row}
+      class={styles.row}
+      aria-label={props.title}
+      hidden={isClearing()}
+      data-unread={props.isUnread || undefined}
+    >
+      <span class={styles.behind} aria-hidden="true">
+        <Icon name={props.clear.icon} />
+        {props.clear.label}
+      </span>
+      <div ref={front} class={styles.front}>
+        <a class={styles.link} href={props.link?.href} onClick={open}>
+          <span class={styles.face}>{props.face}</span>
+          <span class={`cut ${styles.title}`}>{props.title}</span>
+          <span class={styles.text}>{props.children}</span>
+        </a>
+        <Show when={props.messageId}>{(id) => <time class={styles.time}>{shortTime(createdMs(id()))}</time>}</Show>
+        <span class={styles.actions}>
+          {props.tools}
+          <IconButton
+            data-clear
+            icon={props.clear.icon}
+            size={18}
+            label={props.clear.label}
+            aria-keyshortcuts={CLEAR_KEY.toUpperCase()}
+            onClick={clearAndMoveOn}
+          />
+        </span>
+        {props.footer}
+      </div>
+    </article>
+  );
+}
+
+/** A message's author and its first words. */
+export function Excerpt(props: { message: Message }): JSX.Element {
+  // The age gate hides a forward until its source is known.
+  meetThread(() => sourceGate(props.message) && props.message.message_reference?.channel_id);
+  const channel = () => channels[props.message.channel_id];
+  const name = () => authorName(channel()?.guild_id, props.message.author);
+  const isNotice = () =>
+    !isWrittenByPerson(props.message) && props.message.type !== AUTOMOD_ALERT && !isMessageGated(props.message);
+  return (
+    <span class={styles.excerpt}>
+      <Show
+        when={isNotice() && channel()}
+        fallback={
+          <>
+            <b dir="auto">{name()}</b> <AppMark message={props.message} />{" "}
+            <MessagePreview message={props.message} guildId={channel()?.guild_id} />
+          </>
+        }
+      >
+        {(known) => <>{systemText(props.message, name(), known())}</>}
+      </Show>
+    </span>
+  );
+}
+
+/** A row that opens one message. */
+export function MessageRow(
+  props: { message: Message; children?: JSX.Element } & Pick<RowProps, "clear" | "tools" | "isUnread">,
+): JSX.Element {
+  const channelId = () => props.message.channel_id;
+  meetThread(channelId);
+  return (
+    <Row
+      title={whereIs(channelId())}
+      face={<AuthorFace author={props.message.author} guildId={channels[channelId()]?.guild_id} size={40} />}
+      messageId={props.message.id}
+      isUnread={props.isUnread}
+      link={{ href: `${channelPath(channelId())}/${props.message.id}`, open: () => jumpTo(props.message) }}
+      clear={props.clear}
+      tools={props.tools}
+    >
+      <Show when={props.isUnread}>
+        <span class="unseen">{later.inbox.unread} </span>
+      </Show>
+      <Excerpt message={props.message} />
+      {props.children}
+    </Row>
+  );
+}
