@@ -1,5 +1,6 @@
 """The timeline loads messages in both directions without moving the visible ones."""
 
+from collections.abc import Callable
 from typing import Any
 
 from playwright.async_api import Browser, Page, expect
@@ -136,7 +137,7 @@ async def test_replies_and_links_jump_to_their_message(server: Server, browser: 
 
 
 async def test_a_channel_opens_at_the_first_unread_message(
-    server: Server, browser: Browser
+    server: Server, browser: Browser, clients: Callable[[str], Client]
 ) -> None:
     """The bar shows the true number of unread messages, and leads to both ends."""
     bob, path, ids = await _talk(server)
@@ -175,7 +176,31 @@ async def test_a_channel_opens_at_the_first_unread_message(
         return abs(await _top(page, seen) - before) <= 2
 
     await poll_until(is_back)
+    # The server knows how far the reader came, and a new tab continues there.
+    reader = clients("ann")
+
+    async def read_to() -> int:
+        return ids.index(
+            (await reader.get(f"/channels/{channel}/unread-state")).body["last_read_id"]
+        )
+
+    async def is_saved() -> bool:
+        return 0 <= ids.index((await _seen(page))[-1]) - await read_to() <= 1
+
+    await poll_until(is_saved)
+    stopped_at = await read_to()
+    # A link to the end marks nothing in between, and leaves the way back.
+    await page.goto(f"{server.url}{path}/{latest}")
+    await expect(page.locator(f'[data-key="{latest}"]')).to_be_in_viewport()
+    await page.wait_for_timeout(1500)
+    assert await read_to() == stopped_at
+    await page.goto(f"{server.url}{path}")
+    first = page.locator(f'[data-key="{ids[stopped_at + 1]}"]')
+    await expect(first.get_by_text("New", exact=True)).to_be_in_viewport()
     # Both ends of the unread messages. At the last one, the channel is read.
+    await page.locator("[data-timeline]").hover()
+    await page.mouse.wheel(0, 300)
+    await expect(first).not_to_be_in_viewport()
     await bar.get_by_role("button", name="new messages since").click()
     await expect(first).to_be_in_viewport()
     await expect(bar).to_be_visible()

@@ -20,6 +20,8 @@ export function News(props: {
   counted: boolean;
   /** Whether the first new message is in view. */
   atFirst: boolean;
+  /** Whether a link has led past the first new message, so that even a few need the bar. */
+  hasSkipped: boolean;
   onFirst: () => void;
   onLatest: () => void;
   onRead: () => void;
@@ -32,7 +34,7 @@ export function News(props: {
     return (props.counted ? words.news : words.atLeast)({ count, time: sinceWhen(createdMs(after), today()) });
   };
   return (
-    <Show when={props.count > FEW ? props.after : null}>
+    <Show when={props.count > (props.hasSkipped ? 0 : FEW) ? props.after : null}>
       {(after) => (
         <div class={styles.news} data-news={props.count}>
           <button type="button" onClick={() => props.onFirst()}>

@@ -91,6 +91,7 @@ export function Timeline(props: { channel: Channel; name: string }): JSX.Element
         count={visit().news.count()}
         counted={visit().news.counted()}
         atFirst={visit().atFirst()}
+        hasSkipped={visit().hasSkipped()}
         onFirst={() => void visit().toFirstNew()}
         onLatest={() => void visit().present()}
         onRead={() => visit().markRead()}

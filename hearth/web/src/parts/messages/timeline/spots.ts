@@ -1,6 +1,9 @@
 // Remembers where the reader left each channel, also after the page loads again.
 import { onCleanup } from "solid-js";
+import { compare } from "../../../core/api/snowflake.ts";
 import type { Id } from "../../../core/api/types.ts";
+import { channels } from "../../../store/guilds/channels.ts";
+import { hasNews, lastRead } from "../../../store/notifications/reads.ts";
 import { carried } from "../../../store/shell/carried.ts";
 import type { Anchor, Spot } from "./anchor.ts";
 
@@ -13,24 +16,33 @@ interface OpenTimeline {
   returnTo: (spot: Spot | null) => void;
 }
 
+/** `readTo` is the read mark of a channel that the reader left unread. */
+type LeftSpot = Spot & { readTo?: Id };
+
 /** Where the reader left each channel, unless at its end. */
-const left: Map<Id, Spot> = new Map(carried("spots", currentSpots));
+const left: Map<Id, LeftSpot> = new Map(carried("spots", currentSpots));
 const open = new Map<Id, OpenTimeline>();
 /** The positions of a history entry that no timeline has restored yet. */
 let returning: Spots = {};
 
 function record(channelId: Id, spot: Spot | null | undefined): void {
-  if (spot) left.set(channelId, spot);
+  const channel = channels[channelId];
+  if (spot) left.set(channelId, { ...spot, readTo: channel && hasNews(channel) ? lastRead(channel) : undefined });
   else if (spot === null) left.delete(channelId);
 }
 
-function currentSpots(): [Id, Spot][] {
+function currentSpots(): [Id, LeftSpot][] {
   for (const [id, timeline] of open) record(id, timeline.spot());
   return [...left];
 }
 
-/** Return where the reader left a channel, or undefined if that was its end. */
-export const spotIn = (channelId: Id): Spot | undefined => left.get(channelId);
+/** Return where the reader left a channel, or undefined if that was its end, or they have read on elsewhere. */
+export function spotIn(channelId: Id): Spot | undefined {
+  const spot = left.get(channelId);
+  const channel = channels[channelId];
+  const hasReadOn = spot?.readTo && channel && compare(lastRead(channel), spot.readTo) > 0;
+  return hasReadOn ? undefined : spot;
+}
 
 /** Return the positions of the timelines on screen, for a history entry. This costs no layout. */
 export function visibleSpots(): Spots {

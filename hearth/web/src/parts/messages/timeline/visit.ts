@@ -23,7 +23,9 @@ import { seemsConnected, session } from "../../../store/users/session.ts";
 import { say } from "../../../ui/toast.tsx";
 import { Anchor, type Scroller, type Spot } from "./anchor.ts";
 import { attention } from "./attention.ts";
+import { type Backlog, followBacklog } from "./backlog.ts";
 import { dropsFarRows } from "./far.ts";
+import { visibleRows } from "./progress.ts";
 import { nextRows, type Rows } from "./rows.ts";
 import { isReturning, rememberSpot, spotIn, takeReturn } from "./spots.ts";
 import { unreadNews } from "./unread.ts";
@@ -77,6 +79,12 @@ export function createVisit(opened: Channel, { list, setList, made, shown, first
   let away = !opensAtLink && (was !== undefined || newAfter() !== null);
   const [stuck, setStuck] = createSignal(!away);
   const focused = isReview ? () => false : attention();
+  /** Whether a link has led past unread messages. Being at the end then doesn't mean that they are read. */
+  const [hasJumped, setHasJumped] = createSignal(opensAtLink && newAfter() !== null);
+  const followsEnd = () => stuck() && !hasJumped();
+  /** Whether the rows on screen are those that the reader came for, and not a step on the way there. */
+  let isPlaced = !away && !opensAtLink;
+  let backlog: Backlog | undefined;
   const [failure, setFailure] = createSignal("");
   const isOnline = () => session.connection === "ready" && !session.isSilent;
   // Without a connection, the banner above says what is wrong.
@@ -116,6 +124,7 @@ export function createVisit(opened: Channel, { list, setList, made, shown, first
     setAtFirst(top >= view.top && top < view.bottom);
     if (atFirst()) setKnows(true);
     if (cachedEnd() && !anchor.atEnd()) setCachedEnd();
+    backlog?.sample();
   };
 
   let found: HTMLElement | null = null;
@@ -233,6 +242,19 @@ export function createVisit(opened: Channel, { list, setList, made, shown, first
     if (focus) rowOf(messageId)?.querySelector<HTMLElement>("article")?.focus({ preventScroll: true });
   };
 
+  /** Whether unread messages lie above the place that a link has led to. */
+  const [hasSkipped, setHasSkipped] = createSignal(false);
+  const followLink = async (messageId: string) => {
+    setHasJumped(unseen());
+    isPlaced = false;
+    await jump(messageId);
+    if (hasEnded) return;
+    isPlaced = true;
+    look();
+    backlog?.save();
+    setHasSkipped(hasJumped() && !atFirst());
+  };
+
   /** Go to the first unread message, wherever it is. */
   const toFirstNew = async (focus = true) => {
     await guard(news.load());
@@ -253,6 +275,7 @@ export function createVisit(opened: Channel, { list, setList, made, shown, first
       away = false;
       stickAtEnd();
     } else if (stretch()?.atEnd && anchor.atEnd()) setCachedEnd(lastLoaded());
+    isPlaced = true;
     look();
   };
 
@@ -271,6 +294,7 @@ export function createVisit(opened: Channel, { list, setList, made, shown, first
     if (stretch()?.stale) load();
     if (!restore()) return void present();
     stickAtEnd();
+    isPlaced = true;
     look();
   };
 
@@ -285,7 +309,9 @@ export function createVisit(opened: Channel, { list, setList, made, shown, first
     await followed();
     if (hasEnded) return;
     anchor.toEnd();
+    isPlaced = true;
     setStuck(true);
+    setHasJumped(false);
   };
 
   const returnTo = (spot: Spot | null) => {
@@ -294,6 +320,7 @@ export function createVisit(opened: Channel, { list, setList, made, shown, first
     if (!spot) setNewAfter(lastRead(channels[id] ?? opened));
     was = spot ?? undefined;
     away = true;
+    isPlaced = false;
     void showCached();
     if (isOnline()) load();
   };
@@ -314,6 +341,10 @@ export function createVisit(opened: Channel, { list, setList, made, shown, first
     // The last visit's position could pass for a scroll to the end.
     if (away && shown().length) position.scrollTop = 0;
     view(id);
+    const visibleIds = () => (isPlaced ? visibleRows(scroller).map((row) => row.dataset.key ?? "") : []);
+    // Its last mark is saved before the spot is, because a scope disposes of its effects first.
+    backlog = followBacklog(channels[id] ?? opened, () => !followsEnd() && focused(), visibleIds);
+    createEffect(() => unseen() || setHasJumped(false));
     if (!isReview) rememberSpot(id, anchor, () => away, returnTo);
     timelines.set(id, {
       scrollPage(step) {
@@ -324,7 +355,7 @@ export function createVisit(opened: Channel, { list, setList, made, shown, first
       jumpToPresent: present,
       jumpToUnread: async () => (newAfter() ? toFirstNew(false) : undefined),
     });
-    readingIs(id, () => stuck() && focused());
+    readingIs(id, () => followsEnd() && focused());
     const sizes = new ResizeObserver(() => {
       anchor.settle();
       if (!away && !making && !anchor.stuck && scroller.clientHeight) stickAtEnd();
@@ -362,14 +393,14 @@ export function createVisit(opened: Channel, { list, setList, made, shown, first
       on(
         linked,
         (message) => {
-          if (message && !isReturning(id)) void jump(message);
+          if (message && !isReturning(id)) void followLink(message);
         },
         { defer: !opensAtLink },
       ),
     );
     createEffect(() => {
       const channel = channels[id];
-      if (!channel || isKeptUnread(id) || !focused() || !stretch()?.atEnd) return;
+      if (!channel || isKeptUnread(id) || hasJumped() || !focused() || !stretch()?.atEnd) return;
       // The channel's newest ID may be that of a deleted message, which only a current history can tell.
       const isCurrent = isOnline() && isLive(id) && !stretch()?.stale;
       const seen = !stuck() ? cachedEnd() : isCurrent ? channel.last_message_id : lastLoaded();
@@ -429,6 +460,7 @@ export function createVisit(opened: Channel, { list, setList, made, shown, first
     newAfter,
     barAfter,
     atFirst,
+    hasSkipped: () => hasSkipped() && hasJumped(),
     stuck,
     cachedEnd,
     endsEarly,

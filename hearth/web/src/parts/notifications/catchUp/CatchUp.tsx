@@ -26,7 +26,7 @@ import { placeName, unreadChannels } from "../inbox/unreadChannels.ts";
 import styles from "./CatchUp.module.css";
 import { type Command, commandFor } from "./keys.ts";
 import { createPass } from "./pass.ts";
-import { trackProgress, visibleRows } from "./progress.ts";
+import { trackProgress, visibleRows } from "../../messages/timeline/progress.ts";
 
 /** Rows come into view by scrolling, loading and resizing. */
 const POLL_INTERVAL_MS = 150;
@@ -40,7 +40,7 @@ export function CatchUp(props: { onOpen: (channelId: Id) => void; onClose: () =>
     return found && hasMessageAccess(found) ? found : undefined;
   });
   const timeline = () => card.querySelector("[data-timeline]");
-  const progress = createMemo(on(channel, (shown) => shown && trackProgress(shown)));
+  const progress = createMemo(on(channel, (shown) => shown && trackProgress(shown, { maySkip: true })));
   const [hasUnseen, setHasUnseen] = createSignal(false);
 
   /** Return the newest message that was seen. */

@@ -20,7 +20,7 @@ import { lastRead } from "../../../store/notifications/reads.ts";
 import { connectionIs } from "../../../store/users/session.ts";
 import { commandFor } from "./keys.ts";
 import { createPass } from "./pass.ts";
-import { trackProgress } from "./progress.ts";
+import { trackProgress } from "../../messages/timeline/progress.ts";
 
 vi.hoisted(() => vi.useFakeTimers());
 
@@ -35,12 +35,13 @@ beforeEach(() => {
 function open(ids: string[], more = {}) {
   const page = ids.map((id) => message(id));
   place(TEXT, page, "newest", { atStart: true, atEnd: true, ...more });
-  return trackProgress(storedChannel(TEXT));
+  return trackProgress(storedChannel(TEXT), { maySkip: true });
 }
 
 test.each<[string, string[], object, string[][], string | undefined]>([
   ["ends at the last row on screen", [M1, M2, M3], {}, [[M1, M2]], M2],
   ["survives scrolling back", [M1, M2, M3], {}, [[M1], [M2, M3], [M1]], M3],
+  ["may skip rows", [M1, M2, M3], {}, [[M1], [M3]], M3],
   ["needs the first unread message", [M1, M2, M3], {}, [[M2, M3]], undefined],
   ["distrusts a history that starts later", [M2, M3], { atStart: false }, [[M2, M3]], undefined],
   ["stops at a gap", [M1, M3], { gapAfter: M1 }, [[M1, M3]], M1],

@@ -1,11 +1,12 @@
 // Decides how far somebody has read a conversation, from the rows that were on screen.
+import { unwrap } from "solid-js/store";
 import { compare, createdMs, newer } from "../../../core/api/snowflake.ts";
 import type { Channel, Id } from "../../../core/api/types.ts";
 import { serverNow } from "../../../core/time/serverClock.ts";
 import { isLive } from "../../../store/guilds/channels.ts";
-import { stretches } from "../../../store/messages/messages.ts";
+import { messages, stretches } from "../../../store/messages/messages.ts";
 import { lastRead } from "../../../store/notifications/reads.ts";
-import { session } from "../../../store/users/session.ts";
+import { myId, session } from "../../../store/users/session.ts";
 
 /** A message that arrives this shortly before a key press wasn't read. */
 const REACTION_TIME_MS = 1500;
@@ -19,19 +20,35 @@ export function visibleRows(timeline: Element): HTMLElement[] {
   });
 }
 
-/** Return a function that takes the IDs on screen, and returns the newest message that may be marked as read. */
-export function trackProgress(channel: Channel): (visible: Id[]) => Id | undefined {
+/**
+ * Return a function that takes the IDs on screen, and returns the newest message that may be marked as read.
+ *
+ * Progress stops at the first unread message that was never on screen. With `maySkip`, for a reader who confirms the
+ * result, only the very first one has to be.
+ */
+export function trackProgress(channel: Channel, { maySkip = false } = {}): (visible: Id[]) => Id | undefined {
   const newestAtStart = channel.last_message_id ?? "0";
   const hadTimeFor = (id: Id) => compare(id, newestAtStart) <= 0 || serverNow() - createdMs(id) > REACTION_TIME_MS;
+  const shown = new Set<Id>();
   let seen: Id | undefined;
   return (visible) => {
     const stretch = stretches[channel.id];
     if (!stretch) return seen;
-    const { ids, atStart, atEnd, gapAfter, stale } = stretch;
-    const shown = visible.filter((id) => ids.includes(id) && hadTimeFor(id) && compare(id, gapAfter ?? id) <= 0);
-    // Reading has to begin at the first unread message. A cached history may start later.
-    const previous = ids[ids.indexOf(shown[0] ?? "") - 1] ?? (atStart ? "0" : shown[0]);
-    if (seen || (previous && compare(previous, lastRead(channel)) <= 0)) seen = newer(seen, shown.at(-1)) ?? undefined;
+    const { atStart, atEnd, gapAfter, stale } = stretch;
+    const ids = unwrap(stretch.ids);
+    for (const id of visible) if (ids.includes(id) && hadTimeFor(id)) shown.add(id);
+    const mark = lastRead(channel);
+    // A cached history may start after the first unread message.
+    let previous = atStart ? "0" : (ids[0] ?? "0");
+    for (const id of ids) {
+      if (compare(id, gapAfter ?? id) > 0) break;
+      const isNext = compare(previous, mark) <= 0 || compare(previous, seen ?? "0") <= 0;
+      if (!isNext && !(maySkip && seen)) break;
+      // A channel opens below the reader's own messages.
+      const isOwn = !maySkip && compare(id, mark) > 0 && messages[id]?.author.id === myId();
+      if (shown.has(id) || isOwn) seen = newer(seen, id) ?? undefined;
+      previous = id;
+    }
     // The channel's newest ID may be that of a deleted message, which only a current history can tell.
     const isCurrent = atEnd && !stale && session.connection === "ready" && isLive(channel.id);
     const sawAll = compare(seen ?? "0", ids.at(-1) ?? "0") >= 0;
