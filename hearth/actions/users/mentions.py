@@ -26,7 +26,7 @@ from hearth.runtime.scopes import ChannelScope, HumanScope, MessageScope
 
 DAY_MS = 86_400_000
 RECENT_DAYS = 7
-"""Days that the list goes back."""
+"""Days that the list goes back. It has older mentions while they are unread, as the badges do."""
 
 BADGE_DAYS = 30
 """Days for which mentions of everyone and of roles count for a badge.
@@ -81,7 +81,7 @@ async def list_recent_mentions(
     extension=True,
 )
 async def delete_recent_mention(scope: HumanScope, message_id: int) -> None:
-    """Remove a message from the list of recent mentions."""
+    """Remove a message from the list of recent mentions, and from its channel's mention count."""
     caller_id = scope.caller.user_id
     before = min(message_id + 1, MAX_ID)
     rows = await _load_mentions(scope, RecentMentionsQuery(), before, after=message_id - 1)
@@ -92,7 +92,7 @@ async def delete_recent_mention(scope: HumanScope, message_id: int) -> None:
         scope.aggregate,
         [],
         [],
-        [RecentMentionDelete(caller_id, message_id)],
+        [RecentMentionDelete(caller_id, message_id, rows[0].channel_id)],
         store_only=[dismissed],
     )
 
@@ -128,9 +128,9 @@ async def _load_mentions(
     # `show_mentions` checks the access to each thread.
     joined = await runtime.metadata.thread_memberships(caller_id)
     channel_ids += [item.thread_id for item in joined if item.guild_id in guild_ids]
-    oldest = first_id(runtime.wall_ms() - RECENT_DAYS * DAY_MS)
+    recent = first_id(runtime.wall_ms() - RECENT_DAYS * DAY_MS)
     return await runtime.metadata.recent_mentions(
-        caller_id, targets, channel_ids, PAGE_SIZE, before=before, after=max(oldest - 1, after)
+        caller_id, targets, channel_ids, PAGE_SIZE, before=before, after=after, recent=recent
     )
 
 

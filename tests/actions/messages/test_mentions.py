@@ -150,10 +150,14 @@ async def test_a_dismissed_mention_does_not_return(app: AppHarness):
     await app.call("delete_recent_mention", CAT, message_id=first)
     ((event,),) = [commit.events for commit in app.commits]
     assert (event.name, event.user_id) == ("RECENT_MENTION_DELETE", CAT)
-    assert event.data(app.entry.null_aggregate) == {"message_id": str(first)}
+    assert event.data(app.entry.null_aggregate) == {
+        "message_id": str(first),
+        "channel_id": str(TEXT),
+    }
     app.commits.clear()
     assert await listed(app, CAT) == [f"b <@{CAT}>"]
     assert len(await listed(app, BOB)) == 1
+    assert (await mention_count(app, CAT), await mention_count(app, BOB)) == (1, 1)
     await app.expect_error(UNKNOWN_MESSAGE, "delete_recent_mention", CAT, message_id=first)
     for wrong in (0, 1, (1 << 63) - 1):
         await app.expect_error(UNKNOWN_MESSAGE, "delete_recent_mention", CAT, message_id=wrong)
@@ -171,12 +175,15 @@ async def test_dms_list_only_real_mentions(app: AppHarness):
     assert await listed(app, CAT) == []
 
 
-async def test_mentions_are_listed_for_a_week(app: AppHarness):
+async def test_mentions_are_listed_for_a_week_or_until_they_are_read(app: AppHarness):
     old = await say(app, ANN, f"old <@{CAT}>")
     app.clock.seconds += 4 * DAY_S
     await say(app, ANN, f"new <@{CAT}>")
     assert len(await listed(app, CAT)) == 2
     app.clock.seconds += 4 * DAY_S
+    assert len(await listed(app, CAT)) == await mention_count(app, CAT) == 2
+    await app.call("ack_message", CAT, channel_id=TEXT, message_id=old)
+    await app.flush_read_states()
     assert await listed(app, CAT) == [f"new <@{CAT}>"]
     app.take_events()
     await app.expect_error(UNKNOWN_MESSAGE, "delete_recent_mention", CAT, message_id=old)
@@ -268,7 +275,21 @@ async def test_a_dismissal_is_deleted_with_its_mention(app: AppHarness):
     assert len((await store.user_state(CAT)).dismissed_mentions) == 1
     app.clock.seconds += 8 * DAY_S
     await trimmed(app)
+    assert (await listed(app, CAT), await badge(app, CAT)) == ([], {})
+    await app.call("ack_message", CAT, channel_id=TEXT, message_id=sent)
+    await app.flush_read_states()
+    await trimmed(app)
     assert (await store.user_state(CAT)).dismissed_mentions == []
+
+
+async def test_a_dismissed_mention_in_a_dm_is_still_an_unread_message(app: AppHarness):
+    channel = int((await app.call("create_dm", ANN, {"recipients": [str(BOB), str(CAT)]}))["id"])
+    sent = await say(app, ANN, f"<@{CAT}>", channel)
+    await listed(app, CAT)
+    await app.call("delete_recent_mention", CAT, message_id=sent)
+    assert await badge(app, CAT, channel) == {channel: 1}
+    # In a muted DM, only mentions count.
+    assert await badge(app, CAT) == {}
 
 
 async def mention_count(app: AppHarness, who: int) -> int:

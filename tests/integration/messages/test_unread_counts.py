@@ -224,7 +224,8 @@ async def test_all_sessions_of_a_user_get_the_same_counts(guild_env: GuildEnv) -
     assert [item["id"] for item in listed.body][::3] == [last["id"], first["id"]]
     gone = await guild_env.bob.delete(f"/users/@me/mentions/{second['id']}")
     assert gone.status == 204
-    assert await both("RECENT_MENTION_DELETE") == {"message_id": second["id"]}
+    dismissed = {"message_id": second["id"], "channel_id": second["channel_id"]}
+    assert await both("RECENT_MENTION_DELETE") == dismissed
     listed = await guild_env.bob.get("/users/@me/mentions")
     assert second["id"] not in [item["id"] for item in listed.body]
     assert (await guild_env.bob.post(f"/guilds/{guild_env.guild}/ack", {})).status == 204

@@ -50,7 +50,7 @@ _NOT_BLOCKED = (
 )
 
 _NOT_DISMISSED = (
-    " AND NOT EXISTS (SELECT 1 FROM dismissed_mentions d"
+    "NOT EXISTS (SELECT 1 FROM dismissed_mentions d"
     " WHERE d.user_id = ? AND d.message_id = n.message_id)"
 )
 
@@ -101,6 +101,9 @@ def _count_unread(
         " AND (m.user_id IS NOT NULL OR p.user_id IS NOT NULL)"
         " AND n.message_id > coalesce(r.last_message_id, 0)"
         " AND n.message_id >= (coalesce(m.joined_at_ms, p.joined_at_ms) - ?) << 22"
+        # A dismissed message in a DM is still an unread message.
+        " AND (p.user_id IS NOT NULL AND n.target_id = n.channel_id"
+        f" OR {_NOT_DISMISSED.replace('?', 'w.user_id')})"
         f"{_NOT_BLOCKED.replace('?', 'w.user_id')} GROUP BY w.reader, n.channel_id"
     )
     # A message that mentions a user both directly and by a role counts once.
@@ -164,8 +167,9 @@ class ReadStateQueries(BaseQueries):
 
         `targets` are the IDs of the user, the user's roles and the user's guilds (for @everyone). A
         message is unread if it comes after the read state and, in a guild, after the user joined.
-        Messages of blocked users do not count, nor do guilds that the user has left. In the
-        channels `muted`, only mentions of the user count. Channels without any are omitted.
+        Dismissed mentions, messages of blocked users and guilds that the user has left do not
+        count. In the channels `muted`, only mentions of the user count. Channels without any are
+        omitted.
         """
         found = await self._database.read_batched(_count_unread, (user_id, frozenset(targets)))
         if not found:
@@ -194,12 +198,13 @@ class ReadStateQueries(BaseQueries):
         *,
         before: int,
         after: int,
+        recent: int,
     ) -> list[Mention]:
         """Return up to `limit` messages in `channels` that mention one of `targets`.
 
         Their IDs are between `after` and `before`, newest first, each message once. Messages that
         the user wrote or dismissed, that are older than the user's membership, or that come from
-        blocked users are omitted.
+        blocked users are omitted. So are read messages below the ID `recent`.
         """
         requested, visible = list(targets), list(channels)
 
@@ -213,16 +218,18 @@ class ReadStateQueries(BaseQueries):
                 " JOIN channels c ON c.id = n.channel_id"
                 " LEFT JOIN members m ON m.guild_id = c.guild_id AND m.user_id = ?"
                 " LEFT JOIN recipients p ON p.channel_id = c.id AND p.user_id = ?"
+                " LEFT JOIN read_states r ON r.channel_id = c.id AND r.user_id = ?"
                 f" WHERE {condition} AND {is_visible}"
+                " AND (n.message_id >= ? OR n.message_id > coalesce(r.last_message_id, 0))"
                 " AND n.message_id < ? AND n.message_id > ? AND n.author_id <> ?"
                 " AND (m.user_id IS NOT NULL OR p.user_id IS NOT NULL)"
                 " AND n.message_id >= (coalesce(m.joined_at_ms, p.joined_at_ms) - ?) << 22"
-                f"{_NOT_DISMISSED}{_NOT_BLOCKED}"
+                f" AND {_NOT_DISMISSED}{_NOT_BLOCKED}"
                 " GROUP BY n.message_id ORDER BY n.message_id DESC LIMIT ?"
             )
             parameters = (
-                *(user_id, user_id, parameter, visible_parameter, before, after, user_id),
-                *(EPOCH_MS, user_id, user_id, limit),
+                *(user_id, user_id, user_id, parameter, visible_parameter, recent),
+                *(before, after, user_id, EPOCH_MS, user_id, user_id, limit),
             )
             columns = [
                 *("min(n.channel_id)", "n.message_id"),
@@ -242,8 +249,6 @@ class ReadStateQueries(BaseQueries):
         stays if it names one user, or everyone in a DM. Mentions of roles and of @everyone are
         deleted below the ID `badge`.
         """
-        statement = "DELETE FROM dismissed_mentions WHERE message_id < ?"
-        await self._database.write(lambda c: c.execute(statement, (recent,)))
         deleted = start = 0
         while True:
             rows = await self._database.read(
@@ -253,7 +258,14 @@ class ReadStateQueries(BaseQueries):
                 await self._database.write(lambda c, rows=rows: SINGLE_MENTIONS.delete(c, rows))
                 deleted, start = deleted + len(rows), rows[-1].message_id
             if len(rows) < TRIM_BATCH_SIZE:
-                return deleted
+                break
+        # A dismissal stays as long as its mention, which would otherwise count again.
+        statement = (
+            "DELETE FROM dismissed_mentions WHERE message_id < ? AND NOT EXISTS"
+            " (SELECT 1 FROM mentions n WHERE n.message_id = dismissed_mentions.message_id)"
+        )
+        await self._database.write(lambda c: c.execute(statement, (recent,)))
+        return deleted
 
 
 def _find_obsolete_mentions(

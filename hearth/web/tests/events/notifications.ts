@@ -113,6 +113,12 @@ export const notificationRows: Table = {
       receiveMentions(M1, M2, M3);
       sets({ channel_id: TEXT, ids: [M1, M3] }, totalMentions, 1);
     },
+    RECENT_MENTION_DELETE({ sets, keeps }) {
+      receiveMentions(M1, M2);
+      sets({ channel_id: TEXT, message_id: M1 }, totalMentions, 1);
+      receive("MESSAGE_CREATE", mention(M3, { channel_id: GROUP }));
+      keeps({ channel_id: GROUP, message_id: M3 }, totalMentions);
+    },
     MESSAGE_UPDATE({ sets, keeps }) {
       receiveMentions(M2);
       const stale = staleChannels();

@@ -51,6 +51,7 @@ beforeEach(() => {
 
 test.each<[string, object, string]>([
   ["MESSAGE_ACK", { channel_id: TEXT, message_id: M1 }, TEXT],
+  ["RECENT_MENTION_DELETE", { channel_id: TEXT, message_id: M2 }, TEXT],
   ["MESSAGE_DELETE", { channel_id: TEXT, id: M2 }, TEXT],
   ["MESSAGE_CREATE", message(M3, { content: "in München" }), TEXT],
   ["MESSAGE_CREATE", message(M3, { components: [{ type: 1, components: [{ type: 2, label: "Kiln" }] }] }), TEXT],

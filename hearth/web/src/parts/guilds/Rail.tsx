@@ -11,7 +11,7 @@ import { mutedChannel } from "../../store/notifications/notify.ts";
 import { isOpenGuild, place } from "../../store/shell/place.ts";
 import { openFolders, places, setOpenFolders } from "../../store/shell/prefs.ts";
 import { guildBadge, mentionsIn } from "../../store/notifications/reads.ts";
-import { relationships } from "../../store/users/relationships.ts";
+import { friendRequestCount } from "../../store/users/relationships.ts";
 import { railOrder } from "../../store/users/settings.ts";
 import { Avatar } from "../../ui/Avatar.tsx";
 import { Badge } from "../../ui/Badge.tsx";
@@ -55,7 +55,7 @@ export function Rail(props: { onAdd: () => void }): JSX.Element {
   const shownDms = createMemo(() => unreadDms().filter((channel) => !mutedChannel(channel)).slice(0, MAX_UNREAD_DMS));
   const waiting = () => {
     const direct = unreadDms().filter((channel) => !shownDms().includes(channel)).reduce((sum, one) => sum + mentionsIn(one), 0);
-    return direct + Object.values(relationships).filter((one) => one.type === 3).length;
+    return direct + friendRequestCount();
   };
   const order = createMemo(railOrder);
   // Entries are named by strings, so that a moved one keeps its elements.

@@ -12,7 +12,7 @@ import { channels, isPrivate, isVoice, may, signedName } from "../../store/guild
 import { chatting, pane, panel, place, setChatting, setPane, setPanel } from "../../store/shell/place.ts";
 import { shortcut } from "../../store/shell/keys.ts";
 import { membersOpen, setMembersOpen } from "../../store/shell/prefs.ts";
-import { totalMentions } from "../../store/notifications/reads.ts";
+import { homeCount } from "../../store/notifications/counts.ts";
 import { calls, own } from "../../store/voice/voice.ts";
 import { Button, IconButton } from "../../ui/Button.tsx";
 import { Icon, type IconName } from "../../ui/Icon.tsx";
@@ -54,7 +54,7 @@ export function Header(props: { title: string; channel?: Channel; icon?: IconNam
   const personal = () => (props.channel && isPrivate(props.channel) ? props.channel : undefined);
   const askToFollow = () => props.channel && openDialog({ kind: "follow", channelId: props.channel.id });
   const parentChannel = () => isThread(props.channel) && channels[props.channel?.parent_id ?? ""];
-  const mentions = createMemo(() => (narrow() ? totalMentions() : 0));
+  const mentions = createMemo(() => (narrow() ? homeCount() : 0));
   const communityName = () => (narrow() ? guilds[props.channel?.guild_id ?? ""]?.name : undefined);
   const title = () => (
     <div class={styles.title}>

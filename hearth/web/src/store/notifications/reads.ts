@@ -12,7 +12,7 @@ import { hasOwnKeyword, isUserMessage, preferenceChanges } from "./alerts.ts";
 import { mutedChannel, mutedGuild, suppressed } from "./notify.ts";
 import { isBlocked } from "../users/relationships.ts";
 import { myId } from "../users/session.ts";
-import { invalidateRecount, markStale } from "./stale.ts";
+import { type Audience, invalidateRecount, markStale } from "./stale.ts";
 
 interface Read {
   last: Id;
@@ -179,11 +179,17 @@ function dropMentions(channelId: Id, deletedIds: Id[]): void {
   const read = reads[channelId];
   // The server never marks a channel as read for a message that is deleted at once.
   if (read && read.sent === read.last && deletedIds.includes(read.last)) markStale(channelId, "user");
+  uncountMentions(channelId, deletedIds, "members");
+}
+
+/** Take messages out of a channel's badge, and ask the server about those that this page hasn't counted itself. */
+function uncountMentions(channelId: Id, ids: Id[], audience: Audience): void {
+  const read = reads[channelId];
   if (!read?.mentions) return;
   const known = read.mentionIds ?? [];
   const unidentified = read.mentions - known.length;
-  if (unidentified && deletedIds.some((id) => compare(id, read.last) > 0 && !known.includes(id))) markStale(channelId);
-  const mentionIds = known.filter((id) => !deletedIds.includes(id));
+  if (unidentified && ids.some((id) => compare(id, read.last) > 0 && !known.includes(id))) markStale(channelId, audience);
+  const mentionIds = known.filter((id) => !ids.includes(id));
   setReads(channelId, { mentions: unidentified + mentionIds.length, mentionIds });
 }
 
@@ -241,6 +247,13 @@ export const reducers: Reducers = {
   },
   MESSAGE_DELETE: (d: { id: Id; channel_id: Id }) => dropMentions(d.channel_id, [d.id]),
   MESSAGE_DELETE_BULK: (d: { ids: Id[]; channel_id: Id }) => dropMentions(d.channel_id, d.ids),
+  RECENT_MENTION_DELETE(d: { message_id: Id; channel_id: Id }) {
+    const channel = channels[d.channel_id];
+    // A DM counts all unread messages, unless it is muted.
+    if (!channel || isPrivate(channel)) return markStale(d.channel_id, "user");
+    invalidateRecount(channel.id);
+    uncountMentions(channel.id, [d.message_id], "user");
+  },
   MESSAGES_RESTORE: (d: { channel_id: Id }) => markStale(d.channel_id),
   THREAD_UPDATE(d: Channel) {
     // READY has no read state of archived threads. When one comes back, its earlier messages count as read until the recount.

@@ -11,6 +11,10 @@ export function isBlocked(id: Id): boolean {
   return relationships[id]?.type === RelationshipType.BLOCKED;
 }
 
+export function friendRequestCount(): number {
+  return Object.values(relationships).filter((one) => one.type === RelationshipType.INCOMING).length;
+}
+
 /** Return the nickname that only this person gave a friend. */
 export function nicknameOf(id: Id): string | null {
   return relationships[id]?.nickname || null;

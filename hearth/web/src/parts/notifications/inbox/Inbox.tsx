@@ -1,7 +1,7 @@
 // The inbox: mentions, channels with unread messages, and saved messages.
 import { type JSX, Match, onMount, Suspense, Switch } from "solid-js";
 import { later } from "../../../i18n/later.ts";
-import { totalMentions } from "../../../store/notifications/reads.ts";
+import { inboxCount } from "../../../store/notifications/counts.ts";
 import { Choice } from "../../../ui/Field.tsx";
 import styles from "./Inbox.module.css";
 import { unreadChannels } from "./unreadChannels.ts";
@@ -19,8 +19,8 @@ const text = later.inbox;
 let last: Tab | null = null;
 
 export default function Inbox(): JSX.Element {
-  const first = (): Tab => (totalMentions() === 0 && unreadChannels().length > 0 ? "unread" : "mentions");
-  const [tab, setTab] = createEntrySignal<Tab>("inbox.tab", totalMentions() > 0 ? "mentions" : (last ?? first()));
+  const first = (): Tab => (inboxCount() === 0 && unreadChannels().length > 0 ? "unread" : "mentions");
+  const [tab, setTab] = createEntrySignal<Tab>("inbox.tab", inboxCount() > 0 ? "mentions" : (last ?? first()));
   const show = (next: Tab) => {
     last = next;
     setTab(next);

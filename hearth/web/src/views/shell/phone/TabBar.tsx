@@ -1,16 +1,14 @@
 // A phone's bottom tabs.
 import { batch, createMemo, type JSX, onMount, Show } from "solid-js";
-import { RelationshipType } from "../../../core/api/types.ts";
 import { shell } from "../../../i18n/shell.ts";
 import { tabs as text } from "../../../i18n/tabs.ts";
 import { isAtHome, parentTab } from "../../../parts/shell/home.ts";
 import { lastDmOrCommunity } from "../../../parts/shell/keyboard/navigation.ts";
 import { Face } from "../../../parts/users/Face.tsx";
-import { privateList } from "../../../store/guilds/channels.ts";
 import { guildList, guilds } from "../../../store/guilds/guilds.ts";
-import { guildBadge, mentionsIn } from "../../../store/notifications/reads.ts";
+import { dmCount, inboxCount } from "../../../store/notifications/counts.ts";
+import { guildBadge } from "../../../store/notifications/reads.ts";
 import { homeTab, panel, place, setHomeTab, setPane, setPanel } from "../../../store/shell/place.ts";
-import { relationships } from "../../../store/users/relationships.ts";
 import { myId, seemsConnected } from "../../../store/users/session.ts";
 import { Badge } from "../../../ui/Badge.tsx";
 import { Icon } from "../../../ui/Icon.tsx";
@@ -21,7 +19,6 @@ import styles from "./TabBar.module.css";
 type TabName = ReturnType<typeof homeTab> | "inbox";
 
 const currentTab = (): TabName => (panel() === "inbox" ? "inbox" : isAtHome() ? homeTab() : parentTab());
-const sum = (counts: number[]) => counts.reduce((total, count) => total + count, 0);
 
 function select(tab: TabName): void {
   batch(() => {
@@ -37,7 +34,6 @@ function select(tab: TabName): void {
 
 export default function TabBar(): JSX.Element {
   const badges = createMemo(() => guildList().map((guild) => guildBadge(guild.id)));
-  const requests = () => Object.values(relationships).filter((one) => one.type === RelationshipType.INCOMING).length;
   let bar: HTMLElement | undefined;
   // The button that opened the home screen is gone.
   onMount(() => !touch() && isAtHome() && bar?.querySelector<HTMLElement>("[aria-current]")?.focus());
@@ -46,10 +42,10 @@ export default function TabBar(): JSX.Element {
       <Tab name="communities" label={shell.rail.label} isUnread={badges().some((badge) => badge.unread)}>
         <Icon name="home" size={24} />
       </Tab>
-      <Tab name="dms" label={text.dms} count={sum(privateList().map(mentionsIn)) + requests()}>
+      <Tab name="dms" label={text.dms} count={dmCount()}>
         <Icon name="chat" size={24} />
       </Tab>
-      <Tab name="inbox" label={shell.header.inbox} count={sum(badges().map((badge) => badge.mentions))}>
+      <Tab name="inbox" label={shell.header.inbox} count={inboxCount()}>
         <Icon name="at" size={24} />
       </Tab>
       <Tab name="you" label={shell.status.you}>
