@@ -34,7 +34,7 @@ from hearth.actions.messages.system_messages import find_by_step_nonce, step_non
 from hearth.actions.threads.purge import change_thread
 from hearth.actions.threads.threads import announce_thread
 from hearth.actions.threads.update import set_thread_flag
-from hearth.core.errors import MESSAGE_BLOCKED, MISSING_PERMISSIONS, ApiError
+from hearth.core.errors import MESSAGE_BLOCKED, MISSING_PERMISSIONS, TITLE_BLOCKED, ApiError
 from hearth.core.guilds.channels import FORUM_TYPES, Channel, ChannelType
 from hearth.core.ids import created_ms
 from hearth.core.imports.bridge.models import (
@@ -75,6 +75,9 @@ REFUSED_EMOJI = "🚫"
 
 MAX_LIVE_DELAY_MS = 10_000
 """Later messages arrive in a burst that their author didn't cause, which isn't counted as spam."""
+
+_VERDICTS = MESSAGE_BLOCKED, TITLE_BLOCKED, MISSING_PERMISSIONS
+"""The errors of AutoMod, and of a sanction or an erasure. No other error rejects a text."""
 
 _BLANK = Message(id=0, channel_id=0, author_id=0, type=0, content="")
 _EDITED_FIELDS = "content", "mentions", "moves", "embeds", "components", "attachments", "forward"
@@ -254,13 +257,14 @@ class Copier:
     async def rename_thread(self, stream: BridgeStream, thread: ForeignChannel) -> bool:
         """Apply a rename, or else remove the old title, which the rename may retract.
 
-        Return False if the cause is a sanction of the thread's owner, which may end.
+        Return False after a failed check, or a sanction of the thread's owner, which may end.
         """
         name, is_settled = LossTracker().clean_name(thread.name, 100, "thread"), True
         try:
             await self.screen_title(thread, _by(ForeignUser(id=thread.owner_id or 0)))
         except ApiError as error:
-            await _require_refusal(self._link, error)
+            if not await _is_verdict(self._link, error):
+                return False
             name, is_settled = DELETED_NAME, error.error is not MISSING_PERMISSIONS
         async with locked_guild(self._runtime, self._link.guild_id):
             await change_thread(await self._link.system_scope(), stream.id, name=name)
@@ -347,19 +351,24 @@ class RefusedError(Exception):
         """Whether AutoMod objects to the text itself, whoever wrote it."""
 
 
-async def _require_refusal(link: ChannelLink, error: ApiError) -> None:
-    """Raise if the cause of an error may pass, as an outage or the channel's deletion can."""
+async def _is_verdict(link: ChannelLink, error: ApiError) -> bool:
+    """Return whether moderation has rejected a text. Raise for an outage or a deleted channel."""
     if error.error.status >= 429:
         raise error
     await link.load_snapshot()
+    if any(error.error is verdict for verdict in _VERDICTS):
+        return True
+    logger.warning("bridge failed to copy a text channel=%d reason=%s", link.id, error.error.text)
+    return False
 
 
 async def attempt(link: ChannelLink, write: Awaitable[T]) -> T | None:
-    """Return the result of a `Copier` method, or None after a bug. Raises `RefusedError`."""
+    """Return the result of a `Copier` method, or None if it failed. Raises `RefusedError`."""
     try:
         return await write
     except ApiError as exc:
-        await _require_refusal(link, exc)
+        if not await _is_verdict(link, exc):
+            return None
         raise RefusedError(is_blocked=exc.error is MESSAGE_BLOCKED) from exc
     except CONTENT_ERRORS:
         logger.exception("bridge failed to copy a message")

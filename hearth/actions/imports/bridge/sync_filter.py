@@ -90,10 +90,12 @@ class SyncFilter:
 
 
 async def _passes(link: ChannelLink, check: Awaitable[object]) -> bool:
+    """Return False only for a verdict. If a check itself fails, the text is kept."""
     try:
-        return await attempt(link, check) is not None
+        await attempt(link, check)
     except RefusedError:
         return False
     except (ChannelDeletedError, DiscordRejectedError) as error:
         # Neither decides a message's fate. The next round skips a channel that is gone.
         raise ImportSourceError("source_unreachable") from error
+    return True

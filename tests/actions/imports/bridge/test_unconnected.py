@@ -1,9 +1,12 @@
 """Moderation covers the channels that only sync from Discord, and leaves their history whole."""
 
 from datetime import UTC, datetime
+from unittest.mock import AsyncMock
 
 import pytest
 
+from hearth.actions.imports.bridge import copier
+from hearth.core.errors import UNKNOWN_MEMBER, ApiError
 from hearth.core.imports.foreign import ForeignEmoji, ForeignReaction, ForeignUser
 from hearth.core.imports.ports import ImportSourceError
 from hearth.core.permissions import P
@@ -115,6 +118,38 @@ async def test_a_failed_check_decides_nothing(imported):
         await it.sync()
     await it.sync()
     assert (await it.texts(), losses(await it.move.shown())["bridge_rejected"]) == ([], 1)
+
+
+@pytest.mark.parametrize("error", [KeyError(), ApiError(UNKNOWN_MEMBER)], ids=["bug", "4xx"])
+@pytest.mark.parametrize("is_connected", [False, True])
+async def test_only_a_verdict_rejects(imported, caplog, error, is_connected):
+    it = imported
+    await it.connect(TALK if is_connected else NEWS)
+    it.discord.write("fine")
+    thread = it.discord.add_thread("Title")
+    it.discord.write("reply", thread.id)
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(copier, "require_unsanctioned", AsyncMock(side_effect=error))
+        await (it.settle() if is_connected else it.sync())
+    assert "failed to copy" in caplog.text
+    caplog.clear()
+    assert (await it.finish(), await it.texts(), it.discord.refused) == ({}, ["fine"], [])
+    id = (await it.threads())["Title"] if is_connected else thread.id
+    copy = await it.call("get_channel", channel_id=id)
+    assert (copy["name"], await it.texts(id)) == ("Title", ["reply"])
+
+
+async def test_a_failed_check_keeps_a_title_and_is_repeated(it):
+    thread = it.discord.add_thread("Old")
+    it.discord.write("reply", thread.id)
+    await it.settle()
+    thread.name = "New"
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(copier, "screen_texts", AsyncMock(side_effect=ApiError(UNKNOWN_MEMBER)))
+        await it.compare()
+    assert "Old" in await it.threads()
+    await it.compare()
+    assert "New" in await it.threads()
 
 
 async def test_finish_changes_nothing_in_a_channel_whose_history_is_hidden(imported):
