@@ -21,7 +21,7 @@ _KEY_LIST = re.compile(r"(\(\w+ = \?(?: AND \w+ = \?)*\))(?: OR \1)*")
 _WRITE = re.compile(r"\s*(?:INSERT|REPLACE|UPDATE|DELETE|WITH)\b", re.I)
 
 _LOGINS = frozenset({"tokens", "authorizations"})
-"""What refers to these acts for a user, so even a table without a spare copy is scanned."""
+"""Rows that refer to these act for a user, so even a table without a spare copy is scanned."""
 
 _ROWIDS = "SELECT value FROM json_each(?)"
 
