@@ -65,9 +65,12 @@ class StampLedger:
         await self._metadata.set_cursors({f"{self._prefix}{stamp.value}": stamp.term})
         # Other terms stay, because the server may return to an earlier bucket or destination.
         history = await self.load()
-        values = sorted(value for value, term in history.items() if term in (0, stamp.term))
         kept = None if previous is None else previous.value
-        outdated = [value for value in values[:-HISTORY_SIZE] if value != kept]
+        outdated: list[int] = []
+        # Renewals don't push out a reserved value, which a frozen coordinator may still write.
+        for group in 0, stamp.term:
+            values = sorted(value for value, term in history.items() if term == group)
+            outdated += [value for value in values[:-HISTORY_SIZE] if value != kept]
         await self._metadata.delete_markers(self._prefix, outdated)
 
     async def replace_all(self) -> None:
@@ -85,7 +88,7 @@ class StampLedger:
 class StoreGuard:
     """Guards a bucket or a keyspace. Every method can raise `StorageFullError`.
 
-    Any process may call `may_delete` and `is_current`. Only the coordinator calls the rest.
+    Only the coordinator calls `verify`, `renew` and `confirm`.
     """
 
     def __init__(self, store: StampedStore, ledger: StampLedger) -> None:
@@ -101,8 +104,12 @@ class StoreGuard:
 
     async def is_current(self) -> bool:
         """Return whether this data knows the latest stamp, and no other copy has objected."""
+        return await self.read_standing() is Standing.CURRENT
+
+    async def read_standing(self) -> Standing:
+        """Compare the store's stamp with the history of this data."""
         _, standing = await self._read()
-        return standing is Standing.CURRENT
+        return standing
 
     async def verify(self) -> None:
         """Update `standing`, and stop a copy that has taken the store from this one."""

@@ -209,7 +209,9 @@ async def open_runtime(
         else:
             compacted["search/*.db"] = shards.compact
             runtime.stamps.keyspace = _create_keyspace_guard(runtime, log)
-            await _protect_messages(runtime)
+            if is_serving:  # Offline commands act for the operator, who may read everything.
+                log.require_access = runtime.stamps.require_current
+            await _protect_messages(runtime, log)
         compacted["search.db"] = index.compact
         if metadata is None:
             compacted[METADATA_FILE] = directory.compact
@@ -253,11 +255,18 @@ def _create_keyspace_guard(runtime: Runtime, log: "CassandraLog") -> StoreGuard:
     return StoreGuard(KeyspaceStamp(log.session), StampLedger(runtime.metadata, KEYSPACE_STAMPS))
 
 
-async def _protect_messages(runtime: Runtime) -> None:
-    """Decide before the first request whether it may change messages. An outage means no."""
-    runtime.stamps.protects_messages = True
-    if not runtime.has_peers:  # A node doesn't know the greatest ID of all partitions.
-        runtime.stamps.inherited_id = runtime.make_id()
+async def _protect_messages(runtime: Runtime, log: "CassandraLog") -> None:
+    """Decide before the first request whether it may read and change messages."""
+    from hearth.store.cassandra.keyspace import explain_open_errors
+
+    if runtime.has_peers:
+        # A node opens the keyspace even with outdated data, so an outage must delay its start.
+        with explain_open_errors(log.location):
+            await runtime.stamps.update_protection()
+        return
+    runtime.stamps.protects_messages = True  # It stays so during an outage.
+    # A node has no such ID, because it doesn't know the greatest one of all partitions.
+    runtime.stamps.inherited_id = runtime.make_id()
     await watch_protection(runtime)
 
 

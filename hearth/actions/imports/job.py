@@ -15,7 +15,8 @@ from hearth.core.imports.foreign import ImportLoss
 from hearth.core.imports.models import ImportCounts, ImportRun, SourceSpec
 from hearth.core.imports.ports import ImportSource, ImportSourceError
 from hearth.core.imports.progress import add_counts, merge_losses
-from hearth.core.ports.errors import StorageFullError
+from hearth.core.imports.reasons import DATA_UNCONFIRMED
+from hearth.core.ports.errors import StorageFullError, awaits_confirmation
 from hearth.core.users.auth.models import ACTIVE
 from hearth.runtime.aggregate import Aggregate
 from hearth.runtime.runtime import Runtime
@@ -46,6 +47,11 @@ def is_disk_full(error: Exception) -> bool:
     if isinstance(error, ApiError):
         return error.error is STORAGE_FULL
     return isinstance(error, StorageFullError)
+
+
+def explain_storage_error(error: Exception) -> str:
+    """Return the reason to show for an error that `is_disk_full` matches."""
+    return DATA_UNCONFIRMED if awaits_confirmation(error) else "disk_full"
 
 
 async def can_own_guild(runtime: Runtime, user_id: int) -> bool:

@@ -13,7 +13,12 @@ from hearth.actions.imports.bridge.service import (
 from hearth.actions.imports.bridge.unconnected import list_unsynced_channels
 from hearth.actions.imports.channel_importer import ChannelImporter
 from hearth.actions.imports.guild_importer import GuildImporter, ImportTarget
-from hearth.actions.imports.job import ImportJob, closing_source, is_disk_full
+from hearth.actions.imports.job import (
+    ImportJob,
+    closing_source,
+    explain_storage_error,
+    is_disk_full,
+)
 from hearth.actions.imports.throttle import ImportThrottle
 from hearth.actions.operator.expiry_alerts import wake_expiry_alerts
 from hearth.core.errors import ApiError
@@ -86,7 +91,7 @@ async def _run_rounds(job: ImportJob) -> None:
                 if job.run.state != ImportStatus.FOLLOWING or not is_disk_full(error):
                     raise
                 with suppress(StorageFullError, ApiError):
-                    await job.save(phase="", reason="disk_full")
+                    await job.save(phase="", reason=explain_storage_error(error))
             if not job.run.follow:
                 return
             with suppress(TimeoutError):

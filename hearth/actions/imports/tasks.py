@@ -9,7 +9,7 @@ from collections.abc import Set
 from contextlib import suppress
 from functools import partial
 
-from hearth.actions.imports.job import ImportJob, is_disk_full
+from hearth.actions.imports.job import ImportJob, explain_storage_error, is_disk_full
 from hearth.actions.imports.undo import undo_import
 from hearth.actions.operator.alerts import raise_alert
 from hearth.core.cluster.partitions import partition_of
@@ -139,7 +139,7 @@ async def _attempt(job: ImportJob) -> bool:
         if _is_outage(error):
             return False
         if is_disk_full(error):
-            reason = "disk_full"
+            reason = explain_storage_error(error)
         else:
             reason = "fault"
             logger.exception("import failed id=%d", job.run.id)

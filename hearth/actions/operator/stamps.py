@@ -135,6 +135,8 @@ async def _describe_effects(runtime: Runtime, *, is_outdated: bool) -> str:
     awaits_bucket = has_bucket and not await runtime.metadata.cursor(BUCKET_TAKEOVER_CURSOR)
     if is_outdated or awaits_bucket or runtime.stamps.keyspace is not None:
         effects.append("No files are deleted.")
+    if runtime.stamps.is_outdated:
+        effects.append("No messages can be read or posted.")
     if runtime.stamps.keyspace is not None:
         effects.append("Existing messages can't be edited or deleted.")
         effects.append("Purges, retention and other deletions by age are paused.")

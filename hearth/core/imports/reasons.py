@@ -5,12 +5,16 @@ _ERASES = (
     " their original age. To keep them, change the rule before then."
 )
 
+DATA_UNCONFIRMED = "data_unconfirmed"
+
 REASONS: dict[str, str] = {
     # The job
     "community_deleted": "The community was deleted here. Check the source again to start over.",
     "owner_deleted": "The owner's account is disabled or gone. Start over with another owner.",
     "other_community": "The source now holds another community than at the check.",
     "disk_full": "The disk is full. Free some space, then resume the import.",
+    "data_unconfirmed": "This server's data is unconfirmed. Run hearth admin confirm-data, then"
+    " resume the import.",
     "token_missing": "The bot token is no longer stored. Resume the import with a new token.",
     "source_unknown": "This server cannot read this kind of source.",
     "reader_ended": "The process that reads the export has ended. Resume the import, and read the"

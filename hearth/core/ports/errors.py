@@ -3,6 +3,7 @@
 from typing import Self
 
 from hearth.core.errors import STORAGE_FULL, ApiError
+from hearth.core.operator.stamps import UNCONFIRMED_REASON
 from hearth.core.retry import FailureKind
 
 OUTAGE_REASONS = "database away", "messages away", "broker away"
@@ -95,11 +96,36 @@ class MessagesUnavailableError(_OutageError):
     reason = "messages away"
 
 
+class OutdatedDataError(MessagesUnavailableError):
+    """Other data has used the keyspace since. Jobs wait for the confirmation as in an outage."""
+
+    reason = UNCONFIRMED_REASON
+
+    def __init__(
+        self,
+        text: str = (
+            "This server's bans and permissions may be outdated, so it serves no messages. If"
+            " this is the server to keep, run `hearth admin confirm-data`, and try again."
+        ),
+        retry_s: int = 30,
+        failure: FailureKind = FailureKind.OPERATOR,
+    ) -> None:
+        super().__init__(text, retry_s, failure)
+        self.extra = {**self.extra, "message": text}
+
+
 def failure_reason(error: ApiError | StorageFullError) -> str:
     """Return a short reason for a failed write, for the log."""
     if isinstance(error, StorageFullError):
         return error.reason
     return str(error.extra.get("reason", error.error.text))
+
+
+def awaits_confirmation(error: Exception) -> bool:
+    """Return whether `hearth admin confirm-data` is the remedy for an error."""
+    if not isinstance(error, ApiError | StorageFullError):
+        return False
+    return failure_reason(error) == UNCONFIRMED_REASON
 
 
 class StorageOpenError(Exception):

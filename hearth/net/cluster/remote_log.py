@@ -8,11 +8,12 @@ from msgspec.structs import replace
 
 from hearth.core.messages.log import MessageMarks
 from hearth.core.ports.broker import Broker
-from hearth.core.ports.errors import MessagesUnavailableError
+from hearth.core.ports.errors import MessagesUnavailableError, OutdatedDataError
 from hearth.net.cluster.channel_heads import ChannelHead, ChannelHeadCache
 from hearth.net.cluster.page_cache import PageCache
 from hearth.net.workers.connection import FrameKind
 from hearth.net.workers.log_reads import (
+    OUTDATED,
     UNAVAILABLE,
     AroundRead,
     CountRead,
@@ -122,6 +123,8 @@ class RemoteLog(ChannelHeadCache):
         if self._aggregate_id_of is not None:
             aggregate_id = await self._aggregate_id_of(channel_id)
         response = await self._read(aggregate_id or 0, kind, msgspec.msgpack.encode(request))
+        if response == OUTDATED:
+            raise OutdatedDataError
         if response == UNAVAILABLE:
             raise MessagesUnavailableError("The leader cannot read messages.", RETRY_AFTER_S)
         return msgspec.msgpack.decode(response, type=result)

@@ -7,10 +7,13 @@ from msgspec import Struct
 
 from hearth.actions.messages.render import decode_messages
 from hearth.core.messages.log import MessageLog
-from hearth.core.ports.errors import StorageUnavailableError
+from hearth.core.ports.errors import OutdatedDataError, StorageUnavailableError
 
 UNAVAILABLE = b""
 """The response while the message store is unreachable."""
+
+OUTDATED = b"\xc1"
+"""The response for `OutdatedDataError`. MessagePack never uses this byte."""
 
 
 class _Read(Struct, array_like=True, gc=False):
@@ -111,6 +114,8 @@ async def handle_log_read(log: MessageLog, frame: bytes) -> bytes:
     """Execute an encoded `LogRead` and return the encoded result."""
     try:
         return msgspec.msgpack.encode(await _execute(log, _decode(frame)))
+    except OutdatedDataError:
+        return OUTDATED
     except StorageUnavailableError:
         return UNAVAILABLE
 

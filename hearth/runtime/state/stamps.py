@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from hearth.core.errors import STORAGE_FULL, ApiError
 from hearth.core.ids import MAX_ID
 from hearth.core.operator.stamps import UNCONFIRMED_REASON, DataLocation, Standing
-from hearth.core.ports.errors import StorageFullError
+from hearth.core.ports.errors import OutdatedDataError, StorageFullError
 from hearth.runtime.metadata import MetadataStore
 from hearth.runtime.stamps import StampLedger, StoreGuard
 
@@ -20,6 +20,8 @@ class StampState:
         """No other copy has the tokens that this process got after this Unix time."""
         self.protects_messages = False
         """The last result of `update_protection`, for the write path, which can't wait."""
+        self.is_outdated = False
+        """Whether `update_protection` has last found another copy's stamp in the keyspace."""
         self.inherited_id = MAX_ID
         """Messages with greater IDs were posted through this process, so no copy needs them."""
         self._protection_lock = asyncio.Lock()
@@ -49,8 +51,18 @@ class StampState:
 
     async def update_protection(self) -> None:
         """Protect the keyspace's messages, or end that. Raises `StorageFullError`."""
+        if self.keyspace is None:
+            return
         async with self._protection_lock:  # A slow read must not undo a confirmation.
-            self.protects_messages = not await self.matches_messages()
+            standing = await self.keyspace.read_standing()
+            self.is_outdated = standing in (Standing.FORKED, Standing.FOREIGN)
+            is_shared = standing is not Standing.CURRENT
+            self.protects_messages = is_shared or await self._metadata.has_doubt()
+
+    def require_current(self) -> None:
+        """Raise `OutdatedDataError` if the messages may be newer than the bans and permissions."""
+        if self.is_outdated:
+            raise OutdatedDataError
 
     def require_changeable(self, message_ids: Iterable[int]) -> None:
         """Raise `ApiError` if another copy may need one of these messages as it is.

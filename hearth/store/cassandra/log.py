@@ -58,6 +58,8 @@ class CassandraLog:
     def __init__(self, wal: WriteAheadLog, wall: Callable[[], float], cache_bytes: int) -> None:
         self.session = wal.session
         self.location = wal.session.location
+        self.require_access: Callable[[], None] = lambda: None
+        """Can raise to refuse each read and write of a message. Heads and journals have no text."""
         self._wal = wal
         self._state = LogState(wal, cache_bytes)
         self._heads = self._state.heads
@@ -153,6 +155,7 @@ class CassandraLog:
     def put(self, entry: LogEntry) -> None:
         if self._closed:
             raise RuntimeError("the message log is closed")
+        self.require_access()
         replaces = replaces_record(entry)
         if entry.kind not in REMOVALS:
             self._wal.require_writable()
@@ -161,6 +164,7 @@ class CassandraLog:
         self._writer.put(entry)
 
     def require_space(self) -> None:
+        self.require_access()
         self._wal.require_writable()
 
     def flush_soon(self) -> None:
@@ -224,6 +228,7 @@ class CassandraLog:
     # Single messages
 
     async def preload(self, aggregate_id: int, places: Iterable[tuple[int, int]]) -> None:
+        self.require_access()
         partition = self._require_led(aggregate_id)
         slots = {place: self._state.preloaded.reserve(place, partition) for place in places}
         found = await self._load([place for place, slot in slots.items() if slot.value is UNSET])
@@ -244,6 +249,7 @@ class CassandraLog:
         return partition
 
     def get(self, channel_id: int, id: int) -> bytes | None:
+        self.require_access()
         if (queued := self._pending.get((channel_id, id))) is not None:
             return queued.value
         if (record := self._state.preloaded.get((channel_id, id))) is not UNSET:
@@ -269,6 +275,7 @@ class CassandraLog:
         return [record for place in places if (record := found.get(place)) is not None]
 
     async def _load(self, places: Sequence[tuple[int, int]]) -> dict[tuple[int, int], bytes | None]:
+        self.require_access()
         records = self._state.records
         found: dict[tuple[int, int], bytes | None] = {}
         missing = defaultdict[int, list[int]](list)
@@ -292,6 +299,7 @@ class CassandraLog:
     ) -> list[bytes]:
         if before is not None and after is not None:
             raise ValueError("a page is before or after, not both")
+        self.require_access()
         head, index = self._heads.get(channel_id), self._state.index
         top = MAX_ID if before is None else before - 1
         records: list[bytes] = []
@@ -309,6 +317,7 @@ class CassandraLog:
         return records if after is None else records[::-1]
 
     async def page_around(self, channel_id: int, id: int, limit: int) -> list[bytes]:
+        self.require_access()
         head = self._heads.get(channel_id)
         entries = await self._state.index.around(head, id, limit)
         records = await self._load_page(head, entries)
@@ -339,6 +348,7 @@ class CassandraLog:
     async def load_marks(
         self, channel_id: int, ids: Sequence[int], user_id: int, *, cold: bool = False
     ) -> dict[int, MessageMarks]:
+        self.require_access()
         if not ids:
             return {}
         pinned = {id: at_ms for at_ms, id in await self.pins(channel_id)}
@@ -360,6 +370,7 @@ class CassandraLog:
     async def mark_users(
         self, channel_id: int, id: int, name: bytes, after: int, limit: int
     ) -> list[int]:
+        self.require_access()
         if limit <= 0 or after >= MAX_ID or id > MAX_ID:
             return []
         values = channel_id, id, name, after, min(limit, (1 << 31) - 1)

@@ -1,9 +1,11 @@
 """Unconfirmed data overwrites and deletes no message that another copy may need."""
 
 from contextlib import suppress
+from datetime import UTC, datetime
 
 import pytest
 
+from hearth.actions.imports import job
 from hearth.actions.messages.consumers.journal import drain
 from hearth.actions.messages.polls.votes import end_due_polls
 from hearth.actions.operator.purge import purge_users
@@ -162,13 +164,45 @@ async def test_a_purge_continues_after_the_confirmation(app):
     assert await texts(app) == []
 
 
-async def test_a_deletion_on_discord_arrives_after_the_confirmation(it):  # noqa: F811
+async def test_changes_on_discord_wait_for_weeks_and_hold_up_nothing(it):  # noqa: F811
+    deleted, edited = it.discord.write("regret"), it.discord.write("typo")
+    removed, renamed = it.discord.add_thread("removed"), it.discord.add_thread("secret")
+    for thread in removed, renamed:
+        it.discord.write("first", thread.id)
+    await it.settle()
+    await share_keyspace(it.app)
+    it.discord.remove(deleted.id)
+    edited.content = "fixed"
+    edited.edited_timestamp = datetime.fromtimestamp(it.clock.wall(), UTC).isoformat()
+    it.discord.side.remove(removed)
+    renamed.name = "plain"
+    await it.compare()
+    it.clock.seconds += 30 * 86_400
+    it.discord.write("new")
+    await it.settle()
+    await it.restart()
+    await it.settle()
+    assert await it.texts() == ["regret", "typo", "new"]
+    assert await it.status("reason") == ["data_unconfirmed"]
+
+    await confirm(it.app)
+    await it.settle()
+    assert (await it.texts(), await it.status("reason")) == (["fixed", "new"], [None])
+    assert {*await it.threads()} & {"removed", "secret", "plain"} == {"plain"}
+    assert not await it.runtime.metadata.markers(f"bridge_postponed/{it.id}/deletion/")
+
+
+async def test_a_bridge_cannot_finish_before_a_postponed_deletion(it):  # noqa: F811
     original = it.discord.write("regret")
     await it.settle()
     await share_keyspace(it.app)
     it.discord.remove(original.id)
-    await assert_waits(it.app, it.settle)
-    assert await it.texts() == []
+    await it.settle()
+    with pytest.raises(ApiError) as caught:
+        await it.finish()
+    assert job.explain_storage_error(caught.value) == "data_unconfirmed"
+    await confirm(it.app)
+    assert (await it.finish(), await it.texts()) == ({}, [])
 
 
 async def test_a_rename_leaves_no_old_title_in_a_notice(app):

@@ -15,7 +15,7 @@ from tests.support.cli import hearth
 from tests.support.cluster.nodes import cluster, coordinator, guild_led_by, retry_at_leader
 from tests.support.cluster.outages import kill, start_all, three_nodes
 from tests.support.integration.guilds import GuildEnv
-from tests.support.services import postgres
+from tests.support.services import cassandra, postgres
 from tests.support.services.s3 import S3Server
 
 
@@ -65,7 +65,19 @@ async def test_a_backup_comes_back_in_empty_databases(tmp_path: Path, s3: S3Serv
         first = nodes[0]
         done = hearth("admin", "--data", first.data, "restore", backup, **first.env)
         assert done.returncode == 0, done.stderr
+        # As after a point-in-time restore, the database doesn't know the keyspace's stamp.
+        insert = "INSERT INTO {}.server (name, value) VALUES ('stamp', ?)"
+        cassandra.shared_connection().all(insert, ('{"term": 1, "value": 1}',))
         await start_all([first])
+        guild_env.ann.server = await coordinator([first])
+        for method, body in ("GET", None), ("POST", {"content": "refused"}):
+            response = await guild_env.ann.call(method, place, json=body)
+            assert response.status == 503
+            assert "`hearth admin confirm-data`" in response.body["message"]
+        assert first.admin_call("check_storage")["faults"] == []
+        assert first.admin_call("show_stats")["messages"]
+        await guild_env.ann.connect()  # The console needs a session.
+        first.admin_call("confirm_data")
         await start_all(nodes)
 
         await retry_at_leader(guild_env.ann, nodes, "POST", place, json={"content": "again"})

@@ -1,6 +1,6 @@
 """Makes local copies follow the edits, renames and deletions of their originals on Discord."""
 
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from contextlib import suppress
 
 from msgspec.structs import replace
@@ -9,6 +9,7 @@ from hearth.actions.imports import ledger
 from hearth.actions.imports.bridge.conversion import INCOMPLETE
 from hearth.actions.imports.bridge.copier import REFUSED_EMOJI, Copier, RefusedError, attempt
 from hearth.actions.imports.bridge.link import ChannelLink
+from hearth.actions.imports.bridge.postponed import ChangeKind, PostponedChanges
 from hearth.actions.imports.bridge.rules import list_local_changes
 from hearth.actions.imports.job import locked_guild
 from hearth.actions.messages.bulk_delete import PAGE_SIZE, delete_with_undo
@@ -59,6 +60,19 @@ class Follower:
     def __init__(self, link: ChannelLink, copier: Copier) -> None:
         self._link, self._copier, self._client = link, copier, link.client
         self._leavers: set[int] = set()
+        self._postponed = PostponedChanges(link)
+
+    async def apply_postponed(self) -> None:
+        """Apply the changes that have waited for `hearth admin confirm-data`."""
+        await self._postponed.apply(self._repeat)
+
+    async def _repeat(self, kind: ChangeKind, stream: BridgeStream, remote_id: int) -> None:
+        if kind == "deletion":
+            await self.delete(stream, [remote_id])
+        elif kind == "edit":
+            await self.compare(stream, remote_id)
+        else:
+            await self.compare_page(stream, MAX_ID, floor_id=MAX_ID)
 
     async def compare_page(self, stream: BridgeStream, before: int, floor_id: int) -> int:
         """Compare the messages below an ID, down to `floor_id`. Return the lowest that was read."""
@@ -72,8 +86,9 @@ class Follower:
                 raise
             await link.fetch_access()  # Raises if the whole channel is gone, whose history stays.
             ids = await ledger.load_imported_message_ids(runtime, stream.id, 0, MAX_ID)
-            await self.delete(stream, ids)
-            await self._remove_thread(stream)
+            async with self._postponed.if_unconfirmed("thread", stream, [stream.remote_id]):
+                await self._delete(stream, ids)
+                await self._remove_thread(stream)
             return 0
         if before == MAX_ID:
             await self.compare_thread(stream)
@@ -107,7 +122,8 @@ class Follower:
         if foreign is None:
             await self.delete(stream, [remote_id])
         elif local and not (pair and pair.outbound) and local.type in USER_MESSAGE_TYPES:
-            await self._edit(stream, local, foreign, pair.version if pair else None)
+            async with self._postponed.if_unconfirmed("edit", stream, [remote_id]):
+                await self._edit(stream, local, foreign, pair.version if pair else None)
 
     async def _edit(
         self, stream: BridgeStream, local: Message, foreign: ForeignMessage, known: str | None
@@ -148,8 +164,12 @@ class Follower:
                 await self._client.react(stream.remote_id, foreign.id, REFUSED_EMOJI)
         await link.runtime.write([stream, self._copier.pair(stream, local.id, foreign, version)])
 
-    async def delete(self, stream: BridgeStream, remote_ids: Iterable[int]) -> None:
+    async def delete(self, stream: BridgeStream, remote_ids: Collection[int]) -> None:
         """Delete the copies of deleted messages. An original in Hearth only gets a note."""
+        async with self._postponed.if_unconfirmed("deletion", stream, remote_ids):
+            await self._delete(stream, remote_ids)
+
+    async def _delete(self, stream: BridgeStream, remote_ids: Iterable[int]) -> None:
         link, copies = self._link, list[Message]()
         for remote_id in remote_ids:
             pairs = await link.list_pairs(remote_id)
@@ -194,11 +214,12 @@ class Follower:
         await self._follow_settings(local, thread)
         digest = digest_title(thread.name)
         is_renamed = _is_renamed(local, known, thread.name)
-        if is_renamed and not await self._copier.rename_thread(stream, thread):
-            digest = "refused"  # The next comparison tries again.
-        title = BridgeTitle(id=stream.id, channel_id=link.id, outbound=False, digest=digest)
-        if title != known:
-            await link.runtime.write([stream, title])
+        async with self._postponed.if_unconfirmed("thread", stream, [stream.remote_id]):
+            if is_renamed and not await self._copier.rename_thread(stream, thread):
+                digest = "refused"  # The next comparison tries again.
+            title = BridgeTitle(id=stream.id, channel_id=link.id, outbound=False, digest=digest)
+            if title != known:
+                await link.runtime.write([stream, title])
 
     async def add_tags(self, forum: ForeignChannel) -> None:
         """Give a forum the tags that Discord has gained since the import, each only once."""

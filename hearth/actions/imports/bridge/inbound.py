@@ -92,6 +92,7 @@ class InboundReader:
         try:
             await self._link.reload()
             await self._apply_deletions()
+            await self.follower.apply_postponed()
             await self._check_echoes()
             if scan:
                 await self._scan(has_gap=gap)
@@ -280,7 +281,7 @@ class InboundReader:
     async def copy(
         self, access: RemoteAccess, stream: BridgeStream, message: ForeignMessage
     ) -> None:
-        """Copy a message, or record that Hearth's rules refuse it. A bug leaves it unrecorded."""
+        """Copy a message, or record that Hearth's rules refuse it. A failure records nothing."""
         try:
             await self._create_missing_thread(stream, message)
             version = await attempt(self._link, self._copier.create(stream, message))

@@ -42,8 +42,9 @@ from hearth.core.imports.bridge.ports import (
 )
 from hearth.core.imports.foreign import ForeignChannel
 from hearth.core.imports.ports import DiscordRejectedError, ImportSourceError
+from hearth.core.imports.reasons import DATA_UNCONFIRMED
 from hearth.core.permissions import P
-from hearth.core.ports.errors import StorageFullError, StorageUnavailableError
+from hearth.core.ports.errors import StorageFullError, StorageUnavailableError, awaits_confirmation
 from hearth.runtime.periodic import Backoff, RetryLaterError, supervise
 
 POLL_INTERVAL_S, SCAN_INTERVAL_S = 30.0, 300.0
@@ -334,6 +335,8 @@ def _explain(error: Exception) -> str | None:
         return _REASONS.get(error.code, "missing_permissions")
     if isinstance(error, ImportSourceError) and error.reason != "source_unreachable":
         return error.reason
+    if awaits_confirmation(error):
+        return DATA_UNCONFIRMED
     if is_disk_full(error) and not isinstance(error, StorageUnavailableError):
         return "disk_full"
     if isinstance(error, ImportSourceError | ApiError | StorageFullError):

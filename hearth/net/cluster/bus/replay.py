@@ -27,6 +27,7 @@ from hearth.core.messages.log import EntryKind, MessageLog
 from hearth.core.messages.models import Message
 from hearth.core.messages.outlines import EventOutline
 from hearth.core.messages.polls.events import PollVoteAdd, PollVoteRemove
+from hearth.core.ports.errors import OutdatedDataError
 from hearth.net.cluster.bus.records import Replayed
 from hearth.net.cluster.huge_guilds.commits import annotate_replay
 from hearth.runtime.aggregate import Aggregate
@@ -127,8 +128,11 @@ async def rebuild_events(
         for change in entries
         if any(outline.name in _WITH_MESSAGE for outline in change.outlines or ())
     }
-    messages = await _fetch(log, shown)
-    messages |= await _fetch(log, {*filter(None, map(_quoted_place, messages.values()))})
+    try:
+        messages = await _fetch(log, shown)
+        messages |= await _fetch(log, {*filter(None, map(_quoted_place, messages.values()))})
+    except OutdatedDataError:  # A takeover can't wait, because the confirmation needs a leader.
+        return [Replayed(0, row, None) for row in changes]
     records: list[Replayed] = []
     for row, entries in changes.items():
         try:

@@ -31,6 +31,8 @@ export const bridge = texts("bridge", {
     unknown_posts:
       "Discord has posts that this server doesn't remember sending. Its data may be outdated, or a second copy may be running. Ask the operator, then resume.",
     held: "Syncing has stopped, because fewer people could read it on Discord. Restrict it here too, or connect it.",
+    data_unconfirmed:
+      "This server's data is unconfirmed. Edits and deletions will wait. Ask the server operator to run hearth admin confirm-data.",
     disk_full: "This server's disk is full. Messages will wait.",
     audience_differs: "Its age restriction, or the roles that can read it, differ on Discord. Make both sides match.",
     too_many_webhooks: "It has too many webhooks on Discord. Delete one there.",
