@@ -173,9 +173,11 @@ async def test_gifs_on_a_phone_without_a_provider(
     page = reader.page
     await expect(page.get_by_role("link", name=site.host)).to_have_count(2)
 
-    opener = page.get_by_role("button", name="GIFs")
+    opener = page.get_by_role("button", name="Emoji", exact=True)
+    gif_tab = page.get_by_role("tab", name="GIFs")
     picker = page.get_by_role("dialog", name="GIFs")
     await opener.tap()
+    await gif_tab.tap()
     async with page.expect_file_chooser() as chooser:
         await picker.get_by_role("button", name="Upload a GIF").tap()
     file = {"name": "wave.gif", "mimeType": "image/gif", "buffer": animation("gif", 3, 240, 160)}
@@ -187,14 +189,14 @@ async def test_gifs_on_a_phone_without_a_provider(
     await expect(gifs.locator("img")).not_to_have_attribute("src", re.compile("animated=false"))
 
     await opener.tap()
-    await expect(picker).to_be_focused()
+    await expect(page.get_by_role("dialog", name="Emoji")).to_be_focused()
+    await gif_tab.tap()
     await picker.get_by_role("button", name="Add to favorites").tap()
     await picker.get_by_role("button", name="wave.gif").tap()
     await expect(gifs.get_by_role("button", name="Remove from favorites")).to_have_count(2)
     await expect(page.locator("[data-composer]")).not_to_be_focused()
 
     await opener.tap()
-    await picker.get_by_role("tab", name="Emoji").tap()
     await expect(page.get_by_label("Search emoji")).not_to_be_focused()
     emoji = page.get_by_role("dialog", name="Emoji")
     fits = "(panel, height) => panel.getBoundingClientRect().bottom <= height"

@@ -16,5 +16,8 @@ export const tight = media("(max-width: 1100px)");
 /** True if a finger is the main pointer. */
 export const touch = media("(pointer: coarse)");
 
+/** True on a phone in portrait, where a text field and its buttons don't fit in one row. */
+export const slim = media("(max-width: 559px)");
+
 /** True on phones, also in landscape: panes cover the messages. */
 export const narrow = media(PHONE_QUERY);

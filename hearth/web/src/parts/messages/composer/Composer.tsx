@@ -27,7 +27,7 @@ import { whenSettled } from "../../../store/shell/settled.ts";
 import { uploadsIn } from "../../../store/messages/uploads.ts";
 import { type Box, boxOf } from "../../../ui/beside.ts";
 import { IconButton } from "../../../ui/Button.tsx";
-import { narrow, touch } from "../../../ui/media.ts";
+import { narrow, slim, touch } from "../../../ui/media.ts";
 import { below, Menu, type MenuItem, type Spot } from "../../../ui/Menu.tsx";
 import { longPress } from "../../../ui/press.ts";
 import { keepFocus } from "../../../ui/text/keepFocus.ts";
@@ -40,7 +40,7 @@ import { withNames } from "../editor/labels.ts";
 import type { EditorModel } from "../editor/model.ts";
 import type { PickerTab } from "../pickers/ExpressionPicker.tsx";
 import { onShortcut } from "../pickers/shortcut.ts";
-import { isPanelActive, registerComposer } from "./active.ts";
+import { isPanelActive, isReplacedByEdit, registerComposer } from "./active.ts";
 import { lastEditable } from "./builtins.ts";
 import { runAction } from "./runAction.ts";
 import styles from "./Composer.module.css";
@@ -118,6 +118,7 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
   const parsed = createMemo(() => parseMessage(text(), emoticons()));
   const left = () => maxMessageLength() - [...parsed().content].length;
   const reply = () => replyingTo(id) ?? undefined;
+  const isStacked = () => slim() && text() !== "";
   const isActive = () => isPanelActive() === inPanel;
 
   const canSendGifs = () => canAttach() || may(channels[id], "EMBED_LINKS");
@@ -226,7 +227,7 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
     editor?.insert("", { from: 0, to: editor.doc().text.length });
   };
   const menuItems = () => {
-    const items: MenuItem[] = canAttach() && touch() ? photoItems(() => picker) : [];
+    const items: MenuItem[] = [];
     if (canAttach()) items.push({ text: labels.upload, icon: "clip", run: () => chooseFiles(picker) });
     if (left() < 0 && canAttachMore(props.channel)) items.push({ text: labels.textAsFile, icon: "note", run: textToFile });
     if (may(channels[id], "SEND_POLLS")) {
@@ -237,7 +238,7 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
   };
 
   return (
-    <div class={styles.composer} onMouseDown={keepFocus}>
+    <div class={styles.composer} data-replaced={isReplacedByEdit(id) || undefined} onMouseDown={keepFocus}>
       <PublicNotice channel={props.channel} />
       <Show when={reply()}>
         <Replying guildId={guildId()} channelId={id} />
@@ -272,7 +273,7 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
             />
           </Suspense>
         </Show>
-        <div ref={box} class={styles.box} hidden={recording() || commandHooks()?.filling()}>
+        <div ref={box} class={styles.box} data-stacked={isStacked() || undefined} hidden={recording() || commandHooks()?.filling() || isReplacedByEdit(id)}>
           <Show when={canAttach()}>
             <input
               ref={picker}
@@ -302,6 +303,7 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
               registerComposer(model);
             }}
             frameless
+            stacked={isStacked()}
             allowSilent
             channel={props.channel}
             value={text()}
@@ -324,13 +326,13 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
               {left()}
             </span>
           </Show>
-          <Show when={canSendGifs() && !((small() || place().thread) && text())}>
+          {/* A phone has GIFs and stickers only as tabs of the emoji picker. */}
+          <Show when={canSendGifs() && !small() && !(place().thread && text())}>
             <IconButton icon="gif" label={gifs.label} tip="above" aria-keyshortcuts="Control+G" onClick={(event) => pick("gifs", event.currentTarget)} />
           </Show>
           <Show when={canAttach() && touch()}>
             <IconButton icon="photoCamera" label={labels.addPhoto} tip="above" aria-haspopup="menu" onClick={(event) => setPhotoMenuAt(below(event.currentTarget))} />
           </Show>
-          {/* A phone has stickers only as a tab of the emoji picker. */}
           <Show when={hasStickers() && !small() && !(place().thread && text())}>
             <IconButton icon="sticker" label={composer.stickers} tip="above" onClick={(event) => pick("stickers", event.currentTarget)} />
           </Show>

@@ -2,6 +2,7 @@
 import { createSignal, onCleanup, onMount } from "solid-js";
 import type { Id } from "../../../core/api/types.ts";
 import { panel, place } from "../../../store/shell/place.ts";
+import { narrow } from "../../../ui/media.ts";
 import type { EditorModel } from "../editor/model.ts";
 import { isCatchingUp } from "../../../store/notifications/catchUp.ts";
 
@@ -38,7 +39,27 @@ export function activeComposer(channelId?: Id): EditorModel | undefined {
   return editors().find((editor) => editor.scope().channel?.id === id);
 }
 
+/** The channel whose edit box is in view. */
+const [editedChannel, setEditedChannel] = createSignal<Id>();
+
+/** Return whether an edit box takes the place of a channel's composer. A phone has room for only one of them. */
+export const isReplacedByEdit = (channelId: Id): boolean => narrow() && editedChannel() === channelId;
+
+/** Let an edit box replace the composer while it's in view, until something else asks for the composer. */
+export function standInForComposer(channelId: Id, box: HTMLElement): void {
+  const claim = () => setEditedChannel(channelId);
+  const release = () => setEditedChannel((current) => (current === channelId ? undefined : current));
+  const observer = new IntersectionObserver((entries) => (entries.at(-1)?.isIntersecting ? claim() : release()));
+  box.addEventListener("focusin", claim);
+  onMount(() => observer.observe(box));
+  onCleanup(() => {
+    observer.disconnect();
+    release();
+  });
+}
+
 export function focusComposer(channelId?: Id): void {
+  setEditedChannel(undefined);
   activeComposer(channelId)?.textarea().focus();
 }
 
@@ -48,6 +69,7 @@ export const canMention = (): boolean => activeComposer() !== undefined;
 export function insertMention(userId: Id): void {
   const editor = activeComposer();
   if (!editor) return;
+  setEditedChannel(undefined);
   const needsSpace = /\S/.test(editor.doc().text.charAt(editor.selection().from - 1));
   editor.insert(`${needsSpace ? " " : ""}<@${userId}> `);
 }

@@ -37,6 +37,8 @@ export interface EditorProps {
   rows?: number;
   /** The parent element draws the frame. */
   frameless?: boolean;
+  /** The text takes a whole row, and the emoji button goes below it. Without a frame, the parent must wrap its items. */
+  stacked?: boolean;
   /** Suggest @silent. */
   allowSilent?: boolean;
   /** The label of the emoji button. */
@@ -106,7 +108,7 @@ export function Editor(props: EditorProps): JSX.Element {
   }
 
   return (
-    <div ref={root} class={styles.editor} data-framed={props.frameless ? undefined : ""}>
+    <div ref={root} class={styles.editor} data-framed={props.frameless ? undefined : ""} data-stacked={props.stacked ? "" : undefined}>
       <div class={styles.layers} data-mirrored={isMirrored() ? "" : undefined} style={{ "--rows": props.rows ?? 1 }}>
         <Mirror segments={segments()} textarea={() => textarea} />
         <textarea

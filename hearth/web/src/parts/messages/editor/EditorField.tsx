@@ -2,6 +2,7 @@
 import { createEffect, createUniqueId, type JSX } from "solid-js";
 import { composer } from "../../../i18n/composer.ts";
 import { Frame } from "../../../ui/Field.tsx";
+import { slim } from "../../../ui/media.ts";
 import { Editor, type EditorProps } from "./Editor.tsx";
 import type { EditorModel } from "./model.ts";
 
@@ -32,6 +33,7 @@ export function EditorField(props: Props): JSX.Element {
           props.ref?.(model);
         }}
         rows={props.rows ?? 2}
+        stacked={slim() && props.channel !== undefined}
         attributes={{
           ...props.attributes,
           id,

@@ -9,9 +9,10 @@ import { messages } from "../../../i18n/messages.ts";
 import { carried } from "../../../store/shell/carried.ts";
 import { channels } from "../../../store/guilds/channels.ts";
 import { emoticons } from "../../../store/shell/prefs.ts";
-import { touch } from "../../../ui/media.ts";
+import { slim, touch } from "../../../ui/media.ts";
 import { keepFocus } from "../../../ui/text/keepFocus.ts";
 import { attempt, say } from "../../../ui/toast.tsx";
+import { standInForComposer } from "../composer/active.ts";
 import { attemptDelete } from "../messageMenu.ts";
 import { Editor } from "./Editor.tsx";
 import styles from "./MessageEditor.module.css";
@@ -90,9 +91,17 @@ export function MessageEditor(props: { message: Message; onDone: () => void }): 
     </button>
   );
   return (
-    <div class={styles.edit} data-saving={isSaving() ? "" : undefined} data-free>
+    <div
+      ref={(box) => standInForComposer(channelId, box)}
+      class={styles.edit}
+      data-saving={isSaving() ? "" : undefined}
+      data-stacked={slim() ? "" : undefined}
+      data-free
+    >
       <Editor
         ref={(model) => (editor = model)}
+        frameless={slim()}
+        stacked={slim()}
         channel={channels[props.message.channel_id]}
         value={text()}
         attributes={{ "data-edit": "", "aria-label": messages.editor.label }}
