@@ -8,9 +8,9 @@ from playwright.async_api import Browser, Locator, Page, expect
 
 from tests.demo import media
 from tests.support.e2e.accessibility import Inspector
-from tests.support.e2e.browser import WebUser, wait_for_history
+from tests.support.e2e.browser import WebUser, navigate, wait_for_history
 from tests.support.e2e.messages import DEVELOPER_MODE, button, guild_and_channel, post_files
-from tests.support.e2e.phone import IPHONE, KEYBOARD, PHONE, SMALL, Finger, open_tab
+from tests.support.e2e.phone import IPHONE, KEYBOARD, PHONE, SMALL, TEXT_SHARE, Finger, open_tab
 from tests.support.harness import Client, Server, poll_until
 
 Clients = Callable[[str], Client]
@@ -33,6 +33,14 @@ async def _messages_path(client: Client) -> str:
 
 async def _edge(element: Locator, side: str) -> int:
     return round(await element.evaluate(f"element => element.getBoundingClientRect().{side}"))
+
+
+async def _expect_room_for_text(field: Locator) -> None:
+    """Check that a field's text gets 65% of the width, in landscape and on small phones."""
+    for width, height in ((667, 375), (320, 568), (360, 740)):
+        await field.page.set_viewport_size({"width": width, "height": height})
+        await field.evaluate("() => new Promise(requestAnimationFrame)")
+        assert await field.evaluate(TEXT_SHARE) >= 0.65, width
 
 
 async def test_a_long_press_opens_a_sheet_with_reactions(
@@ -62,6 +70,7 @@ async def test_a_long_press_opens_a_sheet_with_reactions(
     await long_press()
     assert [await _edge(sheet, side) for side in ("left", "right", "bottom")] == [0, 390, 844]
     await expect(favorite).to_have_text("👍")
+    await expect(sheet.get_by_role("blockquote")).to_contain_text("quack")
     await inspector.look(page, "sheet")
     # A tap beside the sheet does not reach the button below it.
     await page.touchscreen.tap(22, 26)
@@ -75,6 +84,10 @@ async def test_a_long_press_opens_a_sheet_with_reactions(
     await expect(favorite).to_be_checked()
     await favorite.tap()
     await expect(reaction).to_have_attribute("aria-pressed", "false")
+    for is_pressed in ("true", "false"):
+        await wait_for_history(page)
+        await finger.double_tap(page.get_by_role("article").get_by_text("quack"))
+        await expect(reaction).to_have_attribute("aria-pressed", is_pressed)
 
     for _ in range(2):
         await long_press()
@@ -172,7 +185,7 @@ async def test_an_iphone_is_not_scrolled_under_the_finger(
 
 
 async def test_a_long_press_below_the_name_or_on_a_photo_opens_the_message_menu(
-    server: Server, browser: Browser
+    server: Server, browser: Browser, clients: Clients
 ) -> None:
     page = (await WebUser.open(browser, server, "ann", **PHONE)).page
     await _open_general(page)
@@ -204,6 +217,24 @@ async def test_a_long_press_below_the_name_or_on_a_photo_opens_the_message_menu(
         await page.touchscreen.tap(22, 26)
         await expect(menu).to_have_count(0)
         await wait_for_history(page)
+
+    # An edit takes the place of the message box, which keeps its draft.
+    composer = page.locator("[data-composer]")
+    await composer.fill("my draft")
+    await _expect_room_for_text(composer)
+    await message.get_by_text("quack").click(button="right")
+    await menu.get_by_role("menuitem", name="Edit", exact=True).tap()
+    await expect(composer).to_be_hidden()
+    await _expect_room_for_text(page.locator("[data-edit]"))
+    await button(page, "cancel").tap()
+    await expect(composer).to_be_visible()
+    await expect(composer).to_have_value("my draft")
+
+    guild, _ = await guild_and_channel(clients("ann"))
+    forum = await clients("ann").post(f"/guilds/{guild}/channels", {"name": "help", "type": 15})
+    await navigate(page, f"/channels/{guild}/{forum.body['id']}")
+    await button(page, "New post").first.tap()
+    await _expect_room_for_text(page.get_by_role("form").locator("textarea"))
 
 
 async def test_drawers_messages_and_photos_follow_the_finger(

@@ -28,6 +28,12 @@ SMALL = """() => [...document.querySelectorAll("button, input, textarea, nav a")
   .map(([one, box]) => `${one.ariaLabel ?? one.textContent}: ${box.width} x ${box.height}`)"""
 """Returns the controls that are too small for a finger."""
 
+TEXT_SHARE = """(field) => {
+  const { paddingLeft, paddingRight } = getComputedStyle(field);
+  return (field.clientWidth - parseFloat(paddingLeft) - parseFloat(paddingRight)) / innerWidth;
+}"""
+"""Returns the share of the screen's width that a field's text gets."""
+
 
 async def open_tab(page: Page, name: str) -> None:
     """Open a tab of the home screen. A conversation has no tabs, so leave it first."""
@@ -94,6 +100,17 @@ class Finger:
         """Tap an element."""
         at = await _middle(on)
         await asyncio.gather(self._tell("touchStart", *at), self.up())
+
+    async def double_tap(self, on: Locator) -> None:
+        """Tap an element twice. That takes 150 ms for the page, also on a slow machine."""
+        at = await _middle(on)
+        now = time.time()
+        await asyncio.gather(
+            self._tell("touchStart", *at, time_s=now),
+            self._tell("touchEnd", time_s=now + 0.03),
+            self._tell("touchStart", *at, time_s=now + 0.12),
+            self._tell("touchEnd", time_s=now + 0.15),
+        )
 
 
 async def _middle(of: Locator) -> tuple[float, float]:

@@ -1,4 +1,4 @@
-// Swipes that follow one finger. Drawers, sheets, replies and the image viewer all use this recognizer.
+// Swipes that follow one finger, and double taps. Drawers, sheets, messages and the image viewer all use these recognizers.
 
 export type Direction = "left" | "right" | "up" | "down";
 
@@ -35,10 +35,14 @@ function directionOf(x: number, y: number): Direction {
   return y > 0 ? "down" : "up";
 }
 
+function isSelected(target: Element): boolean {
+  const selection = getSelection();
+  return selection?.type === "Range" && selection.getRangeAt(0).intersectsNode(target);
+}
+
 /** Return whether the browser uses the movement: to pan a zoomed page, to select text, or for Back on iOS. */
 function browserHandles(direction: Direction, target: Element, startX: number): boolean {
-  const selection = getSelection();
-  if (selection?.type === "Range" && selection.getRangeAt(0).intersectsNode(target)) return true;
+  if (isSelected(target)) return true;
   if ((window.visualViewport?.scale ?? 1) > MAX_UNZOOMED_SCALE) return true;
   return direction === "right" && startX < IOS_EDGE_PX && CSS.supports("-webkit-touch-callout", "none");
 }
@@ -138,6 +142,69 @@ export function onSwipe(root: HTMLElement, begin: Begin): void {
   root.addEventListener("touchstart", track, { passive: true });
   // Browsers let a page prevent scrolling only if such a listener exists before the touch starts.
   root.addEventListener("touchmove", () => {}, { passive: false });
+}
+
+/** The longest touch that is a tap, and the longest pause within a double tap. */
+const TAP_MS = 300;
+const DOUBLE_TAP_SLOP_PX = 32;
+/** A touch this soon after a scroll only stops the scrolling. */
+const SCROLL_REST_MS = 100;
+
+interface Tap {
+  x: number;
+  y: number;
+  ms: number;
+  subject: string;
+}
+
+/**
+ * Call `run` after two quick taps on the same subject inside `scroller`. `subjectOf` names what a tap is on, or
+ * returns nothing where taps have a meaning of their own. The first tap is neither delayed nor consumed.
+ */
+export function onDoubleTap(
+  scroller: HTMLElement,
+  subjectOf: (target: Element) => string | undefined,
+  run: (subject: string) => void,
+): void {
+  let scrolledMs = -Infinity;
+  let pressed: Tap | undefined;
+  let previous: Tap | undefined;
+
+  function tapOf(event: TouchEvent): Tap | undefined {
+    const finger = event.changedTouches[0];
+    const target = event.target as Element;
+    const subject = subjectOf(target);
+    if (!finger || !subject || isSelected(target)) return undefined;
+    return { x: finger.clientX, y: finger.clientY, ms: event.timeStamp, subject };
+  }
+
+  function follows(earlier: Tap | undefined, later: Tap, slopPx: number): boolean {
+    if (earlier?.subject !== later.subject || later.ms - earlier.ms > TAP_MS) return false;
+    return Math.hypot(later.x - earlier.x, later.y - earlier.y) <= slopPx;
+  }
+
+  function press(event: TouchEvent): void {
+    const isAtRest = event.timeStamp - scrolledMs > SCROLL_REST_MS;
+    pressed = isAtRest && event.touches.length === 1 ? tapOf(event) : undefined;
+  }
+
+  function lift(event: TouchEvent): void {
+    const first = previous;
+    const lifted = tapOf(event);
+    previous = undefined;
+    if (!pressed || !lifted || !follows(pressed, lifted, TAP_SLOP_PX)) return;
+    if (!follows(first, pressed, DOUBLE_TAP_SLOP_PX)) {
+      previous = lifted;
+      return;
+    }
+    // The click would land on whatever `run` moves under the finger.
+    if (event.cancelable) event.preventDefault();
+    run(lifted.subject);
+  }
+
+  scroller.addEventListener("scroll", (event) => (scrolledMs = event.timeStamp), { passive: true });
+  scroller.addEventListener("touchstart", press, { passive: true });
+  scroller.addEventListener("touchend", lift);
 }
 
 const DISMISS_PX = 96;

@@ -14,6 +14,7 @@ import { openDialog } from "../shell/dialogs.ts";
 import { copyIdItem } from "../shell/copyId.ts";
 import { joinSections } from "../shell/sections.ts";
 import { imageItems } from "./media/imageItems.ts";
+import { MenuQuote } from "./MenuQuote.tsx";
 import { quickReactionItems } from "./reactions/quickReactionItems.tsx";
 import { actionsOf, hidesEmbeds, isEphemeral, isWrittenByPerson } from "./messageMenu.ts";
 
@@ -99,6 +100,7 @@ export default function ContextMenu(props: {
     <Menu
       label={words.label}
       at={props.at}
+      subject={<MenuQuote message={props.message} guildId={props.channel.guild_id} />}
       items={menuOf(props.message, props.channel, props.row, props.pressed)}
       onClose={props.onClose}
     />

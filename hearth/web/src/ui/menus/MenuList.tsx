@@ -7,6 +7,8 @@ import type { MenuItem } from "../Menu.tsx";
 export interface MenuProps {
   label: string;
   items: MenuItem[];
+  /** What the menu acts on. Only a sheet shows it, because a sheet may cover the original. */
+  subject?: JSX.Element;
   onClose: () => void;
 }
 

@@ -1,5 +1,5 @@
 // A menu for fingers: a bottom sheet. A submenu takes the place of its parent.
-import { createMemo, createSignal, type JSX, onMount, Show } from "solid-js";
+import { children, createMemo, createSignal, type JSX, onMount, Show } from "solid-js";
 import { navigation } from "../../i18n/navigation.ts";
 import { IconButton } from "../Button.tsx";
 import styles from "../Menu.module.css";
@@ -22,6 +22,7 @@ function Levels(props: MenuProps): JSX.Element {
   const items = createMemo(() =>
     trail().reduce((level, text) => level.find((item) => item.text === text)?.items ?? [], props.items),
   );
+  const subject = children(() => props.subject);
   const title = () => trail().at(-1) ?? props.label;
   const show = (next: string[]) => {
     setTrail(next);
@@ -32,7 +33,8 @@ function Levels(props: MenuProps): JSX.Element {
   onMount(() => focusFirstRow(list));
   return (
     <>
-      <Show when={!items()[0]?.tile}>
+      {subject()}
+      <Show when={trail().length || !(subject() || items()[0]?.tile)}>
         <div class={styles.title}>
           <Show when={trail().length}>
             <IconButton icon="back" label={navigation.back} onClick={back} />

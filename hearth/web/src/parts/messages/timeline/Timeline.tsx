@@ -13,6 +13,7 @@ import { Icon } from "../../../ui/Icon.tsx";
 import { oneStopEach } from "../../../ui/inside.ts";
 import { useShown } from "../../../ui/keepAlive.tsx";
 import { Invocations } from "../../bots/AnswerHosts.tsx";
+import { reactOnDoubleTap } from "../reactions/doubleTap.ts";
 import type { Scroller } from "./anchor.ts";
 import { Announcer } from "./Announcer.tsx";
 import { Beginning } from "./Beginning.tsx";
@@ -42,6 +43,7 @@ export function Timeline(props: { channel: Channel; name: string }): JSX.Element
   onMount(() => {
     position = isApplePhone(navigator.userAgent, navigator.maxTouchPoints) ? momentumScroller(scroller, content) : scroller;
     onCleanup(oneStopEach(feed));
+    reactOnDoubleTap(scroller);
     const takeUsedRows = trackUsedRows(feed);
     // The next visit renders these rows again, in their initial state.
     const dropUsedRows = () => {

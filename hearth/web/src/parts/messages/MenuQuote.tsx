@@ -1,0 +1,26 @@
+// The author and one line of a message, at the top of its menu.
+import { type JSX, Show } from "solid-js";
+import { createdMs } from "../../core/api/snowflake.ts";
+import type { Id, Message } from "../../core/api/types.ts";
+import { stamp } from "../../core/time/time.ts";
+import { authorName } from "../../store/guilds/guilds.ts";
+import { today } from "../../store/time/clock.ts";
+import { MessagePreview } from "./markup/Markdown.tsx";
+import styles from "./MenuQuote.module.css";
+import { isWrittenByPerson } from "./messageMenu.ts";
+
+export function MenuQuote(props: { message: Message; guildId?: Id }): JSX.Element {
+  return (
+    <blockquote class={styles.quote}>
+      <p class={styles.author}>
+        <bdi class="cut">{authorName(props.guildId, props.message.author)}</bdi>
+        <time>{stamp(createdMs(props.message.id), today())}</time>
+      </p>
+      <Show when={isWrittenByPerson(props.message)}>
+        <div class="cut" dir="auto">
+          <MessagePreview message={props.message} guildId={props.guildId} />
+        </div>
+      </Show>
+    </blockquote>
+  );
+}
