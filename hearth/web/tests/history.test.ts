@@ -2,14 +2,26 @@
 // On a phone, each action is one step in the history, and each step comes back as it was left.
 import { createComputed, createRoot, createSignal } from "solid-js";
 import { beforeEach, expect, test, vi } from "vitest";
-import { openHome } from "../src/parts/shell/home.ts";
+import { parsePlace } from "../src/core/guilds/channels/route.ts";
 import { returnToMainWindow } from "../src/parts/shell/keyboard/navigation.ts";
-import { pane, panel, setHomeTab, setPane, setPanel } from "../src/store/shell/place.ts";
+import { ensureOrigin, goBack, isInView, leadsToList } from "../src/parts/shell/pages.ts";
+import { isCatchingUp, setCatchingUp } from "../src/store/notifications/catchUp.ts";
+import {
+  chatting,
+  isCovered,
+  pane,
+  panel,
+  setChatting,
+  setHomeTab,
+  setPane,
+  setPanel,
+  setPlace,
+} from "../src/store/shell/place.ts";
 import { claimEntries, createEntrySignal, forgetEntries } from "../src/ui/history/entries.ts";
 import { closeOnBack, navigate, navigateUp, path } from "../src/ui/router.ts";
 import { keepLayoutInHistory } from "../src/views/shell/layoutHistory.ts";
 import { settle } from "./support/history.ts";
-import { logIn } from "./support/session.ts";
+import { GUILD, logIn, M1, TEXT, VOICE } from "./support/session.ts";
 
 await vi.hoisted(async () => {
   vi.stubGlobal("matchMedia", () => Object.assign(new EventTarget(), { matches: true }));
@@ -25,6 +37,10 @@ const dismiss = () => {
 };
 const dialog = () => (closeDialog = closeOnBack(dismiss));
 const open = (name: string) => () => navigate(`/channels/${name}`);
+const openHome = () => [setHomeTab("communities"), setPane("nav")];
+const inbox = () => setPanel("inbox");
+const catchUp = () => setCatchingUp(true);
+const chat = () => setChatting(true);
 const search = () => setPanel("search");
 const closeSearch = () => setPanel("none");
 const settings = () => navigate("/settings");
@@ -32,7 +48,9 @@ const back = () => history.go(-1);
 const forward = () => history.go(1);
 const both = (first: Step, second: Step) => () => [first(), second()];
 const shown = () =>
-  [path().split("/").pop(), pane(), panel(), closeDialog ? "dialog" : "none"].filter((name) => name !== "none").join("+");
+  [path().split("/").pop(), chatting() && "chat", pane(), panel(), isCatchingUp() && "catchUp", closeDialog && "dialog"]
+    .filter((name) => name && name !== "none")
+    .join("+");
 
 async function run(...steps: Step[]): Promise<void> {
   for (const step of steps) {
@@ -43,6 +61,7 @@ async function run(...steps: Step[]): Promise<void> {
 
 logIn();
 createRoot(keepLayoutInHistory);
+createRoot(() => createComputed(() => setPlace(parsePlace(path(), () => false))));
 beforeEach(() => run(open("start"), open("a")));
 
 test.each<[string, Step[], string]>([
@@ -63,7 +82,16 @@ test.each<[string, Step[], string]>([
   ["Forward to a closed dialog", [dialog, back, forward], "a"],
   ["a jump past a dialog", [open("b"), dialog, () => history.go(-2)], "a"],
   ["a redirect", [search, open("b"), () => navigate("/channels/c", { replace: true })], "c a+search a"],
-  ["closed settings", [openHome, settings, () => returnToMainWindow()], "a+nav settings a+nav a"],
+  ["closed settings", [openHome, settings, () => navigate("/settings/keys"), () => returnToMainWindow()], "a+nav a"],
+  ["the arrow to a list", [open("g/b"), openHome, open("g/c"), goBack, open("g/d"), goBack], "d+nav b a"],
+  ["the arrow to the inbox", [openHome, inbox, open("g/b"), goBack], "a+nav+inbox a+nav a"],
+  ["the arrow from a thread", [open("g/b"), open("g/thread"), goBack], "b a"],
+  ["the arrow after a jump within a channel", [open("g/b"), open(`g/b/${M1}`), goBack], "a"],
+  ["the arrow from a search result in the same channel", [open("g/b"), search, open(`g/b/${M1}`), goBack], "b+search b a"],
+  ["the arrow from a call's chat", [open("g/b"), chat, goBack], "b a"],
+  ["the arrow to the settings", [settings, open("g/b"), goBack], "settings a"],
+  ["a link in Catch up", [inbox, catchUp, open("g/b")], "b a+inbox+catchUp a+inbox a"],
+  ["a closed Catch up", [inbox, catchUp, () => setCatchingUp(false)], "a+inbox a"],
 ])("Back retraces %s", async (_, steps, views) => {
   await run(...steps);
   for (const view of views.split(" ")) {
@@ -71,6 +99,54 @@ test.each<[string, Step[], string]>([
     await run(back);
   }
   expect(shown()).toBe("start");
+});
+
+/** Open a path in an entry that the router knows nothing about, as a link from another app does. */
+const arrive = (to: string) => () => {
+  history.pushState({ index: (history.state as { index: number }).index + 1 }, "", to);
+  history.go(0);
+};
+const general = `/channels/${GUILD}/${TEXT}`;
+
+test.each<[string, Step[], string]>([
+  ["Back", [arrive(general), ensureOrigin, back], `${TEXT}+nav`],
+  ["the arrow", [arrive(general), goBack], `${TEXT}+nav`],
+  ["the arrow below a dialog", [arrive(general), dialog, ensureOrigin, dismiss, goBack], `${TEXT}+nav`],
+  ["closing the settings", [arrive("/settings"), () => navigate("/settings/keys"), () => returnToMainWindow(general)], TEXT],
+])("after a link from outside, %s stays in the app and leaves no loop", async (_, steps, view) => {
+  await run(...steps);
+  expect(shown()).toBe(view);
+  await run(back);
+  expect(shown()).toBe("a");
+});
+
+test("a list stays the origin, however many channels were opened from it", async () => {
+  await run(open("g/b"), openHome, inbox);
+  for (let visit = 0; visit < 50; visit++) await run(open("g/c"), goBack);
+  await run(open("g/c"));
+  expect(leadsToList()).toBe(false);
+  await run(goBack, back);
+  expect(shown()).toBe("b+nav");
+});
+
+test.each<[string, Step]>([
+  ["the home screen", openHome],
+  ["the search", search],
+  ["the members", () => setPane("members")],
+  ["Catch up", catchUp],
+  ["the settings", settings],
+])("a channel below %s is out of view", async (_, cover) => {
+  await run(() => navigate(general), cover);
+  expect([isInView(TEXT), isCovered()]).toEqual([false, true]);
+  await run(back);
+  expect([isInView(TEXT), isCovered()]).toEqual([true, false]);
+});
+
+test("a voice channel's messages are in view only with its chat", async () => {
+  await run(open(`${GUILD}/${VOICE}`));
+  expect(isInView(VOICE)).toBe(false);
+  await run(chat);
+  expect(isInView(VOICE)).toBe(true);
 });
 
 test("leaving the home screen never uncovers the previous page", async () => {

@@ -15,9 +15,9 @@ import { isOfferDue, snoozeOffer } from "../src/store/notifications/offer.ts";
 import { updateIdentity } from "../src/store/shell/identity.ts";
 import { connectionIs, myId } from "../src/store/users/session.ts";
 import { attention } from "../src/parts/messages/timeline/attention.ts";
-import { setPanel } from "../src/store/shell/place.ts";
+import { setCatchingUp } from "../src/store/notifications/catchUp.ts";
 import { coverPage } from "../src/ui/cover.ts";
-import * as media from "../src/ui/media.ts";
+import { navigate } from "../src/ui/router.ts";
 import { logIn, message } from "./support/session.ts";
 
 const tray = vi.hoisted(() => new Map<string | undefined, string>());
@@ -98,13 +98,13 @@ test.each([
   apply("MESSAGE_CREATE", message("82", { channel_id: "77", type: 3 }));
 });
 
-test("a conversation under a panel or a layer isn't being read", () => {
+test("a conversation under a page or a layer isn't being read", () => {
   vi.spyOn(document, "hasFocus").mockReturnValue(true);
-  vi.spyOn(media, "narrow").mockReturnValue(true);
+  navigate("/channels/@me");
   const isLooking = createRoot(attention);
-  setPanel("search");
+  setCatchingUp(true);
   expect(isLooking()).toBe(false);
-  setPanel("none");
+  setCatchingUp(false);
   const uncover = createRoot((dispose) => {
     coverPage();
     return dispose;

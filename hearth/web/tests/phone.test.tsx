@@ -17,6 +17,7 @@ import { uploads } from "../src/store/messages/uploads.ts";
 import { hasVoiceDrafts } from "../src/store/messages/voiceDrafts.ts";
 import { setPane } from "../src/store/shell/place.ts";
 import { connectionIs } from "../src/store/users/session.ts";
+import { navigate } from "../src/ui/router.ts";
 import { settle } from "./support/history.ts";
 import { ann, bob, FORUM, GROUP, logIn, M1, M2, message, receive, storedChannel } from "./support/session.ts";
 
@@ -167,6 +168,7 @@ test("Back closes a filter's suggestions, and keeps the words", async () => {
 
 test("nobody reads the conversation below the home screen", () => {
   vi.spyOn(document, "hasFocus").mockReturnValue(true);
+  navigate("/channels/@me");
   setPane("nav");
   const { container } = render(() => {
     const isLooking = attention();

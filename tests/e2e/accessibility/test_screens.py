@@ -184,7 +184,6 @@ async def test_a_channel_and_its_panels_are_accessible(visit: Visit) -> None:
     await eye.look(page, "files")
     for name, opened in (
         ("Pinned messages", page.get_by_role("complementary", name="Pinned messages")),
-        ("Quick switcher (Ctrl K)", page.get_by_role("combobox")),
         ("Emoji", page.get_by_label("Search emoji")),
     ):
         await page.get_by_role("button", name=name, exact=True).first.click()
@@ -192,6 +191,10 @@ async def test_a_channel_and_its_panels_are_accessible(visit: Visit) -> None:
         await eye.look(page, name)
         await page.keyboard.press("Escape")
         await expect(opened).to_be_hidden()
+    await page.keyboard.press("Control+k")
+    await expect(page.get_by_role("combobox")).to_be_visible()
+    await eye.look(page, "Quick switcher")
+    await page.keyboard.press("Escape")
     visit.agree()
 
 

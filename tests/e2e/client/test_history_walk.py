@@ -1,4 +1,7 @@
-"""Wherever a user goes, and by whatever means, Back, Forward and a reload show the same view."""
+"""Wherever a user goes, and by whatever means, Back, Forward and a reload show the same view.
+
+The page on top has the focus, those below it are inert, and a way back adds no history.
+"""
 
 import asyncio
 import random
@@ -18,7 +21,7 @@ from tests.support.e2e.browser import (
     wait_indexed,
 )
 from tests.support.e2e.messages import guild_and_channel
-from tests.support.e2e.phone import PHONE
+from tests.support.e2e.phone import PHONE, Finger
 from tests.support.harness import Client, Server, poll_until
 from tests.support.paths import ROOT
 from tests.support.sizes import seeds, size
@@ -27,7 +30,7 @@ from tests.support.variants import variants
 PROBE = (ROOT / "tests/support/e2e/history_probe.js").read_text()
 SCREENS: dict[str, Any] = {"phone": PHONE, "desktop": {"viewport": {"width": 1440, "height": 600}}}
 WAYS = {
-    "home": "header [aria-label^='Channels and communities']",
+    "arrow": "[data-back]",
     "tab": "[aria-label=Tabs] button",
     "community": "[aria-label=Communities] a",
     "channel": "[aria-label=Channels] a",
@@ -40,10 +43,12 @@ WAYS = {
     "inbox": "header [aria-label=Inbox]",
     "mention": "aside[aria-label=Inbox] article a",
     "settings page": "nav[aria-label=Settings] a:is([href$=keys], [href$=appearance])",
+    "close panel": "aside > header > [aria-label=Close]",
     "close settings": "[aria-label='Close settings']",
 }
 RARE = {"post", "parent", "search", "search result", "mention", "close settings"}
 """These come first, so that a short walk includes them."""
+WAYS_BACK = {"arrow", "close panel", "close settings"}
 SHORTCUTS = ["Control+,", "Alt+ArrowDown"]
 ROUNDING_PX = 2
 
@@ -135,6 +140,22 @@ class Walker:
         else:
             await self.page.keyboard.press(way)
 
+    async def go_back(self, number: int) -> str:
+        """Take turns between the ways back from a page that was just opened."""
+        arrows = await self.page.evaluate("ways => probe.targets(ways)", {"arrow": WAYS["arrow"]})
+        # The arrow passes over a jump within a conversation, which Back retraces.
+        if not arrows or self.log[-1] == "link in a message" or number % 3 == 2:
+            await self.page.go_back()
+            return "Back"
+        if number % 3:
+            await self.page.locator(WAYS["arrow"]).click()
+            return "The arrow"
+        await Finger(await self.page.context.new_cdp_session(self.page)).sideways(100, 26, 220)
+        return "A swipe"
+
+    async def check_pages(self, step: str) -> None:
+        assert await self.page.evaluate("probe.faults()") == [], f"{step} after {self.log}"
+
     async def expect(self, view: View, step: str) -> None:
         async def is_shown() -> bool:
             return _is_same(view, await self.page.evaluate("probe.view()"))
@@ -143,6 +164,8 @@ class Walker:
             await asyncio.wait_for(poll_until(is_shown), TIMEOUT_MS / 1000)
         now = await self.settle()
         assert _is_same(view, now), f"{step} after {self.log}\nwanted {view}\nshown  {now}"
+        if step != "Reload":
+            await self.check_pages(step)
 
 
 @pytest.mark.parametrize("screen", variants("desktop", "phone"))
@@ -156,16 +179,28 @@ async def test_back_forward_and_reload_return_to_the_same_view(
     await page.locator("[data-fills] [data-more]").wait_for()
     await page.locator("aside[aria-label=Members]").wait_for(state="attached")
     after = await walker.scroll()
+    visited: list[list[str]] = []
     for number in range(size(7, 30)):
         before = after
+        visited.append(before["shown"])
+        length = await page.evaluate("history.length")
         await walker.leave()
+        if screen == "phone" and walker.log[-1] in WAYS_BACK:
+            shown = (await walker.settle())["shown"]
+            # The walk starts with a link from outside, so the list lies below its first page.
+            assert shown in visited or "Communities" in shown, walker.log
+            assert await page.evaluate("history.length") == length, walker.log
+            await walker.check_pages("A way back")
+            after = await walker.scroll()
+            continue
+        if (await walker.settle())["shown"] != before["shown"]:
+            await walker.check_pages("A step")
         after = await walker.scroll()
         # Beside the messages, a panel is part of the view instead of a step.
         compared = slice(1 if screen == "desktop" else None)
         if before["shown"][compared] == after["shown"][compared]:
             continue
-        await page.go_back()
-        await walker.expect(before, "Back")
+        await walker.expect(before, await walker.go_back(number))
         if number % 4 == 0:
             await page.reload()
             walker.requests.clear()

@@ -18,7 +18,7 @@ Clients = Callable[[str], Client]
 
 async def _open_general(page: Page) -> None:
     """Open a channel with the quick switcher, which also leaves the home screen."""
-    await page.get_by_role("button", name="Channels and communities").tap()
+    await open_tab(page, "Communities")
     await page.get_by_role("button", name="Find a conversation").tap()
     await page.get_by_role("dialog").get_by_role("combobox").fill("general")
     await page.get_by_role("option", name="general").first.tap()
@@ -268,7 +268,8 @@ async def test_drawers_messages_and_photos_follow_the_finger(
     await expect(page.locator("[data-timeline]").get_by_text("quack")).to_be_visible()
     await finger.up()
     await expect(page.locator("[data-timeline]")).to_have_count(0)
-    await page.go_back()
+    await wait_for_history(page)
+    await page.go_forward()
     await expect(tree).to_be_hidden()
 
     await page.locator("article a img").tap()

@@ -2,12 +2,12 @@
 
 from collections.abc import Callable
 
-from playwright.async_api import Browser, expect
+from playwright.async_api import Browser, Page, expect
 
 from tests.support.e2e.browser import WebUser, wait_for_history
 from tests.support.e2e.messages import button, guild_and_channel
-from tests.support.e2e.phone import PHONE
-from tests.support.harness import Client, Server
+from tests.support.e2e.phone import PHONE, open_tab
+from tests.support.harness import Client, Server, poll_until
 
 
 async def test_settings_lead_to_pages_and_back(
@@ -45,4 +45,78 @@ async def test_settings_lead_to_pages_and_back(
     code = (await link.input_value()).split("/")[-1]
     await button(page, "Close").tap()
     await expect(page.get_by_role("main")).to_contain_text(code)
+    assert ann.faults == []
+
+
+async def _check_tablet(page: Page) -> None:
+    """Icons make room for the title, and a panel over the messages is a page too."""
+    await page.set_viewport_size({"width": 820, "height": 1180})
+    await expect(button(page, "Inbox")).to_be_visible()
+    title = page.locator("main h1 button")
+    await expect(title).to_have_js_property(
+        "scrollWidth", await title.evaluate("e => e.clientWidth")
+    )
+    await button(page, "More").tap()
+    await page.get_by_role("menuitem", name="Pinned messages").tap()
+    await expect(page.get_by_role("complementary", name="Pinned messages")).to_be_focused()
+    await expect(page.locator("main")).to_have_attribute("inert", "")
+    await page.touchscreen.tap(100, 600)
+    await expect(button(page, "More")).to_be_focused()
+
+
+async def test_only_the_top_page_is_seen_and_each_way_back_returns(
+    server: Server, browser: Browser, clients: Callable[[str], Client]
+) -> None:
+    api, bob = clients("ann"), clients("bob")
+    guild, general = await guild_and_channel(api)
+    me = (await api.get("/users/@me")).body["id"]
+    await api.patch(f"/channels/{general}", {"topic": "Game night is on Friday."})
+    for name in ("plans", "clips"):
+        channel = (await api.post(f"/guilds/{guild}/channels", {"name": name})).body["id"]
+        await bob.post(f"/channels/{channel}/messages", {"content": f"see <#{general}>"})
+    ann = await WebUser.open(browser, server, "ann", path=f"/channels/{guild}/{general}", **PHONE)
+    page, arrow = ann.page, ann.page.locator("[data-back]")
+
+    async def count_mentions() -> int:
+        return (await api.get(f"/channels/{general}/unread-state")).body["mention_count"]
+
+    async def is_read() -> bool:
+        return await count_mentions() == 0
+
+    # A link from outside has the list below it.
+    await expect(page.locator("[data-composer]")).to_be_visible()
+    await page.go_back()
+    await page.get_by_role("link", name="general", exact=True).tap()
+    await expect(page.locator("main h1")).to_be_focused()
+
+    await button(page, "More").tap()
+    await page.get_by_role("menuitem", name="Pinned messages").tap()
+    await bob.post(f"/channels/{general}/messages", {"content": f"<@{me}> are you coming?"})
+    await expect(page).to_have_title("(1) #general · Hearth")
+    assert await count_mentions() == 1
+    await button(page, "Close").tap()
+    await poll_until(is_read)
+    await arrow.tap()
+    await expect(page.get_by_role("link", name="general", exact=True)).to_be_focused()
+
+    await open_tab(page, "Inbox")
+    await page.get_by_role("radio", name="Unread").check()
+    await button(page, "Catch up").tap()
+    await button(page, "Keep unread").tap()
+    catch_up = page.get_by_role("dialog", name="Catch up")
+    card = await catch_up.get_by_role("heading", level=3).text_content() or ""
+    await catch_up.get_by_role("link", name="#general").tap()
+    await expect(arrow).to_have_accessible_name("Back")
+    await page.reload()
+    await arrow.tap()
+    await expect(catch_up.get_by_role("heading", level=3)).to_have_text(card)
+    await expect(catch_up).to_contain_text("1 left")
+    await wait_for_history(page)
+    await page.go_back()
+    await expect(catch_up).to_have_count(0)
+    await expect(page.get_by_role("complementary", name="Inbox")).to_be_visible()
+
+    await open_tab(page, "Communities")
+    await page.get_by_role("link", name="general", exact=True).tap()
+    await _check_tablet(page)
     assert ann.faults == []

@@ -363,7 +363,7 @@ async def test_back_and_swipes_move_panes(server: Server, browser: Browser) -> N
     await finger.sideways(60, 400, 200)
     await expect(tree).to_be_visible()
     await wait_for_history(page)
-    await page.go_back()
+    await page.go_forward()
     await expect(tree).to_be_hidden()
     assert page.url == there
     await finger.sideways(370, 400, -200)

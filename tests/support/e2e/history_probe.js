@@ -29,6 +29,19 @@
       ],
       positions: Object.fromEntries(lists().flatMap(positionsIn)),
     }),
+    /** Lists the controls that Tab or a screen reader would reach below another page, and a focus that is lost there. */
+    faults() {
+      const isBelowPage = (control) => {
+        const above = document.elementFromPoint(...centerOf(control))?.closest("aside, [role=main], [aria-label=Close]");
+        return above && !above.contains(control) && above.offsetHeight > innerHeight * 0.8;
+      };
+      const isReachable = (element) => element.checkVisibility({ visibilityProperty: true }) && !element.closest("[inert]");
+      const controls = all("main :is(button, a, textarea), [role=main] :is(button, a)").filter(isReachable);
+      const faults = controls.filter(isBelowPage).map((one) => `covered, but not inert: ${one.ariaLabel ?? one.textContent}`);
+      const focused = document.activeElement;
+      if (focused === document.body || !isReachable(focused)) faults.push(`the focus is lost on ${focused.tagName}`);
+      return faults;
+    },
     targets: (ways) =>
       Object.entries(ways)
         .map(([name, selector]) => [name, inSight(selector).filter((one) => !one.ariaCurrent).map(centerOf)])

@@ -36,12 +36,13 @@ TEXT_SHARE = """(field) => {
 
 
 async def open_tab(page: Page, name: str) -> None:
-    """Open a tab of the home screen. A conversation has no tabs, so leave it first."""
+    """Open a tab of the home screen. A conversation has no tabs, so go back first."""
     tabs = page.get_by_role("navigation", name="Tabs")
-    home = page.get_by_role("button", name="Channels and communities")
-    await expect(tabs.or_(home).first).to_be_visible()
-    if not await tabs.is_visible():
-        await home.click()
+    arrow = page.locator("[data-back]")
+    await expect(tabs.or_(arrow).first).to_be_visible()
+    while not await tabs.is_visible():
+        await arrow.click()
+        await expect(tabs.or_(arrow).first).to_be_visible()
     tab = tabs.get_by_role("button", name=name)
     await tab.click()
     await expect(tab).to_have_attribute("aria-current", "page")

@@ -56,7 +56,6 @@ export const shell = texts("shell", {
     voice: "Someone is in a voice channel",
   },
   header: {
-    goPlain: "Quick switcher",
     open: "Channels and communities",
     openMentions: { one: "Channels and communities, {count} mention", other: "Channels and communities, {count} mentions" },
     call: "Call",
@@ -65,7 +64,6 @@ export const shell = texts("shell", {
     chat: "Show chat",
     pins: "Pinned messages",
     inbox: "Inbox",
-    go: "Quick switcher ({keys})",
     group: "Group settings",
     more: "More",
     members: "Members",

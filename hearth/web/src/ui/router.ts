@@ -3,7 +3,7 @@
 // Two things besides pages have history entries, with the address of the page below them. A cover, such as a phone's
 // search results, is a view that Back and Forward return to. A layer, such as a dialog, is gone once it closes.
 import { batch, createSignal, untrack } from "solid-js";
-import { captureView, createEntry, type Entry, findEntry, restoreView, storeEntries, type ViewState } from "./history/entries.ts";
+import { captureView, createEntry, dropEntriesAfter, type Entry, findEntry, restoreView, storeEntries, type ViewState } from "./history/entries.ts";
 
 const [path, setPath] = createSignal(location.pathname);
 /** The part of the address behind the "#". Browsers never send it to a server. */
@@ -23,6 +23,9 @@ const address = () => path() + (hash() && `#${hash()}`);
 let index = state().index ?? 0;
 let current = adoptEntry();
 restoreView(current.view);
+
+/** Tells the callers of `findEarlier` that the history has changed. */
+const [trackHistory, notifyHistory] = createSignal(undefined, { equals: false });
 
 /** Return the entry that the browser is at. One that the router doesn't know gets a key. */
 function adoptEntry(): Entry {
@@ -98,6 +101,7 @@ function endTransition(): void {
     batch(() => restoreView(cover?.hidesPage() ? current.view : undefined));
   }
   transition = undefined;
+  notifyHistory();
   // Layers that stay open over the new view get new entries.
   layers.forEach(addEntry);
 }
@@ -146,6 +150,13 @@ export const guards = new Set<Guard>();
 const findGuard = (isLink?: boolean) => [...guards].findLast((guard) => (isLink || !guard.linksOnly) && untrack(guard.hasText));
 let isTraversalConfirmed = false;
 
+/** Going back to a list keeps the page that was opened from it, as the selected row and below the list. */
+function keepBelowList(entry: Entry): void {
+  if (!cover?.lists(entry, path())) return;
+  entry.path = path();
+  change(() => history.replaceState(state(), "", entry.path));
+}
+
 addEventListener("popstate", () => {
   // An entry without an index is a fragment that the user has just typed, or lies behind: an older client made it.
   const isNew = location.pathname === path() && location.hash.slice(1) !== hash();
@@ -174,8 +185,7 @@ addEventListener("popstate", () => {
     beginTransition();
     const { previousKey } = current;
     current = adoptEntry();
-    // Back to a list keeps the page that was opened from it, as the selected row and below the list.
-    if (current.key === previousKey && cover?.lists(current, path())) history.replaceState(state(), "", (current.path = path()));
+    if (current.key === previousKey) keepBelowList(current);
     show(location, current.view);
   } else if (steps && !open.length) history.go(Math.sign(steps)); // Skips the entry of a layer that is gone.
   for (const layer of closed.reverse()) if (layers.includes(layer)) layer.close();
@@ -206,6 +216,7 @@ function addEntry(layer: Layer): void {
 }
 
 function push(to: string): void {
+  dropEntriesAfter(current.key);
   const entry = (current = createEntry(new URL(to, location.origin).pathname, index, current.key));
   change(() => {
     // A new view takes the entry of an open layer, so Back leads to the view before.
@@ -248,11 +259,54 @@ export function navigate(to: string, options: NavigateOptions = {}): void {
   else proceed();
 }
 
-/** Show the latest earlier entry that fits, as the user left it. Without one, show `fallback`. */
-export function returnTo(fits: (entry: Entry) => boolean, fallback: string): void {
+/** Return the latest earlier entry that fits. */
+export function findEarlier(fits: (entry: Entry) => boolean): Entry | undefined {
+  trackHistory();
   let entry = findEntry(current.previousKey);
   while (entry && !fits(entry)) entry = findEntry(entry.previousKey);
-  navigate(entry?.path ?? fallback, { view: entry?.view });
+  return entry;
+}
+
+/** Do what Back would, as far as an earlier entry, but show it at once. With `to`, that page takes the entry's place. */
+export function goBackTo(entry: Entry, to?: string): void {
+  const proceed = () => {
+    beginTransition();
+    current = entry;
+    change(() => rewind(index - entry.index, layers));
+    if (to) {
+      Object.assign(entry, { path: to, view: undefined });
+      change(() => history.replaceState(state(), "", to));
+    } else keepBelowList(entry);
+    show({ pathname: entry.path, hash: "" }, entry.view);
+  };
+  const guard = findGuard();
+  if (guard) guard.ask(proceed, "navigation");
+  else proceed();
+}
+
+/** Go back to the latest entry that fits. Without one, `fallback` replaces all that led here. */
+export function returnTo(fits: (entry: Entry) => boolean, fallback: string): void {
+  const entry = findEarlier(fits);
+  if (entry) goBackTo(entry);
+  else goBackTo(findEarlier((earlier) => !findEntry(earlier.previousKey)) ?? current, fallback);
+}
+
+/** Add an entry for a cover of the present page, as if the user had come from there. */
+export function insertBelow(name: string, view: ViewState): void {
+  const page = current;
+  const below = Object.assign(createEntry(page.path, page.index, page.previousKey), { cover: name, view });
+  const to = address();
+  dropEntriesAfter(page.key);
+  page.previousKey = below.key;
+  change(() => leave(layers));
+  change(() => {
+    below.index = index;
+    history.replaceState({ key: below.key, index }, "", below.path);
+    page.index = ++index;
+    history.pushState({ key: page.key, index }, "", to);
+  });
+  layers.forEach(addEntry);
+  notifyHistory();
 }
 
 /** Show a parent page, so that Back does not lead to the present page again. */

@@ -4,13 +4,13 @@ import { withKey } from "../../api/idempotency.ts";
 import type { Id, Message } from "../../core/api/types.ts";
 import { channels } from "../../store/guilds/channels.ts";
 import { lastRead } from "../../store/notifications/reads.ts";
-import { isOnScreen } from "../../store/shell/place.ts";
+import { isCovered, isOnScreen } from "../../store/shell/place.ts";
 
 export function postMessage(channelId: Id, body: object): Promise<Message> {
   const path = `/channels/${channelId}/messages`;
   const channel = channels[channelId];
   // A message would mark unseen ones as read. The position can move between attempts, so the key doesn't cover it.
-  const position = channel && !isOnScreen(channelId) ? { last_read_id: lastRead(channel) } : {};
+  const position = channel && (isCovered() || !isOnScreen(channelId)) ? { last_read_id: lastRead(channel) } : {};
   // A worker retries a message with a nonce by itself if its leader fails.
   return withKey([path, body], (key, isResubmitted) =>
     request<Message>("POST", path, { key, isResubmitted, body: { ...body, ...position, nonce: key, enforce_nonce: true } }),

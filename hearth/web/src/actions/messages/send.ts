@@ -12,7 +12,8 @@ import { setReplyingTo } from "../../store/messages/targets.ts";
 import { apply } from "../../store/index.ts";
 import { isViewed, messages, stretches } from "../../store/messages/messages.ts";
 import { amend, draftConsent, enqueue, failed, filesReady, type Outgoing, outbox, outgoingIn, returnToDraft, type SentFile, settle, waits } from "../../store/messages/outbox.ts";
-import { isOnScreen } from "../../store/shell/place.ts";
+import { isCatchingUp } from "../../store/notifications/catchUp.ts";
+import { isCovered, isOnScreen } from "../../store/shell/place.ts";
 import { session } from "../../store/users/session.ts";
 import { addUpload, changeUpload, claimAbandonedUploads, claimUploads, dropUpload, type Upload, uploads, uploadsIn, uploadsOf } from "../../store/messages/uploads.ts";
 import { resolveNames } from "./editor/mentions.ts";
@@ -62,7 +63,7 @@ export function send(channelId: Id, { recording, ...written }: Written, attached
   const content = nameEmoji(written.content ?? "", channels[channelId]?.guild_id);
   const consent = written.consent ?? (attached ? draftConsent(channelId) : sawNotice(channelId));
   const inOrder = session.connection !== "ready" && unsentBytes() <= BRIEF_UPLOAD_BYTES && !outgoingIn(channelId).some(uploadsElsewhere);
-  const isOffScreen = !isOnScreen(channelId) && !isViewed(channelId);
+  const isOffScreen = isCatchingUp() ? !isViewed(channelId) : isCovered() || (!isOnScreen(channelId) && !isViewed(channelId));
   // A cached timeline has messages that the author never saw.
   const stretch = isOffScreen ? undefined : stretches[channelId];
   const writtenAfter = stretch?.gapAfter ?? stretch?.ids.at(-1);

@@ -3,10 +3,10 @@ import { createEffect, type JSX, Show } from "solid-js";
 import { messages as words } from "../../i18n/messages.ts";
 import { channels } from "../../store/guilds/channels.ts";
 import { amend, outbox } from "../../store/messages/outbox.ts";
-import { isOnScreen } from "../../store/shell/place.ts";
 import { Button } from "../../ui/Button.tsx";
 import { navigate } from "../../ui/router.ts";
 import { BannerSlot } from "../shell/Banners.tsx";
+import { isInView } from "../shell/pages.ts";
 import styles from "../shell/hints/Hints.module.css";
 
 const unnoticed = () => outbox.filter((message) => message.failed && !message.isNoticed);
@@ -25,7 +25,7 @@ function markNoticed(channelId: string): void {
 export function UnsentNotice(): JSX.Element {
   createEffect(() => {
     for (const { channel_id } of unnoticed()) {
-      if (isOnScreen(channel_id)) markNoticed(channel_id);
+      if (isInView(channel_id)) markNoticed(channel_id);
     }
   });
   return (

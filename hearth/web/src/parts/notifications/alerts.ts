@@ -20,7 +20,6 @@ import { authorName, guilds } from "../../store/guilds/guilds.ts";
 import { addStore } from "../../store/index.ts";
 import { messages } from "../../store/messages/messages.ts";
 import type { SavedMessage } from "../../store/messages/saved.ts";
-import { isOnScreen } from "../../store/shell/place.ts";
 import { isBeingRead, lastRead, reads, totalMentions } from "../../store/notifications/reads.ts";
 import { myId, session, token } from "../../store/users/session.ts";
 import { statusOf, users } from "../../store/users/users.ts";
@@ -32,10 +31,9 @@ import { firstLine } from "../messages/markup/plainText.ts";
 import { showCount } from "./badge.ts";
 import { isLeader, joinWindows } from "./leader.ts";
 import { type EventReminder, eventReminder, remindOf } from "./reminder.ts";
-import { inMainWindow } from "../shell/keyboard/navigation.ts";
 import { takeAnswer } from "../../core/notifications/answer.ts";
 import { answerCall } from "../voice/showCall.ts";
-import { isConversationCovered } from "../messages/timeline/attention.ts";
+import { isConversationCovered, isInView } from "../shell/pages.ts";
 import { isLeftToPush, mayBePushed, unlessPushed } from "./duplicates.ts";
 
 /** Pause between two sounds for the same channel. */
@@ -73,7 +71,7 @@ const plain = new Map<string, Notification>();
 
 /** Return whether the person has a channel before their eyes. */
 const isOpen = (channelId: Id): boolean =>
-  isBeingRead(channelId) || (inMainWindow() && !isConversationCovered() && isOnScreen(channelId) && document.hasFocus() && document.visibilityState === "visible");
+  isBeingRead(channelId) || (isInView(channelId) && !isConversationCovered() && document.hasFocus() && document.visibilityState === "visible");
 
 /** Return the title and text of a channel's notification, for its newest message and the number of unread ones. */
 function wordsOf(message: Message, channel: Channel, kind: "mention" | "message", count: number): { title: string; body: string } {

@@ -33,7 +33,6 @@ export function createFullScreen() {
   document.addEventListener("fullscreenchange", () => document.fullscreenElement ?? setActive(false), { signal });
   addEventListener("keydown", exitOnEscape, { signal, capture: true });
   backCloses(active, exit);
-  coverPage(active);
   onCleanup(() => {
     controller.abort();
     exit();
@@ -41,8 +40,9 @@ export function createFullScreen() {
   return { active, exit, toggle: () => (active() ? exit() : enter()) };
 }
 
-/** While `cover` returns an element, keep the focus and screen readers out of the page behind it. */
+/** While `cover` returns an element, the page behind it is inert and counts as unseen. */
 export function makeBackgroundInert(cover: () => HTMLElement | undefined): void {
+  coverPage(() => cover() !== undefined);
   createEffect(() => {
     for (let element = cover(); element?.parentElement && element !== document.body; element = element.parentElement) {
       for (const sibling of element.parentElement.children) {

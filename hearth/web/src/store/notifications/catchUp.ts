@@ -1,4 +1,4 @@
 // Whether the user is going through the unread conversations. No other conversation is shown meanwhile.
-import { createSignal } from "solid-js";
+import { createLayoutSignal } from "../shell/place.ts";
 
-export const [isCatchingUp, setCatchingUp] = createSignal(false);
+export const [isCatchingUp, setCatchingUp] = createLayoutSignal<boolean>(false);

@@ -19,10 +19,13 @@ export const isOpenGuild = selectorOf("guild");
 export const isOpenChannel = selectorOf("channel");
 const isOpenThread = selectorOf("thread");
 
-/** Return whether a channel is on screen, in full view or beside its parent. */
+/** Return whether a channel is open, in full view or beside its parent. Another page may cover it: see `isInView`. */
 export function isOnScreen(channelId: Id): boolean {
   return isOpenChannel(channelId) || (isOpenThread(channelId) && panel() === "none");
 }
+
+/** Whether another page lies over the open channel. The stack of pages keeps this current for the actions. */
+export const [isCovered, setCovered] = createSignal(false);
 
 const left = new Set<Id>();
 
@@ -39,7 +42,7 @@ export function hasLeft(id: Id): boolean {
 /** Called before a pane, panel or tab changes, while the old view can still be measured. */
 export const beforeLayoutChange = new Set<() => void>();
 
-function createLayoutSignal<T extends string>(initial: T): [() => T, (next: T) => void] {
+export function createLayoutSignal<T extends string | boolean>(initial: T): [() => T, (next: T) => void] {
   const [value, setValue] = createSignal(initial);
   const set = (next: T) => {
     if (next !== untrack(value)) for (const listener of beforeLayoutChange) listener();
@@ -55,6 +58,6 @@ export const [pane, setPane] = createLayoutSignal<"none" | "nav" | "members">("n
 /** The pane that a finger is moving. It is visible, but Back and the focus follow `pane`. */
 export const [draggedPane, setDraggedPane] = createSignal<"nav" | "members">();
 /** Whether a voice channel shows its chat. */
-export const [chatting, setChatting] = createSignal(false);
+export const [chatting, setChatting] = createLayoutSignal<boolean>(false);
 /** The panel beside the messages. */
 export const [panel, setPanel] = createLayoutSignal<"none" | "pins" | "inbox" | "search" | "threads">("none");

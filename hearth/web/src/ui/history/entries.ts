@@ -31,6 +31,14 @@ try {
 
 export const findEntry = (key: string | undefined): Entry | undefined => entries.find((entry) => entry.key === key);
 
+/** Forget the entries after this one, as the browser does when it adds another. They would crowd out the way back. */
+export function dropEntriesAfter(key: string): void {
+  const next = entries.find((entry) => entry.previousKey === key);
+  if (!next) return;
+  entries = entries.filter((entry) => entry !== next);
+  dropEntriesAfter(next.key);
+}
+
 export function createEntry(path: string, index: number, previousKey?: string): Entry {
   const entry = { key: Math.random().toString(36).slice(2), index, path, previousKey };
   entries = [...entries, entry].slice(-MAX_ENTRIES);
@@ -66,8 +74,11 @@ const parts = new Set<{ name: string; read: () => unknown; write: (value: never)
 /** Restored values whose components have yet to load. */
 let pending: ViewState | undefined;
 
+/** Marks a view that the user has never seen, so it has no positions to protect. */
+export const UNVISITED = { isUnvisited: true };
+
 /** Return whether the page shows an earlier view again. Code that resets or scrolls a new page must leave it alone. */
-export const isRestored = (): boolean => pending !== undefined;
+export const isRestored = (): boolean => pending !== undefined && !pending.isUnvisited;
 
 function deliver(name: string, write: (value: never) => void): void {
   const values = pending;
@@ -79,6 +90,7 @@ function deliver(name: string, write: (value: never) => void): void {
 
 export function captureView(): ViewState {
   const view = { ...pending };
+  delete view.isUnvisited;
   for (const { name, read } of parts) {
     const value = untrack(read);
     if (value !== undefined) view[name] = value;

@@ -2,7 +2,7 @@
 import { createComputed, createEffect, createMemo, createSignal, on, type JSX, Match, Show, Suspense, Switch, untrack } from "solid-js";
 import { lazy } from "../../ui/loading/lazy.ts";
 import { lookForCall } from "../../actions/voice/voice.ts";
-import { ChannelType } from "../../core/api/types.ts";
+import { type Channel, ChannelType } from "../../core/api/types.ts";
 import { parsePlace } from "../../core/guilds/channels/route.ts";
 import { isForum, isThread } from "../../core/threads/threads.ts";
 import { common } from "../../i18n/common.ts";
@@ -18,7 +18,7 @@ import { tellOfRemovals } from "../../parts/guilds/removals.ts";
 import { EarlySearch } from "../../parts/messages/search/EarlySearch.tsx";
 import { showHints, Under } from "../../parts/shell/Under.tsx";
 import { ViewerHost } from "../../parts/messages/media/ViewerHost.tsx";
-import { channels, isPrivate, isWritten, mayIn, signedName } from "../../store/guilds/channels.ts";
+import { channels, isPrivate, isVoice, isWritten, mayIn, signedName } from "../../store/guilds/channels.ts";
 import { guilds } from "../../store/guilds/guilds.ts";
 import { chatting, draggedPane, homeTab, pane, panel, place, setChatting, setPane, setPanel, setPlace } from "../../store/shell/place.ts";
 import { membersOpen, places, setPlaces } from "../../store/shell/prefs.ts";
@@ -37,7 +37,8 @@ import { Sidebar } from "./Sidebar.tsx";
 import styles from "./Shell.module.css";
 import { ServerIcon } from "../../parts/shell/ServerIcon.tsx";
 import { serverName } from "../../store/shell/identity.ts";
-import { isAtHome } from "../../parts/shell/home.ts";
+import { isCatchingUp } from "../../store/notifications/catchUp.ts";
+import { ensureOrigin, isAtHome, topPage } from "../../parts/shell/pages.ts";
 import { isRestored } from "../../ui/history/entries.ts";
 import { DialogHost } from "../../parts/shell/DialogHost.tsx";
 import { Lost } from "../../parts/guilds/channels/Lost.tsx";
@@ -50,6 +51,7 @@ const Pins = lazy(() => import("../../parts/messages/Pins.tsx"));
 const loadSearch = () => import("../../parts/messages/search/Search.tsx");
 const Search = lazy(loadSearch);
 const Inbox = lazy(() => import("../../parts/notifications/inbox/Inbox.tsx"));
+const CatchUp = lazy(() => import("../../parts/notifications/catchUp/CatchUp.tsx"));
 const ThreadPanel = lazy(() => import("../../parts/threads/ThreadPanel.tsx"));
 const ThreadList = lazy(() => import("../../parts/threads/ThreadList.tsx"));
 const GroupMembers = lazy(() => import("../../parts/messages/dms/GroupMembers.tsx"));
@@ -77,11 +79,16 @@ export default function Shell(): JSX.Element {
   const searchScope = () => channel()?.guild_id ?? channel()?.id ?? null;
   /** The thread beside the channel. It gives way to other panels, and waits for its channel's age gate. */
   const sideThread = () => (channel() && panel() === "none" && !isAgeGated(place().channel as string) ? place().thread : undefined);
+  /** A link to a message in a voice channel leads to its chat. */
+  const linksToChat = createMemo(() => Boolean(place().message && channel() && isVoice(channel() as Channel)));
   const withMembers = () => channel() !== undefined && channel()?.type !== ChannelType.DM;
   /** Narrow screens show the lists of communities and channels only on request. Messages come first. */
   const withNav = () => painted() || !narrow() || !channel() || isAtHome();
   /** The page below the home screen is closed, except while a swipe reveals it. */
   const isCovered = createMemo(() => isAtHome() && !draggedPane());
+  const top = createMemo(topPage);
+  /** Whether a page lies over both the lists and the conversation. */
+  const isShaded = () => top() === "members" || top() === "panel";
   const hasTabs = () => narrow() && (panel() === "none" ? isAtHome() || !place().channel : panel() === "inbox");
 
   // A path without a channel leads to the nearest one, unless the person must read what happened.
@@ -101,12 +108,15 @@ export default function Shell(): JSX.Element {
     on(
       () => [place().channel, session.connection] as const,
       ([id, connection], before) => {
-        if (before?.[0] !== id && !isRestored()) setChatting(false);
+        if (before?.[0] !== id && !isRestored()) setChatting(linksToChat());
         const one = id ? channels[id] : undefined;
         if (one && isPrivate(one) && connection === "ready") lookForCall(one.id);
       },
     ),
   );
+  createEffect(on(linksToChat, (isLinked) => isLinked && !isRestored() && setChatting(true)));
+  // Other pages have tabs, or are about to redirect. The microtask waits for the navigation's end.
+  createEffect(on([channel, lost], ([open, gone]) => (open || gone) && queueMicrotask(() => isRestored() || ensureOrigin())));
   createEffect(
     on(
       () => place().channel,
@@ -134,6 +144,8 @@ export default function Shell(): JSX.Element {
   whenSettled(showMembers);
   tellOfRemovals();
 
+  const closeShaded = () => (top() === "panel" ? setPanel("none") : setPane("none"));
+
   let root!: HTMLDivElement;
   if (navigator.maxTouchPoints > 0) createEffect(() => enableSwipes(root));
 
@@ -147,11 +159,11 @@ export default function Shell(): JSX.Element {
       data-split={sideThread() && ""}
       data-panel={panel() === "none" ? undefined : panel()}
     >
-      <Show when={draggedPane() || pane() === "members"}>
-        <button type="button" class={styles.shade} aria-label={common.close} onClick={() => setPane("none")} />
+      <Show when={draggedPane() || top() === "members" || (top() === "panel" && !narrow())}>
+        <button type="button" class={styles.shade} aria-label={common.close} onClick={closeShaded} />
       </Show>
-      <Sidebar isReady={withNav()} />
-      <main class={styles.main} aria-hidden={isAtHome() || undefined}>
+      <Sidebar isReady={withNav()} isInert={isShaded()} />
+      <main class={styles.main} inert={top() !== "main"} aria-hidden={isAtHome() || undefined}>
         <Conversations channel={isCovered() ? undefined : channel()} />
         <Switch fallback={<Nowhere guildId={guildId()} />}>
           <Match when={channel() || isCovered()}>{null}</Match>
@@ -196,7 +208,7 @@ export default function Shell(): JSX.Element {
       </Show>
       <Show when={withMembers() && channel()}>
         {(one) => (
-          <div class={styles.members} data-region>
+          <div class={styles.members} inert={top() === "panel"} data-page-name="members" data-region>
             <Show when={membersLoaded()}>
               <Suspense>{isThread(one()) ? <ThreadMembers thread={one()} /> : isPrivate(one()) ? <GroupMembers group={one()} /> : <MemberList channel={one()} />}</Suspense>
             </Show>
@@ -204,7 +216,7 @@ export default function Shell(): JSX.Element {
         )}
       </Show>
       <Show when={panel() === "inbox"}>
-        <div class={styles.panel} data-region>
+        <div class={styles.panel} data-page-name="panel" data-region>
           <Suspense fallback={<Placeholder />}>
             <Inbox />
           </Suspense>
@@ -212,7 +224,7 @@ export default function Shell(): JSX.Element {
       </Show>
       <Show when={panel() === "pins" && channel()}>
         {(one) => (
-          <div class={styles.panel} data-region>
+          <div class={styles.panel} data-page-name="panel" data-region>
             <Suspense fallback={<Placeholder />}>
               <Pins channel={one()} />
             </Suspense>
@@ -221,7 +233,7 @@ export default function Shell(): JSX.Element {
       </Show>
       <Show when={panel() === "threads" && channel()} keyed>
         {(one) => (
-          <div class={styles.panel} data-region>
+          <div class={styles.panel} data-page-name="panel" data-region>
             <Suspense fallback={<Placeholder />}>
               <ThreadList channel={one} />
             </Suspense>
@@ -229,7 +241,7 @@ export default function Shell(): JSX.Element {
         )}
       </Show>
       <Show when={panel() === "search"}>
-        <div class={styles.panel} data-region>
+        <div class={styles.panel} data-page-name="panel" data-region>
           <Suspense fallback={<EarlySearch />}>
             <Search channel={isAtHome() && homeTab() !== "communities" ? undefined : channel()} />
           </Suspense>
@@ -243,6 +255,11 @@ export default function Shell(): JSX.Element {
       <Show when={own.phase !== "none"}>
         <Suspense>
           <FloatingVideo />
+        </Suspense>
+      </Show>
+      <Show when={isCatchingUp()}>
+        <Suspense>
+          <CatchUp />
         </Suspense>
       </Show>
       <DialogHost />

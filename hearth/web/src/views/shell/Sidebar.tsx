@@ -7,7 +7,7 @@ import { Rail } from "../../parts/guilds/Rail.tsx";
 import { PrivateList } from "../../parts/messages/dms/PrivateList.tsx";
 import { Connection } from "../../parts/shell/Connection.tsx";
 import { openDialog } from "../../parts/shell/dialogs.ts";
-import { isAtHome, parentTab } from "../../parts/shell/home.ts";
+import { isAtHome, parentTab } from "../../parts/shell/pages.ts";
 import { Placeholder } from "../../parts/shell/LoadStatus.tsx";
 import { ServerIcon } from "../../parts/shell/ServerIcon.tsx";
 import { SelfBar } from "../../parts/users/SelfBar.tsx";
@@ -27,7 +27,7 @@ const VoicePanel = lazy(() => import("../../parts/voice/VoicePanel.tsx"));
 const VoiceStrip = lazy(() => import("../../parts/voice/VoiceStrip.tsx"));
 
 /** `isReady` is false while the lists would delay the first messages. */
-export function Sidebar(props: { isReady: boolean }): JSX.Element {
+export function Sidebar(props: { isReady: boolean; isInert: boolean }): JSX.Element {
   const guild = () => guilds[place().guild ?? ""];
   const tab = () => (isAtHome() ? homeTab() : narrow() ? parentTab() : guild() ? "communities" : "dms");
   /** On a phone, only the channel list has all of a call's controls. */
@@ -45,7 +45,7 @@ export function Sidebar(props: { isReady: boolean }): JSX.Element {
     </Show>
   );
   return (
-    <div class={styles.nav} data-tab={tab()} role={isAtHome() ? "main" : undefined}>
+    <div class={styles.nav} inert={props.isInert} data-tab={tab()} role={isAtHome() ? "main" : undefined}>
       <Show when={isAtHome()}>
         <div class={styles.status}>
           <h1 class="unseen">{{ communities: shell.rail.label, dms: shell.directMessages, you: shell.status.you }[tab()]}</h1>

@@ -5,7 +5,7 @@ import { narrow, tight } from "../../ui/media.ts";
 import { OPEN } from "../../ui/open.ts";
 import { onSwipe, slideOut, type Swipe } from "../../ui/swipe.ts";
 import styles from "./Shell.module.css";
-import { isAtHome, openHome, parentTab } from "../../parts/shell/home.ts";
+import { goBack, isAtHome, leadsToList, parentTab, topPage } from "../../parts/shell/pages.ts";
 
 /** A swipe from this close to the right edge opens the member list, even on a message. */
 const EDGE_PX = 36;
@@ -36,7 +36,7 @@ function dragDrawer(shell: HTMLElement, name: "nav" | "members"): Swipe | undefi
       if (!completed) return;
       // The keyboard would cover half of the drawer.
       if (opens) shell.querySelector<HTMLElement>("textarea:focus")?.blur();
-      if (opens && name === "nav") openHome();
+      if (opens && name === "nav") goBack();
       else setPane(opens ? name : "none");
     },
     end() {
@@ -48,18 +48,24 @@ function dragDrawer(shell: HTMLElement, name: "nav" | "members"): Swipe | undefi
   };
 }
 
+/** Follow the header's arrow. Only the list is at hand to be revealed, so for any other origin, the page slides away. */
+function dragBack(shell: HTMLElement): Swipe | undefined {
+  const main = partOf(shell, "main");
+  return leadsToList() || !main ? dragDrawer(shell, "nav") : slideOut(main, "right", goBack);
+}
+
 export function enableSwipes(shell: HTMLElement): void {
   onSwipe(shell, (direction, target, startX) => {
     if (direction === "up" || direction === "down" || document.querySelector(OPEN)) return undefined;
     const right = direction === "right";
     if (narrow() && openPanel() === "inbox") return undefined;
-    if (pane() === "members" && tight()) return right ? dragDrawer(shell, "members") : undefined;
+    if (topPage() === "members") return right ? dragDrawer(shell, "members") : undefined;
     const panel = partOf(shell, "panel");
     if (panel?.contains(target)) return right && tight() ? slideOut(panel, direction, () => setPanel("none")) : undefined;
     if (isAtHome()) return right || homeTab() !== parentTab() ? undefined : dragDrawer(shell, "nav");
     // A recording or a command's form stands in for the message box. A stray swipe must not interrupt it.
     const isComposing = shell.querySelector("main [hidden] [data-composer]");
-    if (right) return narrow() && !isComposing ? dragDrawer(shell, "nav") : undefined;
+    if (right) return narrow() && !isComposing ? dragBack(shell) : undefined;
     const reply = startX < innerWidth - EDGE_PX ? swipeToReply(target) : undefined;
     return reply ?? (tight() && !panel ? dragDrawer(shell, "members") : undefined);
   });

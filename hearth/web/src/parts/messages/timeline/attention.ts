@@ -1,20 +1,7 @@
 // Tells whether somebody looks at this page.
 import { type Accessor, createSignal, onCleanup } from "solid-js";
-import { pane, panel } from "../../../store/shell/place.ts";
 import { isIdle } from "../../../store/users/idle.ts";
-import { isPageCovered } from "../../../ui/cover.ts";
-import { media, narrow, tight } from "../../../ui/media.ts";
-import { isAtHome } from "../../shell/home.ts";
-
-/** Up to this width, a panel lies over the messages (Shell.module.css). */
-const hasFloatingPanels = media("(max-width: 960px)");
-
-/** Return whether something hides the open conversation. A swipe that reveals it may still be canceled. */
-export function isConversationCovered(): boolean {
-  if (isPageCovered() || isAtHome()) return true;
-  if (pane() === "members" && tight()) return true;
-  return panel() !== "none" && (narrow() || hasFloatingPanels());
-}
+import { isConversationCovered } from "../../shell/pages.ts";
 
 const looks = () => document.hasFocus() && document.visibilityState === "visible";
 

@@ -8,20 +8,22 @@ import { channelName, channels, hasMessageAccess } from "../../../store/guilds/c
 import { guilds } from "../../../store/guilds/guilds.ts";
 import { draftOf } from "../../../store/messages/outbox.ts";
 import { isAgeGated } from "../../../store/moderation/ageGate.ts";
+import { setCatchingUp } from "../../../store/notifications/catchUp.ts";
 import { hasNews, mentionsIn } from "../../../store/notifications/reads.ts";
-import { backCloses } from "../../../ui/back.ts";
 import { Badge } from "../../../ui/Badge.tsx";
 import { Button, IconButton } from "../../../ui/Button.tsx";
+import { isPageCovered } from "../../../ui/cover.ts";
 import { Icon } from "../../../ui/Icon.tsx";
 import { touch } from "../../../ui/media.ts";
 import { OPEN } from "../../../ui/open.ts";
-import { path } from "../../../ui/router.ts";
+import { navigate } from "../../../ui/router.ts";
 import { onSwipe, slideOut } from "../../../ui/swipe.ts";
 import { attempt } from "../../../ui/toast.tsx";
 import { Composer } from "../../messages/composer/Composer.tsx";
 import { timelines } from "../../messages/timeline/controls.ts";
 import { Timeline } from "../../messages/timeline/Timeline.tsx";
 import { GatedQuote } from "../../moderation/GatedQuote.tsx";
+import { channelPath } from "../../shell/keyboard/navigation.ts";
 import { placeName, unreadChannels } from "../inbox/unreadChannels.ts";
 import styles from "./CatchUp.module.css";
 import { type Command, commandFor } from "./keys.ts";
@@ -31,7 +33,9 @@ import { trackProgress, visibleRows } from "../../messages/timeline/progress.ts"
 /** Rows come into view by scrolling, loading and resizing. */
 const POLL_INTERVAL_MS = 150;
 
-export function CatchUp(props: { onOpen: (channelId: Id) => void; onClose: () => void }): JSX.Element {
+const close = () => setCatchingUp(false);
+
+export default function CatchUp(): JSX.Element {
   let dialog!: HTMLDialogElement;
   let card!: HTMLDivElement;
   const pass = createPass();
@@ -46,7 +50,10 @@ export function CatchUp(props: { onOpen: (channelId: Id) => void; onClose: () =>
   /** Return the newest message that was seen. */
   function measure(): Id | undefined {
     const [shown, list] = [channel(), timeline()];
-    const seen = list && !document.hidden ? progress()?.(visibleRows(list).map((row) => row.dataset.key ?? "")) : undefined;
+    const seen =
+      list && !document.hidden && !isPageCovered()
+        ? progress()?.(visibleRows(list).map((row) => row.dataset.key ?? ""))
+        : undefined;
     setHasUnseen(Boolean(shown && seen && hasNews(shown) && compare(seen, shown.last_message_id ?? "0") < 0));
     return seen;
   }
@@ -94,8 +101,6 @@ export function CatchUp(props: { onOpen: (channelId: Id) => void; onClose: () =>
     dialog.close();
   });
   createEffect(on(pass.current, () => card.focus({ preventScroll: true })));
-  createEffect(on(path, props.onClose, { defer: true }));
-  backCloses(() => true, props.onClose);
   const readLabel = () => (hasUnseen() ? text.readToHere : text.read);
 
   return (
@@ -104,7 +109,7 @@ export function CatchUp(props: { onOpen: (channelId: Id) => void; onClose: () =>
       class={styles.dialog}
       aria-label={text.title}
       data-catch-up
-      onCancel={(event) => event.target === dialog && props.onClose()}
+      onCancel={(event) => event.target === dialog && close()}
     >
       <div class={styles.bar}>
         <h2>{text.title}</h2>
@@ -112,7 +117,7 @@ export function CatchUp(props: { onOpen: (channelId: Id) => void; onClose: () =>
         <Button kind="quiet" icon="restore" disabled={!pass.lastStep()} aria-keyshortcuts="Control+Z" onClick={commands.undo}>
           {text.undo}
         </Button>
-        <IconButton icon="close" label={common.close} onClick={props.onClose} />
+        <IconButton icon="close" label={common.close} onClick={close} />
       </div>
       <div class={styles.stack} data-read={readLabel()} data-skip={text.skip}>
         <div
@@ -123,8 +128,8 @@ export function CatchUp(props: { onOpen: (channelId: Id) => void; onClose: () =>
           aria-labelledby="catch-up-name"
           data-guild={channel()?.guild_id ?? "@me"}
         >
-          <Show when={channel()} keyed fallback={<Empty isLost={Boolean(pass.current())} onClose={props.onClose} />}>
-            {(shown) => <Conversation channel={shown} onOpen={() => props.onOpen(shown.id)} />}
+          <Show when={channel()} keyed fallback={<Empty isLost={Boolean(pass.current())} />}>
+            {(shown) => <Conversation channel={shown} />}
           </Show>
         </div>
       </div>
@@ -151,7 +156,7 @@ export function CatchUp(props: { onOpen: (channelId: Id) => void; onClose: () =>
   );
 }
 
-function Conversation(props: { channel: Channel; onOpen: () => void }): JSX.Element {
+function Conversation(props: { channel: Channel }): JSX.Element {
   return (
     <>
       <div class={styles.head}>
@@ -160,7 +165,7 @@ function Conversation(props: { channel: Channel; onOpen: () => void }): JSX.Elem
           <span class="cut soft small">{guilds[props.channel.guild_id ?? ""]?.name}</span>
         </h3>
         <Badge count={mentionsIn(props.channel)} />
-        <IconButton icon="fullScreen" label={text.open} onClick={props.onOpen} />
+        <IconButton icon="fullScreen" label={text.open} onClick={() => navigate(channelPath(props.channel))} />
       </div>
       <div class={isAgeGated(props.channel.id) ? styles.empty : styles.body}>
         <GatedQuote guildId={isAgeGated(props.channel.id) ? props.channel.guild_id : undefined}>
@@ -175,7 +180,7 @@ function Conversation(props: { channel: Channel; onOpen: () => void }): JSX.Elem
 }
 
 /** The end of the pass, or the place of a conversation that is gone. */
-function Empty(props: { isLost: boolean; onClose: () => void }): JSX.Element {
+function Empty(props: { isLost: boolean }): JSX.Element {
   const count = createMemo(() => unreadChannels().length);
   return (
     <div class={styles.empty}>
@@ -185,7 +190,7 @@ function Empty(props: { isLost: boolean; onClose: () => void }): JSX.Element {
         <Show when={count()}>
           <p class="soft">{text.stillUnread({ count: count() })}</p>
         </Show>
-        <Button kind="primary" onClick={props.onClose}>
+        <Button kind="primary" onClick={close}>
           {text.done}
         </Button>
       </Show>

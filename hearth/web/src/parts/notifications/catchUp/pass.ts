@@ -4,6 +4,7 @@ import { read, unread } from "../../../actions/messages/messages.ts";
 import type { Id } from "../../../core/api/types.ts";
 import { channels } from "../../../store/guilds/channels.ts";
 import { hasNews, isNewIn, lastRead } from "../../../store/notifications/reads.ts";
+import { keepInEntry } from "../../../ui/history/entries.ts";
 import { placeName, unreadChannels } from "../inbox/unreadChannels.ts";
 
 interface Step {
@@ -23,6 +24,14 @@ export function createPass() {
     return unreadChannels().filter(({ id }) => !shown.has(id));
   });
   let isUndoing = false;
+  keepInEntry(
+    "catchUp.pass",
+    () => ({ steps: steps(), current: current() }),
+    (saved) => {
+      setSteps(saved.steps);
+      setCurrent(saved.current);
+    },
+  );
 
   /** Mark the conversation as read up to `seen`, if given, and show the next one. */
   function advance(seen?: Id): void {

@@ -1,21 +1,18 @@
 // Channels with unread messages, each with its newest one.
 import { createMemo, createSignal, For, type JSX, onCleanup, Show } from "solid-js";
-import { Portal } from "solid-js/web";
 import { createResource } from "../../../ui/loading/resource.ts";
 import { countAfter, newest, read } from "../../../actions/messages/messages.ts";
 import { iconUrl } from "../../../core/api/cdn.ts";
 import { compare } from "../../../core/api/snowflake.ts";
-import type { Channel, Id } from "../../../core/api/types.ts";
+import type { Channel } from "../../../core/api/types.ts";
 import { later } from "../../../i18n/later.ts";
 import { channels } from "../../../store/guilds/channels.ts";
 import { guilds } from "../../../store/guilds/guilds.ts";
-import { setPane, setPanel } from "../../../store/shell/place.ts";
 import { lastRead, mentionsIn } from "../../../store/notifications/reads.ts";
 import { Avatar } from "../../../ui/Avatar.tsx";
 import { Badge } from "../../../ui/Badge.tsx";
 import { Button } from "../../../ui/Button.tsx";
 import { calm, loaded } from "../../../ui/loaded.ts";
-import { narrow } from "../../../ui/media.ts";
 import { navigate } from "../../../ui/router.ts";
 import { keepFresh } from "../../messages/keepFresh.ts";
 import { Nothing } from "../../shell/Panel.tsx";
@@ -25,8 +22,7 @@ import { channelPath, CLEAR_KEY, Excerpt, Row, Rows } from "./Row.tsx";
 import { unreadChannels, whereIs } from "./unreadChannels.ts";
 import { LoadError } from "../../../ui/loading/LoadError.tsx";
 import { catchUp } from "../../../i18n/catchUp.ts";
-import { isCatchingUp, setCatchingUp } from "../../../store/notifications/catchUp.ts";
-import { CatchUp } from "../catchUp/CatchUp.tsx";
+import { setCatchingUp } from "../../../store/notifications/catchUp.ts";
 
 const text = later.inbox;
 
@@ -35,14 +31,8 @@ const AGAIN_MS = 2000;
 
 export function Unread(): JSX.Element {
   const ids = createMemo(() => unreadChannels().map((one) => one.id));
-  onCleanup(() => setCatchingUp(false));
   return (
     <Rows label={text.unread} clearsFirst>
-      <Show when={isCatchingUp()}>
-        <Portal>
-          <CatchUp onOpen={open} onClose={() => setCatchingUp(false)} />
-        </Portal>
-      </Show>
       <Show when={ids().length}>
         <Button kind="primary" icon="bolt" onClick={() => setCatchingUp(true)}>
           {catchUp.title}
@@ -54,13 +44,6 @@ export function Unread(): JSX.Element {
       </For>
     </Rows>
   );
-}
-
-function open(id: Id): void {
-  navigate(`/channels/${channels[id]?.guild_id ?? "@me"}/${id}`);
-  setCatchingUp(false);
-  setPane("none");
-  if (narrow()) setPanel("none");
 }
 
 /** One channel. Its preview is loaded when it comes into view, and again after new messages. */
@@ -96,7 +79,7 @@ function ChannelRow(props: { channel: Channel }): JSX.Element {
       face={face}
       messageId={props.channel.last_message_id}
       isUnread
-      link={{ href: channelPath(id), open: () => open(id) }}
+      link={{ href: channelPath(id), open: () => navigate(channelPath(id)) }}
       clear={{ label: text.read, icon: "check", run: () => read(id) }}
       footer={<LoadError of={found} />}
     >

@@ -1,4 +1,5 @@
 // Puts the keyboard focus where the user continues, and keeps the open channel's row in view.
+import { createEffect, createMemo, on } from "solid-js";
 import { talkKeys } from "../../../actions/voice/voiceTalk.ts";
 import { isForum } from "../../../core/threads/threads.ts";
 import { common } from "../../../i18n/common.ts";
@@ -6,9 +7,12 @@ import { channels } from "../../../store/guilds/channels.ts";
 import { draft, draftOf } from "../../../store/messages/outbox.ts";
 import { isAgeGated } from "../../../store/moderation/ageGate.ts";
 import { chatting, place } from "../../../store/shell/place.ts";
+import { session } from "../../../store/users/session.ts";
 import { touch } from "../../../ui/media.ts";
 import { isRestored } from "../../../ui/history/entries.ts";
 import { queryAllShown, queryShown } from "../../../ui/queryShown.ts";
+import { path } from "../../../ui/router.ts";
+import { type Page, topPage } from "../pages.ts";
 
 export const FIELDS = "input, textarea, select, [contenteditable]";
 const FORUM_FIELD = "[data-fills] input:not([type=file])";
@@ -71,7 +75,7 @@ function bufferTyping(main: HTMLElement, selector: string, deliver: (text: strin
 /** Focus the page's message box or search field, or else its heading. `typed` is text that was typed ahead. */
 export function focusConversation(typed = ""): void {
   const main = document.querySelector("main");
-  if (!main) return;
+  if (!main || topPage() !== "main") return;
   const id = place().channel ?? "";
   const inForum = isForum(channels[id]);
   const deliver = (text: string) => {
@@ -96,10 +100,55 @@ export function focusConversation(typed = ""): void {
     return;
   // Never a button: the next space would join a call, or confirm the user's age.
   const heading = queryShown(main, channels[id] && isAgeGated(id) ? "[data-fills] h2" : "h1");
-  if (!heading) return;
-  heading.tabIndex = -1;
-  heading.style.outline = "none";
-  heading.focus();
+  if (heading) focusLabel(heading);
+}
+
+/** Focus a heading or a landmark, so that screen readers announce it. */
+function focusLabel(element: HTMLElement): void {
+  element.tabIndex = -1;
+  element.style.outline = "none";
+  element.focus({ preventScroll: true });
+}
+
+/** What names each page. Catch up is a dialog, which takes the focus itself. */
+const LABELS: Partial<Record<Page, string>> = {
+  main: "main h1",
+  home: "[role=main] h1",
+  members: "[data-page-name=members] aside",
+  panel: "[data-page-name=panel] aside",
+  outside: "h1",
+};
+
+const isUsable = (element: Element) => element !== document.body && !element.closest("[inert]") && element.checkVisibility();
+
+/** Whenever another page comes to the top, move the focus there, unless it's still on something usable. */
+export function focusTopPage(): void {
+  const lastFocused = new Map<Page, HTMLElement>();
+  addEventListener("focusin", ({ target }) => {
+    // A field would raise the on-screen keyboard again.
+    if (!(target instanceof HTMLElement) || (touch() && target.matches(FIELDS))) return;
+    if (!target.closest("dialog, [data-menu], [popover]")) lastFocused.set(topPage(), target);
+  });
+  const loading = new MutationObserver(recover);
+  function recover(): void {
+    loading.disconnect();
+    const selector = LABELS[topPage()];
+    if (!selector) return;
+    const label = queryAllShown(document, selector).find(isUsable);
+    // A placeholder may have the focus until its page has loaded.
+    if (!label) return loading.observe(document.body, { childList: true, subtree: true });
+    if (isUsable(document.activeElement ?? document.body)) return;
+    const previous = lastFocused.get(topPage());
+    if (previous && isUsable(previous)) previous.focus({ preventScroll: true });
+    else focusLabel(label);
+  }
+  createEffect(
+    on([path, createMemo(topPage)], (_, before) => {
+      // The browser announces the first page itself, and login forms focus their fields.
+      if (before && before[0] !== "/" && session.phase === "in") queueMicrotask(recover);
+      else loading.disconnect();
+    }),
+  );
 }
 
 /** Focus a conversation that just opened, unless that raises an on-screen keyboard or interrupts the user. */

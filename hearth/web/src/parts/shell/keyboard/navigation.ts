@@ -9,20 +9,25 @@ import { isUnread, mentionsIn } from "../../../store/notifications/reads.ts";
 import { panel, place, setChatting, setPanel } from "../../../store/shell/place.ts";
 import { folded, places, recentChannels } from "../../../store/shell/prefs.ts";
 import { railOrder } from "../../../store/users/settings.ts";
+import type { Entry } from "../../../ui/history/entries.ts";
 import { narrow, tight, touch } from "../../../ui/media.ts";
-import { navigate, path, returnTo } from "../../../ui/router.ts";
+import { findEarlier, navigate, returnTo } from "../../../ui/router.ts";
 import { guildPath } from "../../guilds/Rail.tsx";
 import { hideProfile } from "../../users/profile.ts";
+import { inMainWindow, isMainPath } from "../pages.ts";
 import { focusConversation, revealSelectedRows } from "./focus.ts";
 
 const HOME = "@me";
 
-const isMainPath = (at: string) => /^\/(channels|discover|events)(\/|$)/.test(at);
-export const inMainWindow = (): boolean => isMainPath(path());
+export { inMainWindow };
 
 /** Close the settings or the console, and show the main window as the user left it. */
 export function returnToMainWindow(fallback = places()[""] ?? `/channels/${HOME}`): void {
-  returnTo((entry) => isMainPath(entry.path), fallback);
+  const fits = (entry: Entry) => isMainPath(entry.path);
+  if (tight()) return returnTo(fits, fallback);
+  // A desktop's Back button retraces every step, as in any website.
+  const entry = findEarlier(fits);
+  navigate(entry?.path ?? fallback, { view: entry?.view });
 }
 
 export const channelPath = (channel: Channel): string => `/channels/${channel.guild_id ?? HOME}/${channel.id}`;

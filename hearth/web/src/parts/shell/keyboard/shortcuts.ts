@@ -21,7 +21,7 @@ import { focusComposer, isPanelActive } from "../../messages/composer/active.ts"
 import { timelines } from "../../messages/timeline/controls.ts";
 import { answerCall, showCall } from "../../voice/showCall.ts";
 import { closeDialog, dialog, openDialog } from "../dialogs.ts";
-import { toggleMembers } from "../Header.tsx";
+import { toggleMembers } from "../headerCommands.ts";
 import { FIELDS, focusConversation, focusNextRegion, printableTalkKeys } from "./focus.ts";
 import {
   adjacentChannel,

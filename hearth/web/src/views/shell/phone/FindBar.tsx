@@ -6,7 +6,7 @@ import { setSwitching } from "../../../parts/shell/keyboard/switcher.ts";
 import { setPanel } from "../../../store/shell/place.ts";
 import { Button, IconButton } from "../../../ui/Button.tsx";
 import styles from "./home.module.css";
-import { isAtHome } from "../../../parts/shell/home.ts";
+import { isAtHome } from "../../../parts/shell/pages.ts";
 
 export default function FindBar(): JSX.Element {
   return (

@@ -1,8 +1,8 @@
 // A phone's bottom tabs.
-import { batch, createMemo, type JSX, onMount, Show } from "solid-js";
+import { batch, createMemo, type JSX, Show } from "solid-js";
 import { shell } from "../../../i18n/shell.ts";
 import { tabs as text } from "../../../i18n/tabs.ts";
-import { isAtHome, parentTab } from "../../../parts/shell/home.ts";
+import { isAtHome, parentTab } from "../../../parts/shell/pages.ts";
 import { lastDmOrCommunity } from "../../../parts/shell/keyboard/navigation.ts";
 import { Face } from "../../../parts/users/Face.tsx";
 import { guildList, guilds } from "../../../store/guilds/guilds.ts";
@@ -12,7 +12,6 @@ import { homeTab, panel, place, setHomeTab, setPane, setPanel } from "../../../s
 import { myId, seemsConnected } from "../../../store/users/session.ts";
 import { Badge } from "../../../ui/Badge.tsx";
 import { Icon } from "../../../ui/Icon.tsx";
-import { touch } from "../../../ui/media.ts";
 import { navigate } from "../../../ui/router.ts";
 import styles from "./TabBar.module.css";
 
@@ -34,11 +33,8 @@ function select(tab: TabName): void {
 
 export default function TabBar(): JSX.Element {
   const badges = createMemo(() => guildList().map((guild) => guildBadge(guild.id)));
-  let bar: HTMLElement | undefined;
-  // The button that opened the home screen is gone.
-  onMount(() => !touch() && isAtHome() && bar?.querySelector<HTMLElement>("[aria-current]")?.focus());
   return (
-    <nav ref={(element) => (bar = element)} class={styles.bar} aria-label={text.label}>
+    <nav class={styles.bar} aria-label={text.label}>
       <Tab name="communities" label={shell.rail.label} isUnread={badges().some((badge) => badge.unread)}>
         <Icon name="home" size={24} />
       </Tab>
