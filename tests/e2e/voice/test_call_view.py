@@ -93,13 +93,12 @@ async def test_a_shared_screen_is_sent_only_to_users_who_watch(
     await expect(room.get_by_role("button", name="ann's screen. Show grid")).to_be_focused()
     await eye.look(bob.page, "screen")
     await ann.until(f"{LAYERS_SENT} > 0")
-    # The presenter sees who watches, and everyone sees what is shared.
+    # The presenter sees who watches, and the statistics stay in their panel.
     shown = ann.page.get_by_role("region", name="Call in General")
     await expect(shown.get_by_role("button", name="viewer: bob")).to_be_visible()
-    for place in (room, shown):
-        await expect(place.get_by_text(re.compile(r"\d+ × \d+, \d+ fps, \w+ "))).to_have_count(1)
     await room.get_by_role("button", name="Stream details").press("Enter")
     await expect(room.get_by_role("dialog", name="Stream details")).to_contain_text("Packet loss")
+    await expect(room.get_by_text(re.compile(r"\d+ × \d+"))).to_have_count(1)
     await eye.look(bob.page, "stream details")
     await bob.page.keyboard.press("Escape")
     # A separate window shows the screen on every page.
@@ -236,6 +235,19 @@ async def test_volume_quality_and_reloads_on_a_phone(
 
     await page.set_viewport_size({"width": 800, "height": 390})
     await expect(page.locator("li[data-large]")).to_have_css("height", "390px")
+
+    # In landscape, the lists get a one-line call bar, and the floating video stays below banners.
+    await page.get_by_role("button", name="Call options").click()
+    await page.get_by_role("menuitem", name="Soundboard").click()
+    await page.get_by_role("dialog", name="Soundboard").get_by_role("button", name="Close").click()
+    await wait_for_history(page)
+    await navigate(page, f"/channels/{guild_id}/{text_id}")
+    await bob.until(BELOW_STRIPS)
+    await page.get_by_role("button", name="Channels and communities").click()
+    await expect(page.get_by_role("navigation", name="Channels")).to_be_visible()
+    bar = page.get_by_role("region", name="Voice connected")
+    assert await bar.evaluate("bar => bar.parentElement.offsetHeight") < 50
+    await bar.get_by_role("link").click()
 
     # A moderator's disconnect outlasts a reload.
     await owner.patch(f"/guilds/{guild_id}/members/{state['user_id']}", {"channel_id": None})

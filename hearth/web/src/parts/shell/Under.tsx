@@ -1,5 +1,5 @@
 // The strips under the header of the main window.
-import { createSignal, type JSX, Show, Suspense } from "solid-js";
+import { createEffect, createSignal, type JSX, onCleanup, Show, Suspense } from "solid-js";
 import { lazy } from "../../ui/loading/lazy.ts";
 import { guilds } from "../../store/guilds/guilds.ts";
 import { place } from "../../store/shell/place.ts";
@@ -18,6 +18,18 @@ const VerificationNotice = lazy(() => import("../community/welcome/VerificationN
 const ServerAlerts = lazy(() => import("../console/ServerAlerts.tsx"));
 const ViewBanner = lazy(() => import("../moderation/members/ViewBanner.tsx"));
 
+/** The height of the strips in pixels, so that a call's floating video can stay below them. */
+export const [stripsHeight, setStripsHeight] = createSignal(0);
+
+function measureInCalls(strips: HTMLElement): void {
+  createEffect(() => {
+    if (own.phase === "none") return;
+    const observer = new ResizeObserver(() => setStripsHeight(strips.offsetHeight));
+    observer.observe(strips);
+    onCleanup(() => observer.disconnect());
+  });
+}
+
 /** Load the hints, and show them from then on. */
 export const showHints = (): Promise<unknown> => loadHints().then(() => setHintsLoaded(true));
 
@@ -30,7 +42,7 @@ export function Under(props: { bar?: JSX.Element; children?: JSX.Element }): JSX
     return one?.incidents_data || one?.features?.some((feature) => /GATE|ONBOARDING|WELCOME|GUIDE/.test(feature)) ? one : undefined;
   };
   return (
-    <div>
+    <div ref={measureInCalls}>
       <Show when={own.phase !== "none"}>
         <Suspense>
           <VoiceStrip />

@@ -4,12 +4,15 @@ import { devices, onDevices } from "../../actions/voice/devices.ts";
 import { changeStreamQuality, setScreenOn } from "../../actions/voice/voiceVideo.ts";
 import { FRAME_RATES, RESOLUTIONS, type StreamQuality } from "../../core/voice/quality.ts";
 import { call as text } from "../../i18n/call.ts";
+import { soundboard } from "../../i18n/soundboard.ts";
 import { own } from "../../store/voice/voice.ts";
 import * as prefs from "../../store/voice/voiceDevice.ts";
 import { Menu, type MenuItem, type Spot } from "../../ui/Menu.tsx";
 import { navigate } from "../../ui/router.ts";
 import { attempt } from "../../ui/toast.tsx";
+import { openDialog } from "../shell/dialogs.ts";
 import type { CallMenuKind } from "./menuTrigger.tsx";
+import { hasSoundboard } from "./soundboard/PanelPart.tsx";
 
 type Devices = Awaited<ReturnType<typeof devices>>;
 
@@ -86,7 +89,9 @@ function menuItems(kind: CallMenuKind, available: Devices): MenuItem[] {
   const settings: MenuItem = { text: text.settings, icon: "gear", apart: true, run: () => navigate("/settings/voice") };
   if (kind !== "all") return [...deviceItems(kind, available), settings];
   const kinds = (["inputs", "outputs", "cameras"] as const).filter((name) => available[name].length);
+  const sounds: MenuItem = { text: soundboard.title, icon: "note", run: () => openDialog({ kind: "soundboard" }) };
   return [
+    ...(hasSoundboard() ? [sounds] : []),
     ...kinds.map((name) => ({ text: text.menu[name], items: deviceItems(name, available) })),
     ...(own.screen ? streamItems() : []),
     settings,
@@ -104,6 +109,7 @@ export default function CallMenu(props: { kind: CallMenuKind; at: Spot; onClose:
       {(list) => (
         <Menu
           label={text.menu[props.kind]}
+          titled
           at={props.at}
           items={menuItems(props.kind, list())}
           onClose={props.onClose}

@@ -10,10 +10,12 @@ import { isPrivate, may } from "../../store/guilds/channels.ts";
 import { isStage, own } from "../../store/voice/voice.ts";
 import { IconButton } from "../../ui/Button.tsx";
 import type { IconName } from "../../ui/Icon.tsx";
-import { narrow, touch } from "../../ui/media.ts";
+import { narrow } from "../../ui/media.ts";
 import { attempt } from "../../ui/toast.tsx";
+import { offersScreen } from "./offersScreen.ts";
 import { Quality } from "./Quality.tsx";
 import { StageControls } from "./room/Stage.tsx";
+import { LastPlayed } from "./soundboard/PanelPart.tsx";
 import styles from "./Controls.module.css";
 import { type CallMenuKind, createCallMenu } from "./menuTrigger.tsx";
 
@@ -43,6 +45,7 @@ function SplitButton(props: SplitButtonProps): JSX.Element {
       <Show when={!narrow()}>
         <IconButton
           icon="chevron"
+          class={styles.arrow}
           label={call.menu[props.menu]}
           tip="above"
           aria-haspopup="menu"
@@ -61,8 +64,6 @@ function SpeakerControls(props: { channel: Channel }): JSX.Element {
   const muted = () => own.selfMute || own.selfDeaf;
   const unavailable = () => own.deafMic !== null && !muted();
   const muteLabel = () => (muted() ? voice.unmute : voice.mute);
-  // Phones cannot share a screen. On computers the button stays, and explains what is missing.
-  const offersScreen = () => !touch() || navigator.mediaDevices?.getDisplayMedia !== undefined;
   return (
     <>
       <SplitButton
@@ -128,6 +129,7 @@ export function Controls(props: { channel: Channel; fullScreen: boolean; onFullS
           onClick={(event) => menu.open(event.currentTarget)}
         />
         <menu.Host />
+        <LastPlayed class={styles.played} />
       </Show>
       <IconButton
         icon={props.fullScreen ? "exitFullScreen" : "fullScreen"}

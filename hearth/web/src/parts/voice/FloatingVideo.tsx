@@ -10,6 +10,7 @@ import { myId } from "../../store/users/session.ts";
 import { myChannel, own, speakersIn } from "../../store/voice/voice.ts";
 import { figures, isSpeaking, popped, room, spotlight, watched } from "../../store/voice/voiceRoom.ts";
 import { IconButton } from "../../ui/Button.tsx";
+import { stripsHeight } from "../shell/Under.tsx";
 import { canPopOut } from "./room/popOut.ts";
 import { PausedNotice } from "./room/StreamDetails.tsx";
 import { Picture } from "./room/Tile.tsx";
@@ -75,7 +76,7 @@ function Frame(props: { channel: Channel; tile: Tile; onClose: () => void }): JS
       class={styles.frame}
       aria-label={text.label}
       data-corner={corner()}
-      style={{ translate: drag.translate() }}
+      style={{ translate: drag.translate(), "--strips": `${stripsHeight()}px` }}
       // A drag must not count as a swipe that opens a pane.
       on:touchstart={(event) => event.stopPropagation()}
     >

@@ -13,6 +13,7 @@ import { follow } from "../../ui/router.ts";
 import { attempt } from "../../ui/toast.tsx";
 import { createCallMenu } from "./menuTrigger.tsx";
 import { uncoverCall } from "./showCall.ts";
+import { offersScreen } from "./offersScreen.ts";
 import { Quality } from "./Quality.tsx";
 import { SoundboardPart } from "./soundboard/PanelPart.tsx";
 import { roomInSight, stayWords, VoiceNotes } from "./VoiceNotes.tsx";
@@ -83,16 +84,18 @@ export default function VoicePanel(): JSX.Element {
           >
             {text.camera}
           </Button>
-          <Button
-            {...streamMenu.handlers}
-            icon="screen"
-            aria-pressed={own.screen !== null}
-            class={own.screen ? styles.on : undefined}
-            aria-haspopup={own.screen ? undefined : "menu"}
-            onClick={(event) => (own.screen ? void attempt(() => setScreenOn(false)) : shareMenu.open(event.currentTarget))}
-          >
-            {text.screen}
-          </Button>
+          <Show when={offersScreen()}>
+            <Button
+              {...streamMenu.handlers}
+              icon="screen"
+              aria-pressed={own.screen !== null}
+              class={own.screen ? styles.on : undefined}
+              aria-haspopup={own.screen ? undefined : "menu"}
+              onClick={(event) => (own.screen ? void attempt(() => setScreenOn(false)) : shareMenu.open(event.currentTarget))}
+            >
+              {text.screen}
+            </Button>
+          </Show>
         </div>
       </Show>
       <Show when={own.phase === "connected"}>

@@ -15,12 +15,12 @@ import { roomInSight, stayWords } from "./VoiceNotes.tsx";
 import "./notices.ts";
 import styles from "./VoiceStrip.module.css";
 
-/** A `standalone` strip is the call bar outside the main window, at any width. */
+/** A `standalone` strip is the call bar of a phone's lists, and outside the main window at any width. */
 export default function VoiceStrip(props: { standalone?: boolean }): JSX.Element {
   return (
     <Show when={props.standalone || narrow()}>
-      {/* For screen readers: the panel that announces changes is hidden on narrow screens. */}
-      <p class="unseen" role="status">
+      {/* For screen readers: the panel that announces changes is absent on narrow screens. */}
+      <p class="unseen" role="status" data-voice={props.standalone ? callStatus() : undefined}>
         {stayWords()}
       </p>
       <Show when={props.standalone || !roomInSight()}>

@@ -16,3 +16,7 @@ test("phone styles use (--phone), which includes landscape", () => {
 test("focus rings do not use the accent color", () => {
   expect(sheetsWith(/:focus[^{}]*\{[^{}]*2px (solid )?var\(--ember/)).toEqual([]);
 });
+
+test("styles follow ARIA states, but never tell controls apart by their ARIA properties", () => {
+  expect(sheetsWith(/\[aria-(haspopup|label|labelledby|describedby|description|controls|keyshortcuts|live)\b/)).toEqual([]);
+});

@@ -6,6 +6,8 @@ import type { MenuItem } from "../Menu.tsx";
 
 export interface MenuProps {
   label: string;
+  /** Show the label above a pop-up whose items need it. A sheet always shows it. */
+  titled?: boolean;
   items: MenuItem[];
   /** What the menu acts on. Only a sheet shows it, because a sheet may cover the original. */
   subject?: JSX.Element;

@@ -43,6 +43,11 @@ export function PopupMenu(props: MenuProps & { at: Spot; onCollapse?: () => void
   onCleanup(cancelHover);
   return (
     <div ref={popup} popover="manual" class={styles.popup}>
+      <Show when={props.titled}>
+        <p class={styles.caption} aria-hidden="true">
+          {props.label}
+        </p>
+      </Show>
       <MenuList {...props} ref={list} expanded={submenu()?.text} onExpand={openAndFocus} onHover={hover} />
       <Show when={submenu()} keyed>
         {({ text, row }) => (

@@ -30,8 +30,6 @@ const VoiceStrip = lazy(() => import("../../parts/voice/VoiceStrip.tsx"));
 export function Sidebar(props: { isReady: boolean; isInert: boolean }): JSX.Element {
   const guild = () => guilds[place().guild ?? ""];
   const tab = () => (isAtHome() ? homeTab() : narrow() ? parentTab() : guild() ? "communities" : "dms");
-  /** On a phone, only the channel list has all of a call's controls. */
-  const hasCallBar = () => isAtHome() && tab() !== "communities";
   const List = (list: { children: JSX.Element }) => (
     <Show when={props.isReady}>
       <Show when={narrow()}>
@@ -86,9 +84,9 @@ export function Sidebar(props: { isReady: boolean; isInert: boolean }): JSX.Elem
         </Switch>
         <div ref={keepFocus} data-region>
           <Show when={own.phase !== "none"}>
-            <Suspense>{hasCallBar() ? <VoiceStrip standalone /> : <VoicePanel />}</Suspense>
+            <Suspense>{narrow() ? <VoiceStrip standalone /> : <VoicePanel />}</Suspense>
           </Show>
-          <Show when={props.isReady && (!narrow() || (own.phase !== "none" && !hasCallBar()))}>
+          <Show when={props.isReady && !narrow()}>
             <SelfBar />
           </Show>
         </div>

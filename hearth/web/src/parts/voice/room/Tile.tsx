@@ -124,7 +124,8 @@ export function Tile(props: { tile: OneTile; home: Id; guildId?: Id; focused: bo
               ? text.you({ name: name() })
               : name()}
         </span>
-        <Show when={!props.small && !details()?.paused && details()?.stats}>
+        {/* A screen has its statistics under "Stream details". */}
+        <Show when={props.tile.kind === "video" && !props.small && !details()?.paused && details()?.stats}>
           {(stats) => <span class={`cut ${styles.figures}`}>{summarize(stats())}</span>}
         </Show>
       </span>

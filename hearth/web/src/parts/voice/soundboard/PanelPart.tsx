@@ -11,8 +11,10 @@ import { Button } from "../../../ui/Button.tsx";
 import { openDialog } from "../../shell/dialogs.ts";
 import styles from "./soundboard.module.css";
 
-export function SoundboardPart(): JSX.Element {
-  const can = () => myChannel()?.type === ChannelType.VOICE && may(myChannel(), "SPEAK") && may(myChannel(), "USE_SOUNDBOARD");
+export const hasSoundboard = (): boolean =>
+  own.phase === "connected" && myChannel()?.type === ChannelType.VOICE && may(myChannel(), "SPEAK") && may(myChannel(), "USE_SOUNDBOARD");
+
+export function LastPlayed(props: { class?: string }): JSX.Element {
   // Without the list, the line only lacks the name of the sound.
   createEffect(() => lastPlayed() && void loadDefaultSounds().catch(() => {}));
   const said = ({ userId, soundId }: { userId: string; soundId: string }) => {
@@ -20,10 +22,14 @@ export function SoundboardPart(): JSX.Element {
     const sound = [...defaultSounds(), ...guildList().flatMap((one) => one.sounds)].find((one) => one.sound_id === soundId);
     return sound ? text.played({ name, sound: sound.name }) : text.playedSome({ name });
   };
+  return <Show when={lastPlayed()}>{(played) => <p class={`soft small cut ${props.class}`}>{said(played())}</p>}</Show>;
+}
+
+export function SoundboardPart(): JSX.Element {
   return (
     <>
-      <Show when={lastPlayed()}>{(played) => <p class={`soft small cut ${styles.played}`}>{said(played())}</p>}</Show>
-      <Show when={can()}>
+      <LastPlayed class={styles.played} />
+      <Show when={hasSoundboard()}>
         <Button icon="note" class={styles.open} aria-haspopup="dialog" onClick={() => openDialog({ kind: "soundboard" })}>
           {text.title}
         </Button>
