@@ -7,7 +7,7 @@ import pytest
 from playwright.async_api import Browser, expect
 
 from tests.support.e2e.accessibility import Inspector
-from tests.support.e2e.browser import wait_for_history
+from tests.support.e2e.browser import navigate, wait_for_history
 from tests.support.e2e.calls import (
     IPHONE,
     PEAKS,
@@ -20,6 +20,8 @@ from tests.support.e2e.calls import (
 from tests.support.harness import Client, Server
 from tests.support.variants import variants
 
+BELOW_STRIPS = """() => document.querySelector('[data-corner]')?.getBoundingClientRect().top
+  >= document.querySelector('main [data-connection]').getBoundingClientRect().bottom"""
 UNPLUG = """label => {
   const devices = navigator.mediaDevices;
   devices.enumerateDevices = async () =>
@@ -172,9 +174,12 @@ async def test_volume_quality_and_reloads_on_a_phone(
     phone = {"width": 390, "height": 800}
     bob = await Speaker.come(browser, server, "bob", 880, IPHONE, has_touch=True, screen=phone)
     page, owner = bob.page, clients("ann")
+    text_id = page.url.split("/")[-1]
     await ann.join("General")
     await bob.join("General")
     guild_id, channel_id = page.url.split("/")[-2:]
+    for name in ("Turn on camera", "Share your screen"):
+        await expect(ann.page.get_by_role("button", name=name)).to_have_css("width", "44px")
 
     # Voices get louder without clipping.
     await page.evaluate(PEAKS)
@@ -242,6 +247,7 @@ async def test_volume_quality_and_reloads_on_a_phone(
     await page.get_by_role("dialog", name="Soundboard").get_by_role("button", name="Close").click()
     await wait_for_history(page)
     await navigate(page, f"/channels/{guild_id}/{text_id}")
+    await page.evaluate("document.querySelector('main [data-connection]').style.height = '60px'")
     await bob.until(BELOW_STRIPS)
     await page.get_by_role("button", name="Channels and communities").click()
     await expect(page.get_by_role("navigation", name="Channels")).to_be_visible()

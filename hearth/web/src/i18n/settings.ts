@@ -102,6 +102,7 @@ export const settings = texts("settings", {
   },
   appearance: {
     intro: "Applies to this device.",
+    preview: { label: "Message preview", first: "This is how messages look.", second: "Try a theme or a text size below." },
     developerMode: "Developer mode",
     developerModeHint: "Adds menu items that copy IDs, which some bots ask for.",
     language: "Language",

@@ -20,3 +20,7 @@ test("focus rings do not use the accent color", () => {
 test("styles follow ARIA states, but never tell controls apart by their ARIA properties", () => {
   expect(sheetsWith(/\[aria-(haspopup|label|labelledby|describedby|description|controls|keyshortcuts|live)\b/)).toEqual([]);
 });
+
+test("one style sheet replaces the browser's disclosure triangles", () => {
+  expect(sheetsWith(/details-marker|summary svg/)).toEqual([join("ui", "base.css")]);
+});

@@ -155,10 +155,7 @@ export function Losses(props: { losses: Reason[] }): JSX.Element {
                 <li>
                   <Show when={sum().named.length} fallback={<p>{line}</p>}>
                     <details>
-                      <summary>
-                        {line}
-                        <Icon name="chevron" size={16} />
-                      </summary>
+                      <summary>{line}</summary>
                       <ul class={styles.names}>
                         <Index each={sum().named}>{(one) => <li>{counted(one().subject, one().count)}</li>}</Index>
                       </ul>

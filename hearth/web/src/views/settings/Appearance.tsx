@@ -8,6 +8,7 @@ import { InstallApp } from "../../parts/shell/hints/InstallApp.tsx";
 import { TrustedDomains } from "../../parts/messages/markup/TrustedDomains.tsx";
 import { density, developerMode, emoticons, scale, setDensity, setDeveloperMode, setEmoticons, setGifAutoplay, setScale, setTheme, theme } from "../../store/shell/prefs.ts";
 import { Choice, Switch } from "../../ui/Field.tsx";
+import { AppearancePreview } from "./AppearancePreview.tsx";
 import { FormatPicker } from "./FormatPicker.tsx";
 import { LanguagePicker } from "./LanguagePicker.tsx";
 import styles from "./Settings.module.css";
@@ -20,7 +21,7 @@ export function Appearance(): JSX.Element {
       <h1>{text.tabs.appearance}</h1>
       <p class="soft">{words.intro}</p>
       <LanguagePicker />
-      <FormatPicker />
+      <AppearancePreview />
       <Choice
         label={words.theme}
         value={theme()}
@@ -34,6 +35,7 @@ export function Appearance(): JSX.Element {
         options={[["90", words.small], ["100", words.normal], ["115", words.large], ["130", words.larger]]}
         onChange={(value) => setScale(Number(value))}
       />
+      <FormatPicker />
       <Switch label={gifs.autoplay} hint={gifs.autoplayHint} checked={autoplaysGifs()} onChange={setGifAutoplay} />
       <Switch label={editor.emoticons} hint={editor.emoticonsHint} checked={emoticons()} onChange={setEmoticons} />
       <Switch label={words.developerMode} hint={words.developerModeHint} checked={developerMode()} onChange={setDeveloperMode} />

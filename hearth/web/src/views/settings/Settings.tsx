@@ -44,7 +44,7 @@ export default function Settings(): JSX.Element {
   const application = () => applicationOf(developing()?.id);
   const tab = () => {
     if (developing()) return application() ? (developing()?.tab ?? "start") : "applications";
-    return match("/settings/guild/:guild/:tab?", path())?.tab ?? match("/settings/:tab?", path())?.tab ?? (guildId() ? "overview" : "account");
+    return match("/settings/guild/:guild/:tab?", path())?.tab ?? match("/settings/:tab?", path())?.tab ?? (guildId() ? "overview" : "profile");
   };
   const base = () => (guildId() ? `/settings/guild/${guildId()}` : application() ? `/settings/applications/${application()?.id}` : "/settings");
   const groups = (): PageGroup[] => {

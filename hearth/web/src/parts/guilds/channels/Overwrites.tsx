@@ -148,9 +148,7 @@ export function Overwrites(props: { channelId: Id; expanded: boolean }): JSX.Ele
     <div class={styles.editor}>
       <Show when={channel()}>{(one) => <Shared channel={one()} disabled={disabled()} />}</Show>
       <details class={styles.advanced} open={props.expanded}>
-        <summary>
-          {text.advanced} <Icon name="chevron" />
-        </summary>
+        <summary>{text.advanced}</summary>
         {advanced}
       </details>
     </div>

@@ -11,7 +11,6 @@ import { forgetFirstMessages, keepFirstMessages } from "../../../store/threads/p
 import { hasNews } from "../../../store/notifications/reads.ts";
 import { uploadsIn } from "../../../store/messages/uploads.ts";
 import { Button } from "../../../ui/Button.tsx";
-import { Icon } from "../../../ui/Icon.tsx";
 import { below, Menu, type MenuItem, type Spot } from "../../../ui/Menu.tsx";
 import { draftOf } from "../../shell/drafts.ts";
 import { whyHeld } from "../../moderation/held.ts";
@@ -99,10 +98,7 @@ export default function Forum(props: { forum: Channel }): JSX.Element {
         <Show when={forum.topic}>
           {(topic) => (
             <details class={styles.guidelines} open={isWriting()}>
-              <summary>
-                <Icon name="chevron" size={18} />
-                {text.guidelines}
-              </summary>
+              <summary>{text.guidelines}</summary>
               <Markdown text={topic()} guildId={forum.guild_id} />
             </details>
           )}

@@ -14,7 +14,6 @@ import { session } from "../../../store/users/session.ts";
 import { Avatar } from "../../../ui/Avatar.tsx";
 import { Button, IconButton } from "../../../ui/Button.tsx";
 import { SelectField, TextField } from "../../../ui/Field.tsx";
-import { Icon } from "../../../ui/Icon.tsx";
 import { ImagePicker } from "../../../parts/messages/media/ImagePicker.tsx";
 import { follow, navigate } from "../../../ui/router.ts";
 import { sending } from "../../../ui/sending.ts";
@@ -59,9 +58,7 @@ export function Create(props: { settingUp: boolean; onCreated: (guildId: Id) => 
           </ImagePicker>
           <Cards label={text.start} value={set()} options={SET_NAMES.map((value) => ({ value, ...text.sets[value] }))} onChange={setSet} />
           <details class={styles.edit}>
-            <summary>
-              <Icon name="chevron" size={16} /> {text.edit}
-            </summary>
+            <summary>{text.edit}</summary>
             <List words={text.channels} rows={starter().channels} kinds={CHANNEL_KINDS.map((kind) => [kind, text.channelKinds[kind]])} first="text" />
             <List words={text.roles} rows={starter().roles} kinds={ROLE_KINDS.map((kind) => [kind, text.roleKinds[kind]])} first="label" />
           </details>
