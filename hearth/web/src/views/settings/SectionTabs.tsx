@@ -11,17 +11,19 @@ export function SectionTabs(props: { page: PageLink; base: string; current: stri
   return (
     <nav class={styles.tabs} aria-label={props.page.name}>
       <p aria-hidden="true">{props.page.name}</p>
-      <Index each={props.page.sections}>
-        {(section) => (
-          <a
-            href={`${props.base}/${section().tab}`}
-            aria-current={section().tab === props.current ? "page" : undefined}
-            onClick={switchTab}
-          >
-            {section().name}
-          </a>
-        )}
-      </Index>
+      <div>
+        <Index each={props.page.sections}>
+          {(section) => (
+            <a
+              href={`${props.base}/${section().tab}`}
+              aria-current={section().tab === props.current ? "page" : undefined}
+              onClick={switchTab}
+            >
+              {section().name}
+            </a>
+          )}
+        </Index>
+      </div>
     </nav>
   );
 }
