@@ -435,7 +435,7 @@ async def _search(eye: Inspector, page: Page) -> None:
 async def _settings(visit: Visit, path: str) -> None:
     page = visit.ann.page
     await navigate(page, path)
-    await expect(page.locator("nav [aria-current=page]")).to_have_attribute("href", path)
+    await expect(page.locator("nav [aria-current=page]").last).to_have_attribute("href", path)
     await expect(page.get_by_role("heading", level=1)).to_be_visible()
     await visit.eye.look(page, path)
 
