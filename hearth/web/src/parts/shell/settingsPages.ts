@@ -65,7 +65,7 @@ const owner: Access = (guildId) => guilds[guildId]?.owner_id === myId();
 const importers: Access = (guildId) =>
   Boolean(guilds[guildId]?.features?.includes("IMPORTED")) && mayIn(guildId, "ADMINISTRATOR");
 
-/** The server checks each permission again. Notices and bookmarks link to these keys, so don't rename them. */
+/** The server checks each permission again. Notices and bookmarks link to these keys, so they must not change. */
 const SECTIONS: Record<GuildTab, [icon: IconName, access: Access]> = {
   overview: ["home", everyone],
   members: ["people", anyOf(...MODERATORS)],
