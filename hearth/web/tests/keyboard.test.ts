@@ -4,10 +4,14 @@ import { beforeEach, expect, test, vi } from "vitest";
 import { loadMembersNamed } from "../src/actions/shell/switcher.ts";
 import { findCandidates } from "../src/parts/messages/editor/candidates.ts";
 import { choicesFor } from "../src/parts/messages/search/choices.ts";
+import { listCommands } from "../src/parts/shell/keyboard/commands.ts";
 import { listPeople, listPlaces, rankDestinations } from "../src/parts/shell/keyboard/destinations.ts";
 import { adjacentChannel } from "../src/parts/shell/keyboard/navigation.ts";
+import { defaultResult, rankResults } from "../src/parts/shell/keyboard/results.ts";
 import { forget } from "../src/store/shell/kept.ts";
+import { setPlace } from "../src/store/shell/place.ts";
 import { noteVisit, setFolded } from "../src/store/shell/prefs.ts";
+import { navigate } from "../src/ui/router.ts";
 import {
   ann,
   bob,
@@ -65,6 +69,42 @@ test.each([
   ["@ann", []],
 ])("the switcher finds %s", (query, expected) => {
   expect(ids(query)).toEqual(expected);
+});
+
+const rows = (query: string) => rankResults([...listPlaces(), ...listPeople()], listCommands(), query, storedChannel(TEXT));
+const names = (query: string) => rows(query).map(({ name }) => name);
+
+function visit(guildId: string, channelId: string): void {
+  navigate(`/channels/${guildId}/${channelId}`);
+  setPlace({ guild: guildId, channel: channelId, message: null });
+}
+
+test.each([
+  ["game", ["🎲┃game-night", "Search messages for “game”"]],
+  ["ÍNBOX", ["Toggle inbox", "Search messages for “ÍNBOX”"]],
+  ["channel create", ["Create channel", "Search messages for “channel create”"]],
+  ["tglnbx", ["Search messages for “tglnbx”"]],
+  ["#inbox", ["Search messages for “#inbox”"]],
+  ["game from:bob", ["Search messages for “game from:bob”"]],
+])("the search box answers %s", (query, expected) => {
+  receive("GUILD_UPDATE", guild(GUILD, { owner_id: ann.id }));
+  visit(GUILD, TEXT);
+  expect(names(query)).toEqual(expected);
+});
+
+test("a filter puts messages before a thread of that name", () => {
+  receive("THREAD_CREATE", thread("32", { name: "from: the archive" }));
+  expect(names("from:")).toEqual(["Search messages for “from:”", "from: the archive"]);
+});
+
+test("the search box offers only what the user may do here", () => {
+  const call = "Start a call in a direct message or group";
+  visit(GUILD, TEXT);
+  expect(names("call")).not.toContain(call);
+  expect(names("create")).not.toContain("Create channel");
+  visit("@me", GROUP);
+  expect(names("call")).toContain(call);
+  expect(defaultResult(rows("start a call"))?.name).toBe("Search messages for “start a call”");
 });
 
 test("equal names get different notes", () => {

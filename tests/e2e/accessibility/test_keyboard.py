@@ -49,7 +49,7 @@ async def test_all_daily_tasks_work_by_keyboard(
     page, keys = ann.page, ann.page.keyboard
     # Ctrl K goes anywhere. Text typed without a focus goes to the composer.
     await keys.press("Control+k")
-    await expect(page.get_by_role("combobox", name="Where do you want to go?")).to_be_focused()
+    await expect(page.get_by_role("combobox", name="Search or jump to…")).to_be_focused()
     await keys.type("gen")
     await expect(page.get_by_role("option").first).to_contain_text("general")
     await keys.press("Enter")

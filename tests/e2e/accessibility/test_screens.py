@@ -184,6 +184,7 @@ async def test_a_channel_and_its_panels_are_accessible(visit: Visit) -> None:
     await eye.look(page, "files")
     for name, opened in (
         ("Pinned messages", page.get_by_role("complementary", name="Pinned messages")),
+        ("Search", page.get_by_role("combobox")),
         ("Emoji", page.get_by_label("Search emoji")),
     ):
         await page.get_by_role("button", name=name, exact=True).first.click()
@@ -412,7 +413,8 @@ async def _catch_up(eye: Inspector, page: Page, *, narrow: bool) -> None:
 
 async def _search(eye: Inspector, page: Page) -> None:
     """Check the search: empty, with filters, with results and without."""
-    await page.get_by_role("button", name="Search messages").click()
+    await page.get_by_role("button", name="Search", exact=True).click()
+    await page.get_by_role("option", name="Search messages").click()
     panel = page.get_by_role("complementary", name="Search")
     box = panel.get_by_role("combobox")
     await panel.get_by_role("button", name="More filters").click()

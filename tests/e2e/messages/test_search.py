@@ -100,7 +100,18 @@ async def test_messages_are_found_by_keyboard(
     await expect(panel.get_by_role("button", name="Remove filter")).to_have_count(0)
     await keys.press("Escape")
     await expect(panel).to_be_hidden()
-    await expect(page.get_by_role("button", name="Search messages")).to_be_focused()
+    await expect(page.get_by_role("button", name="Search", exact=True)).to_be_focused()
+    # The search box opens pages, and leads from there to messages and their filters.
+    await keys.press("Control+k")
+    await keys.type("settings\n")
+    await expect(page.get_by_role("button", name="Close settings")).to_be_visible()
+    await keys.press("Control+k")
+    await keys.type("from:ann kiln\n")
+    await expect(panel.get_by_role("status")).to_have_text(f"{MANY - 1} messages")
+    await keys.press("Control+k")
+    await keys.type("kilns\n")
+    await expect(panel.get_by_role("status")).to_have_text("1 message")
+    await expect(box).to_be_focused()
     assert reader.faults == []
 
 
@@ -147,7 +158,12 @@ async def test_each_search_filter_works(server: Server, browser: Browser, client
         has_touch=True,
     )
     page = reader.page
-    await page.get_by_role("button", name="Search messages").click()
+
+    async def open_search() -> None:
+        await page.get_by_role("button", name="Search", exact=True).tap()
+        await page.get_by_role("option", name="Search messages").tap()
+
+    await open_search()
     panel = page.get_by_role("complementary", name="Search")
     box = panel.get_by_role("combobox")
     status = panel.get_by_role("status")
@@ -173,7 +189,7 @@ async def test_each_search_filter_works(server: Server, browser: Browser, client
     await expect(page.get_by_role("heading", name="glazes", exact=True).first).to_be_visible()
     await expect(page.locator("[data-timeline] article", has_text="want a glaze")).to_be_visible()
     # The results are still there.
-    await page.get_by_role("button", name="Search messages").click()
+    await open_search()
     await expect(box).to_have_value("kilns")
     await expect(panel.locator("article")).to_have_count(1)
     # Taps alone widen the search to DMs, add a filter, and open a thread by its title.

@@ -19,7 +19,7 @@ Clients = Callable[[str], Client]
 async def _open_general(page: Page) -> None:
     """Open a channel with the quick switcher, which also leaves the home screen."""
     await open_tab(page, "Communities")
-    await page.get_by_role("button", name="Find a conversation").tap()
+    await page.get_by_role("button", name="Search", exact=True).tap()
     await page.get_by_role("dialog").get_by_role("combobox").fill("general")
     await page.get_by_role("option", name="general").first.tap()
     await expect(page.get_by_role("navigation", name="Tabs")).to_be_hidden()

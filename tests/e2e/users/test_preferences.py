@@ -130,7 +130,7 @@ async def test_each_theme_is_readable(server: Server, browser: Browser) -> None:
 async def test_a_user_changes_the_keys(server: Server, browser: Browser) -> None:
     ann = await WebUser.open(browser, server, "ann", path="/settings/keys")
     page, keys = ann.page, ann.page.keyboard
-    row = page.get_by_role("listitem").filter(has_text="Quick switcher")
+    row = page.get_by_role("listitem").filter(has_text="Open search")
     await row.get_by_role("button").click()
     await keys.press("g")
     await expect(row.get_by_role("alert")).to_have_text("G is used for typing. Add Ctrl or Alt.")
@@ -147,7 +147,7 @@ async def test_a_user_changes_the_keys(server: Server, browser: Browser) -> None
     await page.get_by_role("button", name="Close settings").click()
     await ann.go("Den")
     await keys.press("Control+f")
-    await expect(page.get_by_role("combobox", name="Where do you want to go?")).to_be_focused()
+    await expect(page.get_by_role("combobox", name="Search or jump to…")).to_be_focused()
     await keys.press("Escape")
     await ann.say("hello")
     await ann.expect_messages(["hello"])

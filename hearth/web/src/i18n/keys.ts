@@ -20,7 +20,7 @@ export const keys = texts("keys", {
   single: "{keys} doesn't work here. Use one letter, number or symbol.",
   groups: { everywhere: "General", message: "Messages", fixed: "Fixed shortcuts" },
   names: {
-    go: "Quick switcher",
+    go: "Open search",
     search: "Search messages",
     previous: "Previous channel",
     next: "Next channel",

@@ -4,7 +4,6 @@ import { texts } from "./index.ts";
 export const navigation = texts("navigation", {
   more: "More",
   back: "Back",
-  findConversation: "Find a conversation",
   nextNotice: "Next notice",
   showPassword: "Show password",
   search: "Search settings",

@@ -1,14 +1,13 @@
-// Texts of the window that goes to a channel or person by name.
+// Texts of the search box.
 import { texts } from "./index.ts";
 
 export const switcher = texts("switcher", {
-  label: "Quick switcher",
-  field: "Where do you want to go?",
+  prompt: "Search or jump to…",
   places: "Results",
-  nothing: "No results. Try a shorter search.",
+  messages: "Search messages for “{query}”",
   group: "Group",
   voice: "Voice",
   community: "Community",
   failed: "Couldn't load some members and threads. Search again.",
-  prefixes: "Start with @ for people, # for channels, * for communities or ! to join voice.",
+  hint: "Start with @ for people, # for channels, ! to join voice, or {filter} for messages.",
 });

@@ -6,7 +6,7 @@ import { navigation } from "../../i18n/navigation.ts";
 import { shell } from "../../i18n/shell.ts";
 import { threadLinks } from "../../i18n/threadLinks.ts";
 import { channels, isPrivate, signedName } from "../../store/guilds/channels.ts";
-import { panel, setPanel } from "../../store/shell/place.ts";
+import { panel } from "../../store/shell/place.ts";
 import { shortcut } from "../../store/shell/keys.ts";
 import { homeCount } from "../../store/notifications/counts.ts";
 import { IconButton } from "../../ui/Button.tsx";
@@ -14,6 +14,7 @@ import { Icon, type IconName } from "../../ui/Icon.tsx";
 import { titleIcon } from "../guilds/channels/ChannelTree.tsx";
 import { PrivateFace } from "../users/Face.tsx";
 import { keysFor } from "./keyboard/keyWords.ts";
+import { openSwitcher } from "./keyboard/switcher.ts";
 import styles from "./Header.module.css";
 import { headerCommands } from "./headerCommands.ts";
 import { fitCommands, Rank } from "./headerFit.ts";
@@ -100,7 +101,7 @@ export function Header(props: { title: string; channel?: Channel; icon?: IconNam
       <Index each={commands().icons}>
         {(command) => <IconButton icon={command().icon} label={command().text} pressed={command().pressed} onClick={(event) => command().run(event.currentTarget)} />}
       </Index>
-      <button ref={find} type="button" class={styles.find} data-find data-tip={shortcut("search") ? text.searchTip({ keys: keysFor("search") }) : text.searchLabel} aria-label={text.searchLabel} aria-pressed={panel() === "search"} onClick={() => setPanel(panel() === "search" ? "none" : "search")}>
+      <button ref={find} type="button" class={styles.find} data-find data-tip={shortcut("go") ? text.searchKeys({ keys: keysFor("go") }) : text.search} aria-label={text.search} aria-haspopup="dialog" data-searching={panel() === "search" || undefined} onClick={openSwitcher}>
         <Icon name="search" size={tight() ? 20 : 18} />
         <span>{text.search}</span>
       </button>

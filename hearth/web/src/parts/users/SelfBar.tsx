@@ -30,9 +30,11 @@ const STATUSES: OwnStatus[] = ["online", "idle", "dnd", "invisible"];
 
 const now = () => settings.status;
 
+export const customStatusItem = (): MenuItem => ({ text: settings.custom_status ? people.status.change : people.status.set, icon: "smile", apart: true, run: () => openDialog({ kind: "status" }) });
+
 export const statusItems = (): MenuItem[] => [
   ...STATUSES.map((status) => ({ text: text[status], sign: <StatusSign class={styles.sign} status={status === "invisible" ? "offline" : status} />, checked: now() === status, run: () => void attempt(() => setStatus(status)) })),
-  { text: settings.custom_status ? people.status.change : people.status.set, icon: "smile" as const, apart: true, run: () => openDialog({ kind: "status" }) },
+  customStatusItem(),
   ...(settings.custom_status ? [{ text: people.status.remove, icon: "close" as const, run: () => void attempt(() => setCustomStatus(null)) }] : []),
 ];
 

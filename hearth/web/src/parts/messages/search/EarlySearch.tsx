@@ -1,15 +1,25 @@
 // The search field for the moment in which the search panel loads: typed letters must not go elsewhere.
-import { type JSX, onMount } from "solid-js";
+import { createSignal, type JSX, onMount, untrack } from "solid-js";
 import { searchLabel } from "../../../i18n/shell.ts";
+import { setPanel } from "../../../store/shell/place.ts";
 
 const nothing = { text: "", entered: false };
-let typed = nothing;
+/** The search that waits for the panel's field. */
+const [early, setEarly] = createSignal(nothing);
+export { early };
+
+/** Open the panel, and search for a text. Without one, the panel shows the last search. */
+export function searchMessages(text = ""): void {
+  if (text) setEarly({ text, entered: true });
+  setPanel("search");
+  document.querySelector<HTMLElement>("[data-search] input")?.focus();
+}
 
 /** Return the text that was typed into this field, and whether Enter followed, once. */
 export function takeEarly(): typeof nothing {
-  const early = typed;
-  typed = nothing;
-  return early;
+  const taken = untrack(early);
+  setEarly(nothing);
+  return taken;
 }
 
 export function EarlySearch(): JSX.Element {
@@ -21,8 +31,9 @@ export function EarlySearch(): JSX.Element {
         ref={field}
         class="unseen"
         aria-label={searchLabel}
-        onInput={() => void (typed = { text: field.value, entered: false })}
-        onKeyDown={(event) => event.key === "Enter" && (typed = { text: field.value, entered: true })}
+        value={untrack(early).text}
+        onInput={() => setEarly({ text: field.value, entered: false })}
+        onKeyDown={(event) => event.key === "Enter" && setEarly({ text: field.value, entered: true })}
       />
     </div>
   );

@@ -1,5 +1,5 @@
 // The search field: words, and filters as pieces that can be removed.
-import { createMemo, createSignal, createUniqueId, For, type JSX, onCleanup, onMount, Show } from "solid-js";
+import { createEffect, createMemo, createSignal, createUniqueId, For, type JSX, on, onCleanup, onMount, Show } from "solid-js";
 import { find } from "../../../actions/messages/search.ts";
 import { type Filter, type Kind, withFilter } from "../../../core/messages/search.ts";
 import { begunFilter, filterPrefix } from "../../../core/messages/searchSyntax.ts";
@@ -14,7 +14,7 @@ import { touch } from "../../../ui/media.ts";
 import { say } from "../../../ui/toast.tsx";
 import { Face } from "../../users/Face.tsx";
 import { type Choice, choicesFor, lookUpNames, readSearch, wordsOf } from "./choices.ts";
-import { takeEarly } from "./EarlySearch.tsx";
+import { early, takeEarly } from "./EarlySearch.tsx";
 import styles from "./Search.module.css";
 import { createSuggestedUsers } from "./suggestedUsers.ts";
 import { keepInEntry } from "../../../ui/history/entries.ts";
@@ -30,8 +30,7 @@ export interface SearchField {
 /** Without a channel, it searches everywhere. `onDown` moves the focus to the results. */
 export function SearchBox(props: { channel?: Channel; ref: (field: SearchField) => void; onDown: () => void }): JSX.Element {
   const id = createUniqueId();
-  const early = takeEarly();
-  const [text, setText] = createSignal(early.text || search.text);
+  const [text, setText] = createSignal(early().text || search.text);
   const [open, setOpen] = createSignal(false);
   /** Index of the suggestion that the arrow keys reached. */
   const [picked, setPicked] = createSignal<number>();
@@ -65,11 +64,21 @@ export function SearchBox(props: { channel?: Channel; ref: (field: SearchField) 
     // A keyboard would cover the results that the user came back for.
     if (isReturn) return;
     input.focus();
-    // Text that was typed while the panel loaded goes on; an old search is replaced.
-    if (early.text) write(early.text);
-    else input.select();
-    if (early.text && early.entered) run();
+    input.select();
   });
+  // Text from the search box, or that was typed while the panel loaded, goes on. An old search is replaced.
+  createEffect(
+    on(early, ({ text: typed, entered }) => {
+      if (!typed) return;
+      takeEarly();
+      write(typed);
+      input.setSelectionRange(typed.length, typed.length);
+      if (!entered) return;
+      // A filter without a value shows its suggestions instead.
+      if (begunFilter(typed)?.typed === "") return void find({ text: "", filters: [] });
+      run([]);
+    }),
+  );
 
   const write = (next: string) => {
     turn += 1;

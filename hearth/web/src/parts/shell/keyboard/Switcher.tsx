@@ -1,4 +1,4 @@
-// The quick switcher. Until its code has loaded, `KeyBuffer` holds what the user types.
+// The search box, or quick switcher. Until its code has loaded, `KeyBuffer` holds what the user types.
 import {
   batch,
   createEffect,
@@ -16,7 +16,9 @@ import { loadActiveThreads, loadArchivedThreads, loadMembersNamed } from "../../
 import { openDm } from "../../../actions/users/social.ts";
 import { join } from "../../../actions/voice/voice.ts";
 import { ChannelType } from "../../../core/api/types.ts";
+import { filterPrefix } from "../../../core/messages/searchSyntax.ts";
 import { common } from "../../../i18n/common.ts";
+import { shell } from "../../../i18n/shell.ts";
 import { switcher as text } from "../../../i18n/switcher.ts";
 import { channels, may } from "../../../store/guilds/channels.ts";
 import { isUnread, mentionsIn } from "../../../store/notifications/reads.ts";
@@ -31,15 +33,22 @@ import { attempt } from "../../../ui/toast.tsx";
 import { channelIcon } from "../../guilds/channels/ChannelTree.tsx";
 import { guildPath } from "../../guilds/Rail.tsx";
 import { Face } from "../../users/Face.tsx";
-import { type Destination, isClearMatch, listPeople, listPlaces, parseQuery, rankDestinations } from "./destinations.ts";
+import { type Command, listCommands } from "./commands.ts";
+import { type Destination, isClearMatch, listPeople, listPlaces, parseQuery } from "./destinations.ts";
 import { channelPath, inMainWindow, openPath } from "./navigation.ts";
+import { defaultResult, hasFilter, isCommand, MESSAGES_ID, rankResults, type Result } from "./results.ts";
 import styles from "./Switcher.module.css";
 
 const SEARCH_DELAY_MS = 300;
 const MIN_ARCHIVE_QUERY_LENGTH = 2;
-const MAX_QUERY_LENGTH = 100;
+const MAX_QUERY_LENGTH = 1024;
+/** The API rejects longer names. */
+const MAX_NAME_LENGTH = 100;
 
-const keyOf = (destination: Destination | undefined) => destination && destination.prefix + destination.id;
+const keyOf = (result: Result | undefined) => result && (isCommand(result) ? result.id : result.prefix + result.id);
+
+/** A page or action that matches is on this device, so Enter needn't wait for the server. */
+const isLocalCommand = (result: Result | undefined) => result !== undefined && isCommand(result) && result.id !== MESSAGES_ID;
 
 export function Switcher(props: { onClose: () => void }): JSX.Element {
   const id = createUniqueId();
@@ -56,23 +65,28 @@ export function Switcher(props: { onClose: () => void }): JSX.Element {
   const hasQuery = createMemo(() => query().trim() !== "");
   const places = createMemo(listPlaces);
   const people = createMemo(() => (hasQuery() ? listPeople() : []));
+  const commands = createMemo(() => (hasQuery() ? listCommands() : []));
   // A message that arrives must not reorder the open list.
-  const results = createMemo(on([places, people, query], () => rankDestinations([...places(), ...people()], query(), current)));
-  const selected = createMemo(() =>
-    Math.max(
-      0,
-      results().findIndex((result) => keyOf(result) === selectedKey()),
-    ),
+  const results = createMemo(
+    on([places, people, commands, query], () => rankResults([...places(), ...people()], commands(), query(), current)),
   );
+  const choice = createMemo(() => results().find((result) => keyOf(result) === selectedKey()) ?? defaultResult(results()));
+  const selected = createMemo(() => results().findIndex((result) => result === choice()));
+  /** Whether no result from the server could be a better choice. */
+  const isSettled = () => {
+    const best = defaultResult(results());
+    return best && !isCommand(best) ? isClearMatch(best, query()) : hasFilter(query());
+  };
 
   let timer: ReturnType<typeof setTimeout> | undefined;
   async function searchServer(): Promise<void> {
     clearTimeout(timer);
     const asked = query();
     const { prefix, name } = parseQuery(asked);
+    if (name.length > MAX_NAME_LENGTH || hasFilter(asked)) return void setSearch("done");
     const loadThreads = async () => {
       await loadActiveThreads();
-      if (name.length >= MIN_ARCHIVE_QUERY_LENGTH && !isClearMatch(results()[0], asked)) await loadArchivedThreads(name);
+      if (name.length >= MIN_ARCHIVE_QUERY_LENGTH && !isSettled()) await loadArchivedThreads(name);
     };
     const loads: Promise<void>[] = [];
     if (name && (!prefix || prefix === "@")) loads.push(loadMembersNamed(name));
@@ -92,8 +106,12 @@ export function Switcher(props: { onClose: () => void }): JSX.Element {
     timer = setTimeout(() => void searchServer(), SEARCH_DELAY_MS);
   }
 
-  async function open(destination: Destination | undefined): Promise<void> {
+  async function open(destination: Result | undefined): Promise<void> {
     if (!destination || !dialog.open) return;
+    if (isCommand(destination)) {
+      props.onClose();
+      return destination.run();
+    }
     const { channel, prefix } = destination;
     let to: string;
     if (channel) to = channelPath(channel);
@@ -106,32 +124,25 @@ export function Switcher(props: { onClose: () => void }): JSX.Element {
   }
 
   /** Open a result, by default the best one after the server has answered. */
-  async function submit(destination?: Destination): Promise<void> {
+  async function submit(destination?: Result): Promise<void> {
     if (opening()) return;
     const typed = field.value;
     setOpening(true);
     field.value = "";
     if (!destination) await searchServer();
-    await attempt(() => open(destination ?? results()[0]));
+    await attempt(() => open(destination ?? defaultResult(results())));
     setOpening(false);
     field.value = `${typed} ${field.value}`.trim();
   }
 
   function onKeyDown(event: KeyboardEvent): void {
     const step = { ArrowDown: 1, ArrowUp: -1, Tab: event.shiftKey ? -1 : 1 }[event.key];
-    const choice = results()[selected()];
     if (step) setSelectedKey(keyOf(results().at((selected() + step) % results().length)));
     else if (event.key === "Escape") props.onClose();
     else if (event.key !== "Enter") return;
-    else void submit(selectedKey() || search() !== "pending" || isClearMatch(choice, query()) ? choice : undefined);
+    else void submit(selectedKey() || search() !== "pending" || isSettled() || isLocalCommand(choice()) ? choice() : undefined);
     event.preventDefault();
   }
-
-  const status = () => {
-    if (search() === "failed") return text.failed;
-    if (results().length) return "";
-    return search() === "pending" ? common.loading : text.nothing;
-  };
 
   coverPage(narrow);
   // `showModal` would restyle the whole page to make it inert. The field keeps the focus by itself.
@@ -155,7 +166,7 @@ export function Switcher(props: { onClose: () => void }): JSX.Element {
     <dialog
       ref={dialog}
       class={styles.switcher}
-      aria-label={text.label}
+      aria-label={shell.header.search}
       onCancel={(event) => {
         event.preventDefault();
         props.onClose();
@@ -165,16 +176,17 @@ export function Switcher(props: { onClose: () => void }): JSX.Element {
       onMouseDown={(event) => event.target !== field && event.preventDefault()}
       onPointerDown={(event) => event.target === dialog && props.onClose()}
     >
-      <label class={styles.line}>
+      <label class={styles.line} data-search>
         <Icon name="search" />
         <input
           ref={field}
           role="combobox"
-          aria-expanded={results().length > 0}
+          aria-expanded="true"
           aria-controls={id}
-          aria-activedescendant={results().length ? `${id}-${selected()}` : undefined}
-          aria-label={text.field}
-          placeholder={opening() ? common.loading : text.field}
+          aria-activedescendant={`${id}-${selected()}`}
+          aria-label={text.prompt}
+          placeholder={opening() ? common.loading : text.prompt}
+          dir="auto"
           autocomplete="off"
           spellcheck={false}
           enterkeyhint="go"
@@ -183,7 +195,7 @@ export function Switcher(props: { onClose: () => void }): JSX.Element {
           onKeyDown={onKeyDown}
         />
       </label>
-      <div role="listbox" id={id} aria-label={text.places} class={styles.list} hidden={!results().length}>
+      <div role="listbox" id={id} aria-label={text.places} class={styles.list}>
         <Index each={results()}>
           {(result, index) => (
             <div
@@ -191,23 +203,36 @@ export function Switcher(props: { onClose: () => void }): JSX.Element {
               id={`${id}-${index}`}
               aria-selected={index === selected()}
               class={offered.choice}
+              data-messages={result().id === MESSAGES_ID || undefined}
               onPointerMove={() => setSelectedKey(keyOf(result()))}
               onClick={() => void submit(result())}
             >
-              <Result {...result()} />
+              <Show when={isCommand(result())} fallback={<DestinationRow {...(result() as Destination)} />}>
+                <CommandRow {...(result() as Command)} />
+              </Show>
             </div>
           )}
         </Index>
       </div>
       <p class={styles.status} role="status">
-        {status()}
+        {search() === "failed" && text.failed}
       </p>
-      <p class={`${styles.hint} soft small`}>{text.prefixes}</p>
+      <p class={`${styles.hint} soft small`}>{text.hint({ filter: filterPrefix("from") })}</p>
     </dialog>
   );
 }
 
-function Result(props: Destination): JSX.Element {
+function CommandRow(props: Command): JSX.Element {
+  return (
+    <>
+      <Icon name={props.icon} size={20} />
+      <bdi class="cut">{props.name}</bdi>
+      <span class="cut grow soft small">{props.note}</span>
+    </>
+  );
+}
+
+function DestinationRow(props: Destination): JSX.Element {
   const isGroup = () => props.channel?.type === ChannelType.GROUP_DM;
   const icon = () => (props.channel ? channelIcon(props.channel) : "home");
   return (

@@ -1,4 +1,4 @@
-// The places and people that the quick switcher offers, and their ranking.
+// The places and people that the search box offers, and their ranking.
 import { compare } from "../../../core/api/snowflake.ts";
 import { type Channel, ChannelType, type Id, RelationshipType } from "../../../core/api/types.ts";
 import { fit } from "../../../core/text/fit.ts";
@@ -29,7 +29,7 @@ export interface Destination {
 const MAX_RESULTS = 20;
 const MAX_RECENT_RESULTS = 8;
 /** The `fit` of a query that starts a word of the name. */
-const WORD_MATCH = 3;
+export const WORD_MATCH = 3;
 
 const joinNote = (...parts: (string | false | null | undefined)[]) => parts.filter(Boolean).join(" · ");
 const accountNames = (id: Id) => [users[id]?.username ?? "", userName(users[id])];

@@ -21,8 +21,10 @@ const HOME = "@me";
 
 export { inMainWindow };
 
+export const lastPath = (): string => places()[""] ?? `/channels/${HOME}`;
+
 /** Close the settings or the console, and show the main window as the user left it. */
-export function returnToMainWindow(fallback = places()[""] ?? `/channels/${HOME}`): void {
+export function returnToMainWindow(fallback = lastPath()): void {
   const fits = (entry: Entry) => isMainPath(entry.path);
   if (tight()) return returnTo(fits, fallback);
   // A desktop's Back button retraces every step, as in any website.

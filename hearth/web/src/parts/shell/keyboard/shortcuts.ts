@@ -10,7 +10,6 @@ import { claimToggle } from "../../../core/voice/remotes/duplicates.ts";
 import { channels, isPrivate, may } from "../../../store/guilds/channels.ts";
 import { chosenKeys } from "../../../store/shell/keys.ts";
 import { pane, panel, place, setPane, setPanel } from "../../../store/shell/place.ts";
-import { places } from "../../../store/shell/prefs.ts";
 import { calls, own, ringing } from "../../../store/voice/voice.ts";
 import { deafened, muted } from "../../../store/voice/voiceDevice.ts";
 import { touch } from "../../../ui/media.ts";
@@ -18,6 +17,7 @@ import { OPEN } from "../../../ui/open.ts";
 import { navigate, path } from "../../../ui/router.ts";
 import { attempt } from "../../../ui/toast.tsx";
 import { focusComposer, isPanelActive } from "../../messages/composer/active.ts";
+import { searchMessages } from "../../messages/search/EarlySearch.tsx";
 import { timelines } from "../../messages/timeline/controls.ts";
 import { answerCall, showCall } from "../../voice/showCall.ts";
 import { closeDialog, dialog, openDialog } from "../dialogs.ts";
@@ -29,6 +29,7 @@ import {
   type ChannelFilter,
   inMainWindow,
   lastDmOrCommunity,
+  lastPath,
   openPath,
   returnToMainWindow,
 } from "./navigation.ts";
@@ -42,7 +43,6 @@ const OVER_DIALOGS = new Set<Command>(["go", "list", "mute", "deafen", "answer"]
 /** These share their keys with the editor, and take them in an empty message box. */
 const BEFORE_EDITOR = new Set<Command>(["inbox", "members", "answer"]);
 
-const lastPath = () => places()[""] ?? "/channels/@me";
 const origin = () => (inMainWindow() ? place() : parsePlace(lastPath(), () => true));
 const openChannel = () => (inMainWindow() ? channels[place().channel ?? ""] : undefined);
 const activeChannelId = () => (isPanelActive() ? place().thread : place().channel) ?? "";
@@ -64,12 +64,35 @@ function togglePanel(name: ReturnType<typeof panel>): void {
   if (document.activeElement === document.body && !touch()) focusConversation();
 }
 
-function markRead(): boolean {
-  if (!openChannel()) return false;
+function markRead(): void {
   read(activeChannelId());
   void timelines.get(activeChannelId())?.jumpToPresent();
   if (!touch() && !printableTalkKeys().length) focusComposer();
-  return true;
+}
+
+const callChannel = () => channels[own.channelId ?? ""];
+
+/** When a command applies. Otherwise its keys are left to the browser, and the search box doesn't offer it. */
+const CONDITIONS: Partial<Record<Command, () => unknown>> = {
+  pins: () => openChannel() && !isForum(openChannel()),
+  members: openChannel,
+  read: openChannel,
+  readAll: openChannel,
+  answer: () => channels[ringing()[0] ?? ""],
+  call() {
+    const channel = openChannel();
+    return channel && isPrivate(channel) && may(channel, "CONNECT") && own.channelId !== channel.id;
+  },
+  showCall: callChannel,
+  soundboard() {
+    const channel = callChannel();
+    return channel?.type === ChannelType.VOICE && may(channel, "SPEAK") && may(channel, "USE_SOUNDBOARD");
+  },
+};
+
+export function isAvailable(command: Command): boolean {
+  const condition = CONDITIONS[command];
+  return !condition || Boolean(condition());
 }
 
 const GLOBAL_HANDLERS: Record<GlobalCommand, Handler> = {
@@ -85,8 +108,7 @@ const GLOBAL_HANDLERS: Record<GlobalCommand, Handler> = {
   search() {
     // Pages without a search button, such as Settings, leave the key to the browser.
     if (!openChannel() && !document.querySelector("[data-find]")) return false;
-    setPanel("search");
-    document.querySelector<HTMLElement>("[data-search] input")?.focus();
+    searchMessages();
     return true;
   },
   previous: stepChannel(-1, "listed"),
@@ -98,8 +120,8 @@ const GLOBAL_HANDLERS: Record<GlobalCommand, Handler> = {
   previousCommunity: () => move(adjacentCommunity(origin(), -1)),
   nextCommunity: () => move(adjacentCommunity(origin(), 1)),
   toggleDms: () => move(lastDmOrCommunity(origin())),
-  pins: () => Boolean(openChannel()) && !isForum(openChannel()) && togglePanel("pins"),
-  members: () => Boolean(openChannel()) && toggleMembers(),
+  pins: () => togglePanel("pins"),
+  members: () => toggleMembers(),
   inbox() {
     if (inMainWindow()) togglePanel("inbox");
     else if (move(lastPath())) setPanel("inbox");
@@ -117,21 +139,19 @@ const GLOBAL_HANDLERS: Record<GlobalCommand, Handler> = {
   },
   answer() {
     const channel = channels[ringing()[0] ?? ""];
-    return channel !== undefined && !focusedField()?.value && answerCall(channel);
+    return channel !== undefined && answerCall(channel);
   },
   call() {
     const channel = openChannel();
-    if (!channel || !isPrivate(channel) || !may(channel, "CONNECT") || own.channelId === channel.id) return false;
-    return void attempt(() => call(channel, !calls[channel.id]));
+    if (channel) void attempt(() => call(channel, !calls[channel.id]));
   },
   showCall() {
-    const channel = channels[own.channelId ?? ""];
+    const channel = callChannel();
     return channel !== undefined && showCall(channel);
   },
   soundboard() {
-    const channel = channels[own.channelId ?? ""];
-    if (channel?.type !== ChannelType.VOICE || !may(channel, "SPEAK") || !may(channel, "USE_SOUNDBOARD")) return false;
-    if (!inMainWindow()) showCall(channel);
+    const channel = callChannel();
+    if (channel && !inMainWindow()) showCall(channel);
     return openDialog({ kind: "soundboard" });
   },
   region: () => focusNextRegion(regions(), 1),
@@ -139,8 +159,13 @@ const GLOBAL_HANDLERS: Record<GlobalCommand, Handler> = {
 };
 const HANDLERS: Partial<Record<Command, Handler>> = GLOBAL_HANDLERS;
 
+/** Run a command, and return whether it applied. */
+export const runShortcut = (command: Command): boolean => isAvailable(command) && HANDLERS[command]?.() !== false;
+
 function run(command: Command | undefined): boolean {
-  return command !== undefined && (OVER_DIALOGS.has(command) || !isModalOpen()) && HANDLERS[command]?.() !== false;
+  // In a field with text, these keys send it.
+  if (command === "answer" && focusedField()?.value) return false;
+  return command !== undefined && (OVER_DIALOGS.has(command) || !isModalOpen()) && runShortcut(command);
 }
 
 /** Dismiss the topmost thing, and return whether there was one. */

@@ -1,4 +1,4 @@
-// Whether the quick switcher is open.
+// Whether the search box is open.
 import { createSignal } from "solid-js";
 
 const [switching, setSwitching] = createSignal(false);
