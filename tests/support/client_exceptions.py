@@ -115,7 +115,7 @@ FIELDS_LEFT_OUT = {
     "The client does the same through another field or operation.": {
         "create_dm": "recipient_id",
         "login": "email",
-        "update_user_settings": "locale_confirmed",
+        "update_user_settings": "locale_confirmed favorite_channels",
         "create_message schedule_message": "attachments.is_spoiler",
         "create_thread": "message.attachments.is_spoiler",
         "ban_user_from_guild": "delete_message_days",

@@ -60,7 +60,7 @@ SETTINGS = {
     ),
     "update_user_settings": Effects(
         "custom_status status guild_folders guild_checklists gif_consent locale_confirmed locale "
-        "restricted_guilds default_guilds_restricted friend_source_flags",
+        "restricted_guilds default_guilds_restricted friend_source_flags favorite_channels",
         {
             UNSCANNED: "explicit_content_filter",
             NO_FEATURE: "allow_accessibility_detection contact_sync_enabled disable_games_tab "

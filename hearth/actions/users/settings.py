@@ -31,6 +31,7 @@ from hearth.core.users.events import (
 from hearth.core.users.settings import (
     DEFAULT_USER_SETTINGS,
     JSON_SETTINGS,
+    MAX_FAVORITE_CHANNELS,
     MAX_OVERRIDES,
     MAX_PROTO_BYTES,
     ChannelOverride,
@@ -73,9 +74,9 @@ def render_settings(stored: UserSettingsPatch) -> dict[str, Any]:
 
 def _serialize_settings(stored: UserSettingsPatch) -> dict[str, Any]:
     rendered: dict[str, Any] = msgspec.to_builtins(stored)
-    for name in ("restricted_guilds", "guild_positions", "guild_checklists"):
+    for name in ("restricted_guilds", "guild_positions", "guild_checklists", "favorite_channels"):
         if name in rendered:
-            rendered[name] = [str(guild_id) for guild_id in rendered[name]]
+            rendered[name] = [str(id) for id in rendered[name]]
     for folder in rendered.get("guild_folders", ()):
         folder["guild_ids"] = [str(guild_id) for guild_id in folder["guild_ids"]]
     if rendered.get("custom_status"):
@@ -124,6 +125,47 @@ async def _save_settings(
         setting = UserSetting(user_id=user_id, kind=JSON_SETTINGS, data=msgspec.json.encode(after))
         await scope.runtime.commit(scope.aggregate, [], finished, events, [setting])
     return after
+
+
+@operation(
+    "PUT",
+    "/users/@me/favorite-channels/{channel_id}",
+    rate=Rate(30, per=60),
+    commits=True,
+    extension=True,
+)
+async def add_favorite_channel(scope: HumanScope, channel_id: int) -> None:
+    """Add a channel or DM to the setting `favorite_channels`, and keep the others.
+
+    The ID isn't checked, so the response says nothing about the channel.
+    """
+    caller_id = scope.caller.user_id
+    before = await load_user_settings(scope.runtime, caller_id)
+    favorites = before.favorite_channels or []
+    if channel_id in favorites:
+        return
+    if len(favorites) >= MAX_FAVORITE_CHANNELS:
+        message = f"Must be {MAX_FAVORITE_CHANNELS} or fewer in length."
+        raise invalid_form((("favorite_channels",), "BASE_TYPE_MAX_LENGTH", message))
+    patch = UserSettingsPatch(favorite_channels=[*favorites, channel_id])
+    await _save_settings(scope, caller_id, before, patch)
+
+
+@operation(
+    "DELETE",
+    "/users/@me/favorite-channels/{channel_id}",
+    rate=Rate(30, per=60),
+    commits=True,
+    extension=True,
+)
+async def delete_favorite_channel(scope: HumanScope, channel_id: int) -> None:
+    """Remove a channel or DM from the setting `favorite_channels`, and keep the others."""
+    caller_id = scope.caller.user_id
+    before = await load_user_settings(scope.runtime, caller_id)
+    favorites = before.favorite_channels or []
+    if channel_id in favorites:
+        patch = UserSettingsPatch(favorite_channels=[id for id in favorites if id != channel_id])
+        await _save_settings(scope, caller_id, before, patch)
 
 
 @operation(name="restrict_guild", commits=True)

@@ -22,6 +22,9 @@ INHERIT = 3
 
 MAX_OVERRIDES = 1000
 
+MAX_FAVORITE_CHANNELS = 100
+"""Counts favorite channels and pinned DMs together."""
+
 
 @wire_name("Setting")
 class UserSetting(Struct, frozen=True, gc=False, kw_only=True):
@@ -347,6 +350,7 @@ class RecentMentionsQuery(Struct, kw_only=True):
 # Settings in JSON
 
 Ids = Annotated[list[Snowflake], Meta(max_length=1000)]
+FavoriteIds = Annotated[list[Snowflake], Meta(max_length=MAX_FAVORITE_CHANNELS)]
 
 
 class FriendSources(Struct, kw_only=True):
@@ -391,6 +395,8 @@ class UserSettingsPatch(Form, kw_only=True, omit_defaults=True):
     disable_games_tab: bool | UnsetType = UNSET
     enable_tts_command: bool | UnsetType = UNSET
     explicit_content_filter: Annotated[int, Meta(ge=0, le=2)] | UnsetType = UNSET
+    favorite_channels: FavoriteIds | UnsetType = UNSET
+    """Favorite channels and pinned DMs, oldest first. Discord has no such setting."""
     friend_discovery_flags: Bits | UnsetType = UNSET
     friend_source_flags: FriendSources | UnsetType | None = UNSET
     gif_auto_play: bool | UnsetType = UNSET
@@ -446,6 +452,7 @@ DEFAULT_USER_SETTINGS: dict[str, Any] = {
     "disable_games_tab": True,
     "enable_tts_command": True,
     "explicit_content_filter": 0,
+    "favorite_channels": [],
     "friend_discovery_flags": 0,
     "friend_source_flags": {"all": True, "mutual_friends": True, "mutual_guilds": True},
     "gif_auto_play": True,

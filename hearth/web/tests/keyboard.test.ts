@@ -104,7 +104,7 @@ test("the search box offers only what the user may do here", () => {
   expect(names("create")).not.toContain("Create channel");
   visit("@me", GROUP);
   expect(names("call")).toContain(call);
-  expect(defaultResult(rows("start a call"))?.name).toBe("Search messages for “start a call”");
+  expect(defaultResult(rows("start a call"), "start a call")?.name).toBe("Search messages for “start a call”");
 });
 
 test("equal names get different notes", () => {
@@ -114,6 +114,15 @@ test("equal names get different notes", () => {
 test("the previous conversation comes first", () => {
   for (const id of [GROUP, VOICE, TEXT]) noteVisit(id);
   expect(ids("").slice(0, 2)).toEqual([VOICE, GROUP]);
+});
+
+test("favorites come first in the empty box and in steps, but Enter still returns", () => {
+  receive("USER_SETTINGS_UPDATE", { favorite_channels: [NEW] });
+  setFolded(["31"]);
+  for (const id of [GROUP, TEXT]) noteVisit(id);
+  expect(ids("").slice(0, 2)).toEqual([NEW, GROUP]);
+  expect(defaultResult(rows(""), "", storedChannel(TEXT))?.id).toBe(GROUP);
+  expect(adjacentChannel(at(TEXT), -1, "listed")).toBe(`/channels/${GUILD}/${NEW}`);
 });
 
 test("members of large communities come from the server", async () => {

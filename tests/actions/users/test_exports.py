@@ -61,6 +61,7 @@ async def test_an_export_contains_all_personal_data(app: AppHarness, folder: Pat
     await app.call("update_note", BOB, {"note": "the boss"}, user_id=ANN)
     await app.call("set_archive_consent", BOB, {"choice": "none"}, guild_id=GUILD)
     await app.call("update_user_settings", BOB, {"theme": "light"})
+    await app.call("add_favorite_channel", BOB, channel_id=dm_id)
     await app.call("update_my_nick", BOB, {"nick": "Bobby"}, guild_id=GUILD)
     await app.leader.save(
         [
@@ -89,6 +90,7 @@ async def test_an_export_contains_all_personal_data(app: AppHarness, folder: Pat
     assert (friend["id"], friend["user"]["username"]) == (str(ANN), "ann")
     assert [note["note"] for note in found["notes"]] == ["the boss"]
     assert found["settings"]["0"]["theme"] == "light"
+    assert found["settings"]["0"]["favorite_channels"] == [dm_id]
     (guild,) = found["guilds"]
     assert (guild["name"], guild["nick"], guild["owner"]) == ("Den", "Bobby", False)
     dms = {int(item["id"]): item for item in found["dms"]}

@@ -1,5 +1,6 @@
 """Notes and settings: what is stored, and that only their owner is notified."""
 
+import asyncio
 import base64
 from typing import Any
 
@@ -92,6 +93,26 @@ async def test_changed_settings_are_kept_and_others_have_defaults(app: AppHarnes
     await app.call("update_user_settings", ANN, {"theme": "light"})
     assert told(app) == []
     assert (await app.call("get_user_settings", BOB)) == first
+
+
+async def test_devices_keep_each_others_favorites(app: AppHarness):
+    async def favorites() -> list[str]:
+        return (await app.call("get_user_settings", ANN))["favorite_channels"]
+
+    await asyncio.gather(
+        app.call("add_favorite_channel", ANN, channel_id=TEXT),
+        app.call("add_favorite_channel", ANN, channel_id=HIDDEN),
+        app.call("update_user_settings", ANN, {"theme": "light"}),
+    )
+    assert sorted(await favorites()) == sorted([str(TEXT), str(HIDDEN)])
+    app.commits.clear()
+    # A retry changes nothing.
+    await app.call("add_favorite_channel", ANN, channel_id=TEXT)
+    for _ in range(2):
+        await app.call("delete_favorite_channel", ANN, channel_id=HIDDEN)
+    assert told(app) == [(ANN, "USER_SETTINGS_UPDATE", {"favorite_channels": [str(TEXT)]})]
+    assert await favorites() == [str(TEXT)]
+    assert (await app.call("get_user_settings", BOB))["favorite_channels"] == []
 
 
 async def test_errors_name_invalid_settings(app: AppHarness):

@@ -106,11 +106,12 @@ async def test_messages_are_found_by_keyboard(
     await keys.type("settings\n")
     await expect(page.get_by_role("button", name="Close settings")).to_be_visible()
     await keys.press("Control+k")
-    await keys.type("from:ann kiln\n")
-    await expect(panel.get_by_role("status")).to_have_text(f"{MANY - 1} messages")
+    await keys.type("from:bob kiln\n")
+    await expect(cards).to_contain_text(["want a glaze"])
+    await expect(cards).to_have_count(1)
     await keys.press("Control+k")
-    await keys.type("kilns\n")
-    await expect(panel.get_by_role("status")).to_have_text("1 message")
+    await keys.type("kiln 58\n")
+    await expect(cards).to_contain_text(["the kiln is at 58"])
     await expect(box).to_be_focused()
     assert reader.faults == []
 

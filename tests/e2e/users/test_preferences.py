@@ -185,6 +185,16 @@ async def test_the_channel_list_shows_private_and_unread_channels(
     await page.get_by_role("button", name="Unread below").click()
     await expect(page.get_by_role("link", name="room-19, unread")).to_be_in_viewport()
     await expect(page.get_by_role("button", name="Unread below")).to_have_count(0)
+    # A favorite moves to the top, with the focus, and leaves when its channel is deleted.
+    rows = page.get_by_role("navigation", name="Channels").get_by_role("link")
+    await page.get_by_role("link", name="room-18").click(button="right")
+    await page.get_by_role("menuitem", name="Add to favorites").click()
+    await expect(rows.first).to_have_text("room-18")
+    await expect(rows.first).to_be_focused()
+    await ann.put(f"/users/@me/favorite-channels/{last.body['id']}")
+    await expect(rows.nth(1)).to_have_text("room-19")
+    await ann.delete(f"/channels/{last.body['id']}")
+    await expect(rows.nth(1)).to_have_text("staff")
     assert reader.faults == []
 
 

@@ -680,6 +680,8 @@ REST: dict[str, Row] = {
     "notify_my_devices": Row(people(200)),
     "get_user_settings": Row(people(200)),
     "update_user_settings": Row(people(200), body={"theme": "light"}),
+    "add_favorite_channel": Row(people(204), prepare=a_channel),
+    "delete_favorite_channel": Row(people(204), prepare=a_channel),
     "get_proto_settings": Row(people(200), prepare=a_kind),
     "update_proto_settings": Row(people(200), body={"settings": "AA=="}, prepare=a_kind),
     "update_notification_settings": Row(people(200), body={"muted": True}, prepare=of_dms),

@@ -61,6 +61,7 @@ IGNORED = {
     r"schedule_message body.reply_to": "The reply is resolved when the message is sent.",
     r"ack_message path.message_id": "The ID is a position in the channel.",
     r"update_(user_settings|notification_(settings|preferences)) body\S+"
+    r"|\w+_favorite_channel path.channel_id"
     r"|update_all_notification_settings \S+channel_overrides": "It is a private preference.",
     r"dry_run_auto_moderation_rule body\S+"
     r"|dry_run_permissions body.(user_ids|permission_overwrites.id)": "A dry run skips it.",

@@ -477,6 +477,12 @@ LIMITS = [
         16,
         R("create_passkey", NEW_PASSKEY),
     ),
+    Limit(
+        "users.settings add_favorite_channel MAX_FAVORITE_CHANNELS",
+        2,
+        R("add_favorite_channel", channel_id="{target}"),
+        [R("add_favorite_channel")],
+    ),
     Limit("users.settings update_proto_settings MAX_PROTO_BYTES", 1, R("update_proto_settings")),
     Limit(
         "users.settings _apply_patch MAX_OVERRIDES",

@@ -11,7 +11,7 @@ const SHARED_QUEUE = "";
 /** Paths whose state no other route sets. The rest share a scope: a community has several routes to the same setting. */
 const OWN_SCOPES = [
   /^\/channels\/\d+\/(messages|polls)\/(pins\/)?\d+(?=$|\/reactions|\/answers)/,
-  /^\/users\/@me($|\/(settings|notes|relationships|notification-preferences|guilds\/\d+\/settings))/,
+  /^\/users\/@me($|\/(settings|favorite-channels\/\d+|notes|relationships|notification-preferences|guilds\/\d+\/settings))/,
   /^\/voice\/remote-status/,
 ];
 

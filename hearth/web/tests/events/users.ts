@@ -96,7 +96,7 @@ export const userRows: Table = {
     },
     USER_SETTINGS_UPDATE({ sets, keeps }) {
       const all = {
-        status: "idle", locale: "en-GB", gif_consent: "KLIPY", guild_checklists: [GUILD], restricted_guilds: [OTHER_GUILD], default_guilds_restricted: true,
+        status: "idle", locale: "en-GB", gif_consent: "KLIPY", guild_checklists: [GUILD], favorite_channels: ["7"], restricted_guilds: [OTHER_GUILD], default_guilds_restricted: true,
         friend_source_flags: { mutual_guilds: true }, custom_status: { text: "Baking" },
         guild_folders: [{ id: 1, name: "Clubs", color: 5, guild_ids: [GUILD] }],
       };

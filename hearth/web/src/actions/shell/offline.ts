@@ -7,7 +7,7 @@ import { picturesOf } from "../../core/messages/media/pictured.ts";
 import { ROOM } from "../../core/shell/room.ts";
 import { type Channel, ChannelType, type Guild, type Id, type Member, type Message, type User } from "../../core/api/types.ts";
 import { serverNow } from "../../core/time/serverClock.ts";
-import { channels, isPrivate, privateList } from "../../store/guilds/channels.ts";
+import { channels, isPrivate } from "../../store/guilds/channels.ts";
 import { guilds, members, roles, setLostMeanwhile } from "../../store/guilds/guilds.ts";
 import { addStore, apply } from "../../store/index.ts";
 import { forgetKnown, keep, read } from "../../store/shell/kept.ts";
@@ -19,6 +19,7 @@ import { place } from "../../store/shell/place.ts";
 import { reads } from "../../store/notifications/reads.ts";
 import { relationships } from "../../store/users/relationships.ts";
 import { lostSince, me, myId, session, token } from "../../store/users/session.ts";
+import { sidebarDms } from "../../store/users/favorites.ts";
 import { settings } from "../../store/users/settings.ts";
 import { userName, users } from "../../store/users/users.ts";
 import { open } from "../messages/messages.ts";
@@ -104,7 +105,7 @@ function picturesIn(channel: Known["channels"][number]): string[] {
 
 /** Return the pictures of the lists beside the messages, then those of the kept messages, the newest first. */
 function pictures(kept: Known["channels"]): string[] {
-  const near = privateList().slice(0, MOST_PRIVATE);
+  const near = sidebarDms().slice(0, MOST_PRIVATE);
   return [
     avatarUrl(me()),
     ...Object.values(guilds).map(iconUrl),

@@ -15,6 +15,8 @@ export interface SharedSettings {
   guild_folders: Folder[];
   /** New communities whose checklist the person has neither finished nor removed. */
   guild_checklists: Id[];
+  /** Favorite channels and pinned DMs. Change them with `setFavorite`. */
+  favorite_channels: Id[];
   /** The GIF provider that the browser may contact. */
   gif_consent: "" | "KLIPY" | "GIPHY";
   status: "online" | "idle" | "dnd" | "invisible";
@@ -22,7 +24,7 @@ export interface SharedSettings {
   locale: string;
 }
 
-const [settings, setSettings] = createStore<SharedSettings>({ restricted_guilds: [], default_guilds_restricted: false, friend_source_flags: { all: true }, guild_folders: [], guild_checklists: [], status: "online", custom_status: null, gif_consent: "", locale: "en-US" });
+const [settings, setSettings] = createStore<SharedSettings>({ restricted_guilds: [], default_guilds_restricted: false, friend_source_flags: { all: true }, guild_folders: [], guild_checklists: [], favorite_channels: [], status: "online", custom_status: null, gif_consent: "", locale: "en-US" });
 export { settings };
 
 /** Return the person's communities and folders in their order. */
@@ -31,6 +33,7 @@ export const railOrder = (): Folder[] => arranged(settings.guild_folders, guildL
 function learn(d: Partial<SharedSettings>): void {
   if (d.status) setSettings("status", d.status);
   if (d.guild_checklists) setSettings("guild_checklists", d.guild_checklists);
+  if (d.favorite_channels) setSettings("favorite_channels", d.favorite_channels);
   if (d.restricted_guilds) setSettings("restricted_guilds", d.restricted_guilds);
   if (d.default_guilds_restricted !== undefined) setSettings("default_guilds_restricted", d.default_guilds_restricted);
   if (d.friend_source_flags !== undefined) setSettings("friend_source_flags", reconcile(d.friend_source_flags ?? { all: true }));
@@ -44,6 +47,6 @@ function learn(d: Partial<SharedSettings>): void {
 }
 
 export const reducers: Reducers = {
-  READY: (d: { user_settings?: Partial<SharedSettings> }) => learn({ guild_folders: [], guild_checklists: [], status: "online", custom_status: null, gif_consent: "", ...d.user_settings }),
+  READY: (d: { user_settings?: Partial<SharedSettings> }) => learn({ guild_folders: [], guild_checklists: [], favorite_channels: [], status: "online", custom_status: null, gif_consent: "", ...d.user_settings }),
   USER_SETTINGS_UPDATE: learn,
 };

@@ -5,15 +5,17 @@ import { join } from "../../../actions/voice/voice.ts";
 import { guildBannerUrl } from "../../../core/api/cdn.ts";
 import { isAside, isForum, isThread } from "../../../core/threads/threads.ts";
 import { type Channel, ChannelType, type Id } from "../../../core/api/types.ts";
+import { favorites } from "../../../i18n/favorites.ts";
 import { shell } from "../../../i18n/shell.ts";
 import { threadLinks } from "../../../i18n/threadLinks.ts";
-import { type Branch, channelName, channels, channelTree, isRestricted, isVoice, isWritten, may, mayIn, publicChannel } from "../../../store/guilds/channels.ts";
+import { channelName, channels, isRestricted, isVoice, isWritten, may, mayIn, publicChannel } from "../../../store/guilds/channels.ts";
 import { guilds } from "../../../store/guilds/guilds.ts";
 import { isHiddenByMute, mutedChannel } from "../../../store/notifications/notify.ts";
 import { isOnScreen, isOpenChannel, setPane } from "../../../store/shell/place.ts";
 import { plannedIn } from "../../../store/community/planned.ts";
 import { folded, setFolded } from "../../../store/shell/prefs.ts";
 import { isUnread, mentionsIn } from "../../../store/notifications/reads.ts";
+import { isFavorite, type SidebarBranch, sidebarTree } from "../../../store/users/favorites.ts";
 import { isFull, own, stages, voicesIn } from "../../../store/voice/voice.ts";
 import { Badge } from "../../../ui/Badge.tsx";
 import { Icon, type IconName } from "../../../ui/Icon.tsx";
@@ -26,6 +28,7 @@ import { canStep, dragged, dragging, moveKeys, moveStep, over, told } from "./ch
 import { openDialog } from "../../shell/dialogs.ts";
 import { copy } from "../../../ui/clipboard.ts";
 import { copyIdItem } from "../../shell/copyId.ts";
+import { favoriteItem } from "../../shell/favoriteItem.ts";
 import { MoreButton } from "../../shell/MoreButton.tsx";
 import { muteItem } from "../../notifications/muting.ts";
 import { readChannels } from "../../notifications/reading.ts";
@@ -65,13 +68,13 @@ export function ChannelTree(props: { guildId: string }): JSX.Element {
   const matters = (one: Channel) => isUnread(one) || isOnScreen(one.id);
   const needsAttention = (channel: Channel) => isOnScreen(channel.id) || own.channelId === channel.id || mentionsIn(channel) > 0;
   const listed = (channel: Channel | null) =>
-    channel !== null && (!isHiddenByMute(channel) || needsAttention(channel) || threads()[channel.id]?.some(needsAttention));
+    channel !== null && (!isHiddenByMute(channel) || isFavorite(channel.id) || needsAttention(channel) || threads()[channel.id]?.some(needsAttention));
   const shown = (list: Channel[], category: Channel | null) =>
     category && folded().includes(category.id)
       ? list.filter((one) => matters(one) || voicesIn(one).length > 0 || threads()[one.id]?.some(matters))
       : list;
   const manage = () => mayIn(props.guildId, "MANAGE_CHANNELS");
-  const tree = createMemo(() => channelTree(props.guildId));
+  const tree = createMemo(() => sidebarTree(props.guildId));
   // Branches are named by strings. Otherwise each new channel would replace the whole list, with its focus and menus.
   const keys = createMemo(() => tree().map((one, at) => one.category?.id ?? String(at)), undefined, { equals: (a, b) => a.join() === b.join() });
   const find = (key: string) => tree()[keys().indexOf(key)];
@@ -90,10 +93,16 @@ export function ChannelTree(props: { guildId: string }): JSX.Element {
       <For each={keys()}>
         {(key) => {
           // A branch that disappears is still asked for its channels once.
-          const branch = createMemo<Branch>((before) => find(key) ?? before, find(key) as Branch);
+          const branch = createMemo<SidebarBranch>((before) => find(key) ?? before, find(key) as SidebarBranch);
           return (
             <Show when={listed(branch().category) || branch().channels.some(listed)}>
-              <section>
+              <section class={branch().isFavorites ? styles.favorites : undefined}>
+                <Show when={branch().isFavorites}>
+                  <h2>
+                    <Icon name="star" size={14} />
+                    {favorites.title}
+                  </h2>
+                </Show>
                 <Show when={branch().category}>
                   {(category) => (
                     <CategoryHead category={category()} open={!folded().includes(category().id)} onFold={() => fold(category().id)} />
@@ -143,15 +152,17 @@ function Entry(props: { channel: Channel }): JSX.Element {
   const voice = () => isVoice(props.channel);
   const enterable = () => may(props.channel, "CONNECT") && (!isFull(props.channel) || may(props.channel, "MOVE_MEMBERS"));
   const manage = () => may(props.channel, "MANAGE_CHANNELS");
+  /** A favorite isn't shown in its place, so a move would change the order for everyone else unseen. */
+  const movable = () => manage() && !isFavorite(props.channel.id);
   const items = (): MenuItem[] => {
-    const list = readChannels([props.channel]);
+    const list = [...readChannels([props.channel]), favoriteItem(props.channel)];
     if (may(props.channel, "CREATE_INSTANT_INVITE")) {
       list.push({ text: text.invite, icon: "mail", run: () => openDialog({ kind: "invite", channelId: props.channel.id }) });
     }
     list.push(muteItem(menu() as Spot, props.channel.guild_id, props.channel.id));
     list.push({ text: shell.notifications, icon: "bell", run: () => openDialog({ kind: "notify", guildId: props.channel.guild_id, channelId: props.channel.id }) });
-    if (manage() && canStep(props.channel, -1)) list.push({ text: text.up, fold: "phone", icon: "up", apart: true, run: () => moveStep(props.channel, -1) });
-    if (manage() && canStep(props.channel, 1)) list.push({ text: text.down, fold: "phone", icon: "down", run: () => moveStep(props.channel, 1) });
+    if (movable() && canStep(props.channel, -1)) list.push({ text: text.up, fold: "phone", icon: "up", apart: true, run: () => moveStep(props.channel, -1) });
+    if (movable() && canStep(props.channel, 1)) list.push({ text: text.down, fold: "phone", icon: "down", run: () => moveStep(props.channel, 1) });
     if (manage() || may(props.channel, "MANAGE_ROLES") || may(props.channel, "MANAGE_WEBHOOKS")) {
       list.push({ text: text.edit, icon: "gear", apart: true, run: () => openDialog({ kind: "edit", channelId: props.channel.id }) });
     }
@@ -203,8 +214,8 @@ function Entry(props: { channel: Channel }): JSX.Element {
       data-place={props.channel.id}
       data-over={over()?.id === props.channel.id ? over()?.side : undefined}
       data-dragged={dragged()?.id === props.channel.id || undefined}
-      draggable={manage()}
-      onKeyDown={(event) => manage() && moveKeys(event, props.channel)}
+      draggable={movable()}
+      onKeyDown={(event) => movable() && moveKeys(event, props.channel)}
       {...dragging(() => props.channel)}
     >
       <Show

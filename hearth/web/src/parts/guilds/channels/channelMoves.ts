@@ -5,6 +5,7 @@ import { moves, type Spot, step } from "../../../core/guilds/channels/order.ts";
 import { type Channel, ChannelType, type Id } from "../../../core/api/types.ts";
 import { shell } from "../../../i18n/shell.ts";
 import { channelName, channels, channelTree, may } from "../../../store/guilds/channels.ts";
+import { isFavorite } from "../../../store/users/favorites.ts";
 import { attempt } from "../../../ui/toast.tsx";
 import { memberDropAction } from "../../voice/memberDrag.ts";
 
@@ -78,7 +79,7 @@ export function dragging(channel: () => Channel) {
         return void setOver({ id: channel().id, side: "into" });
       }
       const one = dragged();
-      if (!one || one.guild_id !== channel().guild_id || one.id === channel().id) return;
+      if (!one || one.guild_id !== channel().guild_id || one.id === channel().id || isFavorite(channel().id)) return;
       const moving = one.type === ChannelType.CATEGORY;
       if (moving && !category()) return;
       event.preventDefault();

@@ -3,11 +3,13 @@ import { createSignal, For, type JSX, Show, Suspense } from "solid-js";
 import { lazy } from "../../../ui/loading/lazy.ts";
 import { closeDm } from "../../../actions/users/closeDm.ts";
 import { type Channel, ChannelType } from "../../../core/api/types.ts";
+import { favorites } from "../../../i18n/favorites.ts";
 import { shell } from "../../../i18n/shell.ts";
-import { channelName, privateList } from "../../../store/guilds/channels.ts";
+import { channelName } from "../../../store/guilds/channels.ts";
 import { mutedChannel } from "../../../store/notifications/notify.ts";
 import { draggedPane, isOpenChannel, pane, place } from "../../../store/shell/place.ts";
 import { isUnread, mentionsIn } from "../../../store/notifications/reads.ts";
+import { isFavorite, sidebarDms } from "../../../store/users/favorites.ts";
 import { relationships } from "../../../store/users/relationships.ts";
 import { Badge } from "../../../ui/Badge.tsx";
 import { IconButton } from "../../../ui/Button.tsx";
@@ -42,7 +44,7 @@ export function PrivateList(): JSX.Element {
         <IconButton icon="plus" size={16} label={text.add} onClick={() => openDialog({ kind: "dm" })} />
       </h2>
       <ul>
-        <For each={privateList()} fallback={<li class={styles.empty}>{text.nothing}</li>}>
+        <For each={sidebarDms()} fallback={<li class={styles.empty}>{text.nothing}</li>}>
           {(channel) => <Entry channel={channel} />}
         </For>
       </ul>
@@ -64,7 +66,7 @@ function Entry(props: { channel: Channel }): JSX.Element {
   const name = () => channelName(props.channel);
   const close = () => closeConversation(props.channel.id);
   return (
-    <li class={styles.line}>
+    <li class={styles.line} data-place={props.channel.id}>
       <a
         class={styles.entry}
         href={`/channels/@me/${props.channel.id}`}
@@ -80,7 +82,13 @@ function Entry(props: { channel: Channel }): JSX.Element {
       >
         <PrivateFace channel={props.channel} size={narrow() ? 44 : 32} />
         <span class={styles.names}>
-          <span class="cut">{name()}</span>
+          <span class={styles.name}>
+            <span class="cut">{name()}</span>
+            <Show when={isFavorite(props.channel.id)}>
+              <Icon name="pin" size={14} />
+              <span class="unseen">{favorites.pinned}</span>
+            </Show>
+          </span>
           <Show when={!narrow()} fallback={(draggedPane() ?? pane()) === "nav" && <DmPreview channel={props.channel} />}>
             <Show when={group()} fallback={<CustomStatus id={props.channel.recipient_ids?.[0] ?? ""} />}>
               <span class="cut soft">{text.members({ count: (props.channel.recipient_ids?.length ?? 0) + 1 })}</span>

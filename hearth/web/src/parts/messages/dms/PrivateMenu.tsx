@@ -7,6 +7,7 @@ import { channelName } from "../../../store/guilds/channels.ts";
 import { Menu, type MenuItem, type Spot } from "../../../ui/Menu.tsx";
 import { openDialog } from "../../shell/dialogs.ts";
 import { copyIdItem } from "../../shell/copyId.ts";
+import { favoriteItem } from "../../shell/favoriteItem.ts";
 import { joinSections } from "../../shell/sections.ts";
 import { muteItem } from "../../notifications/muting.ts";
 import { userSections } from "../../users/menuItems.ts";
@@ -26,7 +27,7 @@ export default function PrivateMenu(props: { channel: Channel; at: Spot; onRemov
   const userId = channel.type === ChannelType.DM ? channel.recipient_ids?.[0] : undefined;
   const items = () =>
     joinSections(
-      readChannels([channel]),
+      [...readChannels([channel]), favoriteItem(channel)],
       ...(userId ? userSections({ id: userId, at }) : []),
       [muteItem(at, undefined, channel.id), { text: shell.notifications, icon: "bell", run: () => openDialog({ kind: "notify", channelId: channel.id }) }],
       own(),

@@ -34,7 +34,7 @@ import { channelIcon } from "../../guilds/channels/ChannelTree.tsx";
 import { guildPath } from "../../guilds/Rail.tsx";
 import { Face } from "../../users/Face.tsx";
 import { type Command, listCommands } from "./commands.ts";
-import { type Destination, isClearMatch, listPeople, listPlaces, parseQuery } from "./destinations.ts";
+import { type Destination, isClearMatch, isFavoritePlace, listPeople, listPlaces, parseQuery } from "./destinations.ts";
 import { channelPath, inMainWindow, openPath } from "./navigation.ts";
 import { defaultResult, hasFilter, isCommand, MESSAGES_ID, rankResults, type Result } from "./results.ts";
 import styles from "./Switcher.module.css";
@@ -70,11 +70,12 @@ export function Switcher(props: { onClose: () => void }): JSX.Element {
   const results = createMemo(
     on([places, people, commands, query], () => rankResults([...places(), ...people()], commands(), query(), current)),
   );
-  const choice = createMemo(() => results().find((result) => keyOf(result) === selectedKey()) ?? defaultResult(results()));
+  const preselected = () => defaultResult(results(), query(), current);
+  const choice = createMemo(() => results().find((result) => keyOf(result) === selectedKey()) ?? preselected());
   const selected = createMemo(() => results().findIndex((result) => result === choice()));
   /** Whether no result from the server could be a better choice. */
   const isSettled = () => {
-    const best = defaultResult(results());
+    const best = preselected();
     return best && !isCommand(best) ? isClearMatch(best, query()) : hasFilter(query());
   };
 
@@ -130,7 +131,7 @@ export function Switcher(props: { onClose: () => void }): JSX.Element {
     setOpening(true);
     field.value = "";
     if (!destination) await searchServer();
-    await attempt(() => open(destination ?? defaultResult(results())));
+    await attempt(() => open(destination ?? preselected()));
     setOpening(false);
     field.value = `${typed} ${field.value}`.trim();
   }
@@ -247,6 +248,9 @@ function DestinationRow(props: Destination): JSX.Element {
       <bdi class="cut" data-new={(props.channel && isUnread(props.channel)) || undefined}>
         {props.name}
       </bdi>
+      <Show when={isFavoritePlace(props)}>
+        <Icon name={props.channel?.guild_id ? "star" : "pin"} size={14} />
+      </Show>
       <Badge count={props.channel ? mentionsIn(props.channel) : 0} />
       <span class="cut grow soft small">{props.note}</span>
     </>

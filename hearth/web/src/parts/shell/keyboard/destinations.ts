@@ -8,6 +8,7 @@ import { channelName, channels, isSuggestible, isVoice, isWritten } from "../../
 import { guildList, guilds, members, nameIn } from "../../../store/guilds/guilds.ts";
 import { isUnread, mentionsIn } from "../../../store/notifications/reads.ts";
 import { recentChannels } from "../../../store/shell/prefs.ts";
+import { isFavorite } from "../../../store/users/favorites.ts";
 import { isBlocked, relationships } from "../../../store/users/relationships.ts";
 import { myId } from "../../../store/users/session.ts";
 import { isDeleted, userName, users } from "../../../store/users/users.ts";
@@ -28,6 +29,7 @@ export interface Destination {
 
 const MAX_RESULTS = 20;
 const MAX_RECENT_RESULTS = 8;
+const MAX_FAVORITE_RESULTS = 8;
 /** The `fit` of a query that starts a word of the name. */
 export const WORD_MATCH = 3;
 
@@ -118,29 +120,34 @@ function score(destination: Destination, query: string): number {
 export const isClearMatch = (destination: Destination | undefined, query: string): boolean =>
   destination !== undefined && score(destination, query) >= WORD_MATCH;
 
-/** Order equal matches: recent conversations, mentions, unread ones, the open community's, and the rest. */
+/** Order equal matches: recent conversations, favorites, mentions, unread ones, the open community's, and the rest. */
 function priority({ id, channel }: Destination, current: Channel | undefined): number {
   if (!channel) return guilds[id] || relationships[id]?.type === RelationshipType.FRIEND ? 0 : -1;
   if (channel.id === current?.id) return 0;
   const recency = recentChannels().indexOf(channel.id);
   if (recency >= 0) return 5 + 1 / (recency + 1);
+  if (isFavorite(channel.id)) return 4.5;
   if (mentionsIn(channel)) return 4;
   if (isUnread(channel)) return 3;
   if (isAside(channel)) return isArchived(channel) ? -3 : -2;
   return channel.guild_id === current?.guild_id ? 2 : 1;
 }
 
-/** Return the best destinations for a query. `current` is the conversation on screen. */
+export const isFavoritePlace = ({ channel }: Destination): boolean => channel !== undefined && isFavorite(channel.id);
+
+/** Return the best destinations for a query, or without one, favorites and recent ones. `current` is the conversation on screen. */
 export function rankDestinations(all: Destination[], query: string, current: Channel | undefined): Destination[] {
   // A text channel comes before a voice channel of the same name, and a person before their groups.
   const penalty = ({ prefix, channel }: Destination) =>
     query.trim() && (prefix === "!" || channel?.type === ChannelType.GROUP_DM) ? 0.5 : 0;
-  return all
+  const ranked = all
     .flatMap((destination) => {
       const match = score(destination, query);
       return match ? { destination, match: match - penalty(destination), priority: priority(destination, current) } : [];
     })
     .toSorted((a, b) => b.match - a.match || b.priority - a.priority || a.destination.name.localeCompare(b.destination.name))
-    .slice(0, query.trim() ? MAX_RESULTS : MAX_RECENT_RESULTS)
     .map(({ destination }) => destination);
+  if (query.trim()) return ranked.slice(0, MAX_RESULTS);
+  const others = ranked.filter((destination) => !isFavoritePlace(destination));
+  return [...ranked.filter(isFavoritePlace).slice(0, MAX_FAVORITE_RESULTS), ...others.slice(0, MAX_RECENT_RESULTS)];
 }

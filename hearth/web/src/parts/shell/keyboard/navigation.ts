@@ -3,11 +3,12 @@ import { compare } from "../../../core/api/snowflake.ts";
 import type { Channel, Id } from "../../../core/api/types.ts";
 import type { Place } from "../../../core/guilds/channels/route.ts";
 import { isAside, isForum, isThread } from "../../../core/threads/threads.ts";
-import { channels, channelTree, isVoice, isWritten, privateList } from "../../../store/guilds/channels.ts";
+import { channels, isVoice, isWritten } from "../../../store/guilds/channels.ts";
 import { isHiddenByMute, mutedGuild } from "../../../store/notifications/notify.ts";
 import { isUnread, mentionsIn } from "../../../store/notifications/reads.ts";
 import { panel, place, setChatting, setPanel } from "../../../store/shell/place.ts";
 import { folded, places, recentChannels } from "../../../store/shell/prefs.ts";
+import { isFavorite, sidebarDms, sidebarTree } from "../../../store/users/favorites.ts";
 import { railOrder } from "../../../store/users/settings.ts";
 import type { Entry } from "../../../ui/history/entries.ts";
 import { narrow, tight, touch } from "../../../ui/media.ts";
@@ -49,11 +50,11 @@ const rail = () => [HOME, ...railOrder().flatMap((folder) => folder.guild_ids)];
 
 /** Return the conversations of a community or of the DM list, in the sidebar's order. */
 function sidebarOrder(guildId: Id): Channel[] {
-  if (guildId === HOME) return privateList();
+  if (guildId === HOME) return sidebarDms();
   const threads = Object.values(channels)
     .filter((channel) => channel.guild_id === guildId && isThread(channel))
     .toSorted((a, b) => compare(b.id, a.id));
-  return channelTree(guildId)
+  return sidebarTree(guildId)
     .flatMap((branch) => branch.channels)
     .filter((channel) => isWritten(channel) || isForum(channel))
     .flatMap((channel) => [channel, ...threads.filter((thread) => thread.parent_id === channel.id)]);
@@ -63,6 +64,7 @@ function isListed(channel: Channel): boolean {
   if (mentionsIn(channel)) return true;
   if (isAside(channel)) return false;
   const row = (isThread(channel) && channels[channel.parent_id ?? ""]) || channel;
+  if (isFavorite(row.id)) return true;
   return !isHiddenByMute(row) && (isUnread(channel) || !folded().includes(row.parent_id ?? ""));
 }
 

@@ -5,6 +5,8 @@ import { fit } from "../../../core/text/fit.ts";
 import { UNSPACED } from "../../../core/text/words.ts";
 import { keys } from "../../../i18n/keys.ts";
 import { switcher as text } from "../../../i18n/switcher.ts";
+import { channels } from "../../../store/guilds/channels.ts";
+import { recentChannels } from "../../../store/shell/prefs.ts";
 import { searchMessages } from "../../messages/search/EarlySearch.tsx";
 import type { Command } from "./commands.ts";
 import { type Destination, isClearMatch, parseQuery, rankDestinations, WORD_MATCH } from "./destinations.ts";
@@ -61,7 +63,12 @@ export function rankResults(destinations: Destination[], commands: Command[], qu
   return [...clear, ...rankCommands(commands, typed), ...vague, messages];
 }
 
-/** Return the row that Enter takes unless the user selects another. A hasty Enter must not start a call. */
-export function defaultResult(results: Result[]): Result | undefined {
-  return results.find((result) => !isCommand(result) || !result.isImmediate);
+/** Return the row that Enter takes unless the user selects another. */
+export function defaultResult(results: Result[], query: string, current?: Channel): Result | undefined {
+  // A hasty Enter must not start a call.
+  const first = results.find((result) => !isCommand(result) || !result.isImmediate);
+  if (query.trim()) return first;
+  // The favorites come first, but Enter returns to the previous conversation.
+  const previousId = recentChannels().find((id) => id !== current?.id && channels[id]);
+  return results.find((result) => previousId && !isCommand(result) && result.channel?.id === previousId) ?? first;
 }
