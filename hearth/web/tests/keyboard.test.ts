@@ -97,6 +97,18 @@ test("a filter puts messages before a thread of that name", () => {
   expect(names("from:")).toEqual(["Search messages for “from:”", "from: the archive"]);
 });
 
+test("the search box finds the settings that the user may open", () => {
+  const paths = (query: string) => rows(query).flatMap(({ id }) => (id.startsWith("/") ? id : []));
+  visit(GUILD, TEXT);
+  expect(names("settings")[0]).toBe("Open settings");
+  expect(paths("appearance settings")).toEqual(["/settings/appearance"]);
+  expect([...paths("bans"), ...paths("roles")]).toEqual(["/settings/cases"]);
+  expect(names("console")).toHaveLength(1);
+  receive("GUILD_UPDATE", guild(OTHER_GUILD, { owner_id: ann.id }));
+  expect(paths("bans")[0]).toBe(`/settings/guild/${OTHER_GUILD}/bans`);
+  expect(paths("bans")).toContain(`/settings/guild/${OTHER_GUILD}/appeals`);
+});
+
 test("the search box offers only what the user may do here", () => {
   const call = "Start a call in a direct message or group";
   visit(GUILD, TEXT);

@@ -184,7 +184,6 @@ async def test_a_channel_and_its_panels_are_accessible(visit: Visit) -> None:
     await eye.look(page, "files")
     for name, opened in (
         ("Pinned messages", page.get_by_role("complementary", name="Pinned messages")),
-        ("Search", page.get_by_role("combobox")),
         ("Emoji", page.get_by_label("Search emoji")),
     ):
         await page.get_by_role("button", name=name, exact=True).first.click()

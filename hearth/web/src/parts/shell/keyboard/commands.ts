@@ -2,16 +2,20 @@
 import type { Guild } from "../../../core/api/types.ts";
 import type { GlobalCommand } from "../../../core/shell/keys.ts";
 import { keys } from "../../../i18n/keys.ts";
+import { settings } from "../../../i18n/settings.ts";
 import { shell } from "../../../i18n/shell.ts";
 import { place } from "../../../store/shell/place.ts";
-import { guilds } from "../../../store/guilds/guilds.ts";
+import { guildList, guilds } from "../../../store/guilds/guilds.ts";
+import { session } from "../../../store/users/session.ts";
 import type { IconName } from "../../../ui/Icon.tsx";
 import type { MenuItem } from "../../../ui/Menu.tsx";
 import { touch } from "../../../ui/media.ts";
-import { inviteItems } from "../../guilds/guildItems.ts";
+import { navigate } from "../../../ui/router.ts";
+import { inviteItems, settingsItems } from "../../guilds/guildItems.ts";
 import { managingItems, personalItems } from "../../guilds/GuildMenu.tsx";
 import { customStatusItem } from "../../users/SelfBar.tsx";
 import { openDialog } from "../dialogs.ts";
+import { settingsSections } from "../settingsPages.ts";
 import { keysFor } from "./keyWords.ts";
 import { openPath } from "./navigation.ts";
 import { isAvailable, runShortcut } from "./shortcuts.ts";
@@ -85,11 +89,31 @@ function generalItems(): MenuItem[] {
     { text: shell.direct.add, icon: "plus", run: () => openDialog({ kind: "dm" }) },
     { text: shell.rail.add, icon: "plus", run: () => openDialog({ kind: "add" }) },
     customStatusItem(),
+    ...(session.me?.operator ? [{ text: shell.console, icon: "shield" as const, run: () => navigate("/console") }] : []),
   ];
+}
+
+/** Return the pages of a community's settings, or without one, of the user's. A tab is also found by its page's name. */
+function settingsCommands(guild?: Guild): Command[] {
+  if (guild && !settingsItems(guild.id).length) return [];
+  return settingsSections(guild?.id).map(({ name, icon, path, page }) => ({
+    id: path,
+    name,
+    aliases: page ? [page] : [],
+    note: guild ? `${settings.title} · ${guild.name}` : settings.title,
+    icon,
+    run: () => navigate(path),
+  }));
 }
 
 /** Return what the user may open or do now. Among equal matches, the first one wins. */
 export function listCommands(): Command[] {
   const guild = guilds[place().guild ?? ""];
-  return [...shortcutCommands(), ...generalItems().map((item) => ofMenuItem(item)), ...(guild ? communityCommands(guild) : [])];
+  return [
+    ...shortcutCommands(),
+    ...generalItems().map((item) => ofMenuItem(item)),
+    ...settingsCommands(),
+    ...(guild ? [...communityCommands(guild), ...settingsCommands(guild)] : []),
+    ...guildList().flatMap((other) => (other.id === guild?.id ? [] : settingsCommands(other))),
+  ];
 }
