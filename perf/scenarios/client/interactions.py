@@ -27,6 +27,8 @@ from tests.support.harness import PASSWORD
 from tests.support.paths import ROOT
 
 SAMPLES_PER_ROUND = 4
+MIN_LATENCY_SAMPLES = 40
+"""With fewer than 20, the p95 would be the slowest sample."""
 GOALS_MS = {"keystroke": 200, "switch": 150, "picker": 150, "menu": 200, "switcher": 200}
 LOCALES = {"cold": "en-US", "cold_russian": "ru-RU"}
 CHANNELS = "photos", "formatting", "alerts", "general"
@@ -109,7 +111,9 @@ async def _measure(server: DemoServer, rounds: int) -> list[Result]:
     async with async_playwright() as playwright:
         browser = await playwright.chromium.launch(executable_path=CHROMIUM, args=CHROMIUM_ARGS)
         page = await _open_desktop(browser, server)
-        results = await _interact(page, server, rounds * SAMPLES_PER_ROUND)
+        results = await _interact(
+            page, server, max(MIN_LATENCY_SAMPLES, rounds * SAMPLES_PER_ROUND)
+        )
         await page.context.close()
         results += [await _cold_loads(browser, server, rounds, kind) for kind in LOCALES]
         results += await measure_switching(browser, rounds * SAMPLES_PER_ROUND)
