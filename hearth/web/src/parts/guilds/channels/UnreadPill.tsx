@@ -16,7 +16,8 @@ export function UnreadPill(props: { list: () => HTMLElement; side: "above" | "be
   const look = () => {
     const view = props.list().getBoundingClientRect();
     const rows = [...props.list().querySelectorAll<HTMLElement>("a[data-unread]")].filter((row) => {
-      const box = row.getBoundingClientRect();
+      // Measuring the link would lay out a row that the browser has skipped.
+      const box = (row.parentElement ?? row).getBoundingClientRect();
       return up ? box.bottom < view.top + 8 : box.top > view.bottom - 8;
     });
     const row = up ? rows.at(-1) : rows[0];
