@@ -102,6 +102,7 @@ from hearth.core.threads.snapshots import (
     apply_thread_changes,
     ended_memberships,
 )
+from hearth.core.users.auth.login_codes import LoginCode
 from hearth.core.users.auth.login_methods import Passkey, SsoIdentity, UsedChallenge
 from hearth.core.users.auth.models import Account, OneTimeLink, RecoveryCode, SecondFactor, TokenUse
 from hearth.core.users.events import (
@@ -243,6 +244,7 @@ Entity = (
     | StoredDevice
     | DeviceUse
     | VoiceRemote
+    | LoginCode
     | SavedMessage
     | ScheduledMessage
     | ScheduledLogin

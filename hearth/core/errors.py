@@ -750,6 +750,12 @@ INVALID_PAIRING_CODE = ErrorSpec(
 TOO_MANY_VOICE_REMOTES = ErrorSpec(
     990052, 400, "Maximum number of voice remotes reached (10)", "Remove a remote first."
 )
+INVALID_LOGIN_CODE = ErrorSpec(
+    990053,
+    400,
+    "The login code is wrong, has expired or was already used",
+    "Create a new code on the device that is logged in.",
+)
 NO_ROOM_FOR_UPLOAD = ErrorSpec(
     990101,
     400,

@@ -29,10 +29,12 @@ from hearth.actions.operator import expiry_alerts
 from hearth.actions.operator.account_deletion import finish_deletions
 from hearth.actions.operator.dm_reports import update_report_alert
 from hearth.actions.operator.exports import prune_exports, resume_exports
+from hearth.actions.operator.passkey_accounts import update_passkey_alert
 from hearth.actions.operator.sso_checks import recheck_identities
 from hearth.actions.operator.stamps import watch_protection, watch_stamps
 from hearth.actions.threads import auto_archive
 from hearth.actions.users import email_queue
+from hearth.actions.users.auth.login_codes import prune_login_codes
 from hearth.actions.users.auth.revoked_sessions import prune_revocations
 from hearth.actions.users.auth.sessions import TOKEN_USE_FLUSH_INTERVAL_S, flush_token_uses
 from hearth.actions.users.auth.tickets import prune_spent_tickets
@@ -81,6 +83,7 @@ async def _delete_old_rows(runtime: Runtime) -> None:
     await delete_orphaned_settings(runtime)
     await prune_revocations(runtime)
     await prune_spent_tickets(runtime)
+    await prune_login_codes(runtime)
     await prune_receipts(runtime)
     await prune_stream_positions(runtime)
     await delete_expired_interactions(runtime)
@@ -127,6 +130,7 @@ LOG_JOBS = (
     Job("claims", _PARTITIONS, sweep_all, HOUR_S, wakeup=lambda runtime: runtime.claims.wakeup),
     Job("objections", _COORDINATOR, apply_objections),
     Job("report-alert", _COORDINATOR, update_report_alert, HOUR_S, delay_s=STARTUP_DELAY_S),
+    Job("passkey-alert", _COORDINATOR, update_passkey_alert, HOUR_S),
     Job("orphaned-messages", _PROCESS, scan_for_orphans),
     Job("channel-purges", _PARTITIONS, resume_purges, HOUR_S),
     Job("account-purges", _COORDINATOR, finish_deletions),

@@ -147,6 +147,7 @@ FIELDS_LEFT_OUT = {
         "update_message": "allowed_mentions",
         f"{_SEARCH} thread_search": "slop",
     },
+    "The console warns about every other domain at once.": {"count_passkey_accounts": "domain"},
     "Folded categories are stored per device.": {
         "update_notification_settings": "channel_overrides.collapsed",
     },

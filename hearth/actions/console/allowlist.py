@@ -45,6 +45,7 @@ ALLOWED_OPERATIONS: dict[str, ConsolePolicy] = {
     "show_account": READ_ONLY,
     "list_sessions": READ_ONLY,
     "list_operators": READ_ONLY,
+    "count_passkey_accounts": READ_ONLY,
     "find_deletion_obstacles": READ_ONLY,
     "end_sessions": audited("Log out {user}", {"session": "one session"}),
     "create_person": audited("Create an account"),

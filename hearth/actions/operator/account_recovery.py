@@ -10,6 +10,7 @@ from hearth.actions.operator.provisioning import (
     find_user,
     notify_password_reset,
 )
+from hearth.actions.users.auth.recovery_keys import load_recovery_keys
 from hearth.actions.users.auth.registration import (
     create_one_time_link,
     emailed_reset_links,
@@ -31,7 +32,7 @@ class LoginRemovalForm(Struct):
     identities: bool = False
     second_factor: bool = False
     password: bool = False
-    """Also removes the email address, which could be used to reset the password."""
+    """Also removes the email address and the recovery key, which could reset the password."""
 
 
 class AccountRecoveryForm(UserSelector):
@@ -81,6 +82,7 @@ async def remove_ways_in(scope: SystemUserScope, body: LoginRemovalForm) -> None
     if body.password and await metadata.credential(user_id) is not None:
         extra_rows.append(Credential(user_id=user_id, password_hash=""))
         deleted += await emailed_reset_links(runtime, user_id)
+        deleted += await load_recovery_keys(runtime, user_id)
         if (address := await metadata.get_email_address(user_id)) is not None:
             deleted.append(address)
     held, events = await hold_scheduled(runtime, user_id, {})

@@ -12,6 +12,7 @@ from msgspec.structs import replace
 from hearth.actions.users.auth.mfa import qr_code_uri
 from hearth.actions.users.auth.sessions import session_id_hash
 from hearth.actions.users.auth.tickets import require_active_session, require_unspent
+from hearth.actions.users.auth.typed_codes import generate_typed_code, normalize_typed_code
 from hearth.core.encryption import keyed_hash
 from hearth.core.errors import (
     INVALID_PAIRING_CODE,
@@ -41,7 +42,6 @@ from hearth.runtime.dispatch import dispatch
 from hearth.runtime.rate_limits import count_call
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import HumanScope, PublicScope, SystemUserScope
-from hearth.util.typed_input import normalize_code
 
 MAX_REMOTES = 10
 CODE_TTL_S = 300
@@ -49,9 +49,6 @@ MAX_SIGNAL_AGE_MS = 1500
 
 REMOTE_RATE = Rate(30, per=1)
 """The limit per remote and route. The one per address is higher, because players share networks."""
-
-_CODE_ALPHABET = "0123456789ABCDEFGHJKMNPQRSTVWXYZ"
-_CODE_TYPOS = str.maketrans("OIL", "011")
 
 _SILENCING_ACTIONS = frozenset({"release", "mute", "deafen"})
 
@@ -64,8 +61,7 @@ class StatusRequest(Struct, gc=False):
 
 
 def _hash_code(runtime: Runtime, code: str) -> bytes:
-    normalized = normalize_code(code).upper().translate(_CODE_TYPOS)
-    return keyed_hash(runtime.settings.key, "remote code", normalized.encode())
+    return keyed_hash(runtime.settings.key, "remote code", normalize_typed_code(code).encode())
 
 
 def _hash_token(runtime: Runtime, token: str) -> bytes:
@@ -112,7 +108,7 @@ async def create_voice_remote_code(scope: HumanScope, body: RemoteCodeForm) -> R
     remotes = await runtime.metadata.voice_remotes(caller.user_id)
     if sum(remote.is_paired for remote in remotes) >= MAX_REMOTES:
         raise ApiError(TOO_MANY_VOICE_REMOTES)
-    code = "-".join("".join(secrets.choice(_CODE_ALPHABET) for _ in range(4)) for _ in range(3))
+    code = generate_typed_code(3)
     pending = VoiceRemote(
         id=runtime.make_id(),
         user_id=caller.user_id,

@@ -7,6 +7,7 @@ from hearth.commands.doctor.backups import check_backups
 from hearth.commands.doctor.findings import Finding
 from hearth.commands.doctor.listeners import check_listening
 from hearth.commands.doctor.network import check_network
+from hearth.commands.doctor.passkeys import check_passkeys
 from hearth.commands.doctor.resources import check_disk, check_memory
 from hearth.commands.doctor.runner import Check, run_checks
 from hearth.commands.doctor.server import check_alerts, check_operators, check_server, check_time
@@ -48,6 +49,7 @@ CHECKS: tuple[tuple[str, Check], ...] = (
     ("backups", check_backups),
     ("versions", check_versions),
     ("sso", check_sso),
+    ("passkeys", check_passkeys),
     ("network", check_network),
 )  # fmt: skip
 """The name and function of each check.

@@ -27,10 +27,12 @@ class ServerQueryError(Exception):
     """The server runs, but rejects a call. `check_server` reports this for all checks."""
 
 
-def query_server(config: Config, operation: str) -> dict[str, Any] | None:
+def query_server(config: Config, operation: str, body: object = None) -> dict[str, Any] | None:
     """Return the value of an operation, or None if no server runs. Raises `ServerQueryError`."""
     try:
-        response = send_admin_request(config.server.data / "admin.sock", {"operation": operation})
+        response = send_admin_request(
+            config.server.data / "admin.sock", {"operation": operation, "body": body}
+        )
     except (FileNotFoundError, ConnectionRefusedError):
         return None
     if "error" in response:
@@ -74,7 +76,7 @@ def check_alerts(config: Config) -> list[Finding]:
     report = query_server(config, "list_alerts")
     if report is not None:
         alerts = report["alerts"]
-    elif (stored := _read_offline(config, lambda metadata: metadata.alerts())) is not None:
+    elif (stored := read_offline(config, lambda metadata: metadata.alerts())) is not None:
         alerts = msgspec.to_builtins(
             [alert_object(alert) for alert in stored if alert.raised_at_ms]
         )
@@ -93,7 +95,7 @@ def check_operators(config: Config) -> list[Finding]:
     if report is not None:
         active = [operator for operator in report["operators"] if operator["state"] == "active"]
         verified = {operator["username"]: operator["verified"] for operator in active}
-    elif (stored := _read_offline(config, lambda metadata: metadata.operators())) is not None:
+    elif (stored := read_offline(config, lambda metadata: metadata.operators())) is not None:
         verified = {
             operator.username: operator.verified
             for operator in stored
@@ -119,11 +121,11 @@ def check_time(config: Config) -> list[Finding]:
     if report is not None:
         newest_ms = report["newest_ms"]
     else:
-        newest_ms = created_ms(_read_offline(config, lambda metadata: metadata.greatest_id()) or 0)
+        newest_ms = created_ms(read_offline(config, lambda metadata: metadata.greatest_id()) or 0)
     return check_clock(newest_ms, int(time.time() * 1000), is_clock_synchronized())
 
 
-def _read_offline(config: Config, read: "Callable[[SqlMetadataStore], Awaitable[T]]") -> T | None:
+def read_offline(config: Config, read: "Callable[[SqlMetadataStore], Awaitable[T]]") -> T | None:
     """Read the metadata without a server, and without a lock that would block its startup.
 
     Return None if the database is unavailable, corrupt or from another version.

@@ -80,8 +80,8 @@ ENGLISH: Final = Translations(
     way_added=AccountEmailTexts(
         subject="Your account has a new login method",
         text=(
-            "A passkey or an account at another service was added to your account {user} on"
-            " {server}.",
+            "A passkey, a recovery key or an account at another service was added to your account"
+            " {user} on {server}.",
             "If this was not you, remove it now and change your password. A new password alone"
             " does not remove it.",
         ),

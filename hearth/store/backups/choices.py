@@ -18,7 +18,7 @@ import lmdb
 import msgspec
 
 from hearth.core.encryption import AEAD_MIGRATION
-from hearth.core.users.auth.models import ACTIVE, DELETED, DISABLED, SUSPENDED
+from hearth.core.users.auth.models import ACTIVE, DELETED, DISABLED, RECOVERY_KEY_KIND, SUSPENDED
 from hearth.store.backups.carry_over import tolerate_corruption
 from hearth.store.filesystem import write_durably
 from hearth.store.messages.tables import message_key
@@ -66,6 +66,8 @@ CHOICES = (
     Choice(
         "login link revocations", "links", f"({_USER} OR kind = 'claim') AND {_UNEXPIRED}", "delete"
     ),
+    Choice("login link revocations", "login_codes", _USER, "delete update"),
+    Choice("recovery keys", "links", f"{_USER} AND kind = '{RECOVERY_KEY_KIND}'", "insert"),
     Choice("device removals", "devices", _USER, "delete"),
     Choice("device removals", "voice_remotes", _USER, "delete"),
     Choice("authorized applications", "authorizations", _GRANT),

@@ -44,7 +44,12 @@ from hearth.store.metadata.queries.guilds import GUILDS
 from hearth.store.metadata.queries.imports import IMPORT_TABLES
 from hearth.store.metadata.queries.interactions import EPHEMERAL_MESSAGES, INTERACTIONS
 from hearth.store.metadata.queries.invites import INVITES
-from hearth.store.metadata.queries.login_methods import IDENTITIES, PASSKEYS, USED_CHALLENGES
+from hearth.store.metadata.queries.login_methods import (
+    IDENTITIES,
+    LOGIN_CODES,
+    PASSKEYS,
+    USED_CHALLENGES,
+)
 from hearth.store.metadata.queries.member_records import MEMBER_RECORD_TABLES
 from hearth.store.metadata.queries.members import MEMBERS
 from hearth.store.metadata.queries.notifications import DECISIONS
@@ -177,6 +182,7 @@ TABLES: tuple[Table[Any], ...] = (
     DEVICES,
     DEVICE_USES,
     VOICE_REMOTES,
+    LOGIN_CODES,
     OUTBOX,
     STREAM_POSITIONS,
     RECEIPTS,

@@ -12,7 +12,7 @@ import { common as text } from "./i18n/common.ts";
 import { refusals } from "./i18n/refusals.ts";
 import { LoadStatus, Placeholder } from "./parts/shell/LoadStatus.tsx";
 import { watchUpdates } from "./parts/shell/update.ts";
-import { Authorize, Console, Entry, entryOf, Invite, isOpen, MailPage, Move, Settings, Setup, Sso, TalkButton, Trust, UseTemplate, VoiceCheck, Welcome, withoutSecret } from "./routes.ts";
+import { Authorize, CodeLogin, Console, Entry, entryOf, Invite, isOpen, MailPage, Move, Recover, Settings, Setup, Sso, TalkButton, Trust, UseTemplate, VoiceCheck, Welcome, withoutSecret } from "./routes.ts";
 import { awaited, setAwaited, wanted } from "./store/oauth/awaited.ts";
 import { applyPrefs, places } from "./store/shell/prefs.ts";
 import { session } from "./store/users/session.ts";
@@ -74,7 +74,7 @@ function App(): JSX.Element {
   });
   const forms = () => {
     const now = entry();
-    const open = session.phase === "out" || arriving() || ["claim", "reset", "forgot", "verify", "sso"].includes(now?.kind ?? "");
+    const open = session.phase === "out" || arriving() || ["claim", "reset", "forgot", "verify", "sso", "code", "recover"].includes(now?.kind ?? "");
     return open ? now : null;
   };
   const invited = () => (session.phase === "in" && !arriving() && entry()?.kind === "invite" ? entry()?.code : undefined);
@@ -100,6 +100,7 @@ function App(): JSX.Element {
           </Match>
           <Match when={forms()?.kind} keyed>
             {(kind) =>
+              kind === "code" ? <CodeLogin code={forms()?.code ?? ""} /> : kind === "recover" ? <Recover /> :
               kind === "sso" ? <Sso provider={forms()?.code ?? ""} /> : kind === "forgot" || kind === "verify" ? <MailPage code={forms()?.code ?? ""} /> : <Entry kind={kind} code={forms()?.code ?? ""} />
             }
           </Match>

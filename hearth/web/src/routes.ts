@@ -2,12 +2,14 @@
 import { lazy } from "./ui/loading/lazy.ts";
 import type { Kind as Form } from "./views/users/auth/Entry.tsx";
 
-/** A page for people who are not logged in: a form of Entry, a page of MailPage, or the way back from a provider. */
-export type Kind = Form | "forgot" | "verify" | "sso";
+/** A page for people who are not logged in: a form of Entry, a page of MailPage, the way back from a provider, a login code or a recovery key. */
+export type Kind = Form | "forgot" | "verify" | "sso" | "code" | "recover";
 
 export const Entry = lazy(() => import("./views/users/auth/Entry.tsx"));
 export const MailPage = lazy(() => import("./views/users/auth/MailPage.tsx"));
 export const Sso = lazy(() => import("./views/users/auth/Sso.tsx"));
+export const CodeLogin = lazy(() => import("./views/users/auth/CodeLogin.tsx"));
+export const Recover = lazy(() => import("./views/users/auth/Recover.tsx"));
 export const Invite = lazy(() => import("./views/guilds/Invite.tsx"));
 export const Move = lazy(() => import("./views/imports/Move.tsx"));
 export const Authorize = lazy(() => import("./views/oauth/Authorize.tsx"));
@@ -32,6 +34,8 @@ export function isOpen(path: string): boolean {
 export function entryOf(path: string, hash: string): { kind: Kind; code: string } | null {
   const link = /^(claim|invite|reset|verify)=([\w-]+)$/.exec(hash);
   if (link) return { kind: link[1] as Kind, code: link[2] as string };
+  const other = /^\/login\/(code|recover)$/.exec(path);
+  if (other) return { kind: other[1] as Kind, code: hash };
   const back = /^\/login\/sso\/(\w+)$/.exec(path);
   if (back) return { kind: "sso", code: back[1] as string };
   const page = /^\/(?:(login|register|forgot)|invite\/([\w-]+))\/?$/.exec(path);

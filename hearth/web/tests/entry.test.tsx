@@ -5,7 +5,9 @@ import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { createFromTemplate } from "../src/actions/community/outside.ts";
 import { createCommunity } from "../src/actions/guilds/firstSteps.ts";
 import { acceptInvite } from "../src/actions/guilds/guilds.ts";
+import { keep, read } from "../src/store/shell/kept.ts";
 import { ended } from "../src/store/users/session.ts";
+import CodeLogin from "../src/views/users/auth/CodeLogin.tsx";
 import Entry, { type Kind } from "../src/views/users/auth/Entry.tsx";
 import { GUILD, logIn } from "./support/session.ts";
 
@@ -138,4 +140,88 @@ test.each([
 test("an invite is accepted again after a lost response", async () => {
   serve({ "POST /invites/code": [LOST, { ...INVITE, is_member: false }] });
   expect((await acceptInvite("code")).applying).toBe(true);
+});
+
+/** Give the page an authenticator, which cancels as many prompts as `cancels` says. Return its prompts. */
+function givePasskeys(cancels = 0): string[] {
+  const prompts: string[] = [];
+  const ask = (verb: string) => async () => {
+    if (prompts.push(verb) <= cancels) throw new DOMException("", "NotAllowedError");
+    return { id: "a", rawId: new ArrayBuffer(1), response: {} };
+  };
+  vi.stubGlobal("PublicKeyCredential", { isUserVerifyingPlatformAuthenticatorAvailable: async () => true });
+  Object.defineProperty(navigator, "credentials", { value: { create: ask("create"), get: ask("get") }, configurable: true });
+  vi.stubGlobal(
+    "WebSocket",
+    class extends EventTarget {
+      close() {}
+    },
+  );
+  return prompts;
+}
+
+const CHALLENGE = { ticket: "t", challenge: JSON.stringify({ publicKey: { challenge: "AA" } }) };
+const SIGNUP = "POST /auth/passwordless/register";
+const click = async (name: string) => fireEvent.click(await screen.findByRole("button", { name }));
+
+async function openPasskeySignup(responses: (object | typeof LOST)[]): Promise<void> {
+  serve({
+    "GET /auth/registration": [{ mode: "open", providers: [], passkey_origin: location.origin }],
+    [`${SIGNUP}/start`]: [CHALLENGE],
+    [SIGNUP]: responses,
+    "POST /auth/passwordless/start": [CHALLENGE],
+    "POST /auth/conditional/finish": [{ token: "new" }],
+    "GET /users/@me/ways-in": [{ recovery_key: true }],
+  });
+  open("register");
+  await screen.findByRole("button", { name: "Use a password instead" });
+  fireEvent.input(screen.getByLabelText("Username"), { target: { value: "dan" } });
+}
+
+test("a canceled prompt and a lost request leave the device with one passkey", async () => {
+  const prompts = givePasskeys(1);
+  await openPasskeySignup([LOST, { token: "new", recovery_key: "THE-KEY" }]);
+  await click("Create account");
+  await screen.findByText(/No passkey was used/);
+  await click("Create account");
+  await vi.waitFor(() => expect(screen.getByRole("alert").textContent).not.toMatch(/No passkey/));
+  await click("Create account");
+  await screen.findByText("THE-KEY");
+  expect(prompts).toEqual(["create", "create"]);
+});
+
+test("after a lost response, the new passkey logs in, and the unseen recovery key can be replaced", async () => {
+  const prompts = givePasskeys();
+  await openPasskeySignup([LOST, REJECTED]);
+  await click("Create account");
+  await screen.findByRole("alert");
+  await click("Create account");
+  await screen.findByRole("button", { name: "Create recovery key" });
+  expect(prompts).toEqual(["create", "get"]);
+});
+
+const CODE_ROUTES = {
+  "POST /auth/login-code/check": [{ username: "eve" }],
+  "POST /auth/login-code/claim": [{ ticket: "t", number: "123" }],
+  "POST /auth/login-code/finish": [{ token: "eve's" }],
+};
+
+test("a scanned code names its account, and never replaces the session of another tab", async () => {
+  const requested = serve(CODE_ROUTES);
+  render(() => <CodeLogin code="scanned" />);
+  await screen.findByRole("heading", { name: "Log in as eve?" });
+  expect(requested).toEqual(["POST /auth/login-code/check"]);
+  await click("Log in");
+  keep("token", "mine");
+  await screen.findByRole("heading", { name: "You're already logged in" });
+  expect(read("token", "")).toBe("mine");
+});
+
+test("a logged-in browser ignores a scanned code", async () => {
+  const requested = serve(CODE_ROUTES);
+  keep("token", "mine");
+  render(() => <CodeLogin code="scanned" />);
+  await screen.findByRole("heading", { name: "You're already logged in" });
+  await new Promise((done) => setTimeout(done));
+  expect(requested).toEqual([]);
 });

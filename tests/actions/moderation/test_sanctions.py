@@ -74,6 +74,7 @@ ACCOUNT_WIDE = names("""
     update_note update_notification_preferences update_notification_settings update_passkey
     update_presence update_proto_settings update_relationship update_scheduled_message
     update_user_settings set_archive_consent set_bridge_consent
+    approve_login_code create_login_code delete_login_code create_recovery_key
 """)
 """Operations on the caller's own account and applications. Only disabling stops them."""
 

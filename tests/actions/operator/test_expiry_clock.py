@@ -49,7 +49,7 @@ OTHER_JOBS = {
     "erases no content": [
         "unread", "search", "crossposts", "notifications", "alerts", "expiry-alerts", "scrub",
         "token-uses", "digests", "report-alert", "expression-limits", "search-shards", "sso-checks",
-        "stamps", "message-protection",
+        "stamps", "message-protection", "passkey-alert",
     ],
 }
 # fmt: on

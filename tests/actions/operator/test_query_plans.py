@@ -36,7 +36,7 @@ SERVICES = {"unread", "attachments", "crossposts", "notifications", "copies", "i
 SERVICES |= {"alerts", "digests"}
 """Jobs that never return."""
 
-COORDINATOR_SWEEPS = {"old-rows", "scrub"}
+COORDINATOR_SWEEPS = {"old-rows", "passkey-alert", "scrub"}
 """Hourly passes over the whole server."""
 
 PARTIAL_INDEXES = re.findall(

@@ -49,6 +49,8 @@ call_in_console check_voice create_console_proof create_gif_upload forgot_passwo
 get_voice_remote_status link_identity login_with_passkey login_with_sso pair_voice_remote
 prove_with_passkey prove_with_sso put_import_piece register_with_sso resend_verification
 send_voice_remote_signal start_my_sso start_sso_login verify_email
+approve_login_code check_login_code claim_login_code login_with_code create_recovery_key
+register_with_passkey start_passkey_signup
 """
 """Operations whose sample is rejected. Their `On a crash` comments classify their steps."""
 

@@ -16,7 +16,7 @@ BOUND_CODES = ("LENGTH", "NUMBER_TYPE_M", "NONCE_TYPE", "TOO_LARGE")
 EXCEPTIONS = {
     r"\w+.min_values": "It can't exceed max_values, which is 1 by default.",
     r"(InitialChannel|ChannelCreate)Form.topic": "Only forums have the full length.",
-    r"(RegisterForm|SsoRegister).(username|password)": "The handler checks it.",
+    r"(RegisterForm|SsoRegister|PasskeySignupStart).(username|password)": "The handler checks it.",
     r"DmCreateForm.nicks": "The handler truncates them.",
     r"ChoiceForm.value": "Commands and autocomplete both narrow it to 53 bits.",
     r"RowRange.(start|end)": "The two are validated together.",

@@ -155,6 +155,7 @@ async def test_saving_a_record_again_replaces_it(populated: SqlMetadataStore) ->
         replace(entities.stream_position, last_offset=4),
         replace(entities.receipt, result=None),
         replace(entities.voice_remote, hash=b"paired", expires_at_ms=None),
+        replace(entities.login_code, device=None, approved=False),
     ]
     await populated.commit(changed, [])
     kinds = {type(entity) for entity in changed}
@@ -233,7 +234,7 @@ async def test_deleting_a_guild_deletes_its_records(populated: SqlMetadataStore)
     left += [entities.alert, entities.dm_icon, *entities.MAIL, *entities.MAINTENANCE]
     left += [entities.device, entities.device_use, visit, stopped_import, objection, erasure]
     left += [entities.voice_remote, entities.outbox_entry, entities.stream_position, erased]
-    left += [entities.receipt]
+    left += [entities.receipt, entities.login_code]
     assert has_same_items(await stored_entities(populated), left)
     assert {name for name, found in (await rows(populated)).items() if found} == {
         "application_emojis",
@@ -244,7 +245,7 @@ async def test_deleting_a_guild_deletes_its_records(populated: SqlMetadataStore)
         "relationships", "notes", "settings", "notification_settings", "dismissed_mentions",
         "saved_messages", "scheduled_messages", "harvests", "notification_decisions",
         "assets", "mail_addresses", "letters", "digests", "known_devices",
-        "passkeys", "used_challenges", "identities",
+        "passkeys", "used_challenges", "identities", "login_codes",
         "authorizations", "authorization_codes", "access_tokens", "signing_keys",
         "devices", "device_uses", "visits", "imports", "objections", "erasures", "scheduled_logins",
         "voice_remotes", "outbox", "stream_positions", "erased_messages", "receipts",

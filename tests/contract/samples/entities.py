@@ -44,6 +44,7 @@ from hearth.core.operator.maintenance import StatisticsSample, StoredSettings
 from hearth.core.operator.models import Alert, OperatorLogEntry
 from hearth.core.outbox import OutboxEntry, StreamPosition
 from hearth.core.threads.forums import ForumTag
+from hearth.core.users.auth.login_codes import LoginCode
 from hearth.core.users.auth.login_methods import Passkey, SsoIdentity, UsedChallenge
 from hearth.core.users.auth.models import Account, OneTimeLink, RecoveryCode, SecondFactor, TokenUse
 from hearth.core.users.models import Application, Credential, ReadState, Token, User
@@ -562,6 +563,17 @@ outbox_entry = OutboxEntry(
 )
 receipt = Receipt(hash=b"\x01\xfe", fingerprint=b"\x02", at_ms=1 << 41, result="7")
 stream_position = StreamPosition(user_id=ANN, generation=1 << 51, last_offset=3, at_ms=1 << 41)
+login_code = LoginCode(
+    login=token.hash,
+    user_id=ANN,
+    link_hash=b"\x06\xfa",
+    code_hash=b"\x07\xf9",
+    started_at_ms=12,
+    address=b"\x08",
+    token=b"\x09",
+    device=b"\x0a",
+    approved=True,
+)
 voice_remote = VoiceRemote(
     id=997,
     user_id=ANN,
@@ -610,6 +622,7 @@ ENTITIES: list[Struct] = [
     device_use,
     device,
     voice_remote,
+    login_code,
     outbox_entry,
     stream_position,
     receipt,
@@ -775,6 +788,7 @@ async def stored_entities(directory: SqlMetadataStore) -> list[Struct]:
     found += await directory.list_access_tokens(ANN, application.id)
     found += await directory.list_integrations(application.id)
     found += await directory.voice_remotes(ANN)
+    found += await directory.list_login_codes(13)
     found += [
         ArchiveConsent(guild_id=int(row.guild_id), user_id=ANN, choice=row.choice)
         for row in await directory.archive_consents(ANN)

@@ -14,7 +14,7 @@ import pytest
 from playwright.async_api import Browser, Page, expect
 
 from hearth.core.users.auth.totp import PERIOD_S, code_at
-from tests.support.e2e.browser import WebUser, logged_in, navigate, visitor
+from tests.support.e2e.browser import WebUser, create_invite, logged_in, navigate, visitor
 from tests.support.harness import PASSWORD, Client, Server
 from tests.support.services.oidc import provider
 
@@ -96,6 +96,54 @@ async def test_a_passkey_logs_in_and_confirms(browser: Browser, server: Server) 
     await press(page, "Transfer")
     await expect(page.get_by_label("New owner")).to_have_count(0)
     assert faults_of(ann) == []
+
+
+async def test_a_passkey_signs_up_and_a_code_brings_the_login_to_a_phone(
+    browser: Browser, server: Server, clients: Callable[[str], Client]
+) -> None:
+    url, dan = f"http://localhost:{server.port}", await visitor(browser)
+    page = dan.page
+    await give_authenticator(page)
+    await page.goto(f"{url}/invite/{await create_invite(clients('bob'))}")
+    await press(page, "Use a password instead")
+    await expect(page.get_by_label("Password", exact=True)).to_be_visible()
+    await press(page, "Use a passkey instead")
+    await page.get_by_label("Username").fill("dan")
+    await press(page, "Create account and join")
+    key = await page.locator("code").inner_text()
+    await press(page, "I've saved it")
+    await expect(page).to_have_url(re.compile(r"/channels/\d+"))
+
+    await navigate(page, "/settings/sessions")
+    await press(page, "Add a device")
+    await press(page, "Confirm with a passkey")
+    async with page.expect_response(re.compile("/auth/login-code$")) as created:
+        await press(page, "Show code")
+    link = (await (await created.value).json())["url"]
+    phone = (await visitor(browser, viewport={"width": 360, "height": 740})).page
+    await phone.goto(link)
+    await expect(phone).to_have_url(f"{url}/login/code")
+    await expect(phone.get_by_role("heading", name="Log in as dan?")).to_be_visible()
+    await press(phone, "Log in")
+    number = await phone.get_by_text(re.compile(r"^\d{3}$")).inner_text()
+    await phone.goto("about:blank")  # The phone discards the page while it waits.
+    await page.get_by_label("Number on the new device").fill(number)
+    await press(page, "Log in device")
+    await expect(page.get_by_role("listitem").get_by_role("button", name="Log out")).to_be_visible()
+    await phone.goto(url)
+    await expect(phone).to_have_url(re.compile("/channels/"))
+    assert faults_of(dan) == []
+
+    await navigate(page, "/settings/security")
+    await expect(page.get_by_role("button", name="Replace recovery key")).to_be_visible()
+    await press(page, "Log out")
+    await page.get_by_role("link", name="Use a recovery key").click()
+    await page.get_by_label("Recovery key").fill(key)
+    await press(page, "Continue")
+    await page.get_by_label("New password", exact=True).fill(PASSWORD)
+    await press(page, "Save password")
+    await expect(page).to_have_url(re.compile("/(channels|settings)/"))
+    await expect(phone.get_by_role("heading", name="Welcome back")).to_be_visible()
 
 
 async def test_a_user_without_a_password_comes_and_goes(

@@ -78,10 +78,10 @@ async def create_link_code(runtime: Runtime, kind: str, user_id: int | None = No
     return (await create_one_time_link(runtime, kind, user_id)).partition(f"#{kind}=")[2]
 
 
-async def operate(app: AppHarness, name: str, body: Any) -> Any:
+async def operate(app: AppHarness, name: str, body: Any = None) -> Any:
     """Run an admin operation on the leader."""
     operation = OPERATIONS[name]
-    form = decode(operation.body, msgspec.json.encode(body))
+    form = None if body is None else decode(operation.body, msgspec.json.encode(body))
     return (await dispatch_operation(app.entry, operation, OPERATOR, {}, form)).value
 
 

@@ -623,6 +623,7 @@ async def an_integration(app: RoleMatrixEnv) -> dict[str, Any]:
 
 
 NO_MANAGER = {"stranger": 50001} | dict.fromkeys(("member", "below", "above", "blind"), 50013)
+NO_LOGIN_CODE = {"code": "x", "secret": "x" * 32}
 NO_PASSKEY = {"ticket": "x", "credential": "{}"}
 NO_VISIT = {"ticket": "x", "provider": "x", "code": "x", "state": "x"}
 IMAGE = data_uri(still())
@@ -646,6 +647,18 @@ REST: dict[str, Row] = {
     "start_passkey_login": Row(dict.fromkeys(ROLES, 200)),
     "start_passkey_autofill": Row(dict.fromkeys(ROLES, 200)),
     "login_with_passkey": Row(dict.fromkeys(ROLES, 50035), body=NO_PASSKEY),
+    "start_passkey_signup": Row(dict.fromkeys(ROLES, 50020), body={"username": "xy", "claim": "x"}),
+    "register_with_passkey": Row(
+        dict.fromkeys(ROLES, 50020), body=NO_PASSKEY | {"name": "x", "claim": "x"}
+    ),
+    "create_recovery_key": Row(people(50035), body={"password": "x"}),
+    "create_login_code": Row(people(50035), body={"password": "x"}),
+    "get_login_code": Row(people(200)),
+    "approve_login_code": Row(people(990053), body={"number": "123"}),
+    "delete_login_code": Row(people(204)),
+    "check_login_code": Row(dict.fromkeys(ROLES, 990053), body=NO_LOGIN_CODE),
+    "claim_login_code": Row(dict.fromkeys(ROLES, 990053), body=NO_LOGIN_CODE),
+    "login_with_code": Row(dict.fromkeys(ROLES, 990053), body={"ticket": "x"}),
     "list_passkeys": Row(people(200)),
     "create_passkey": Row(people(50035), body={}),
     "update_passkey": Row(people(404), body={"name": "x"}, prepare=no_way_in),

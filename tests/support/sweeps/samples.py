@@ -198,7 +198,7 @@ add("(get|update|ring)_call|stop_ringing|get_dm_command_index", channel_id="{dm}
 add("(update|delete)_relationship", user_id="{friend}")
 add("get_note", user_id="{noted}")
 add("create_passkey", NEW_PASSKEY)
-add("delete_passkey|unlink_identity", PROOF)
+add("delete_passkey|unlink_identity|create_login_code", PROOF)
 add("logout_auth_sessions", PROOF | {"session_id_hashes": ["{session}"]})
 add("update_notification_settings", MUTED)
 add("update_all_notification_settings", {"guilds": {"{guild}": MUTED}})

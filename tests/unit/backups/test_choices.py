@@ -39,7 +39,12 @@ KEPT = {
     "email addresses": ["DELETE FROM mail_addresses", "UPDATE mail_addresses SET hash = x'01'"],
     "session revocations": ["DELETE FROM tokens"],
     "bot tokens": [f"INSERT INTO tokens (hash, user_id, created_at_ms) VALUES (x'01', {BOT}, 1)"],
-    "login link revocations": ["DELETE FROM links WHERE user_id"],
+    "login link revocations": [
+        "DELETE FROM links WHERE user_id",
+        "DELETE FROM login_codes",
+        "UPDATE login_codes SET token = x'01'",
+    ],
+    "recovery keys": [f"INSERT INTO links VALUES (x'01', 'recovery', {ANN}, 1)"],
     "device removals": ["DELETE FROM devices", "DELETE FROM voice_remotes"],
     "authorized applications": [
         "DELETE FROM authorizations",

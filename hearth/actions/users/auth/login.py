@@ -19,7 +19,7 @@ from msgspec.structs import replace
 from hearth.actions.users.auth.attempts import LoginAttempt, begin_attempt
 from hearth.actions.users.auth.mfa_codes import take_code
 from hearth.actions.users.auth.passwords import hash_password, match_credential, verify_password
-from hearth.actions.users.auth.security_emails import new_device_steps
+from hearth.actions.users.auth.security_emails import login_facts, new_device_steps
 from hearth.actions.users.auth.tickets import is_valid_proof, require_active_session
 from hearth.actions.users.auth.tokens import (
     issue_token,
@@ -249,7 +249,8 @@ async def _redeem_mfa_ticket(runtime: Runtime, ticket: str) -> tuple[User, str, 
 async def _begin_session(scope: Scope, user: User, fingerprint: str) -> str:
     """Issue a token, unless the user's credentials no longer match `fingerprint`."""
     runtime = scope.runtime
-    async with follow_up(scope, *new_device_steps(scope, user), background=True) as entries:
+    steps = new_device_steps(runtime, user.id, login_facts(scope))
+    async with follow_up(scope, *steps, background=True) as entries:
         # The first factor has checked the login method.
         token = await issue_token(runtime, user, scope, entries, is_local=False)
         session = NewLogin(token=hashlib.sha256(token.encode()).digest(), mark=fingerprint)

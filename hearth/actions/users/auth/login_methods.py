@@ -3,6 +3,7 @@
 from msgspec import UNSET
 
 from hearth.actions.users.auth.passkey_protocol import relying_party
+from hearth.actions.users.auth.recovery_keys import load_recovery_keys
 from hearth.core.errors import invalid_form
 from hearth.core.ids import created_ms
 from hearth.core.operations import operation
@@ -43,6 +44,7 @@ async def load_login_methods(runtime: Runtime, user_id: int) -> LoginMethodsObje
         passkeys=[passkey_object(item, domain) for item in await metadata.passkeys(user_id)],
         identities=[identity_object(runtime, item) for item in await metadata.identities(user_id)],
         operator_resets=rendered or UNSET,
+        recovery_key=bool(await load_recovery_keys(runtime, user_id)),
     )
 
 

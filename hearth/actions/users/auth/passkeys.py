@@ -113,7 +113,7 @@ def _issue_challenge(
     return ChallengeObject(
         ticket=tickets.issue(runtime, purpose, challenge, CHALLENGE_TTL_S),
         challenge=passkey_protocol.request_options(
-            _require_relying_party(runtime), challenge, allowed
+            require_relying_party(runtime), challenge, allowed
         ),
     )
 
@@ -149,7 +149,7 @@ async def use_passkey(scope: SystemUserScope, body: PasskeyUse) -> None:
     used_challenges = await runtime.metadata.used_challenges(user_id)
     if any(row.challenge == body.challenge for row in used_challenges):
         raise tickets.invalid_ticket_error()
-    site = _require_relying_party(runtime)
+    site = require_relying_party(runtime)
     try:
         count = await asyncio.to_thread(
             passkey_protocol.verify_assertion, site, body.challenge, body.answer, passkey
@@ -179,7 +179,7 @@ async def create_passkey(scope: HumanScope, body: PasskeyCreate) -> PasskeyCreat
     """
     runtime, caller_id = scope.runtime, scope.caller.user_id
     site, purpose = (
-        _require_relying_party(runtime),
+        require_relying_party(runtime),
         tickets.session_purpose(scope, REGISTER_PURPOSE),
     )
     await runtime.load_users([caller_id])
@@ -203,23 +203,32 @@ async def create_passkey(scope: HumanScope, body: PasskeyCreate) -> PasskeyCreat
     used_challenges = await runtime.metadata.used_challenges(caller_id)
     if any(row.challenge == challenge for row in used_challenges):
         raise tickets.invalid_ticket_error()
-    try:
-        key = await asyncio.to_thread(
-            passkey_protocol.verify_registration, site, challenge, body.credential or ""
-        )
-    except InvalidCredentialError:
-        raise _invalid_passkey_error() from None
-    passkey = Passkey(
-        id=runtime.make_id(), user_id=caller_id, domain=site.domain, name=name, **key._asdict()
-    )
+    passkey = await verify_new_passkey(runtime, caller_id, challenge, body.credential or "", name)
     steps = security_email_steps(scope, caller_id, "login method")
     try:
         async with follow_up(scope, *steps) as entries:
             await _save_passkey(runtime, passkey, challenge, used_challenges, entries)
     except ConflictError:
-        message = "This passkey is registered already."
-        raise invalid_form((("credential",), "PASSKEY_EXISTS", message)) from None
+        raise _passkey_exists_error() from None
     return PasskeyCreated(id=str(passkey.id), type=WEBAUTHN, name=name)
+
+
+async def verify_new_passkey(
+    runtime: Runtime, user_id: int, challenge: bytes, credential: str, name: str
+) -> Passkey:
+    """Return the unsaved passkey that a browser has created, or raise 50035."""
+    site = require_relying_party(runtime)
+    try:
+        key = await asyncio.to_thread(
+            passkey_protocol.verify_registration, site, challenge, credential
+        )
+    except InvalidCredentialError:
+        raise _invalid_passkey_error() from None
+    if await runtime.metadata.passkey(key.credential_id) is not None:
+        raise _passkey_exists_error()
+    return Passkey(
+        id=runtime.make_id(), user_id=user_id, domain=site.domain, name=name, **key._asdict()
+    )
 
 
 @operation("PATCH", PASSKEYS_PATH + "/{passkey_id}", commits=True, extension=True)
@@ -263,7 +272,8 @@ async def _save_passkey(
     )
 
 
-def _require_relying_party(runtime: Runtime) -> RelyingParty:
+def require_relying_party(runtime: Runtime) -> RelyingParty:
+    """Return the server's origin and domain, or raise 50035 if it can have no passkeys."""
     site = passkey_protocol.relying_party(runtime.settings.origin)
     if site is None:
         message = "Passkeys need a domain and HTTPS. Ask the operator to set http.public_url."
@@ -274,6 +284,11 @@ def _require_relying_party(runtime: Runtime) -> RelyingParty:
 def _invalid_passkey_error() -> ApiError:
     message = "The passkey response is invalid. Try again."
     return invalid_form((("credential",), "INVALID_PASSKEY", message))
+
+
+def _passkey_exists_error() -> ApiError:
+    message = "This passkey is registered already."
+    return invalid_form((("credential",), "PASSKEY_EXISTS", message))
 
 
 def _unknown_passkey_error() -> ApiError:

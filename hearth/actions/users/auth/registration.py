@@ -17,8 +17,10 @@ from hearth.actions.users.auth.attempts import begin_attempt
 from hearth.actions.users.auth.mfa_codes import consume_mfa_code
 from hearth.actions.users.auth.passkey_protocol import relying_party
 from hearth.actions.users.auth.passwords import hash_password, make_credential
+from hearth.actions.users.auth.recovery_keys import hash_recovery_key, load_recovery_keys
 from hearth.actions.users.auth.revoked_sessions import revocation_rows
 from hearth.actions.users.auth.security_emails import (
+    login_facts,
     new_device_steps,
     security_email_steps,
 )
@@ -51,10 +53,11 @@ from hearth.core.operator.models import UNKNOWN_UID, OperatorLogEntry
 from hearth.core.ports.errors import ConflictError
 from hearth.core.rate_limits import Rate
 from hearth.core.users import usernames
-from hearth.core.users.auth.login_methods import SsoRegister
+from hearth.core.users.auth.login_methods import PasskeyRegister, PasskeySignupStart, SsoRegister
 from hearth.core.users.auth.models import (
     ACTIVE,
     DISABLED,
+    RECOVERY_KEY_KIND,
     Account,
     ClaimLinkForm,
     ClaimLinkStatusObject,
@@ -167,7 +170,16 @@ async def password_reset_links(runtime: Runtime, user_id: int) -> list[OneTimeLi
     given = [
         link for link in await runtime.metadata.one_time_links("reset") if link.user_id == user_id
     ]
-    return given + await emailed_reset_links(runtime, user_id)
+    emailed = await emailed_reset_links(runtime, user_id)
+    return given + emailed + await load_recovery_keys(runtime, user_id)
+
+
+async def _require_reset_link(runtime: Runtime, code: str) -> OneTimeLink:
+    """Return the reset link or recovery key with `code`, or raise 50020."""
+    key = await runtime.metadata.one_time_link(hash_recovery_key(code))
+    if key is not None and key.kind == RECOVERY_KEY_KIND:
+        return key
+    return await require_one_time_link(runtime, code, "reset", EMAIL_RESET_KIND)
 
 
 async def links_created_by(runtime: Runtime, user_id: int) -> list[OneTimeLink]:
@@ -219,6 +231,22 @@ async def get_registration(scope: PublicScope) -> RegistrationOptionsObject:
 async def register(scope: PublicScope, body: RegisterForm) -> NewAccountObject:
     """Create an account with an invite or claim link, or without one if registration is open."""
     runtime = scope.runtime
+    link, is_local = await admit_signup(scope, body)
+    user = await new_user(runtime, body.username, body.global_name, password_problem(body.password))
+    credential = await make_credential(user.id, body.password)
+    return await complete_registration(scope, user, [credential], body, link, is_local=is_local)
+
+
+async def admit_signup(
+    scope: PublicScope,
+    body: RegisterForm | PasskeySignupStart | PasskeyRegister,
+    action: str = "register",
+) -> tuple[OneTimeLink | None, bool]:
+    """Check that a caller may create an account with a password or a passkey.
+
+    Return the claim link, if any, and `is_local` for `issue_token`.
+    """
+    runtime = scope.runtime
     code = body.invite or None
     link = None
     try:
@@ -226,16 +254,14 @@ async def register(scope: PublicScope, body: RegisterForm) -> NewAccountObject:
     finally:
         # Behind a proxy or a published port, strangers can share the operator's address.
         if link is None:
-            await throttle_by_ip(scope)
+            await throttle_by_ip(scope, action)
     is_local = link is None or link.user_id is not None
     if is_local:
         require_local_logins(runtime)
     await require_registration_allowed(
         runtime, "open" if link else runtime.settings.registration, code
     )
-    user = await new_user(runtime, body.username, body.global_name, password_problem(body.password))
-    credential = await make_credential(user.id, body.password)
-    return await complete_registration(scope, user, [credential], body, link, is_local=is_local)
+    return link, is_local
 
 
 @operation("POST", "/auth/claim/check", rate=Rate(20, per=60), any_leader=True, extension=True)
@@ -313,7 +339,7 @@ async def complete_registration(
     scope: PublicScope,
     user: User,
     store_only: Sequence[Entity],
-    body: RegisterForm | SsoRegister,
+    body: RegisterForm | PasskeyRegister | SsoRegister,
     claim: OneTimeLink | None,
     *,
     is_local: bool,
@@ -341,7 +367,8 @@ async def complete_registration(
         principal = Principal(kind="user", user_id=user.id)
         rows = NewAccountRows(encode_commit(Commit(0, 0, 0, entities, used)))
         await dispatch(runtime, register_member, principal, {"code": invite}, rows)
-    async with follow_up(scope, *new_device_steps(scope, user), background=True) as entries:
+    steps = new_device_steps(runtime, user.id, login_facts(scope))
+    async with follow_up(scope, *steps, background=True) as entries:
         return NewAccountObject(
             token=await issue_token(runtime, user, scope, entries, is_local=is_local)
         )
@@ -486,7 +513,7 @@ async def check_reset_link(scope: PublicScope, body: ResetLinkForm) -> ResetLink
     """Return whose password a reset link can set, if it still works. The link is not used up."""
     runtime = scope.runtime
     try:
-        link = await require_one_time_link(runtime, body.token, "reset", EMAIL_RESET_KIND)
+        link = await _require_reset_link(runtime, body.token)
     except ApiError as error:
         if error.error is not INVALID_LINK:
             raise
@@ -500,14 +527,15 @@ async def check_reset_link(scope: PublicScope, body: ResetLinkForm) -> ResetLink
 async def reset_password(scope: PublicScope, body: ResetPasswordForm) -> ResetObject:
     """Set a new password with a reset link, and revoke all tokens of the account.
 
-    A link from an email also needs a code if the account has a second factor. Without the code, the
-    response asks for it.
+    A link from an email or a recovery key also needs a code if the account has a second factor.
+    Without the code, the response asks for it.
     """
     runtime = scope.runtime
     await throttle_by_ip(scope)
-    link = await require_one_time_link(runtime, body.token, "reset", EMAIL_RESET_KIND)
+    link = await _require_reset_link(runtime, body.token)
     creator = await runtime.metadata.one_time_link(_creator_hash(link))
-    is_local = link.kind == EMAIL_RESET_KIND or creator is not None
+    is_self_service = link.kind in (EMAIL_RESET_KIND, RECOVERY_KEY_KIND)
+    is_local = is_self_service or creator is not None
     if is_local:
         require_local_logins(runtime)
     user_id = link.user_id or 0
@@ -516,7 +544,7 @@ async def reset_password(scope: PublicScope, body: ResetPasswordForm) -> ResetOb
         raise ApiError(INVALID_LINK)
     await require_enabled(runtime, user_id, undelete=True)
     given = None
-    if link.kind == EMAIL_RESET_KIND and await runtime.metadata.second_factor(user_id) is not None:
+    if is_self_service and await runtime.metadata.second_factor(user_id) is not None:
         if not body.code:
             return ResetObject(
                 user_id=str(user_id),

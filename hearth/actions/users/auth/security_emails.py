@@ -47,14 +47,17 @@ class LoginFacts(Struct):
     language: str
 
 
-def new_device_steps(scope: Scope, user: User) -> list[Step]:
+def login_facts(scope: Scope) -> LoginFacts:
+    """Describe the device that has sent a request."""
+    names = ("agent", "properties", "address", "fingerprint", "language")
+    return LoginFacts(scope.runtime.wall_ms(), *(str(scope.params.get(name, "")) for name in names))
+
+
+def new_device_steps(runtime: Runtime, user_id: int, facts: LoginFacts) -> list[Step]:
     """Return the follow-up that warns a user by email if they log in from a new device."""
-    runtime = scope.runtime
     if not runtime.email.is_enabled:
         return []
-    names = ("agent", "properties", "address", "fingerprint", "language")
-    facts = LoginFacts(runtime.wall_ms(), *(str(scope.params.get(name, "")) for name in names))
-    return [Step("check_login_device", {"user_id": user.id}, seal_body(runtime, facts))]
+    return [Step("check_login_device", {"user_id": user_id}, seal_body(runtime, facts))]
 
 
 def _network_prefix(address: str) -> str:

@@ -25,7 +25,7 @@ async def issue_token(
     *,
     is_local: bool = True,
 ) -> str:
-    """Create and store a token, unless the account is disabled. Every session begins here.
+    """Create and store a token, unless the account is disabled.
 
     A login `is_local` unless a provider or the CLI vouches for the user.
     """
@@ -37,14 +37,16 @@ async def issue_token(
     return text
 
 
-def make_token(runtime: Runtime, user_id: int, scope: Scope | None = None) -> tuple[str, Token]:
-    """Return a new token and its row, which holds only a hash and details about the client.
-
-    Client libraries parse the format: user ID, timestamp and 256 random bits.
-    """
+def format_token(user_id: int, wall: float, random: str) -> str:
+    """Return a token in the format that client libraries parse: user ID, time and random part."""
     owner = base64.urlsafe_b64encode(str(user_id).encode()).rstrip(b"=").decode()
-    time = base64.urlsafe_b64encode(int(runtime.clock.wall()).to_bytes(5, "big")).rstrip(b"=")
-    text = f"{owner}.{time.decode()}.{secrets.token_urlsafe(32)}"
+    time = base64.urlsafe_b64encode(int(wall).to_bytes(5, "big")).rstrip(b"=")
+    return f"{owner}.{time.decode()}.{random}"
+
+
+def make_token(runtime: Runtime, user_id: int, scope: Scope | None = None) -> tuple[str, Token]:
+    """Return a new token and its row, which holds only a hash and details about the client."""
+    text = format_token(user_id, runtime.clock.wall(), secrets.token_urlsafe(32))
     os = platform = address = None
     if scope is not None:
         os, platform = identify_client(

@@ -161,6 +161,49 @@ class PasskeyCreated(Struct, gc=False, kw_only=True):
     name: str | UnsetType = UNSET
 
 
+class PasskeySignupStart(Struct, kw_only=True):
+    """Request body for start_passkey_signup. The fields are those of register."""
+
+    username: Annotated[str, Meta(extra_json_schema={"minLength": 2, "maxLength": 32})]
+    global_name: GlobalName | UnsetType | None = UNSET
+    invite: Annotated[str, Meta(max_length=64)] | UnsetType | None = UNSET
+    claim: Annotated[str, Meta(max_length=128)] | UnsetType | None = UNSET
+
+
+class PasskeyRegister(Struct, kw_only=True):
+    """Request body for register_with_passkey. The optional fields are those of register.
+
+    `name` is the passkey's name. The ticket holds the username.
+    """
+
+    ticket: Ticket
+    credential: CredentialJson
+    name: PasskeyName
+    global_name: GlobalName | UnsetType | None = UNSET
+    invite: Annotated[str, Meta(max_length=64)] | UnsetType | None = UNSET
+    claim: Annotated[str, Meta(max_length=128)] | UnsetType | None = UNSET
+    guild_creators: GuildCreators | UnsetType = UNSET
+
+
+class RecoveryKeyObject(Struct, gc=False, kw_only=True):
+    """A key that works like the code of a password reset link, but never expires."""
+
+    recovery_key: str
+
+
+class PasskeyAccountObject(RecoveryKeyObject, gc=False, kw_only=True):
+    """The first token of a new account, and its recovery key, which is shown only once."""
+
+    token: str
+
+
+class PasskeyAccounts(Struct, frozen=True):
+    """How many accounts have neither a password nor single sign-on, but only passkeys."""
+
+    accounts: int
+    without_recovery_key: int
+
+
 class PasskeyPatch(Struct, kw_only=True):
     """Request body for update_passkey."""
 
@@ -309,6 +352,7 @@ class LoginMethodsObject(Struct, gc=False, kw_only=True):
     passkeys: list[PasskeyObject]
     identities: list[IdentityObject]
     operator_resets: list[OperatorResetObject] | UnsetType = UNSET
+    recovery_key: bool = False
 
 
 class ProofObject(Struct, gc=False, kw_only=True):

@@ -96,6 +96,10 @@ class RecoveryCode(Struct, frozen=True, gc=False, kw_only=True):
     hash: bytes
 
 
+RECOVERY_KEY_KIND = "recovery"
+"""Recovery keys are stored as link rows of this kind."""
+
+
 @wire_name("OneTimeLink")
 class OneTimeLink(Struct, frozen=True, gc=False, kw_only=True):
     """A single-use link: "claim" creates an operator account, and "reset" sets a password."""
@@ -209,7 +213,7 @@ class ForgotPasswordForm(Struct, kw_only=True):
 
 
 class ResetLinkForm(Struct, gc=False):
-    """The code of a password reset link."""
+    """The code of a password reset link, or a recovery key."""
 
     token: Annotated[str, Meta(max_length=200)]
 
@@ -222,7 +226,7 @@ class ResetLinkStatusObject(Struct, gc=False):
 
 @wire_name("Reset")
 class ResetPasswordForm(Struct, kw_only=True):
-    """Request body for reset_password. `token` is the code from the link.
+    """Request body for reset_password. `token` is the code from the link, or a recovery key.
 
     `code` is a two-factor code, if an earlier response required one. Clients also send `method` and
     `ticket`.

@@ -1,9 +1,16 @@
-"""Passkeys and accounts at providers in SQL."""
+"""Passkeys, login codes and accounts at providers in SQL."""
 
 from collections.abc import Sequence
 
-from hearth.core.users.auth.login_methods import LEAVING, Passkey, SsoIdentity, UsedChallenge
-from hearth.core.users.auth.models import DELETED, SUSPENDED
+from hearth.core.users.auth.login_codes import LoginCode
+from hearth.core.users.auth.login_methods import (
+    LEAVING,
+    Passkey,
+    PasskeyAccounts,
+    SsoIdentity,
+    UsedChallenge,
+)
+from hearth.core.users.auth.models import DELETED, RECOVERY_KEY_KIND, SUSPENDED
 from hearth.store.metadata.base import BaseQueries
 from hearth.store.metadata.tables import Table
 from hearth.store.sql.spares import COMPLETE
@@ -11,6 +18,7 @@ from hearth.store.sql.spares import COMPLETE
 PASSKEYS = Table(Passkey, "passkeys", ids=["id"])
 USED_CHALLENGES = Table(UsedChallenge, "used_challenges", ["user_id", "challenge"])
 IDENTITIES = Table(SsoIdentity, "identities", ids=["id"])
+LOGIN_CODES = Table(LoginCode, "login_codes", ["login"])
 
 _IS_ENABLED = (
     "NOT EXISTS (SELECT 1 FROM accounts a"
@@ -19,7 +27,7 @@ _IS_ENABLED = (
 
 
 class LoginMethodQueries(BaseQueries):
-    """Queries for passkeys and SSO identities."""
+    """Queries for passkeys, login codes and SSO identities."""
 
     async def passkey(self, credential_id: bytes) -> Passkey | None:
         """Return the passkey with the ID that its authenticator gave it."""
@@ -28,6 +36,36 @@ class LoginMethodQueries(BaseQueries):
     async def passkeys(self, user_id: int) -> list[Passkey]:
         """Return a user's passkeys, oldest first."""
         return await self._few(PASSKEYS, f"WHERE user_id = ? ORDER BY id {COMPLETE}", user_id)
+
+    async def count_passkey_accounts(self, domain: str | None) -> PasskeyAccounts:
+        """Count the accounts that have only passkeys, of which none belongs to `domain`."""
+        source = (
+            "FROM credentials c WHERE password_hash = ''"
+            " AND user_id IN (SELECT user_id FROM passkeys)"
+            " AND NOT EXISTS (SELECT 1 FROM passkeys WHERE user_id = c.user_id AND domain = ?)"
+            " AND NOT EXISTS (SELECT 1 FROM identities WHERE user_id = c.user_id)"
+            " AND NOT EXISTS (SELECT 1 FROM accounts"
+            " WHERE user_id = c.user_id AND disabled IN (?, ?))"
+        )
+        no_key = "NOT EXISTS (SELECT 1 FROM links WHERE user_id = c.user_id AND kind = ?)"
+        values = domain or "", SUSPENDED, DELETED
+        accounts = await self._value(f"SELECT count(*) {source}", *values)
+        without_key = await self._value(
+            f"SELECT count(*) {source} AND {no_key}", *values, RECOVERY_KEY_KIND
+        )
+        return PasskeyAccounts(accounts or 0, without_key or 0)
+
+    async def login_code(self, hash: bytes) -> LoginCode | None:
+        """Return the login code whose short or long form has this hash, even if it has expired."""
+        return await self._one(LOGIN_CODES, "link_hash = ? OR code_hash = ?", hash, hash)
+
+    async def session_login_code(self, login: bytes) -> LoginCode | None:
+        """Return the login code that the session with this token hash has created."""
+        return await self._one(LOGIN_CODES, "login = ?", login)
+
+    async def list_login_codes(self, before_ms: int) -> list[LoginCode]:
+        """Return the login codes whose last wait began before a time."""
+        return await self._few(LOGIN_CODES, "WHERE started_at_ms < ? ORDER BY login", before_ms)
 
     async def used_challenges(self, user_id: int) -> list[UsedChallenge]:
         """Return a user's used passkey challenges, including expired ones."""

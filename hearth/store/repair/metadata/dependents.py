@@ -64,6 +64,7 @@ DEPENDENT_LOCKS = (
     _revoke("webhooks", _OF_CHANNEL, "source_channel_id IN unsure_channels", _OF_APPLICATION),
     _revoke("templates", _OF_GUILD),
     _revoke("links", "user_id IN unsure_users"),
+    _revoke("login_codes", "user_id IN unsure_users"),
     _revoke(
         "tokens", "user_id IN (SELECT bot_id FROM applications WHERE id IN unsure_applications)"
     ),

@@ -95,6 +95,7 @@ POLICIES = {
     "tokens": Policy("sessions and bot tokens", template={"created_at_ms": 0}),
     "token_uses": _bookkeeping("session activity times"),
     "links": Policy("one-time links"),
+    "login_codes": Policy("login codes"),
     "passkeys": Policy("passkeys"),
     "used_challenges": Policy("used passkey challenges", "true", {"expires_at_ms": MAX_ID}),
     "identities": Policy("single sign-on links"),

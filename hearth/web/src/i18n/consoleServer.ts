@@ -172,6 +172,11 @@ export const consoleServer = texts("consoleServer", {
     proxy: "Your reverse proxy manages and renews the certificate.",
     plain: "To turn on HTTPS, add your domain to “tls.names” in the config file. Then start Hearth again:",
     plainWhere: "The --config option points to this file. The Debian package uses /etc/hearth/config.toml. For all steps, see “HTTPS” in the docs (docs/install/https.md).",
+    passkeys: {
+      one: "Before you change the domain: passkeys would stop working, and {count} account has no other login method.",
+      other: "Before you change the domain: passkeys would stop working, and {count} accounts have no other login method.",
+    },
+    withoutKey: "Accounts without a recovery key, which would need a reset link from you: {number}.",
     more: "Additional names",
     moreIntro: "Add other names or addresses of this machine, such as its address in a VPN. Hearth issues a new certificate immediately, and devices continue to trust it.",
     failed: "The last renewal failed {time}.",

@@ -19,6 +19,7 @@ export const entry = texts("entry", {
     create: "Create one",
     byInvite: "Need an account? Ask a member for an invite link.",
     forgotLink: "Forgot your password?",
+    withCode: "Use another device",
     forgot: "Forgot your password? Ask the server operator.",
   },
   create: {

@@ -389,9 +389,10 @@ def test_only_known_code_issues_tokens_on_an_sso_only_server():
     assert {
         file.stem
         for file in files
-        if re.search(r"make_token\(|(?s:issue_token.*is_local=)", file.read_text())
+        if re.search(r"(make|format)_token\(|(?s:issue_token.*is_local=)", file.read_text())
     } == {
         *("login", "registration", "provisioning", "tokens"),  # Tested above.
+        "login_codes",  # Tested in test_login_codes.py.
         "sessions",  # Replaces the token of a session.
         "developer_portal",  # For bots.
     }

@@ -18,6 +18,11 @@ export function unconfirmed(): Attempt | undefined {
   return attempt && serverNow() - attempt.sentAt < MAX_AGE_MS ? attempt : undefined;
 }
 
+/** Forget the last attempt, because its account is logged in. */
+export function confirmAttempt(): void {
+  keep(STORAGE_KEY, null);
+}
+
 /** Call `send`, unless `recover` returns the result of an unconfirmed attempt with the same name. */
 export async function sendOnce<T>(name: string, send: () => Promise<T>, recover: () => Promise<T | undefined>): Promise<T> {
   const earlier = unconfirmed();

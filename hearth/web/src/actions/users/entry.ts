@@ -1,9 +1,11 @@
 // Registration and password reset. Both use up a link, so a retry after a lost response logs in instead.
 import { request } from "../../api/client.ts";
 import { Refusal } from "../../core/api/refusal.ts";
-import type { ResetLinkStatusObject } from "../../core/api/schema.ts";
-import { sendOnce } from "../shell/once.ts";
+import type { PasskeyAccountObject, PasskeyAnswer, ResetLinkStatusObject, WaysInObject } from "../../core/api/schema.ts";
+import { signIn } from "../../i18n/signIn.ts";
+import { confirmAttempt, sendOnce, unconfirmed } from "../shell/once.ts";
 import { enter, type LoggedIn, type Ticket } from "./session.ts";
+import { createFirstPasskey, logInWithPasskey } from "./signIn.ts";
 
 /** Return the response to a login, or undefined if the server rejects the credentials. */
 async function tryLogin(login: string, password: string): Promise<LoggedIn | undefined> {
@@ -19,6 +21,50 @@ async function tryLogin(login: string, password: string): Promise<LoggedIn | und
 export async function register(username: string, password: string, extra: object): Promise<Ticket | null> {
   const send = () => request<LoggedIn>("POST", "/auth/register", { body: { username, password, ...extra } });
   return enter(await sendOnce(username, send, () => tryLogin(username, password)));
+}
+
+/** The step after a passkey: a second factor, or the recovery key of a new account. An empty key was lost on its way. */
+export interface PasskeyOutcome {
+  ticket?: Ticket | null;
+  recoveryKey?: string;
+}
+
+/** Log in with a passkey, which may belong to a sign-up whose response was lost. */
+export async function enterWithPasskey(): Promise<PasskeyOutcome> {
+  const ticket = await logInWithPasskey();
+  if (ticket || !unconfirmed()) return { ticket };
+  confirmAttempt();
+  const ways = await request<WaysInObject>("GET", "/users/@me/ways-in").catch(() => undefined);
+  return ways?.recovery_key === false ? {} : { recoveryKey: "" };
+}
+
+/** The passkey of an unanswered sign-up. A retry sends it again, or the device would collect useless ones. */
+let unanswered: { username: string; answer: PasskeyAnswer } | undefined;
+
+/** Create an account with a new passkey, and log in. */
+export async function registerWithPasskey(username: string, extra: object): Promise<PasskeyOutcome> {
+  const isRetry = unconfirmed()?.name === username;
+  try {
+    if (unanswered?.username !== username) {
+      unanswered = { username, answer: await createFirstPasskey(username, extra) };
+    }
+    const { ticket, credential } = unanswered.answer;
+    const body = { ticket, credential, name: signIn.signup.passkeyName, ...extra };
+    const send = () => request<PasskeyAccountObject>("POST", "/auth/passwordless/register", { body });
+    const account = await sendOnce(username, send, async () => undefined);
+    unanswered = undefined;
+    enter(account);
+    return { recoveryKey: account.recovery_key };
+  } catch (error) {
+    // A canceled prompt has no code.
+    if (!(error instanceof Refusal) || error.passing || !error.code) throw error;
+    unanswered = undefined;
+    if (!isRetry) throw error;
+    // The first attempt has probably taken the name, the ticket or the invite.
+    return enterWithPasskey().catch((failure) => {
+      throw failure instanceof Refusal && failure.fields.credential ? error : failure;
+    });
+  }
 }
 
 /** Return the username whose password a reset link can set, or null if the link no longer works. */

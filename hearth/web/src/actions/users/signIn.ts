@@ -3,7 +3,7 @@ import { request } from "../../api/client.ts";
 import { createCredential, getCredential } from "../../core/users/passkeys.ts";
 import { Refusal } from "../../core/api/refusal.ts";
 import { addFieldWords } from "../../core/api/refusals.ts";
-import type { ClaimLinkChecked } from "../../core/api/schema.ts";
+import type { ClaimLinkChecked, PasskeyAnswer } from "../../core/api/schema.ts";
 import type { Id } from "../../core/api/types.ts";
 import { signIn as text } from "../../i18n/signIn.ts";
 import { awaited, wanted } from "../../store/oauth/awaited.ts";
@@ -46,7 +46,7 @@ async function keepProof(path: string, body: object, inPopup = false): Promise<v
 // Passkeys
 
 /** Get a challenge, let the browser answer it, and return the body of the second request. */
-async function answered(path: string, ask: typeof getCredential, body?: object): Promise<object> {
+async function answered(path: string, ask: typeof getCredential, body?: object): Promise<PasskeyAnswer> {
   const { ticket, challenge } = await post<{ ticket: string; challenge: string }>(path, body);
   try {
     return { ticket, credential: await ask(challenge) };
@@ -62,6 +62,11 @@ export async function logInWithPasskey(): Promise<Ticket | null> {
   return enter(await post("/auth/conditional/finish", { ...body, undelete: true }));
 }
 
+/** Let the person create the passkey of a new account, if the server would accept that account. */
+export function createFirstPasskey(username: string, { global_name, invite, claim }: Signup & { global_name?: string }): Promise<PasskeyAnswer> {
+  return answered("/auth/passwordless/register/start", createCredential, { username, global_name, invite, claim });
+}
+
 export async function proveWithPasskey(): Promise<void> {
   await keepProof("/users/@me/proofs/passkey", await answered("/users/@me/proofs/passkey/start", getCredential));
 }
@@ -69,6 +74,11 @@ export async function proveWithPasskey(): Promise<void> {
 export async function addPasskey(name: string, password: string): Promise<void> {
   await post(PASSKEYS, { name, ...(await answered(PASSKEYS, createCredential, { password })) });
   await loadWaysIn();
+}
+
+/** Replace the recovery key, and return the new one. */
+export async function createRecoveryKey(password: string): Promise<string> {
+  return (await post<{ recovery_key: string }>("/users/@me/recovery-key", { password })).recovery_key;
 }
 
 export async function renamePasskey(id: Id, name: string): Promise<void> {

@@ -312,7 +312,7 @@ export type EndedSessionQuestion = { token: string };
 
 export type EntityMetadata = { location?: string | null };
 
-export type Error = { message: string; code: 0 | 10002 | 10003 | 10004 | 10005 | 10006 | 10007 | 10008 | 10009 | 10011 | 10013 | 10014 | 10015 | 10026 | 10029 | 10031 | 10057 | 10060 | 10061 | 10062 | 10063 | 10065 | 10066 | 10067 | 10070 | 10097 | 10129 | 20001 | 20002 | 20013 | 20016 | 20024 | 30001 | 30002 | 30003 | 30004 | 30005 | 30007 | 30008 | 30010 | 30013 | 30016 | 30018 | 30019 | 30031 | 30032 | 30033 | 30034 | 30038 | 30039 | 30045 | 30047 | 30058 | 30060 | 40005 | 40006 | 40007 | 40011 | 40032 | 40033 | 40060 | 40061 | 40067 | 40069 | 50001 | 50002 | 50003 | 50004 | 50005 | 50006 | 50007 | 50008 | 50009 | 50013 | 50014 | 50020 | 50021 | 50024 | 50025 | 50026 | 50027 | 50028 | 50033 | 50034 | 50035 | 50041 | 50045 | 50055 | 50068 | 50074 | 50081 | 50083 | 50109 | 50142 | 50159 | 50160 | 50161 | 50162 | 50167 | 50168 | 50173 | 60001 | 60002 | 60003 | 60008 | 60011 | 80000 | 80002 | 80003 | 80004 | 80006 | 80007 | 90001 | 110000 | 130000 | 150006 | 160002 | 160004 | 160005 | 160006 | 160011 | 160014 | 180000 | 200000 | 200001 | 220001 | 220002 | 220003 | 350000 | 500000 | 520001 | 520003 | 520006 | 990001 | 990002 | 990003 | 990004 | 990005 | 990020 | 990021 | 990022 | 990050 | 990051 | 990052 | 990101 | 990102 | 990201 | 990202 | 990203 | 990204 | 990205 | 990206 | 990207 | 990208 | 990401 | 990402 | 990403 | 990404; errors?: FormErrors };
+export type Error = { message: string; code: 0 | 10002 | 10003 | 10004 | 10005 | 10006 | 10007 | 10008 | 10009 | 10011 | 10013 | 10014 | 10015 | 10026 | 10029 | 10031 | 10057 | 10060 | 10061 | 10062 | 10063 | 10065 | 10066 | 10067 | 10070 | 10097 | 10129 | 20001 | 20002 | 20013 | 20016 | 20024 | 30001 | 30002 | 30003 | 30004 | 30005 | 30007 | 30008 | 30010 | 30013 | 30016 | 30018 | 30019 | 30031 | 30032 | 30033 | 30034 | 30038 | 30039 | 30045 | 30047 | 30058 | 30060 | 40005 | 40006 | 40007 | 40011 | 40032 | 40033 | 40060 | 40061 | 40067 | 40069 | 50001 | 50002 | 50003 | 50004 | 50005 | 50006 | 50007 | 50008 | 50009 | 50013 | 50014 | 50020 | 50021 | 50024 | 50025 | 50026 | 50027 | 50028 | 50033 | 50034 | 50035 | 50041 | 50045 | 50055 | 50068 | 50074 | 50081 | 50083 | 50109 | 50142 | 50159 | 50160 | 50161 | 50162 | 50167 | 50168 | 50173 | 60001 | 60002 | 60003 | 60008 | 60011 | 80000 | 80002 | 80003 | 80004 | 80006 | 80007 | 90001 | 110000 | 130000 | 150006 | 160002 | 160004 | 160005 | 160006 | 160011 | 160014 | 180000 | 200000 | 200001 | 220001 | 220002 | 220003 | 350000 | 500000 | 520001 | 520003 | 520006 | 990001 | 990002 | 990003 | 990004 | 990005 | 990020 | 990021 | 990022 | 990050 | 990051 | 990052 | 990053 | 990101 | 990102 | 990201 | 990202 | 990203 | 990204 | 990205 | 990206 | 990207 | 990208 | 990401 | 990402 | 990403 | 990404; errors?: FormErrors };
 
 export type EventCreate = { description?: string | null; image?: string | null; scheduled_end_time?: string | null; privacy_level?: 2; channel_id?: string | number | null; entity_metadata?: EntityMetadata | null; recurrence_rule?: RecurrenceForm | null; name: string; scheduled_start_time: string; entity_type: 1 | 2 | 3 };
 
@@ -518,6 +518,24 @@ export type LocationObject = { location: string };
 
 export type Login = { login?: string; password?: string; undelete?: boolean; email?: string | null };
 
+export type LoginCodeAccountObject = { username: string };
+
+export type LoginCodeApproval = { number: string };
+
+export type LoginCodeClaim = { code: string; secret: string };
+
+export type LoginCodeCreate = { password: string; origin?: string | null };
+
+export type LoginCodeFinish = { ticket: string };
+
+export type LoginCodeObject = { code: string; url: string; qr_code: string; expires_in: number };
+
+export type LoginCodeStatusObject = { state: "none" | "waiting" | "claimed" | "approved"; os: string | null; platform: string | null; same_network: boolean };
+
+export type LoginCodeTicketObject = { ticket: string; number: string };
+
+export type LoginCodeTokenObject = { token?: string };
+
 export type LoginObject = { user_id: string; token?: string; user_settings?: LoginSettings; mfa?: boolean; totp?: boolean; backup?: boolean; sms?: boolean; webauthn?: null; ticket?: string };
 
 export type LoginSettings = { locale: string; theme: string };
@@ -604,7 +622,7 @@ export type MyUserPatch = { username?: string; global_name?: string | null; bio?
 
 export type NewcomerObject = { ticket: string; mode: string; username: string; global_name: string | null };
 
-export type NotReady = { message: string; code: 0 | 10002 | 10003 | 10004 | 10005 | 10006 | 10007 | 10008 | 10009 | 10011 | 10013 | 10014 | 10015 | 10026 | 10029 | 10031 | 10057 | 10060 | 10061 | 10062 | 10063 | 10065 | 10066 | 10067 | 10070 | 10097 | 10129 | 20001 | 20002 | 20013 | 20016 | 20024 | 30001 | 30002 | 30003 | 30004 | 30005 | 30007 | 30008 | 30010 | 30013 | 30016 | 30018 | 30019 | 30031 | 30032 | 30033 | 30034 | 30038 | 30039 | 30045 | 30047 | 30058 | 30060 | 40005 | 40006 | 40007 | 40011 | 40032 | 40033 | 40060 | 40061 | 40067 | 40069 | 50001 | 50002 | 50003 | 50004 | 50005 | 50006 | 50007 | 50008 | 50009 | 50013 | 50014 | 50020 | 50021 | 50024 | 50025 | 50026 | 50027 | 50028 | 50033 | 50034 | 50035 | 50041 | 50045 | 50055 | 50068 | 50074 | 50081 | 50083 | 50109 | 50142 | 50159 | 50160 | 50161 | 50162 | 50167 | 50168 | 50173 | 60001 | 60002 | 60003 | 60008 | 60011 | 80000 | 80002 | 80003 | 80004 | 80006 | 80007 | 90001 | 110000 | 130000 | 150006 | 160002 | 160004 | 160005 | 160006 | 160011 | 160014 | 180000 | 200000 | 200001 | 220001 | 220002 | 220003 | 350000 | 500000 | 520001 | 520003 | 520006 | 990001 | 990002 | 990003 | 990004 | 990005 | 990020 | 990021 | 990022 | 990050 | 990051 | 990052 | 990101 | 990102 | 990201 | 990202 | 990203 | 990204 | 990205 | 990206 | 990207 | 990208 | 990401 | 990402 | 990403 | 990404; documents_indexed: number; retry_after: number };
+export type NotReady = { message: string; code: 0 | 10002 | 10003 | 10004 | 10005 | 10006 | 10007 | 10008 | 10009 | 10011 | 10013 | 10014 | 10015 | 10026 | 10029 | 10031 | 10057 | 10060 | 10061 | 10062 | 10063 | 10065 | 10066 | 10067 | 10070 | 10097 | 10129 | 20001 | 20002 | 20013 | 20016 | 20024 | 30001 | 30002 | 30003 | 30004 | 30005 | 30007 | 30008 | 30010 | 30013 | 30016 | 30018 | 30019 | 30031 | 30032 | 30033 | 30034 | 30038 | 30039 | 30045 | 30047 | 30058 | 30060 | 40005 | 40006 | 40007 | 40011 | 40032 | 40033 | 40060 | 40061 | 40067 | 40069 | 50001 | 50002 | 50003 | 50004 | 50005 | 50006 | 50007 | 50008 | 50009 | 50013 | 50014 | 50020 | 50021 | 50024 | 50025 | 50026 | 50027 | 50028 | 50033 | 50034 | 50035 | 50041 | 50045 | 50055 | 50068 | 50074 | 50081 | 50083 | 50109 | 50142 | 50159 | 50160 | 50161 | 50162 | 50167 | 50168 | 50173 | 60001 | 60002 | 60003 | 60008 | 60011 | 80000 | 80002 | 80003 | 80004 | 80006 | 80007 | 90001 | 110000 | 130000 | 150006 | 160002 | 160004 | 160005 | 160006 | 160011 | 160014 | 180000 | 200000 | 200001 | 220001 | 220002 | 220003 | 350000 | 500000 | 520001 | 520003 | 520006 | 990001 | 990002 | 990003 | 990004 | 990005 | 990020 | 990021 | 990022 | 990050 | 990051 | 990052 | 990053 | 990101 | 990102 | 990201 | 990202 | 990203 | 990204 | 990205 | 990206 | 990207 | 990208 | 990401 | 990402 | 990403 | 990404; documents_indexed: number; retry_after: number };
 
 export type NoteCreate = { content: string };
 
@@ -646,6 +664,8 @@ export type PackStickerObject = { id: string; name: string; tags: string; type: 
 
 export type PartialMemberObject = { roles: Array<string>; joined_at: string; nick: string | null; avatar: string | null; communication_disabled_until: string | null; flags: number; deaf: boolean; mute: boolean; banner: string | null; premium_since: null; pending: boolean; holds?: number };
 
+export type PasskeyAccountObject = { recovery_key: string; token: string };
+
 export type PasskeyAnswer = { ticket: string; credential: string };
 
 export type PasskeyCreate = { password?: string | null; name?: string; ticket?: string; credential?: string };
@@ -657,6 +677,10 @@ export type PasskeyLogin = { ticket: string; credential: string; undelete?: bool
 export type PasskeyObject = { id: string; type: number; name: string; cred_id: string; last_used: string | null; created_at: string; domain: string; usable: boolean };
 
 export type PasskeyPatch = { name: string };
+
+export type PasskeyRegister = { ticket: string; credential: string; name: string; global_name?: string | null; invite?: string | null; claim?: string | null; guild_creators?: "everyone" | "operators" };
+
+export type PasskeySignupStart = { username: string; global_name?: string | null; invite?: string | null; claim?: string | null };
 
 export type PasswordGiven = { password: string };
 
@@ -745,6 +769,8 @@ export type ReasonObject = { reason: string; text: string; subject: string; coun
 export type RecentMessagesDelete = { user_id: string | number; seconds?: number };
 
 export type RecipientPut = { access_token?: string | null; nick?: string | null };
+
+export type RecoveryKeyObject = { recovery_key: string };
 
 export type RecurrenceForm = { start: string; frequency: 0 | 1 | 2 | 3; end?: string | null; interval?: 0 | 1 | 2 | null; by_weekday?: Array<number> | null; by_n_weekday?: Array<NthWeekday> | null; by_month?: Array<number> | null; by_month_day?: Array<number> | null; by_year_day?: Array<number> | null; count?: number | null; time_zone?: string | null };
 
@@ -1086,9 +1112,9 @@ export type Vote = { answer_ids: Array<number> };
 
 export type VotersObject = { users: Array<UserObject> };
 
-export type Wait = { message: string; code: 0 | 10002 | 10003 | 10004 | 10005 | 10006 | 10007 | 10008 | 10009 | 10011 | 10013 | 10014 | 10015 | 10026 | 10029 | 10031 | 10057 | 10060 | 10061 | 10062 | 10063 | 10065 | 10066 | 10067 | 10070 | 10097 | 10129 | 20001 | 20002 | 20013 | 20016 | 20024 | 30001 | 30002 | 30003 | 30004 | 30005 | 30007 | 30008 | 30010 | 30013 | 30016 | 30018 | 30019 | 30031 | 30032 | 30033 | 30034 | 30038 | 30039 | 30045 | 30047 | 30058 | 30060 | 40005 | 40006 | 40007 | 40011 | 40032 | 40033 | 40060 | 40061 | 40067 | 40069 | 50001 | 50002 | 50003 | 50004 | 50005 | 50006 | 50007 | 50008 | 50009 | 50013 | 50014 | 50020 | 50021 | 50024 | 50025 | 50026 | 50027 | 50028 | 50033 | 50034 | 50035 | 50041 | 50045 | 50055 | 50068 | 50074 | 50081 | 50083 | 50109 | 50142 | 50159 | 50160 | 50161 | 50162 | 50167 | 50168 | 50173 | 60001 | 60002 | 60003 | 60008 | 60011 | 80000 | 80002 | 80003 | 80004 | 80006 | 80007 | 90001 | 110000 | 130000 | 150006 | 160002 | 160004 | 160005 | 160006 | 160011 | 160014 | 180000 | 200000 | 200001 | 220001 | 220002 | 220003 | 350000 | 500000 | 520001 | 520003 | 520006 | 990001 | 990002 | 990003 | 990004 | 990005 | 990020 | 990021 | 990022 | 990050 | 990051 | 990052 | 990101 | 990102 | 990201 | 990202 | 990203 | 990204 | 990205 | 990206 | 990207 | 990208 | 990401 | 990402 | 990403 | 990404; retry_after: number; global: boolean };
+export type Wait = { message: string; code: 0 | 10002 | 10003 | 10004 | 10005 | 10006 | 10007 | 10008 | 10009 | 10011 | 10013 | 10014 | 10015 | 10026 | 10029 | 10031 | 10057 | 10060 | 10061 | 10062 | 10063 | 10065 | 10066 | 10067 | 10070 | 10097 | 10129 | 20001 | 20002 | 20013 | 20016 | 20024 | 30001 | 30002 | 30003 | 30004 | 30005 | 30007 | 30008 | 30010 | 30013 | 30016 | 30018 | 30019 | 30031 | 30032 | 30033 | 30034 | 30038 | 30039 | 30045 | 30047 | 30058 | 30060 | 40005 | 40006 | 40007 | 40011 | 40032 | 40033 | 40060 | 40061 | 40067 | 40069 | 50001 | 50002 | 50003 | 50004 | 50005 | 50006 | 50007 | 50008 | 50009 | 50013 | 50014 | 50020 | 50021 | 50024 | 50025 | 50026 | 50027 | 50028 | 50033 | 50034 | 50035 | 50041 | 50045 | 50055 | 50068 | 50074 | 50081 | 50083 | 50109 | 50142 | 50159 | 50160 | 50161 | 50162 | 50167 | 50168 | 50173 | 60001 | 60002 | 60003 | 60008 | 60011 | 80000 | 80002 | 80003 | 80004 | 80006 | 80007 | 90001 | 110000 | 130000 | 150006 | 160002 | 160004 | 160005 | 160006 | 160011 | 160014 | 180000 | 200000 | 200001 | 220001 | 220002 | 220003 | 350000 | 500000 | 520001 | 520003 | 520006 | 990001 | 990002 | 990003 | 990004 | 990005 | 990020 | 990021 | 990022 | 990050 | 990051 | 990052 | 990053 | 990101 | 990102 | 990201 | 990202 | 990203 | 990204 | 990205 | 990206 | 990207 | 990208 | 990401 | 990402 | 990403 | 990404; retry_after: number; global: boolean };
 
-export type WaysInObject = { password: boolean; passkeys: Array<PasskeyObject>; identities: Array<IdentityObject>; operator_resets?: Array<OperatorResetObject> };
+export type WaysInObject = { password: boolean; passkeys: Array<PasskeyObject>; identities: Array<IdentityObject>; operator_resets?: Array<OperatorResetObject>; recovery_key: boolean };
 
 export type WebhookCleanup = { seconds: number };
 
@@ -1296,6 +1322,7 @@ export const INVALID_FORM = 50035;
 export const INVALID_GUILD = 50055;
 export const INVALID_JSON = 50109;
 export const INVALID_LINK = 50020;
+export const INVALID_LOGIN_CODE = 990053;
 export const INVALID_MESSAGE_TYPE = 50068;
 export const INVALID_MFA_CODE = 60008;
 export const INVALID_MFA_TICKET = 60011;

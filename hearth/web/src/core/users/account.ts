@@ -22,11 +22,11 @@ function length(text: string, { least, most }: { least: number; most: number }):
   return count < least || count > most ? refusals.length({ least, count: most }) : "";
 }
 
-/** Return what is wrong with a new account, by field. An empty object means that both fields are valid. */
-export function problems(username: string, password: string): { username?: string; password?: string } {
+/** Return what is wrong with a new account, by field. An empty object means that all fields are valid. */
+export function problems(username: string, password?: string): { username?: string; password?: string } {
   const name = normalUsername(username);
   const valid = /^[a-z0-9._]+$/.test(name) && !name.includes("..");
   const wrongName = length(name, USERNAME) || (valid ? "" : fieldWords("USERNAME_INVALID_CHARACTERS", ""));
-  const wrongPassword = length(password, PASSWORD);
+  const wrongPassword = password !== undefined && length(password, PASSWORD);
   return { ...(wrongName && { username: wrongName }), ...(wrongPassword && { password: wrongPassword }) };
 }

@@ -43,6 +43,15 @@ export function passkeysWork(origin: string | null | undefined): boolean {
   return origin === location.origin && "PublicKeyCredential" in window;
 }
 
+/** Return whether this device can store a passkey itself, without a phone or a security key. */
+export async function hasAuthenticator(): Promise<boolean> {
+  try {
+    return await PublicKeyCredential.isUserVerifyingPlatformAuthenticatorAvailable();
+  } catch {
+    return false;
+  }
+}
+
 /** Let the person create a passkey, and return the answer for the server. */
 export async function createCredential(challenge: string): Promise<string> {
   return answerOf(await navigator.credentials.create({ publicKey: optionsOf(challenge) as PublicKeyCredentialCreationOptions }));

@@ -25,6 +25,7 @@ export interface Identity {
 
 export interface WaysIn {
   password: boolean;
+  recovery_key?: boolean;
   passkeys: Passkey[];
   identities: Identity[];
   /** The password links that operators have created for this person. */

@@ -18,7 +18,7 @@ import { navigate } from "../../ui/router.ts";
 import { say } from "../../ui/toast.tsx";
 import { DataExport, Deletion, DisableAccount } from "./OwnData.tsx";
 import styles from "../settings/Settings.module.css";
-import { OperatorResets, Passkeys, Providers } from "./WaysIn.tsx";
+import { OperatorResets, Passkeys, Providers, Recovery } from "./WaysIn.tsx";
 import Email from "./Email.tsx";
 import Mfa from "./Mfa.tsx";
 
@@ -128,6 +128,9 @@ export function Security(): JSX.Element {
           <>
             <Show when={!ways().ssoOnly || ways().passkeys.length}>
               <Passkeys ways={ways()} />
+            </Show>
+            <Show when={!ways().password && !ways().ssoOnly && ways().passkeys.length}>
+              <Recovery hasKey={Boolean(ways().recovery_key)} />
             </Show>
             <Providers ways={ways()} />
           </>

@@ -1,10 +1,10 @@
 // Devices that are logged in to the own account. Logging one out takes the password or a proof.
-import { type JSX, onCleanup, Show } from "solid-js";
-import { createResource } from "../../ui/loading/resource.ts";
+import { createSignal, type JSX, onCleanup, Show } from "solid-js";
+import { createBackgroundResource, createResource } from "../../ui/loading/resource.ts";
 import { listRemotes, removeRemote } from "../../actions/voice/remotes/manage.ts";
-import { endSessions, listSessions } from "../../actions/users/session.ts";
+import { endSessions, listSessions, registration } from "../../actions/users/session.ts";
 import { ago } from "../../core/time/time.ts";
-import type { AuthSession } from "../../core/api/types.ts";
+import { loginCode } from "../../i18n/loginCode.ts";
 import { remotes as remoteText } from "../../i18n/remotes.ts";
 import { settings } from "../../i18n/settings.ts";
 import { draftOf } from "../../parts/shell/drafts.ts";
@@ -16,13 +16,11 @@ import { deviceIcon, Icon } from "../../ui/Icon.tsx";
 import { Rows } from "../../ui/Rows.tsx";
 import { attempt } from "../../ui/toast.tsx";
 import { RemoteList } from "../voice/remotes/RemoteList.tsx";
+import { AddDevice } from "./AddDevice.tsx";
+import { deviceName } from "./deviceName.ts";
 import styles from "../settings/Settings.module.css";
 
 const text = settings.devices;
-
-function nameOf({ client_info: { platform, os } }: AuthSession): string {
-  return platform && os ? text.on({ browser: platform, system: os }) : platform || os || text.unknown;
-}
 
 export function Devices(): JSX.Element {
   const [list, { refetch }] = createResource(listSessions);
@@ -32,6 +30,10 @@ export function Devices(): JSX.Element {
   const ending = () => (chosen() ? chosen().split(" ") : null);
   const setEnding = (hashes: string[] | null) => chosen.set(hashes?.join(" ") ?? "");
   onCleanup(chosen.clear);
+  const adding = draftOf("devices.adding", () => "");
+  onCleanup(adding.clear);
+  const [isSsoOnly, setSsoOnly] = createSignal(false);
+  createBackgroundResource(() => registration().then((server) => setSsoOnly(Boolean(server.sso_only))));
   const password = createProof();
   const others = () => (list.latest ?? []).filter((one) => one.id_hash !== session.authSessionHash).map((one) => one.id_hash);
   const end = () =>
@@ -56,7 +58,7 @@ export function Devices(): JSX.Element {
           <>
             <Icon name={deviceIcon(one.client_info.os ?? "")} size={24} />
             <span class="grow">
-              <b>{nameOf(one)}</b>
+              <b>{deviceName(one.client_info)}</b>
               <span class="soft small">
                 {one.id_hash === session.authSessionHash ? text.current : text.used({ when: ago(Date.parse(one.approx_last_used_time), now()) })}
               </span>
@@ -72,11 +74,16 @@ export function Devices(): JSX.Element {
       <Show
         when={ending()}
         fallback={
-          <Show when={others().length > 1}>
-            <div>
+          <div class={styles.actions}>
+            <Show when={!isSsoOnly()}>
+              <Button icon="mobile" onClick={() => adding.set("open")}>
+                {loginCode.dialog.title}
+              </Button>
+            </Show>
+            <Show when={others().length > 1}>
               <Button onClick={() => setEnding(others())}>{text.logOutAll}</Button>
-            </div>
-          </Show>
+            </Show>
+          </div>
         }
       >
         {(some) => (
@@ -98,6 +105,9 @@ export function Devices(): JSX.Element {
             </div>
           </form>
         )}
+      </Show>
+      <Show when={adding()}>
+        <AddDevice onClose={() => (adding.clear(), void refetch())} />
       </Show>
       <Show when={remotes.error || remotes.latest.length}>
         <h2>{remoteText.list}</h2>

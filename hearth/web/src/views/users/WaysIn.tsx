@@ -1,12 +1,13 @@
 // The own passkeys, and the accounts at providers that are linked to this one.
 import { createSignal, For, type JSX, Show } from "solid-js";
-import { addPasskey, deletePasskey, renamePasskey, unlink, visit } from "../../actions/users/signIn.ts";
+import { addPasskey, createRecoveryKey, deletePasskey, loadWaysIn, renamePasskey, unlink, visit } from "../../actions/users/signIn.ts";
 import { passkeysWork } from "../../core/users/passkeys.ts";
 import { ago, longDate } from "../../core/time/time.ts";
 import { settings } from "../../i18n/settings.ts";
 import { signIn } from "../../i18n/signIn.ts";
 import { draftOf } from "../../parts/shell/drafts.ts";
 import { ProofDialog } from "../../parts/users/Proof.tsx";
+import { RecoveryKey } from "../../parts/users/RecoveryKey.tsx";
 import { now } from "../../store/time/clock.ts";
 import type { Identity, Passkey, WaysIn } from "../../store/users/waysIn.ts";
 import { Button, IconButton } from "../../ui/Button.tsx";
@@ -80,6 +81,31 @@ export function Passkeys(props: { ways: WaysIn }): JSX.Element {
         {(one) => (
           <ProofDialog bad title={text.deleteTitle({ name: one().name })} intro={text.deleteIntro} action={text.deleteAction} run={(password) => deletePasskey(one().id, password)} onClose={open.clear} />
         )}
+      </Show>
+    </section>
+  );
+}
+
+export function Recovery(props: { hasKey: boolean }): JSX.Element {
+  const text = signIn.recovery;
+  const [key, setKey] = createSignal("");
+  const action = () => (props.hasKey ? text.replace : text.create);
+  const create = async (password: string) => {
+    setKey(await createRecoveryKey(password));
+    loadWaysIn().catch(() => {});
+  };
+  return (
+    <section class={styles.part}>
+      <h2>{text.title}</h2>
+      <p class="soft">{text.intro}</p>
+      <Show when={key()}>
+        <RecoveryKey value={key()} />
+      </Show>
+      <div>
+        <Button onClick={() => open.set("recovery")}>{action()}</Button>
+      </div>
+      <Show when={open() === "recovery"}>
+        <ProofDialog title={action()} intro={text.replaceIntro} action={action()} run={create} onClose={open.clear} />
       </Show>
     </section>
   );

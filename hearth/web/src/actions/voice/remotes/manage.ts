@@ -31,10 +31,15 @@ export const removeRemote = (id: Id): Promise<void> => request("DELETE", `/voice
 
 export const listDownloads = (): Promise<Downloads> => requestOnce<Downloads>("/companion/").catch(() => ({}));
 
+const findAuthority = () => requestOnce<{ url: string; fingerprint: string } | null>("/trust/facts");
+
+/** Return the page that installs the server's private CA, if it has one. */
+export const findTrustUrl = async (): Promise<string | undefined> => (await findAuthority())?.url;
+
 export async function startPairing(): Promise<Pairing> {
   const [created, authority] = await Promise.all([
     request<{ id: Id; code: string; url: string; qr_code: string; expires_in: number }>("POST", "/voice/remote-codes", { body: { origin: publicOrigin() } }),
-    requestOnce<{ url: string; fingerprint: string } | null>("/trust/facts"),
+    findAuthority(),
   ]);
   // The companion can't see the browser's certificates, so the link tells it which CA to trust.
   const link = authority ? `${created.url}&ca=${authority.fingerprint.replaceAll(":", "")}` : created.url;

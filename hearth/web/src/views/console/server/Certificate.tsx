@@ -3,6 +3,7 @@ import { type JSX, Show } from "solid-js";
 import { serverNow } from "../../../core/time/serverClock.ts";
 import { consoleFrame } from "../../../i18n/console.ts";
 import { consoleServer } from "../../../i18n/consoleServer.ts";
+import { createCall } from "../calls.ts";
 import { Facts, Loaded, Page, Part, Tag } from "../pieces.tsx";
 import styles from "./server.module.css";
 import { createSettings, SettingsForm } from "./SettingsForm.tsx";
@@ -50,6 +51,21 @@ function MoreNames(props: { server: Server }): JSX.Element {
   return <Loaded call={settings}>{() => <SettingsForm settings={settings} title={text.more} intro={text.moreIntro} names={["tls.more_names"]} kept />}</Loaded>;
 }
 
+/** The warning to read before a change of the domain. */
+function PasskeyWarning(): JSX.Element {
+  const count = createCall<{ accounts: number; without_recovery_key: number }>("count_passkey_accounts");
+  return (
+    <Show when={count.value()?.accounts}>
+      {(accounts) => (
+        <div>
+          <p>{text.passkeys({ count: accounts() })}</p>
+          <p class="soft">{text.withoutKey({ number: count.value()?.without_recovery_key ?? 0 })}</p>
+        </div>
+      )}
+    </Show>
+  );
+}
+
 export default function Certificate(): JSX.Element {
   const server = createServer();
   return (
@@ -87,6 +103,7 @@ export default function Certificate(): JSX.Element {
                   <Command text={'[tls]\nnames = ["chat.example.org"]'} />
                   <p class="soft">{text.plainWhere}</p>
                 </Show>
+                <PasskeyWarning />
                 <TaskResult server={server} names={["renew"]} />
               </Part>
               <Show when={own().source === "own"}>

@@ -41,6 +41,7 @@ const OF_ALERT: Record<string, Remedy[]> = {
   "public-archive": [],
   "restore": [],
   "other-copy": [],
+  "passkey-domain": [{ words: "people", page: "people" }],
   "undo-period": [{ words: "settings", page: "settings" }],
   "expiry-clock": [{ words: "guide", guide: "clock", manual: "operate/deletion.md#wrong-clocks-and-downtime" }],
   "orphaned-messages": [{ words: "guide", guide: "orphans", manual: "operate/restore.md#orphaned-messages" }],
@@ -79,6 +80,7 @@ const OF_ADVICE: { advice: string; remedy: Remedy; replaces?: true }[] = [
 const OF_CHECK: Record<string, Remedy[]> = {
   alerts: [{ words: "overview", page: "overview" }],
   operators: [{ words: "people", page: "people" }],
+  passkeys: [{ words: "people", page: "people" }],
   certificate: [{ words: "certificate", page: "certificate" }],
   disk: [{ words: "storage", page: "storage" }],
   mail: [{ words: "mail", page: "mail" }],

@@ -1,13 +1,15 @@
 // The way in: log in or create an account, freely or by a claim, invite or reset link.
 import { createEffect, createSignal, type JSX, Match, Show, Switch } from "solid-js";
 import { unconfirmed } from "../../../actions/shell/once.ts";
-import { checkResetLink, register, resetPassword } from "../../../actions/users/entry.ts";
+import { checkResetLink, enterWithPasskey, type PasskeyOutcome, register, registerWithPasskey, resetPassword } from "../../../actions/users/entry.ts";
 import { logIn, logInWithCode, type Registration, registration, type Ticket } from "../../../actions/users/session.ts";
-import { checkClaimLink, logInWithPasskey } from "../../../actions/users/signIn.ts";
+import { pendingClaim } from "../../../actions/users/loginCode.ts";
+import { checkClaimLink } from "../../../actions/users/signIn.ts";
 import { problems, suggestUsername } from "../../../core/users/account.ts";
-import { passkeysWork } from "../../../core/users/passkeys.ts";
+import { hasAuthenticator, passkeysWork } from "../../../core/users/passkeys.ts";
 import { Refusal } from "../../../core/api/refusal.ts";
 import { entry as text } from "../../../i18n/entry.ts";
+import { signIn } from "../../../i18n/signIn.ts";
 import { awaited } from "../../../store/oauth/awaited.ts";
 import { movingBy } from "../../../store/imports/moving.ts";
 import { takeRestoring } from "../../../store/console/restoring.ts";
@@ -19,6 +21,7 @@ import { Brand } from "./Brand.tsx";
 import styles from "./Entry.module.css";
 import { arrive, InvitedTo, lookUp } from "../../guilds/Invite.tsx";
 import { OtherWays } from "./OtherWays.tsx";
+import { SaveKey } from "./SaveKey.tsx";
 import { createResource } from "../../../ui/loading/resource.ts";
 import { LegalLinks } from "../../../parts/shell/LegalLinks.tsx";
 import { serverName } from "../../../store/shell/identity.ts";
@@ -29,6 +32,17 @@ export type Kind = "login" | "register" | "claim" | "invite" | "reset";
 type Step = "log" | "create" | "claim" | "reset" | "second" | "closed";
 
 export default function Entry(props: { kind: Kind; code: string }): JSX.Element {
+  const [saving, setSaving] = createSignal<{ recoveryKey: string; proceed: () => Promise<void> }>();
+  // A phone that has discarded the waiting page can reopen the app at its start.
+  if (props.kind === "login" && pendingClaim()) queueMicrotask(() => navigate("/login/code", { replace: true }));
+  return (
+    <Show when={saving()} fallback={<Form kind={props.kind} code={props.code} onRecoveryKey={(recoveryKey, proceed) => setSaving({ recoveryKey, proceed })} />}>
+      {(step) => <SaveKey value={step().recoveryKey} onDone={step().proceed} />}
+    </Show>
+  );
+}
+
+function Form(props: { kind: Kind; code: string; onRecoveryKey: (key: string, proceed: () => Promise<void>) => void }): JSX.Element {
   /** The account of a registration or reset whose response this browser never got. */
   const unconfirmedName = unconfirmed()?.name;
   const [ticket, setTicket] = createSignal<Ticket | null>(null);
@@ -86,6 +100,12 @@ export default function Entry(props: { kind: Kind; code: string }): JSX.Element 
   const creating = () => step() === "create" || step() === "claim";
   /** Whether the page has only the providers' buttons. Links from the CLI still take a password. */
   const onlyProviders = () => !!server()?.sso_only && (step() === "log" || step() === "closed" || appointed());
+  const hasPasskeys = () => !expired() && !onlyProviders() && passkeysWork(server()?.passkey_origin);
+  const canChoose = () => creating() && hasPasskeys() && !server()?.sso_only;
+  const [prefersPasskey, setPrefersPasskey] = createSignal<boolean>();
+  // An operator starts with a password, because a new server's address often changes.
+  void hasAuthenticator().then((has) => setPrefersPasskey((chosen) => chosen ?? (has && props.kind !== "claim")));
+  const byPasskey = () => canChoose() && prefersPasskey();
   /** A provider through which this visitor can get an account. */
   const admitting = () => server()?.providers.find((one) => one.mode === "open" || (one.mode === "invite" && invited() && !guessable()));
   /** People type their real name as the username. It becomes the display name. */
@@ -110,6 +130,7 @@ export default function Entry(props: { kind: Kind; code: string }): JSX.Element 
     const lost = expired();
     if (lost) return lost.reason;
     if (appointed()) return text.claim.operatorIntro;
+    if (step() === "create" && byPasskey()) return signIn.signup.intro;
     if (step() === "reset" && server()?.sso_only) return text.reset.ssoOnly;
     if (step() === "log" && restored && !onlyProviders()) return text.restored;
     if (step() === "log" && !invited() && awaited()) return text.awaited;
@@ -137,7 +158,12 @@ export default function Entry(props: { kind: Kind; code: string }): JSX.Element 
     if (step() === "closed") return all.filter((one) => one.mode === "open");
     return step() === "log" || creating() ? all : [];
   };
-  const withPasskey = () => step() === "log" && !expired() && !onlyProviders() && passkeysWork(server()?.passkey_origin);
+  const withPasskey = () => step() === "log" && hasPasskeys();
+  let recoveryKey: string | undefined;
+  const afterPasskey = (outcome: PasskeyOutcome) => {
+    recoveryKey = outcome.recoveryKey;
+    setTicket(outcome.ticket ?? null);
+  };
 
   const run = async () => {
     const [name, now] = [username().trim(), step()];
@@ -150,13 +176,14 @@ export default function Entry(props: { kind: Kind; code: string }): JSX.Element 
       return setTicket(next);
     }
     const global_name = displayName().trim() || undefined;
-    if (now === "claim") return setTicket(await register(name, password(), { claim: props.code, global_name, guild_creators: creators() }));
-    if (now === "create") return setTicket(await register(name, password(), { invite: inviteCode(), global_name }));
+    const extra = now === "claim" ? { claim: props.code, global_name, guild_creators: creators() } : { invite: inviteCode(), global_name };
+    if (byPasskey()) return afterPasskey(await registerWithPasskey(name, extra));
+    if (creating()) return setTicket(await register(name, password(), extra));
     setTicket(await logIn(name, password()));
   };
   const submit = async () => {
     setError("");
-    const wrong: Record<string, string> = creating() ? problems(username(), password()) : {};
+    const wrong: Record<string, string> = creating() ? problems(username(), byPasskey() ? undefined : password()) : {};
     setErrors(wrong);
     if (!Object.keys(wrong).length) await send(run);
   };
@@ -164,13 +191,18 @@ export default function Entry(props: { kind: Kind; code: string }): JSX.Element 
     setError("");
     setErrors({});
     setBusy(true);
-    const { kind } = props;
-    try {
-      await work();
+    const { kind, onRecoveryKey } = props;
+    const joining = inviteCode();
+    const proceed = async () => {
       // The owner of a new server has no community yet.
       if (session.phase !== "out" && kind === "claim" && path() === "/") navigate("/welcome#new", { replace: true });
-      else if (session.phase !== "out" && !guarded()) await arrive(inviteCode());
+      else if (session.phase !== "out" && !guarded()) await arrive(joining);
       if (session.phase !== "out" && restored) navigate("/console/backups", { replace: true });
+    };
+    try {
+      await work();
+      if (recoveryKey === undefined) await proceed();
+      else onRecoveryKey(recoveryKey, proceed);
     } catch (failure) {
       if (!(failure instanceof Refusal)) throw failure;
       const { login: _, ...fields } = failure.fields;
@@ -232,17 +264,23 @@ export default function Entry(props: { kind: Kind; code: string }): JSX.Element 
                 onBlur={splitName}
               />
             </Show>
-            <TextField
-              label={step() === "reset" ? text.newPassword : text.password}
-              name="password"
-              type="password"
-              autocomplete={step() === "log" ? "current-password" : "new-password"}
-              required
-              hint={step() === "log" ? undefined : text.passwordHint}
-              error={errors().password}
-              value={password()}
-              onInput={(event) => setPassword(event.currentTarget.value)}
-            />
+            <Show when={!byPasskey()}>
+              <TextField
+                label={step() === "reset" ? text.newPassword : text.password}
+                name="password"
+                type="password"
+                autocomplete={step() === "log" ? "current-password" : "new-password"}
+                required
+                hint={step() === "log" ? undefined : text.passwordHint}
+                error={errors().password}
+                value={password()}
+                onInput={(event) => {
+                  setPassword(event.currentTarget.value);
+                  // The field must not vanish if the server's options arrive late.
+                  if (creating()) setPrefersPasskey(false);
+                }}
+              />
+            </Show>
           </Show>
           <Show when={creating()}>
             <TextField
@@ -283,9 +321,14 @@ export default function Entry(props: { kind: Kind; code: string }): JSX.Element 
               {error()}
             </p>
           </Show>
-          <Button type="submit" kind="primary" wide busy={busy()}>
+          <Button type="submit" kind="primary" wide icon={byPasskey() ? "key" : undefined} busy={busy()}>
             {action()}
           </Button>
+          <Show when={canChoose()}>
+            <Button wide disabled={busy()} onClick={() => (setError(""), setPrefersPasskey(!byPasskey()))}>
+              {byPasskey() ? signIn.signup.usePassword : signIn.signup.usePasskey}
+            </Button>
+          </Show>
         </Show>
         <OtherWays
           providers={providers()}
@@ -293,7 +336,8 @@ export default function Entry(props: { kind: Kind; code: string }): JSX.Element 
           alone={onlyProviders()}
           busy={busy()}
           run={(work) => void send(work)}
-          onPasskey={withPasskey() ? () => void send(() => logInWithPasskey().then(setTicket)) : undefined}
+          onPasskey={withPasskey() ? () => void send(() => enterWithPasskey().then(afterPasskey)) : undefined}
+          withCode={props.kind === "login" && step() === "log" && !onlyProviders()}
         />
         <Switch>
           <Match when={step() === "second"}>
@@ -317,6 +361,7 @@ export default function Entry(props: { kind: Kind; code: string }): JSX.Element 
               <Show when={server()?.mail} fallback={<span>{text.log.forgot}</span>}>
                 <a href="/forgot" onClick={follow}>{text.log.forgotLink}</a>
               </Show>
+              <a href="/login/recover" onClick={follow}>{signIn.recovery.use}</a>
             </p>
           </Match>
           <Match when={props.kind === "register" && step() === "create"}>

@@ -1,0 +1,136 @@
+// The logged-in device's side of a login code: it shows the code, describes the new device, and approves it.
+import { createEffect, createSignal, type JSX, Match, onCleanup, Show, Switch } from "solid-js";
+import { approveLoginCode, cancelLoginCode, createLoginCode, getLoginCode, POLL_MS } from "../../actions/users/loginCode.ts";
+import { findTrustUrl } from "../../actions/voice/remotes/manage.ts";
+import type { LoginCodeObject, LoginCodeStatusObject } from "../../core/api/schema.ts";
+import { loginCode } from "../../i18n/loginCode.ts";
+import { remotes } from "../../i18n/remotes.ts";
+import { createProof, ProofField } from "../../parts/users/Proof.tsx";
+import { session } from "../../store/users/session.ts";
+import { Button } from "../../ui/Button.tsx";
+import { Dialog } from "../../ui/Dialog.tsx";
+import { TextField } from "../../ui/Field.tsx";
+import { createBackgroundResource } from "../../ui/loading/resource.ts";
+import { sending } from "../../ui/sending.ts";
+import { say } from "../../ui/toast.tsx";
+import styles from "./AddDevice.module.css";
+import { deviceName } from "./deviceName.ts";
+
+const text = loginCode.dialog;
+
+export function AddDevice(props: { onClose: () => void }): JSX.Element {
+  const proof = createProof();
+  const [shown, setShown] = createSignal<LoginCodeObject>();
+  const [claim, setClaim] = createSignal<LoginCodeStatusObject>();
+  const [hasExpired, setExpired] = createSignal(false);
+  const [number, setNumber] = createSignal("");
+  const [trustUrl, setTrustUrl] = createSignal<string>();
+  createBackgroundResource(() => findTrustUrl().then(setTrustUrl));
+
+  const finish = () => {
+    if (!shown()) return;
+    setShown();
+    say(text.done);
+    props.onClose();
+  };
+  const { busy, error, send } = sending(async () => {
+    if (claim()) return approveLoginCode(number()).then(finish);
+    setShown(await createLoginCode(proof()));
+    setExpired(false);
+    // Otherwise, whoever finds this screen later could get another code.
+    proof.set("");
+  });
+  const update = (status: LoginCodeStatusObject) => {
+    if (status.state === "claimed") setClaim(status);
+    // The response to the approval was lost.
+    if (status.state === "approved") finish();
+    if (status.state !== "none") return;
+    setShown();
+    setClaim();
+    setNumber("");
+    setExpired(true);
+  };
+  createEffect(() => {
+    const code = shown();
+    if (!code) return;
+    let isLoading = false;
+    const poll = async () => {
+      if (isLoading) return;
+      isLoading = true;
+      const status = await getLoginCode().catch(() => undefined);
+      isLoading = false;
+      if (status && shown() === code) update(status);
+    };
+    const timer = setInterval(() => void poll(), POLL_MS);
+    onCleanup(() => clearInterval(timer));
+  });
+  onCleanup(() => {
+    if (shown() && session.phase !== "out") cancelLoginCode().catch(() => {});
+    setShown();
+  });
+
+  const isReady = () => Boolean(claim() ? number() : !shown() && proof());
+  return (
+    <Dialog
+      title={text.title}
+      cancel
+      keepsDraft
+      onClose={props.onClose}
+      onSubmit={() => isReady() && void send()}
+      actions={
+        <Show when={claim() || !shown()}>
+          <Button type="submit" kind="primary" busy={busy()} disabled={!isReady()}>
+            {claim() ? text.approve : text.show}
+          </Button>
+        </Show>
+      }
+    >
+      <Switch>
+        <Match when={claim()}>
+          {(device) => (
+            <>
+              <div role="alert">
+                <p>
+                  <b>{text.claimed({ device: deviceName(device()) })}</b>
+                </p>
+                <p class="soft">{device().same_network ? text.sameNetwork : text.otherNetwork}</p>
+              </div>
+              <TextField
+                label={text.number}
+                hint={text.numberHint}
+                inputmode="numeric"
+                autocomplete="off"
+                maxlength="3"
+                ref={(element: HTMLInputElement) => queueMicrotask(() => element.focus())}
+                value={number()}
+                onInput={(event) => setNumber(event.currentTarget.value)}
+              />
+            </>
+          )}
+        </Match>
+        <Match when={shown()}>
+          {(code) => (
+            <div class={styles.shown} tabindex="-1" ref={(element) => queueMicrotask(() => element.focus())}>
+              <img src={code().qr_code} alt={text.qr} />
+              <Show when={trustUrl()}>{(url) => <p class="soft small">{remotes.phone.trust({ url: url() })}</p>}</Show>
+              <p>{text.steps({ url: code().url.replace(/#.*/, "") })}</p>
+              <p class={styles.code}>{code().code}</p>
+              <p class="soft small">{text.warning}</p>
+            </div>
+          )}
+        </Match>
+        <Match when={true}>
+          <p class="soft" role="status">
+            {hasExpired() ? text.expired : text.intro}
+          </p>
+          <ProofField proof={proof} focus />
+        </Match>
+      </Switch>
+      <Show when={error()}>
+        <p class="bad" role="alert">
+          {error()}
+        </p>
+      </Show>
+    </Dialog>
+  );
+}
