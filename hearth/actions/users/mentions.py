@@ -47,6 +47,8 @@ class MentionLookup(Struct):
     roles: bool
     everyone: bool
     keywords: tuple[str, ...] = ()
+    counted_ids: tuple[int, ...] = ()
+    """Messages that the user's badge counts, even if their keyword has been removed since."""
 
 
 class MentionedMessage(Struct):
@@ -141,12 +143,15 @@ async def _render_mentions(
     """Return the readable messages of these mentions, newest first."""
     stored = await scope.runtime.metadata.setting(scope.caller.user_id, PREFERENCES_SETTING_KIND)
     keywords = parse_preferences(stored).keywords
+    counted = await _find_counted(scope, rows)
     requested: dict[int, MentionLookup] = {}
     for row in rows:
         lookup = requested.setdefault(
             row.channel_id, MentionLookup([], query.roles, query.everyone, keywords)
         )
         lookup.message_ids.append(row.message_id)
+        if row.message_id in counted:
+            lookup.counted_ids += (row.message_id,)
     rendered: list[MentionedMessage] = []
     for channel_id, lookup in requested.items():
         try:
@@ -158,6 +163,16 @@ async def _render_mentions(
             continue  # The caller cannot read this channel anymore.
         rendered += response
     return sorted(rendered, key=lambda mention: mention.id, reverse=True)
+
+
+async def _find_counted(scope: HumanScope, rows: list[Mention]) -> set[int]:
+    """Return the IDs of the unread messages that were stored as direct mentions of the caller."""
+    metadata, caller_id = scope.runtime.metadata, scope.caller.user_id
+    states = await metadata.find_read_states({(caller_id, row.channel_id) for row in rows})
+    read = {state.channel_id: state.last_message_id for state in states}
+    unread = [row for row in rows if row.message_id > read.get(row.channel_id, 0)]
+    stored = await metadata.message_mentions([(row.channel_id, row.message_id) for row in unread])
+    return {row.message_id for row in stored if row.target_id == caller_id}
 
 
 @operation(name="show_mentions", needs=P.READ_MESSAGE_HISTORY, rate=Rate(200, per=10))
@@ -181,6 +196,9 @@ def _mentions_caller(scope: ChannelScope, requested: MentionLookup, message: Mes
     if caller_id in message.mentions or (
         requested.everyone and message.mention_everyone and follows
     ):
+        return True
+    # An edit may have removed the mention before the badge knows.
+    if message.id in requested.counted_ids and not message.edited_at_ms:
         return True
     roles = () if scope.member is None else scope.member.roles
     if requested.roles and not set(roles).isdisjoint(message.mention_roles):

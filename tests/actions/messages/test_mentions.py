@@ -133,8 +133,10 @@ async def test_a_page_of_mentions_continues_after_outdated_ones(
     monkeypatch.setattr(mentions, "PAGE_SIZE", 2)
     await set_keywords(app, CAT, "deploy")
     for number in range(7):
-        await say(app, ANN, "deploy" if number in (2, 3, 4, 5) else f"{number} <@{CAT}>")
+        last = await say(app, ANN, "deploy" if number in (2, 3, 4, 5) else f"{number} <@{CAT}>")
         await app.run_job(unread.step)
+    await app.call("ack_message", CAT, channel_id=TEXT, message_id=last)
+    await app.flush_read_states()
     await set_keywords(app, CAT)
     assert await listed(app, CAT, limit=2) == [f"6 <@{CAT}>", f"1 <@{CAT}>"]
     assert len(await listed(app, CAT)) == 3
@@ -316,6 +318,8 @@ async def test_keywords_count_as_mentions(app: AppHarness):
     await set_keywords(app, CAT, "deploy")
     await say(app, ANN, "deploy again")
     assert (await mention_count(app, BOB), await mention_count(app, CAT)) == (3, 1)
+    # The matches of a removed keyword still count, so they are still listed.
+    assert await listed(app, BOB) == hits[::-1]
 
 
 async def test_keywords_are_listed_from_threads_that_the_user_has_not_joined(app: AppHarness):

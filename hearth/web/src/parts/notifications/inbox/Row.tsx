@@ -168,7 +168,9 @@ export function Excerpt(props: { message: Message }): JSX.Element {
         fallback={
           <>
             <b dir="auto">{name()}</b> <AppMark message={props.message} />{" "}
-            <MessagePreview message={props.message} guildId={channel()?.guild_id} />
+            <Show when={channel() || !isMessageGated(props.message)} fallback="…">
+              <MessagePreview message={props.message} guildId={channel()?.guild_id} />
+            </Show>
           </>
         }
       >
@@ -186,7 +188,7 @@ export function MessageRow(
   meetThread(channelId);
   return (
     <Row
-      title={whereIs(channelId())}
+      title={whereIs(channelId()) || authorName(undefined, props.message.author)}
       face={<AuthorFace author={props.message.author} guildId={channels[channelId()]?.guild_id} size={40} />}
       messageId={props.message.id}
       isUnread={props.isUnread}
