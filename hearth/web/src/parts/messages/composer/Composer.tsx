@@ -2,7 +2,6 @@
 import { batch, createComputed, createMemo, createSignal, type JSX, Show, Suspense } from "solid-js";
 import { lazy } from "../../../ui/loading/lazy.ts";
 import type { Planned } from "../../../actions/messages/scheduled.ts";
-import { loadEmoji } from "../../../actions/messages/emojiNames.ts";
 import * as actions from "../../../actions/messages/messages.ts";
 import { send, type Written } from "../../../actions/messages/send.ts";
 import { type ActionIntent, parseAction, parseMessage, scheduledContent } from "../../../core/messages/editor/shorthand.ts";
@@ -62,6 +61,7 @@ const Recorder = lazy(() => import("./Recorder.tsx"));
 const loadScheduledLine = () => import("./ScheduledLine.tsx");
 const ScheduledLine = lazy(loadScheduledLine);
 const SendLater = lazy(() => import("../scheduled/SendLater.tsx"));
+const loadWarmUp = () => import("../pickers/warmUp.tsx");
 const ExpressionPicker = lazy(() => import("../pickers/ExpressionPicker.tsx"));
 
 /** The number of characters that are left is shown from here on. */
@@ -154,7 +154,7 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
   const write = (next: string) => batch(() => draft(id, next));
   typeAnywhere(() => (isActive() ? area() : undefined));
   if (!lineLoaded()) whenSettled(() => loadScheduledLine().then(() => setLineLoaded(true)));
-  whenSettled(() => Promise.all([ExpressionPicker.preload(), loadEmoji()]));
+  whenSettled(() => Promise.all([ExpressionPicker.preload(), loadWarmUp().then(({ warmUpPicker }) => warmUpPicker())]));
   if (!commandsLoaded()) whenSettled(() => loadCommands().then(() => setCommandsLoaded(true)));
 
   const input = (value: string) => {

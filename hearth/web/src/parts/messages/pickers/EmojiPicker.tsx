@@ -59,11 +59,12 @@ export default function EmojiPicker(props: { asked: Asked; onClose: () => void }
   );
 }
 
-export function EmojiGrid(props: { asked: Omit<Asked, "at">; onClose: () => void }): JSX.Element {
+/** `standardOnly` leaves out everything that may have an image. */
+export function EmojiGrid(props: { asked: Omit<Asked, "at">; standardOnly?: boolean; onClose: () => void }): JSX.Element {
   // A resource would suspend the open panel around this grid.
   createResource(() => loadEmoji());
   // Rows must not move under a finger that picks several emoji.
-  const recentAtOpen = recent();
+  const recentAtOpen = props.standardOnly ? [] : recent();
   const choose = (emoji: Emoji) => {
     const same = (one: Emoji) => one.id === emoji.id && one.name === emoji.name;
     setRecent([emoji, ...recent().filter((one) => !same(one))].slice(0, MOST_RECENT));
@@ -78,7 +79,7 @@ export function EmojiGrid(props: { asked: Omit<Asked, "at">; onClose: () => void
   });
   const plain = (one: Named): Tile => new UnicodeTile(one, choose);
   const own = createMemo(() =>
-    emojiGuilds(props.asked.guildId).map((guild): Group => [
+    (props.standardOnly ? [] : emojiGuilds(props.asked.guildId)).map((guild): Group => [
       guild.id === props.asked.guildId ? pickers.thisCommunity : guild.name,
       allowedEmojis(guild).filter((one) => one.available !== false).map(({ id, name, animated }) => tile({ id, name, animated }, name ?? "")),
     ]),
