@@ -99,8 +99,12 @@ async def test_files_and_images(server: Server, browser: Browser, clients: Clien
     await expect(viewer.get_by_role("img", name="kiln1.png")).to_be_visible()
     await keys.press("ArrowRight")
     await expect(viewer.get_by_role("img", name="kiln2.png")).to_be_visible()
-    await expect(viewer.get_by_text("3 of 3")).to_be_visible()
+    await expect(viewer.get_by_text("3 of 4")).to_be_visible()
+    # The last file is in the next message. The keys still work after the focused button has gone.
+    await viewer.get_by_role("button", name="Next image").click()
+    await expect(viewer.get_by_role("link", name="Download holiday.avi")).to_be_visible()
     await expect(viewer.get_by_role("button", name="Next image")).to_have_count(0)
+    await keys.press("ArrowLeft")
     width = "image => image.getBoundingClientRect().width"
     before = await viewer.locator("img").evaluate(width)
     await keys.press("+")
@@ -121,6 +125,19 @@ async def test_files_and_images(server: Server, browser: Browser, clients: Clien
     await wait_for_history(page)
     await page.go_back()
     await expect(page.get_by_role("heading", name="Friends")).to_be_visible()
+    # The media grid has the same files, follows deletions, and leads to their messages.
+    await navigate(page, f"/channels/{guild}/{channel}")
+    await page.get_by_role("button", name="Media", exact=True).click()
+    tiles = page.get_by_role("group", name="Media").get_by_role("button")
+    await expect(tiles).to_have_count(4)
+    await tiles.first.click()
+    await expect(viewer.get_by_text("holiday.avi").first).to_be_visible()
+    newer, older = (await bob.get(f"/channels/{channel}/messages?limit=2")).body
+    await bob.delete(f"/channels/{channel}/messages/{newer['id']}")
+    await expect(viewer.get_by_role("img", name="kiln0.png")).to_be_visible()
+    await viewer.get_by_role("button", name="Jump to message").click()
+    await expect(page).to_have_url(f"{address}/{older['id']}")
+    await expect(tiles).to_have_count(3)
     assert ann.faults == []
 
 

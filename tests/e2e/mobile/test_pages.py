@@ -90,7 +90,8 @@ async def test_only_the_top_page_is_seen_and_each_way_back_returns(
     await expect(page.locator("main h1")).to_be_focused()
 
     await button(page, "More").tap()
-    await page.get_by_role("menuitem", name="Pinned messages").tap()
+    await page.get_by_role("menuitem", name="Media").tap()
+    await expect(page.get_by_role("complementary", name="Media")).to_be_focused()
     await bob.post(f"/channels/{general}/messages", {"content": f"<@{me}> are you coming?"})
     await expect(page).to_have_title("(1) #general · Hearth")
     assert await count_mentions() == 1

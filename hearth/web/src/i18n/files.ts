@@ -22,6 +22,7 @@ export const files = texts("files", {
     copyLink: "Copy link",
   },
   position: "{at} of {count}",
+  jump: "Jump to message",
   embed: "Embed",
   hiddenPreview: "Spoiler. Reveal preview.",
   pictureFrom: "Image from {host}",

@@ -71,3 +71,10 @@ test.each<[string, ((element: HTMLElement) => unknown)?]>([
   expect(send("touchmove", 10, 200).defaultPrevented).toBe(false);
   expect(swipe.move).not.toHaveBeenCalled();
 });
+
+test("a swipe may start on a video, above its controls", () => {
+  const { target, swipe, send } = press("<video controls></video>");
+  target.getBoundingClientRect = () => new DOMRect(0, 0, 400, 300);
+  send("touchmove", 10, 200);
+  expect(swipe.move).toHaveBeenCalledWith(200);
+});

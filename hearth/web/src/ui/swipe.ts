@@ -26,7 +26,9 @@ const VELOCITY_WINDOW_MS = 100;
 const GLIDE_MS = 180;
 const IOS_EDGE_PX = 20;
 const MAX_UNZOOMED_SCALE = 1.05;
-const CONTROLS = "input[type=range], :is(input, textarea):focus, [role=slider], [controls], [popover], dialog";
+const CONTROLS = "input[type=range], :is(input, textarea):focus, [role=slider], [popover], dialog";
+/** A player's seek bar is within this distance of its lower edge. */
+const PLAYER_CONTROLS_PX = 96;
 
 const isHorizontal = (direction: Direction) => direction === "left" || direction === "right";
 
@@ -48,7 +50,8 @@ function browserHandles(direction: Direction, target: Element, startX: number): 
 }
 
 /** Return whether a control or a scrolling element inside `root` uses the movement. */
-function contentHandles(direction: Direction, target: Element, root: Element): boolean {
+function contentHandles(direction: Direction, target: Element, root: Element, startY: number): boolean {
+  if (target.matches("[controls]") && target.getBoundingClientRect().bottom - startY < PLAYER_CONTROLS_PX) return true;
   for (let element: Element | null = target; element && element !== root; element = element.parentElement) {
     const { overflowX, touchAction } = getComputedStyle(element);
     const scrolls: boolean = isHorizontal(direction)
@@ -109,7 +112,7 @@ export function onSwipe(root: HTMLElement, begin: Begin): void {
       if (!direction) {
         if (Math.hypot(x, y) < TAP_SLOP_PX) return;
         direction = directionOf(x, y);
-        if (browserHandles(direction, target, startX) || contentHandles(direction, target, root)) return cancel();
+        if (browserHandles(direction, target, startX) || contentHandles(direction, target, root, startY)) return cancel();
         swipe = begin(direction, target, startX);
         // Even an unused sideways swipe is consumed: after seeing one, Chromium ignores taps for half a second.
         if (!swipe && !isHorizontal(direction)) return cancel();

@@ -163,7 +163,7 @@ function Text(props: Place): JSX.Element {
           <Show when={props.message.poll}>
             <Poll message={props.message} />
           </Show>
-          <Attachments list={laidOut() ? [] : props.message.attachments} channelId={props.message.channel_id} />
+          <Attachments list={laidOut() ? [] : props.message.attachments} channelId={props.message.channel_id} messageId={props.id} />
           <Stickers list={props.message.sticker_items} />
           <Linked message={props.message} guildId={guildId()} />
           <ComponentsHost message={props.message} />

@@ -3,6 +3,7 @@ import { call } from "../../actions/voice/voice.ts";
 import { type Channel, ChannelType } from "../../core/api/types.ts";
 import { hasThreads, isForum, isThread } from "../../core/threads/threads.ts";
 import { call as callText } from "../../i18n/call.ts";
+import { gallery } from "../../i18n/gallery.ts";
 import { messages } from "../../i18n/messages.ts";
 import { people } from "../../i18n/people.ts";
 import { shell } from "../../i18n/shell.ts";
@@ -77,6 +78,7 @@ export function headerCommands(channel: Channel | undefined): HeaderCommand[] {
   if (hasThreads(channel)) commands.push(panelCommand(Rank.COMMON, "thread", threadLinks.list, "threads"));
   add(Rank.RARE, "bell", shell.notifications, () => openDialog({ kind: "notify", guildId, channelId }));
   if (!isForum(channel)) commands.push(panelCommand(Rank.COMMON, "pin", text.pins, "pins"));
+  if (!isForum(channel)) commands.push(panelCommand(Rank.RARE, "picture", gallery.title, "media"));
   commands.push(...inbox);
   if (isPrivate(channel)) add(Rank.RARE, "userAdd", people.group.add, () => openDialog({ kind: "people", channelId }));
   if (type === ChannelType.GROUP_DM) add(Rank.COMMON, "gear", text.group, () => openDialog({ kind: "group", channelId }));

@@ -60,4 +60,4 @@ export const [draggedPane, setDraggedPane] = createSignal<"nav" | "members">();
 /** Whether a voice channel shows its chat. */
 export const [chatting, setChatting] = createLayoutSignal<boolean>(false);
 /** The panel beside the messages. */
-export const [panel, setPanel] = createLayoutSignal<"none" | "pins" | "inbox" | "search" | "threads">("none");
+export const [panel, setPanel] = createLayoutSignal<"none" | "pins" | "media" | "inbox" | "search" | "threads">("none");

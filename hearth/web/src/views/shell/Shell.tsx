@@ -48,6 +48,7 @@ import { enableSwipes } from "./swipes.ts";
 const loadFriends = () => import("../users/Friends.tsx");
 const Friends = lazy(loadFriends);
 const Pins = lazy(() => import("../../parts/messages/Pins.tsx"));
+const Gallery = lazy(() => import("../../parts/messages/gallery/Gallery.tsx"));
 const loadSearch = () => import("../../parts/messages/search/Search.tsx");
 const Search = lazy(loadSearch);
 const Inbox = lazy(() => import("../../parts/notifications/inbox/Inbox.tsx"));
@@ -227,6 +228,15 @@ export default function Shell(): JSX.Element {
           <div class={styles.panel} data-page-name="panel" data-region>
             <Suspense fallback={<Placeholder />}>
               <Pins channel={one()} />
+            </Suspense>
+          </div>
+        )}
+      </Show>
+      <Show when={panel() === "media" && channel()} keyed>
+        {(one) => (
+          <div class={styles.panel} data-page-name="panel" data-region>
+            <Suspense fallback={<Placeholder />}>
+              <Gallery channel={one} />
             </Suspense>
           </div>
         )}

@@ -4,28 +4,27 @@ import { lazy } from "../../../ui/loading/lazy.ts";
 import { isExpired, renewUrls } from "../../../actions/messages/media/attachments.ts";
 import { hereUrl } from "../../../core/api/cdn.ts";
 import { isPicture } from "../../../core/messages/media/files.ts";
-import { ChannelFlag } from "../../../core/threads/threads.ts";
 import type { Attachment, Id } from "../../../core/api/types.ts";
-import { channels } from "../../../store/guilds/channels.ts";
 import styles from "./Attachments.module.css";
 import { FileLink } from "./FileLink.tsx";
 import { ImageGrid } from "./ImageGrid.tsx";
+import { hidesDownloads, isTypeScript } from "./pictures.ts";
 import { Player } from "./Player.tsx";
 import { Spoiler } from "./Spoiler.tsx";
 
 const VoiceMessage = lazy(() => import("./VoiceMessage.tsx").then((loaded) => ({ default: loaded.VoiceMessage })));
 const FilePreview = lazy(() => import("./FilePreview.tsx"));
 
-export function Attachments(props: { list: Attachment[] | undefined; channelId?: Id }): JSX.Element {
-  const hideDownload = () => Boolean((channels[channels[props.channelId ?? ""]?.parent_id ?? ""]?.flags ?? 0) & ChannelFlag.HIDE_DOWNLOADS);
+/** With the `messageId` of a timeline's message, the viewer moves on to the other messages. */
+export function Attachments(props: { list: Attachment[] | undefined; channelId?: Id; messageId?: Id }): JSX.Element {
   return (
     <Show when={props.list?.length}>
-      <Files list={props.list ?? []} hideDownload={hideDownload()} />
+      <Files list={props.list ?? []} messageId={props.messageId} hideDownload={hidesDownloads(props.channelId)} />
     </Show>
   );
 }
 
-function Files(props: { list: Attachment[]; hideDownload: boolean }): JSX.Element {
+function Files(props: { list: Attachment[]; messageId?: Id; hideDownload: boolean }): JSX.Element {
   const [files, setFiles] = createSignal<Attachment[]>([]);
   createComputed(() => setFiles([...props.list]));
   // URLs last for a day, and a page can stay open for longer.
@@ -42,7 +41,7 @@ function Files(props: { list: Attachment[]; hideDownload: boolean }): JSX.Elemen
   return (
     <div class={styles.files} onPointerEnter={renew} onFocusIn={renew} on:error={{ capture: true, handleEvent: renew }}>
       <Show when={files().some(isPicture)}>
-        <ImageGrid images={files().filter(isPicture)} hideDownload={props.hideDownload} />
+        <ImageGrid images={files().filter(isPicture)} messageId={props.messageId} hideDownload={props.hideDownload} />
       </Show>
       <For each={files().filter((file) => !isPicture(file))}>
         {(file) => (
@@ -56,8 +55,7 @@ function Files(props: { list: Attachment[]; hideDownload: boolean }): JSX.Elemen
 }
 
 function OtherFile(props: { file: Attachment; hideDownload: boolean }): JSX.Element {
-  // TypeScript shares its extensions with a video format that browsers do not play.
-  const kind = () => (/\.m?ts$/.test(props.file.filename) ? "text" : props.file.content_type?.split("/")[0]);
+  const kind = () => (isTypeScript(props.file) ? "text" : props.file.content_type?.split("/")[0]);
   return (
     <Switch>
       <Match when={kind() === "audio" && props.file.waveform}>

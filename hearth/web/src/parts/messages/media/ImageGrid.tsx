@@ -1,11 +1,11 @@
 // The images of a message. Each has its final size before it loads, so the timeline never jumps.
 import { createSignal, For, type JSX, Show } from "solid-js";
 import { hereUrl } from "../../../core/api/cdn.ts";
-import { fileName, isSpoiler } from "../../../core/messages/media/files.ts";
+import { fileName } from "../../../core/messages/media/files.ts";
 import { attachmentGif } from "../../../core/messages/gifs/gif.ts";
 import { rowLength, tileSize, tileUrl } from "../../../core/messages/media/layout.ts";
 import type { Size } from "../../../core/messages/media/preview.ts";
-import type { Attachment } from "../../../core/api/types.ts";
+import type { Attachment, Id } from "../../../core/api/types.ts";
 import { files as text } from "../../../i18n/files.ts";
 import { media } from "../../../i18n/media.ts";
 import { session } from "../../../store/users/session.ts";
@@ -14,23 +14,18 @@ import styles from "./Attachments.module.css";
 import { GifFrame } from "../gifs/GifFrame.tsx";
 import { setViewing } from "./viewer.ts";
 import { onReconnect } from "./onReconnect.ts";
+import { toPictures, viewInTimeline } from "./pictures.ts";
 import { Spoiler } from "./Spoiler.tsx";
 
 type ImageFile = Attachment & Size;
 
 const GRID_COLUMNS = 6;
 
-export function ImageGrid(props: { images: ImageFile[]; hideDownload: boolean }): JSX.Element {
+export function ImageGrid(props: { images: ImageFile[]; messageId?: Id; hideDownload: boolean }): JSX.Element {
   const count = () => props.images.length;
   const open = (clicked: ImageFile) => {
-    const visible = props.images.filter((file) => !isSpoiler(file) || file === clicked);
-    const pictures = visible.map((file) => ({
-      ...file,
-      url: hereUrl(file.url),
-      name: fileName(file),
-      thumbnail: tileUrl(file, props.images.indexOf(file), count()),
-    }));
-    setViewing({ pictures, at: visible.indexOf(clicked), hideDownload: props.hideDownload });
+    if (props.messageId && viewInTimeline(props.messageId, clicked.id)) return;
+    setViewing({ pictures: toPictures(props.images), at: props.images.indexOf(clicked), hideDownload: props.hideDownload });
   };
   const tileStyle = (file: ImageFile, index: number): JSX.CSSProperties => {
     const { width, height } = tileSize(file, index, count());

@@ -1,5 +1,6 @@
 // The pictures that the viewer shows; a file of its own, so that the viewer loads when it is first opened.
 import { createSignal } from "solid-js";
+import type { Attachment, Message } from "../../../core/api/types.ts";
 import type { ImageSource } from "../../../core/messages/media/preview.ts";
 
 export interface Picture extends ImageSource {
@@ -11,11 +12,25 @@ export interface Picture extends ImageSource {
   thumbnail?: string;
   width?: number;
   height?: number;
+  /** A ThumbHash. */
+  placeholder?: string;
+  /** Identifies the picture in a list of several. */
+  key?: string;
+  isSpoiler?: boolean;
+  /** The file to play instead of an image. */
+  video?: Attachment;
+  message?: Message;
 }
 
 export interface Viewing {
+  /** May be a getter. The viewer follows its changes. */
   pictures: Picture[];
-  /** Index of the first picture to show. */
+  /** Extends the list at its end. It's missing once the list is complete. */
+  loadMore?: () => void;
+  /**
+   * Index of the first picture to show. The user has chosen that one, so it's shown even if it's a spoiler.
+   * For a list that changes, this must be a getter too, because the viewer's code may take a while to load.
+   */
   at: number;
   /** Show no button that saves a picture. */
   hideDownload?: boolean;

@@ -1,0 +1,58 @@
+// One square of the media grid. A spoiler and a video download nothing.
+import { createSignal, type JSX, Match, Switch } from "solid-js";
+import { previewUrl } from "../../../core/messages/media/preview.ts";
+import { files } from "../../../i18n/files.ts";
+import { blurred } from "../../../ui/blurred.ts";
+import { Icon } from "../../../ui/Icon.tsx";
+import { createImageFailure } from "../../../ui/loading/images.ts";
+import type { Picture } from "../media/viewer.ts";
+import styles from "./Gallery.module.css";
+
+const TILE_SIZE = { width: 120, height: 120 };
+/** A photo then gets the 256-pixel copy on every screen. The next size has four times the pixels. */
+const PIXEL_RATIO = 1.25;
+
+export function GalleryTile(props: { picture: Picture; onOpen: () => void }): JSX.Element {
+  const [isRevealed, setRevealed] = createSignal(false);
+  const [isLoaded, setLoaded] = createSignal(false);
+  const [failedUrl, setFailedUrl] = createImageFailure<string>();
+  const isHidden = () => props.picture.isSpoiler && !isRevealed();
+  const url = () => previewUrl(props.picture, TILE_SIZE, { cover: true, still: true, pixelRatio: PIXEL_RATIO });
+  const placeholder = () => (isLoaded() ? undefined : blurred(props.picture.placeholder));
+  const label = () => {
+    const { name, description } = props.picture;
+    return isHidden() ? files.spoiler({ name }) : files.open({ name: description || name });
+  };
+  return (
+    <li>
+      <button
+        type="button"
+        class={styles.tile}
+        aria-label={label()}
+        onClick={() => (isHidden() ? setRevealed(true) : props.onOpen())}
+      >
+        <Switch>
+          <Match when={isHidden()}>
+            <Icon name="eye" />
+            <span class="cut">{label()}</span>
+          </Match>
+          <Match when={props.picture.video || failedUrl() === url()}>
+            <Icon name={props.picture.video ? "play" : "warning"} />
+            <bdi class="cut">{props.picture.name}</bdi>
+          </Match>
+          <Match when={true}>
+            <img
+              loading="lazy"
+              decoding="async"
+              src={url()}
+              alt=""
+              style={{ "background-image": placeholder() && `url(${placeholder()})` }}
+              onLoad={() => setLoaded(true)}
+              onError={() => setFailedUrl(url())}
+            />
+          </Match>
+        </Switch>
+      </button>
+    </li>
+  );
+}
