@@ -53,8 +53,10 @@ class StampLedger:
 
     async def reserve(self) -> int:
         """Return the next value, which is in the history before any store can have it."""
-        if not self._reserved:  # Retries reuse it, so that an outage adds only one row.
-            value = max(await self.load(), default=0) + 1 + secrets.randbits(32)
+        latest = max(await self.load(), default=0)
+        # Retries reuse it, so that an outage adds only one row, unless another node has gone on.
+        if not self._reserved or self._reserved != latest:
+            value = latest + 1 + secrets.randbits(32)
             await self._metadata.set_cursors({f"{self._prefix}{value}": 0})
             self._reserved = value
         return self._reserved
@@ -62,9 +64,14 @@ class StampLedger:
     async def record(self, stamp: Stamp, previous: Stamp | None = None) -> None:
         """Note that a store has accepted the reserved value. It may still return `previous`."""
         self._reserved = 0
+        history = await self.load()
+        if max(history, default=0) > stamp.value and not history.get(stamp.value):
+            # A late write stays reserved. As the oldest of its term, it would be pruned.
+            await self._metadata.set_cursors({f"{self._prefix}{stamp.value}": 0})
+            return
+        history[stamp.value] = stamp.term
         await self._metadata.set_cursors({f"{self._prefix}{stamp.value}": stamp.term})
         # Other terms stay, because the server may return to an earlier bucket or destination.
-        history = await self.load()
         kept = None if previous is None else previous.value
         outdated: list[int] = []
         # Renewals don't push out a reserved value, which a frozen coordinator may still write.
@@ -138,7 +145,14 @@ class StoreGuard:
     async def _read(self) -> tuple[Stamp | None, Standing]:
         # In this order, the history has the stamp even if it was renewed in between.
         stamp = await self.store.read_stamp()
-        return stamp, get_standing(stamp, await self._ledger.load())
+        while True:
+            standing = get_standing(stamp, await self._ledger.load())
+            if standing in (Standing.CURRENT, Standing.DISPUTED):
+                return stamp, standing
+            # If this process has frozen in between, the history may have dropped the stamp since.
+            previous, stamp = stamp, await self.store.read_stamp()
+            if stamp == previous:
+                return stamp, standing
 
     async def _write_after(self, previous: Stamp | None) -> None:
         stamp = next_stamp(previous, await self._ledger.reserve())

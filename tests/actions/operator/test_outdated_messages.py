@@ -10,7 +10,15 @@ from hearth.actions.operator.stamps import confirm_data, watch_protection, watch
 from hearth.core.errors import STORAGE_FULL, ApiError
 from hearth.core.messages.log import EntryKind, MessageLog
 from hearth.core.operations import OPERATOR
-from hearth.core.operator.stamps import DOUBT_CURSOR, FOREIGN_STAMP, KEYSPACE_STAMPS, Doubt, Stamp
+from hearth.core.operator.stamps import (
+    DOUBT_CURSOR,
+    FOREIGN_STAMP,
+    KEYSPACE_STAMPS,
+    STAMP_MARKER,
+    Doubt,
+    Stamp,
+)
+from hearth.core.ports.errors import MessagesUnavailableError
 from hearth.net.cluster.bus.records import Replayed
 from hearth.net.cluster.bus.replay import _USUAL_OUTLINES, Change, rebuild_events
 from hearth.net.cluster.remote_log import RemoteLog
@@ -65,23 +73,80 @@ async def test_another_copys_stamp_stops_every_leader_until_the_confirmation(
     assert await list_verdicts(app) == {False}
 
 
-@pytest.mark.parametrize("event", ["dispute", "move", "outage", "old version", "late write"])
+@pytest.mark.parametrize("event", ["dispute", "move", "outage", "old version"])
 async def test_nothing_else_stops_a_leader(app, keyspace, event):
-    metadata, guard = app.coordinator.metadata, app.coordinator.stamps.keyspace
     if event == "dispute":
         keyspace.stamp = replace(keyspace.stamp, is_disputed=True)
     elif event == "move":
-        await metadata.set_cursors({DOUBT_CURSOR: Doubt.MOVED.value})
+        await app.coordinator.metadata.set_cursors({DOUBT_CURSOR: Doubt.MOVED.value})
     elif event == "outage":
         keyspace.read_stamp = AsyncMock(side_effect=unavailable_error("down"))
-    elif event == "old version":
+    else:
         keyspace.stamp = None
-    else:  # A coordinator freezes in the middle of a renewal, and wakes long after its failover.
-        late = replace(keyspace.stamp, value=await StampLedger(metadata, KEYSPACE_STAMPS).reserve())
-        for _ in range(2 * HISTORY_SIZE):
-            await guard.renew()
-        keyspace.stamp = late
     assert await list_verdicts(app) == {False}
+
+
+async def renew_elsewhere(app, keyspace):
+    """Let another node be the coordinator for a long time, and return its guard."""
+    guard = StoreGuard(keyspace, StampLedger(app.coordinator.metadata, KEYSPACE_STAMPS))
+    for _ in range(2 * HISTORY_SIZE):
+        await guard.renew()
+    return guard
+
+
+@pytest.mark.parametrize("step", ["verify", "renew"])
+async def test_a_coordinator_that_wakes_after_its_failover_stops_nobody(app, keyspace, step):
+    read, write = keyspace.read_stamp, keyspace.write_stamp
+
+    async def read_and_freeze():
+        keyspace.read_stamp = read
+        stamp = await read()
+        await renew_elsewhere(app, keyspace)
+        return stamp
+
+    async def freeze_and_write(stamp):
+        keyspace.write_stamp = write
+        await renew_elsewhere(app, keyspace)
+        await write(stamp)
+
+    if step == "verify":
+        keyspace.read_stamp = read_and_freeze
+    else:
+        keyspace.write_stamp = freeze_and_write
+    await getattr(app.coordinator.stamps.keyspace, step)()
+    assert await list_verdicts(app) == {False}
+    assert not keyspace.stamp.is_disputed
+
+
+@pytest.mark.parametrize("is_pruned", [False, True])
+async def test_a_late_write_survives_the_next_coordinators_pruning(app, keyspace, is_pruned):
+    metadata = app.coordinator.metadata
+    late_ledger = StampLedger(metadata, KEYSPACE_STAMPS)
+    late = replace(keyspace.stamp, value=await late_ledger.reserve())
+    guard = await renew_elsewhere(app, keyspace)
+    if is_pruned:  # During a rolling upgrade, the older version drops reserved values.
+        await metadata.delete_markers(f"{STAMP_MARKER}{KEYSPACE_STAMPS}/", [late.value])
+
+    async def write_and_be_overtaken(_stamp):
+        keyspace.stamp = late
+        await late_ledger.record(late)
+
+    keyspace.write_stamp = write_and_be_overtaken
+    await guard.renew()
+    assert await list_verdicts(app) == {False}
+
+
+async def test_a_coordinator_that_returns_after_a_failed_renewal_stops_nobody(app, keyspace):
+    guard = app.coordinator.stamps.keyspace
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(keyspace, "write_stamp", AsyncMock(side_effect=unavailable_error("down")))
+        with pytest.raises(MessagesUnavailableError):
+            await guard.renew()
+    await renew_elsewhere(app, keyspace)
+    snapshot = await StampLedger(app.coordinator.metadata, KEYSPACE_STAMPS).load()
+    await guard.renew()
+    assert await list_verdicts(app) == {False}
+    assert keyspace.stamp.value not in snapshot
 
 
 @pytest.mark.parametrize("app", [1], indirect=True)
