@@ -192,6 +192,27 @@ async def test_changes_on_discord_wait_for_weeks_and_hold_up_nothing(it):  # noq
     assert not await it.runtime.metadata.markers(f"bridge_postponed/{it.id}/deletion/")
 
 
+async def test_a_postponed_edit_outlasts_a_pause(it):  # noqa: F811
+    edited = it.discord.write("secret")
+    await it.settle()
+    await share_keyspace(it.app)
+    edited.content = "fixed"
+    edited.edited_timestamp = datetime.fromtimestamp(it.clock.wall(), UTC).isoformat()
+    await it.compare()
+    it.clock.seconds += 30 * 86_400
+    it.discord.write("new")
+    await it.settle()
+    await it.worker.link.pause("visibility_there")
+    await confirm(it.app)
+    await it.settle()
+    assert await it.texts() == ["secret", "new"]
+
+    await it.pick()
+    await it.settle()
+    assert await it.texts() == ["fixed", "new"]
+    assert not await it.runtime.metadata.markers(f"bridge_postponed/{it.id}/edit/")
+
+
 async def test_a_bridge_cannot_finish_before_a_postponed_deletion(it):  # noqa: F811
     original = it.discord.write("regret")
     await it.settle()

@@ -62,9 +62,9 @@ class Follower:
         self._leavers: set[int] = set()
         self._postponed = PostponedChanges(link)
 
-    async def apply_postponed(self) -> None:
+    async def apply_postponed(self, *, has_gap: bool) -> None:
         """Apply the changes that have waited for `hearth admin confirm-data`."""
-        await self._postponed.apply(self._repeat)
+        await self._postponed.apply(self._repeat, has_gap=has_gap)
 
     async def _repeat(self, kind: ChangeKind, stream: BridgeStream, remote_id: int) -> None:
         if kind == "deletion":

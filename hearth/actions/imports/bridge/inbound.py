@@ -92,7 +92,7 @@ class InboundReader:
         try:
             await self._link.reload()
             await self._apply_deletions()
-            await self.follower.apply_postponed()
+            await self.follower.apply_postponed(has_gap=gap)
             await self._check_echoes()
             if scan:
                 await self._scan(has_gap=gap)

@@ -10,7 +10,7 @@ from typing import Literal, get_args
 
 from hearth.actions.imports.bridge.link import ChannelLink
 from hearth.core.errors import ApiError
-from hearth.core.imports.bridge.models import BridgeStream
+from hearth.core.imports.bridge.models import LIVE, BridgeStream
 from hearth.core.imports.ports import DiscordRejectedError
 from hearth.core.imports.reasons import DATA_UNCONFIRMED
 from hearth.core.ports.errors import awaits_confirmation
@@ -43,23 +43,25 @@ class PostponedChanges:
             self._set_waiting(is_waiting=True)
 
     async def apply(
-        self, repeat: Callable[[ChangeKind, BridgeStream, int], Awaitable[None]]
+        self, repeat: Callable[[ChangeKind, BridgeStream, int], Awaitable[None]], *, has_gap: bool
     ) -> None:
         """Repeat the changes, unless they still have to wait."""
         link, refusals = self._link, self._refusals
-        if not (self._is_due or link.is_finishing):
+        if not (self._is_due or has_gap or link.is_finishing):
             return
         for kind in get_args(ChangeKind):
             for id, stream_id in (await self._metadata.markers(self._prefix(kind))).items():
                 if link.runtime.stamps.protects_messages and not link.is_finishing:
                     self._set_waiting(is_waiting=True)
                     return
-                with suppress(DiscordRejectedError):  # The next start or the finish tries again.
+                with suppress(DiscordRejectedError):  # The next gap or the finish tries again.
                     if stream := await link.find_stream(stream_id, remote=True):
                         await repeat(kind, stream, id)
                     if self._refusals != refusals:
                         return
-                    await self._metadata.delete_markers(self._prefix(kind), [id])
+                    # No text crosses during a pause. The gap that ends it repeats the change.
+                    if kind == "deletion" or link.row.state == LIVE:
+                        await self._metadata.delete_markers(self._prefix(kind), [id])
         self._set_waiting(is_waiting=False)
 
     def _set_waiting(self, *, is_waiting: bool) -> None:
