@@ -26,13 +26,13 @@ from hearth.runtime.scopes import OperatorScope, SystemUserScope
 
 
 class LoginRemovalForm(Struct):
-    """The login methods to remove from an account."""
+    """The login methods to remove from an account. The recovery key goes with any first factor."""
 
     passkeys: bool = False
     identities: bool = False
     second_factor: bool = False
     password: bool = False
-    """Also removes the email address and the recovery key, which could reset the password."""
+    """Also removes the email address, which could be used to reset the password."""
 
 
 class AccountRecoveryForm(UserSelector):
@@ -76,13 +76,15 @@ async def remove_ways_in(scope: SystemUserScope, body: LoginRemovalForm) -> None
         deleted += await metadata.passkeys(user_id)
     if body.identities:
         deleted += await metadata.identities(user_id)
+    if body.password or body.passkeys or body.identities:
+        # An intruder with that login method could have replaced the key.
+        deleted += await load_recovery_keys(runtime, user_id)
     if body.second_factor and (factor := await metadata.second_factor(user_id)) is not None:
         deleted += [factor, *await metadata.recovery_codes(user_id)]
     extra_rows: list[Entity] = [*revocation_rows(runtime, tokens)]
     if body.password and await metadata.credential(user_id) is not None:
         extra_rows.append(Credential(user_id=user_id, password_hash=""))
         deleted += await emailed_reset_links(runtime, user_id)
-        deleted += await load_recovery_keys(runtime, user_id)
         if (address := await metadata.get_email_address(user_id)) is not None:
             deleted.append(address)
     held, events = await hold_scheduled(runtime, user_id, {})

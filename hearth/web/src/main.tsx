@@ -16,6 +16,7 @@ import { Authorize, CodeLogin, Console, Entry, entryOf, Invite, isOpen, MailPage
 import { awaited, setAwaited, wanted } from "./store/oauth/awaited.ts";
 import { applyPrefs, places } from "./store/shell/prefs.ts";
 import { session } from "./store/users/session.ts";
+import { unsavedKey } from "./store/users/unsavedKey.ts";
 import { painted, whenSettled } from "./store/shell/settled.ts";
 import { ServerIcon } from "./parts/shell/ServerIcon.tsx";
 import { isApp } from "./ui/install.ts";
@@ -56,7 +57,7 @@ if (isView(path())) wanted.path = path();
 
 function App(): JSX.Element {
   // Stays true during a log-in, so that the form can finish its work, such as joining by an invite.
-  const [arriving, setArriving] = createSignal(false);
+  const [arriving, setArriving] = createSignal(unsavedKey() !== undefined);
   const entry = () => entryOf(path(), hash());
   createEffect(() => {
     const now = entry();

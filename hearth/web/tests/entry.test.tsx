@@ -6,7 +6,9 @@ import { createFromTemplate } from "../src/actions/community/outside.ts";
 import { createCommunity } from "../src/actions/guilds/firstSteps.ts";
 import { acceptInvite } from "../src/actions/guilds/guilds.ts";
 import { keep, read } from "../src/store/shell/kept.ts";
-import { ended } from "../src/store/users/session.ts";
+import { began, ended } from "../src/store/users/session.ts";
+import { Security } from "../src/views/users/Account.tsx";
+import { AddDevice } from "../src/views/users/AddDevice.tsx";
 import CodeLogin from "../src/views/users/auth/CodeLogin.tsx";
 import Entry, { type Kind } from "../src/views/users/auth/Entry.tsx";
 import { GUILD, logIn } from "./support/session.ts";
@@ -46,6 +48,7 @@ const open = (kind: Kind) => render(() => <Entry kind={kind} code="code" />);
 
 beforeEach(() => {
   localStorage.clear();
+  sessionStorage.clear();
   ended("");
 });
 
@@ -200,6 +203,45 @@ test("after a lost response, the new passkey logs in, and the unseen recovery ke
   expect(prompts).toEqual(["create", "get"]);
 });
 
+test("a page that is discarded before the recovery key is saved shows it again, to its owner only", async () => {
+  givePasskeys();
+  await openPasskeySignup([{ token: "new", recovery_key: "THE-KEY" }]);
+  await click("Create account");
+  await screen.findByText("THE-KEY");
+  const stored = Object.entries(sessionStorage) as [string, string][];
+  const reload = () => {
+    cleanup();
+    for (const [name, value] of stored) sessionStorage.setItem(name, value);
+    open("register");
+  };
+  reload();
+  expect(screen.queryByText("THE-KEY")).not.toBeNull();
+  cleanup();
+  expect(JSON.stringify(Object.values(sessionStorage))).not.toContain("THE-KEY");
+  began("another");
+  reload();
+  expect(screen.queryByText("THE-KEY")).toBeNull();
+});
+
+test("a recovery key is listed with its date, also in an account without passkeys", async () => {
+  logIn();
+  const key = { recovery_key: true, recovery_key_created_at: "2020-06-15T12:00:00Z" };
+  serve({ "GET /users/@me/ways-in": [{ password: false, passkeys: [], identities: [], ...key }] });
+  render(() => <Security />);
+  await screen.findByText(/^Added on .*2020/, {}, { timeout: 3000 });
+});
+
+test("a rejected password doesn't block a sign-up with a passkey", async () => {
+  givePasskeys();
+  await openPasskeySignup([{ token: "new", recovery_key: "THE-KEY" }]);
+  await click("Use a password instead");
+  fireEvent.input(screen.getByLabelText("Password"), { target: { value: "short" } });
+  await click("Create account");
+  await click("Use a passkey instead");
+  await click("Create account");
+  await screen.findByText("THE-KEY");
+});
+
 const CODE_ROUTES = {
   "POST /auth/login-code/check": [{ username: "eve" }],
   "POST /auth/login-code/claim": [{ ticket: "t", number: "123" }],
@@ -224,4 +266,38 @@ test("a logged-in browser ignores a scanned code", async () => {
   await screen.findByRole("heading", { name: "You're already logged in" });
   await new Promise((done) => setTimeout(done));
   expect(requested).toEqual([]);
+});
+
+test("a device whose stored session turns out to have ended goes on with the scanned code", async () => {
+  serve(CODE_ROUTES);
+  began("revoked");
+  render(() => <CodeLogin code="scanned" />);
+  await screen.findByRole("heading", { name: "You're already logged in" });
+  ended("Logged out");
+  await screen.findByRole("heading", { name: "Log in as eve?" }, { timeout: 3000 });
+});
+
+test("a claim that is canceled on a slow link never logs in later", async () => {
+  serve(CODE_ROUTES);
+  render(() => <CodeLogin code="scanned" />);
+  fireEvent.click(await screen.findByRole("button", { name: "Log in" }));
+  fireEvent.click(screen.getByRole("button", { name: "Cancel" }));
+  cleanup();
+  await new Promise((done) => setTimeout(done, 20));
+  expect(read("loginClaim", null)).toBeNull();
+});
+
+test("the approving device finds its claimed code again after a reload", async () => {
+  const requested = serve({
+    "GET /auth/login-code": [{ state: "claimed", same_network: null }],
+    "POST /auth/login-code/approve": [{}],
+  });
+  const onClose = vi.fn();
+  render(() => <AddDevice onClose={onClose} />);
+  fireEvent.input(await screen.findByLabelText("Number on the new device", {}, { timeout: 3000 }), { target: { value: "123" } });
+  expect(screen.queryByText(/network/)).toBeNull();
+  await click("Log in device");
+  await vi.waitFor(() => expect(onClose).toHaveBeenCalledOnce());
+  cleanup();
+  expect(requested).not.toContain("DELETE /auth/login-code");
 });

@@ -111,6 +111,7 @@ async def test_a_passkey_signs_up_and_a_code_brings_the_login_to_a_phone(
     await page.get_by_label("Username").fill("dan")
     await press(page, "Create account and join")
     key = await page.locator("code").inner_text()
+    await page.reload()
     await press(page, "I've saved it")
     await expect(page).to_have_url(re.compile(r"/channels/\d+"))
 

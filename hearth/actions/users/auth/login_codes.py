@@ -51,6 +51,7 @@ from hearth.runtime.dispatch import dispatch
 from hearth.runtime.follow_ups import follow_up, seal_body, unseal_body
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import HumanScope, PublicScope, SystemUserScope
+from hearth.util.hosts import is_private
 from hearth.util.typed_input import normalize_code
 
 CODE_TTL_S = 300
@@ -122,8 +123,10 @@ async def get_login_code(scope: HumanScope) -> LoginCodeStatusObject:
         return LoginCodeStatusObject(state="waiting")
     facts = unseal_body(runtime, SealedBody(row.device), LoginFacts)
     os, platform = identify_client(facts.agent, facts.properties)
-    address = hash_ip_address(runtime, facts.address)
-    same_network = address is not None and address == row.address
+    same_network = None
+    # Behind a proxy or a published port, a stranger has the same private address as the user.
+    if facts.address and not is_private(facts.address.partition("/")[0]):
+        same_network = hash_ip_address(runtime, facts.address) == row.address
     return LoginCodeStatusObject(
         state="claimed", os=os, platform=platform, same_network=same_network
     )

@@ -3,7 +3,7 @@
 from msgspec import UNSET
 
 from hearth.actions.users.auth.passkey_protocol import relying_party
-from hearth.actions.users.auth.recovery_keys import load_recovery_keys
+from hearth.actions.users.auth.recovery_keys import KEY_TTL_MS, load_recovery_keys
 from hearth.core.errors import invalid_form
 from hearth.core.ids import created_ms
 from hearth.core.operations import operation
@@ -39,12 +39,16 @@ async def load_login_methods(runtime: Runtime, user_id: int) -> LoginMethodsObje
     rendered = [
         OperatorResetObject(runtime.user(e.person_id).username, timestamp(e.at_ms)) for e in resets
     ]
+    keys = await load_recovery_keys(runtime, user_id)
+    # The first keys have no date.
+    key_created_ms = max((key.expires_at_ms - KEY_TTL_MS for key in keys), default=0)
     return LoginMethodsObject(
         password=credential is not None and credential.password_hash != "",
         passkeys=[passkey_object(item, domain) for item in await metadata.passkeys(user_id)],
         identities=[identity_object(runtime, item) for item in await metadata.identities(user_id)],
         operator_resets=rendered or UNSET,
-        recovery_key=bool(await load_recovery_keys(runtime, user_id)),
+        recovery_key=bool(keys),
+        recovery_key_created_at=timestamp(key_created_ms) if key_created_ms else UNSET,
     )
 
 

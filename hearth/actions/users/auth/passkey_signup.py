@@ -75,7 +75,7 @@ async def register_with_passkey(scope: PublicScope, body: PasskeyRegister) -> Pa
     )
     # The ticket fixes the user ID, so a second use would overwrite the account.
     await tickets.spend(runtime, signup.challenge.hex(), CHALLENGE_TTL_S)
-    key, key_row = generate_recovery_key(user.id)
+    key, key_row = generate_recovery_key(runtime, user.id)
     rows = [Credential(user_id=user.id, password_hash=""), passkey, key_row]
     account = await complete_registration(scope, user, rows, body, claim, is_local=is_local)
     return PasskeyAccountObject(token=account.token, recovery_key=key)
@@ -91,7 +91,7 @@ async def create_recovery_key(scope: HumanScope, body: PasswordForm) -> Recovery
     if credential is None or credential.password_hash:
         message = "Only accounts without a password have a recovery key."
         raise invalid_form((("password",), "HAS_PASSWORD", message))
-    key, row = generate_recovery_key(caller_id)
+    key, row = generate_recovery_key(runtime, caller_id)
     old = await load_recovery_keys(runtime, caller_id)
     async with follow_up(scope, *security_email_steps(scope, caller_id, "login method")) as entries:
         await runtime.write([row, *entries], old)

@@ -12,14 +12,18 @@ from hearth.runtime.runtime import Runtime
 
 KEY_GROUPS = 6
 
-NEVER_MS = 1 << 52
+KEY_TTL_MS = 1 << 52
+"""Longer than any server runs. A key's expiry therefore only records when it was created."""
 
 
-def generate_recovery_key(user_id: int) -> tuple[str, OneTimeLink]:
+def generate_recovery_key(runtime: Runtime, user_id: int) -> tuple[str, OneTimeLink]:
     """Return a new key, and the row that stores its hash."""
     key = generate_typed_code(KEY_GROUPS)
     row = OneTimeLink(
-        hash=hash_recovery_key(key), kind=RECOVERY_KEY_KIND, user_id=user_id, expires_at_ms=NEVER_MS
+        hash=hash_recovery_key(key),
+        kind=RECOVERY_KEY_KIND,
+        user_id=user_id,
+        expires_at_ms=runtime.wall_ms() + KEY_TTL_MS,
     )
     return key, row
 

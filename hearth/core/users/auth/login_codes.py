@@ -47,12 +47,15 @@ class LoginCodeObject(Struct, gc=False, kw_only=True):
 
 
 class LoginCodeStatusObject(Struct, gc=False, kw_only=True):
-    """The state of a session's code. A `claimed` one describes the device that waits."""
+    """The state of a session's code. A `claimed` one describes the device that waits.
+
+    `same_network` is null unless that device has a public address.
+    """
 
     state: Literal["none", "waiting", "claimed", "approved"]
     os: str | None = None
     platform: str | None = None
-    same_network: bool = False
+    same_network: bool | None = None
 
 
 class LoginCodeApproval(Struct, kw_only=True):

@@ -353,6 +353,7 @@ class LoginMethodsObject(Struct, gc=False, kw_only=True):
     identities: list[IdentityObject]
     operator_resets: list[OperatorResetObject] | UnsetType = UNSET
     recovery_key: bool = False
+    recovery_key_created_at: str | UnsetType = UNSET
 
 
 class ProofObject(Struct, gc=False, kw_only=True):

@@ -78,7 +78,8 @@ async def test_a_device_is_named_approved_and_logged_in_despite_lost_responses(a
     for _ in range(2):
         await call_with_token(app, laptop, APPROVE, waiting)
     assert await state(app, laptop) == "approved"
-    await call_with_token(app, laptop, "delete_login_code")
+    for _ in range(2):
+        await call_with_token(app, laptop, "delete_login_code")
     app.clock.seconds += TICKET_TTL_S - 1  # The phone sleeps.
     first, second = [await call_with_token(app, None, FINISH, waiting) for _ in range(2)]
     assert first == second
@@ -113,7 +114,7 @@ async def test_only_the_first_claim_counts_and_only_its_number_approves(app):
     (stranger,) = [result for result in results if not isinstance(result, ApiError)]
     for name in CHECK, CLAIM:
         await expect_error(app, INVALID_LOGIN_CODE, None, name, typed, **PHONE)
-    assert not (await call_with_token(app, laptop, "get_login_code"))["same_network"]
+    assert (await call_with_token(app, laptop, "get_login_code"))["same_network"] is False
 
     for number in "", "１", str(int(stranger["number"]) + 1):  # noqa: RUF001
         assert await field_error(app, laptop, APPROVE, {"number": number}) == "WRONG_NUMBER"
@@ -121,6 +122,15 @@ async def test_only_the_first_claim_counts_and_only_its_number_approves(app):
     assert await call_with_token(app, None, FINISH, stranger) == {}
     await call_with_token(app, laptop, "delete_login_code")
     await expect_error(app, INVALID_LOGIN_CODE, None, FINISH, stranger)
+
+
+@pytest.mark.parametrize("address", ["172.17.0.1", "127.0.0.1", "fd00::/64", ""])
+async def test_the_address_of_a_proxy_says_nothing_about_the_network(app, address):
+    laptop = await register(app, "dan")
+    shown = await call_with_token(app, laptop, "create_login_code", PROOF, address=address)
+    body = {"code": shown["code"], "secret": "p" * 32}
+    await call_with_token(app, None, CLAIM, body, address=address)
+    assert (await call_with_token(app, laptop, "get_login_code"))["same_network"] is None
 
 
 async def test_scanning_a_strangers_code_leaks_nothing_of_the_own_account(app):

@@ -20,6 +20,7 @@ from hearth.core.errors import (
     UNKNOWN_INVITE,
     ApiError,
 )
+from hearth.core.serialization import timestamp
 from tests.support.actions.accounts import (
     PASSWORD,
     add_passkey,
@@ -35,8 +36,10 @@ from tests.support.actions.accounts import (
     totp_code,
 )
 from tests.support.actions.app import ANN, GUILD, TEXT
-from tests.support.actions.sso import one_process
+from tests.support.actions.sso import club, one_process, user_id
 from tests.support.passkey_authenticator import Authenticator
+
+__all__ = ["club"]
 
 START, FINISH = "start_passkey_signup", "register_with_passkey"
 
@@ -121,6 +124,19 @@ async def test_both_kinds_of_signup_share_the_limit_per_address(app):
         await expect_error(app, RATE_LIMITED, None, name, body | {"username": "dan"}, address="a")
 
 
+async def test_a_community_with_approval_gets_an_applicant_and_no_member(app):
+    configure(app, registration="invite")
+    question = {"field_type": "TEXT_INPUT", "label": "Why?", "required": True}
+    gate = {"enabled": True, "form_fields": [question]}
+    await app.call("update_member_verification", ANN, gate, guild_id=GUILD)
+    invite = (await app.call("create_channel_invite", ANN, {}, channel_id=TEXT))["code"]
+    body = await prepare(app, Authenticator(), invite=invite)
+    token = (await call_with_token(app, None, FINISH, body))["token"]
+    assert await app.leader.metadata.user_guild_ids(await user_id(app)) == []
+    accepted = await call_with_token(app, token, "accept_invite", code=invite)
+    assert accepted["show_verification_form"]
+
+
 async def test_a_claim_link_makes_an_operator(app):
     body = await prepare(app, Authenticator(), claim=await create_link_code(app.leader, "claim"))
     await call_with_token(app, None, FINISH, body)
@@ -195,7 +211,25 @@ async def test_a_recovery_key_passes_the_gates_of_a_login(app):
     assert "token" in await call_with_token(app, None, "reset_password", body)
 
 
-@pytest.mark.parametrize("ending", ["password", "operator"])
+async def test_a_providers_lock_holds_against_a_recovery_key(app, club):
+    token = await club.log_in()
+    proof = {"password": (await club.confirm(token, "proof"))["proof"]}
+    key = (await call_with_token(app, token, "create_recovery_key", proof))["recovery_key"]
+    club.users = {}
+    assert not await club.keeps(token)
+    body = {"token": key, "password": PASSWORD}
+    await expect_error(app, SSO_REQUIRED, None, "reset_password", body)
+
+
+async def test_the_owner_can_tell_that_somebody_has_replaced_the_key(app):
+    device, token, _ = await sign_up(app)
+    app.clock.seconds += 86_400
+    await call_with_token(app, token, "create_recovery_key", await prove(app, token, device))
+    ways = await call_with_token(app, token, "get_ways_in")
+    assert ways["recovery_key_created_at"] == timestamp(app.leader.wall_ms())
+
+
+@pytest.mark.parametrize("ending", ["new password", "password", "passkeys", "identities"])
 async def test_a_recovery_key_is_replaced_and_voided(app, ending):
     device, token, first = await sign_up(app)
     error = await field_error(app, token, "create_recovery_key", {"password": first})
@@ -203,11 +237,17 @@ async def test_a_recovery_key_is_replaced_and_voided(app, ending):
     proof = await prove(app, token, device)
     key = (await call_with_token(app, token, "create_recovery_key", proof))["recovery_key"]
     assert [await owner_of(app, first), await owner_of(app, key)] == [None, "dan"]
-    if ending == "password":
+    if ending == "new password":
         await call_with_token(app, token, "update_my_user", proof | {"new_password": PASSWORD})
     else:
-        await operate(app, "recover_user", {"user": "dan", "remove": {"password": True}})
+        await operate(app, "recover_user", {"user": "dan", "remove": {ending: True}})
     assert await owner_of(app, key) is None
+
+
+async def test_a_recovery_key_outlasts_a_lost_authenticator(app):
+    _, _, key = await sign_up(app)
+    await operate(app, "recover_user", {"user": "dan", "remove": {"second_factor": True}})
+    assert await owner_of(app, key) == "dan"
 
 
 async def test_the_operator_learns_how_many_accounts_a_new_domain_locks_out(app):
@@ -239,16 +279,23 @@ async def test_the_operator_learns_how_many_accounts_a_new_domain_locks_out(app)
 
 
 @one_process
-async def test_the_doctor_warns_of_a_new_domain_before_the_restart(app, monkeypatch):
-    await sign_up(app)
+@pytest.mark.parametrize("is_running", [True, False])
+async def test_the_doctor_warns_of_a_new_domain_before_the_restart(app, monkeypatch, is_running):
     loop = asyncio.get_running_loop()
 
     def query_server(_, name, body):
         call = asyncio.run_coroutine_threadsafe(operate(app, name, body), loop)
         return msgspec.to_builtins(call.result())
 
-    monkeypatch.setattr(doctor, "query_server", query_server)
-    for url, state in ("http://localhost", "ok"), ("https://new.test", "warning"):
+    def read_offline(_, read):
+        return asyncio.run_coroutine_threadsafe(read(app.leader.metadata), loop).result()
+
+    monkeypatch.setattr(doctor, "query_server", query_server if is_running else lambda *_: None)
+    monkeypatch.setattr(doctor, "read_offline", read_offline)
+    assert await asyncio.to_thread(doctor.check_passkeys, Config()) == []
+    await sign_up(app)
+    states = {"http://localhost": "ok", "https://new.test": "warning", "http://10.0.0.5": "warning"}
+    for url, state in states.items():
         config = Config()
         config = replace(config, http=replace(config.http, public_url=url))
         (finding,) = await asyncio.to_thread(doctor.check_passkeys, config)

@@ -71,7 +71,7 @@ async def test_log_ins_go_on_in_other_processes(tmp_path: Path) -> None:
                 assert line in shown
             assert "#reset=" in await user("reset", "dan", "--remove-all")
             ways = server.admin_call("show_account", {"user": "dan"})["ways_in"]
-            assert ways == {"password": False, "passkeys": [], "identities": []}
+            assert not any(ways.values())
         finally:
             assert server.stop() == 0
     assert "Traceback" not in server.log.read_text()

@@ -72,8 +72,10 @@ export async function checkLoginCode(code: string): Promise<string> {
 }
 
 export async function claimLoginCode(code: string, username: string): Promise<Claim> {
-  const claim = { ...(await post<LoginCodeTicketObject>("claim", { code, secret: getSecret() })), username };
-  keep(CLAIM, claim);
+  const sent = getSecret();
+  const claim = { ...(await post<LoginCodeTicketObject>("claim", { code, secret: sent })), username };
+  // A claim that was canceled meanwhile must not log in at the next start.
+  if (sent === secret) keep(CLAIM, claim);
   return claim;
 }
 

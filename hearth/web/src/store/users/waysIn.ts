@@ -26,6 +26,7 @@ export interface Identity {
 export interface WaysIn {
   password: boolean;
   recovery_key?: boolean;
+  recovery_key_created_at?: string;
   passkeys: Passkey[];
   identities: Identity[];
   /** The password links that operators have created for this person. */

@@ -129,8 +129,8 @@ export function Security(): JSX.Element {
             <Show when={!ways().ssoOnly || ways().passkeys.length}>
               <Passkeys ways={ways()} />
             </Show>
-            <Show when={!ways().password && !ways().ssoOnly && ways().passkeys.length}>
-              <Recovery hasKey={Boolean(ways().recovery_key)} />
+            <Show when={!ways().password && !ways().ssoOnly && (ways().passkeys.length || ways().recovery_key)}>
+              <Recovery ways={ways()} />
             </Show>
             <Providers ways={ways()} />
           </>

@@ -1,5 +1,5 @@
 // The logged-in device's side of a login code: it shows the code, describes the new device, and approves it.
-import { createEffect, createSignal, type JSX, Match, onCleanup, Show, Switch } from "solid-js";
+import { batch, createEffect, createSignal, type JSX, Match, onCleanup, Show, Switch } from "solid-js";
 import { approveLoginCode, cancelLoginCode, createLoginCode, getLoginCode, POLL_MS } from "../../actions/users/loginCode.ts";
 import { findTrustUrl } from "../../actions/voice/remotes/manage.ts";
 import type { LoginCodeObject, LoginCodeStatusObject } from "../../core/api/schema.ts";
@@ -27,9 +27,12 @@ export function AddDevice(props: { onClose: () => void }): JSX.Element {
   const [trustUrl, setTrustUrl] = createSignal<string>();
   createBackgroundResource(() => findTrustUrl().then(setTrustUrl));
 
+  /** The code in progress. After a reload, only its claim is known. */
+  const current = () => shown() ?? Boolean(claim());
+  const reset = () => batch(() => (setShown(), setClaim(), setNumber("")));
   const finish = () => {
-    if (!shown()) return;
-    setShown();
+    if (!current()) return;
+    reset();
     say(text.done);
     props.onClose();
   };
@@ -45,13 +48,16 @@ export function AddDevice(props: { onClose: () => void }): JSX.Element {
     // The response to the approval was lost.
     if (status.state === "approved") finish();
     if (status.state !== "none") return;
-    setShown();
-    setClaim();
-    setNumber("");
+    reset();
     setExpired(true);
   };
+  // A phone can discard this page while its user types the code into the installed app.
+  createBackgroundResource(async () => {
+    const status = await getLoginCode();
+    if (status.state === "claimed" && !shown() && !busy()) setClaim(status);
+  });
   createEffect(() => {
-    const code = shown();
+    const code = current();
     if (!code) return;
     let isLoading = false;
     const poll = async () => {
@@ -59,14 +65,14 @@ export function AddDevice(props: { onClose: () => void }): JSX.Element {
       isLoading = true;
       const status = await getLoginCode().catch(() => undefined);
       isLoading = false;
-      if (status && shown() === code) update(status);
+      if (status && current() === code) update(status);
     };
     const timer = setInterval(() => void poll(), POLL_MS);
     onCleanup(() => clearInterval(timer));
   });
   onCleanup(() => {
-    if (shown() && session.phase !== "out") cancelLoginCode().catch(() => {});
-    setShown();
+    if (current() && session.phase !== "out") cancelLoginCode().catch(() => {});
+    reset();
   });
 
   const isReady = () => Boolean(claim() ? number() : !shown() && proof());
@@ -93,7 +99,9 @@ export function AddDevice(props: { onClose: () => void }): JSX.Element {
                 <p>
                   <b>{text.claimed({ device: deviceName(device()) })}</b>
                 </p>
-                <p class="soft">{device().same_network ? text.sameNetwork : text.otherNetwork}</p>
+                <Show when={device().same_network !== null}>
+                  <p class="soft">{device().same_network ? text.sameNetwork : text.otherNetwork}</p>
+                </Show>
               </div>
               <TextField
                 label={text.number}

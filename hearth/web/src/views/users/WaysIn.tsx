@@ -86,18 +86,22 @@ export function Passkeys(props: { ways: WaysIn }): JSX.Element {
   );
 }
 
-export function Recovery(props: { hasKey: boolean }): JSX.Element {
+export function Recovery(props: { ways: WaysIn }): JSX.Element {
   const text = signIn.recovery;
   const [key, setKey] = createSignal("");
-  const action = () => (props.hasKey ? text.replace : text.create);
+  const action = () => (props.ways.recovery_key ? text.replace : text.create);
   const create = async (password: string) => {
-    setKey(await createRecoveryKey(password));
-    loadWaysIn().catch(() => {});
+    // The previous key can stop working even if the response is lost.
+    setKey("");
+    setKey(await createRecoveryKey(password).finally(() => void loadWaysIn().catch(() => {})));
   };
   return (
     <section class={styles.part}>
       <h2>{text.title}</h2>
       <p class="soft">{text.intro}</p>
+      <Show when={props.ways.recovery_key_created_at}>
+        {(time) => <p class="soft small">{signIn.passkeys.added({ date: longDate(Date.parse(time())) })}</p>}
+      </Show>
       <Show when={key()}>
         <RecoveryKey value={key()} />
       </Show>

@@ -1,5 +1,5 @@
 // The new device's side of a login code: it names the account, asks, and waits for the approval.
-import { createEffect, createSignal, type JSX, Match, onCleanup, Show, Switch } from "solid-js";
+import { createEffect, createSignal, type JSX, Match, on, onCleanup, Show, Switch } from "solid-js";
 import {
   checkLoginCode,
   claimLoginCode,
@@ -46,6 +46,13 @@ export default function CodeLogin(props: { code: string }): JSX.Element {
       void send();
     });
   });
+  // People scan a code after their session has ended, which the page learns only once it connects.
+  const resume = () => {
+    if (session.phase !== "out" || !isLoggedIn()) return;
+    if (code()) void send();
+    else setLoggedIn(hasSession());
+  };
+  createEffect(on(() => session.phase, resume, { defer: true }));
   createEffect(() => {
     const waiting = claim();
     if (!waiting || isLoggedIn()) return;

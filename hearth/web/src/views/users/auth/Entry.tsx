@@ -14,6 +14,7 @@ import { awaited } from "../../../store/oauth/awaited.ts";
 import { movingBy } from "../../../store/imports/moving.ts";
 import { takeRestoring } from "../../../store/console/restoring.ts";
 import { session } from "../../../store/users/session.ts";
+import { unsavedKey } from "../../../store/users/unsavedKey.ts";
 import { Button } from "../../../ui/Button.tsx";
 import { SelectField, TextField } from "../../../ui/Field.tsx";
 import { follow, navigate, path } from "../../../ui/router.ts";
@@ -31,18 +32,25 @@ export type Kind = "login" | "register" | "claim" | "invite" | "reset";
 /** The form that the page shows. */
 type Step = "log" | "create" | "claim" | "reset" | "second" | "closed";
 
+/** Leave the form after a login. */
+async function proceed(kind: Kind, code: string): Promise<void> {
+  // The owner of a new server has no community yet.
+  if (kind === "claim" && path() === "/") navigate("/welcome#new", { replace: true });
+  else await arrive(kind === "invite" ? code : undefined);
+}
+
 export default function Entry(props: { kind: Kind; code: string }): JSX.Element {
-  const [saving, setSaving] = createSignal<{ recoveryKey: string; proceed: () => Promise<void> }>();
+  const [recoveryKey, setRecoveryKey] = createSignal(unsavedKey());
   // A phone that has discarded the waiting page can reopen the app at its start.
   if (props.kind === "login" && pendingClaim()) queueMicrotask(() => navigate("/login/code", { replace: true }));
   return (
-    <Show when={saving()} fallback={<Form kind={props.kind} code={props.code} onRecoveryKey={(recoveryKey, proceed) => setSaving({ recoveryKey, proceed })} />}>
-      {(step) => <SaveKey value={step().recoveryKey} onDone={step().proceed} />}
+    <Show when={recoveryKey() !== undefined} fallback={<Form kind={props.kind} code={props.code} onRecoveryKey={setRecoveryKey} />}>
+      <SaveKey value={recoveryKey() ?? ""} onDone={() => proceed(props.kind, props.code)} />
     </Show>
   );
 }
 
-function Form(props: { kind: Kind; code: string; onRecoveryKey: (key: string, proceed: () => Promise<void>) => void }): JSX.Element {
+function Form(props: { kind: Kind; code: string; onRecoveryKey: (key: string) => void }): JSX.Element {
   /** The account of a registration or reset whose response this browser never got. */
   const unconfirmedName = unconfirmed()?.name;
   const [ticket, setTicket] = createSignal<Ticket | null>(null);
@@ -191,18 +199,12 @@ function Form(props: { kind: Kind; code: string; onRecoveryKey: (key: string, pr
     setError("");
     setErrors({});
     setBusy(true);
-    const { kind, onRecoveryKey } = props;
-    const joining = inviteCode();
-    const proceed = async () => {
-      // The owner of a new server has no community yet.
-      if (session.phase !== "out" && kind === "claim" && path() === "/") navigate("/welcome#new", { replace: true });
-      else if (session.phase !== "out" && !guarded()) await arrive(joining);
-      if (session.phase !== "out" && restored) navigate("/console/backups", { replace: true });
-    };
+    const { kind, code: link, onRecoveryKey } = props;
     try {
       await work();
-      if (recoveryKey === undefined) await proceed();
-      else onRecoveryKey(recoveryKey, proceed);
+      if (recoveryKey !== undefined) return onRecoveryKey(recoveryKey);
+      if (session.phase !== "out" && !guarded()) await proceed(kind, link);
+      if (session.phase !== "out" && restored) navigate("/console/backups", { replace: true });
     } catch (failure) {
       if (!(failure instanceof Refusal)) throw failure;
       const { login: _, ...fields } = failure.fields;

@@ -1,8 +1,9 @@
 // The last step of a sign-up with a passkey: the recovery key.
-import { createSignal, type JSX, Show } from "solid-js";
+import { createEffect, createSignal, type JSX, on, onCleanup, Show } from "solid-js";
 import { createRecoveryKey, proveWithPasskey } from "../../../actions/users/signIn.ts";
 import { signIn } from "../../../i18n/signIn.ts";
 import { RecoveryKey } from "../../../parts/users/RecoveryKey.tsx";
+import { setUnsavedKey } from "../../../store/users/unsavedKey.ts";
 import { proof } from "../../../store/users/waysIn.ts";
 import { Button } from "../../../ui/Button.tsx";
 import { sending } from "../../../ui/sending.ts";
@@ -14,6 +15,8 @@ const text = signIn.recovery;
 export function SaveKey(props: { value: string; onDone: () => Promise<void> }): JSX.Element {
   const [created, setCreated] = createSignal("");
   const key = () => created() || props.value;
+  createEffect(on(key, (shown) => setUnsavedKey(shown)));
+  onCleanup(() => setUnsavedKey());
   const creating = sending(async () => {
     if (!proof()) await proveWithPasskey();
     setCreated(await createRecoveryKey(proof()));
@@ -24,9 +27,12 @@ export function SaveKey(props: { value: string; onDone: () => Promise<void> }): 
       <Show
         when={key()}
         fallback={
-          <Button kind="primary" wide busy={creating.busy()} onClick={() => void creating.send()}>
-            {text.create}
-          </Button>
+          <>
+            <p class="soft">{text.replaceIntro}</p>
+            <Button kind="primary" wide busy={creating.busy()} onClick={() => void creating.send()}>
+              {text.create}
+            </Button>
+          </>
         }
       >
         <RecoveryKey value={key()} />
