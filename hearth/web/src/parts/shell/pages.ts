@@ -85,11 +85,13 @@ export function lists(entry: Entry, page: string): boolean {
 export function origin(): Entry | undefined {
   const { channel } = place();
   const cover = coverName();
-  return findEarlier((entry) => {
+  const found = findEarlier((entry) => {
     if (!isMainPath(entry.path)) return /^\/(settings|console)(\/|$)/.test(entry.path);
     const isSamePage = channel ? parsePlace(entry.path, () => false).channel === channel : entry.path === path();
     return !isSamePage || (entry.cover ?? "") !== cover;
   });
+  // In a window that was wide until now, the arrow would lead through every channel that the sidebar opened.
+  return found?.view?.isNarrow === narrow() ? found : undefined;
 }
 
 /** Return whether the way back leads to the list that has the open page. */
@@ -102,7 +104,7 @@ export function leadsToList(): boolean {
 export function ensureOrigin(): void {
   if (!narrow() || topPage() !== "main" || origin()) return;
   const tab = guilds[place().guild ?? ""] ? "communities" : "dms";
-  insertBelow(tab, { ...UNVISITED, pane: "nav", homeTab: tab, panel: "none", chatting: false, catchUp: false });
+  insertBelow(tab, { ...UNVISITED, isNarrow: true, pane: "nav", homeTab: tab, panel: "none", chatting: false, catchUp: false });
 }
 
 /** Leave a phone's page for the one that it was opened from. */

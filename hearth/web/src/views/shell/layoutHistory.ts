@@ -11,6 +11,7 @@ import { narrow } from "../../ui/media.ts";
 import { beginTransition, trackCover } from "../../ui/router.ts";
 
 export function keepLayoutInHistory(): void {
+  keepInEntry("isNarrow", narrow, () => {});
   keepInEntry("pane", layout.pane, layout.setPane);
   keepInEntry("panel", layout.panel, layout.setPanel);
   keepInEntry("homeTab", layout.homeTab, layout.setHomeTab);
