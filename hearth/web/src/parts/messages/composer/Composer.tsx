@@ -26,7 +26,7 @@ import { whenSettled } from "../../../store/shell/settled.ts";
 import { uploadsIn } from "../../../store/messages/uploads.ts";
 import { type Box, boxOf } from "../../../ui/beside.ts";
 import { IconButton } from "../../../ui/Button.tsx";
-import { narrow, slim, touch } from "../../../ui/media.ts";
+import { narrow, touch } from "../../../ui/media.ts";
 import { below, Menu, type MenuItem, type Spot } from "../../../ui/Menu.tsx";
 import { longPress } from "../../../ui/press.ts";
 import { keepFocus } from "../../../ui/text/keepFocus.ts";
@@ -41,6 +41,7 @@ import type { PickerTab } from "../pickers/ExpressionPicker.tsx";
 import { onShortcut } from "../pickers/shortcut.ts";
 import { isPanelActive, isReplacedByEdit, registerComposer } from "./active.ts";
 import { lastEditable } from "./builtins.ts";
+import { createCramped } from "./cramped.ts";
 import { runAction } from "./runAction.ts";
 import styles from "./Composer.module.css";
 import { DropFiles } from "./DropFiles.tsx";
@@ -118,7 +119,8 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
   const parsed = createMemo(() => parseMessage(text(), emoticons()));
   const left = () => maxMessageLength() - [...parsed().content].length;
   const reply = () => replyingTo(id) ?? undefined;
-  const isStacked = () => slim() && text() !== "";
+  const [isCramped, measure] = createCramped();
+  const isStacked = () => isCramped() && text() !== "";
   const isActive = () => isPanelActive() === inPanel;
 
   const canSendGifs = () => canAttach() || may(channels[id], "EMBED_LINKS");
@@ -327,13 +329,13 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
             </span>
           </Show>
           {/* A phone has GIFs and stickers only as tabs of the emoji picker. */}
-          <Show when={canSendGifs() && !small() && !(place().thread && text())}>
+          <Show when={canSendGifs() && !small()}>
             <IconButton icon="gif" label={gifs.label} tip="above" aria-keyshortcuts="Control+G" onClick={(event) => pick("gifs", event.currentTarget)} />
           </Show>
           <Show when={canAttach() && touch()}>
             <IconButton icon="photoCamera" label={labels.addPhoto} tip="above" aria-haspopup="menu" onClick={(event) => setPhotoMenuAt(below(event.currentTarget))} />
           </Show>
-          <Show when={hasStickers() && !small() && !(place().thread && text())}>
+          <Show when={hasStickers() && !small()}>
             <IconButton icon="sticker" label={composer.stickers} tip="above" onClick={(event) => pick("stickers", event.currentTarget)} />
           </Show>
           <Show when={ready()}>
@@ -375,7 +377,7 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
           </Suspense>
         )}
       </Show>
-      <div class={styles.under}>
+      <div ref={measure} class={styles.under}>
         <Typing channelId={id} guildId={guildId()} />
         <Show when={lineLoaded()}>
           <Suspense>

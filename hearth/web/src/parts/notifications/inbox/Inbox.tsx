@@ -2,6 +2,7 @@
 import { type JSX, Match, onMount, Suspense, Switch } from "solid-js";
 import { later } from "../../../i18n/later.ts";
 import { inboxCount } from "../../../store/notifications/counts.ts";
+import { narrow } from "../../../ui/media.ts";
 import { Choice } from "../../../ui/Field.tsx";
 import styles from "./Inbox.module.css";
 import { unreadChannels } from "./unreadChannels.ts";
@@ -28,17 +29,21 @@ export default function Inbox(): JSX.Element {
   let tabs!: HTMLDivElement;
   // The header's button keeps the focus, so that it can close the inbox again.
   if (!document.activeElement?.closest("button")) onMount(() => tabs.querySelector<HTMLElement>(":checked")?.focus({ preventScroll: true }));
+  const choice = () => (
+    <div ref={tabs} class={styles.tabs}>
+      <Choice
+        plain
+        label={text.tabs}
+        value={tab()}
+        options={[["mentions", text.mentions], ["unread", text.unread], ["saved", text.saved]]}
+        onChange={show}
+      />
+    </div>
+  );
+  // A phone's tab bar already names the page, so the tabs take the place of the title.
   return (
-    <Panel title={text.title}>
-      <div ref={tabs} class={styles.tabs}>
-        <Choice
-          plain
-          label={text.tabs}
-          value={tab()}
-          options={[["mentions", text.mentions], ["unread", text.unread], ["saved", text.saved]]}
-          onChange={show}
-        />
-      </div>
+    <Panel title={text.title} head={narrow() && choice()}>
+      {!narrow() && choice()}
       <Suspense fallback={<Placeholder />}>
         <Switch>
           <Match when={tab() === "mentions"}>

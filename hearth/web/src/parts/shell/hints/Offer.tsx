@@ -6,6 +6,7 @@ import { pane, place } from "../../../store/shell/place.ts";
 import { own } from "../../../store/voice/voice.ts";
 import { narrow } from "../../../ui/media.ts";
 import { BannerSlot } from "../Banners.tsx";
+import styles from "./Hints.module.css";
 
 const [offeredIn, setOfferedIn] = createSignal<string>();
 
@@ -17,7 +18,7 @@ const hasBar = (): boolean => isThread(channels[channelId()]) || (narrow() && ow
 function Shown(props: { children: JSX.Element }): JSX.Element {
   // Nobody has seen an offer that a phone's lists cover.
   createEffect(() => pane() === "none" && setOfferedIn((id) => id ?? place().channel ?? undefined));
-  return <>{props.children}</>;
+  return <div class={styles.offer}>{props.children}</div>;
 }
 
 export function Offer(props: { children: JSX.Element }): JSX.Element {
