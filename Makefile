@@ -1,6 +1,6 @@
 # All tools live in .venv. The stamp files in it record what is installed.
 .DEFAULT_GOAL := help
-.PHONY: help setup setup-dev serve demo demo-cluster quick test test-slow test-rotation format check bench tables translations docs dist wheel soak chaos coverage mutate lock lock-debian
+.PHONY: help setup setup-dev serve demo demo-cluster quick test test-slow test-rotation format check bench screens tables translations docs dist wheel soak chaos coverage mutate lock lock-debian
 
 PYTHON ?=
 ARGS ?=
@@ -46,6 +46,7 @@ help:
 	@echo "make dist    build what this machine can into dist/; fewer: ARCH=amd64 FORM=executable"
 	@echo "make wheel   build only the wheel and the source archive"
 	@echo "make bench   measure speed and memory; only the README's figures: ARGS=headline"
+	@echo "make screens  write contact sheets of the client to build/screens/; one device: ARGS=phone"
 	@echo "make soak    run the hour-long tests and fuzzing"
 	@echo "make chaos   inject faults into a full cluster; options: ARGS='--seed 1 --rounds 100'"
 	@echo "make coverage  list changed branches that no test enters; options: BASE=HEAD~3 ARGS=tests/actions"
@@ -137,6 +138,10 @@ mutate: $(DEV) $(WEB)
 
 bench: $(DEV)
 	@$(BIN)/python perf/run.py $(ARGS)
+
+screens: $(DEV) $(WEB)
+	@packaging/test-deps.sh fast
+	@$(BIN)/python -m tests.screens $(ARGS)
 
 translations: $(DEV)
 	@$(BIN)/python -m tests.translations $(ARGS)

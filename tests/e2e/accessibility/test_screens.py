@@ -1,5 +1,6 @@
 """Each screen of the web client: no accessibility errors and no overflow, dark and light."""
 
+import re
 from collections.abc import AsyncIterator
 from dataclasses import dataclass
 from pathlib import Path
@@ -12,6 +13,7 @@ from playwright.async_api import Browser, Page, expect
 
 from tests.support.e2e.accessibility import Inspector
 from tests.support.e2e.browser import WebUser, navigate, wait_for_history, wait_indexed
+from tests.support.e2e.layout import find_layout_faults
 from tests.support.e2e.phone import open_tab
 from tests.support.harness import PASSWORD, Client, Server
 from tests.support.samples.images import animation, data_uri
@@ -156,6 +158,30 @@ async def test_screens_without_an_account_are_accessible(visit: Visit) -> None:
     await page.get_by_role("link", name="Log in").click()
     await expect(page.get_by_role("heading", name="Welcome back")).to_be_visible()
     visit.agree()
+
+
+BAD_LAYOUT = """
+<h1 style="width: 60px; overflow: hidden; white-space: nowrap">announcements</h1>
+<button>Mute</button><button style="margin-left: -20px">Leave</button>
+<nav aria-label="Channels" style="height: 80px; overflow: auto"><p style="height: 99em"></p></nav>
+<textarea data-composer style="width: 30%"></textarea>
+<hr style="width: 200vw">
+"""
+
+
+async def test_the_crawl_finds_each_fault_of_a_layout(visit: Visit) -> None:
+    page = await visit.stranger.context.new_page()
+    await page.set_content(BAD_LAYOUT)
+    await page.get_by_role("textbox").fill("Hello")
+    faults = [re.sub(r"\d+", "N", fault) for fault in await find_layout_faults(page)]
+    await page.close()
+    assert faults == [
+        '"Mute" overlaps "Leave"',
+        '"announcements" is cut to N letters',
+        '"Channels" has N% of the height',
+        "typed text has N% of the width",
+        "the page is wider than the window",
+    ]
 
 
 async def test_a_channel_and_its_panels_are_accessible(visit: Visit) -> None:

@@ -187,7 +187,7 @@ async def test_an_import_by_bot_pauses_follows_and_is_undone(
                 await _press(page, "Download report")
             assert "Messages: " in (await (await report.value).path()).read_text()
             await _press(page, "Invite people")
-            await expect(page.locator("nav [aria-current=page]")).to_contain_text("Imported")
+            await expect(page.locator("main [aria-current=page]")).to_contain_text("Imported")
             await page.go_back()
             await _press(page, "Undo import")
             await _press(page, "Delete community")

@@ -5,6 +5,7 @@ from collections.abc import Callable
 from playwright.async_api import Browser, Page, expect
 
 from tests.support.e2e.browser import WebUser, wait_for_history
+from tests.support.e2e.layout import find_layout_faults
 from tests.support.e2e.messages import button, guild_and_channel
 from tests.support.e2e.phone import PHONE, open_tab
 from tests.support.harness import Client, Server, poll_until
@@ -49,9 +50,12 @@ async def test_settings_lead_to_pages_and_back(
 
 
 async def _check_tablet(page: Page) -> None:
-    """Icons make room for the title, and a panel over the messages is a page too."""
+    """Icons make room for the title and the text, and a panel over the messages is a page too."""
     await page.set_viewport_size({"width": 820, "height": 1180})
     await expect(button(page, "Inbox")).to_be_visible()
+    await page.locator("[data-composer]").fill("A tablet has the buttons of a desktop")
+    assert await find_layout_faults(page) == []
+    await page.locator("[data-composer]").fill("")
     title = page.locator("main h1 button")
     await expect(title).to_have_js_property(
         "scrollWidth", await title.evaluate("e => e.clientWidth")

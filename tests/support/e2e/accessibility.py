@@ -1,4 +1,4 @@
-"""Accessibility checks with axe."""
+"""Accessibility checks with axe, and checks of the layout."""
 
 from typing import Any, Literal
 
@@ -7,6 +7,7 @@ from playwright.async_api import Page
 
 from hearth.net.rest.static import DIST
 from tests.support.e2e.browser import wait_for_history, wait_for_paint
+from tests.support.e2e.layout import find_layout_faults
 from tests.support.variants import variants
 
 Window = tuple[int, int, Literal["dark", "light"]]
@@ -55,10 +56,10 @@ class Inspector:
 
     async def look(self, page: Page, where: str) -> None:
         """Check the current screen."""
-        await self._check_width(page, where)
         # Elements that still fade in have less contrast. Later ones appear without animation.
         await page.emulate_media(reduced_motion="reduce")
         await page.evaluate(STILL)
+        await self.check_layout(page, where)
         self.faults += [f"{where}: {item}" for item in await violations(page, self.axe)]
 
     async def look_in_windows(
@@ -76,11 +77,11 @@ class Inspector:
             await page.emulate_media(color_scheme=scheme, reduced_motion="reduce")
             await wait_for_paint(page)
             await wait_for_history(page)
-            check = self.look if width == self.axe_width else self._check_width
+            check = self.look if width == self.axe_width else self.check_layout
             await check(page, f"{where} at {width}")
             if screenshots:
                 await page.screenshot(path=f"{screenshots}/{where}-{width}.png")
 
-    async def _check_width(self, page: Page, where: str) -> None:
-        if await page.evaluate("document.documentElement.scrollWidth !== innerWidth"):
-            self.faults.append(f"{where} is wider than the window")
+    async def check_layout(self, page: Page, where: str) -> None:
+        """Check only the layout, which is much quicker than axe."""
+        self.faults += [f"{where}: {fault}" for fault in await find_layout_faults(page)]

@@ -1,29 +1,20 @@
-"""Replace the documentation's screenshots: `.venv/bin/python docs/screenshots.py`.
+"""Takes the screenshots of the README and the manual."""
 
-The script shows the demo community. It needs Chromium, and Noto's fonts for Asian scripts.
-"""
-
-import asyncio
-import sys
-import tempfile
 from io import BytesIO
-from pathlib import Path
 from typing import Literal
 
-ROOT = Path(__file__).resolve().parent.parent
-sys.path.insert(0, str(ROOT))
+from PIL import Image
+from playwright.async_api import Browser, Page
 
-from PIL import Image  # noqa: E402
-from playwright.async_api import Browser, Page, async_playwright  # noqa: E402
+from tests.demo.community import Demo
+from tests.demo.content import COMMUNITY, OWNER
+from tests.screens.tour import fill_call
+from tests.support.e2e.browser import WebUser
+from tests.support.e2e.phone import PHONE
+from tests.support.harness import Server
+from tests.support.paths import ROOT
+from tests.support.samples.dce_export import write_export
 
-from tests.demo.community import Demo, create_demo  # noqa: E402
-from tests.demo.content import COMMUNITY, MEMBER, OWNER  # noqa: E402
-from tests.support.e2e.browser import CHROMIUM, CHROMIUM_ARGS, WebUser  # noqa: E402
-from tests.support.e2e.phone import PHONE  # noqa: E402
-from tests.support.harness import Server  # noqa: E402
-from tests.support.samples.dce_export import write_export  # noqa: E402
-
-VOICE_STATE_UPDATE = 4
 SETTLE_MS = 1500
 """Time for images to load and for animations to end."""
 
@@ -82,33 +73,18 @@ async def show_phone(browser: Browser, server: Server, demo: Demo) -> None:
 
 
 async def show_call(page: Page, server: Server, demo: Demo) -> None:
-    """Join a voice channel. The other members join without media, which saves a browser each."""
+    """Join a voice channel, with some other members."""
     await page.goto(server.url + demo.path("general"))
     await page.get_by_role("link", name="Lobby, voice").click()
     await page.locator("[data-voice=connected]").wait_for()
-    lobby = {"guild_id": str(demo.guild), "channel_id": demo.channels["Lobby"], "self_deaf": False}
-    for name in (MEMBER, "mole", "elephant", "panda", "lobster"):
-        gateway = await demo.clients[name].connect(intents=0)
-        await gateway.send(VOICE_STATE_UPDATE, lobby | {"self_mute": name == "panda"})
+    await fill_call(demo)
     await page.mouse.move(0, 0)
     await save(page, "call")
 
 
-async def main(server: Server) -> None:
-    """Create the demo community, and open it as its owner."""
-    demo = await create_demo(server)
-    async with demo.online(), async_playwright() as playwright:
-        browser = await playwright.chromium.launch(executable_path=CHROMIUM, args=CHROMIUM_ARGS)
-        owner = await WebUser.open(browser, server, OWNER, viewport={"width": 1440, "height": 900})
-        await take_tour(owner.page, server, demo)
-        await show_phone(browser, server, demo)
-        await show_call(owner.page, server, demo)
-
-
-if __name__ == "__main__":
-    with tempfile.TemporaryDirectory() as folder:
-        running = Server(Path(folder, "data")).start()
-        try:
-            asyncio.run(main(running))
-        finally:
-            running.stop()
+async def replace_screenshots(browser: Browser, server: Server, demo: Demo) -> None:
+    """Open the demo community as its owner, and write each image in docs/images."""
+    owner = await WebUser.open(browser, server, OWNER, viewport={"width": 1440, "height": 900})
+    await take_tour(owner.page, server, demo)
+    await show_phone(browser, server, demo)
+    await show_call(owner.page, server, demo)
