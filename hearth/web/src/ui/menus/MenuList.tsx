@@ -9,7 +9,7 @@ export interface MenuProps {
   /** Show the label above a pop-up whose items need it. A sheet always shows it. */
   titled?: boolean;
   items: MenuItem[];
-  /** What the menu acts on. Only a sheet shows it, because a sheet may cover the original. */
+  /** The object of the menu. Only a sheet shows it, because a sheet may cover the original. */
   subject?: JSX.Element;
   onClose: () => void;
 }

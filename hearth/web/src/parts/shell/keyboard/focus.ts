@@ -110,7 +110,7 @@ function focusLabel(element: HTMLElement): void {
   element.focus({ preventScroll: true });
 }
 
-/** What names each page. Catch up is a dialog, which takes the focus itself. */
+/** The element that names each page. Catch up is a dialog, which takes the focus itself. */
 const LABELS: Partial<Record<Page, string>> = {
   main: "main h1",
   home: "[role=main] h1",
