@@ -57,7 +57,7 @@ async def test_a_user_chooses_the_language(
     for name in ("Textkanäle", "Sprachkanäle"):
         await expect(page.get_by_role("button", name=name, exact=True)).to_be_visible()
     await page.set_viewport_size({"width": 1440, "height": 900})
-    await expect(page.get_by_role("button", name="Suche in Nachrichten")).to_have_text("Suche")
+    await expect(page.get_by_role("button", name="Suche", exact=True)).to_have_text("Suche")
     await eye.look(page, "German channel")
     await navigate(page, "/settings/appearance")
     await page.get_by_label("Sprache").select_option("Wie der Browser")
