@@ -116,15 +116,19 @@ def _warm_up(tree: Path) -> None:
 def _run(tree: Path, name: str, scale: Scale) -> dict[str, str]:
     command = [sys.executable, "perf/run.py", name, f"--rounds={scale.rounds}"]
     command += ["--quick"] if scale.quick else []
+    return dict(re.findall(r"^(\S+): (.*?)  goal ", run_in(tree, command), re.MULTILINE))
+
+
+def run_in(tree: Path, command: list[str]) -> str:
+    """Run a Python command that imports the modules in `tree`, and return its output."""
     # The commit needs datasets in its own format, and can export a baseline of its own.
     environment = {"GIT_DIR": str(ROOT / ".git"), **os.environ, "PYTHONPATH": str(tree)}
     if tree != ROOT:
         environment["HEARTH_PERF_CACHE"] = str(cache_dir() / tree.name)
     try:
-        output = subprocess.check_output(command, cwd=tree, env=environment, text=True)
+        return subprocess.check_output(command, cwd=tree, env=environment, text=True)
     except subprocess.CalledProcessError as error:
-        raise BenchmarkError(f"{name} failed in {tree}") from error
-    return dict(re.findall(r"^(\S+): (.*?)  goal ", output, re.MULTILINE))
+        raise BenchmarkError(f"the benchmark failed in {tree}") from error
 
 
 def _idle_share() -> float:

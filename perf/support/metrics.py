@@ -65,14 +65,18 @@ METRICS = {
     "restart.silence": MetricLabel(EVENING, _RESTART, "longest silence in a call of ten", "s"),
     "restart.presence": MetricLabel(EVENING, _RESTART, "presence events per person", "events"),
     "restart.cpu": MetricLabel(EVENING, _RESTART, "server CPU per person", "ms"),
+    "restart.timeouts": MetricLabel(EVENING, _RESTART, "requests that time out", "requests"),
+    "restart.slowest": MetricLabel(EVENING, _RESTART, "slowest post / fe38b314", "×"),
+    "restart.loop": MetricLabel(EVENING, _RESTART, "event loop CPU per person / fe38b314", "×"),
+    "crash.presence": MetricLabel(EVENING, _CRASH, "presence events per person", "events"),
+    "crash.speed": MetricLabel(
+        EVENING, _CRASH, "time until visible pages are back / fe38b314", "×"
+    ),
     "crash.visible": MetricLabel(EVENING, _CRASH, "time until visible pages are back", "s"),
     "crash.back": MetricLabel(EVENING, _CRASH, "time until everybody is back", "s"),
     "crash.cpu": MetricLabel(EVENING, _CRASH, "server CPU per person", "ms"),
     "upgrade.cpu": MetricLabel(EVENING, _UPGRADE, "server CPU per person", "ms"),
     "upgrade.traffic": MetricLabel(EVENING, _UPGRADE, "client files per person", "KB"),
-    "restart.scale": MetricLabel(
-        EVENING, "the worst of those phases", "CPU per person / 1,000 online", "×"
-    ),
     "year.small.memory": MetricLabel(
         EVENING,
         "one core (no real Raspberry Pi): 1,000 online over TLS, 25 in voice, 3 screens, photos",
