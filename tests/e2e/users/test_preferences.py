@@ -59,6 +59,9 @@ async def test_a_user_chooses_the_language(
     await page.set_viewport_size({"width": 1440, "height": 900})
     await expect(page.get_by_role("button", name="Suche", exact=True)).to_have_text("Suche")
     await eye.look(page, "German channel")
+    for base in ("/settings", f"/settings/guild/{guild.body['id']}"):
+        await navigate(page, f"{base}/mistyped")
+        await expect(page).to_have_url(server.url + base)
     await navigate(page, "/settings/appearance")
     await page.get_by_label("Sprache").select_option("Wie der Browser")
     await expect(page.get_by_role("heading", name="Appearance")).to_be_visible()

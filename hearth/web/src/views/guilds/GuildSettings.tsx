@@ -17,6 +17,7 @@ import { Avatar } from "../../ui/Avatar.tsx";
 import { Button } from "../../ui/Button.tsx";
 import { TextArea, TextField } from "../../ui/Field.tsx";
 import { ImagePicker } from "../../parts/messages/media/ImagePicker.tsx";
+import { navigate } from "../../ui/router.ts";
 import { Rows } from "../../ui/Rows.tsx";
 import { attempt, say } from "../../ui/toast.tsx";
 import { draftOf } from "../../parts/shell/drafts.ts";
@@ -89,6 +90,10 @@ const VIEWS: Record<GuildTab, Component<{ guildId: Id }>> = {
 const VIEWS_BY_TAB = new Map(Object.entries(VIEWS));
 
 export default function GuildSettings(props: { guildId: Id; tab: string }): JSX.Element {
+  // A mistyped address would show an empty page.
+  createEffect(() => {
+    if (!VIEWS_BY_TAB.has(props.tab)) navigate(`/settings/guild/${props.guildId}`, { replace: true });
+  });
   return (
     <Show when={guilds[props.guildId]} fallback={<p>{text.notMember}</p>}>
       <Show when={VIEWS_BY_TAB.get(props.tab)} keyed>

@@ -65,6 +65,11 @@ export default function Settings(): JSX.Element {
   createEffect(() => {
     document.title = `${title()} · ${serverName()}`;
   });
+  // A mistyped address would show an empty page.
+  createEffect(() => {
+    if (guildId() || developing() || USER_VIEWS.has(tab())) return;
+    navigate(base(), { replace: true });
+  });
   const actions = (
     <Show when={!guildId() && !application()}>
       <Show when={session.me?.operator}>
