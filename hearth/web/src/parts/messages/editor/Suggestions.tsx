@@ -64,7 +64,7 @@ export function Suggestions(props: { state: Autocomplete; anchor: Element; guild
             <Show when={candidate().glyph}>{(glyph) => <span class={styles.icon}>{glyph()}</span>}</Show>
             {candidate().isVoice && <Icon name="volume" size={16} />}
             <bdi class="cut">{candidate().isVoice ? candidate().names[0] : candidate().label}</bdi>
-            <bdi class="soft small cut grow">{candidate().note}</bdi>
+            <bdi class={`soft small cut grow ${styles.note}`}>{candidate().note}</bdi>
           </div>
         )}
       </Index>

@@ -33,7 +33,7 @@ const MAX_FAVORITE_RESULTS = 8;
 /** The `fit` of a query that starts a word of the name. */
 export const WORD_MATCH = 3;
 
-const joinNote = (...parts: (string | false | null | undefined)[]) => parts.filter(Boolean).join(" · ");
+const joinNote = (...parts: (string | false | null | undefined)[]) => [...new Set(parts)].filter(Boolean).join(" · ");
 const accountNames = (id: Id) => [users[id]?.username ?? "", userName(users[id])];
 
 function ofUser(id: Id, channel?: Channel): Destination {
