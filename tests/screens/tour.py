@@ -48,7 +48,8 @@ async def fill_call(demo: Demo) -> None:
     """Let some members join the voice channel without media, which saves a browser each."""
     lobby = {"guild_id": str(demo.guild), "channel_id": demo.channels["Lobby"], "self_deaf": False}
     for name in (MEMBER, "mole", "elephant", "panda", "lobster"):
-        gateway = await demo.clients[name].connect(intents=0)
+        client = demo.clients[name]
+        gateway = client.gateway or await client.connect(intents=0)
         await gateway.send(VOICE_STATE_UPDATE, lobby | {"self_mute": name == "panda"})
 
 
@@ -93,7 +94,8 @@ class Tour:
             await self.page.evaluate(KEYBOARD, self._device.height - self._device.keyboard_px)
             parts = self._type, self._search
         else:
-            parts = self._read, self._type, self._search, self._browse, self._configure
+            reading = self._read, self._view_media
+            parts = *reading, self._type, self._search, self._browse, self._configure
         for part in parts:
             async for name in part():
                 yield name
@@ -136,6 +138,23 @@ class Tour:
         await self.page.get_by_role("menu").wait_for()
         yield "message menu"
         await self.page.keyboard.press("Escape")
+        await self.page.mouse.move(0, 0)
+
+    async def _view_media(self) -> AsyncIterator[str]:
+        await self._open("photos")
+        button = self._find("button", "Media")
+        if not await button.is_visible():
+            await self._press(self.page.locator("main header [aria-haspopup=menu]").last)
+            button = self._find("menuitem", "Media")
+        await self._press(button)
+        tile = self._find("group", "Media").get_by_role("button").last
+        await tile.wait_for()
+        yield "media"
+        await self._press(tile)
+        await self._find("button", "Jump to message").wait_for()
+        yield "viewer"
+        await self._go_back()
+        await self._go_back()
 
     async def _type(self) -> AsyncIterator[str]:
         await self._open("general")
@@ -178,6 +197,8 @@ class Tour:
         pages = {
             "settings": "/settings",
             "appearance": "/settings/appearance",
+            "security": "/settings/security",
+            "devices": "/settings/sessions",
             "community settings": f"/settings/guild/{self._demo.guild}",
         }
         for name, path in pages.items():
