@@ -1,5 +1,5 @@
 // Members who can see a channel: first by separately shown roles, then online, then offline.
-import { createEffect, createMemo, createSignal, For, type JSX, on, onCleanup, onMount, Show } from "solid-js";
+import { createEffect, createMemo, For, type JSX, on, onCleanup, Show } from "solid-js";
 import { subscribe, unsubscribe } from "../../actions/guilds/members.ts";
 import { P, resolve } from "../../core/guilds/permissions.ts";
 import type { Channel, Id } from "../../core/api/types.ts";
@@ -11,6 +11,7 @@ import { type Item, type List, listKey, lists } from "../../store/guilds/lists.t
 import { isDormant, LARGE_GUILD_MEMBERS } from "../../store/messages/focus.ts";
 import { session } from "../../store/users/session.ts";
 import { statusOf } from "../../store/users/users.ts";
+import { createRowWindow } from "../../ui/rowWindow.ts";
 import { CustomStatus } from "../users/CustomStatus.tsx";
 import { Face } from "../users/Face.tsx";
 import styles from "./MemberList.module.css";
@@ -21,8 +22,6 @@ import { offlineNote } from "../shell/offlineNote.ts";
 const text = shell.members;
 
 const ROW_PX = 44;
-/** Rows rendered above and below the visible part. */
-const AHEAD = 10;
 /** Rows that the server sends at a time. */
 const STEP = 100;
 
@@ -56,9 +55,8 @@ function computed(channel: Channel): Item[] {
 export default function MemberList(props: { channel: Channel }): JSX.Element {
   const guildId = createMemo(() => props.channel.guild_id as Id);
   const large = () => (guilds[guildId()]?.member_count ?? 0) > Math.min(LARGE_GUILD_MEMBERS, Object.keys(members[guildId()] ?? {}).length);
-  const [top, setTop] = createSignal(0);
-  const [height, setHeight] = createSignal(800);
   let scroller!: HTMLElement;
+  const { first, end, height } = createRowWindow(() => scroller, (offset) => Math.floor(offset / ROW_PX));
 
   const key = createMemo(() => listKey(guildId(), props.channel.member_list_id ?? "everyone"));
   // A new session starts without lists. The old one stays until the next arrives, which keeps the scroll position.
@@ -80,9 +78,7 @@ export default function MemberList(props: { channel: Channel }): JSX.Element {
     const all = list.groups.reduce((sum, group) => sum + group.count + 1, 0);
     return Array.from({ length: all }, (_, i) => same(list.items[i]));
   });
-  const first = () => Math.max(0, Math.floor(top() / ROW_PX) - AHEAD);
-  const last = () => Math.min(items().length, Math.ceil((top() + height()) / ROW_PX) + AHEAD);
-  const window = createMemo(() => items().slice(first(), last()));
+  const window = createMemo(() => items().slice(first(), end()));
 
   // For a large community, the server sends the part of the list that is on screen.
   const followed = createMemo(() => large() && !isDormant() && session.connection === "ready" && guildId());
@@ -100,14 +96,9 @@ export default function MemberList(props: { channel: Channel }): JSX.Element {
       subscribe(id, channel, ranges);
     }),
   );
-  onMount(() => {
-    const sizes = new ResizeObserver(() => setHeight(scroller.clientHeight));
-    sizes.observe(scroller);
-    onCleanup(() => sizes.disconnect());
-  });
 
   return (
-    <aside ref={scroller} class={styles.list} aria-label={text.label} tabindex="0" onScroll={() => setTop(scroller.scrollTop)}>
+    <aside ref={scroller} class={styles.list} aria-label={text.label} tabindex="0">
       <div class={styles.all} style={{ height: `${items().length * ROW_PX}px` }}>
         <div class={styles.window} style={{ translate: `0 ${first() * ROW_PX}px` }}>
           <For each={window()}>{(item) => <MemberRow item={item} guildId={guildId()} />}</For>

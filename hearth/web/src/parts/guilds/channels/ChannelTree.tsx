@@ -25,6 +25,7 @@ import { follow } from "../../../ui/router.ts";
 import styles from "./ChannelTree.module.css";
 import { CategoryHead } from "./CategoryHead.tsx";
 import { canStep, dragged, dragging, moveKeys, moveStep, over, told } from "./channelMoves.ts";
+import { createDrawnRows } from "./drawnRows.ts";
 import { openDialog } from "../../shell/dialogs.ts";
 import { copy } from "../../../ui/clipboard.ts";
 import { copyIdItem } from "../../shell/copyId.ts";
@@ -43,6 +44,9 @@ const Joined = lazy(() => import("../../threads/Joined.tsx"));
 const EventsEntry = lazy(() => import("../../community/events/EventsEntry.tsx"));
 
 const text = shell.channels;
+
+/** A community with more channels than this draws only the rows near the visible part. */
+const MAX_FULLY_DRAWN = 100;
 
 export function channelIcon(channel: Channel): IconName {
   if (publicChannel(channel)) return "globe";
@@ -79,6 +83,8 @@ export function ChannelTree(props: { guildId: string }): JSX.Element {
   const keys = createMemo(() => tree().map((one, at) => one.category?.id ?? String(at)), undefined, { equals: (a, b) => a.join() === b.join() });
   const find = (key: string) => tree()[keys().indexOf(key)];
   let nav!: HTMLElement;
+  const isLong = createMemo(() => tree().reduce((count, branch) => count + branch.channels.length, 0) > MAX_FULLY_DRAWN);
+  const drawnRows = createMemo(() => (isLong() ? createDrawnRows(() => nav) : () => true));
   return (
     <nav ref={nav} class={styles.tree} aria-label={text.label}>
       <UnreadPill list={() => nav} side="above" />
@@ -112,7 +118,7 @@ export function ChannelTree(props: { guildId: string }): JSX.Element {
                   <For each={shown(branch().channels.filter(listed), branch().category)}>
                     {(channel) => (
                       <>
-                        <Entry channel={channel} />
+                        <Entry channel={channel} isNear={drawnRows()(channel.id)} />
                         <Show when={threads()[channel.id]}>
                           {(joined) => (
                             <Suspense>
@@ -142,7 +148,7 @@ export function ChannelTree(props: { guildId: string }): JSX.Element {
   );
 }
 
-function Entry(props: { channel: Channel }): JSX.Element {
+function Entry(props: { channel: Channel; isNear: boolean }): JSX.Element {
   const [menu, setMenu] = createSignal<Spot | null>(null);
   const open = (x: number, y: number) => setMenu(atPointer(x, y));
   const unread = () => isUnread(props.channel);
@@ -150,6 +156,8 @@ function Entry(props: { channel: Channel }): JSX.Element {
   const here = () => isOpenChannel(props.channel.id);
   const name = () => channelName(props.channel);
   const voice = () => isVoice(props.channel);
+  // People in a call are always listed, and their labels need a positioned row.
+  const isDrawn = createMemo(() => props.isNear || menu() !== null || (voice() && voicesIn(props.channel).length > 0));
   const enterable = () => may(props.channel, "CONNECT") && (!isFull(props.channel) || may(props.channel, "MOVE_MEMBERS"));
   const manage = () => may(props.channel, "MANAGE_CHANNELS");
   /** A favorite isn't shown in its place, so a move would change the order for everyone else unseen. */
@@ -210,7 +218,7 @@ function Entry(props: { channel: Channel }): JSX.Element {
   );
   return (
     <li
-      class={styles.line}
+      class={isDrawn() ? styles.line : styles.emptyLine}
       data-place={props.channel.id}
       data-over={over()?.id === props.channel.id ? over()?.side : undefined}
       data-dragged={dragged()?.id === props.channel.id || undefined}
@@ -227,7 +235,7 @@ function Entry(props: { channel: Channel }): JSX.Element {
         }
       >
         <a
-          class={styles.entry}
+          class={isDrawn() ? styles.entry : styles.emptyEntry}
           draggable={false}
           href={`/channels/${props.channel.guild_id}/${props.channel.id}`}
           aria-current={here() ? "page" : undefined}
@@ -249,10 +257,12 @@ function Entry(props: { channel: Channel }): JSX.Element {
             open(event.clientX, event.clientY);
           }}
         >
-          {inside()}
+          {isDrawn() && inside()}
         </a>
       </Show>
-      <MoreButton class={styles.more} name={name()} open={menu() !== null} onOpen={setMenu} />
+      <Show when={isDrawn()}>
+        <MoreButton class={styles.more} name={name()} open={menu() !== null} onOpen={setMenu} />
+      </Show>
       <Show when={menu()}>{(at) => <Menu label={name()} at={at()} items={items()} onClose={() => setMenu(null)} />}</Show>
       <Show when={voice()}>
         <Voices channel={props.channel} />
