@@ -27,8 +27,9 @@ from tests.support.harness import PASSWORD
 from tests.support.paths import ROOT
 
 SAMPLES_PER_ROUND = 4
-MIN_LATENCY_SAMPLES = 40
-"""With fewer than 20, the p95 would be the slowest sample."""
+MIN_LATENCY_SAMPLES = 100
+"""Five samples lie above the p95, so that one or two pauses don't decide it."""
+MIN_CPU_SAMPLES = 20
 GOALS_MS = {"keystroke": 200, "switch": 150, "picker": 150, "menu": 200, "switcher": 200}
 LOCALES = {"cold": "en-US", "cold_russian": "ru-RU"}
 CHANNELS = "photos", "formatting", "alerts", "general"
@@ -116,14 +117,18 @@ async def _measure(server: DemoServer, rounds: int) -> list[Result]:
         )
         await page.context.close()
         results += [await _cold_loads(browser, server, rounds, kind) for kind in LOCALES]
-        results += await measure_switching(browser, rounds * SAMPLES_PER_ROUND)
+        results += await measure_switching(
+            browser, max(MIN_CPU_SAMPLES, rounds * SAMPLES_PER_ROUND)
+        )
         await browser.close()
     return results
 
 
 def _summarize(kind: str, times: list[float]) -> Result:
     p95 = sorted(times)[math.ceil(0.95 * len(times)) - 1]
-    text, goal = f"{p95:.0f}; median {median(times):.0f}", GOALS_MS[kind]
+    # A slow first use would not show in the p95.
+    text = f"{p95:.0f}; median {median(times):.0f}, first {times[0]:.0f}"
+    goal = GOALS_MS[kind]
     progress(f"  {kind}: p95 {text} ms, of {' '.join(f'{ms:.0f}' for ms in times)}")
     return Result(f"interactions.{kind}", text, f"≤ {goal}", p95 <= goal)
 
