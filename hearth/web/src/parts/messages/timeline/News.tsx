@@ -20,7 +20,7 @@ export function News(props: {
   counted: boolean;
   /** Whether the first new message is in view. */
   atFirst: boolean;
-  /** Whether a link has led past the first new message, so that even a few need the bar. */
+  /** Whether the view has skipped the first new message, so that even a few need the bar. */
   hasSkipped: boolean;
   onFirst: () => void;
   onLatest: () => void;

@@ -1,4 +1,5 @@
 // @vitest-environment happy-dom
+import { createSignal } from "solid-js";
 import { createComponent, insert, render } from "solid-js/web";
 import { beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import {
@@ -16,15 +17,23 @@ import {
 } from "../../../../tests/support/session.ts";
 import { setLastMessage } from "../../../store/guilds/channels.ts";
 import { setConfirmedFocus } from "../../../store/messages/focus.ts";
-import { noteGap } from "../../../store/messages/messages.ts";
-import { noteRead, reads } from "../../../store/notifications/reads.ts";
+import { noteGap, outdate } from "../../../store/messages/messages.ts";
+import { isBeingRead, noteRead, reads } from "../../../store/notifications/reads.ts";
+import { setPlace } from "../../../store/shell/place.ts";
 import { connectionIs } from "../../../store/users/session.ts";
 import type { Place } from "./rows.ts";
 import { spotIn } from "./spots.ts";
 import { Timeline } from "./Timeline.tsx";
 
 vi.hoisted(() => vi.useFakeTimers());
-vi.mock("./attention.ts", () => ({ attention: () => () => true }));
+const [isLooking, setLooking] = createSignal(true);
+/** How many of the last rows fit on the screen. */
+let fitting: number;
+vi.mock("./attention.ts", () => ({ attention: () => isLooking }));
+vi.mock("./progress.ts", async (original) => ({
+  ...(await original<object>()),
+  visibleRows: (timeline: Element) => [...timeline.querySelectorAll("[data-key]")].slice(-fitting),
+}));
 vi.mock("./Beginning.tsx", () => ({ Beginning: () => null }));
 vi.mock("./Row.tsx", () => ({
   Row(props: { key: string; place?: Place; afterGap: boolean }) {
@@ -35,7 +44,7 @@ vi.mock("./Row.tsx", () => ({
   },
 }));
 
-/** Show the channel, and return the function that leaves it. Without a layout, every row is in view. */
+/** Show the channel, and return the function that leaves it. */
 async function open(id: string = TEXT): Promise<() => void> {
   const leave = render(() => createComponent(Timeline, { channel: storedChannel(id), name: "" }), document.body);
   onTestFinished(leave);
@@ -46,20 +55,76 @@ async function open(id: string = TEXT): Promise<() => void> {
 beforeEach(() => {
   vi.stubGlobal("fetch", () => Promise.reject(new TypeError("offline")));
   logIn();
+  fitting = Infinity;
+  setLooking(true);
+  setPlace({ guild: GUILD, channel: TEXT, message: null });
   connectionIs("ready");
   setConfirmedFocus({ [GUILD]: { channels: [] } });
   noteRead(TEXT, M1);
   loadHistory(message(M1), message(M2));
 });
 
-test.each([
-  ["a late unread mark adds the divider", [], true],
-  ["a message that arrives in view adds none", [TEXT], false],
-])("%s", async (_, channels, hasDivider) => {
-  setConfirmedFocus({ [GUILD]: { channels } });
+test("a late unread mark adds the divider", async () => {
   await open();
   setLastMessage(TEXT, M2);
-  expect(document.body.textContent.includes(`divider ${M2}`)).toBe(hasDivider);
+  expect(document.body.textContent).toContain(`divider ${M2}`);
+});
+
+const M4 = "1100000000000000004";
+const goLive = () => setConfirmedFocus({ [GUILD]: { channels: [TEXT] } });
+const arrive = () => [M3, M4].forEach((id) => receive("MESSAGE_CREATE", message(id)));
+
+test("messages that arrive in view are read at once, and add no divider", async () => {
+  goLive();
+  noteRead(TEXT, M2);
+  await open();
+  arrive();
+  expect(reads[TEXT]?.last).toBe(M4);
+  await vi.advanceTimersByTimeAsync(100);
+  expect(document.body.textContent).not.toContain("divider");
+});
+
+/** The ways in which the end of a channel comes into view, without its reader scrolling there. */
+const WAYS_TO_THE_END: Record<string, () => Promise<void>> = {
+  async "while the reader is away"() {
+    await open();
+    setLooking(false);
+    arrive();
+    await vi.advanceTimersByTimeAsync(100);
+    setLooking(true);
+  },
+  async "when a session resumes"() {
+    await open();
+    connectionIs("waiting");
+    arrive();
+    connectionIs("ready");
+  },
+  async "before their unread mark"() {
+    vi.stubGlobal("fetch", () => Promise.resolve(Response.json([M4, M3, M2, M1].map((id) => message(id)))));
+    setConfirmedFocus({ [GUILD]: { channels: [] } });
+    outdate(TEXT);
+    await open();
+    goLive();
+  },
+  async "by a link that overtakes them"() {
+    vi.stubGlobal("fetch", () => Promise.resolve(Response.json([M4, M3, M2, M1].map((id) => message(id)))));
+    setPlace({ guild: GUILD, channel: TEXT, message: M4 });
+    await open();
+    arrive();
+  },
+};
+
+test.each(Object.entries(WAYS_TO_THE_END))("messages that arrive %s are read only if all are in view", async (_, reachEnd) => {
+  goLive();
+  setLastMessage(TEXT, M2);
+  noteRead(TEXT, M2);
+  fitting = 1;
+  await reachEnd();
+  await vi.advanceTimersByTimeAsync(3000);
+  expect([reads[TEXT]?.last, document.querySelector("[data-news]")?.getAttribute("data-news")]).toEqual([M2, "2"]);
+  fitting = 2;
+  document.querySelector("[data-timeline]")?.dispatchEvent(new Event("scroll"));
+  expect([reads[TEXT]?.last, isBeingRead(TEXT)]).toEqual([M4, true]);
 });
 
 test.each([

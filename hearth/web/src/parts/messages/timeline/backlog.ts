@@ -4,9 +4,9 @@ import { read } from "../../../actions/messages/messages.ts";
 import { flushMarks } from "../../../actions/notifications/readMarks.ts";
 import { compare } from "../../../core/api/snowflake.ts";
 import type { Channel, Id } from "../../../core/api/types.ts";
-import { hasNews, isKeptUnread, isNewIn, lastRead } from "../../../store/notifications/reads.ts";
+import { isKeptUnread, isNewIn, lastRead } from "../../../store/notifications/reads.ts";
 import { session } from "../../../store/users/session.ts";
-import { trackProgress } from "./progress.ts";
+import { hasUnread, trackProgress } from "./progress.ts";
 
 /** The mark moves at most this often. A shorter visit, such as passing through a channel, reads nothing. */
 const SAVE_INTERVAL_MS = 1000;
@@ -20,7 +20,7 @@ export interface Backlog {
 
 /** Follow a reader until the calling scope ends. `visibleIds` returns the messages on screen. */
 export function followBacklog(channel: Channel, isReading: Accessor<boolean>, visibleIds: () => Id[]): Backlog {
-  const isActive = createMemo(() => hasNews(channel) && !isKeptUnread(channel.id) && isReading());
+  const isActive = createMemo(() => hasUnread(channel) && !isKeptUnread(channel.id) && isReading());
   let track = trackProgress(channel);
   let mark = lastRead(channel);
   let seen: Id | undefined;

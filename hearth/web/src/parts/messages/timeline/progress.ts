@@ -5,11 +5,17 @@ import type { Channel, Id } from "../../../core/api/types.ts";
 import { serverNow } from "../../../core/time/serverClock.ts";
 import { isLive } from "../../../store/guilds/channels.ts";
 import { messages, stretches } from "../../../store/messages/messages.ts";
-import { lastRead } from "../../../store/notifications/reads.ts";
+import { isNewIn, lastRead } from "../../../store/notifications/reads.ts";
 import { myId, session } from "../../../store/users/session.ts";
 
 /** A message that arrives this shortly before a key press wasn't read. */
 const REACTION_TIME_MS = 1500;
+
+/** Return a channel's newest known message. A page of history can arrive before the channel's unread mark. */
+export const newestIn = (channel: Channel): Id | null | undefined =>
+  newer(channel.last_message_id, stretches[channel.id]?.ids.at(-1));
+
+export const hasUnread = (channel: Channel): boolean => isNewIn(channel, newestIn(channel));
 
 /** Return the rows whose last line is in view. */
 export function visibleRows(timeline: Element): HTMLElement[] {
@@ -52,6 +58,6 @@ export function trackProgress(channel: Channel, { maySkip = false } = {}): (visi
     // The channel's newest ID may be that of a deleted message, which only a current history can tell.
     const isCurrent = atEnd && !stale && session.connection === "ready" && isLive(channel.id);
     const sawAll = compare(seen ?? "0", ids.at(-1) ?? "0") >= 0;
-    return isCurrent && sawAll ? (channel.last_message_id ?? seen) : seen;
+    return isCurrent && sawAll ? (newestIn(channel) ?? seen) : seen;
   };
 }

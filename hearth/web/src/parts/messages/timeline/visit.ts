@@ -1,5 +1,5 @@
 // One visit to a timeline: it loads messages, keeps the reader's place, and marks messages as read.
-import { type Accessor, createEffect, createMemo, createSignal, on, onCleanup, onMount, untrack } from "solid-js";
+import { type Accessor, createComputed, createEffect, createMemo, createSignal, on, onCleanup, onMount, untrack } from "solid-js";
 import { unwrap } from "solid-js/store";
 import * as actions from "../../../actions/messages/messages.ts";
 import { compare } from "../../../core/api/snowflake.ts";
@@ -10,22 +10,14 @@ import { withEphemeral } from "../../../store/messages/ephemeral.ts";
 import { stretches, view } from "../../../store/messages/messages.ts";
 import { outgoingIn } from "../../../store/messages/outbox.ts";
 import { place } from "../../../store/shell/place.ts";
-import {
-  hasNews,
-  isBeingRead,
-  isKeptUnread,
-  isNewIn,
-  lastRead,
-  readAgain,
-  readingIs,
-} from "../../../store/notifications/reads.ts";
+import { isBeingRead, isKeptUnread, isNewIn, lastRead, readAgain, readingIs } from "../../../store/notifications/reads.ts";
 import { seemsConnected, session } from "../../../store/users/session.ts";
 import { say } from "../../../ui/toast.tsx";
 import { Anchor, type Scroller, type Spot } from "./anchor.ts";
 import { attention } from "./attention.ts";
 import { type Backlog, followBacklog } from "./backlog.ts";
 import { dropsFarRows } from "./far.ts";
-import { visibleRows } from "./progress.ts";
+import { hasUnread, newestIn, visibleRows } from "./progress.ts";
 import { nextRows, type Rows } from "./rows.ts";
 import { isReturning, rememberSpot, spotIn, takeReturn } from "./spots.ts";
 import { unreadNews } from "./unread.ts";
@@ -68,7 +60,7 @@ export function createVisit(opened: Channel, { list, setList, made, shown, first
   onCleanup(() => (hasEnded = true));
   readAgain(id);
   // New messages stay marked as long as the channel is on screen.
-  const [newAfter, setNewAfter] = createSignal(hasNews(opened) ? lastRead(opened) : null);
+  const [newAfter, setNewAfter] = createSignal(hasUnread(opened) ? lastRead(opened) : null);
   // A review starts at the first unread message, and leaves the read mark to its caller.
   const isReview = isCatchingUp();
   const linked = () => (!isReview && place().channel === id ? place().message : null);
@@ -79,8 +71,10 @@ export function createVisit(opened: Channel, { list, setList, made, shown, first
   let away = !opensAtLink && (was !== undefined || newAfter() !== null);
   const [stuck, setStuck] = createSignal(!away);
   const focused = isReview ? () => false : attention();
-  /** Whether a link has led past unread messages. Being at the end then doesn't mean that they are read. */
-  const [hasJumped, setHasJumped] = createSignal(opensAtLink && newAfter() !== null);
+  /** Whether the view may have passed unread messages by itself. Being at the end then doesn't mean that they are read. */
+  const [hasJumped, setHasJumped] = createSignal(opensAtLink);
+  /** Whether that has left the first new message out of view. */
+  const [hasSkipped, setHasSkipped] = createSignal(false);
   const followsEnd = () => stuck() && !hasJumped();
   /** Whether the rows on screen are those that the reader came for, and not a step on the way there. */
   let isPlaced = !away && !opensAtLink;
@@ -94,10 +88,12 @@ export function createVisit(opened: Channel, { list, setList, made, shown, first
   // Tab stops at the message that had the focus last. If it is gone, Tab stops at the newest one.
   const stop = createMemo(() => (shown().includes(active() ?? "") ? active() : shown().at(-1)));
   const news = unreadNews(id, newAfter);
-  const unseen = createMemo(() => hasNews(channels[id] ?? opened));
+  const unseen = createMemo(() => hasUnread(channels[id] ?? opened));
+  const newest = createMemo(() => newestIn(channels[id] ?? opened));
   const readable = () => hasMessageAccess(channels[id]) && may(channels[id], "READ_MESSAGE_HISTORY");
 
   const stretch = () => stretches[id];
+  const isCurrent = () => isOnline() && isLive(id) && !stretch()?.stale;
   /** The newest loaded message before any gap. A read mark for it covers nothing that could not be seen. */
   const lastLoaded = () => stretch()?.gapAfter ?? stretch()?.ids.at(-1);
   const endsEarly = () => compare(stretch()?.ids.at(-1) ?? id, channels[id]?.last_message_id ?? "0") < 0;
@@ -115,6 +111,21 @@ export function createVisit(opened: Channel, { list, setList, made, shown, first
   const [atFirst, setAtFirst] = createSignal(false);
   // The bar stays until the channel is read. If the reader was at its end, it stays until they know the first one too.
   const [knows, setKnows] = createSignal(false);
+  const visibleIds = () => (isPlaced ? visibleRows(scroller).map((row) => row.dataset.key ?? "") : []);
+  /** Return whether the reader has all unread messages on screen. */
+  const showsAllUnread = () => {
+    const now = stretch();
+    if (!now?.atEnd || !stuck() || !focused()) return false;
+    const first = now.ids.findIndex((key) => isNewIn(opened, key));
+    return (first > 0 || now.atStart) && visibleIds().includes(now.ids[first] ?? "");
+  };
+  const checkJump = () => {
+    if (!hasJumped()) return void setHasSkipped(false);
+    // Rows follow the store one step later.
+    if (!isPlaced || making || shown().at(-1) !== keys().at(-1)) return;
+    if (isCurrent() && (!unseen() || showsAllUnread())) setHasJumped(false);
+    setHasSkipped(hasJumped() && !atFirst());
+  };
   const look = () => {
     if (hasEnded) return;
     const first = firstNew();
@@ -125,6 +136,7 @@ export function createVisit(opened: Channel, { list, setList, made, shown, first
     if (atFirst()) setKnows(true);
     if (cachedEnd() && !anchor.atEnd()) setCachedEnd();
     backlog?.sample();
+    checkJump();
   };
 
   let found: HTMLElement | null = null;
@@ -242,17 +254,14 @@ export function createVisit(opened: Channel, { list, setList, made, shown, first
     if (focus) rowOf(messageId)?.querySelector<HTMLElement>("article")?.focus({ preventScroll: true });
   };
 
-  /** Whether unread messages lie above the place that a link has led to. */
-  const [hasSkipped, setHasSkipped] = createSignal(false);
   const followLink = async (messageId: string) => {
-    setHasJumped(unseen());
+    setHasJumped(true);
     isPlaced = false;
     await jump(messageId);
     if (hasEnded) return;
     isPlaced = true;
     look();
     backlog?.save();
-    setHasSkipped(hasJumped() && !atFirst());
   };
 
   /** Go to the first unread message, wherever it is. */
@@ -341,10 +350,13 @@ export function createVisit(opened: Channel, { list, setList, made, shown, first
     // The last visit's position could pass for a scroll to the end.
     if (away && shown().length) position.scrollTop = 0;
     view(id);
-    const visibleIds = () => (isPlaced ? visibleRows(scroller).map((row) => row.dataset.key ?? "") : []);
     // Its last mark is saved before the spot is, because a scope disposes of its effects first.
     backlog = followBacklog(channels[id] ?? opened, () => !followsEnd() && focused(), visibleIds);
-    createEffect(() => unseen() || setHasJumped(false));
+    // The view follows the end even while nobody reads along. An effect could run after the one that marks it as read.
+    createComputed(
+      on(newest, (key) => isNewIn(opened, key) && stuck() && !(isCurrent() && focused()) && setHasJumped(true), { defer: true }),
+    );
+    createEffect(on([hasJumped, unseen, focused, isCurrent], () => hasJumped() && queueMicrotask(look)));
     if (!isReview) rememberSpot(id, anchor, () => away, returnTo);
     timelines.set(id, {
       scrollPage(step) {
@@ -402,15 +414,8 @@ export function createVisit(opened: Channel, { list, setList, made, shown, first
       const channel = channels[id];
       if (!channel || isKeptUnread(id) || hasJumped() || !focused() || !stretch()?.atEnd) return;
       // The channel's newest ID may be that of a deleted message, which only a current history can tell.
-      const isCurrent = isOnline() && isLive(id) && !stretch()?.stale;
-      const seen = !stuck() ? cachedEnd() : isCurrent ? channel.last_message_id : lastLoaded();
-      if (!isNewIn(channel, seen)) return;
-      // The messages can arrive before their unread mark.
-      if (!isLive(id) && !untrack(newAfter)) {
-        setNewAfter(lastRead(channel));
-        queueMicrotask(look);
-      }
-      actions.read(id, seen);
+      const seen = !stuck() ? cachedEnd() : isCurrent() ? newest() : lastLoaded();
+      if (isNewIn(channel, seen)) actions.read(id, seen);
     });
     // Mark what comes while the person is elsewhere, and what somebody marked as unread here or on another device.
     createEffect(
