@@ -151,6 +151,16 @@ test("events overtake a slow page", async () => {
   await expectTiles("c.png", "a.png");
 });
 
+test("an edit that adds a file adds its tile, within the loaded pages", async () => {
+  respond(page([post(M2, "b.png")], { total_results: 26 }));
+  show();
+  await expectTiles("b.png");
+  receive("MESSAGE_UPDATE", post(M3, "c.png"));
+  receive("MESSAGE_UPDATE", post(M1, "a.png"));
+  receive("MESSAGE_UPDATE", post(`${M3}0`, "ephemeral.png", { flags: 64 }));
+  await expectTiles("c.png", "b.png");
+});
+
 test("a new session checks every loaded page", async () => {
   respond(page([post(M3, "c.png"), post(M2, "b.png"), post(M1, "a.png")]));
   show();

@@ -6,6 +6,7 @@ import type { Id, Message } from "../../../core/api/types.ts";
 import { listen } from "../../../store/index.ts";
 import { createLoadReporter, showInline } from "../../../ui/loading/failures.ts";
 import { filesOf } from "../media/pictures.ts";
+import { isEphemeral } from "../messageMenu.ts";
 
 const RETRY_S = 5;
 
@@ -23,11 +24,15 @@ export interface MediaList {
   reload: () => void;
 }
 
-function changeFor(name: string, d: Payload): Change | undefined {
+/** `cursor` is the ID below which nothing is loaded yet. */
+function changeFor(name: string, d: Payload, cursor: Id | undefined): Change | undefined {
   const without = (ids: Id[]) => (list: Message[]) => list.filter(({ id }) => !ids.includes(id));
   if (name === "MESSAGE_DELETE" || name === "MESSAGE_DELETE_BULK") return without(d.ids ?? [d.id]);
+  // A bot often adds its image by an edit.
+  const isWhole = name === "MESSAGE_CREATE" || (name === "MESSAGE_UPDATE" && "author" in d && "attachments" in d);
+  const isListed = isWhole && !isEphemeral(d) && filesOf(d).length > 0 && compare(d.id, cursor ?? "0") >= 0;
+  if (isListed) return (list) => [{ ...d }, ...without([d.id])(list)];
   if (name === "MESSAGE_UPDATE") return (list) => list.map((message) => (message.id === d.id ? { ...message, ...d } : message));
-  if (name === "MESSAGE_CREATE" && filesOf(d).length) return (list) => [{ ...d }, ...without([d.id])(list)];
   return undefined;
 }
 
@@ -106,7 +111,7 @@ export function createMediaList(channelId: Id): MediaList {
     if (name === "READY") return reload();
     if (d?.channel_id !== channelId) return;
     if (name === "MESSAGES_RESTORE") return reload();
-    const change = changeFor(name, d);
+    const change = changeFor(name, d, cursor);
     if (!change) return;
     if (phase() === "loading" || phase() === "indexing") changes.push(change);
     apply(change);
