@@ -4,6 +4,7 @@ import { createComputed, createRoot, createSignal } from "solid-js";
 import { beforeEach, expect, test, vi } from "vitest";
 import { parsePlace } from "../src/core/guilds/channels/route.ts";
 import { returnToMainWindow } from "../src/parts/shell/keyboard/navigation.ts";
+import { isAvailable } from "../src/parts/shell/keyboard/shortcuts.ts";
 import { ensureOrigin, goBack, isInView, leadsToList } from "../src/parts/shell/pages.ts";
 import { isCatchingUp, setCatchingUp } from "../src/store/notifications/catchUp.ts";
 import {
@@ -21,12 +22,14 @@ import { claimEntries, createEntrySignal, forgetEntries } from "../src/ui/histor
 import { closeOnBack, navigate, navigateUp, path } from "../src/ui/router.ts";
 import { keepLayoutInHistory } from "../src/views/shell/layoutHistory.ts";
 import { settle } from "./support/history.ts";
-import { GUILD, logIn, M1, TEXT, VOICE } from "./support/session.ts";
+import { bob, GROUP, GUILD, logIn, M1, receive, TEXT, VOICE } from "./support/session.ts";
 
 await vi.hoisted(async () => {
   vi.stubGlobal("matchMedia", () => Object.assign(new EventTarget(), { matches: true }));
   (await import("./support/history.ts")).stubHistory();
 });
+
+vi.mock("../src/actions/voice/voice.ts", () => ({}));
 
 type Step = () => unknown;
 
@@ -185,4 +188,18 @@ test("a secret in the fragment isn't stored", () => {
   dispatchEvent(new Event("pagehide"));
   expect(sessionStorage.getItem("hearth.history")).toContain("/login");
   expect(sessionStorage.getItem("hearth.history")).not.toContain("secret");
+});
+
+test("no command acts on the conversation below the home screen", async () => {
+  const available = () => (["call", "read", "readAll", "pins", "members"] as const).filter(isAvailable);
+  await run(open(`@me/${GROUP}`));
+  expect(available()).toHaveLength(5);
+  await run(openHome);
+  expect(available()).toEqual([]);
+});
+
+test("no command covers a DM with a member list, which it lacks", async () => {
+  receive("CHANNEL_CREATE", { id: "70", type: 1, recipients: [bob] });
+  await run(open("@me/70"));
+  expect([isAvailable("pins"), isAvailable("members")]).toEqual([true, false]);
 });

@@ -22,6 +22,7 @@ import { timelines } from "../../messages/timeline/controls.ts";
 import { answerCall, showCall } from "../../voice/showCall.ts";
 import { closeDialog, dialog, openDialog } from "../dialogs.ts";
 import { toggleMembers } from "../headerCommands.ts";
+import { isAtHome } from "../pages.ts";
 import { FIELDS, focusConversation, focusNextRegion, printableTalkKeys } from "./focus.ts";
 import {
   adjacentChannel,
@@ -44,7 +45,8 @@ const OVER_DIALOGS = new Set<Command>(["go", "list", "mute", "deafen", "answer"]
 const BEFORE_EDITOR = new Set<Command>(["inbox", "members", "answer"]);
 
 const origin = () => (inMainWindow() ? place() : parsePlace(lastPath(), () => true));
-const openChannel = () => (inMainWindow() ? channels[place().channel ?? ""] : undefined);
+/** The home screen doesn't say which conversation lies below it, so no command may act on that. */
+const openChannel = () => (inMainWindow() && !isAtHome() ? channels[place().channel ?? ""] : undefined);
 const activeChannelId = () => (isPanelActive() ? place().thread : place().channel) ?? "";
 const isModalOpen = () => document.querySelector("dialog:modal, dialog[open][aria-modal]") !== null;
 const focusedField = () => document.activeElement?.closest<HTMLInputElement>(FIELDS);
@@ -75,7 +77,7 @@ const callChannel = () => channels[own.channelId ?? ""];
 /** When a command applies. Otherwise its keys are left to the browser, and the search box doesn't offer it. */
 const CONDITIONS: Partial<Record<Command, () => unknown>> = {
   pins: () => openChannel() && !isForum(openChannel()),
-  members: openChannel,
+  members: () => openChannel() && openChannel()?.type !== ChannelType.DM,
   read: openChannel,
   readAll: openChannel,
   answer: () => channels[ringing()[0] ?? ""],
