@@ -8,6 +8,7 @@ import { later } from "../../../i18n/later.ts";
 import { channels } from "../../../store/guilds/channels.ts";
 import { authorName } from "../../../store/guilds/guilds.ts";
 import { isMessageGated, sourceGate } from "../../../store/moderation/ageGate.ts";
+import { isBlocked } from "../../../store/users/relationships.ts";
 import { IconButton } from "../../../ui/Button.tsx";
 import { Icon, type IconName } from "../../../ui/Icon.tsx";
 import { narrow } from "../../../ui/media.ts";
@@ -64,7 +65,8 @@ export function Rows(props: { label: string; clearsFirst?: boolean; children: JS
     const at = rows.findIndex((row) => row.contains(target));
     if (pressed(event) === CLEAR_KEY) {
       const row = rows[props.clearsFirst ? Math.max(at, 0) : at];
-      row?.querySelector<HTMLElement>("[data-clear]")?.click();
+      // A held key would clear rows that nobody has looked at.
+      if (!event.repeat) row?.querySelector<HTMLElement>("[data-clear]")?.click();
     } else if (at >= 0 && event.key === "ArrowDown") focusRow(rows[at + 1]);
     else if (at >= 0 && event.key === "ArrowUp") focusRow(rows[at - 1]);
     else return;
@@ -159,8 +161,8 @@ export function Excerpt(props: { message: Message }): JSX.Element {
   meetThread(() => sourceGate(props.message) && props.message.message_reference?.channel_id);
   const channel = () => channels[props.message.channel_id];
   const name = () => authorName(channel()?.guild_id, props.message.author);
-  const isNotice = () =>
-    !isWrittenByPerson(props.message) && props.message.type !== AUTOMOD_ALERT && !isMessageGated(props.message);
+  const isHidden = () => isMessageGated(props.message) || isBlocked(props.message.author.id);
+  const isNotice = () => !isWrittenByPerson(props.message) && props.message.type !== AUTOMOD_ALERT && !isHidden();
   return (
     <span class={styles.excerpt}>
       <Show
