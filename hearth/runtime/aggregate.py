@@ -6,6 +6,7 @@ from typing import Any, Protocol
 from msgspec import Raw, Struct
 
 from hearth.core.guilds.channels import FORUM_TYPES
+from hearth.core.guilds.member_table import MemberTable
 from hearth.core.guilds.members import Member
 from hearth.core.guilds.models import Snapshot
 from hearth.core.messages.files.attachments import Attachment, AttachmentObject
@@ -190,6 +191,8 @@ class Aggregate:
         self._render_cache, self._part_cache = None, {"members": members} if members else None
         if self._member_cache is not None:
             self._member_cache.prune()
+        if self.snapshot is not None and isinstance(self.snapshot.members, MemberTable):
+            self.snapshot.members.prune(self.snapshot.presences)
         if self._call_state is not None and self._call_state.prune(now):
             self._call_state = None
         return self._call_state is None

@@ -192,8 +192,9 @@ def encode_snapshot(
     presences = {
         user_id: presence.for_user(user_id) for user_id, presence in snapshot.presences.items()
     }
+    rows = dict(snapshot.members.items())
     portable = msgspec.structs.replace(
-        snapshot, users=users, presences=presences, joined=None, n=version
+        snapshot, members=rows, users=users, presences=presences, joined=None, n=version
     )
     return _encode(portable)
 

@@ -25,6 +25,7 @@ from hearth.core.errors import (
 )
 from hearth.core.guilds.audit_log import AuditAction
 from hearth.core.guilds.events import GuildMemberRemove, GuildMemberUpdate
+from hearth.core.guilds.member_table import scan_traits
 from hearth.core.guilds.members import (
     BYPASSES_VERIFICATION,
     MAX_TIMEOUT_MS,
@@ -270,12 +271,13 @@ async def find_members_by_prefix(scope: GuildScope, prefix: str, limit: int) -> 
     """
     prefix = fold(prefix) or prefix  # An invisible query must not list everyone.
     matches: list[Member] = []
-    # A copy, because members can join and leave meanwhile.
-    for number, member in enumerate(list(scope.snapshot.members.values()), 1):
-        user = scope.aggregate.user(member.user_id)
-        names = (user.username, user.global_name or "", member.nick or "")
-        if any(fold(name).startswith(prefix) for name in names):
-            matches.append(member)
+    members = scope.snapshot.members
+    for number, (user_id, traits) in enumerate(scan_traits(members), 1):
+        user = scope.aggregate.user(user_id)
+        names = (user.username, user.global_name or "", traits.nick or "")
+        # Members can leave during the scan.
+        if any(fold(name).startswith(prefix) for name in names) and user_id in members:
+            matches.append(members[user_id])
             if len(matches) == limit:
                 break
         if number % SEARCH_BATCH_SIZE == 0:

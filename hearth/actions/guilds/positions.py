@@ -28,6 +28,7 @@ from hearth.core.guilds.audit_log import AuditAction
 from hearth.core.guilds.channels import MAX_CHANNELS_PER_CATEGORY, MAX_GUILD_CHANNELS, Channel
 from hearth.core.guilds.events import ChannelUpdate, GuildRoleUpdate
 from hearth.core.guilds.forms import ChannelPosition, RoleMove, RolePosition
+from hearth.core.guilds.member_table import scan_traits
 from hearth.core.guilds.roles import MAX_GUILD_ROLES, Role, RoleObject, role_object
 from hearth.core.operations import operation
 from hearth.core.permissions import P, outranks, role_rank
@@ -120,8 +121,8 @@ async def _commit_positions(scope: GuildScope, moved: dict[int, Role]) -> list[R
 async def guild_role_member_counts(scope: GuildScope) -> dict[str, int]:
     """Return the number of members with each role, except @everyone."""
     counts = {role_id: 0 for role_id in scope.snapshot.roles if role_id != scope.guild.id}
-    for member in scope.snapshot.members.values():
-        for role_id in member.roles:
+    for _, traits in scan_traits(scope.snapshot.members):
+        for role_id in traits.roles:
             if role_id in counts:
                 counts[role_id] += 1
     return {str(role_id): count for role_id, count in counts.items()}

@@ -9,6 +9,7 @@ from hearth.core.errors import UNAUTHORIZED, ApiError
 from hearth.core.guilds.audit_log import AuditAction
 from hearth.core.guilds.channels import TEXT_CHANNELS
 from hearth.core.guilds.events import GuildMemberUpdate, GuildUpdate
+from hearth.core.guilds.member_table import scan_traits
 from hearth.core.guilds.members import Hold, Member
 from hearth.core.guilds.models import Guild
 from hearth.core.i18n.negotiation import get_translations
@@ -64,7 +65,8 @@ def get_join_baseline(scope: GuildScope) -> JoinBaseline:
 
 def queued_members(scope: GuildScope) -> list[Member]:
     """Return the members who wait in the queue, earliest first."""
-    queued = [member for member in scope.snapshot.members.values() if member.holds & Hold.QUEUE]
+    members = scope.snapshot.members
+    queued = [members[i] for i, traits in scan_traits(members) if traits.holds & Hold.QUEUE]
     return sorted(queued, key=lambda member: (member.joined_at_ms, member.user_id))
 
 

@@ -9,6 +9,7 @@ from msgspec.structs import replace
 from hearth.core.errors import MAX_ACTIVE_THREADS, THREAD_LOCKED, UNAUTHORIZED, ApiError
 from hearth.core.events.base import Event
 from hearth.core.guilds.channels import Channel, ChannelType
+from hearth.core.guilds.member_table import scan_traits
 from hearth.core.guilds.models import Snapshot
 from hearth.core.messages.models import Message
 from hearth.core.operations import SYSTEM, operation
@@ -64,9 +65,8 @@ async def users_added_by(scope: ChannelScope, thread: Channel, message: Message)
         private = thread.type == ChannelType.PRIVATE_THREAD
         candidates += [i for i in message.mentions if not private or f"{i}>" in message.text]
         if roles := set(message.mention_roles):
-            role_members = [
-                i for i, member in snapshot.members.items() if not roles.isdisjoint(member.roles)
-            ]
+            members = scan_traits(snapshot.members)
+            role_members = [i for i, traits in members if not roles.isdisjoint(traits.roles)]
             candidates += role_members if len(role_members) <= MAX_JOINS_BY_ROLE else ()
     return await scope.runtime.relationships.not_blocking(
         message.author_id, eligible_thread_members(snapshot, thread, candidates)

@@ -9,6 +9,7 @@ from hearth.actions.messages.render import can_read_content, decode_messages
 from hearth.actions.moderation.automod_rules import build_rule, compile_matcher
 from hearth.core.errors import MISSING_ACCESS, ApiError
 from hearth.core.guilds.channels import Channel
+from hearth.core.guilds.member_table import copy_members
 from hearth.core.guilds.members import Member
 from hearth.core.ids import created_ms
 from hearth.core.messages.models import USER_MESSAGE_TYPES, Message
@@ -156,7 +157,7 @@ async def _scan_names(
     scope: GuildScope, rule: AutomodRule, matcher: KeywordMatcher
 ) -> AutomodDryRunObject:
     snapshot, wall_ms = scope.snapshot, scope.runtime.wall_ms()
-    members = list(snapshot.members.values())
+    members = copy_members(snapshot.members)
 
     def match_all() -> list[tuple[Member, Violation]]:
         user = scope.aggregate.user

@@ -15,6 +15,7 @@ from hearth.core.events.base import Event
 from hearth.core.guilds.audit_log import AuditAction
 from hearth.core.guilds.channels import ChannelType
 from hearth.core.guilds.events import GuildMemberUpdate
+from hearth.core.guilds.member_table import copy_members
 from hearth.core.guilds.members import Member
 from hearth.core.moderation.automod.keywords import KeywordMatcher
 from hearth.core.moderation.automod.models import (
@@ -276,7 +277,7 @@ def _audit_fields(rule: AutomodRule | None) -> dict[str, Any]:
 async def _recheck_members(scope: GuildScope, rules: Sequence[AutomodRule]) -> list[Member]:
     """Return the members whose hold changes. Sends no alerts, since the dry run lists them."""
     changed: list[Member] = []
-    for number, member in enumerate(list(scope.snapshot.members.values()), 1):
+    for number, member in enumerate(copy_members(scope.snapshot.members), 1):
         after = with_hold(member, await find_profile_violation(scope, member, rules))
         if after != member:
             changed.append(after)

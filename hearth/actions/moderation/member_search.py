@@ -6,12 +6,14 @@ Python's `casefold` also behaves the same everywhere, unlike case folding in SQL
 
 import asyncio
 from collections.abc import AsyncIterator, Callable, Iterable, Sequence
+from itertools import islice
 from operator import attrgetter
 
 from hearth.actions.guilds.members import SEARCH_BATCH_SIZE, require_members_intent
 from hearth.actions.moderation.scopes import MemberSignals, ModeratorScope, load_signals
 from hearth.actions.users.last_seen import is_recently_active, today, unsaved_visitors
 from hearth.core.errors import UNKNOWN_ROLE
+from hearth.core.guilds.member_table import copy_members
 from hearth.core.guilds.members import Member, member_object
 from hearth.core.moderation.member_records import (
     DAY_MS,
@@ -142,10 +144,9 @@ async def filter_members(
 ) -> AsyncIterator[list[Member]]:
     """Yield the members that match all filters in batches, letting other tasks run in between."""
     # A copy, because members can join and leave in the meantime.
-    all_members = scope.snapshot.members.values()
-    members = list(reversed(all_members) if backwards else all_members)
-    for start in range(0, len(members), SEARCH_BATCH_SIZE):
-        batch = members[start : start + SEARCH_BATCH_SIZE]
+    members = copy_members(scope.snapshot.members)
+    remaining = reversed(members) if backwards else iter(members)
+    while batch := [*islice(remaining, SEARCH_BATCH_SIZE)]:
         for member_filter in filters:
             batch = member_filter(batch)
         yield batch

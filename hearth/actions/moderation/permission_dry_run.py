@@ -2,7 +2,6 @@
 
 import asyncio
 from collections import ChainMap
-from typing import cast
 
 from msgspec import Struct
 from msgspec.structs import replace
@@ -66,7 +65,7 @@ async def dry_run_permissions(
     else:
         after = _simulate_role_change(scope, before, body, changed)
     # The visibility of capped bots depends on their sponsors' roles.
-    members = cast("dict[int, Member]", ChainMap(changed, before.members))
+    members = ChainMap(changed, before.members)
     visibility = build_visibility(before), build_visibility(replace(after, members=members))
     gains, losses = await _diff_visibility(scope, *visibility, changed)
     return PermissionDryRunObject(

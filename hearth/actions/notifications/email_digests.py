@@ -24,6 +24,7 @@ from hearth.actions.notifications.unsubscribe import unsubscribe_url
 from hearth.actions.users.email_addresses import confirmed_address
 from hearth.core.cluster.partitions import partition_of
 from hearth.core.errors import UNAUTHORIZED, ApiError
+from hearth.core.guilds.member_table import scan_traits
 from hearth.core.ids import created_ms, first_id
 from hearth.core.messages.mentions import Mention
 from hearth.core.notifications.email.digests import (
@@ -314,7 +315,7 @@ async def list_role_member_ids(scope: GuildScope, body: RoleMembersQuery) -> lis
         raise ApiError(UNAUTHORIZED)
     if body.role_id not in scope.snapshot.roles:
         return []
-    ids = [id for id, member in scope.snapshot.members.items() if body.role_id in member.roles]
+    ids = [id for id, traits in scan_traits(scope.snapshot.members) if body.role_id in traits.roles]
     return [id for id in ids if body.partitions is None or partition_of(id) in body.partitions]
 
 

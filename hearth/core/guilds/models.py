@@ -1,6 +1,6 @@
 """Guilds, and snapshots with everything that a permission check needs."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, MutableMapping
 from typing import Annotated
 
 from msgspec import UNSET, Meta, Struct, UnsetType
@@ -106,7 +106,8 @@ class Snapshot(Struct, kw_only=True):
     guild: Guild | None
     channels: dict[int, Channel]
     roles: dict[int, Role]
-    members: dict[int, Member]
+    members: MutableMapping[int, Member]
+    """A dict or a `MemberTable`. To scan them all, see `member_table.py`."""
     users: dict[int, User]
     presences: dict[int, SharedPresence]
     recipients: dict[int, Recipient] = {}

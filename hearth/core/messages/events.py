@@ -1,5 +1,6 @@
 """Gateway events for messages, reactions and pins (Discord topic, "Gateway events")."""
 
+from collections.abc import Mapping
 from typing import Any
 
 from msgspec import UNSET, UnsetType
@@ -85,7 +86,7 @@ class MessageCreate(Event):
         assert snapshot is not None
         guild, message = snapshot.guild, self.message
         # A DM has no members.
-        members: dict[int, Member] = {} if guild is None else snapshot.members
+        members: Mapping[int, Member] = {} if guild is None else snapshot.members
         referenced: MessageObject | UnsetType | None = UNSET
         if message.shows_referenced:
             other = self.referenced

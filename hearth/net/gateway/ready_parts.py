@@ -8,11 +8,13 @@ import hashlib
 from base64 import urlsafe_b64encode
 from collections.abc import Callable, Hashable, Sequence, Set
 from functools import partial
+from operator import attrgetter
 from typing import Any
 
 import msgspec
 
 from hearth.actions.guilds.partial_replicas import PackedRoster
+from hearth.core.guilds.member_table import copy_members
 from hearth.core.guilds.members import member_object
 from hearth.core.guilds.models import Snapshot
 from hearth.net.compression.deflate import deflate_segment, stored_segment
@@ -95,12 +97,12 @@ class PartLoader:
             return part
 
         def render() -> dict[str, Any]:
-            rendered = [member_object(members[id], aggregate.user(id)) for id in sorted(members)]
-            return {"members": rendered}
+            rows = sorted(members.values(), key=attrgetter("user_id"))
+            return {"members": [member_object(row, aggregate.user(row.user_id)) for row in rows]}
 
         # Members change in place, and users without a commit of the guild.
         users = [*map(self._users.loaded.get, members)]
-        part = self._load(aggregate, "members", ([*members.values()], users), render)
+        part = self._load(aggregate, "members", (copy_members(members), users), render)
         # Loading a missing user or member takes no commit, and doesn't change the version.
         is_complete = all(users) and not snapshot.is_partial
         part.users_version = self._users.version if is_complete else None

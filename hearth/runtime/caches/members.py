@@ -5,6 +5,7 @@ from collections.abc import Callable
 import msgspec
 from msgspec import Raw, Struct
 
+from hearth.core.guilds.member_table import scan_traits
 from hearth.core.guilds.members import Member, member_object
 from hearth.core.guilds.models import Snapshot
 from hearth.core.guilds.partial import find_bots
@@ -70,7 +71,7 @@ class MemberCache:
         """Return a member's JSON."""
         user = self._get_user(member.user_id)
         cached = self._json.get(member.user_id)
-        if cached is not None and cached.member is member and cached.user is user:
+        if cached is not None and cached.member == member and cached.user is user:
             return cached.json
         rendered = Raw(msgspec.json.encode(member_object(member, user)))
         self._json[member.user_id] = _MemberJson(member, user, rendered)
@@ -95,9 +96,9 @@ class MemberCache:
         derived = self._derive(snapshot)
         if derived.with_role_or_nick is None:
             derived.with_role_or_nick = {
-                user_id: member
-                for user_id, member in snapshot.members.items()
-                if member.roles or member.nick
+                user_id: snapshot.members[user_id]
+                for user_id, traits in scan_traits(snapshot.members)
+                if traits.roles or traits.nick
             }
         return derived.with_role_or_nick
 

@@ -3,6 +3,7 @@
 Libraries read most of these fields without checking that they exist.
 """
 
+from collections.abc import Mapping
 from typing import Any
 
 from msgspec import UNSET, Raw, Struct
@@ -78,7 +79,7 @@ async def serialize_message_for_bot(
 def resolved_object(scope: ChannelScope, resolved: ResolvedData, bot_id: int) -> Json:
     """Build the `resolved` field, omitting empty sections. The users must be loaded."""
     snapshot, wall_ms = scope.snapshot, scope.runtime.wall_ms()
-    members = {} if snapshot.guild is None else snapshot.members
+    members: Mapping[int, Member] = {} if snapshot.guild is None else snapshot.members
     kinds: Json = {
         "users": {i: user_json(scope.runtime.user(i)) for i in resolved.users},
         "members": {

@@ -2,7 +2,7 @@
 
 import asyncio
 from collections import Counter
-from collections.abc import Generator, Iterable, Sequence
+from collections.abc import Generator, Iterable, Mapping, Sequence
 from contextlib import contextmanager
 from functools import partial
 from itertools import islice
@@ -172,7 +172,7 @@ class PartialReplicas:
                 if exc.error is UNKNOWN_GUILD:
                     return MemberRows()
                 raise
-        held = {} if replica.snapshot is None else replica.snapshot.members
+        held: Mapping[int, Member] = {} if replica.snapshot is None else replica.snapshot.members
         members = [
             held.get(member.user_id, member)
             for member in rows.members

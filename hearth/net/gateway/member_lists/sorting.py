@@ -11,6 +11,7 @@ from typing import Any, Protocol, TypeVar
 from msgspec import Raw, Struct
 
 from hearth.core.guilds.member_lists import member_list_id, visibility_key
+from hearth.core.guilds.member_table import peek_member
 from hearth.core.guilds.members import Member
 from hearth.core.guilds.models import Snapshot
 from hearth.core.users.models import User
@@ -121,7 +122,7 @@ def sort_lists(
                 return None
             members, presences = snapshot.members, snapshot.presences
             for user_id in chunk:
-                member = members.get(user_id)
+                member = peek_member(members, user_id)
                 if member is None:
                     continue
                 key = order.key(member, guild.user(user_id), online=user_id in presences)
@@ -141,11 +142,10 @@ def sort_lists(
             if channel is None or visibility_key(channel.overwrites) != name:
                 break
             members = snapshot.members
-            visible += [
-                key
-                for key in chunk
-                if key[2] in members and tracked.includes(visibility, members[key[2]])
-            ]
+            for key in chunk:
+                member = peek_member(members, key[2])
+                if member is not None and tracked.includes(visibility, member):
+                    visible.append(key)
             if len(chunk) == CHUNK_SIZE:
                 yield
         else:

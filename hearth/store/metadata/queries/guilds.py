@@ -73,7 +73,7 @@ def load_guild_snapshots(
     emojis, stickers, sounds = parts(EMOJIS), parts(STICKERS), parts(SOUNDS)
     events = parts(SCHEDULED_EVENTS, f"AND status <= {int(ACTIVE)}")
     integrations = INTEGRATIONS.group_by(connection, "guild_id", guilds, "ORDER BY bot_id")
-    members = {key: load_guild_members(connection, key, get_cached) for key in guilds}
+    members = {key: load_guild_members(connection, key) for key in guilds}
     user_ids = chain.from_iterable(members.values())
     users = load_member_users(
         connection, filterfalse(get_cached, user_ids) if get_cached else user_ids
@@ -89,7 +89,7 @@ def load_guild_snapshots(
             threads={thread.channel.id: thread for thread in assemble_threads(connection, active)},
             roles=roles[key],
             members=members[key],
-            users={i: users[i] for i in filter(users.__contains__, members[key])},
+            users={user.id: user for user in map(users.get, members[key]) if user},
             presences={},
             integrations={thread.bot_id: thread for thread in integrations[key]},
             emojis=emojis[key],

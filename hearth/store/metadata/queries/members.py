@@ -3,9 +3,8 @@
 from collections.abc import Callable, Iterable
 from typing import Any
 
-from msgspec.structs import replace
-
 from hearth.core.cluster.partitions import PartitionFilter
+from hearth.core.guilds.member_table import MemberTable
 from hearth.core.guilds.members import Member
 from hearth.core.users.models import User
 from hearth.store.metadata.base import BaseQueries, in_partitions
@@ -26,29 +25,23 @@ _PAGE_SIZE = 2_000
 _ID = USERS.columns.index("id")
 
 
-def load_guild_members(
-    connection: SqlConnection, guild_id: int, get_cached: UserLookup | None
-) -> dict[int, Member]:
+def load_guild_members(connection: SqlConnection, guild_id: int) -> MemberTable:
     """Return a guild's members by user ID."""
-    members = _load_pages(connection, guild_id, get_cached, expects_full_pages=True)
+    members = _load_pages(connection, guild_id, expects_full_pages=True)
     if len(members) < _PAGE_SIZE:
         return members
     # A page is full even if damage hides one of its rows.
     count = connection.one("SELECT count(*) FROM members WHERE guild_id = ?", (guild_id,))
     if count is not None and count[0] == len(members):
         return members
-    return _load_pages(connection, guild_id, get_cached, expects_full_pages=False)
+    return _load_pages(connection, guild_id, expects_full_pages=False)
 
 
 def _load_pages(
-    connection: SqlConnection,
-    guild_id: int,
-    get_cached: UserLookup | None,
-    *,
-    expects_full_pages: bool,
-) -> dict[int, Member]:
-    """Equal IDs and equal sets of roles share one object, which saves a third of the memory."""
-    members: dict[int, Member] = {}
+    connection: SqlConnection, guild_id: int, *, expects_full_pages: bool
+) -> MemberTable:
+    """Members who differ only in their first two columns share one object, as do equal roles."""
+    members = MemberTable()
     ids: dict[int, int] = {}
     sets: dict[str, tuple[int, ...]] = {}
 
@@ -64,31 +57,26 @@ def _load_pages(
     while rows := _read_page(connection, guild_id, after, expects_full_pages and bool(members)):
         for row in rows:
             after = row[0]
-            if get_cached and (user := get_cached(after)):
-                after = user.id
-            # Most members differ only in their first two columns, and a copy is much cheaper.
             rest = tuple(row[2:])
-            if (model := alike.get(rest)) is not None:
-                members[after] = replace(model, user_id=after, joined_at_ms=row[1])
-                continue
-            members[after] = decode_member((guild_id, after, row[1], *rest))
-            if len(alike) < _PAGE_SIZE:
-                alike[rest] = members[after]
+            template = alike.get(rest)
+            if template is None:
+                template = decode_member((guild_id, *row))
+                if len(alike) < _PAGE_SIZE:
+                    alike[rest] = template
+            members.pack(after, row[1], template)
         if len(rows) < _PAGE_SIZE:
             break
     return members
 
 
 def load_member_users(connection: SqlConnection, user_ids: Iterable[int]) -> dict[int, User]:
-    """Return users by ID. They share the given objects as their IDs."""
-    ids = {user_id: user_id for user_id in user_ids}
+    """Return users by ID."""
     users: dict[int, User] = {}
-    for page in batches(sorted(ids), _PAGE_SIZE):
+    for page in batches(sorted({*user_ids}), _PAGE_SIZE):
         condition, parameter = connection.in_condition("id", page)
         rows = bulk_counted(connection, "users", USERS.columns, condition, (parameter,), len(page))
         for row in rows:
-            user_id = row[_ID] = ids[row[_ID]]
-            users[user_id] = USERS.from_row(row)
+            users[row[_ID]] = USERS.from_row(row)
     return users
 
 
