@@ -119,6 +119,20 @@ def test_payloads_of_any_size_are_read(encoding: Encoding, size: int) -> None:
     assert (payload.t, payload.d) == ("GUILD_CREATE", d)
 
 
+@pytest.mark.parametrize("encoding", Encoding)
+def test_a_large_packed_payload_frees_its_text_and_still_serves_any_encoding(
+    encoding: Encoding,
+) -> None:
+    d = msgspec.json.encode([{"id": i, "token": f"t{i}", "nick": "ä" * 50} for i in range(100)])
+    payload = Payload.from_json("GUILD_MEMBER_LIST_UPDATE", d)
+    payload.pack()
+    assert (payload.t, payload.d) == ("GUILD_MEMBER_LIST_UPDATE", d)
+    fields = msgspec.structs.astuple(payload)
+    assert sum(len(field) for field in fields if isinstance(field, bytes)) < 100
+    stream = hello(encoding) + codec.encode_frame(payload, 1, encoding)
+    assert read(stream, encoding) == [HELLO, dispatch(1, "GUILD_MEMBER_LIST_UPDATE", d)]
+
+
 def test_a_zlib_stream_can_be_cut_at_any_byte() -> None:
     payloads = [Payload.from_json("TYPING_START", data_of(size)) for size in (3, 70, 900, 70_000)]
     stream, count = codec.encode_frames(payloads, 1, ZLIB_STREAM, 1 << 20)

@@ -261,8 +261,10 @@ class SubscriptionManager:
         list_id = update.d["id"] if update.name == LIST_UPDATE else ""
         can_wait = list_id and not update.d["ops"]
         if list_id and not can_wait and update.d["ops"][-1]["op"] == "SYNC":
-            if guild.last_sync is not None and guild.last_sync.tail == payload.tail:
-                payload = guild.last_sync
+            last = guild.last_sync
+            # Comparing the sizes first usually spares inflating the older text.
+            if last is not None and last.size == payload.size and last.tail == payload.tail:
+                payload = last
             guild.last_sync = payload
         for session in update.to:
             if can_wait and session in self._focused:

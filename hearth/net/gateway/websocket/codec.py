@@ -57,6 +57,8 @@ _BEFORE_S: Final = b'{"s":'
 # they parse it, and `d` can have these keys as well.
 _BEFORE_T: Final = b',"op":0,"t":"'
 _BEFORE_D: Final = b'","d":'
+_MAX_NAME_BYTES: Final = 100
+"""The name of any event fits in this much of a tail, with the keys around it."""
 
 _ZLIB_HEADER: Final = b"\x78\x01"
 """RFC 1950 2.2: deflate, window of 32 KiB, fastest level, no dictionary."""
@@ -70,6 +72,11 @@ _END: Final = b"\x03\x00"
 _STORED_BELOW_BYTES: Final = 128
 """Shorter data is not compressed: that saves no space and takes 7 µs."""
 
+_MAX_KEPT_TEXT_BYTES: Final = 4096
+"""A larger event frees its text once it is packed, because sessions keep it until a heartbeat.
+
+Such events, like member lists, mostly have one reader. Any other encoding inflates the text once.
+"""
 
 _STORED_S: Final = stored_header(len(_BEFORE_S) + _S_BYTES) + _BEFORE_S
 
@@ -100,8 +107,8 @@ class Payload(Struct, gc=False, eq=False):
     """
 
     head: bytes
-    tail: bytes
-    """The parts of a plain frame before and after `s`."""
+    _tail: bytes
+    """The parts of a plain frame before and after `s`. `pack` may empty the second."""
     size: int
     """The size of a plain frame in bytes."""
     deflated: tuple[bytes, bytes] | None = None
@@ -117,23 +124,32 @@ class Payload(Struct, gc=False, eq=False):
         return Payload(head, tail, len(head) + _S_BYTES + len(tail))
 
     @property
+    def tail(self) -> bytes:
+        """The part of a plain frame after `s`."""
+        if not self._tail:
+            self._tail = self._inflate()
+        return self._tail
+
+    @property
     def plain(self) -> tuple[bytes, bytes]:
         """Head and tail of a plain frame."""
-        return self.head, self.tail
+        return self.head, self._tail or self.tail
 
     @property
     def t(self) -> str:
         """The event's name."""
-        return _event_name(self.tail)
+        return _event_name(self._tail or self._inflate(_MAX_NAME_BYTES))
 
     @property
     def d(self) -> bytes:
         """The event's data, as JSON."""
-        return self.tail[self.tail.index(_BEFORE_D) + len(_BEFORE_D) : -1]
+        tail = self._tail or self._inflate()
+        return tail[tail.index(_BEFORE_D) + len(_BEFORE_D) : -1]
 
     def deflate(self) -> tuple[bytes, bytes]:
         """Create `deflated` and return it."""
-        tail = _deflate(self.tail, _event_secrets(self.tail))
+        text = self.tail
+        tail = _deflate(text, _event_secrets(text))
         head = frame_header(BINARY, len(_STORED_S) + _S_BYTES + len(tail)) + _STORED_S
         self.deflated = head, tail
         return self.deflated
@@ -141,11 +157,17 @@ class Payload(Struct, gc=False, eq=False):
     def pack(self) -> tuple[bytes, bytes]:
         """Return head and tail for `deflate-dictionary`. They may be the plain ones."""
         if self.packed is None:
-            if self.t in COMPRESSED_EVENTS and (tail := deflate_json(self.tail, DICTIONARY)):
+            if self.t in COMPRESSED_EVENTS and (tail := deflate_json(self._tail, DICTIONARY)):
                 self.packed = frame_header(BINARY, _S_BYTES + len(tail)), tail
+                if self.size > _MAX_KEPT_TEXT_BYTES:
+                    self._tail = b""
             else:
                 self.packed = self.plain
         return self.packed
+
+    def _inflate(self, max_bytes: int = 0) -> bytes:
+        """Return the text that `pack` has freed, or its beginning."""
+        return zlib.decompressobj(-zlib.MAX_WBITS, DICTIONARY).decompress(self.pack()[1], max_bytes)
 
 
 def pack_spliced(t: str, d: bytes, segments: Sequence[bytes]) -> tuple[bytes, bytes]:
