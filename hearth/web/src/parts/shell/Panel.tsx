@@ -1,5 +1,5 @@
 // The panel beside the conversation: a heading and a list of messages, or the reason why the list is empty.
-import { children, For, type JSX, type Resource, Show, splitProps, Suspense } from "solid-js";
+import { children, createSignal, For, type JSX, type Resource, Show, splitProps, Suspense } from "solid-js";
 import { meetThread } from "../../actions/threads/meeting.ts";
 import { brief } from "../../core/messages/brief.ts";
 import { textOf } from "../../core/bots/components.ts";
@@ -8,12 +8,14 @@ import { stamp } from "../../core/time/time.ts";
 import { isWebhook, type Message, MessageFlag } from "../../core/api/types.ts";
 import { ageGate } from "../../i18n/ageGate.ts";
 import { common } from "../../i18n/common.ts";
+import { messages } from "../../i18n/messages.ts";
 import { channels } from "../../store/guilds/channels.ts";
 import { authorName } from "../../store/guilds/guilds.ts";
 import { panel, setPanel } from "../../store/shell/place.ts";
 import { isMessageGated, sourceGate } from "../../store/moderation/ageGate.ts";
 import { today } from "../../store/time/clock.ts";
-import { IconButton } from "../../ui/Button.tsx";
+import { isBlocked } from "../../store/users/relationships.ts";
+import { Button, IconButton } from "../../ui/Button.tsx";
 import { Icon, type IconName } from "../../ui/Icon.tsx";
 import { Attachments } from "../messages/media/Attachments.tsx";
 import { Embeds } from "../messages/embeds/Embeds.tsx";
@@ -112,6 +114,13 @@ export function MessageCard(
   const author = () => own.message.author;
   const guildId = () => channels[own.message.channel_id]?.guild_id;
   const name = () => authorName(guildId(), author());
+  const [isRevealed, setRevealed] = createSignal(false);
+  const isHidden = () => isBlocked(author().id) && !isRevealed();
+  const isGated = () => (own.inClosedDm ? sourceGate : isMessageGated)(own.message);
+  const placeholder = () => {
+    if (isGated()) return <p class="soft">{channels[own.message.channel_id] ? ageGate.hidden : "…"}</p>;
+    return <Button kind="quiet" onClick={() => setRevealed(true)}>{messages.blocked}</Button>;
+  };
   return (
     <article {...rest} data-guild={guildId() ?? "@me"} class={`${styles.card} ${own.class ?? ""}`}>
       <Show when={own.where}>
@@ -123,7 +132,7 @@ export function MessageCard(
         <AppMark message={own.message} />
         <time class="soft small">{stamp(createdMs(own.message.id), today())}</time>
       </p>
-      <Show when={!(own.inClosedDm ? sourceGate : isMessageGated)(own.message)} fallback={<p class="soft">{channels[own.message.channel_id] ? ageGate.hidden : "…"}</p>}>
+      <Show when={!isGated() && !isHidden()} fallback={placeholder()}>
         <Show when={textOf(shown()) || !(shown().attachments.length || shown().embeds.length || shown().sticker_items?.length)}>
           <Markdown text={brief(own.message)} guildId={guildId()} marker={own.marker} />
         </Show>
