@@ -1,12 +1,14 @@
 // Messages that the person saved for later, with their reminders.
-import { For, type JSX, Show } from "solid-js";
+import { createSignal, For, type JSX, Show } from "solid-js";
 import { createResource } from "../../../ui/loading/resource.ts";
-import { loadSaved, unsave } from "../../../actions/messages/saved.ts";
+import { loadSaved, save, unsave } from "../../../actions/messages/saved.ts";
 import { stamp } from "../../../core/time/time.ts";
+import { catchUp } from "../../../i18n/catchUp.ts";
 import { later } from "../../../i18n/later.ts";
 import { type SavedMessage, saved } from "../../../store/messages/saved.ts";
 import { isFuture, today } from "../../../store/time/clock.ts";
-import { IconButton } from "../../../ui/Button.tsx";
+import { Button, IconButton } from "../../../ui/Button.tsx";
+import { attempt } from "../../../ui/toast.tsx";
 import { keepFresh } from "../../messages/keepFresh.ts";
 import { openDialog } from "../../shell/dialogs.ts";
 import { Loading, Nothing } from "../../shell/Panel.tsx";
@@ -16,6 +18,8 @@ import { Avatar } from "../../../ui/Avatar.tsx";
 import { LoadError } from "../../../ui/loading/LoadError.tsx";
 
 const text = later.inbox;
+
+const dueMs = (one: SavedMessage) => (one.save_data.due_at ? Date.parse(one.save_data.due_at) : null);
 
 export function Saved(): JSX.Element {
   const [load] = createResource(
@@ -29,25 +33,46 @@ export function Saved(): JSX.Element {
   const reload = () => saved.list && loadSaved().catch(() => {});
   void reload();
   keepFresh(() => saved.list?.flatMap((entry) => entry.message ?? []), reload);
+  // A swipe happens by accident, and the message may be too old to find again.
+  const [removed, setRemoved] = createSignal<SavedMessage[]>([]);
+  async function remove(one: SavedMessage): Promise<void> {
+    await unsave(one.save_data.channel_id, one.save_data.message_id);
+    if (one.message) setRemoved((all) => [...all, one]);
+  }
+  async function restore(one: SavedMessage): Promise<void> {
+    const due = dueMs(one);
+    await save({ id: one.save_data.message_id, channel_id: one.save_data.channel_id }, due && isFuture(due) ? due : null);
+    setRemoved((all) => all.filter((other) => other !== one));
+  }
   return (
-    <Rows label={text.saved}>
-      <LoadError of={load}>
-        <Show when={saved.list} fallback={<Loading />}>
-          {(list) => (
-            <For each={list()} fallback={<Nothing icon="bookmark">{text.noSaved}</Nothing>}>
-              {(one) => <Entry one={one} />}
-            </For>
-          )}
-        </Show>
-      </LoadError>
-    </Rows>
+    <>
+      <Rows label={text.saved}>
+        <LoadError of={load}>
+          <Show when={saved.list} fallback={<Loading />}>
+            {(list) => (
+              <For each={list()} fallback={<Nothing icon="bookmark">{text.noSaved}</Nothing>}>
+                {(one) => <Entry one={one} onRemove={() => remove(one)} />}
+              </For>
+            )}
+          </Show>
+        </LoadError>
+      </Rows>
+      <Show when={removed().at(-1)}>
+        {(last) => (
+          <div class={styles.tools}>
+            <Button kind="quiet" onClick={() => void attempt(() => restore(last()))}>
+              {catchUp.undo}
+            </Button>
+          </div>
+        )}
+      </Show>
+    </>
   );
 }
 
-function Entry(props: { one: SavedMessage }): JSX.Element {
+function Entry(props: { one: SavedMessage; onRemove: () => Promise<void> }): JSX.Element {
   const data = () => props.one.save_data;
-  const due = () => (data().due_at ? Date.parse(data().due_at as string) : null);
-  const clear = { label: text.remove, icon: "close", run: () => unsave(data().channel_id, data().message_id) } as const;
+  const clear = { label: text.remove, icon: "close", run: () => props.onRemove() } as const;
   return (
     <Show
       when={props.one.message}
@@ -63,7 +88,7 @@ function Entry(props: { one: SavedMessage }): JSX.Element {
           clear={clear}
           tools={<IconButton icon="clock" size={18} label={text.remind} onClick={() => openDialog({ kind: "remind", message: message() })} />}
         >
-          <Show when={due()}>
+          <Show when={dueMs(props.one)}>
             {(at) => <span class={styles.note}>{(isFuture(at()) ? text.dueAt : text.wasDue)({ time: stamp(at(), today()) })}</span>}
           </Show>
         </MessageRow>

@@ -6,7 +6,7 @@ import { iconUrl } from "../../../core/api/cdn.ts";
 import { compare } from "../../../core/api/snowflake.ts";
 import type { Channel } from "../../../core/api/types.ts";
 import { later } from "../../../i18n/later.ts";
-import { channels } from "../../../store/guilds/channels.ts";
+import { channels, isVoice } from "../../../store/guilds/channels.ts";
 import { guilds } from "../../../store/guilds/guilds.ts";
 import { lastRead, mentionsIn } from "../../../store/notifications/reads.ts";
 import { Avatar } from "../../../ui/Avatar.tsx";
@@ -61,6 +61,8 @@ function ChannelRow(props: { channel: Channel }): JSX.Element {
     },
   );
   keepFresh(() => loaded(found)?.messages, refetch, (name, d) => name.startsWith("MESSAGE_DELETE") && d.channel_id === id);
+  // A voice channel shows its chat only for a link to a message.
+  const href = () => (isVoice(props.channel) ? `${channelPath(id)}/${props.channel.last_message_id}` : channelPath(id));
   // Only mentions in communities have a badge here, because the Inbox tab counts only those.
   const face = (
     <Show when={guilds[props.channel.guild_id ?? ""]} fallback={<PrivateFace channel={props.channel} size={40} status={false} />}>
@@ -79,7 +81,7 @@ function ChannelRow(props: { channel: Channel }): JSX.Element {
       face={face}
       messageId={props.channel.last_message_id}
       isUnread
-      link={{ href: channelPath(id), open: () => navigate(channelPath(id)) }}
+      link={{ href: href(), open: () => navigate(href()) }}
       clear={{ label: text.read, icon: "check", run: () => read(id) }}
       footer={<LoadError of={found} />}
     >
