@@ -5,6 +5,7 @@ import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { Mentions } from "../src/parts/notifications/inbox/Mentions.tsx";
 import { Excerpt } from "../src/parts/notifications/inbox/Row.tsx";
 import { Saved } from "../src/parts/notifications/inbox/Saved.tsx";
+import { Unread } from "../src/parts/notifications/inbox/Unread.tsx";
 import { MessageCard } from "../src/parts/shell/Panel.tsx";
 import { connectionIs } from "../src/store/users/session.ts";
 import { bob, GROUP, logIn, M1, M2, message, receive, TEXT } from "./support/session.ts";
@@ -79,5 +80,19 @@ test("Undo brings back a saved message with its reminder", async () => {
   fireEvent.click(undo);
   await vi.waitFor(() => expect(undo.isConnected).toBe(false));
   expect(saves).toEqual([{ due_at }]);
+  expect(rows()).toHaveLength(1);
+});
+
+test("Undo makes a conversation unread from where it was", async () => {
+  receive("MESSAGE_ACK", { channel_id: TEXT, message_id: M1 });
+  receive("MESSAGE_CREATE", message(M2));
+  const fetched = vi.spyOn(globalThis, "fetch");
+  render(() => <Unread />);
+  fireEvent.click(screen.getByRole("button", { name: "Mark as read" }));
+  expect(rows()).toHaveLength(0);
+  const undo = screen.getByRole("button", { name: "Undo" });
+  fireEvent.click(undo);
+  await vi.waitFor(() => expect(undo.isConnected).toBe(false));
+  expect(fetched).toHaveBeenCalledWith(expect.stringContaining(`/${TEXT}/messages/${M1}/ack`), expect.anything());
   expect(rows()).toHaveLength(1);
 });

@@ -1,19 +1,18 @@
 // Messages that the person saved for later, with their reminders.
-import { createSignal, For, type JSX, Show } from "solid-js";
+import { For, type JSX, Show } from "solid-js";
 import { createResource } from "../../../ui/loading/resource.ts";
 import { loadSaved, save, unsave } from "../../../actions/messages/saved.ts";
 import { stamp } from "../../../core/time/time.ts";
-import { catchUp } from "../../../i18n/catchUp.ts";
 import { later } from "../../../i18n/later.ts";
 import { type SavedMessage, saved } from "../../../store/messages/saved.ts";
 import { isFuture, today } from "../../../store/time/clock.ts";
-import { Button, IconButton } from "../../../ui/Button.tsx";
-import { attempt } from "../../../ui/toast.tsx";
+import { IconButton } from "../../../ui/Button.tsx";
 import { keepFresh } from "../../messages/keepFresh.ts";
 import { openDialog } from "../../shell/dialogs.ts";
 import { Loading, Nothing } from "../../shell/Panel.tsx";
 import styles from "./Inbox.module.css";
 import { MessageRow, Row, Rows } from "./Row.tsx";
+import { createUndo } from "./undo.tsx";
 import { Avatar } from "../../../ui/Avatar.tsx";
 import { LoadError } from "../../../ui/loading/LoadError.tsx";
 
@@ -33,16 +32,14 @@ export function Saved(): JSX.Element {
   const reload = () => saved.list && loadSaved().catch(() => {});
   void reload();
   keepFresh(() => saved.list?.flatMap((entry) => entry.message ?? []), reload);
-  // A swipe happens by accident, and the message may be too old to find again.
-  const [removed, setRemoved] = createSignal<SavedMessage[]>([]);
+  const { offerUndo, UndoBar } = createUndo();
   async function remove(one: SavedMessage): Promise<void> {
     await unsave(one.save_data.channel_id, one.save_data.message_id);
-    if (one.message) setRemoved((all) => [...all, one]);
+    if (one.message) offerUndo(() => restore(one));
   }
   async function restore(one: SavedMessage): Promise<void> {
     const due = dueMs(one);
     await save({ id: one.save_data.message_id, channel_id: one.save_data.channel_id }, due && isFuture(due) ? due : null);
-    setRemoved((all) => all.filter((other) => other !== one));
   }
   return (
     <>
@@ -57,15 +54,7 @@ export function Saved(): JSX.Element {
           </Show>
         </LoadError>
       </Rows>
-      <Show when={removed().at(-1)}>
-        {(last) => (
-          <div class={styles.tools}>
-            <Button kind="quiet" onClick={() => void attempt(() => restore(last()))}>
-              {catchUp.undo}
-            </Button>
-          </div>
-        )}
-      </Show>
+      <UndoBar />
     </>
   );
 }

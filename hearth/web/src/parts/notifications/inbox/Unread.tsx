@@ -1,7 +1,7 @@
 // Channels with unread messages, each with its newest one.
 import { createMemo, createSignal, For, type JSX, onCleanup, Show } from "solid-js";
 import { createResource } from "../../../ui/loading/resource.ts";
-import { countAfter, newest, read } from "../../../actions/messages/messages.ts";
+import { countAfter, newest, read, unread } from "../../../actions/messages/messages.ts";
 import { iconUrl } from "../../../core/api/cdn.ts";
 import { compare } from "../../../core/api/snowflake.ts";
 import type { Channel } from "../../../core/api/types.ts";
@@ -20,6 +20,7 @@ import { PrivateFace } from "../../users/Face.tsx";
 import styles from "./Inbox.module.css";
 import { channelPath, CLEAR_KEY, Excerpt, Row, Rows } from "./Row.tsx";
 import { unreadChannels, whereIs } from "./unreadChannels.ts";
+import { createUndo } from "./undo.tsx";
 import { LoadError } from "../../../ui/loading/LoadError.tsx";
 import { catchUp } from "../../../i18n/catchUp.ts";
 import { setCatchingUp } from "../../../store/notifications/catchUp.ts";
@@ -31,23 +32,32 @@ const AGAIN_MS = 2000;
 
 export function Unread(): JSX.Element {
   const ids = createMemo(() => unreadChannels().map((one) => one.id));
+  const { offerUndo, UndoBar } = createUndo();
+  function markRead(channel: Channel): void {
+    const first = { id: String(BigInt(lastRead(channel)) + 1n), channel_id: channel.id };
+    read(channel.id);
+    offerUndo(() => unread(first));
+  }
   return (
-    <Rows label={text.unread} clearsFirst>
-      <Show when={ids().length}>
-        <Button kind="primary" icon="bolt" onClick={() => setCatchingUp(true)}>
-          {catchUp.title}
-        </Button>
-        <p class={`soft small ${styles.hint}`}>{text.keys({ key: <kbd>{CLEAR_KEY.toUpperCase()}</kbd> })}</p>
-      </Show>
-      <For each={ids()} fallback={<Nothing icon="check">{text.noUnread}</Nothing>}>
-        {(id) => <Show when={channels[id]}>{(channel) => <ChannelRow channel={channel()} />}</Show>}
-      </For>
-    </Rows>
+    <>
+      <Rows label={text.unread} clearsFirst>
+        <Show when={ids().length}>
+          <Button kind="primary" icon="bolt" onClick={() => setCatchingUp(true)}>
+            {catchUp.title}
+          </Button>
+          <p class={`soft small ${styles.hint}`}>{text.keys({ key: <kbd>{CLEAR_KEY.toUpperCase()}</kbd> })}</p>
+        </Show>
+        <For each={ids()} fallback={<Nothing icon="check">{text.noUnread}</Nothing>}>
+          {(id) => <Show when={channels[id]}>{(channel) => <ChannelRow channel={channel()} onClear={() => markRead(channel())} />}</Show>}
+        </For>
+      </Rows>
+      <UndoBar />
+    </>
   );
 }
 
 /** One channel. Its preview is loaded when it comes into view, and again after new messages. */
-function ChannelRow(props: { channel: Channel }): JSX.Element {
+function ChannelRow(props: { channel: Channel; onClear: () => void }): JSX.Element {
   const { id } = props.channel;
   const [seen, setSeen] = createSignal(false);
   const sight = new IntersectionObserver((all) => all.some((one) => one.isIntersecting) && setSeen(true));
@@ -82,7 +92,7 @@ function ChannelRow(props: { channel: Channel }): JSX.Element {
       messageId={props.channel.last_message_id}
       isUnread
       link={{ href: href(), open: () => navigate(href()) }}
-      clear={{ label: text.read, icon: "check", run: () => read(id) }}
+      clear={{ label: text.read, icon: "check", run: () => props.onClear() }}
       footer={<LoadError of={found} />}
     >
       <For each={loaded(found)?.messages}>{(message) => <Excerpt message={message} />}</For>
