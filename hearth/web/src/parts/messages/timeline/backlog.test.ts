@@ -5,7 +5,7 @@ import { ann, logIn, M1, M2, M3, message, receive, storedChannel, TEXT } from ".
 import { place } from "../../../store/messages/messages.ts";
 import { lastRead, mentionsIn, readAgain } from "../../../store/notifications/reads.ts";
 import { connectionIs } from "../../../store/users/session.ts";
-import { type Backlog, followBacklog } from "./backlog.ts";
+import { type Backlog, followBacklog, onReadElsewhere } from "./backlog.ts";
 import { rememberSpot, spotIn } from "./spots.ts";
 import type { Anchor } from "./anchor.ts";
 
@@ -104,4 +104,17 @@ test("a channel opens where it was left, until another device reads on", () => {
   expect([mark(), spotIn(TEXT)?.key]).toEqual([M2, M1]);
   receive("MESSAGE_ACK", { channel_id: TEXT, message_id: M3 });
   expect(spotIn(TEXT)).toBeUndefined();
+});
+
+test("the divider follows another device, but not the reader", () => {
+  const follow = vi.fn<(mark: string) => void>();
+  const stop = createRoot((dispose) => {
+    onReadElsewhere(storedChannel(TEXT), follow);
+    return dispose;
+  });
+  show(M1);
+  wait();
+  for (const message_id of [M1, M3, M4]) receive("MESSAGE_ACK", { channel_id: TEXT, message_id });
+  stop();
+  expect(follow.mock.calls).toEqual([[M3]]);
 });

@@ -1,7 +1,7 @@
 // Moves the read mark along while somebody reads a backlog, so that any device continues there.
-import { type Accessor, createEffect, createMemo, onCleanup, untrack } from "solid-js";
+import { type Accessor, createEffect, createMemo, on, onCleanup, untrack } from "solid-js";
 import { read } from "../../../actions/messages/messages.ts";
-import { flushMarks } from "../../../actions/notifications/readMarks.ts";
+import { flushMarks, unconfirmed } from "../../../actions/notifications/readMarks.ts";
 import { compare } from "../../../core/api/snowflake.ts";
 import type { Channel, Id } from "../../../core/api/types.ts";
 import { isKeptUnread, isNewIn, lastRead } from "../../../store/notifications/reads.ts";
@@ -64,4 +64,15 @@ export function followBacklog(channel: Channel, isReading: Accessor<boolean>, vi
     });
   });
   return { sample: () => untrack(sample), save: () => void untrack(save) };
+}
+
+/** Call `follow` with the new mark when another device or tab reads a part of the backlog. */
+export function onReadElsewhere(channel: Channel, follow: (mark: Id) => void): void {
+  const mark = createMemo(() => lastRead(channel));
+  createEffect(
+    on(mark, (now, before) => {
+      const isOwn = unconfirmed.get(channel.id)?.message_id === now;
+      if (before && compare(now, before) > 0 && !isOwn && hasUnread(channel)) follow(now);
+    }),
+  );
 }

@@ -15,7 +15,7 @@ import { seemsConnected, session } from "../../../store/users/session.ts";
 import { say } from "../../../ui/toast.tsx";
 import { Anchor, type Scroller, type Spot } from "./anchor.ts";
 import { attention } from "./attention.ts";
-import { type Backlog, followBacklog } from "./backlog.ts";
+import { type Backlog, followBacklog, onReadElsewhere } from "./backlog.ts";
 import { dropsFarRows } from "./far.ts";
 import { hasUnread, newestIn, visibleRows } from "./progress.ts";
 import { nextRows, type Rows } from "./rows.ts";
@@ -357,6 +357,10 @@ export function createVisit(opened: Channel, { list, setList, made, shown, first
       on(newest, (key) => isNewIn(opened, key) && stuck() && !(isCurrent() && focused()) && setHasJumped(true), { defer: true }),
     );
     createEffect(on([hasJumped, unseen, focused, isCurrent], () => hasJumped() && queueMicrotask(look)));
+    onReadElsewhere(channels[id] ?? opened, (mark) => {
+      setNewAfter(mark);
+      queueMicrotask(look);
+    });
     if (!isReview) rememberSpot(id, anchor, () => away, returnTo);
     timelines.set(id, {
       scrollPage(step) {
