@@ -53,6 +53,11 @@ test("a double tap adds the default reaction, and another removes it", () => {
   expect(reactions()).toEqual([]);
 });
 
+test("the first tap's click, which a busy page gets late, misses the new reaction", () => {
+  doubleTap("#text");
+  expect([50, 600].map((ms) => send("click", "button", ms).defaultPrevented)).toEqual([true, false]);
+});
+
 test("a double tap prefers the most used reaction", () => {
   for (const name of ["🦆", "🦆", "🎉"]) recordReaction({ id: null, name });
   doubleTap("#text");

@@ -172,6 +172,7 @@ export function onDoubleTap(
   let scrolledMs = -Infinity;
   let pressed: Tap | undefined;
   let previous: Tap | undefined;
+  let doubledMs = -Infinity;
 
   function tapOf(event: TouchEvent): Tap | undefined {
     const finger = event.changedTouches[0];
@@ -202,12 +203,21 @@ export function onDoubleTap(
     }
     // The click would land on whatever `run` moves under the finger.
     if (event.cancelable) event.preventDefault();
+    doubledMs = lifted.ms;
     run(lifted.subject);
+  }
+
+  /** A busy page gets the first tap's click after the second tap, and so after `run` has moved things. */
+  function dropLateClick(event: MouseEvent): void {
+    if (event.timeStamp > doubledMs) return;
+    event.preventDefault();
+    event.stopPropagation();
   }
 
   scroller.addEventListener("scroll", (event) => (scrolledMs = event.timeStamp), { passive: true });
   scroller.addEventListener("touchstart", press, { passive: true });
   scroller.addEventListener("touchend", lift);
+  scroller.addEventListener("click", dropLateClick, true);
 }
 
 const DISMISS_PX = 96;
