@@ -9,7 +9,10 @@ import { DmPreview } from "../src/parts/messages/dms/DmPreview.tsx";
 import { SearchBox } from "../src/parts/messages/search/SearchBox.tsx";
 import { attention } from "../src/parts/messages/timeline/attention.ts";
 import { draftOf } from "../src/parts/shell/drafts.ts";
+import { Panel } from "../src/parts/shell/Panel.tsx";
 import Forum from "../src/parts/threads/forum/Forum.tsx";
+// The panel loads this on demand, which would take most of a test's time limit.
+import "../src/parts/voice/VoiceStrip.tsx";
 import { setLastMessage } from "../src/store/guilds/channels.ts";
 import { draft, leave, outbox } from "../src/store/messages/outbox.ts";
 import { replyingTo, setReplyingTo } from "../src/store/messages/targets.ts";
@@ -17,6 +20,7 @@ import { uploads } from "../src/store/messages/uploads.ts";
 import { hasVoiceDrafts } from "../src/store/messages/voiceDrafts.ts";
 import { setPane } from "../src/store/shell/place.ts";
 import { connectionIs } from "../src/store/users/session.ts";
+import { ownIs } from "../src/store/voice/voice.ts";
 import { navigate } from "../src/ui/router.ts";
 import { settle } from "./support/history.ts";
 import { ann, bob, FORUM, GROUP, logIn, M1, M2, message, receive, storedChannel } from "./support/session.ts";
@@ -164,6 +168,29 @@ test("Back closes a filter's suggestions, and keeps the words", async () => {
   history.go(-1);
   await settle();
   expect([screen.queryByRole("listbox"), field.value.trim()]).toEqual([null, "kiln"]);
+});
+
+test("a search closes the keyboard, and clearing it doesn't", () => {
+  render(() => <SearchBox ref={() => {}} onDown={() => {}} />);
+  const field = screen.getByRole("combobox");
+  type(field, "kiln");
+  fireEvent.keyDown(field, { key: "Enter" });
+  expect(document.activeElement).not.toBe(field);
+  tap("Clear search");
+  expect(document.activeElement).toBe(field);
+});
+
+test("a panel that fills the screen shows a lost connection and the call", async () => {
+  render(() => <Panel title="Inbox">rows</Panel>);
+  ownIs({ phase: "connected", channelId: GROUP });
+  await vi.dynamicImportSettled();
+  await screen.findByRole("button", { name: "Disconnect" });
+  ownIs({ phase: "none", channelId: null });
+  vi.useFakeTimers();
+  connectionIs("waiting");
+  vi.advanceTimersByTime(60_000);
+  vi.useRealTimers();
+  expect(screen.getByRole("complementary").textContent).toContain("offline since");
 });
 
 test("nobody reads the conversation below the home screen", () => {

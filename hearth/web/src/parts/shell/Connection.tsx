@@ -29,18 +29,26 @@ const late = createRoot(() => {
 });
 
 export function Connection(): JSX.Element {
-  const since = () => sinceWhen(session.lostAt ?? serverNow(), today());
-  const waiting = () => outbox.filter((one) => !one.failed).length;
   return (
     <div class={styles.line} role="status" data-connection={session.connection}>
       <Show when={late()} fallback={<span class="unseen">{seemsConnected() ? text.connected : text.reconnecting}</span>}>
         <BannerSlot kind="connection">
-          <p class={styles.banner}>
-            <i aria-hidden="true" />
-            {navigator.onLine ? text.silent : ""} {text.offline({ time: since() })} {waiting() ? text.waiting({ count: waiting() }) : ""}
-          </p>
+          <OfflineBanner />
         </BannerSlot>
       </Show>
     </div>
+  );
+}
+
+export function OfflineBanner(): JSX.Element {
+  const since = () => sinceWhen(session.lostAt ?? serverNow(), today());
+  const waiting = () => outbox.filter((one) => !one.failed).length;
+  return (
+    <Show when={late()}>
+      <p class={styles.banner}>
+        <i aria-hidden="true" />
+        {navigator.onLine ? text.silent : ""} {text.offline({ time: since() })} {waiting() ? text.waiting({ count: waiting() }) : ""}
+      </p>
+    </Show>
   );
 }

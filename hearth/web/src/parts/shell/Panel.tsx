@@ -23,6 +23,7 @@ import { AppMark, AuthorFace } from "../users/Face.tsx";
 import { type Marker, Markdown } from "../messages/markup/Markdown.tsx";
 import { Stickers } from "../messages/media/Stickers.tsx";
 import { LoadError } from "../../ui/loading/LoadError.tsx";
+import { CoverStrips } from "./CoverStrips.tsx";
 import styles from "./Panel.module.css";
 import { narrow } from "../../ui/media.ts";
 
@@ -40,6 +41,9 @@ export function Panel(props: { title: string; head?: JSX.Element; children: JSX.
           <IconButton icon="close" label={common.close} onClick={() => setPanel("none")} />
         </Show>
       </header>
+      <Show when={narrow()}>
+        <CoverStrips />
+      </Show>
       {props.children}
     </aside>
   );

@@ -24,21 +24,27 @@ export default function VoiceStrip(props: { standalone?: boolean }): JSX.Element
         {stayWords()}
       </p>
       <Show when={props.standalone || !roomInSight()}>
-        <section class={styles.strip} aria-label={text.strip}>
-          <a href={`/channels/${own.guildId ?? "@me"}/${own.channelId}`} onClick={(event) => { follow(event); uncoverCall(); }} data-state={callStatus()}>
-            <Show when={callStatus() === "connected"} fallback={<Icon name={own.phase === "failed" ? "warning" : "signal"} size={18} />}>
-              <Bars />
-            </Show>
-            <span class="cut">
-              <b>{stayWords()}</b> · {channelName(myChannel() ?? { id: "0", type: 2, name: text.deletedChannel })}
-            </span>
-          </a>
-          <Show when={own.phase !== "failed"}>
-            <IconButton icon={isMuted() ? "micOff" : "mic"} label={isMuted() ? text.unmute : text.mute} class={isMuted() ? styles.off : undefined} onClick={() => setMuted(!isMuted())} />
-          </Show>
-          <IconButton icon="hangUp" label={text.disconnect} class={styles.off} onClick={leave} />
-        </section>
+        <CallBar />
       </Show>
     </Show>
+  );
+}
+
+export function CallBar(): JSX.Element {
+  return (
+    <section class={styles.strip} aria-label={text.strip}>
+      <a href={`/channels/${own.guildId ?? "@me"}/${own.channelId}`} onClick={(event) => { follow(event); uncoverCall(); }} data-state={callStatus()}>
+        <Show when={callStatus() === "connected"} fallback={<Icon name={own.phase === "failed" ? "warning" : "signal"} size={18} />}>
+          <Bars />
+        </Show>
+        <span class="cut">
+          <b>{stayWords()}</b> · {channelName(myChannel() ?? { id: "0", type: 2, name: text.deletedChannel })}
+        </span>
+      </a>
+      <Show when={own.phase !== "failed"}>
+        <IconButton icon={isMuted() ? "micOff" : "mic"} label={isMuted() ? text.unmute : text.mute} class={isMuted() ? styles.off : undefined} onClick={() => setMuted(!isMuted())} />
+      </Show>
+      <IconButton icon="hangUp" label={text.disconnect} class={styles.off} onClick={leave} />
+    </section>
   );
 }

@@ -97,6 +97,8 @@ export function SearchBox(props: { channel?: Channel; ref: (field: SearchField) 
       setOpen(false);
       setText(read.text);
       void find(read);
+      // The on-screen keyboard would cover the results.
+      if (touch() && (read.text || read.filters.length)) input.blur();
     });
   const take = (choice: Choice) => {
     const { filter } = choice;
@@ -206,11 +208,7 @@ export function SearchBox(props: { channel?: Channel; ref: (field: SearchField) 
                 class={offered.choice}
                 // A finger that scrolls the list must not choose.
                 onMouseDown={(event) => event.preventDefault()}
-                onClick={() => {
-                  take(choice);
-                  // The on-screen keyboard would cover the results.
-                  if (choice.filter && touch()) input.blur();
-                }}
+                onClick={() => take(choice)}
               >
                 <Show when={choice.userId}>{(user) => <Face id={user()} guildId={guildId()} size={24} />}</Show>
                 <b class="cut">{choice.label}</b>

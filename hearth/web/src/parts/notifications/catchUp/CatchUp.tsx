@@ -23,6 +23,7 @@ import { Composer } from "../../messages/composer/Composer.tsx";
 import { timelines } from "../../messages/timeline/controls.ts";
 import { Timeline } from "../../messages/timeline/Timeline.tsx";
 import { GatedQuote } from "../../moderation/GatedQuote.tsx";
+import { CoverStrips } from "../../shell/CoverStrips.tsx";
 import { channelPath } from "../../shell/keyboard/navigation.ts";
 import { placeName, unreadChannels } from "../inbox/unreadChannels.ts";
 import styles from "./CatchUp.module.css";
@@ -119,6 +120,7 @@ export default function CatchUp(): JSX.Element {
         </Button>
         <IconButton icon="close" label={common.close} onClick={close} />
       </div>
+      <CoverStrips class={styles.strips} />
       <div class={styles.stack} data-read={readLabel()} data-skip={text.skip}>
         <div
           ref={card}
