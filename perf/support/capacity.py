@@ -1,13 +1,16 @@
 """Derives CAPACITY.md's example of ten million people online from the recorded costs.
 
 The constants here and the population of `evening` are assumptions. Only `INPUTS` are measured.
+
+A person first costs what one more costs a cluster of three nodes. A large cluster shares fewer
+replicas, accounts and presences, so only the further copies of those are added.
 """
 
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass
-from math import ceil, sqrt
-from typing import Any
+from math import ceil, exp, sqrt
+from typing import Any, Self
 
 from hearth.core.ports.broker import RETENTION_S
 from hearth.net.cluster.bus.digests.writer import INTERVAL_S
@@ -20,6 +23,12 @@ ONLINE, GOAL_SERVERS = 10_000_000, 100
 SERVER_CORES, SERVER_GB = 12, 32
 UTILIZATION = 0.6
 CASSANDRA_REPLICAS = 3
+MEASURED_NODES = 3
+"""The size of the cluster in `cluster_evening`. Each node has one leader and one worker."""
+
+MEMBERSHIPS = sum(tier.members / tier.online for tier in TIERS)
+ACCOUNTS = TIERS[0].members / TIERS[0].online
+"""For each person online, including those of the people who are offline."""
 
 LOGIN_RATE = RATES["resume"] + RATES["reload"]
 """Every reconnect is assumed to reach a worker that has none of the person's communities."""
@@ -34,23 +43,41 @@ MAX_HIDDEN_PAUSE = 2.5
 """After a crash, a hidden page waits for up to this multiple of its server's `spread_ms`."""
 
 INPUTS = (
-    "evening.causes",
     "outage.kill",
     "scaleout.login",
     "scaleout.crowd",
+    "scaleout.crowd.quiet",
     "scaleout.crowd.memory",
     "scaleout.evening.cpu",
-    "scaleout.evening.memory",
+    "scaleout.unshared",
+    "scaleout.member",
+    "scaleout.presence.memory",
     "scaleout.fanout.cost",
     "scaleout.change",
     "scaleout.mark",
-    "scaleout.guild.full",
     "worker.memory",
     "valkey.session",
     "valkey.message",
 )
 
 Results = Mapping[str, Mapping[str, Any]]
+
+
+@dataclass
+class Line:
+    """A cost with a fixed part, and a part for each person."""
+
+    fixed: float
+    slope: float
+
+    @classmethod
+    def through(cls, small: tuple[int, float], large: tuple[int, float]) -> Self:
+        """Return the line through two measurements, each a size and its cost."""
+        slope = (large[1] - small[1]) / (large[0] - small[0])
+        return cls(small[1] - slope * small[0], slope)
+
+    def at(self, size: int) -> float:
+        return self.fixed + self.slope * size
 
 
 @dataclass
@@ -66,6 +93,19 @@ class Traffic:
 def workers_reached(sessions: float, workers: int) -> float:
     """Return how many workers have one of these randomly placed sessions."""
     return workers * (1 - (1 - 1 / workers) ** sessions)
+
+
+def replicas_per_person(workers: int) -> float:
+    """Return how many replicas of communities all workers hold for each person."""
+    return sum(workers_reached(tier.online, workers) / tier.online for tier in TIERS)
+
+
+def accounts_per_person(leaders: int) -> float:
+    """Return how many copies of accounts all leaders hold for each person."""
+    offline = ACCOUNTS - 1
+    # The dataset draws the offline members of each community at random.
+    offline_copies = leaders * (1 - exp(-(MEMBERSHIPS - len(TIERS)) / offline / leaders))
+    return workers_reached(len(TIERS), leaders) + offline * offline_copies
 
 
 def action_rates(activity: float) -> dict[str, float]:
@@ -107,25 +147,39 @@ class Estimate:
     def __init__(self, results: Results, activity: float = 1) -> None:
         self._costs = costs = {key: _numbers(results[key]["result"]) for key in INPUTS}
         self._activity, self._rates = activity, action_rates(activity)
-        share = activity + (1 - activity) * _reconnect_share(results["evening.causes"]["result"])
-        measured = [share * ms * ONLINE / 1e6 for ms in costs["scaleout.crowd"]]
-        self.leader_cores, self._request_cores, cassandra, self.postgresql_cores, valkey = measured
-        heartbeats_ms = results["scaleout.crowd"]["detail"]["idle"][1]
-        self._request_cores += (1 - share) * heartbeats_ms * ONLINE / 1e6
-        self.leaders, self.workers = ceil(self.leader_cores / UTILIZATION), 1
+        pairs = zip(costs["scaleout.crowd.quiet"], costs["scaleout.crowd"], strict=True)
+        measured = [(quiet + activity * (busy - quiet)) * ONLINE / 1e6 for quiet, busy in pairs]
+        leader_cores, self._request_cores, cassandra, self.postgresql_cores, valkey = measured
+        self._idle_ms = results["scaleout.crowd.quiet"]["detail"]["fixed"]
+        self.workers = 1
         # More workers mean more fan-out, which needs more workers.
         while (needed := ceil(sum(self.worker_cores().values()) / UTILIZATION)) > self.workers:
             self.workers = needed
+        leader_cores += self._loading_cores(costs["scaleout.unshared"][2])
+        self.leaders = ceil(leader_cores / (UTILIZATION - self._idle_ms[0] / 1000))
+        self.leader_cores = leader_cores + self.leaders * self._idle_ms[0] / 1000
 
-        leader_kb, connection_kb = costs["scaleout.crowd.memory"]
-        # The benchmark's communities share their members' accounts, which many leaders cannot.
-        memberships = sum(tier.members / tier.online for tier in TIERS)
-        leader_kb = max(leader_kb, memberships * costs["scaleout.guild.full"][0] / 100)
-        presence_kb = costs["scaleout.change"][2] / 1000
-        worker_kb = connection_kb + costs["scaleout.evening.memory"][0] + presence_kb
-        process_gb = costs["worker.memory"][0] / 1000
-        self.leader_gb = leader_kb * ONLINE / 1e6 + self.leaders * process_gb
-        self.worker_gb = worker_kb * ONLINE / 1e6 + self.workers * process_gb
+        leader_kb, worker_kb = costs["scaleout.crowd.memory"]
+        accounts = accounts_per_person(self.leaders) - accounts_per_person(MEASURED_NODES)
+        replicas = replicas_per_person(self.workers) - replicas_per_person(MEASURED_NODES)
+        few_nodes_kb, many_nodes_kb = costs["scaleout.presence.memory"]
+        leader_fixed_kb, worker_fixed_kb = results["scaleout.crowd.memory"]["detail"]["fixed"]
+        process_kb = costs["worker.memory"][0] * 1000
+        leader_parts_kb = {
+            "communities and sessions": ONLINE * leader_kb,
+            "unshared accounts": ONLINE * accounts * costs["scaleout.member"][1] / 1000,
+            "unshared presence": ONLINE * (many_nodes_kb - few_nodes_kb),
+            "the leaders themselves": self.leaders * (process_kb + leader_fixed_kb),
+        }
+        worker_parts_kb = {
+            "connections and shared replicas": ONLINE * worker_kb,
+            "unshared replicas": ONLINE * replicas * costs["scaleout.unshared"][0] / len(TIERS),
+            "the workers themselves": self.workers * (process_kb + worker_fixed_kb),
+        }
+        self.leader_parts_gb = {part: kb / 1e6 for part, kb in leader_parts_kb.items()}
+        self.worker_parts_gb = {part: kb / 1e6 for part, kb in worker_parts_kb.items()}
+        self.leader_gb = sum(self.leader_parts_gb.values())
+        self.worker_gb = sum(self.worker_parts_gb.values())
         self.cores = self.leaders + self.workers
         self.gb = (self.leader_gb + self.worker_gb) / UTILIZATION
         self.servers = ceil(max(self.cores / SERVER_CORES, self.gb / SERVER_GB))
@@ -144,7 +198,8 @@ class Estimate:
         self.valkey_gb = (ONLINE * costs["valkey.session"][0] + stream_kb) / 1e6
 
         self.people_per_server = ONLINE / self.servers
-        login_ms = costs["scaleout.evening.cpu"][0] + costs["scaleout.login"][0]
+        leader_ms = costs["scaleout.login"][0] + costs["scaleout.unshared"][2]
+        login_ms = costs["scaleout.evening.cpu"][0] + leader_ms
         self.return_cpu_s = self.people_per_server * login_ms / 1000
         spare = (self.servers - 1) * SERVER_CORES - self.cores * UTILIZATION
         spread_s = min(SPREAD_MS_PER_SESSION * ONLINE / self.workers, MAX_SPREAD_MS) / 1000
@@ -153,14 +208,20 @@ class Estimate:
 
     def worker_cores(self) -> dict[str, float]:
         """Return the workers' load by cause."""
-        costs, logins_per_s = self._costs, LOGIN_RATE * ONLINE
+        costs = self._costs
         presence_rate = 2 * (self._rates["idle"] + LOGIN_RATE)
         return {
             "requests, delivery and TLS": self._request_cores,
-            "loading unshared communities": logins_per_s * costs["scaleout.evening.cpu"][0] / 1000,
+            "loading unshared communities": self._loading_cores(costs["scaleout.unshared"][1]),
             "fan-out": self._fanout(costs["scaleout.fanout.cost"]),
             "presence": presence_rate * costs["scaleout.change"][0] * ONLINE / 1e6,
+            "idle work": self.workers * self._idle_ms[1] / 1000,
         }
+
+    def _loading_cores(self, login_ms: float) -> float:
+        """Return the cores for the replicas that reconnects load. `cluster_evening` has none."""
+        unshared = replicas_per_person(self.workers) / len(TIERS)
+        return LOGIN_RATE * ONLINE * unshared * login_ms / 1000
 
     def _fanout(self, costs_us: list[float]) -> float:
         load, (event_us, digest_us, catch_up_us) = traffic(self.workers, self._activity), costs_us
@@ -194,16 +255,18 @@ def _column(e: Estimate) -> dict[str, str]:
     n, causes = _rounded, e.worker_cores()
     return {
         "**Servers**": f"**{n(e.servers)}**",
-        "… if only cores counted": n(e.cores / SERVER_CORES),
-        "… if only memory counted": n(e.gb / SERVER_GB),
+        "… if only cores counted": n(ceil(e.cores / SERVER_CORES)),
+        "… if only memory counted": n(ceil(e.gb / SERVER_GB)),
         "Server size that would meet the goal": (
             f"{n(e.cores / GOAL_SERVERS)} cores, {n(e.gb / GOAL_SERVERS)} GB"
         ),
         "Leaders": f"{n(e.leaders)} processes, {n(e.leader_cores)} cores, {n(e.leader_gb)} GB",
+        **{f"… for {part}": f"{n(gb)} GB" for part, gb in e.leader_parts_gb.items()},
         "Workers": (
             f"{n(e.workers)} processes, {n(sum(causes.values()))} cores, {n(e.worker_gb)} GB"
         ),
         **{f"… for {cause}": f"{n(cores)} cores" for cause, cores in causes.items()},
+        **{f"… for {part}": f"{n(gb)} GB" for part, gb in e.worker_parts_gb.items()},
         f"Cassandra, with {CASSANDRA_REPLICAS} replicas": f"{n(e.cassandra_cores)} cores",
         "Valkey": f"{n(e.valkey_cores)} cores, {n(e.valkey_gb)} GB",
         "PostgreSQL": f"{n(e.postgresql_cores)} cores",
@@ -216,13 +279,6 @@ def _column(e: Estimate) -> dict[str, str]:
         "… time until hidden pages are back": f"{n(e.hidden_return_s)} s",
         "… time if one new server must take them all": f"{n(e.return_cpu_s / SERVER_CORES)} s",
     }
-
-
-def _reconnect_share(causes: str) -> float:
-    """Return the share of all actions' CPU time that reconnects take."""
-    costs = {name: float(ms) for name, ms in re.findall(r"([a-z][a-z ]*) (\d+)", causes)}
-    costs.pop("background", None)
-    return sum(costs[kind] for kind in RECONNECTS) / sum(costs.values())
 
 
 def _numbers(result: str) -> list[float]:

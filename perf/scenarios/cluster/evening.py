@@ -1,13 +1,18 @@
-"""Runs the people of `evening` on three nodes, over the built-in TLS."""
+"""Runs more and more people of `evening` on three nodes, over the built-in TLS.
+
+A person's cost is the slope between the first two sizes. The third one checks it.
+"""
 
 import asyncio
 import random
 import ssl
 import time
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
+from contextlib import AsyncExitStack
 
 import psycopg
 import uvloop
+from msgspec import Struct
 from msgspec.structs import replace
 
 from hearth.core.cluster.partitions import partition_of
@@ -16,8 +21,9 @@ from hearth.core.outbox import StreamPosition
 from hearth.core.users.models import ReadState
 from hearth.store.metadata.backends import open_metadata
 from perf.scenarios.cluster.scaleout import total_cpu_ns
+from perf.support.capacity import MEASURED_NODES, RECONNECTS, Line
 from perf.support.evening import dataset
-from perf.support.evening.crowd import Crowd, connect
+from perf.support.evening.crowd import RATES, Crowd, connect
 from perf.support.harness import progress, rss_bytes
 from perf.support.population import create_cluster, store_rows
 from perf.support.registry import Result, Scale, scenario
@@ -27,16 +33,19 @@ from tests.support.cluster.outages import START_TIMEOUT_S, start_all
 from tests.support.local_tls import issue_certificate
 from tests.support.services import cassandra
 
-SPEEDUP = 4
-"""People act this much more often, so that their cost stands out from that of idle engines."""
+SIZES = 3
+MAX_ERROR = 25
+"""The most by which the prediction for the last size may be off, in percent."""
 
-QUIET_S = 3
+STAGGER_S = 0.137
+"""Crowds of equal size would otherwise act in lockstep, which leaders could batch."""
+
 MARKS_PER_FLUSH = 500
 
 
-async def _store_history(population: dataset.Population, entries: list[LogEntry]) -> None:
+async def _store_history(communities: list[dataset.Community], entries: list[LogEntry]) -> None:
     """Store the messages. The many channels of small communities get only their newest."""
-    homes = {channel: home for home in population.communities for channel in home.channels}
+    homes = {channel: home for home in communities for channel in home.channels}
     newest = {entry.channel_id: entry for entry in entries}
     kept = [
         replace(entry, aggregate_id=home.id)
@@ -46,7 +55,7 @@ async def _store_history(population: dataset.Population, entries: list[LogEntry]
     partitions, writer = {partition_of(home.id) for home in homes.values()}, BatchWriter()
     log = await cassandra.open_log(*partitions)
     log.subscribe(writer.committed)
-    await asyncio.gather(*(log.open_aggregate(c.id, c.channels) for c in population.communities))
+    await asyncio.gather(*(log.open_aggregate(c.id, c.channels) for c in communities))
     await writer.put(log, kept)
     await log.close_partitions(partitions)
     await log.close()
@@ -63,37 +72,43 @@ class _Meter:
         leaders, nodes = (sum(map(total_cpu_ns, pids)) for pids in (self._leaders, self._nodes))
         return [leaders, nodes - leaders, *map(total_cpu_ns, self._engines)]
 
-    def memory_bytes(self) -> list[int]:
+    def memory_kb(self) -> list[float]:
         leaders, nodes = (
             sum(rss_bytes(pid, "RssAnon") for pid in pids) for pids in (self._leaders, self._nodes)
         )
-        return [leaders, nodes - leaders]
+        return [leaders / 1000, (nodes - leaders) / 1000]
 
-    async def idle_ms_per_s(self) -> list[float]:
-        """Return each one's cost in its quietest second, which leaves out delayed work."""
-        samples: list[list[float]] = []
-        for _ in range(QUIET_S):
-            before, start = self._cpu_ns(), time.monotonic()
-            await asyncio.sleep(1)
-            samples.append([ms / (time.monotonic() - start) for ms in self._ms_since(before)])
-        return [*map(min, zip(*samples, strict=True))]
+    async def sample(self, crowds: Sequence[Crowd], seconds: int) -> dict[str, list[float]]:
+        """Return the CPU ms/s with all actions and with only reconnects, and then the memory."""
+        busy_ms, busy_s = await self._act(crowds, seconds, RATES)
+        quiet_ms, quiet_s = await self._act(crowds, seconds, RECONNECTS)
+        quiet = [ms / quiet_s for ms in quiet_ms]
+        # Waiting for the last read marks takes longer, at about the quiet rate.
+        pairs = zip(busy_ms, quiet, strict=True)
+        busy = [(ms - rate * (busy_s - seconds)) / seconds for ms, rate in pairs]
+        return {"busy": busy, "quiet": quiet, "memory": self.memory_kb()}
 
-    async def actions_ms_per_s(self, crowd: Crowd, seconds: int, idle: list[float]) -> list[float]:
-        """Return the cost of the actions at their real rates."""
+    async def _act(
+        self, crowds: Sequence[Crowd], seconds: int, kinds: Collection[str]
+    ) -> tuple[list[float], float]:
+        """Return the CPU milliseconds of some actions at their real rates, and the seconds."""
+
+        async def act(number: int, crowd: Crowd) -> None:
+            await asyncio.sleep(number * STAGGER_S)
+            plan = crowd.plan(seconds)
+            await crowd.act(seconds, {kind: plan[kind] for kind in kinds})
+            await crowd.settle()
+
         before, start = self._cpu_ns(), time.monotonic()
-        await crowd.act(seconds, crowd.plan(seconds * SPEEDUP))
-        await crowd.settle()
-        elapsed_s, pairs = time.monotonic() - start, zip(self._ms_since(before), idle, strict=True)
-        return [max(0, ms - rate * elapsed_s) / seconds / SPEEDUP for ms, rate in pairs]
-
-    def _ms_since(self, before: list[float]) -> list[float]:
-        return [(now - was) / 1e6 for was, now in zip(before, self._cpu_ns(), strict=True)]
+        await asyncio.gather(*(act(number, crowd) for number, crowd in enumerate(crowds)))
+        used_ms = [(now - was) / 1e6 for was, now in zip(before, self._cpu_ns(), strict=True)]
+        return used_ms, time.monotonic() - start
 
 
 async def _run_evening(
     nodes: list[Node],
     engines: Sequence[int],
-    population: dataset.Population,
+    populations: list[dataset.Population],
     context: ssl.SSLContext,
     seconds: int,
 ) -> list[Result]:
@@ -102,25 +117,43 @@ async def _run_evening(
         await asyncio.wait_for(step(nodes), START_TIMEOUT_S)
     progress("  the nodes are ready")
     meter, ports = _Meter(nodes, engines), [node.port for node in nodes]
-    empty_bytes = meter.memory_bytes()
-    async with connect(population, ports, context) as crowd:
-        progress("  everyone is online")
-        await crowd.settle()
-        idle = await meter.idle_ms_per_s()
-        actions = await meter.actions_ms_per_s(crowd, seconds, idle)
-        grown = [now - was for was, now in zip(empty_bytes, meter.memory_bytes(), strict=True)]
-    # Idle work is mostly fixed. The workers' includes heartbeats, so it counts as an upper bound.
-    costs = [actions[0], actions[1] + idle[1], *actions[2:]]
-    parts = {"idle": idle, "actions": actions}
-    detail = {name: [*map(round, values)] for name, values in parts.items()}
-    progress(f"  CPU ms/s: {detail}")
-    people = len(population.tokens)
-    cpu = " / ".join(f"{ms * 1000 / people:.1f}" for ms in costs)
-    memory = " / ".join(f"{size / 1000 / people:.0f}" for size in grown)
-    return [
-        Result("scaleout.crowd", cpu, "", None, detail),
-        Result("scaleout.crowd.memory", memory, "", None),
-    ]
+    empty_kb = meter.memory_kb()
+    crowds: list[Crowd] = []
+    samples: dict[str, dict[int, list[float]]] = {"busy": {}, "quiet": {}, "memory": {}}
+    async with AsyncExitStack() as stack:
+        for population in populations:
+            crowds.append(await stack.enter_async_context(connect(population, ports, context)))
+            await crowds[-1].settle()
+            people = sum(len(crowd.people) for crowd in crowds)
+            sample = await meter.sample(crowds, seconds)
+            grown = zip(empty_kb, sample["memory"], strict=True)
+            sample["memory"] = [now - was for was, now in grown]
+            for name, values in sample.items():
+                samples[name][people] = [round(value, 1) for value in values]
+                progress(f"  {people} people, {name}: {samples[name][people]}")
+    return fit(samples)
+
+
+def fit(samples: dict[str, dict[int, list[float]]]) -> list[Result]:
+    """Return the slopes between the first two sizes, and how well they predict the third."""
+    results: list[Result] = []
+    errors: list[float] = []
+    for name, key, unit in (
+        ("memory", "scaleout.crowd.memory", 1),
+        ("busy", "scaleout.crowd", 1000),
+        ("quiet", "scaleout.crowd.quiet", 1000),
+    ):
+        (small, first), (large, second), (largest, third) = samples[name].items()
+        lines = [Line.through((small, a), (large, b)) for a, b in zip(first, second, strict=True)]
+        # The engines are left out, as they are from the model's number of servers.
+        predicted = sum(line.at(largest) for line in lines[:2])
+        errors.append(100 * (predicted / sum(third[:2]) - 1))
+        slopes = " / ".join(f"{max(0, line.slope) * unit:.1f}" for line in lines)
+        per_node = [round(max(0, line.fixed) / MEASURED_NODES, 1) for line in lines[:2]]
+        results.append(Result(key, slopes, "", None, {"fixed": per_node, "sizes": samples[name]}))
+    text = " / ".join(f"{error:+.0f}" for error in errors)
+    is_met = max(map(abs, errors)) <= MAX_ERROR
+    return [*results, Result("scaleout.crowd.error", text, f"± {MAX_ERROR}", is_met)]
 
 
 async def _read_mark_cost(node: Node, pid: int, states: list[ReadState]) -> Result:
@@ -148,13 +181,25 @@ async def _read_mark_cost(node: Node, pid: int, states: list[ReadState]) -> Resu
     return Result("scaleout.mark", " / ".join(f"{cost:.0f}" for cost in costs), "", None)
 
 
-@scenario("scaleout.crowd", "scaleout.crowd.memory", "scaleout.mark", rounds=1)
+@scenario(
+    *(f"scaleout.crowd{suffix}" for suffix in ("", ".quiet", ".memory", ".error")),
+    "scaleout.mark",
+    rounds=1,
+)
 def cluster_evening(scale: Scale) -> list[Result]:
-    """Measure what people add to the cost of an empty cluster."""
-    population, rows, entries = dataset.generate(scale.of(1000, 200))
-    with create_cluster(3, workers=1) as (nodes, database):
+    """Measure what each further person costs a cluster."""
+    populations: list[dataset.Population] = []
+    rows: list[Struct] = []
+    entries: list[LogEntry] = []
+    for copy in range(SIZES):
+        population, own_rows, own_entries = dataset.generate(scale.of(1000, 100), copy)
+        populations.append(population)
+        rows += own_rows
+        entries += own_entries
+    with create_cluster(MEASURED_NODES, workers=1) as (nodes, database):
         store_rows(nodes[0], rows)
-        asyncio.run(_store_history(population, entries))
+        communities = [home for population in populations for home in population.communities]
+        asyncio.run(_store_history(communities, entries))
         progress("  the data is stored")
         states = [row for row in rows if isinstance(row, ReadState)]
         mark = asyncio.run(_read_mark_cost(nodes[0], database.pid(), states))
@@ -163,5 +208,5 @@ def cluster_evening(scale: Scale) -> list[Result]:
             node.host, node.tls = "127.0.0.1", context
             node.env |= settings
         engines = cassandra.pid(), database.pid(), shared_valkey().process.pid
-        seconds = scale.of(10, 2)
-        return [*uvloop.run(_run_evening(nodes, engines, population, context, seconds)), mark]
+        seconds = scale.of(30, 2)
+        return [*uvloop.run(_run_evening(nodes, engines, populations, context, seconds)), mark]

@@ -5,6 +5,7 @@ import time
 from collections.abc import Sequence
 from contextlib import ExitStack
 from itertools import count, islice
+from typing import NamedTuple
 
 import psycopg
 from msgspec import Struct
@@ -12,11 +13,14 @@ from msgspec import Struct
 from hearth.core.guilds.channels import Channel, ChannelType
 from hearth.core.guilds.members import Member
 from hearth.core.guilds.models import Guild
+from hearth.core.guilds.partial import MAX_SHARED_MEMBERS
 from hearth.core.guilds.roles import Role
 from hearth.core.permissions import DEFAULT_PERMISSIONS
 from hearth.core.users.models import User
 from hearth.net.gateway.ready import is_small
 from perf.support.evening.dataset import TIERS, Tier
+from perf.support.evening.page import Page, Recorder
+from perf.support.evening.wire import Link
 from perf.support.harness import cpu_ns, rss_bytes
 from perf.support.population import Population, SeededUser, create_cluster, store_rows
 from perf.support.registry import Result, Scale, scenario
@@ -26,7 +30,10 @@ from tests.support.cluster.outages import START_TIMEOUT_S, start_all
 from tests.support.harness import Client
 
 MAX_KB = 250
-WARM_UP_LOGINS = 5
+WARM_UP_SHARE = 0.25
+"""These logins fill the free heap and load what a worker needs only once."""
+
+IDLE_S = 2
 JOINED_MS = 1_700_000_000_000
 ID_STEP = 1 << 22
 
@@ -35,6 +42,8 @@ MIXES = {
     # A worker holds no other member of a large guild, so more would only slow down the setup.
     "evening": [t if is_small(t.members) else Tier(300, 1, t.channels) for t in TIERS],
 }
+SHARED_TIERS = [Tier(MAX_SHARED_MEMBERS + 1, 1, tier.channels) for tier in TIERS]
+"""The baseline, whose replicas stay partial."""
 
 _ADD_OFFLINE_MEMBERS = """
 WITH added AS (
@@ -47,7 +56,7 @@ INSERT INTO members (guild_id, user_id, joined_at_ms) SELECT %(guild)s, id, %(jo
 
 
 class Dataset:
-    """Users who have no guild and no fellow member in common."""
+    """Users who have no guild and no fellow member in common, except by `add_fellow`."""
 
     def __init__(self) -> None:
         self._ids = count(1 << 60, ID_STEP)
@@ -62,6 +71,14 @@ class Dataset:
         stored, token = create_token(user_id, int(time.time() * 1000))
         self._rows += User(id=user_id, username=f"u{user_id}"), stored
         return SeededUser(user_id, token, [self._add_guild(user_id, tier) for tier in tiers])
+
+    def add_fellow(self, other: SeededUser) -> SeededUser:
+        """Return a new user in the guilds of another."""
+        user = self.add_user()
+        user.channels = other.channels
+        guilds = [channel - ID_STEP for channel in other.channels]
+        self._rows += (Member(guild_id=i, user_id=user.id, joined_at_ms=JOINED_MS) for i in guilds)
+        return user
 
     def _add_guild(self, owner_id: int, tier: Tier) -> int:
         guild, *channels = islice(self._ids, 1 + tier.channels)
@@ -95,45 +112,84 @@ async def _load_guilds(node: Node, user: SeededUser) -> None:
     await client.close()
 
 
-async def login_cost(node: Node, other: Node, users: list[SeededUser]) -> tuple[float, float]:
-    """Return the worker's KB and CPU milliseconds per login."""
-    for user in users:
-        await _load_guilds(other, user)
+class LoginCost(NamedTuple):
+    worker_kb: float
+    worker_ms: float
+    leader_ms: float
+
+
+async def login_cost(node: Node, nodes: Sequence[Node], users: list[SeededUser]) -> LoginCost:
+    """Return the slope between some logins at `node` and four times as many."""
+    for user in {user.channels[0]: user for user in users}.values():
+        await _load_guilds(nodes[0], user)
     pid = int(node.log.read_text().rpartition("ready worker=")[2].split("pid=")[1].split()[0])
-    clients = [Client(node, user.id, user.token, name="") for user in users]
-    for client in clients[:WARM_UP_LOGINS]:
-        await client.connect()
-    measured, memory, cpu = clients[WARM_UP_LOGINS:], rss_bytes(pid, "RssAnon"), cpu_ns(pid)
-    for client in measured:
-        await client.connect()
-    memory, cpu = rss_bytes(pid, "RssAnon") - memory, cpu_ns(pid) - cpu
-    await asyncio.gather(*(client.close() for client in clients))
-    return memory / 1e3 / len(measured), cpu / 1e6 / len(measured)
+    leaders, recorder = [other.member() for other in nodes], Recorder()
+    pages: list[Page] = []
+
+    async def log_in(group: list[SeededUser]) -> None:
+        for user in group:
+            pages.append(Page(Link(node.port, None), user.token, False, tasks, recorder))
+            await pages[-1].load_idle(str(user.channels[0]))
+            pages[-1].acknowledge_events()
+
+    def read_totals() -> list[float]:
+        worker = rss_bytes(pid, "RssAnon") / 1e3, cpu_ns(pid) / 1e6
+        return [time.monotonic(), *worker, sum(map(cpu_ns, leaders)) / 1e6]
+
+    def since(before: list[float]) -> list[float]:
+        return [now - was for was, now in zip(before, read_totals(), strict=True)]
+
+    async with asyncio.TaskGroup() as tasks:
+        warm_up = round(len(users) * WARM_UP_SHARE)
+        await log_in(users[:warm_up])
+        await asyncio.sleep(IDLE_S)
+        before = read_totals()
+        await asyncio.sleep(IDLE_S)
+        idle_s, _, *idle_ms = since(before)
+        before = read_totals()
+        await log_in(users[warm_up:])
+        seconds, kb, *used_ms = since(before)
+        for page in pages:
+            page.close()
+    net_ms = (ms - idle * seconds / idle_s for ms, idle in zip(used_ms, idle_ms, strict=True))
+    return LoginCost(*(cost / (len(users) - warm_up) for cost in (kb, *net_ms)))
 
 
-def _measure(
-    dataset: Dataset, users: dict[str, list[SeededUser]]
-) -> dict[str, tuple[float, float]]:
-    with create_cluster(1 + len(MIXES), workers=1) as (nodes, _), ExitStack() as stack:
+def _measure(dataset: Dataset, users: dict[str, list[SeededUser]]) -> dict[str, LoginCost]:
+    with create_cluster(1 + len(users), workers=1) as (nodes, _), ExitStack() as stack:
         dataset.store(nodes[0])
+        for node in nodes:
+            node.host = "127.0.0.1"
         nodes[0].start()  # Its data directory turns the database into a cluster's.
         for step in start_all, wait_balanced:
             asyncio.run(asyncio.wait_for(step(nodes), START_TIMEOUT_S))
         Population(stack, nodes[:1], dataset.bystanders).enter()
         return {
-            mix: asyncio.run(login_cost(node, nodes[0], users[mix]))
-            for mix, node in zip(MIXES, nodes[1:], strict=True)
+            mix: asyncio.run(login_cost(node, nodes, users[mix]))
+            for mix, node in zip(users, nodes[1:], strict=True)
         }
 
 
-@scenario(*(f"scaleout.{mix}.{cost}" for mix in MIXES for cost in ("memory", "cpu")), rounds=1)
+@scenario(
+    *(f"scaleout.{mix}.{cost}" for mix in MIXES for cost in ("memory", "cpu")),
+    "scaleout.unshared",
+    rounds=1,
+)
 def cold_logins(scale: Scale) -> list[Result]:
-    dataset, size = Dataset(), WARM_UP_LOGINS + scale.of(25, 2)
+    dataset, size = Dataset(), scale.of(40, 4)
     users = {mix: [dataset.add_user(tiers) for _ in range(size)] for mix, tiers in MIXES.items()}
+    # These logins take little memory, so it takes more of them to see it.
+    owner = dataset.add_user(SHARED_TIERS)
+    users["shared"] = [dataset.add_fellow(owner) for _ in range(5 * size)]
+    costs = _measure(dataset, users)
     results: list[Result] = []
-    for mix, (kb, cpu_ms) in _measure(dataset, users).items():
+    for mix in MIXES:
+        kb, cpu_ms, _ = costs[mix]
         results += [
             Result(f"scaleout.{mix}.memory", f"{kb:.0f}", f"≤ {MAX_KB}", kb <= MAX_KB),
             Result(f"scaleout.{mix}.cpu", f"{cpu_ms:.1f}", "", None),
         ]
-    return results
+    pairs = zip(costs["evening"], costs["shared"], strict=True)
+    added = " / ".join(f"{max(0, unshared - shared):.1f}" for unshared, shared in pairs)
+    detail = {mix: [round(value, 1) for value in cost] for mix, cost in costs.items()}
+    return [*results, Result("scaleout.unshared", added, "", None, detail)]

@@ -16,6 +16,8 @@ from hearth.core.users.models import User
 from hearth.core.users.presence import PresencePut, SessionPresence
 from hearth.net.gateway.connection import Gateway
 from hearth.net.gateway.member_lists.tracker import LARGE_GUILD_THRESHOLD
+from hearth.util.memory import gc_paused
+from perf.support.capacity import MEASURED_NODES, Line
 from perf.support.evening.dataset import FRIENDS, TIERS
 from perf.support.registry import Result, Scale, scenario
 from tests.sim.presence_network import PresenceNetwork, SimulatedNode, measure_convergence
@@ -101,10 +103,10 @@ class _Evening:
         }
 
 
-def _state_bytes(node: SimulatedNode) -> int:
+def _state_bytes(node: SimulatedNode, *, with_workers: bool = True) -> int:
     """Return the size of all presence state in a node's processes."""
     pending, seen, total = [node.router], set[int](), 0
-    for process in node.processes.values():
+    for process in node.processes.values() if with_workers else [node.leader]:
         guilds = process.runtime.aggregates.values()
         pending += process.presence, *(guild.snapshot.presences for guild in guilds)
     while pending:
@@ -133,6 +135,16 @@ def measure_costs(
         return _Evening(nodes, users_per_node, workers).measure()
     finally:
         gc.enable()
+
+
+def _leader_kb_per_user(nodes: int, users: int) -> float:
+    """Return the slope of the presence state in leaders and relays, up to twice as many users."""
+    points: list[tuple[int, float]] = []
+    for per_node in (users // nodes, 2 * users // nodes):
+        network = _Evening(nodes, per_node, WORKERS_PER_NODE).network
+        sizes = [_state_bytes(node, with_workers=False) for node in network.nodes.values()]
+        points.append((nodes * per_node, sum(sizes) / 1000))
+    return Line.through(*points).slope
 
 
 async def measure_huge_guild(members: int = 100_000, sessions: int = 100) -> dict[str, float]:
@@ -210,3 +222,11 @@ def presence_growth(scale: Scale) -> list[Result]:
         Result("scaleout.presence", growth, f"≤ {MAX_GROWTH}", max(ratios) <= MAX_GROWTH, small),
         Result("scaleout.change", " / ".join(map(str, large.values())), "", None, large),
     ]
+
+
+@scenario("scaleout.presence.memory", rounds=1)
+def presence_memory(scale: Scale) -> list[Result]:
+    users = scale.of(3000, 120)
+    with gc_paused():
+        slopes = [_leader_kb_per_user(n, users) for n in (MEASURED_NODES, scale.of(100, 12))]
+    return [Result("scaleout.presence.memory", " / ".join(f"{kb:.1f}" for kb in slopes), "", None)]

@@ -92,12 +92,15 @@ def random_text(rng: random.Random) -> str:
     )
 
 
-def generate(online: int) -> tuple[Population, list[Struct], list[LogEntry]]:
+def generate(online: int, copy: int = 0) -> tuple[Population, list[Struct], list[LogEntry]]:
     """Return a population, its metadata and its messages, which everyone has read.
 
-    If there are too few people to fill a community, it shrinks in proportion.
+    If there are too few people to fill a community, it shrinks in proportion. Populations with
+    different `copy` numbers share no ID or name, so they fit in one server.
     """
-    rng, generator, wall_ms = random.Random(online), SnowflakeGenerator(0), int(time.time() * 1000)
+    rng = random.Random(online + copy)
+    generator = SnowflakeGenerator(copy)
+    wall_ms = int(time.time() * 1000)
 
     def spread_ids(step_ms: int) -> Iterator[int]:
         # Consecutive IDs would compress better than real ones.
@@ -109,7 +112,7 @@ def generate(online: int) -> tuple[Population, list[Struct], list[LogEntry]]:
     ids = spread_ids(20_000_000 // online)
     accounts = [*islice(ids, online * TIERS[0].members // TIERS[0].online)]
     rows: list[Struct] = []
-    for number, user_id in enumerate(accounts):
+    for number, user_id in enumerate(accounts, copy * len(accounts)):
         name = rng.choice(_WORDS)
         rows.append(User(id=user_id, username=f"{name}{number}", global_name=name.title()))
     rng.shuffle(accounts)

@@ -89,6 +89,10 @@ class Gateway(ReconnectingSocket):
     def _timer_delay_s(self) -> float:
         return random.uniform(0, HIDDEN_TIMER_S) if self._priority == "hidden" else 0
 
+    def acknowledge(self) -> None:
+        """Send the next heartbeat now, so that the server frees the events so far."""
+        self._send_heartbeat()
+
     def _on_closed(self, code: int) -> None:
         if code in FINAL_CODES:
             raise BenchmarkError(f"the gateway closed with {code}")

@@ -302,6 +302,10 @@ class Page:
         self._gateway.retry()
         await wait_for(lambda: self.is_ready, "a session")
 
+    def acknowledge_events(self) -> None:
+        """Skip the time until the next heartbeat."""
+        self._gateway.acknowledge()
+
     def trim_connections(self, count: int = 1) -> None:
         """Skip the minutes until the extra connections of a page load time out."""
         while len(self._pool) > count:
