@@ -401,7 +401,7 @@ class Listener:
                 self._handshakes[task] = self._loop.time()  # Waiting in the queue isn't stalling.
             context = await self._context_for(sock)
             async with asyncio.timeout(self._http.head_timeout_s):
-                await accept_tls(sock, context, self._http.accept())
+                await accept_tls(sock, context, self._http.accept(), self._queue.threads)
         except OSError:  # Includes errors of TLS and timeouts.
             self.failed_handshakes += 1
             sock.close()

@@ -8,6 +8,8 @@ from collections import deque
 from collections.abc import Iterable
 from time import monotonic
 
+from hearth.net.tls.handshake_threads import HandshakeThreads
+
 MIN_TURNS_PER_STEP, MAX_TURNS_PER_STEP = 4, 16
 """Handshakes that start in one event loop iteration."""
 
@@ -36,6 +38,11 @@ class HandshakeQueue:
         self._recent, self._earlier = set[str](), set[str]()
         self._recent_since = monotonic()
         self._holds_crowd = False
+        self.threads = HandshakeThreads(self._renew_soon)
+
+    @property
+    def _has_turn(self) -> bool:
+        return self._free_turns > 0 and not self.threads.is_full
 
     @property
     def has_waiters(self) -> bool:
@@ -54,7 +61,7 @@ class HandshakeQueue:
 
     def try_turn(self, address: str) -> bool:
         """Take a turn if that needs no waiting."""
-        if self._lanes or self._holds_crowd or not self._free_turns:
+        if self._lanes or self._holds_crowd or not self._has_turn:
             return False
         self._take_turn(address)
         return True
@@ -85,7 +92,7 @@ class HandshakeQueue:
         self._free_turns = min(max(earned, MIN_TURNS_PER_STEP), MAX_TURNS_PER_STEP)
         self._is_renewing = False
         held = _CROWD if self._holds_crowd else None
-        while self._free_turns and (lane := next((i for i in self._lanes if i != held), None)):
+        while self._has_turn and (lane := next((i for i in self._lanes if i != held), None)):
             waiters = self._lanes.pop(lane)
             address, turn = waiters.popleft()
             if waiters:

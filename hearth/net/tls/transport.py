@@ -16,6 +16,8 @@ from functools import cache
 from selectors import EVENT_READ, EVENT_WRITE
 from typing import Any, Literal, cast
 
+from hearth.net.tls.handshake_threads import HandshakeThreads
+
 logger = logging.getLogger(__name__)
 
 CLOSE_TIMEOUT_S = 30.0
@@ -39,7 +41,10 @@ _WOULD_BLOCK = (ssl.SSLWantReadError, ssl.SSLWantWriteError)
 
 
 async def accept_tls(
-    sock: socket.socket, context: ssl.SSLContext, protocol: asyncio.Protocol
+    sock: socket.socket,
+    context: ssl.SSLContext,
+    protocol: asyncio.Protocol,
+    threads: HandshakeThreads,
 ) -> None:
     """Take over a non-blocking socket, and connect `protocol` after the handshake.
 
@@ -49,7 +54,12 @@ async def accept_tls(
     peer = sock.getpeername()
     handshake: asyncio.Future[bool] = asyncio.get_running_loop().create_future()
     wrapped = context.wrap_socket(sock, server_side=True, do_handshake_on_connect=False)
+    uses_threads = threads.admit()
+    if uses_threads:
+        await threads.shake_hands(wrapped)
     transport = TlsTransport(wrapped, peer, protocol, handshake)
+    if uses_threads:
+        transport.read_now()  # The socket may have nothing more to report.
     try:
         if not await handshake:
             raise ConnectionAbortedError("The TLS handshake failed.")
@@ -233,6 +243,10 @@ class TlsTransport(asyncio.Transport):
             self._poll(EVENT_READ, self._write_event)
             if self._input != "open":  # The socket may have nothing more to report.
                 self._loop.call_soon(self._on_event, EVENT_READ)
+
+    def read_now(self) -> None:
+        """Read without waiting for the socket to become readable."""
+        self._on_event(EVENT_READ)
 
     def _receive(self) -> None:
         """Continue the handshake, and pass on the data that has arrived."""

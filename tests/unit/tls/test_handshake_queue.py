@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from hearth.net.tls import handshake_queue
+from hearth.net.tls import handshake_queue, handshake_threads
 from hearth.net.tls.handshake_queue import MAX_TURNS_PER_STEP, MIN_TURNS_PER_STEP, HandshakeQueue
 
 REQUEST, WEBSOCKET = b"\x00\x0c\x02h2\x08http/1.1", b"\x00\x09\x08http/1.1"
@@ -19,6 +19,7 @@ class Clock:
 async def clock(monkeypatch: pytest.MonkeyPatch) -> Clock:
     clock = Clock()
     monkeypatch.setattr(handshake_queue, "monotonic", lambda: clock.seconds)
+    monkeypatch.setattr(handshake_threads, "monotonic", lambda: clock.seconds)
     return clock
 
 
@@ -86,3 +87,17 @@ async def test_longer_iterations_start_more_handshakes(
     await asyncio.gather(*turns)
     await asyncio.sleep(0)
     assert sum(queue.try_turn("late") for _ in range(50)) == MIN_TURNS_PER_STEP
+
+
+@pytest.mark.parametrize("cores", [1, 2])
+async def test_only_a_crowd_uses_threads(
+    clock: Clock, monkeypatch: pytest.MonkeyPatch, cores: int
+) -> None:
+    monkeypatch.setattr(handshake_threads, "_count_cores", lambda: cores)
+    threads, limit = HandshakeQueue().threads, handshake_threads.CROWD_HANDSHAKES
+    assert not any(threads.admit() for _ in range(limit))
+    assert {threads.admit() for _ in range(limit)} == {cores > 1}
+    clock.seconds += 1.1 * handshake_threads.CROWD_WINDOW_S
+    assert threads.admit() == (cores > 1)
+    clock.seconds += 1.1 * handshake_threads.CROWD_WINDOW_S
+    assert not threads.admit()

@@ -7,6 +7,7 @@ import shutil
 import socket
 import ssl
 import struct
+import threading
 import weakref
 from contextlib import ExitStack, suppress
 from contextvars import ContextVar
@@ -19,6 +20,7 @@ from cryptography.hazmat.primitives.asymmetric import rsa
 from hearth.net import listeners
 from hearth.net.listeners import Listener
 from hearth.net.rest.http_server import ConnectionLimiter, HttpServer
+from hearth.net.tls import handshake_threads
 from hearth.net.tls import transport as tls_transport
 from hearth.net.tls.certificate import ServerCertificate
 from hearth.util.loop import EventLoop
@@ -428,3 +430,69 @@ async def test_a_stop_closes_queued_connections(rig):
     with pytest.raises(ConnectionResetError):
         await last.call(last.tls.do_handshake)
     assert rig.listener._by_address == {}
+
+
+def use_threads(rig):
+    """Treat every handshake as part of a crowd. Return an event that lets the threads work."""
+    rig.monkeypatch.setattr(handshake_threads.HandshakeThreads, "admit", lambda _: True)
+    gate, shake_hands = threading.Event(), ssl.SSLSocket.do_handshake
+    rig.stack.callback(gate.set)
+    rig.steps = []
+
+    def wait_and_shake_hands(sock):
+        if threading.current_thread() is not threading.main_thread():
+            rig.steps.append(sock)
+            gate.wait()
+        shake_hands(sock)
+
+    rig.monkeypatch.setattr(ssl.SSLSocket, "do_handshake", wait_and_shake_hands)
+    return gate
+
+
+@with_rig
+async def test_slow_and_invalid_clients_hold_up_no_handshake_in_a_thread(rig):
+    use_threads(rig).set()
+    rig.http.limiter.limit = 999
+    hellos = [b"", b"\x16\x03\x01\x02\x00\x01", b"GET / HTTP/1.1\r\n\r\n"]
+    for hello in hellos * handshake_threads.MAX_STARTING:
+        rig.dial().sock.send(hello)
+    dial_crowd(rig, handshake_threads.MAX_STARTING, ["http/1.1"])  # These never finish.
+    await wait_until(lambda: len(rig.accepted) >= 3 * handshake_threads.MAX_STARTING)
+    await rig.listener.empty_queue(60)
+    client = rig.dial()
+    await client.call(client.tls.do_handshake)
+    await client.send(b"ping")
+    server = await rig.accept()
+    server.transport.write(b"pong")
+    assert await client.read(4) == b"pong"
+    await wait_until(lambda: server.data == b"ping")
+    await wait_until(lambda: rig.listener.failed_handshakes == handshake_threads.MAX_STARTING)
+    await rig.listener.finish_handshakes(0)
+    await wait_until(lambda: sum(sock.fileno() >= 0 for sock in {*rig.steps}) == 1)
+
+
+@with_rig
+async def test_a_request_passes_a_crowd_that_waits_for_threads(rig):
+    gate, ports = use_threads(rig), record_handshakes(rig)
+    crowd = dial_crowd(rig, 60, ["http/1.1"])
+    for _ in range(60):
+        await asyncio.sleep(0)
+    (poster,) = dial_crowd(rig, 1, ["h2", "http/1.1"])
+    await wait_until(lambda: len(rig.listener._queue._lanes) == 2)
+    gate.set()
+    for client in [poster, *crowd]:
+        await client.call(client.tls.do_handshake)
+    assert ports.index(poster.sock.getsockname()[1]) < 40
+    await rig.listener.finish_handshakes(0)
+
+
+@with_rig
+async def test_a_socket_stays_open_while_a_thread_uses_it(rig):
+    gate = use_threads(rig)
+    dial_crowd(rig, 1, ["http/1.1"])
+    await wait_until(lambda: rig.steps)
+    await rig.listener.finish_handshakes(0)
+    await wait_until(lambda: not rig.listener._handshakes)
+    assert rig.steps[0].fileno() >= 0
+    gate.set()
+    await wait_until(lambda: rig.steps[0].fileno() < 0)
