@@ -51,6 +51,7 @@ from hearth.net.gateway.protocol import (
 from hearth.net.gateway.pump import SESSIONS_PER_STEP
 from hearth.net.gateway.read_marks import ReadMarkQueue
 from hearth.net.gateway.ready_user import ReadyUserData
+from hearth.net.gateway.resumed import WebClientObject, build_resumed
 from hearth.net.gateway.session import ONLINE, RESUME_TIMEOUT_S, STALL_TIMEOUT_S, Session
 from hearth.net.gateway.websocket.codec import (
     PACKED,
@@ -58,7 +59,6 @@ from hearth.net.gateway.websocket.codec import (
     ZLIB,
     ZLIB_STREAM,
     Compression,
-    Payload,
     encode_control,
 )
 from hearth.net.gateway.websocket.connection import WebSocketConnection
@@ -113,6 +113,7 @@ class Gateway:
         """Called with the connection limiter's key when a connection closes."""
         self.on_bot_session: Callable[[Session], None] = lambda session: None
         """Called with each new session of a bot."""
+        self.web_client = WebClientObject([], None)
         self.closing = False
         self.caller_addresses: list[str] = []
         """The IP addresses of those who were in a call at the latest restart."""
@@ -778,11 +779,7 @@ class GatewayConnection(WebSocketConnection):
             return
         announced = self._attach(session)
         focus = hub.focus.sessions.get(session)
-        extra = b"" if focus is None else b',"focus":%d' % focus.nonce
-        if self.coding is PACKED and not session.is_restored:
-            # This spares the web client its requests for the time, the config and a newer version.
-            extra += b',"now":%d' % gateway.runtime.wall_ms()
-        session.push(Payload.from_json("RESUMED", b'{"_trace":["hearth"]%b}' % extra))
+        session.push(build_resumed(gateway.runtime, session, focus, gateway.web_client))
         hub.subscriptions.on_resume(session)
         hub.pump.flush(session)
         with suppress(Exception):  # The task logs its own errors.

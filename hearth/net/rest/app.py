@@ -155,6 +155,7 @@ class HttpApp:
         """Handles the setup page until a new server is set up."""
         bucket = None if runtime.files.presigner is None else runtime.files.presigner.origin
         self._static = StaticRoutes(DIST if has_clients else None, bucket=bucket)
+        gateway.web_client = self._static.client
         gateway.on_close = limiter.release
         self._public_url = public_url
         self._api = RestApi(runtime, count, self.client_ip, self.gateway_url)

@@ -17,6 +17,7 @@ from aiohttp import web
 from hearth.core.i18n.plurals import LANGUAGES
 from hearth.core.messages.gifs.direct import DirectGifsObject
 from hearth.core.operator.identity import ServerIdentity
+from hearth.net.gateway.resumed import WebClientObject
 from hearth.net.rest.cached_documents import accepted_encodings
 from hearth.net.rest.identity import brand_manifest, brand_page
 
@@ -74,7 +75,7 @@ CSP = "; ".join(
 """Allow only the client's own origin and two video players, and block HTML injection."""
 
 _SCRIPT = re.compile(rb"<script>(.*?)</script>", re.DOTALL)
-
+_ASSET = re.compile(r'(?:src|href)="(/assets/[^"]+)"')
 
 SERVICE_WORKER_PATH = "/sw.js"
 
@@ -247,6 +248,9 @@ class StaticRoutes:
                 self._files[name] = _assets[path]
             else:
                 self._unread[name] = path
+        page = self._files.get("/index.html")
+        assets = [] if page is None else _ASSET.findall(page.bodies[""].decode())
+        self.client = WebClientObject(sorted({*assets}), bucket)
 
     def respond(
         self,

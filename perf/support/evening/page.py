@@ -41,7 +41,6 @@ POST_RETRY_S, LOAD_RETRY_S = (0.3, 4), (2, 300)
 
 MAX_REFRESHED_PAGES, PAGE_SIZE = 4, 50
 WORKER_PATH = "/sw.js"
-CONFIG_PATH = "/users/@me/server-config"
 OWN_PATHS = [
     f"/users/@me/{name}" for name in ("notification-preferences", "cases", "scheduled-messages")
 ]
@@ -452,8 +451,9 @@ class Page:
     async def _catch_up(self, is_new_session: bool) -> None:
         if self.recorder.client_etag:  # `load_idle` has skipped the request that brings it.
             self._etags.setdefault("/", self.recorder.client_etag)
-        await self._get_in_turn(["/", *(OWN_PATHS if is_new_session else [CONFIG_PATH])])
+        await self._get_in_turn(["/"])
         if is_new_session:
+            await self._get_in_turn(OWN_PATHS)
             await self._fetch_commands()
         if self.new_client_files:
             await self._upgrade_client()
@@ -635,7 +635,7 @@ class Page:
                 self._on_ready(msgspec.json.decode(data, type=_Ready))
             case "RESUMED":
                 self._on_back()
-                if "now" not in msgspec.json.decode(data):
+                if self.new_client_files and "server" in msgspec.json.decode(data):
                     self._load_after_crowd(partial(self._catch_up, is_new_session=False))
             case "GUILD_MEMBERS_CHUNK" | "GUILD_MEMBER_LIST_UPDATE":
                 guild_id = msgspec.json.decode(data, type=dict[str, Raw])["guild_id"]

@@ -1,6 +1,7 @@
 """Users get compressed events and responses, with the same content as plain ones."""
 
 import asyncio
+from typing import Any
 
 from msgspec.json import encode
 
@@ -28,23 +29,26 @@ async def test_frequent_events_shrink_to_a_third(guild_env: GuildEnv) -> None:
     await packed.close()
 
 
-async def test_resumed_has_the_time_unless_the_server_has_restarted(guild_env: GuildEnv) -> None:
+async def test_resumed_spares_the_web_client_its_requests(guild_env: GuildEnv) -> None:
     server, gateway = guild_env.server, await guild_env.ann.connect()
     resume = {"token": guild_env.ann.token, "session_id": gateway.session_id}
 
-    async def has_time(query: str) -> bool:
+    async def get_resumed(query: str) -> dict[str, Any]:
         nonlocal gateway
         old, gateway = gateway, await Gateway.open(server, query)
         await gateway.send(6, {**resume, "seq": old.seq})
         resumed = await gateway.event("RESUMED")
         await old.close()
-        return "now" in resumed
+        return resumed
 
-    assert not await has_time("")
-    assert await has_time("?compress=deflate-dictionary")
+    assert (await get_resumed("")).keys() == {"_trace"}
+    assert (await get_resumed("?compress=deflate-dictionary")).keys() == {"_trace", "now"}
     await asyncio.to_thread(server.stop)
     await asyncio.to_thread(server.start)
-    assert not await has_time("?compress=deflate-dictionary")
+    assert (await get_resumed("")).keys() == {"_trace"}
+    resumed = await get_resumed("?compress=deflate-dictionary")
+    assert resumed.keys() == {"_trace", "server"}  # Older pages would misread `now`.
+    assert resumed["server"]["config"] == (await guild_env.ann.get("/users/@me/server-config")).body
     await gateway.close()
 
 

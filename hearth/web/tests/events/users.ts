@@ -76,6 +76,8 @@ export const userRows: Table = {
     RESUMED({ sets }) {
       sets({ now: 1 }, () => session.isSameProcess, true);
       sets({}, () => session.isSameProcess, false);
+      sets({ server: { web_client: { assets: ["a.js"], bucket: null } } }, () => session.webClient?.assets[0], "a.js");
+      sets({}, () => session.webClient, null);
     },
     AUTH_SESSION_CHANGE({ sets, keeps }) {
       sets({ auth_session_id_hash: "hash" }, () => session.authSessionHash, "hash");

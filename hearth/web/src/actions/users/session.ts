@@ -95,13 +95,14 @@ function start(token: string): void {
   connection = new Connection(token, {
     dispatch(name, d) {
       detectFreeze();
-      const mayHaveRestarted = name === "READY" ? !isFirst : name === "RESUMED" && !(d as { now?: number }).now;
+      const resumed = name === "RESUMED" ? (d as store.Resumed) : null;
+      const mayHaveRestarted = name === "READY" ? !isFirst : resumed !== null && !resumed.now;
       if (mayHaveRestarted && connection) crowd = connection.afterCrowd();
       isFirst &&= name !== "READY";
       if (name === "READY" || name === "RESUMED") resyncClock();
       // The version is the server's time. Mutes and statuses need it before the first response arrives.
       if (name === "READY") sampleClock((d as { read_state?: { version: number } }).read_state?.version ?? NaN, MAX_READY_AGE_MS);
-      if (name === "RESUMED") sampleClock((d as { now?: number }).now ?? NaN, MAX_READY_AGE_MS);
+      if (resumed) sampleClock(resumed.now ?? resumed.server?.now ?? NaN, MAX_READY_AGE_MS);
       // In one step: files that come back must find the message that waits for them.
       batch(() => {
         if (name === "READY") outbox.restore((d as { user: { id: string } }).user.id);
@@ -110,7 +111,8 @@ function start(token: string): void {
       });
       if (name === "READY" || name === "RESUMED") flush();
       // Sessions survive a restart, which may have changed the config file.
-      if (name === "RESUMED" && !store.session.isSameProcess) afterCrowd(() => request("GET", "/users/@me/server-config")).then((config) => apply("SERVER_CONFIG_UPDATE", config), () => {});
+      if (resumed?.server) apply("SERVER_CONFIG_UPDATE", resumed.server.config);
+      else if (resumed && mayHaveRestarted) afterCrowd(() => request("GET", "/users/@me/server-config")).then((config) => apply("SERVER_CONFIG_UPDATE", config), () => {});
     },
     state(state) {
       batch(() => {

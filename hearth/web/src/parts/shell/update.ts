@@ -1,7 +1,7 @@
 // Replaces this page by the server's newer client, in a quiet moment or when the person asks for it.
 import { createEffect, createRoot, createSignal, untrack } from "solid-js";
 import { whenIdle } from "../../core/time/idle.ts";
-import { newerClient, serverPage } from "../../actions/shell/update.ts";
+import { newerClient, runsClient, serverPage } from "../../actions/shell/update.ts";
 import { afterCrowd } from "../../actions/users/session.ts";
 import { gateway } from "../../i18n/gateway.ts";
 import { carried, carryOver } from "../../store/shell/carried.ts";
@@ -83,8 +83,9 @@ export function watchUpdates(): void {
   createRoot(() => {
     createEffect(() => {
       if (session.connection !== "ready" || (hasLooked && session.isSameProcess)) return;
-      hasLooked = false;
-      whenIdle().then(() => afterCrowd(serverPage)).then(look).catch(() => {});
+      hasLooked = session.webClient !== null && runsClient(session.webClient);
+      if (hasLooked) setNewer(null);
+      else whenIdle().then(() => afterCrowd(serverPage)).then(look).catch(() => {});
     });
     createEffect(() => {
       if (!newer() || newer() === tried || !(hidden() || isIdle()) || !path().startsWith("/channels")) return;

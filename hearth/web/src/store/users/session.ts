@@ -2,6 +2,7 @@
 import { createStore } from "solid-js/store";
 import { serverNow } from "../../core/time/serverClock.ts";
 import type { State } from "../../gateway/machine.ts";
+import type { ServerConfigObject } from "../../core/api/schema.ts";
 import type { Id, OwnUser } from "../../core/api/types.ts";
 import { forgetKnown, remembered } from "../shell/kept.ts";
 import type { Reducers } from "../events.ts";
@@ -23,6 +24,20 @@ interface Session {
   authSessionHash: string | null;
   /** Whether the session was resumed where it began, so that neither the server's version nor its config file has changed. */
   isSameProcess: boolean;
+  /** The client that the server has, if the session was resumed in another process that names it. */
+  webClient: WebClient | null;
+}
+
+/** The files that the server's page names, and the bucket that its policy allows. */
+export interface WebClient {
+  assets: readonly string[];
+  bucket: string | null;
+}
+
+/** RESUMED has `now` in the process where the session began, and `server` in any other that isn't outdated. */
+export interface Resumed {
+  now?: number;
+  server?: { now: number; config: ServerConfigObject; web_client: WebClient };
 }
 
 const [session, setSession] = createStore<Session>({
@@ -36,6 +51,7 @@ const [session, setSession] = createStore<Session>({
   sessionId: null,
   authSessionHash: null,
   isSameProcess: false,
+  webClient: null,
 });
 
 export { session };
@@ -101,9 +117,10 @@ export const reducers: Reducers = {
       sessionId: d.session_id,
       authSessionHash: d.auth_session_id_hash ?? null,
       isSameProcess: false,
+      webClient: null,
     });
   },
-  RESUMED: (d: { now?: number }) => setSession("isSameProcess", d.now !== undefined),
+  RESUMED: (d: Resumed) => setSession({ isSameProcess: d.now !== undefined, webClient: d.server?.web_client ?? null }),
   USER_UPDATE(d: OwnUser) {
     if (d.id === session.me?.id) setSession("me", (was) => ({ ...(was as OwnUser), ...d }));
   },
