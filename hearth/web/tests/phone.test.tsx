@@ -1,8 +1,9 @@
 // @vitest-environment happy-dom
 // On a phone, unsent work survives leaving a conversation, and the DM list shows what is in each.
-import { cleanup, fireEvent, render, screen } from "@solidjs/testing-library";
+import { cleanup, fireEvent, render, renderHook, screen } from "@solidjs/testing-library";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { RelationshipType } from "../src/core/api/types.ts";
+import { lostChannel } from "../src/parts/guilds/channels/lostChannel.ts";
 import { Composer } from "../src/parts/messages/composer/Composer.tsx";
 import Recorder from "../src/parts/messages/composer/Recorder.tsx";
 import { DmPreview } from "../src/parts/messages/dms/DmPreview.tsx";
@@ -13,17 +14,17 @@ import { Panel } from "../src/parts/shell/Panel.tsx";
 import Forum from "../src/parts/threads/forum/Forum.tsx";
 // The panel loads this on demand, which would take most of a test's time limit.
 import "../src/parts/voice/VoiceStrip.tsx";
-import { setLastMessage } from "../src/store/guilds/channels.ts";
+import { channels, setLastMessage } from "../src/store/guilds/channels.ts";
 import { draft, leave, outbox } from "../src/store/messages/outbox.ts";
 import { replyingTo, setReplyingTo } from "../src/store/messages/targets.ts";
 import { uploads } from "../src/store/messages/uploads.ts";
 import { hasVoiceDrafts } from "../src/store/messages/voiceDrafts.ts";
-import { setPane } from "../src/store/shell/place.ts";
+import { panel, setPane, setPanel, setPlace } from "../src/store/shell/place.ts";
 import { connectionIs } from "../src/store/users/session.ts";
 import { ownIs } from "../src/store/voice/voice.ts";
 import { navigate } from "../src/ui/router.ts";
 import { settle } from "./support/history.ts";
-import { ann, bob, FORUM, GROUP, logIn, M1, M2, message, receive, storedChannel } from "./support/session.ts";
+import { ann, bob, FORUM, GROUP, GUILD, logIn, M1, M2, message, receive, storedChannel, TEXT } from "./support/session.ts";
 
 const { endRecording } = await vi.hoisted(async () => {
   vi.stubGlobal("matchMedia", () => Object.assign(new EventTarget(), { matches: true }));
@@ -191,6 +192,26 @@ test("a panel that fills the screen shows a lost connection and the call", async
   vi.advanceTimersByTime(60_000);
   vi.useRealTimers();
   expect(screen.getByRole("complementary").textContent).toContain("offline since");
+});
+
+test.each([
+  ["pins", "none"],
+  ["media", "none"],
+  ["threads", "none"],
+  ["inbox", "inbox"],
+] as const)("losing the open channel turns the panel %s into %s", (opened, expected) => {
+  setPlace({ guild: GUILD, channel: TEXT, message: null });
+  renderHook(() =>
+    lostChannel(
+      () => channels[TEXT],
+      () => {},
+    ),
+  );
+  setPanel(opened);
+  receive("CHANNEL_DELETE", { id: TEXT, guild_id: GUILD });
+  expect(panel()).toBe(expected);
+  setPanel("none");
+  setPlace({ guild: null, channel: null, message: null });
 });
 
 test("nobody reads the conversation below the home screen", () => {

@@ -6,7 +6,7 @@ import type { Channel, Id } from "../../../core/api/types.ts";
 import { channels, signedName } from "../../../store/guilds/channels.ts";
 import { guilds } from "../../../store/guilds/guilds.ts";
 import { unsentIn } from "../../../store/messages/outbox.ts";
-import { hasLeft, place } from "../../../store/shell/place.ts";
+import { hasLeft, panel, place, setPanel } from "../../../store/shell/place.ts";
 import { places } from "../../../store/shell/prefs.ts";
 import { session } from "../../../store/users/session.ts";
 import { path } from "../../../ui/router.ts";
@@ -74,6 +74,10 @@ export function lostChannel(current: Accessor<Channel | undefined>, onward: (gui
     if (id && untrack(() => matters(id, guild))) return void setLost({ channelId: id, seen: seen?.id === id ? seen : null });
     setLost(null);
     onward(guild);
+  });
+  // These panels disappear with their channel. One that still counted as open would leave the page below it inert.
+  createEffect(() => {
+    if (lost() && ["pins", "media", "threads"].includes(panel())) setPanel("none");
   });
   return lost;
 }
