@@ -1,4 +1,4 @@
-// What a page that fills the screen must not hide: a lost connection, and a call with its open microphone.
+// Shows a lost connection and a call, with its open microphone, on a page that fills the screen.
 import { type JSX, Show, Suspense } from "solid-js";
 import { own } from "../../store/voice/voice.ts";
 import { lazy } from "../../ui/loading/lazy.ts";
