@@ -146,7 +146,7 @@ const UNPROTECTED = {
   "It holds a query, a name, an address or a credential.": `
     parts/messages/search/SearchBox views/console/community/Messages views/console/community/Why views/console/server/Mail
     views/imports/FromBot views/imports/Invitation views/imports/Move views/imports/Started views/users/Friends
-    views/users/auth/Entry views/users/auth/MailPage views/users/auth/Sso views/voice/remotes/TalkButton`,
+    views/users/auth/Card views/users/auth/Entry views/users/auth/MailPage views/users/auth/Sso views/voice/remotes/TalkButton`,
   "Its parent has the text.": "views/console/setup/SetupParts views/moderation/AutomodEditor",
 };
 

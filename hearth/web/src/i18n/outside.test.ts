@@ -19,7 +19,7 @@ interface Node {
 }
 
 /** Return every piece of text that stands in a source. */
-export function textsIn(source: string): string[] {
+export function textsIn(source: string, lang: "ts" | "tsx" = "tsx"): string[] {
   const found: string[] = [];
   const visit = (node: Node, parent?: Node): void => {
     if (node.type.startsWith("TS") || node.type === "ImportDeclaration") {
@@ -39,7 +39,7 @@ export function textsIn(source: string): string[] {
       }
     }
   };
-  visit(parseAst(source, { lang: "tsx" }) as unknown as Node);
+  visit(parseAst(source, { lang }) as unknown as Node);
   return found;
 }
 
@@ -57,5 +57,5 @@ test("text is found in elements, attributes and code", () => {
 const sources = globSync("**/*.{ts,tsx}", { cwd: SOURCES, exclude: IGNORE });
 
 test.each(sources)("%s has no text of its own", (path) => {
-  expect(textsIn(readFileSync(join(SOURCES, path), "utf8"))).toEqual([]);
+  expect(textsIn(readFileSync(join(SOURCES, path), "utf8"), path.endsWith("x") ? "tsx" : "ts")).toEqual([]);
 });

@@ -112,7 +112,8 @@ function Form(props: { kind: Kind; code: string; onRecoveryKey: (key: string) =>
   const canChoose = () => creating() && hasPasskeys() && !server()?.sso_only;
   const [prefersPasskey, setPrefersPasskey] = createSignal<boolean>();
   // An operator starts with a password, because a new server's address often changes.
-  void hasAuthenticator().then((has) => setPrefersPasskey((chosen) => chosen ?? (has && props.kind !== "claim")));
+  const isClaim = props.kind === "claim";
+  void hasAuthenticator().then((has) => setPrefersPasskey((chosen) => chosen ?? (has && !isClaim)));
   const byPasskey = () => canChoose() && prefersPasskey();
   /** A provider through which this visitor can get an account. */
   const admitting = () => server()?.providers.find((one) => one.mode === "open" || (one.mode === "invite" && invited() && !guessable()));
