@@ -7,15 +7,17 @@ import asyncio
 from collections.abc import Callable, Iterator, Sequence, Set
 from contextlib import suppress
 from functools import partial
-from itertools import permutations, product
+from itertools import combinations, permutations, product
 from typing import Any
 
 import pytest
 
+from hearth.core.cluster.health import REMOTE_GRACE_S
 from hearth.core.cluster.leases import LEASE_S, RECONNECT_LEASES, Generation
 from hearth.core.cluster.nodes import NodeAddress
 from hearth.core.cluster.partitions import PARTITIONS, PartitionGrant
 from hearth.core.ports.errors import DatabaseUnavailableError
+from hearth.net.cluster.bus.split_brain import REQUEST_TIMEOUT_S
 from hearth.net.cluster.leadership import Leadership
 from hearth.net.cluster.reachability import REPORT_TTL_S, Reachability
 from tests.sim.event_loop import SimulatedLoop
@@ -36,6 +38,7 @@ class Process:
         self.partitions: set[int] = set()
         self.offline_until = 0.0
         """Until then, it cannot reach the database."""
+        self._is_unconfirmed = False
         leases = "register", "renew", "revoke", "remove", "take", "release"
         for name in (*leases, "report_links", "link_reports"):
             setattr(self, name, partial(self._query, name))
@@ -90,7 +93,8 @@ class Process:
             leadership,
             self,
             self._probe,
-            lambda: self.number not in cluster.unhealthy,
+            lambda: self.number not in cluster.unhealthy and not self._is_unconfirmed,
+            can_lead=self.number not in cluster.earlier,
         )
         while not self.id:
             await self._delay(0.2)
@@ -103,12 +107,28 @@ class Process:
                 if not links.is_excluded and (lease := await leadership.register()):
                     self.id = lease.holder.id
         leadership.lead(self)
-        while not links.is_excluded:
+        is_confirmed = await self._confirm_primary()
+        while is_confirmed and not links.is_excluded:
             await self._delay(1.0)
         await leadership.resign()
         self.kill()
         cluster.resigned.append(self.number)
         cluster.network.at(cluster.network.now + 3, cluster.start, self.number)
+
+    async def _confirm_primary(self) -> bool:
+        """Wait until all leaders can confirm the Valkey primary. Return False to step down."""
+        fails_at = self.loop.time() + self.cluster.network.dice.uniform(2, 2 + REQUEST_TIMEOUT_S)
+        while self._misses_a_leader():
+            self._is_unconfirmed = self.loop.time() > fails_at
+            if self.links.is_excluded or self.loop.time() > fails_at + REMOTE_GRACE_S:
+                return False
+            await self._delay(1.0)
+        self._is_unconfirmed = False
+        return True
+
+    def _misses_a_leader(self) -> bool:
+        links = ((self.number, each.number) for each in self.cluster.running if each.partitions)
+        return not self.cluster.blocked.isdisjoint(links)
 
     async def _probe(self, peers: Set[NodeAddress], wait_s: float) -> set[NodeAddress]:
         listening = {process.address for process in self.cluster.running}
@@ -152,6 +172,8 @@ class Cluster:
         self.unhealthy: set[int] = set()
         self.outdated: set[int] = set()
         """The nodes whose version neither probes nor reports links."""
+        self.earlier: set[int] = set()
+        """The nodes whose version reports links, but ignores waiting nodes."""
         self.resigned: list[int] = []
         self.on_step: Callable[[Process, str], None] = lambda process, step: None
 
@@ -330,6 +352,10 @@ def test_overlapping_faults_never_give_a_partition_two_leaders(cluster: Cluster)
     assert not cluster.database.links  # None of these faults looks like a broken link.
 
 
+def find_excluded(cluster: Cluster) -> list[int]:
+    return sorted(process.number for process in cluster.running if process.links.is_excluded)
+
+
 def boot_in_order(cluster: Cluster, count: int) -> None:
     for number in range(count):
         cluster.start(number)
@@ -356,13 +382,82 @@ def test_nodes_with_broken_links_leave_once_and_return(
     boot_in_order(cluster, count)
     cluster.blocked = blocked
     cluster.run(30)
-    assert sorted(p.number for p in cluster.running if p.links.is_excluded) == losers
+    assert find_excluded(cluster) == losers
     assert (sum(cluster.shares), cluster.shares.count(0)) == (PARTITIONS, len(losers))
     cluster.blocked = set()
     cluster.run(15)
     assert cluster.is_balanced()
     assert sorted(cluster.resigned) == losers
     assert not cluster.database.link_reports(REPORT_TTL_S)
+
+
+@pytest.mark.parametrize(
+    ("restarting", "after_s", "for_s"),
+    [([2], 0, 25), ([2], 6, 4), ([2], 12, 4), ([2], 12, 25), ([1, 2], 12, 25)],
+    ids=["throughout", "before its report", "after its report", "past the verdict", "both others"],
+)
+def test_a_restart_never_lets_a_node_that_is_cut_off_win(
+    cluster: Cluster, restarting: list[int], after_s: int, for_s: int
+) -> None:
+    boot_in_order(cluster, 3)
+    cluster.blocked = {(0, 1), (0, 2), (1, 0), (2, 0)}
+    cluster.run(after_s)
+    for number in restarting:
+        cluster.processes[number].stop()
+    cluster.run(for_s)
+    for number in restarting:
+        cluster.start(number)
+    cluster.run(45)
+    assert find_excluded(cluster) == [0]
+    assert cluster.shares == [0, 510, 511]
+
+
+@pytest.mark.parametrize("number", [0, 1, 2])
+def test_mixed_versions_agree_on_who_stays(cluster: Cluster, number: int) -> None:
+    cluster.earlier = {number}
+    boot_in_order(cluster, 3)
+    cluster.blocked = {(1, 0), (2, 0)}
+    cluster.processes[2].stop()
+    cluster.run(25)
+    cluster.start(2)
+    cluster.run(50)
+    assert (sorted(cluster.resigned), cluster.shares) == ([1, 2], [0, 0, PARTITIONS])
+    cluster.blocked = set()
+    cluster.run(15)
+    assert cluster.is_balanced()
+
+
+def test_no_leader_leaves_for_nodes_that_have_died(cluster: Cluster) -> None:
+    boot_in_order(cluster, 3)
+    cluster.blocked = {(1, 0), (2, 0)}
+    cluster.run(12)
+    for process in cluster.processes[1:]:
+        process.kill()
+    cluster.run(30)
+    assert (cluster.resigned, cluster.shares) == ([], [PARTITIONS])
+
+
+def test_partitions_come_to_rest_whichever_links_are_broken(cluster: Cluster) -> None:
+    dice = cluster.network.dice
+    count = dice.choice([3, 4, 5])
+    boot_in_order(cluster, count)
+    cluster.blocked = {link for link in permutations(range(count), 2) if dice.random() < 0.4}
+    cluster.run(dice.uniform(0, 12))
+    restarting = dice.sample(cluster.running, 2)
+    for process in restarting:
+        process.stop()
+    cluster.run(dice.uniform(3, 25))
+    for process in restarting:
+        cluster.start(process.number)
+    cluster.run(70)
+    cluster.grants.clear()
+    cluster.run(size(20, int(REPORT_TTL_S) + 20))
+    leaders = [process.number for process in cluster.running if process.partitions]
+    assert (cluster.grants, sum(cluster.shares)) == ([], PARTITIONS)
+    assert cluster.blocked.isdisjoint(permutations(leaders, 2))
+    if count < 5:  # With more nodes, the ranking can miss the largest group.
+        for group in combinations(range(count), len(leaders) + 1):
+            assert not cluster.blocked.isdisjoint(permutations(group, 2))
 
 
 @pytest.mark.parametrize("link", [(0, 1), (1, 0)])

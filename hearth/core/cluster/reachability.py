@@ -1,6 +1,6 @@
 """Decides which nodes must leave when some of them reach the database but not each other."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 
 from msgspec import Struct
 
@@ -13,7 +13,9 @@ class LinkReport(Struct, frozen=True):
     unreachable: frozenset[NodeAddress] = frozenset()
     """The nodes that it cannot connect to."""
     is_healthy: bool = True
-    """Whether it could lead otherwise."""
+    """Whether it passes its own health checks."""
+    can_lead: bool = False
+    """Whether its role and its version let it lead. Earlier versions don't say."""
 
 
 LinkReports = Mapping[NodeAddress, LinkReport]
@@ -25,21 +27,55 @@ def broken_links(node: NodeAddress, reports: LinkReports) -> set[NodeAddress]:
     return inbound | reports.get(node, LinkReport()).unreachable
 
 
-def must_leave(node: NodeAddress, leaders: Sequence[NodeAddress], reports: LinkReports) -> bool:
+def waiting_nodes(leaders: Collection[NodeAddress], reports: LinkReports) -> list[NodeAddress]:
+    """Return the nodes that only a broken link keeps from leading."""
+    fit = {node for node, report in reports.items() if report.can_lead and report.is_healthy}
+    return sorted(fit.difference(leaders))
+
+
+def must_leave(
+    node: NodeAddress,
+    leaders: Sequence[NodeAddress],
+    reports: LinkReports,
+    favored: Collection[NodeAddress],
+) -> bool:
     """Return whether a node has a broken link to a leader that stays. `leaders` are oldest first.
 
-    Leaders stay in order of health, working links and age. The first one always stays, and a node
-    that doesn't lead never displaces one that does.
+    The `favored` nodes stay or join. No leader leaves for them before one of them leads, because
+    they may have died.
     """
-    if not (own := broken_links(node, reports)):
+    own = broken_links(node, reports)
+    if not own or node in favored:
         return False
-    broken = {leader: broken_links(leader, reports).intersection(leaders) for leader in leaders}
+    return not _choose_group(leaders, reports, favored).isdisjoint(own)
 
-    def rank(leader: NodeAddress) -> tuple[bool, int]:
-        return not reports.get(leader, LinkReport()).is_healthy, len(broken[leader])
 
-    staying: set[NodeAddress] = set()
-    for leader in sorted(leaders, key=rank):
-        if staying.isdisjoint(broken[leader]):
-            staying.add(leader)
-    return not staying.isdisjoint(own)
+def find_larger_group(leaders: Sequence[NodeAddress], reports: LinkReports) -> set[NodeAddress]:
+    """Return the nodes that should lead, if waiting ones make them more than the leaders can be."""
+    waiting = waiting_nodes(leaders, reports)
+    if not waiting:
+        return set()
+    for leader in leaders:
+        # An earlier version ignores waiting nodes, and both ends of a link must agree.
+        if broken_links(leader, reports) and not reports.get(leader, LinkReport()).can_lead:
+            return set()
+    group = _choose_group([*leaders, *waiting], reports)
+    # A tie changes nothing, or partitions would move back and forth.
+    return group if len(group) > len(_choose_group(leaders, reports)) else set()
+
+
+def _choose_group(
+    nodes: Sequence[NodeAddress], reports: LinkReports, favored: Collection[NodeAddress] = ()
+) -> set[NodeAddress]:
+    """Return nodes that all reach each other, by favor, health, working links and given order."""
+    broken = {node: broken_links(node, reports).intersection(nodes) for node in nodes}
+
+    def rank(node: NodeAddress) -> tuple[bool, bool, int]:
+        is_healthy = reports.get(node, LinkReport()).is_healthy
+        return node not in favored, not is_healthy, len(broken[node])
+
+    group: set[NodeAddress] = set()
+    for node in sorted(nodes, key=rank):
+        if group.isdisjoint(broken[node]):
+            group.add(node)
+    return group

@@ -4,10 +4,17 @@ import logging
 from collections.abc import Awaitable, Callable, Set
 from contextlib import suppress
 
-from hearth.core.cluster.leases import LEASE_S, Lease, LeaseState
+from hearth.core.cluster.leases import LEASE_S, Lease, LeaseState, initial_state
 from hearth.core.cluster.nodes import NodeAddress
 from hearth.core.cluster.ports import LinkStore
-from hearth.core.cluster.reachability import LinkReport, LinkReports, broken_links, must_leave
+from hearth.core.cluster.reachability import (
+    LinkReport,
+    LinkReports,
+    broken_links,
+    find_larger_group,
+    must_leave,
+    waiting_nodes,
+)
 from hearth.core.ports.errors import StorageFullError
 from hearth.net.cluster.leadership import Leadership
 from hearth.runtime.periodic import Backoff, supervise
@@ -33,7 +40,7 @@ Probe = Callable[[Set[NodeAddress], float], Awaitable[Set[NodeAddress]]]
 
 
 class Reachability:
-    """The links of the node at `address`."""
+    """The links of the node at `address`. `can_lead` says whether its roles allow leading."""
 
     def __init__(
         self,
@@ -42,13 +49,17 @@ class Reachability:
         store: LinkStore,
         probe: Probe,
         is_healthy: Callable[[], bool],
+        *,
+        can_lead: bool,
     ) -> None:
         self._address, self._leadership, self._store = address, leadership, store
         self._probe, self._is_healthy = probe, is_healthy
+        self._can_lead = can_lead
         self._reports: LinkReports = {}
         self._failures: dict[NodeAddress, int] = {}
         self._unprobed: list[NodeAddress] = []
         self._losing_rounds = 0
+        self._favored_rounds = 0
         self.broken: set[NodeAddress] = set()
         """The peers that this node cannot reach, or that cannot reach it."""
         self.is_excluded = False
@@ -78,7 +89,8 @@ class Reachability:
         }
 
     def _next_targets(self) -> set[NodeAddress]:
-        peers = self._leaders().keys() - {self._address}
+        leaders = self._leaders()
+        peers = {*leaders, *waiting_nodes(leaders, self._reports)} - {self._address}
         if self._failures:
             return peers | self._failures.keys()
         # Each node starts after itself, so that every leader is probed in every round.
@@ -87,12 +99,17 @@ class Reachability:
         return peers.intersection(queue[:PROBES_PER_ROUND])
 
     def _count(self, failed: Set[NodeAddress]) -> None:
-        """Count failures only against nodes that are provably running."""
+        """Count failures against leaders that are provably running, and against waiting nodes.
+
+        A waiting node that has died thus stops counting for its side.
+        """
         leaders, before = self._leaders(), self._failures
+        waiting = waiting_nodes(leaders, self._reports)
         self._failures = {}
         for peer in failed:
             count, lease = before.get(peer, 0), leaders.get(peer)
-            if lease is not None and lease.age_s + self._leadership.silent_s < LEASE_S:
+            is_running = lease is not None and lease.age_s + self._leadership.silent_s < LEASE_S
+            if is_running or peer in waiting:
                 self._failures[peer] = count + 1
             elif count >= MAX_FAILURES and (lease is not None or peer in self._reports):
                 self._failures[peer] = count
@@ -100,9 +117,10 @@ class Reachability:
     async def _report(self) -> None:
         unreachable = frozenset(peer for peer, n in self._failures.items() if n >= MAX_FAILURES)
         if unreachable or self.broken:
-            await self._store.report_links(
-                self._address, LinkReport(unreachable, self._is_healthy())
-            )
+            leases, generation = self._leadership.table.leases, self._leadership.generation
+            can_lead = self._can_lead and initial_state(leases.values(), generation) is not None
+            report = LinkReport(unreachable, self._is_healthy(), can_lead)
+            await self._store.report_links(self._address, report)
         elif self._address in self._reports:
             await self._store.report_links(self._address, None)
 
@@ -111,7 +129,18 @@ class Reachability:
         before, self.broken = self.broken, broken_links(self._address, self._reports)
         for peer in self.broken - before:
             logger.warning("link to a node is broken host=%s port=%d", *peer)
-        is_losing = must_leave(self._address, [*self._leaders()], self._reports)
-        self._losing_rounds = self._losing_rounds + 1 if is_losing else 0
+        self.is_excluded = self._decide_exclusion()
+
+    def _decide_exclusion(self) -> bool:
+        leaders = [*self._leaders()]
         is_leader = self._leadership.state >= LeaseState.READY
-        self.is_excluded = self._losing_rounds >= (CONFIRM_ROUNDS if is_leader else 1)
+        favored = find_larger_group(leaders, self._reports)
+        # A new leader can't serve beside one that it can't reach, and soon steps down. Both sides
+        # therefore count their rounds before it joins, and the other one then leaves at once.
+        self._favored_rounds = self._favored_rounds + 1 if self._address in favored else 0
+        if not is_leader and self._favored_rounds < CONFIRM_ROUNDS:
+            favored.clear()
+        is_losing = must_leave(self._address, leaders, self._reports, favored)
+        is_outnumbered = not favored.isdisjoint(self.broken)
+        self._losing_rounds = self._losing_rounds + 1 if is_losing or is_outnumbered else 0
+        return is_losing and self._losing_rounds >= (CONFIRM_ROUNDS if is_leader else 1)

@@ -71,10 +71,15 @@ class Membership:
             responsive=lambda: self.gossip.responsive_addresses,
             is_healthy=lambda: not health.reason,
         )
-        self._links = Reachability(
-            node.address, self.leadership, store, find_unreachable, lambda: not health.reason
-        )
         self._can_lead = "jobs" in config.cluster.roles
+        self._links = Reachability(
+            node.address,
+            self.leadership,
+            store,
+            find_unreachable,
+            lambda: not health.reason,
+            can_lead=self._can_lead,
+        )
         self._view: ClusterView | None = None
         self._isolation = IsolationTimer(now())
         self._old_quorum_at = now()

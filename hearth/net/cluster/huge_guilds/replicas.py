@@ -135,7 +135,8 @@ class PartialReplicas:
 
     def _demand(self, replica: Aggregate) -> _Demand:
         if replica not in self._demands:
-            self._demands[replica] = _Demand(Batcher(self._runtime.tasks, "members", PAGE_SIZE))
+            batches = Batcher[int](self._runtime.tasks, "load-members", PAGE_SIZE)
+            self._demands[replica] = _Demand(batches)
         return self._demands[replica]
 
     async def _add(self, replica: Aggregate, user_ids: list[int]) -> None:

@@ -7,13 +7,25 @@ from contextlib import AsyncExitStack
 from itertools import product
 from random import Random
 
+from hearth.core.cluster.partitions import COORDINATOR_PARTITION
 from tests.support.cluster.chaos.deployment import Deployment
 from tests.support.cluster.chaos.machines import Machine, send_signal
 
 RELOAD_TIMEOUT_S = 120
 
+VERDICT_S = 25
+"""The time in which one end of a broken link leaves."""
+
 _PROCESSES = "leader", "worker", "helper", "supervisor"
+_LOCAL_ACTIONS = "cut", "skew", "reload", "pause"
 _ENGINES = "postgres", "valkey", "cassandra", "s3"
+
+CUTS_WITH_RESTART = (
+    "reload-node+cut-peer",
+    "reload-peer+cut-peers",
+    "cut-peers+pause-peer",  # A slow reload, during which the wrong one of two leaders stays.
+)
+"""These can need a second verdict on who leaves, which takes as long as the first."""
 
 KINDS = (
     *(f"kill-{target}" for target in ("node", "nodes", *_PROCESSES, *_ENGINES, "standby")),
@@ -25,6 +37,7 @@ KINDS = (
     *(f"freeze-{target}+kill-leader" for target in _ENGINES),
     "skew-node+kill-leader",
     "reload-node",
+    *CUTS_WITH_RESTART,
     "promote-postgres",
     "promote-valkey",
     "kill-node+promote-postgres",
@@ -38,6 +51,7 @@ class Fault:
 
     def __init__(self, deployment: Deployment, rng: Random, undo: AsyncExitStack) -> None:
         self._network, self._engines = deployment.network, deployment.engines
+        self._deployment = deployment
         self._rng, self._undo = rng, undo
         self._node, *self._peers = rng.sample(deployment.nodes, len(deployment.nodes))
         self.details: list[str] = []
@@ -45,11 +59,15 @@ class Fault:
         """Whether the other nodes have all that they need."""
 
     async def inject(self, kind: str) -> None:
+        if "pause" in kind:  # Only the oldest leader wins a tie.
+            name = (await self._deployment.leaders())[COORDINATOR_PARTITION]
+            nodes = sorted([self._node, *self._peers], key=lambda node: node.name != name)
+            self._node, *self._peers = nodes
         for step in kind.split("+"):
             if self.details:
                 await asyncio.sleep(self._rng.random())
             action, target = step.split("-")
-            self.is_local &= action in ("cut", "skew") or target in ("node", *_PROCESSES)
+            self.is_local &= action in _LOCAL_ACTIONS or target in ("node", *_PROCESSES)
             await getattr(self, f"_{action}")(target)
 
     async def _kill(self, target: str) -> None:
@@ -72,11 +90,19 @@ class Fault:
             self._undo.push_async_callback(machine.start)
             await machine.stop()
 
+    async def _pause(self, target: str) -> None:
+        [machine] = self._pick(target)
+        await machine.stop()
+        await asyncio.sleep(VERDICT_S)
+        await machine.start()
+
     async def _reload(self, target: str) -> None:
         """Reload a node. It looks healthy during its dry run, so wait for the end."""
+        node = self._peers[0] if target == "peer" else self._node
+        self.details.append(node.name)
 
         def count_reloads() -> int:
-            log = self._node.log.read_text()
+            log = node.log.read_text()
             # A simultaneous fault, such as a wrong clock, can fail the dry run.
             return log.count("workers replaced") + log.count("workers not replaced reason=")
 
@@ -86,7 +112,7 @@ class Fault:
                     await asyncio.sleep(0.2)
 
         self._undo.push_async_callback(finish, count_reloads())
-        self._signal("supervisor", signal.SIGHUP)
+        send_signal(node.processes("supervisor"), signal.SIGHUP)
 
     async def _cut(self, target: str) -> None:
         """Cut one node from all servers of the target, or sometimes from just one."""

@@ -13,7 +13,7 @@ from typing import Any
 from tests.support.cluster.chaos.actors import Pace
 from tests.support.cluster.chaos.clients import Api
 from tests.support.cluster.chaos.deployment import Deployment
-from tests.support.cluster.chaos.faults import Fault
+from tests.support.cluster.chaos.faults import CUTS_WITH_RESTART, Fault
 from tests.support.cluster.chaos.machines import eventually
 from tests.support.cluster.chaos.monitor import Monitor
 from tests.support.cluster.chaos.workload import Workload
@@ -36,6 +36,8 @@ def draw(seed: int, number: int, kinds: Sequence[str]) -> tuple[str, float]:
     rng = Random(f"{seed} {number} duration")
     # Timeouts and TCP's backoff make silence worth more time than a closed port.
     weights = (50, 38, 12) if kind.startswith(("cut", "isolate", "freeze")) else (80, 20, 0)
+    if kind in CUTS_WITH_RESTART:  # A shorter cut ends before any node leaves.
+        weights = (0, 50, 50)
     [bounds] = rng.choices([(0.5, 6), (LONG_FAULT_S, 18), (30, 60)], weights)
     return kind, float(seconds) if seconds else rng.uniform(*bounds)
 
@@ -137,8 +139,9 @@ class Round:
             await asyncio.sleep(first_s)
             if duration_s >= LONG_FAULT_S:
                 check = partial(self._monitor.check_honest, is_local=fault.is_local)
+                limit_s = RECOVERY_S * (2 if kind in CUTS_WITH_RESTART else 1)
                 # Two workers can disagree for a moment, so even a late check gets a few attempts.
-                [ready] = await self._expect("health", max(5.0, RECOVERY_S - first_s), check)
+                [ready] = await self._expect("health", max(5.0, limit_s - first_s), check)
                 self.facts.append(f"ready={ready}")
             await asyncio.sleep(began_at + duration_s - time.monotonic())
             self.facts.append(f"fault_s={time.monotonic() - began_at:.1f}")
