@@ -28,7 +28,7 @@ HEADLINES = {
     "evening.memory": "Memory with 2,000 simulated browsers online, each in ten communities",
     "evening.core": "CPU under that load",
     "wss": "Message deliveries per second relative to InspIRCd, both with TLS and WebSockets",
-    "room30.janus": "CPU per voice packet relative to Janus, with 30 speakers",
+    "room30.janus": "CPU per voice packet relative to Janus, in a call of 30",
 }
 """The figures in the README, which `make bench ARGS=headline` measures."""
 
@@ -133,8 +133,8 @@ METRICS = {
     "year.restore": MetricLabel(YEAR, f"{_YEAR}, cold cache", "restoring a backup", "s"),
     "year.repair": MetricLabel(YEAR, f"{_YEAR}, cold cache", "repair / compaction", "×"),
     "year.repair.heap": MetricLabel(YEAR, _YEAR, "heap during a repair", "MB"),
-    "room30.janus": MetricLabel(VOICE, "30 users talking", "CPU per packet / Janus", "×"),
-    "room30.us": MetricLabel(VOICE, "30 users talking", "CPU per packet", "µs"),
+    "room30.janus": MetricLabel(VOICE, "a call of 30 users", "CPU per packet / Janus", "×"),
+    "room30.us": MetricLabel(VOICE, "a call of 30 users", "CPU per packet", "µs"),
     "viewers50.janus": MetricLabel(VOICE, "one video to 50 viewers", "CPU per packet / Janus", "×"),
     "stream.janus": MetricLabel(VOICE, "8 Mbit/s stream to 10 viewers", "CPU / Janus", "×"),
     "stream.cpu": MetricLabel(VOICE, "8 Mbit/s stream to 10 viewers", "CPU", "% of a core"),

@@ -36,6 +36,8 @@ from perf.support.registry import Result, Scale, scenario
 from tests.support.sfu.peer import SEND_TIME, TestPeer
 
 PARTICIPANTS, VIEWERS = 30, 50
+SPEAKERS = 10
+"""With all participants talking, Janus needs more than one core of a 2 GHz CPU."""
 AUDIO_BYTES, VIDEO_BYTES = 120, 1100
 FRAMES_PER_S, FRAME_PACKETS = 30, 10
 SETTLE_S = 1.0
@@ -53,7 +55,7 @@ class MediaServer(Protocol):
     async def open(self) -> None: ...
 
     async def talk(self, people: int) -> tuple[list[TestPeer], list[TestPeer]]:
-        """Connect users who all talk, and return senders and receivers."""
+        """Connect users who all have a microphone, and return senders and receivers."""
         ...
 
     async def watch(self, viewers: int) -> tuple[TestPeer, list[TestPeer]]:
@@ -337,16 +339,17 @@ async def measure_audio(name: str, people: int, seconds: float) -> RoundResult:
         peers: list[TestPeer] = []
         try:
             await room.open()
-            speakers, listeners = await room.talk(people)
-            peers = [*speakers, *listeners]
+            senders, listeners = await room.talk(people)
+            peers = [*senders, *listeners]
+            speakers = senders[:SPEAKERS]
             body = os.urandom(AUDIO_BYTES - SEND_TIME.size)
 
             def say_one(number: int) -> None:
-                who = speakers[number % people]
+                who = speakers[number % len(speakers)]
                 who.say(body + SEND_TIME.pack(time.perf_counter()), level=20)
 
             return await measure_forwarding(
-                room, listeners, people - 1, people * 50.0, seconds, say_one
+                room, listeners, people - 1, len(speakers) * 50.0, seconds, say_one
             )
         finally:
             for peer in peers:
@@ -465,7 +468,7 @@ def summarize(
 
 @scenario("room30.janus", "room30.us", rounds=3)
 def room30(scale: Scale) -> list[Result]:
-    users = scale.of(PARTICIPANTS, 6)
+    users = scale.of(PARTICIPANTS, SPEAKERS + 1)
     runs = compare_servers(scale, measure_audio, users)
     return summarize("room30", runs, 0.4)
 
