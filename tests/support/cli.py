@@ -1,6 +1,7 @@
 """Runs the `hearth` command in a separate process, as an operator does."""
 
 import os
+import pty
 import subprocess
 import tempfile
 from collections.abc import Iterator
@@ -45,6 +46,21 @@ def hearth(
         for item in (out, err):
             item.seek(0)
         return subprocess.CompletedProcess(reported, code, out.read().decode(), err.read().decode())
+
+
+def hearth_in_terminal(*words: str | Path, typed: str) -> subprocess.CompletedProcess[str]:
+    """Run `hearth WORDS` with a terminal as its input, on which a line was typed."""
+    controller, terminal = pty.openpty()
+    program = (
+        f"import os; os.dup2(os.open({os.ttyname(terminal)!r}, os.O_RDONLY | os.O_NOCTTY), 0)\n"
+        "from hearth.cli import main; main()"
+    )
+    try:
+        os.write(controller, f"{typed}\n".encode())
+        return hearth(*words, program=program)
+    finally:
+        os.close(controller)
+        os.close(terminal)
 
 
 def commands(command: click.Command, path: tuple[str, ...]) -> Iterator[tuple[str, click.Command]]:

@@ -18,6 +18,7 @@ from typing import Any
 import aiohttp
 import lmdb
 
+from hearth.core.imports.bridge.models import CONSENT_EXPIRY_MARKER
 from hearth.core.operator.stamps import BUCKET_TAKEOVER_CURSOR, DOUBT_CURSOR
 from hearth.store.backups.carry_over import (
     carry_refresh_tokens,
@@ -62,6 +63,7 @@ RELEASES = {
     66: "8b3fc319",
     68: "2923be86",
     69: "e2a3dfcf4",
+    73: "17b3c0266",
 }
 """The newest release of each data format, by the number of its last migration."""
 
@@ -172,8 +174,9 @@ def content_hashes(data: Path) -> dict[str, str]:
         for kind, name, text in sql.execute("SELECT type, name, sql FROM sqlite_schema").fetchall():
             columns = "name" if name == "_sqlite_migrations" else "*"
             rows = sql.execute(f"SELECT {columns} FROM {name}") if kind == "table" else ()
-            if name == "cursors":  # A restore marks its result as unconfirmed.
-                rows = [row for row in rows if row[0] not in (DOUBT_CURSOR, BUCKET_TAKEOVER_CURSOR)]
+            if name == "cursors":  # A restore marks its result as unconfirmed and outdated.
+                marks = DOUBT_CURSOR, BUCKET_TAKEOVER_CURSOR, CONSENT_EXPIRY_MARKER
+                rows = [row for row in rows if not row[0].startswith(marks)]
             parts[f"{kind} {name}"] = text, sorted(map(repr, rows))
     with (
         lmdb.open(str(data / "messages"), readonly=True, lock=False, max_dbs=16) as env,

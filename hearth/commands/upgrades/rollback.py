@@ -2,6 +2,7 @@
 
 import os
 from contextlib import ExitStack
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -75,11 +76,9 @@ def _roll_back(config: Config, program: "Executable | None", yes: bool) -> None:
             click.echo("Now start the earlier version. A later one would upgrade the data again.")
             return
         upgrade = find_revertible_upgrade(stores)
-        confirm(
-            f"Return to the data as of {format_time(upgrade.wall)}? Newer data will be set aside.",
-            yes,
-        )
-        plan = prepare(stores, upgrade, config.storage.reserve_bytes)
+        if not yes:
+            click.echo("Backing up the data, and comparing it with the snapshot.", err=True)
+        plan = prepare(stores, upgrade, config.storage.reserve_bytes, partial(_confirm, data, yes))
     switch(stores, plan)
     if program is not None and previous is not None and previous.schema >= plan.upgrade.before:
         program.roll_back()
@@ -93,6 +92,16 @@ def _roll_back(config: Config, program: "Executable | None", yes: bool) -> None:
     for line in (*_format_report(data, plan), *others, last):
         click.echo(escape_and_indent(line))
     finish(data)
+
+
+def _confirm(data: Path, yes: bool, plan: "RollbackPlan") -> None:
+    """Show the report that the rollback would end with, and ask."""
+    lines = [
+        "Nothing has changed yet. A rollback would have this result:",
+        *_format_report(data, plan),
+        f"Return to the data as of {format_time(plan.upgrade.wall)}? Newer data will be set aside.",
+    ]
+    confirm("\n".join(lines), yes)
 
 
 def _open_stores(config: Config) -> "RollbackStores":

@@ -130,6 +130,8 @@ class UpdatesState(Struct, kw_only=True):
     rollback_since: str | None = None
     """When the snapshot was made. A rollback undoes everything since."""
     can_roll_back: bool = False
+    rollback_unsupported: list[str] = []
+    """The kinds of users' choices that the earlier version can't fully keep, in English."""
 
 
 RecoveryStep = Literal[

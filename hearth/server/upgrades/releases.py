@@ -4,11 +4,13 @@ import asyncio
 import logging
 import os
 import shutil
+import sqlite3
 from pathlib import Path
 
 from hearth import __version__
 from hearth.actions.operator.alerts import clear_alert, flush_alerts, raise_alert
 from hearth.config import Config
+from hearth.core.backups.manifest import METADATA_FILE
 from hearth.core.operator.maintenance import TaskFinding, UpdatesState
 from hearth.core.operator.versions import version_key
 from hearth.core.ports.errors import (
@@ -34,6 +36,8 @@ from hearth.server.upgrades.installation import (
     upgrade_instructions,
 )
 from hearth.server.upgrades.snapshot_expiry import DAY_S, expire_snapshot
+from hearth.store.backups.carry_over import immutable_uri
+from hearth.store.backups.choices import find_unsupported
 from hearth.store.free_space import free_bytes
 from hearth.store.upgrades import snapshot
 from hearth.store.upgrades.metadata import known_schema
@@ -141,10 +145,12 @@ class UpdateChecker:
             self._previous = self._runtime.tasks.start(inspect, name="previous")
         (version, can_roll_back), until = await asyncio.shield(self._previous), None
         since = None
+        unsupported: list[str] = []
         upgrade = await asyncio.to_thread(snapshot.read_last_upgrade, self._data)
         if version is None and upgrade is not None and upgrade.after == known_schema():
             version, since = upgrade.version, timestamp(int(upgrade.wall * 1000))
             until = timestamp(int((upgrade.wall + config.updates.snapshot_days * DAY_S) * 1000))
+            unsupported = await asyncio.to_thread(_find_unsupported, self._data)
         return UpdatesState(
             looks=config.updates.url is not None,
             suggested_url=release_url(),
@@ -157,6 +163,7 @@ class UpdateChecker:
             rollback_until=until,
             rollback_since=since,
             can_roll_back=can_roll_back and version is not None,
+            rollback_unsupported=unsupported,
         )
 
     async def install(self) -> list[TaskFinding]:
@@ -215,6 +222,13 @@ def _can_roll_back(config: Config) -> bool:
     except StorageOpenError:
         return False
     return True
+
+
+def _find_unsupported(data: Path) -> list[str]:
+    try:
+        return find_unsupported(immutable_uri(data / snapshot.SNAPSHOT_DIR / METADATA_FILE))
+    except sqlite3.DatabaseError:  # The snapshot is gone or damaged, so a rollback fails anyway.
+        return []
 
 
 def _previous_version() -> str | None:

@@ -18,10 +18,12 @@ import lmdb
 import msgspec
 
 from hearth.core.encryption import AEAD_MIGRATION
+from hearth.core.imports.bridge.models import CONSENT_EXPIRY_MARKER
 from hearth.core.users.auth.models import ACTIVE, DELETED, DISABLED, RECOVERY_KEY_KIND, SUSPENDED
 from hearth.store.backups.carry_over import tolerate_corruption
 from hearth.store.filesystem import write_durably
 from hearth.store.messages.tables import message_key
+from hearth.store.metadata.schema import TABLES
 
 logger = logging.getLogger(__name__)
 
@@ -51,6 +53,8 @@ class Choice(NamedTuple):
     """The columns to copy. Empty for all."""
     sealed: bool = False
     """Whether versions without AES-GCM cannot read the newer rows."""
+    since: str = ""
+    """The migration of the first version that understands the rows, if their table is older."""
 
 
 CHOICES = (
@@ -67,7 +71,14 @@ CHOICES = (
         "login link revocations", "links", f"({_USER} OR kind = 'claim') AND {_UNEXPIRED}", "delete"
     ),
     Choice("login link revocations", "login_codes", _USER, "delete update"),
-    Choice("recovery keys", "links", f"{_USER} AND kind = '{RECOVERY_KEY_KIND}'", "insert"),
+    # An earlier version can't void a key, so a stolen one would work after the next upgrade.
+    Choice(
+        "recovery keys",
+        "links",
+        f"{_USER} AND kind = '{RECOVERY_KEY_KIND}'",
+        "insert",
+        since="0076_login_codes",
+    ),
     Choice("device removals", "devices", _USER, "delete"),
     Choice("device removals", "voice_remotes", _USER, "delete"),
     Choice("authorized applications", "authorizations", _GRANT),
@@ -83,10 +94,10 @@ CHOICES = (
     Choice("public archive choices", "archive_consents", _MEMBER, "update insert"),
     Choice("bridge choices", "bridge_consents", _MEMBER, "update insert"),
     Choice(
-        "bridge choices",
+        "channels' bridge settings",
         "bridged_channels",
         "id IN shared_channels AND id IN (SELECT b.id FROM newer.bridged_channels b"
-        " JOIN main.imports i ON i.id = b.import_id WHERE i.fetched_at_ms NOT NULL)",
+        " WHERE b.import_id IN fetched_imports)",
         "update insert",
     ),
     Choice("display names and bios", "users", "id IN people", "update", "global_name"),
@@ -201,14 +212,34 @@ def _read_gaps(data: Path) -> list[tuple[float, float]]:
         return []
 
 
+def find_unsupported(older: str) -> list[str]:
+    """Return the kinds of choices that a rollback to the metadata at a URI can't fully keep."""
+    columns = {table.name: table.columns for table in TABLES}
+    with closing(sqlite3.connect(older, uri=True)) as sql:
+        labels = [
+            choice.label
+            for choice in CHOICES
+            if not _is_understood(sql, choice, is_rollback=True)
+            or _missing_columns(sql, choice, columns[choice.table])
+        ]
+    return list(dict.fromkeys(labels))
+
+
 def keep_choices(
-    restored: Path, messages: Path | None, newer: Sequence[str], *, expects_newer: bool = False
+    restored: Path,
+    messages: Path | None,
+    newer: Sequence[str],
+    *,
+    expects_newer: bool = False,
+    is_rollback: bool = False,
 ) -> list[str]:
     """Copy users' choices from `newer` metadata, the newest last, into `restored`.
 
     `messages` is the restored message log, which backups and snapshots hold as LMDB with any
-    backend. Return the lines that tell the operator what was kept and what was not. Any warning
-    also becomes an alert, and with `expects_newer`, so does a lack of usable data. Raises OSError.
+    backend. `is_rollback` says that the version which wrote `restored` will run it.
+
+    Return the lines that tell the operator what was kept and what was not. Any warning also becomes
+    an alert, and with `expects_newer`, so does a lack of usable data. Raises OSError.
     """
     kept: list[str] = []
     lost: list[str] = []
@@ -218,14 +249,16 @@ def keep_choices(
             uri = f"{restored.absolute().as_uri()}?mode=rw"
             with closing(sqlite3.connect(uri, uri=True)) as sql:
                 if _attach(sql, source):
-                    _copy_choices(sql, messages, kept, lost)
+                    _copy_choices(sql, messages, kept, lost, is_rollback=is_rollback)
                     reverted = _count_consequences(sql, lost)
+                    _expire_lost_consents(sql)
         except sqlite3.DatabaseError as error:
             tolerate_corruption(error, "list of users' choices")
     if reverted is None:
         if expects_newer:
             _raise_alert(restored, _NOT_KEPT, _ASK_USERS)
         return [f"{_NOT_KEPT} {_ASK_USERS}"]
+    kept = [label for label in kept if label not in lost]
     warnings: list[str] = []
     if reverted:
         warnings.append(
@@ -272,6 +305,9 @@ def _attach(sql: sqlite3.Connection, source: str) -> bool:
         )
         paused = f"{accounts.format('newer', DISABLED)} EXCEPT SELECT user_id FROM main.accounts"
         define("paused", f"{paused} WHERE disabled <> {ACTIVE}", "main.accounts", "newer.accounts")
+        fetched = "SELECT id FROM main.imports WHERE fetched_at_ms NOT NULL"
+        has_imports = "fetched_at_ms" in _columns(sql, "main", "imports")
+        define("fetched_imports", fetched if has_imports else "SELECT 0")
         # `carry_refresh_tokens` keeps these locks if both versions know them.
         has_locks = all("locked" in _columns(sql, side, "identities") for side in ("main", "newer"))
         locked = "SELECT DISTINCT user_id FROM newer.identities WHERE locked"
@@ -281,10 +317,14 @@ def _attach(sql: sqlite3.Connection, source: str) -> bool:
 
 
 def _copy_choices(
-    sql: sqlite3.Connection, messages: Path | None, kept: list[str], lost: list[str]
+    sql: sqlite3.Connection,
+    messages: Path | None,
+    kept: list[str],
+    lost: list[str],
+    *,
+    is_rollback: bool,
 ) -> None:
     """Add the label of each choice that has changed to `kept` or to `lost`."""
-    schema = sql.execute("SELECT name FROM main._sqlite_migrations").fetchall()
     for choice in CHOICES:
         try:
             with sql:
@@ -292,8 +332,10 @@ def _copy_choices(
                 if choice.table == "erased_messages":
                     changes, is_possible = _erase_again(sql, messages)
                 else:
-                    is_readable = not choice.sealed or (AEAD_MIGRATION,) in schema
-                    is_possible = is_readable and not _is_wiped(sql, choice, changes)
+                    is_understood = _is_understood(sql, choice, is_rollback=is_rollback)
+                    is_possible = is_understood and not _is_wiped(sql, choice, changes)
+                    if _uses_missing_columns(sql, choice):
+                        lost.append(choice.label)
                 if not is_possible:
                     sql.rollback()
             if changes:
@@ -304,6 +346,47 @@ def _copy_choices(
         except sqlite3.DatabaseError as error:
             tolerate_corruption(error, f"list of {choice.label}")
             lost.append(choice.label)
+
+
+def _is_understood(sql: sqlite3.Connection, choice: Choice, *, is_rollback: bool) -> bool:
+    """Return whether the version that will run the restored data can use the newer rows."""
+    schema = {name for (name,) in sql.execute("SELECT name FROM main._sqlite_migrations")}
+    if choice.sealed and AEAD_MIGRATION not in schema:
+        return False
+    return not (is_rollback and choice.since) or choice.since in schema
+
+
+def _missing_columns(sql: sqlite3.Connection, choice: Choice, newer: Iterable[str]) -> list[str]:
+    """Return the `newer` columns of a choice that the restored data has no place for."""
+    older = _columns(sql, "main", choice.table)
+    if choice.steps == "delete" or not (older or "insert" in choice.steps):
+        return []  # A revocation needs no place.
+    wanted = choice.columns.split()
+    return [name for name in newer if name not in older and (name in wanted or not wanted)]
+
+
+def _uses_missing_columns(sql: sqlite3.Connection, choice: Choice) -> bool:
+    """Return whether a newer row has more than the default in a column that can't be copied."""
+    info = sql.execute(f"PRAGMA newer.table_info({choice.table})")
+    defaults = {row[1]: row[4] or "NULL" for row in info}
+    missing = _missing_columns(sql, choice, defaults)
+    if not missing:
+        return False
+    is_set = " OR ".join(f"{name} IS NOT {defaults[name]}" for name in missing)
+    query = f"SELECT 1 FROM newer.{choice.table} WHERE ({choice.where}) AND ({is_set})"
+    return sql.execute(query).fetchone() is not None
+
+
+def _expire_lost_consents(sql: sqlite3.Connection) -> None:
+    """Make a later bridge ask every member first, if the restored data can't hold opt-outs."""
+    if _columns(sql, "main", "bridge_consents") or not _columns(sql, "newer", "bridge_consents"):
+        return
+    with sql:
+        sql.execute(
+            "REPLACE INTO main.cursors (consumer, n) SELECT DISTINCT ? || guild_id, ?"
+            f" FROM newer.bridge_consents WHERE {_MEMBER} AND NOT enabled",
+            (CONSENT_EXPIRY_MARKER, int(time.time() * 1000)),
+        )
 
 
 def _is_wiped(sql: sqlite3.Connection, choice: Choice, changes: int) -> bool:

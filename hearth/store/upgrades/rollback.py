@@ -12,6 +12,7 @@ import os
 import secrets
 import sqlite3
 import time
+from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -167,8 +168,13 @@ def find_revertible_upgrade(stores: RollbackStores) -> UpgradeRecord:
     return upgrade
 
 
-def prepare(stores: RollbackStores, upgrade: UpgradeRecord, reserve_bytes: int) -> RollbackPlan:
-    """Back up the current data and commit to the rollback.
+def prepare(
+    stores: RollbackStores,
+    upgrade: UpgradeRecord,
+    reserve_bytes: int,
+    confirm: Callable[[RollbackPlan], None],
+) -> RollbackPlan:
+    """Back up the current data, and commit to the rollback unless `confirm` raises.
 
     A failure leaves the data unchanged. Raises `StorageFullError`, `StorageOpenError` or OSError.
     """
@@ -179,7 +185,7 @@ def prepare(stores: RollbackStores, upgrade: UpgradeRecord, reserve_bytes: int) 
         with metadata.connect(claim=True) as sql:
             keyspace.require_current(sql)
             keyspace.fence()
-    rollback = _back_up_and_plan(stores, upgrade, reserve_bytes)
+    rollback = _back_up_and_plan(stores, upgrade, reserve_bytes, confirm)
     if nodes is not None:
         try:
             nodes.require_stopped(since=epoch)
@@ -192,7 +198,10 @@ def prepare(stores: RollbackStores, upgrade: UpgradeRecord, reserve_bytes: int) 
 
 
 def _back_up_and_plan(
-    stores: RollbackStores, upgrade: UpgradeRecord, reserve_bytes: int
+    stores: RollbackStores,
+    upgrade: UpgradeRecord,
+    reserve_bytes: int,
+    confirm: Callable[[RollbackPlan], None],
 ) -> RollbackPlan:
     """Verify the snapshot, back up the current data, and compare both."""
     metadata, wall = stores.metadata, time.time()
@@ -214,7 +223,7 @@ def _back_up_and_plan(
         is_lost = carry_deletions(newer, older, (data / KEY_FILE).read_bytes()) is None
         log = None if MESSAGES_FILE in damaged else snapshot / MESSAGES_FILE
         choices = [f"{name} was already damaged before the upgrade." for name in damaged]
-        choices += keep_choices(older, log, [newer], expects_newer=True)
+        choices += keep_choices(older, log, [newer], expects_newer=True, is_rollback=True)
         choices += carry_refresh_tokens(older, newer)
         carry_stamps(newer, older)
         retention = postpone_retention(older, newer) + unpublish_channels(older, newer)
@@ -227,13 +236,14 @@ def _back_up_and_plan(
         except (sqlite3.DatabaseError, lmdb.Error) as error:
             logger.warning("could not list changes since the upgrade reason=%s", error)
             changes = None
-        # Unreferenced files are harmless, so this step needs no undo.
-        link_blobs(copier, snapshot / BLOBS_DIR, data / BLOBS_DIR)
         keyspace = upgrade.keyspace and secrets.token_hex(16)
         backup_name = _unused_name(data, wall)
         rollback = RollbackPlan(
             upgrade, backup_name, changes, keyspace, stores.nodes is not None, is_lost, retention
         )
+        confirm(rollback)
+        # Unreferenced files are harmless, so this step needs no undo.
+        link_blobs(copier, snapshot / BLOBS_DIR, data / BLOBS_DIR)
         for folder in (work_dir, work_dir / "kept"):
             write_durably(folder / REPORT_FILE, msgspec.json.encode(rollback, order="sorted"))
         os.sync()

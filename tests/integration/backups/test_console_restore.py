@@ -409,6 +409,7 @@ async def test_the_console_rolls_an_upgrade_back(
         change_settings(server, {"server.name": "Later", "voice.public_port": 81})
         updates = server.admin_call("show_server")["machine"]["updates"]
         assert (updates["can_roll_back"], updates["rollback_version"]) == (True, __version__)
+        assert updates["rollback_unsupported"] == []
         assert "Confirm it again" in await step(server, "rollback", version="0.0.1")
         if migration:  # A damaged snapshot is found after the stop. The server returns unchanged.
             file = machine.data / "upgrades/snapshot/metadata.db"

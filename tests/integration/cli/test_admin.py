@@ -1,8 +1,6 @@
 """The commands of `hearth admin` by subject, with and without a running server."""
 
 import json
-import os
-import pty
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -13,7 +11,7 @@ from click.testing import CliRunner
 
 from hearth.cli import main
 from hearth.commands.formatting import format_size
-from tests.support.cli import hearth
+from tests.support.cli import hearth_in_terminal
 from tests.support.harness import PASSWORD, Server
 from tests.support.integration.guilds import GuildEnv
 from tests.support.samples.images import data_uri, still
@@ -205,21 +203,11 @@ def test_sizes_are_printed_with_units(count: int, text: str) -> None:
 def test_deleting_asks_for_confirmation_in_a_terminal(data: Path) -> None:
     """Users confirm with yes or no. Scripts and `--yes` need no confirmation."""
     args = "admin", "--data", data, "guild", "delete", "Den"
-    controller, terminal = pty.openpty()
-    program = (
-        f"import os; os.dup2(os.open({os.ttyname(terminal)!r}, os.O_RDONLY | os.O_NOCTTY), 0)\n"
-        "from hearth.cli import main; main()"
-    )
-    try:
-        os.write(controller, b"n\n")
-        done = hearth(*args, program=program)
-        assert done.returncode == 1
-        assert "Delete Den with all its channels and messages permanently? [y/N]" in done.stderr
-        assert len(admin(data, "guild", "list")["guilds"]) == 1
-        assert hearth(*args, "--yes", program=program).returncode == 0
-    finally:
-        os.close(controller)
-        os.close(terminal)
+    done = hearth_in_terminal(*args, typed="n")
+    assert done.returncode == 1
+    assert "Delete Den with all its channels and messages permanently? [y/N]" in done.stderr
+    assert len(admin(data, "guild", "list")["guilds"]) == 1
+    assert hearth_in_terminal(*args, "--yes", typed="n").returncode == 0
     assert admin(data, "guild", "list") == {"guilds": []}
     assert admin(data, "user", "delete", "cat") == {}
 

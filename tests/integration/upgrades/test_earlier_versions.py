@@ -8,6 +8,8 @@ from pathlib import Path
 
 import pytest
 
+from hearth.core.users.relationships import RelationshipType
+from hearth.store.upgrades.metadata import StoredMetadata, known_schema
 from tests.support import earlier_versions
 from tests.support.cli import hearth
 from tests.support.cluster.nodes import cluster, coordinator, retry_at_leader, wait_balanced
@@ -15,12 +17,11 @@ from tests.support.cluster.outages import kill, start_all
 from tests.support.earlier_versions import (
     FILES,
     LAST_RELEASE,
-    OLDER_FORMATS,
     RELEASES,
     TEXTS,
     history,
 )
-from tests.support.harness import Gateway, Server
+from tests.support.harness import Client, Gateway, Server
 from tests.support.integration.guilds import GuildEnv
 from tests.support.services import cassandra
 from tests.support.services.s3 import S3Server
@@ -40,25 +41,39 @@ def previous(request: pytest.FixtureRequest) -> tuple[str, ...]:
     return earlier_versions.check_out(commit)
 
 
-async def test_the_last_release_upgrades_and_takes_its_data_back(
+@pytest.mark.parametrize("previous", variants(*WITH_BACKUPS[:3], "fe38b314"), indirect=True)
+async def test_a_recent_release_upgrades_and_takes_its_data_back(
     tmp_path: Path, previous: tuple[str, ...]
 ) -> None:
     server = Server(tmp_path / "data")
     server.prefix = previous
     lived = await earlier_versions.populate(server.start())
+    cat, dan = server.create_user("cat"), server.create_user("dan")
+    old_format = StoredMetadata(server.data, None).schema()
     assert server.stop() == 0
 
     server.prefix = ()
     assert await history(server.start(), lived) == [*TEXTS, *FILES]
     server.create_user("bob")
+    await cat.put(f"/users/@me/relationships/{dan.id}", {"type": RelationshipType.BLOCKED})
+    await cat.patch("/users/@me/settings", {"default_guilds_restricted": True})
+    await dan.post("/auth/logout", {})
+    await asyncio.gather(cat.close(), dan.close())
     assert server.stop() == 0
 
     # Without a migration there is no snapshot, and the release must open the data as they are.
-    if max(RELEASES) in OLDER_FORMATS:
+    if old_format != known_schema():
         done = hearth("rollback", "--data", server.data)
         assert done.returncode == 0, done.stderr
+        assert "could not be carried over" not in done.stdout
     server.prefix = previous
     assert await history(server.start(), lived) == [*TEXTS, *FILES]
+    cat, dan = (Client(server, user.id, user.token, name=user.name) for user in (cat, dan))
+    [block] = (await cat.get("/users/@me/relationships")).body
+    assert block["type"] == RelationshipType.BLOCKED
+    assert (await cat.get("/users/@me/settings")).body["default_guilds_restricted"]
+    assert (await dan.call("GET", "/users/@me")).status == 401
+    await asyncio.gather(cat.close(), dan.close())
     assert server.admin_call("check_storage")["faults"] == []
     assert server.stop() == 0
 

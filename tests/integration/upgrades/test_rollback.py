@@ -32,7 +32,7 @@ from hearth.store.sql.postgres_copy import copy_from_sqlite
 from hearth.store.suspicion import SUSPICION_FILE
 from hearth.store.upgrades.snapshot import SCRATCH_DIR, read_last_upgrade
 from tests.support import earlier_versions, fork_server
-from tests.support.cli import hearth
+from tests.support.cli import hearth, hearth_in_terminal
 from tests.support.earlier_versions import FILES, SCHEMAS, TEXTS, blob_path, content_hashes, history
 from tests.support.harness import PASSWORD, Gateway, Server, wait_until
 from tests.support.integration.rollback import (
@@ -161,6 +161,19 @@ def test_a_rollback_names_the_version_and_keeps_a_new_token(data: Path) -> None:
     assert "Now start version 0.0.9." in output
     assert "objections" not in output
     assert (data / "version").read_text() == "0.0.9\n"
+
+
+def test_a_rollback_names_lost_choices_before_it_asks(tmp_path: Path) -> None:
+    data = earlier_versions.from_dump(tmp_path / "data", "0068_webhook_takeovers")
+    good(upgrade(data))
+    with closing(sqlite3.connect(data / "metadata.db")) as sql, sql:
+        sql.execute("INSERT INTO bridge_consents SELECT guild_id, user_id, 0, 1 FROM members")
+    new, files = content_hashes(data), names(data)
+    question = expect_error(hearth_in_terminal("rollback", "--data", data, typed="n"))
+    assert "could not be carried over: bridge choices." in question.partition("[y/N]")[0]
+    assert (content_hashes(data), names(data)) == (new, files)
+    report = good(hearth_in_terminal("rollback", "--data", data, typed="y"))
+    assert "could not be carried over: bridge choices." in report
 
 
 def stays_deleted(data: Path, **env: str) -> None:

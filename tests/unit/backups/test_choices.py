@@ -1,6 +1,7 @@
 """A restore or rollback keeps users' choices, and names the other decisions that it undoes."""
 
 import gzip
+import re
 import sqlite3
 import time
 from collections.abc import Callable
@@ -10,6 +11,7 @@ from typing import Any
 
 import pytest
 
+from hearth.core.imports.bridge.models import CONSENT_EXPIRY_MARKER
 from hearth.core.users.auth.models import DELETED
 from hearth.store.backups.carry_over import carry_deletions, readonly_uri
 from hearth.store.backups.choices import (
@@ -17,12 +19,14 @@ from hearth.store.backups.choices import (
     CONSEQUENCES,
     MIN_SUSPICIOUS_ROWS,
     descends_from,
+    find_unsupported,
     keep_choices,
     record_gap,
 )
 from hearth.store.cassandra.bulk.log_file import LogFile
 from hearth.store.metadata.schema import TABLES
-from tests.contract.samples.entities import ANN, BOB, BOT
+from tests.contract.samples.entities import ANN, BOB, BOT, GUILD
+from tests.support.earlier_versions import OLDER_FORMATS
 from tests.support.paths import GOLDEN_FORMATS, GOLDEN_SCHEMAS
 
 NEWEST = max(GOLDEN_SCHEMAS.glob("*.sql")).stem
@@ -68,10 +72,8 @@ KEPT = {
         "UPDATE archive_consents SET choice = choice || '!'",
         f"INSERT INTO archive_consents SELECT id, {BOT}, 'none' FROM guilds",
     ],
-    "bridge choices": [
-        "UPDATE bridge_consents SET enabled = 0",
-        "UPDATE bridged_channels SET state = 'off', skipped_id = 99",
-    ],
+    "bridge choices": ["UPDATE bridge_consents SET enabled = 0"],
+    "channels' bridge settings": ["UPDATE bridged_channels SET state = 'off', skipped_id = 99"],
     "display names and bios": [
         "UPDATE users SET global_name = 'New' WHERE bot",
         "UPDATE accounts SET bio = ''",
@@ -148,7 +150,7 @@ def restore(tmp_path: Path) -> Restore:
     log = tmp_path / "data.mdb"
     log.write_bytes(gzip.decompress((GOLDEN_FORMATS / "log-6742cc8.mdb.gz").read_bytes()))
 
-    def run(change: str, schema: str = NEWEST, before: str = "") -> str:
+    def run(change: str, schema: str = NEWEST, before: str = "", **options: bool) -> str:
         for name, dump, script in (("older", schema, before), ("newer", NEWEST, change)):
             with closing(sqlite3.connect(tmp_path / name)) as sql:
                 text = (GOLDEN_SCHEMAS / f"{dump}.sql").read_text("utf-8")
@@ -156,7 +158,8 @@ def restore(tmp_path: Path) -> Restore:
                     f"PRAGMA synchronous = OFF; {text} UPDATE accounts SET disabled = 0;"
                     f" UPDATE links SET expires_at_ms = 1 << 50; PRAGMA foreign_keys = ON; {script}"
                 )
-        return " ".join(keep_choices(tmp_path / "older", log, [readonly_uri(tmp_path / "newer")]))
+        newer = [readonly_uri(tmp_path / "newer")]
+        return " ".join(keep_choices(tmp_path / "older", log, newer, **options))
 
     return run
 
@@ -248,6 +251,45 @@ def test_a_version_without_aes_gcm_keeps_secrets_that_it_can_read(
     report = restore("UPDATE second_factors SET secret = x'01'", "0058_voice_remotes")
     assert "could not be carried over: two-factor authentication" in report
     assert b"\x01" not in {row[1] for row in read_rows(tmp_path / "older")["second_factors"]}
+
+
+@pytest.mark.parametrize("data_format", OLDER_FORMATS[:3])
+def test_a_rollback_keeps_or_names_every_choice(
+    restore: Restore, tmp_path: Path, data_format: int
+) -> None:
+    [dump] = GOLDEN_SCHEMAS.glob(f"{data_format:04}_*.sql")
+    # Only an extra session is revoked, because a device ends with its session.
+    session = f"INSERT INTO tokens (hash, user_id, created_at_ms) VALUES (x'02', {BOB}, 1)"
+    change = ";".join(KEPT[label][0] for label in KEPT if label != "session revocations")
+    report = restore(change, dump.stem, before=session, is_rollback=True)
+    kept = re.findall(r"Kept from the newer data: (.*?)\.", report)[0].split(", ")
+    lost = "".join(re.findall(r"could not be carried over: (.*?)\.", report))
+    assert lost == ", ".join(find_unsupported(readonly_uri(tmp_path / "older")))
+    assert [label for label in KEPT if (label in kept) == (label in lost)] == []
+
+
+@pytest.mark.parametrize("is_rollback", [False, True])
+def test_a_recovery_key_is_kept_only_for_a_version_that_can_void_it(
+    restore: Restore, tmp_path: Path, is_rollback: bool
+) -> None:
+    report = restore(KEPT["recovery keys"][0], "0073_spare_rows", is_rollback=is_rollback)
+    assert ("carried over: recovery keys" in report) == is_rollback
+    kinds = {kind for _, kind, *_ in read_rows(tmp_path / "older")["links"]}
+    assert ("recovery" in kinds) != is_rollback
+
+
+@pytest.mark.parametrize("enabled", [0, 1])
+def test_a_lost_opt_out_makes_the_next_bridge_ask(
+    restore: Restore, tmp_path: Path, enabled: int
+) -> None:
+    restore(f"UPDATE bridge_consents SET enabled = {enabled}", "0068_webhook_takeovers")
+    cursors = dict(read_rows(tmp_path / "older")["cursors"])
+    assert (f"{CONSENT_EXPIRY_MARKER}{GUILD}" in cursors) != enabled
+
+
+def test_an_unused_feature_is_no_loss(restore: Restore) -> None:
+    change = "DELETE FROM bridge_consents; DELETE FROM bridged_channels"
+    assert "carried over" not in restore(change, "0068_webhook_takeovers", is_rollback=True)
 
 
 def test_a_wiped_table_is_no_choice(restore: Restore, tmp_path: Path) -> None:

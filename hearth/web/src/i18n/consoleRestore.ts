@@ -64,6 +64,7 @@ export const consoleRestore = texts("consoleRestore", {
     action: "Roll back",
     title: "Roll back to version {version}?",
     program: "The server will restart with the previous version. All data is kept.",
+    unsupported: "The previous version can't fully keep these choices, so ask users to check them: {names}.",
   },
   last: {
     restored: "The backup {name} was restored {time}.",

@@ -81,6 +81,10 @@ function GoBack(props: { server: Server; state: ServerState }): JSX.Element {
   let version = "";
   const title = () => words.title({ version });
   const run = () => props.server.recover("rollback", { version });
+  const unsupported = () => {
+    const names = updates().rollback_unsupported ?? [];
+    return names.length ? [words.unsupported({ names: names.join(", ") })] : [];
+  };
   const press = () => {
     version = updates().rollback_version ?? "";
     if (updates().rollback_since) setAsks(true);
@@ -101,7 +105,7 @@ function GoBack(props: { server: Server; state: ServerState }): JSX.Element {
         <TaskResult server={props.server} names={["rollback"]} />
         <WentBack server={props.server} state={props.state} of="version" />
         <Show when={asks() && updates().rollback_since}>
-          {(since) => <ConfirmLoss title={title()} action={words.action} since={full(Date.parse(since()))} run={run} onClose={() => setAsks(false)} />}
+          {(since) => <ConfirmLoss title={title()} action={words.action} since={full(Date.parse(since()))} more={unsupported()} run={run} onClose={() => setAsks(false)} />}
         </Show>
       </Part>
     </Show>

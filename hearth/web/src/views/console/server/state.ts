@@ -87,6 +87,7 @@ export interface ServerState {
       rollback_until: string | null;
       rollback_since: string | null;
       can_roll_back: boolean;
+      rollback_unsupported?: string[];
     };
     recovery: {
       obstacle: string | null;
