@@ -46,7 +46,7 @@ MAX_STARVED_SHARE = 0.1
 
 @dataclass
 class Plan:
-    """What to measure. The phases are written to `output`, by name."""
+    """The parameters of a run, which writes its phases to `output`."""
 
     online: int
     outages: list[str]
