@@ -5,6 +5,7 @@ import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { createFromTemplate } from "../src/actions/community/outside.ts";
 import { createCommunity } from "../src/actions/guilds/firstSteps.ts";
 import { acceptInvite } from "../src/actions/guilds/guilds.ts";
+import { connection } from "../src/actions/users/session.ts";
 import { keep, read } from "../src/store/shell/kept.ts";
 import { began, ended } from "../src/store/users/session.ts";
 import { Security } from "../src/views/users/Account.tsx";
@@ -54,6 +55,8 @@ beforeEach(() => {
 
 afterEach(() => {
   cleanup();
+  // A login's connection listens to the document, which later files share.
+  connection?.stop();
 });
 
 const FORMS: [Kind, string, Record<string, object[]>][] = [
