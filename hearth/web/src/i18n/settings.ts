@@ -91,7 +91,7 @@ export const settings = texts("settings", {
     generate: "Generate",
   },
   devices: {
-    intro: "You're logged in on these devices. Log out any device you don't recognize, then change your password.",
+    intro: "You're logged in on these devices. Log out any device you don't recognize. Then check your passkeys, and change your password if you have one.",
     unknown: "Unknown device",
     on: "{browser} on {system}",
     current: "This device",
