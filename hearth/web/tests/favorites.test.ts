@@ -2,6 +2,7 @@
 // Favorite channels and pinned DMs: their order, their limit, and changes from two devices.
 import { beforeEach, expect, test, vi } from "vitest";
 import { setFavorite } from "../src/actions/users/favorites.ts";
+import { readAll } from "../src/store/shell/kept.ts";
 import { favoriteIds, MAX_FAVORITES, sidebarDms, sidebarTree } from "../src/store/users/favorites.ts";
 import { bob, channel, FORUM, GROUP, GUILD, logIn, message, receive, TEXT } from "./support/session.ts";
 
@@ -71,4 +72,16 @@ test("at the limit, only a channel that is gone makes room", async () => {
   await setFavorite(TEXT, true);
   await expect(setFavorite(FORUM, true)).rejects.toThrow("limit for favorites and pinned DMs (100)");
   expect(requests).toEqual(["DELETE 5007", `PUT ${TEXT}`]);
+});
+
+test("favorites that were added offline outlive their page", async () => {
+  vi.stubGlobal("fetch", () => new Promise(() => {}));
+  for (const id of [FORUM, GROUP]) void setFavorite(id, true);
+  await vi.waitFor(() => expect(Object.keys(readAll("unfinished."))).toHaveLength(2));
+  // A new page doesn't know that the requests are under way.
+  vi.resetModules();
+  (await import("./support/session.ts")).logIn();
+  answerWith(204);
+  await (await import("../src/actions/messages/unfinished.ts")).sendUnfinished(() => {});
+  expect(requests).toEqual([`PUT ${FORUM}`, `PUT ${GROUP}`]);
 });

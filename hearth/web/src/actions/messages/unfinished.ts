@@ -1,4 +1,4 @@
-// Sends the changes to messages that were under way when their page closed, and the edits that got no response.
+// Sends the changes to messages and favorites that were under way when their page closed, and the edits that got no response.
 import { createSignal } from "solid-js";
 import { abandonChange } from "../../api/abandoned.ts";
 import { type Options, request } from "../../api/client.ts";

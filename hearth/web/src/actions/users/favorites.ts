@@ -1,19 +1,22 @@
 // Adds and removes favorite channels and pinned DMs. Each request names one, so that devices don't undo each other's changes.
 import { batch } from "solid-js";
-import { request } from "../../api/client.ts";
 import type { Id } from "../../core/api/types.ts";
 import { favorites as text } from "../../i18n/favorites.ts";
 import { channels } from "../../store/guilds/channels.ts";
 import { apply } from "../../store/index.ts";
 import { favoriteIds, isFavorite, MAX_FAVORITES, setPendingFavorites } from "../../store/users/favorites.ts";
 import { settings } from "../../store/users/settings.ts";
+import { requestDurably } from "../messages/unfinished.ts";
 import { inTurn } from "../shell/inTurn.ts";
 
-const send = inTurn();
+/** Each channel has its own queue, because a change is stored only once its turn has come. */
+const queues = new Map<Id, ReturnType<typeof inTurn>>();
 /** The newest unanswered change of each channel. */
 const newest = new Map<Id, symbol>();
 
 async function save(id: Id, isOn: boolean): Promise<void> {
+  const send = queues.get(id) ?? inTurn();
+  queues.set(id, send);
   const change = Symbol();
   newest.set(id, change);
   setPendingFavorites(id, isOn);
@@ -23,7 +26,7 @@ async function save(id: Id, isOn: boolean): Promise<void> {
     setPendingFavorites(id, undefined);
   };
   try {
-    await send(() => request(isOn ? "PUT" : "DELETE", `/users/@me/favorite-channels/${id}`));
+    await send(() => requestDurably(isOn ? "PUT" : "DELETE", `/users/@me/favorite-channels/${id}`));
   } catch (error) {
     settle();
     throw error;
