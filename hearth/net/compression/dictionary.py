@@ -34,6 +34,7 @@ DICTIONARY: Final = (
     b'"timestamp":"202000+00:00","edited_timestamp":null,"tts":false,"mention_everyone":false,'
     b'"mentions":[],"mention_roles":[],"embeds":[],"flags":0,"attachments":[],"components":[],'
     b'"pinned":false,"nonce":"","guild_id":"",%b}}}'
+    b',"op":0,"t":"PRESENCES_UPDATE","d":{"presences":[{"user":{"id":"'
     b',"op":0,"t":"PRESENCE_UPDATE","d":{"user":{"id":""},"guild_id":"'
     b'","status":"idle","activities":[],"client_status":{"web":"idle"}}}'
     b'","status":"online","activities":[],"client_status":{"web":"online"}}}\n'

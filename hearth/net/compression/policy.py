@@ -36,6 +36,7 @@ COMPRESSED_EVENTS: Final = frozenset(
         "MESSAGE_REACTION_ADD",
         "MESSAGE_REACTION_REMOVE",
         "MESSAGE_UPDATE",
+        "PRESENCES_UPDATE",
         "PRESENCE_UPDATE",
         "READY",
         "READY_SUPPLEMENTAL",

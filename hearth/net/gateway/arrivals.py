@@ -7,7 +7,7 @@ After a restart, a session is activated first, and enters its guilds later: see 
 
 import logging
 from collections import defaultdict
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from contextlib import ExitStack
 from itertools import count
 from typing import Self
@@ -29,13 +29,15 @@ class GapError(Exception):
 
 
 def dump_sessions(
-    gateway: Gateway, sessions: Iterable[Session]
+    gateway: Gateway, sessions: Collection[Session]
 ) -> tuple[list[tuple[str, bytes]], list[SavedSession]]:
     """Return a table of distinct payloads as (name, JSON), and the sessions that refer to it.
 
     A session is left out if one of its events cannot be encoded, or if it waits for member chunks,
     which no other process would send.
     """
+    for session in sessions:
+        gateway.hub.focus.presences.flush(session)
     table = defaultdict[QueuedPayload, int](count().__next__)
     index_of, marks = table.__getitem__, gateway.hub.focus.heads.pending
     members = gateway.hub.members
@@ -85,6 +87,7 @@ def dump_session(
         marks,
         hub.detached.get(session, False),
         session.confirms,
+        session.batches_presences,
     )
     if hub.restoration is not None:
         hub.restoration.complete_dump(session, saved)
@@ -107,6 +110,7 @@ def load_session(saved: SavedSession) -> Session:
     session.large_threshold = saved.large_threshold
     session.presence = saved.presence or ONLINE
     session.confirms = saved.confirms
+    session.batches_presences = saved.batches_presences
     return session
 
 

@@ -189,6 +189,9 @@ class EventRouter:
         sessions += focused
         if isinstance(event, TypingStart):
             sessions = [session for session in sessions if session not in self._focus.hidden]
+        if isinstance(event, PresenceUpdate) and not large:
+            self._focus.presences.add([each for each in sessions if each.batches_presences], event)
+            sessions = [session for session in sessions if not session.batches_presences]
         can_wait = self._focus.hidden if isinstance(event, PresenceUpdate) else ()
         if not sessions:
             return

@@ -637,6 +637,7 @@ class GatewayConnection(WebSocketConnection):
         session.is_restored = False
         session.large_threshold = request.large_threshold
         session.confirms = request.confirms and not bot
+        session.batches_presences = request.batches_presences and not bot
         presence = request.presence or ONLINE
         if request.compress and self.coding is PLAIN:
             # Libraries also send `compress` beside a transport compression, where it has no effect.

@@ -352,6 +352,7 @@ class Hub:
         self, aggregate: Aggregate | None, guild: GuildSessions | None, commit: Commit
     ) -> None:
         if aggregate is not None and guild is not None:
+            self.focus.presences.flush_guild(guild)
             self._update_guild_access(aggregate, guild, commit)
         self._add_new_members(commit)
         self._track_recipients(commit, aggregate)

@@ -105,6 +105,8 @@ class Identify(Struct, frozen=True):
     """The hashes of the guild parts that the client has. None if it doesn't cache them."""
     confirms: bool = False
     """Whether the client answers heartbeat requests, and sets `afk` when its user is away."""
+    batches_presences: bool = False
+    """Whether the client wants PRESENCES_UPDATE instead of its guilds' PRESENCE_UPDATE."""
 
 
 class Resume(Struct, frozen=True):
@@ -186,6 +188,7 @@ class _IdentifyFields(Struct, frozen=True):
     priority: str = ""
     cached_parts: frozenset[str] | None = None
     confirms: bool = False
+    batches_presences: bool = False
 
 
 _identify = msgspec.json.Decoder(_IdentifyFields)
@@ -214,6 +217,7 @@ def parse_identify(d: bytes) -> Identify:
         decoded.priority,
         decoded.cached_parts,
         decoded.confirms,
+        decoded.batches_presences,
     )
 
 

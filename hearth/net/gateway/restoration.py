@@ -86,11 +86,12 @@ class Restoration:
             self._arrivals[session].copy_guilds(guild_ids, dump)
 
     async def prepare_focus(self, session: Session, focus: Focus) -> None:
-        """Load the missing guilds in which a session changes its focus."""
+        """Load the missing guilds in which a session changes its focus, or needs presences."""
         if guild_ids := self.missing_guilds(session):
             before = (self._arrivals[session].saved.focus or Focus()).guilds
-            changed = [i for i in guild_ids if before.get(i) != focus.guilds.get(i)]
-            await self._load(changed)
+            if focus.hidden or not self._hub.focus.presences.is_paused(session):
+                guild_ids = [i for i in guild_ids if before.get(i) != focus.guilds.get(i)]
+            await self._load(guild_ids)
 
     # Loading
 

@@ -161,6 +161,7 @@ class Session:
 
     __slots__ = (
         "base",
+        "batches_presences",
         "client",
         "coding",
         "cohorts",
@@ -224,6 +225,8 @@ class Session:
         """When the session lost its connection, in monotonic seconds."""
         self.confirms = False
         """Whether the client has offered to confirm its events on request."""
+        self.batches_presences = False
+        """Whether the client has asked for PRESENCES_UPDATE."""
         self.confirmed_at = 0.0
         """The client is known to have the events before this time, in monotonic seconds."""
         self.is_silent = False

@@ -34,6 +34,7 @@ class SavedSession(Struct, array_like=True):
     has_dropped: bool = False
     """Whether the client lost its connection, as opposed to being asked to reconnect."""
     confirms: bool = False
+    batches_presences: bool = False
 
 
 class RemainingRecords(Protocol):

@@ -192,4 +192,5 @@ class Gateway(ReconnectingSocket):
         else:
             properties = {"os": "Linux x86_64", "browser": "hearth", "device": ""}
             options = {"capabilities": 0, "compress": False, "cached_parts": [*self._page.parts]}
-            self.send(2, {**common, "properties": properties, "confirms": True, **options})
+            options |= {"confirms": True, "batches_presences": True}
+            self.send(2, {**common, "properties": properties, **options})

@@ -224,9 +224,8 @@ class _Page:
             self._send(6, {**common, "session_id": self._session_id, "seq": self._sequence})
         else:
             properties = {"os": "Linux x86_64", "browser": "hearth", "device": ""}
-            self._send(
-                2, {**common, "properties": properties, "cached_parts": [], "confirms": True}
-            )
+            options = {"cached_parts": (), "confirms": True, "batches_presences": True}
+            self._send(2, {**common, "properties": properties, **options})
 
     def _heartbeat(self) -> None:
         if self._is_upgraded:

@@ -33,6 +33,7 @@ from hearth.net.cluster.sessions.replay import (
 from hearth.net.gateway.arrivals import Arrival, GapError, load_session
 from hearth.net.gateway.audience import in_shard
 from hearth.net.gateway.connection import Gateway
+from hearth.net.gateway.focus import presences
 from hearth.net.voice.dispatch import call_as_system
 from hearth.util.batches import Batcher
 
@@ -100,7 +101,10 @@ class SessionRestorer:
         # Across a split, the session may have seen users go offline who never did here.
         age_s = self._runtime.clock.wall() - checkpoint.wall
         saw_split = self._client.discovery.since_split_s <= max(age_s, 0) + SPLIT_RECOVERY_S
-        hub.presences.catch_up(session, 0.0 if saw_split else checkpoint.wall)
+        since_wall = checkpoint.wall
+        if session.batches_presences:  # No journal has the batch that was still waiting.
+            since_wall -= presences.MAX_DELAY_S
+        hub.presences.catch_up(session, 0.0 if saw_split else since_wall)
         for call in arrival.lost_calls:
             self._runtime.tasks.start(self._rejoin(arrival, call), name="rejoin-voice")
 

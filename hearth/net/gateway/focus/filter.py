@@ -32,6 +32,7 @@ from hearth.core.users.subscriptions import Focus, GuildFocus
 from hearth.net.gateway.cohorts import GuildSessions
 from hearth.net.gateway.focus.heads import HeadBatcher, SessionTimers, can_read
 from hearth.net.gateway.focus.index import NOBODY, FocusIndex
+from hearth.net.gateway.focus.presences import PresenceBatcher
 from hearth.net.gateway.session import Cohort, Session
 from hearth.net.gateway.websocket.codec import Payload
 from hearth.runtime.runtime import Runtime
@@ -77,6 +78,7 @@ class FocusFilter:
         self.guilds: dict[int, FocusIndex] = {}
         self.hidden: set[Session] = set()
         self.heads = HeadBatcher(runtime, send, self.hidden)
+        self.presences = PresenceBatcher(runtime, send, self.hidden)
         self._keywords = KeywordIndex[Session]()
         self._paused = SessionTimers(self._listen)
         """Sessions within their `notify_interval_s`."""
@@ -94,6 +96,8 @@ class FocusFilter:
             for channel_id in wanted.channels
             if guild_id in before and channel_id not in before[guild_id].channels
         }
+        if self.presences.is_paused(session) and not focus.hidden:
+            self.presences.send_all(session)
         self._replace(session, focus)
         quiet_ms: dict[int, int] = {}
         now = self._runtime.clock.now()
@@ -103,8 +107,10 @@ class FocusFilter:
                 quiet_ms[channel_id] = self.guilds[guild_id].quiet_ms(channel_id, now)
                 self.heads.add(session, guild_id, [channel_id])
         self.heads.flush(session)
-        data = msgspec.json.encode({"nonce": focus.nonce, "quiet_ms": quiet_ms})
-        self._send(session, Payload.from_json("FOCUS_UPDATE", data))
+        data: dict[str, object] = {"nonce": focus.nonce, "quiet_ms": quiet_ms}
+        if self.presences.is_paused(session):
+            data["presences_paused"] = True
+        self._send(session, Payload.from_json("FOCUS_UPDATE", msgspec.json.encode(data)))
 
     def restore(
         self, session: Session, focus: Focus | None, marks: Mapping[int, int] | None
@@ -137,6 +143,7 @@ class FocusFilter:
 
     def forget(self, session: Session) -> None:
         """Remove a session that has ended."""
+        self.presences.forget(session)
         if session in self.sessions:
             self._replace(session, Focus())
             self.heads.forget(session)

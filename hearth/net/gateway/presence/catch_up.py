@@ -45,6 +45,8 @@ class CatchUp:
         """Work through the session's topics, until they are done or the session has left."""
         hub, session = self._hub, self._session
         guild_ids = session.guilds if session.intents & PRESENCES else []
+        if hub.focus.presences.is_paused(session):
+            guild_ids = []
         contacts = await self._contacts.current(session.user_id)
         topics = [*contacts, *map(view_topic, guild_ids)]
         while self._room and hub.sessions.get(session.id) is session:

@@ -4,6 +4,7 @@ from typing import Protocol
 
 from hearth.net.gateway.audience import EventRouter
 from hearth.net.gateway.cohorts import GuildSessions
+from hearth.net.gateway.focus.filter import FocusFilter
 from hearth.net.gateway.member_lists.subscriptions import SubscriptionManager
 from hearth.net.gateway.pending_sessions import PendingSessionRegistry
 from hearth.net.gateway.pump import WritePump
@@ -21,6 +22,7 @@ class SessionHub(Protocol):
     detached: dict[Session, bool]
     pending_sessions: PendingSessionRegistry
     subscriptions: SubscriptionManager
+    focus: FocusFilter
     router: EventRouter
     pump: WritePump
 

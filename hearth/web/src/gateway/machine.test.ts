@@ -26,6 +26,12 @@ function connected(): Machine {
 
 const resume: Output = { do: "send", op: 6, d: { token: "t", session_id: "abc", seq: 7, priority: "visible" } };
 
+test("a replaced session isn't resumed", () => {
+  const machine = connected();
+  expect(machine.replaceSession(40).at(-1)).toMatchObject({ do: "connect" });
+  expect(machine.receive(hello, 50)).toMatchObject([{ do: "send", op: 2 }]);
+});
+
 test("a cut connection is resumed from the last event", () => {
   const machine = connected();
   machine.receive({ op: 0, s: 7, t: "X", d: {} }, 40);

@@ -169,6 +169,12 @@ export class Machine {
     return [...this.turn("connecting"), { do: "connect", url: this.url + GATEWAY_FORM }];
   }
 
+  /** Replace the session, because the page needs a new READY. */
+  replaceSession(now: number): Output[] {
+    this.forget();
+    return this.connect(now);
+  }
+
   /** Start over with short pauses. The first attempt on a new network often comes too early. */
   resetBackoff(): void {
     this.line.tries = 0;

@@ -77,6 +77,11 @@ export class Connection {
     this.driver.run(this.machine.start(performance.now()));
   }
 
+  /** Log in anew, for a new READY. */
+  replaceSession(): void {
+    this.driver.run(this.machine.replaceSession(performance.now()));
+  }
+
   /** Wait until a restarted server has time for requests that aren't urgent, or until the page is shown or hidden. */
   afterCrowd(): Promise<unknown> {
     return new Promise((done) => {

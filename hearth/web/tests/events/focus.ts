@@ -6,7 +6,8 @@ import { channels, isLive } from "../../src/store/guilds/channels.ts";
 import { place, stretches } from "../../src/store/messages/messages.ts";
 import { notePreferences, preferences } from "../../src/store/notifications/alerts.ts";
 import { connectionIs } from "../../src/store/users/session.ts";
-import { GUILD, guild, M1, M3, message, ready, receive, TEXT } from "../support/session.ts";
+import { statusOf } from "../../src/store/users/users.ts";
+import { bob, GUILD, guild, M1, M3, message, ready, receive, TEXT } from "../support/session.ts";
 import type { Row, Table } from "./table.ts";
 
 let hasStarted = false;
@@ -37,6 +38,16 @@ export const focusRows: Table = {
     FOCUS_UPDATE: ({ sets }) => sets(requestFocus(), () => isLive(TEXT), false),
     READY: whenFocused(ready(), () => isLive(TEXT), true),
     RESUMED: whenFocused({}, () => isLive(TEXT), true),
+    PRESENCES_UPDATE({ sets, keeps }) {
+      const online = { user: { id: bob.id }, status: "online" };
+      const status = () => statusOf(bob.id);
+      requestFocus();
+      receive("PRESENCE_UPDATE", online);
+      keeps({ presences: [] }, status);
+      keeps({ presences: [], guild_ids: [] }, status);
+      keeps({ presences: [online], guild_ids: [GUILD] }, status);
+      sets({ presences: [], guild_ids: [GUILD] }, status, "offline");
+    },
     CHANNEL_HEADS_UPDATE: whenFocused({ [TEXT]: M3 }, () => channels[TEXT]?.last_message_id, M3),
     MESSAGE_CREATE: whenFocused(message(M3), () => stretches[TEXT]?.stale, true),
   },

@@ -118,6 +118,7 @@ export const userRows: Table = {
       sets(idle, profile, ["bob", "idle", "Baking"]);
       sets({ ...idle, status: "online", activities: [] }, profile, ["bob", "online", undefined]);
     },
+    PRESENCES_UPDATE: ({ sets }) => sets({ presences: [idle] }, profile, ["bob", "idle", "Baking"]),
     GUILD_CREATE: updatesProfile(guild(NEW, { members: [member(robert)], presences: [idle] })),
     GUILD_MEMBERS_CHUNK: updatesProfile({ guild_id: GUILD, members: [member(robert)], presences: [idle] }),
     USER_UPDATE({ sets }) {

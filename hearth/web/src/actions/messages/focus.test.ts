@@ -15,7 +15,8 @@ const command = vi.hoisted(() => {
   vi.useFakeTimers();
   return vi.fn<(op: number, d: { focus: { nonce: number; guilds: object } }) => void>();
 });
-vi.mock("../users/session.ts", () => ({ command }));
+const replaceSession = vi.hoisted(() => vi.fn<() => void>());
+vi.mock("../users/session.ts", () => ({ command, connection: { replaceSession } }));
 
 const sent = () => command.mock.lastCall?.[1].focus;
 const go = (channel: string | null) => setPlace({ guild: GUILD, channel, message: null });
@@ -108,6 +109,27 @@ test("a page that lost its last large guild while hidden reports its return", ()
   setDormant(false);
   answer();
   expect(sent()).toMatchObject({ hidden: false });
+});
+
+test("a page without a large guild reports that it is hidden", () => {
+  logIn();
+  command.mockClear();
+  vi.advanceTimersByTime(1000);
+  expect(sent()).toBeUndefined();
+  setDormant(true);
+  expect(sent()).toMatchObject({ hidden: true, guilds: {} });
+  setDormant(false);
+});
+
+test.each([true, false])("a page that has missed presences logs in anew unless they arrive: %s", (arrive) => {
+  replaceSession.mockClear();
+  setDormant(true);
+  vi.advanceTimersByTime(1000);
+  receive("FOCUS_UPDATE", { nonce: sent()?.nonce, quiet_ms: {}, presences_paused: true });
+  setDormant(false);
+  if (arrive) receive("PRESENCES_UPDATE", { presences: [], guild_ids: [] });
+  answer();
+  expect(replaceSession).toHaveBeenCalledTimes(arrive ? 0 : 1);
 });
 
 test("an open inbox lifts an outdated focus that a resume has restored", () => {

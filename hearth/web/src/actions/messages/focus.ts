@@ -1,11 +1,11 @@
 // Tells the server what this page needs of large guilds, and reloads the histories that missed events.
 import { createEffect, createMemo, createRoot, createSignal, untrack } from "solid-js";
 import { compare } from "../../core/api/snowflake.ts";
-import type { Channel, Id, Message } from "../../core/api/types.ts";
+import type { Channel, Id, Message, Presence } from "../../core/api/types.ts";
 import { isForum, isThread } from "../../core/threads/threads.ts";
 import { deviceNow } from "../../core/time/serverClock.ts";
 import { channels, isLive, setLastMessage } from "../../store/guilds/channels.ts";
-import { guilds } from "../../store/guilds/guilds.ts";
+import { guilds, members } from "../../store/guilds/guilds.ts";
 import { addStore } from "../../store/index.ts";
 import {
   confirmedFocus,
@@ -22,7 +22,8 @@ import { Level, levelOf, mutedChannel } from "../../store/notifications/notify.t
 import { markStale } from "../../store/notifications/stale.ts";
 import { panel, place } from "../../store/shell/place.ts";
 import { session } from "../../store/users/session.ts";
-import { command } from "../users/session.ts";
+import { setStatus } from "../../store/users/users.ts";
+import { command, connection } from "../users/session.ts";
 import { unwrap } from "solid-js/store";
 
 const SUBSCRIBE_GUILDS = 37;
@@ -44,6 +45,8 @@ interface NotifyRule {
 
 let nonce = 0;
 let confirmedNonce: number | undefined;
+/** Whether the server has withheld presences, and has yet to send all of them. */
+let lacksPresences = false;
 /** The focus that awaits confirmation. An older server never answers, and so gets only one. */
 const [pending, setPending] = createSignal<Viewed>();
 const [lastSent, setLastSent] = createSignal("");
@@ -141,7 +144,10 @@ function reset(serverNonce?: number): void {
 
 const store = {
   reducers: {
-    READY: () => reset(),
+    READY() {
+      lacksPresences = false;
+      reset();
+    },
     RESUMED(d: { focus?: number }) {
       if (d.focus !== confirmedNonce) {
         // An older node has taken over the session, without its pending unread marks.
@@ -152,7 +158,18 @@ const store = {
         setLastSent("");
       }
     },
-    FOCUS_UPDATE(d: { nonce: number; quiet_ms: Record<Id, number> }) {
+    PRESENCES_UPDATE(d: { presences: Presence[]; guild_ids?: Id[] }) {
+      // With `guild_ids`, the event lists everybody who is online in those guilds.
+      if (!d.guild_ids) return;
+      const online = new Set(d.presences.map(({ user }) => user.id));
+      const memberIds = d.guild_ids.flatMap((id) => Object.keys(members[id] ?? {}));
+      for (const id of memberIds) if (!online.has(id)) setStatus(id, "offline");
+      lacksPresences = false;
+    },
+    FOCUS_UPDATE(d: { nonce: number; quiet_ms: Record<Id, number>; presences_paused?: boolean }) {
+      // An older node has taken over the session, and doesn't know what the page has missed.
+      if (lacksPresences && !d.presences_paused) connection?.replaceSession();
+      lacksPresences = Boolean(d.presences_paused);
       const next = pending();
       if (!next || d.nonce !== nonce) return;
       confirmedNonce = nonce;
@@ -200,7 +217,7 @@ export function startFocus(): void {
       if (session.connection !== "ready" || pending() || isThrottled() || !preferenceChanges()) return;
       // The inbox shows messages of all channels.
       const focus = buildFocus(panel() === "inbox" && !isDormant() ? [] : rules());
-      const isNeeded = confirmedNonce !== undefined || Object.keys(focus.guilds).length > 0;
+      const isNeeded = confirmedNonce !== undefined || focus.hidden || Object.keys(focus.guilds).length > 0;
       if (isNeeded && JSON.stringify(focus) !== lastSent()) untrack(() => send(focus));
     });
   });

@@ -63,7 +63,7 @@ export function storedParts(): GuildParts {
 /** Return the content of IDENTIFY. */
 export function introduction(token: string, parts: GuildParts): Record<string, unknown> {
   const cached_parts = Object.keys(parts).filter((hash) => hash.length <= MAX_HASH_LENGTH).slice(0, MAX_HASHES);
-  return { token, properties: { os: navigator.platform, browser: "hearth", device: "" }, capabilities: 0, compress: false, cached_parts, confirms: true };
+  return { token, properties: { os: navigator.platform, browser: "hearth", device: "" }, capabilities: 0, compress: false, cached_parts, confirms: true, batches_presences: true };
 }
 
 /** Return the connection that was opened early for this person, once. A closed one is useless. */

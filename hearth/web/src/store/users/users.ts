@@ -92,6 +92,9 @@ export const reducers: Reducers = {
   PRESENCE_UPDATE(d: Presence) {
     setStatus(d.user.id, d.status, d.activities);
   },
+  PRESENCES_UPDATE(d: { presences: Presence[] }) {
+    for (const presence of d.presences) setStatus(presence.user.id, presence.status, presence.activities);
+  },
   GUILD_MEMBER_ADD: (d: { user: User }) => learn(d.user),
   GUILD_MEMBER_UPDATE: (d: { user: User }) => learn(d.user),
   GUILD_MEMBERS_CHUNK(d: { members: { user: User }[]; presences?: Presence[] }) {
