@@ -264,6 +264,8 @@ class Runtime:
         """Surrounds the storing and publishing of a change that may affect users or tokens."""
         self.confirm_replica: Callable[[Aggregate], Awaitable[None]] | None = None
         """Confirm or drop an `UNCONFIRMED` replica."""
+        self.confirm_in_background: Callable[[Aggregate], Awaitable[None]] | None = None
+        """The same, without delaying what clients wait for. Set in one machine's workers."""
         self._loading: dict[int, asyncio.Future[Aggregate]] = {}
         self._buffered: dict[int, list[Commit]] = {}
         """Commits that arrived while their aggregate was loading."""

@@ -118,6 +118,7 @@ class RemoteSubscription(Struct, frozen=True, array_like=True):
     channels: dict[int, tuple[tuple[int, int], ...]]
     members: frozenset[int]
     is_detached: bool
+    batches_presences: bool = False
 
 
 class MemberListPoll(Struct, frozen=True, array_like=True):

@@ -50,6 +50,7 @@ class ReplicaSync:
         gateway.hub.unverified.verify = self._joins.verify
         leader.on_join = self._on_join
         runtime.confirm_replica = lambda aggregate: self._confirm([aggregate], is_urgent=True)
+        runtime.confirm_in_background = lambda aggregate: self._confirm([aggregate])
         runtime.bus.subscribe(self._receive)
         runtime.bus.subscribe(self._handle_unknown_types)
 

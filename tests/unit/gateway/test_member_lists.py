@@ -155,6 +155,7 @@ class Client:
 
     def __init__(self, user_id: int) -> None:
         self.user_id = user_id
+        self.batches_presences = False
         self.copies: dict[str, ClientList] = {}
         self.presences: list[tuple[str, str]] = []
 
@@ -467,6 +468,19 @@ def test_presences_are_sent_only_to_followers() -> None:
     show(place, followed, 5, "idle")
     assert tell(place, followed) == ["GUILD_MEMBER_LIST_UPDATE", "PRESENCE_UPDATE"]
     assert (watcher.presences[-1], other.presences[-1]) == (("5", "idle"), ("5", "idle"))
+
+
+def test_a_page_gets_a_presence_only_if_no_row_has_it() -> None:
+    place, followed, watcher, _ = big()
+    watcher.batches_presences = True
+    for status in "online", "idle":
+        show(place, followed, 6, status)
+        assert tell(place, followed) == ["GUILD_MEMBER_LIST_UPDATE"]
+        [copy] = watcher.copies.values()
+        assert (copy.rows[1][0], copy.rows[1][-1]) == ("6", status)
+    show(place, followed, 6, "")
+    tell(place, followed)
+    assert watcher.presences == [("6", "offline")]
 
 
 def test_followers_get_the_current_presence_at_once() -> None:

@@ -21,7 +21,7 @@ from hearth.net.gateway.hub import Hub
 from hearth.net.gateway.member_lists import subscriptions
 from hearth.net.gateway.session import Session
 from hearth.net.gateway.websocket.codec import Payload
-from hearth.runtime.aggregate import Aggregate
+from hearth.runtime.aggregate import UNCONFIRMED, Aggregate
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.presence.uplink import PresenceUplink
 
@@ -91,6 +91,8 @@ class _GuildPoller:
         """Poll until the last subscription ends, or the replica is no longer partial."""
         busy_polls = 0
         while wanted := self._wanted():
+            if await self._wait_for_leader():
+                continue
             busy_polls = BUSY_POLLS if self._woken.is_set() else busy_polls - 1
             self._woken.clear()
             events = await self._poll(wanted)
@@ -106,6 +108,18 @@ class _GuildPoller:
                     async with asyncio.timeout(IDLE_INTERVAL_S):
                         await self._woken.wait()
 
+    async def _wait_for_leader(self) -> bool:
+        """Let a new leader load the guild behind those with posts. Return whether it had to."""
+        runtime = self._hub.runtime
+        replica = runtime.aggregates[self._guild_id]
+        if replica.version != UNCONFIRMED or runtime.confirm_in_background is None:
+            return False
+        try:
+            await runtime.confirm_in_background(replica)
+        except ApiError:
+            await asyncio.sleep(subscriptions.FLUSH_INTERVAL_S)
+        return True
+
     def _wanted(self) -> dict[Session, RemoteSubscription]:
         hub = self._hub
         guild = hub.subscriptions.guilds.get(self._guild_id)
@@ -114,7 +128,11 @@ class _GuildPoller:
             return {}
         return {
             session: RemoteSubscription(
-                session.user_id, state.channels, state.members, session in hub.detached
+                session.user_id,
+                state.channels,
+                state.members,
+                session in hub.detached,
+                session.batches_presences,
             )
             for session, state in guild.tracker.subscriptions.items()
             if state.channels or state.members

@@ -37,10 +37,11 @@ class _Poller:
 
 
 class _Subscriber:
-    __slots__ = ("poller", "session_id", "user_id")
+    __slots__ = ("batches_presences", "poller", "session_id", "user_id")
 
     def __init__(self, poller: _Poller, session_id: str, user_id: int) -> None:
         self.poller, self.session_id, self.user_id = poller, session_id, user_id
+        self.batches_presences = False
 
 
 class _GuildLists:
@@ -67,6 +68,7 @@ class _GuildLists:
                 poller.subscribers[session_id] = _Subscriber(poller, session_id, wanted.user_id)
                 self.user_ids[wanted.user_id] += 1
             subscriber = poller.subscribers[session_id]
+            subscriber.batches_presences = wanted.batches_presences
             (self._detached.add if wanted.is_detached else self._detached.discard)(subscriber)
             state = SubscriptionState(wanted.channels, wanted.members)
             self.tracker.subscribe(subscriber, state, resend=session_id in poll.resend)

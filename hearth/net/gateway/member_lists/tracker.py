@@ -60,6 +60,9 @@ class ListSubscriber(Protocol):
     @property
     def user_id(self) -> int: ...
 
+    @property
+    def batches_presences(self) -> bool: ...
+
     def __hash__(self) -> int: ...
 
 
@@ -449,20 +452,27 @@ class MemberListTracker:
         sent: "SentRows",
         listeners: dict[int, dict[Any, None]],
     ) -> None:
-        """Record which sessions have a member in their rows: they get the member's presence."""
+        """Record which sessions have a member in their rows: they get the member's presence.
+
+        A session that batches presences reads it from the row, unless the row has gone.
+        """
         if not self._presence_changes:
             return
         subscribers: dict[Window, set[int]] = {}
+        shown: dict[Window, set[int]] = {}
         updates = self._presence_changes.keys()
         # A member can leave the rows by going offline, and still be visible.
         members = snapshot.members
         seen = {i for i in updates if i in members and tracked.includes(visibility, members[i])}
         for window, old in sent.rows.items():
-            subscribers[window] = updates & set(sent.now[window]) | seen & set(old)
+            shown[window] = updates & set(sent.now[window])
+            subscribers[window] = shown[window] | seen & set(old)
         for windows, subscriber in sent.subscribers.items():
+            others = [each for each in subscriber if not each.batches_presences]
             for window in windows:
                 for user_id in subscribers[window]:
-                    listeners.setdefault(user_id, {}).update(dict.fromkeys(subscriber))
+                    recipients = others if user_id in shown[window] else subscriber
+                    listeners.setdefault(user_id, {}).update(dict.fromkeys(recipients))
 
     def _sync_new_ranges(
         self,
