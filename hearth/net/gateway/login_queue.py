@@ -15,8 +15,11 @@ SPREAD_MS_PER_SESSION, MAX_SPREAD_MS = 0.8, 15_000
 HEAD_START_SPREADS, MAX_HEAD_START_S = 0.4, 3.0
 """How long a restarted server holds the crowd back. A browser rebuilds its call in this time."""
 
-CALL_DELAY_S, VISIBLE_DELAY_S, HIDDEN_DELAY_S = 0.0, 2.0, 12.0
-"""A client is ranked as if it had arrived this much later, which bounds who can overtake it."""
+CALL_DELAY_S, VISIBLE_DELAY_S, HIDDEN_DELAY_S = 0.0, 2.0, 120.0
+"""A client is ranked as if it had arrived this much later, which bounds who can overtake it.
+
+A crowd's hidden pages wait for over a minute, and a visible page must still pass them.
+"""
 
 TURNS_PER_STEP = 8
 """Logins and resumes that finish in one event loop iteration."""
@@ -25,7 +28,10 @@ MAX_CONCURRENT_LOGINS = 128
 """Each login holds 20 KiB while it runs."""
 
 SLOT_TIMEOUT_S = 2.0
-"""A slow login loses its slot after this time, so logins continue without a leader."""
+"""If no login finishes for this long, slow ones lose their slots, as they may wait for a leader.
+
+On a server that is only busy, more logins would delay those with a better rank.
+"""
 
 BATCH_THRESHOLD = 4
 """Batching starts once this many logins are in progress."""
@@ -80,6 +86,8 @@ class LoginQueue:
         self._slot_waiters, self._turn_waiters = _Waiters(), _Waiters()
         self._free_turns = TURNS_PER_STEP
         self._slot_timeout_s, self._batch_delay_s = slot_timeout_s, batch_delay_s
+        self._finished = 0
+        """Counts the logins that have finished."""
         self._users: set[int] = set()
         """Users who hold or await a slot."""
         self._batch: tuple[asyncio.Event, asyncio.TimerHandle] | None = None
@@ -155,11 +163,20 @@ class LoginQueue:
                 timer = None
                 self._release_slot()
 
+        def release_if_stalled(finished: int | None) -> None:
+            nonlocal timer
+            if finished == self._finished:
+                release()
+            else:
+                loop = asyncio.get_running_loop()
+                timer = loop.call_later(self._slot_timeout_s, release_if_stalled, self._finished)
+
         self._users.add(user_id)
         try:
             await self._acquire_slot(rank)
-            timer = asyncio.get_running_loop().call_later(self._slot_timeout_s, release)
+            release_if_stalled(None)
             yield
+            self._finished += 1
         finally:
             self._users.remove(user_id)
             release()

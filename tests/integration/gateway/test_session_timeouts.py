@@ -4,6 +4,7 @@ import asyncio
 import logging
 from collections import Counter
 from contextlib import AsyncExitStack
+from functools import partial
 from typing import Any
 
 import pytest
@@ -474,7 +475,29 @@ async def test_calls_and_visible_pages_log_in_first(
     await gateway_env.settle()
 
 
+async def test_a_slow_log_in_keeps_its_slot_while_others_finish(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    queue, loop, timeouts = LoginQueue(2, slot_timeout_s=3600), asyncio.get_running_loop(), []
+    call_later = loop.call_later
+
+    def record(delay_s, callback, *args):
+        timeouts.append(partial(callback, *args))
+        return call_later(delay_s, callback, *args)
+
+    monkeypatch.setattr(loop, "call_later", record)
+    async with queue.slot(1, 0):
+        async with queue.slot(2, 0):
+            pass
+        async with queue.slot(3, 0):
+            timeouts[0]()
+            assert queue.is_full
+            timeouts[-1]()
+            assert not queue.is_full
+
+
 def test_a_hidden_page_is_not_overtaken_forever() -> None:
+    assert rank_login("visible", 60) < rank_login("hidden", 0)
     assert rank_login("hidden", 0) < rank_login("call", HIDDEN_DELAY_S + 0.1)
 
 
