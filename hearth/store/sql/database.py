@@ -4,10 +4,12 @@ import asyncio
 import os
 import sys
 import threading
+from bisect import insort
 from collections.abc import AsyncGenerator, Callable, Iterable, Mapping, Sequence, Set
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import AbstractContextManager, asynccontextmanager, suppress
 from enum import Enum, auto
+from operator import itemgetter
 from pathlib import Path
 from queue import SimpleQueue
 from typing import Any, Protocol, TypeVar
@@ -195,8 +197,8 @@ PendingRead = tuple[Callable[[SqlConnection], Any], "asyncio.Future[Any]"]
 BatchLoader = Callable[[SqlConnection, list[K]], Mapping[K, T]]
 """A function that loads the values for several keys."""
 
-PendingKey = tuple[Any, "asyncio.Future[Any]"]
-"""A key, and the future for its value."""
+PendingKey = tuple[Any, "asyncio.Future[Any]", int]
+"""A key, the future for its value, and its `size`."""
 
 ReadOutcome = tuple["asyncio.Future[Any]", Any, BaseException | None]
 """A future, with its value or its error."""
@@ -213,6 +215,8 @@ READS_PER_TASK = 16
 MAX_DEADLOCK_RETRIES = 3
 
 _IN_DOUBT_POLL_INTERVAL_S = 0.25
+
+_size = itemgetter(2)
 
 
 class TransactionMode(Enum):
@@ -305,17 +309,18 @@ class Database:
         return await future
 
     async def read_batched(
-        self, fn: BatchLoader[K, T], key: K, *, consistent: bool = False
+        self, fn: BatchLoader[K, T], key: K, *, consistent: bool = False, size: int = 0
     ) -> T | None:
         """Return the result of `fn` for one key, or None if there is none; see `read`.
 
         Keys requested in the same loop iteration, or while no thread is free, share one call.
+        A consistent read with a `size` runs alone, and after all smaller ones of `fn`.
         """
         future, queues = (
             self._schedule_read(),
             self._long_keys if consistent else self._pending_keys,
         )
-        queues.setdefault(fn, []).append((key, future))
+        insort(queues.setdefault(fn, []), (key, future, size), key=_size)
         try:
             return await future
         except DatabaseUnavailableError:
@@ -376,10 +381,11 @@ class Database:
         """Submit one batch. Loaders take turns, because hundreds of guilds can be waiting."""
         fn = next(iter(self._long_keys))
         pending = self._long_keys.pop(fn)
-        if rest := pending[MAX_CONSISTENT_BATCH_KEYS:]:
+        small = [each for each in pending[:MAX_CONSISTENT_BATCH_KEYS] if not _size(each)]
+        batch = small or pending[:1]
+        if rest := pending[len(batch) :]:
             self._long_keys[fn] = rest
-        read = _batch_read(loop, fn, pending[:MAX_CONSISTENT_BATCH_KEYS])
-        self._submit(loop, [read], TransactionMode.READ)
+        self._submit(loop, [_batch_read(loop, fn, batch)], TransactionMode.READ)
 
     def _submit(
         self, loop: asyncio.AbstractEventLoop, reads: Sequence[PendingRead], mode: TransactionMode
@@ -507,12 +513,12 @@ def _batch_read(
     loop: asyncio.AbstractEventLoop, fn: BatchLoader[Any, Any], pending: Sequence[PendingKey]
 ) -> PendingRead:
     """Return one read for all these keys. Each future gets its own part of the result."""
-    keys = list({key for key, _ in pending})
+    keys = list({key for key, _, _ in pending})
 
     def distribute(batch: "asyncio.Future[Mapping[Any, Any]]") -> None:
         error = batch.exception()
         values: Mapping[Any, Any] = batch.result() if error is None else {}
-        _resolve((future, values.get(key), error) for key, future in pending)
+        _resolve((future, values.get(key), error) for key, future, _ in pending)
 
     batch: asyncio.Future[Mapping[Any, Any]] = loop.create_future()
     batch.add_done_callback(distribute)

@@ -16,6 +16,7 @@ from hearth.core.users.models import User
 from hearth.core.users.relationships import UserNote
 from hearth.runtime.rpc import decode_snapshot, encode_snapshot
 from hearth.store.metadata import SqlMetadataStore
+from hearth.store.metadata.queries import guilds
 from hearth.store.sql.database import MAX_CONSISTENT_BATCH_KEYS, READS_PER_TASK, SqlConnection
 from tests.support.harness import wait_until
 
@@ -108,6 +109,31 @@ async def test_a_short_read_passes_the_guilds_that_wait_to_be_loaded(
         free.set()
     await asyncio.gather(*reads)
     assert order.index(-1) < len(order) // 2
+
+
+async def test_large_guilds_load_alone_and_the_smallest_first(
+    store: SqlMetadataStore, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    sizes = {GUILD + 1: 9, GUILD + 2: 5, GUILD + 3: 7, GUILD + 4: 2, GUILD + 5: 2}
+    members = [
+        Member(guild_id=guild_id, user_id=user_id, joined_at_ms=1)
+        for guild_id, size in sizes.items()
+        for user_id in USERS[10 : 8 + size]
+    ]
+    await store.commit(members, [])
+    batches: list[list[int]] = []
+    load = guilds.load_guild_snapshots
+
+    def record(connection: SqlConnection, ids: list[int], get_cached: None) -> object:
+        batches.append(sorted(sizes[guild_id] for guild_id in ids))
+        return load(connection, ids, get_cached)
+
+    monkeypatch.setattr(guilds, "load_guild_snapshots", record)
+    monkeypatch.setattr("hearth.store.metadata.store.MAX_BATCHED_MEMBERS", 2)
+    monkeypatch.setattr(store._database, "_free_long_reads", 1)
+    snapshots = await asyncio.gather(*map(store.load_snapshot, sizes))
+    assert [len(snapshot.members) for snapshot in snapshots] == [*sizes.values()]
+    assert batches == [[2, 2], [5], [7], [9]]
 
 
 async def test_short_reads_do_not_starve_a_guild_that_waits(store: SqlMetadataStore) -> None:

@@ -27,7 +27,7 @@ from tests.support.integration.followers import (
     in_process_machine,
     next_event,
 )
-from tests.support.integration.gateway import ANN, BOB, GUILD_ID, GatewayEnv, MemoryClient
+from tests.support.integration.gateway import ANN, BOB, GUILD_ID, TEXT, GatewayEnv, MemoryClient
 
 
 @pytest.fixture
@@ -171,6 +171,57 @@ async def test_a_crowd_stays_connected_until_the_leader_has_its_guilds(
     replica.version = version
     await wait_until(lambda: not old.gateway.by_session)
     moving.cancel()
+
+
+async def test_a_post_passes_the_larger_guilds_that_a_new_leader_has_yet_to_load(
+    group: InProcessMachine, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    env, large_ids = group.gateway_env, range(5000, 5400, 10)
+    member_count = len((await group.runtime.load_aggregate(GUILD_ID)).snapshot.members)
+    monkeypatch.setattr("hearth.store.metadata.store.MAX_BATCHED_MEMBERS", member_count)
+    user_ids = range(100, 100 + member_count)
+    for user_id in user_ids:
+        await env.create_user(user_id)
+    for guild_id in large_ids:
+        await env.guild(guild_id, ANN, user_ids)
+    worker = await group.follower()
+    await worker.cut()
+    await group.replace_leader()
+    await worker.reconnect()
+    leader, loaded = group.runtime, list[int]()
+    leader.load_hooks.append(lambda aggregate: loaded.append(aggregate.id))
+    await leader.aggregate_id_of(TEXT)
+    # The leader has all requests before it loads anything.
+    monkeypatch.setattr(env.directory._database, "_free_long_reads", 0)
+    env.runtimes.append(worker.runtime)
+    posts = []
+    for guild_id in *large_ids, GUILD_ID:
+        worker.line._backlog.lift()
+        posts.append(asyncio.create_task(group.say("one", to=guild_id + 1)))
+        await wait_until(lambda guild_id=guild_id: guild_id in leader._loading)
+    env.directory._database._free_long_reads = 1
+    env.directory._database._dispatch_reads(asyncio.get_running_loop())
+    await asyncio.gather(*posts)
+    assert loaded.index(GUILD_ID) == 0
+
+
+async def test_an_open_member_list_waits_for_a_new_leaders_background_loads(
+    group: InProcessMachine,
+) -> None:
+    await lead(group, serves_partial=True)
+    worker = await group.follower()
+    bob = await worker.connect(BOB)
+    bob.say((14, {"guild_id": GUILD_ID, "channels": {TEXT: [[0, 99]]}}))
+    await next_event(bob, "GUILD_MEMBER_LIST_UPDATE")
+    await worker.cut()
+    await group.replace_leader()
+    async with group.owner._load_lock:
+        await worker.reconnect()
+        worker.gateway.hub.subscriptions.delegate(GUILD_ID, ())
+        # The worker's pass through all replicas waits there too.
+        await wait_until(lambda: len(group.owner._load_lock._waiters or ()) == 2)
+        assert GUILD_ID not in group.runtime.aggregates
+    await next_event(bob, "GUILD_MEMBER_LIST_UPDATE")
 
 
 def test_a_reload_may_take_longer_with_more_connections(monkeypatch: pytest.MonkeyPatch) -> None:
