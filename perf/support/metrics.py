@@ -57,6 +57,7 @@ METRICS = {
         EVENING, "10,000 online in ten times the communities", "CPU per person / 1,000 online", "×"
     ),
     "restart.login": MetricLabel(EVENING, _ARRIVAL, "server CPU per page load", "ms"),
+    "restart.memory": MetricLabel(EVENING, _ARRIVAL, "server memory / fe38b314", "×"),
     "restart.posts": MetricLabel(EVENING, _RESTART, "longest time without a post", "s"),
     "restart.faults": MetricLabel(
         EVENING, _RESTART, "refused connections, and lost or doubled events", "errors"

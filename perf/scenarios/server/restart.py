@@ -52,9 +52,11 @@ def compare(ours: Phases, theirs: Phases) -> list[Result]:
         text = f"{value / baseline:.2f}; {value:.2f} against {baseline:.2f} {unit}"
         return Result(key, text, f"≤ {goal}", value / baseline <= goal)
 
+    memory_mb, old_memory_mb = (phases["page loads"].memory_mb for phases in (ours, theirs))
     timeouts, old_timeouts = (p.faults.get("request: TimeoutError", 0) for p in (clean, old_clean))
     presences = f"{crash.presence_events:.1f}; {old_crash.presence_events:.1f} in {BASELINE}"
     return [
+        ratio("restart.memory", memory_mb, old_memory_mb, "MB", 0.7),
         Result("restart.timeouts", f"{timeouts}; {old_timeouts} in {BASELINE}", "0", not timeouts),
         ratio("restart.slowest", clean.slowest_post_s, old_clean.slowest_post_s, "s", 0.3),
         ratio("restart.loop", clean.cpu.loop_ms, old_clean.cpu.loop_ms, "ms", 0.6),
@@ -76,6 +78,7 @@ def compare(ours: Phases, theirs: Phases) -> list[Result]:
     "crash.cpu",
     "upgrade.cpu",
     "upgrade.traffic",
+    "restart.memory",
     "restart.timeouts",
     "restart.slowest",
     "restart.loop",
