@@ -304,10 +304,10 @@ class RecentMentionDelete(UserEvent):
     """The user removed a message from the list of recent mentions."""
 
     message_id: int
-    channel_id: int = 0
+    channel: int = 0
 
     def data(self, context: EventContext) -> Any:
-        return {"message_id": str(self.message_id), "channel_id": str(self.channel_id)}
+        return {"message_id": str(self.message_id), "channel_id": str(self.channel)}
 
 
 @event("SESSIONS_REPLACE", intent=USERS_ONLY_INTENT, to="user")
