@@ -20,6 +20,7 @@ ON_DEMAND = (
     "hearth.actions.imports.bridge.one_way",
     "hearth.actions.imports.bridge.outbound",
     "hearth.actions.imports.bridge.poster",
+    "hearth.actions.imports.bridge.postponed",
     "hearth.actions.imports.bridge.reconcile",
     "hearth.actions.imports.bridge.rules",
     "hearth.actions.imports.bridge.service",
