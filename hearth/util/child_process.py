@@ -57,6 +57,11 @@ async def stop(process: Process, grace_s: float = 0.0) -> int:
     return await process.wait()
 
 
+def _unblock_signals() -> None:
+    """Clear the mask that a child inherits. In the parent, that would deliver held signals."""
+    signal.pthread_sigmask(signal.SIG_SETMASK, ())
+
+
 def run(
     command: Sequence[str | Path],
     env: Mapping[str, str] = {},
@@ -65,16 +70,18 @@ def run(
 ) -> tuple[str, str | None]:
     """Run a program to completion. Return its output, and why it failed or else None."""
     deadline, env = time.monotonic() + timeout_s, {**os.environ, **env}
-    # The child inherits this thread's mask, and a server's threads block SIGTERM.
-    mask = signal.pthread_sigmask(signal.SIG_SETMASK, ())
     try:
         process = subprocess.Popen(  # noqa: S603
-            command, env=env, stdin=DEVNULL, stdout=PIPE, stderr=PIPE, errors="replace"
+            command,
+            env=env,
+            stdin=DEVNULL,
+            stdout=PIPE,
+            stderr=PIPE,
+            errors="replace",
+            preexec_fn=_unblock_signals,
         )
     except OSError as error:
         return "", f"{command[0]}: {error.strerror}"
-    finally:
-        signal.pthread_sigmask(signal.SIG_SETMASK, mask)
     with process:
         try:
             while not must_stop() and time.monotonic() < deadline:
