@@ -4,7 +4,7 @@ import asyncio
 import os
 import sys
 import threading
-from bisect import insort
+from bisect import bisect_right, insort
 from collections.abc import AsyncGenerator, Callable, Iterable, Mapping, Sequence, Set
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import AbstractContextManager, asynccontextmanager, suppress
@@ -212,6 +212,9 @@ MAX_CONSISTENT_BATCH_KEYS = 16
 READS_PER_TASK = 16
 """Reads that a thread runs before returning their results."""
 
+MAX_PASSES = 32
+"""Batches that may pass a read with a `size`. A crowd's small reads could otherwise starve it."""
+
 MAX_DEADLOCK_RETRIES = 3
 
 _IN_DOUBT_POLL_INTERVAL_S = 0.25
@@ -268,6 +271,8 @@ class Database:
         self._long_keys: dict[BatchLoader[Any, Any], list[PendingKey]] = {}
         """The keys of consistent reads. They wait here, so that short reads can pass them."""
         self._free_long_reads = engine.long_readers
+        self._passes = 0
+        """The batches that have passed a waiting read with a `size`."""
         self._is_scheduled = False
         self._free_threads = max(1, len(reading))
         """Idle reader threads. Negative while reads are queued."""
@@ -314,7 +319,7 @@ class Database:
         """Return the result of `fn` for one key, or None if there is none; see `read`.
 
         Keys requested in the same loop iteration, or while no thread is free, share one call.
-        A consistent read with a `size` runs alone, and after all smaller ones of `fn`.
+        A consistent read with a `size` runs alone, and smaller ones of `fn` pass it.
         """
         future, queues = (
             self._schedule_read(),
@@ -381,10 +386,17 @@ class Database:
         """Submit one batch. Loaders take turns, because hundreds of guilds can be waiting."""
         fn = next(iter(self._long_keys))
         pending = self._long_keys.pop(fn)
-        small = [each for each in pending[:MAX_CONSISTENT_BATCH_KEYS] if not _size(each)]
-        batch = small or pending[:1]
-        if rest := pending[len(batch) :]:
-            self._long_keys[fn] = rest
+        small_count = bisect_right(pending, 0, key=_size)
+        chosen = slice(min(small_count, MAX_CONSISTENT_BATCH_KEYS))
+        if small_count < len(pending):
+            self._passes += 1
+            if not small_count or self._passes > MAX_PASSES:
+                chosen = slice(small_count, small_count + 1)
+                self._passes = 0
+        batch = pending[chosen]
+        del pending[chosen]
+        if pending:
+            self._long_keys[fn] = pending
         self._submit(loop, [_batch_read(loop, fn, batch)], TransactionMode.READ)
 
     def _submit(

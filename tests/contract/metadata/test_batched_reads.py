@@ -2,6 +2,7 @@
 
 import asyncio
 import threading
+from functools import partial
 
 import msgspec
 import pytest
@@ -17,7 +18,12 @@ from hearth.core.users.relationships import UserNote
 from hearth.runtime.rpc import decode_snapshot, encode_snapshot
 from hearth.store.metadata import SqlMetadataStore
 from hearth.store.metadata.queries import guilds
-from hearth.store.sql.database import MAX_CONSISTENT_BATCH_KEYS, READS_PER_TASK, SqlConnection
+from hearth.store.sql.database import (
+    MAX_CONSISTENT_BATCH_KEYS,
+    MAX_PASSES,
+    READS_PER_TASK,
+    SqlConnection,
+)
 from tests.support.harness import wait_until
 
 USERS = range(1, 41)
@@ -134,6 +140,23 @@ async def test_large_guilds_load_alone_and_the_smallest_first(
     snapshots = await asyncio.gather(*map(store.load_snapshot, sizes))
     assert [len(snapshot.members) for snapshot in snapshots] == [*sizes.values()]
     assert batches == [[2, 2], [5], [7], [9]]
+
+
+async def test_a_stream_of_small_loads_does_not_starve_a_large_guild(
+    store: SqlMetadataStore, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    database, order = store._database, list[int]()
+
+    def record(connection: SqlConnection, keys: list[int]) -> dict[int, int]:
+        order.extend(keys)
+        return {}
+
+    monkeypatch.setattr(database, "_free_long_reads", 1)
+    monkeypatch.setattr("hearth.store.sql.database.MAX_CONSISTENT_BATCH_KEYS", 1)
+    read = partial(database.read_batched, record, consistent=True)
+    await asyncio.gather(read(-2, size=9), read(-1, size=5), *map(read, range(3 * MAX_PASSES)))
+    assert (order.index(-1), order.index(-2)) == (MAX_PASSES, 2 * MAX_PASSES + 1)
+    assert [key for key in order if key >= 0] == [*range(3 * MAX_PASSES)]
 
 
 async def test_short_reads_do_not_starve_a_guild_that_waits(store: SqlMetadataStore) -> None:
