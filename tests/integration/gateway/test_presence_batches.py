@@ -138,6 +138,15 @@ async def test_a_hidden_page_gets_only_its_own_presence_until_it_is_shown(env: G
     assert [*await page.set_hidden(False)] == ["FOCUS_UPDATE"]
 
 
+@pytest.mark.usefixtures("no_timers")
+async def test_a_waiting_batch_is_sent_before_the_pause(env: GatewayEnv) -> None:
+    # Later changes don't update it, so it would overwrite a friend's newer presence.
+    page = await Page.open(env)
+    await env.connect(f"token{CAT}")
+    await env.settle()
+    assert [*await page.set_hidden(True)] == [BATCH, "FOCUS_UPDATE"]
+
+
 async def test_a_shown_page_gets_no_presences_of_large_guilds(
     env: GatewayEnv, monkeypatch: pytest.MonkeyPatch
 ) -> None:

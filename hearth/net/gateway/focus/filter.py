@@ -96,7 +96,9 @@ class FocusFilter:
             for channel_id in wanted.channels
             if guild_id in before and channel_id not in before[guild_id].channels
         }
-        if self.presences.is_paused(session) and not focus.hidden:
+        if focus.hidden:
+            self.presences.flush(session)  # During the pause, nothing would keep it current.
+        elif self.presences.is_paused(session):
             self.presences.send_all(session)
         self._replace(session, focus)
         quiet_ms: dict[int, int] = {}
