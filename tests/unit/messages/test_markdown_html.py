@@ -1,6 +1,5 @@
 """Markdown becomes the HTML that the web client would display."""
 
-import cProfile
 import random
 from xml.etree.ElementTree import XML
 
@@ -8,6 +7,7 @@ import pytest
 
 from hearth.core.i18n.english import ENGLISH
 from hearth.core.text.markdown_html import HtmlRenderer
+from tests.support.call_count import count_calls
 from tests.support.javascript import map_in_node
 from tests.support.sizes import size
 
@@ -77,9 +77,4 @@ def test_details(source, html, text):
 
 @pytest.mark.parametrize("unit", ["**a** ", "- a\n", "- a\n  - b\n", "||__*", "[a](http://a)"])
 def test_rendering_takes_linear_work(unit):
-    def calls(count):
-        with cProfile.Profile() as profile:
-            render(unit * count)
-        return sum(item.callcount for item in profile.getstats())
-
-    assert calls(400) < 5 * calls(100)
+    assert count_calls(render, unit * 400) < 5 * count_calls(render, unit * 100)

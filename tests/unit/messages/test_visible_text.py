@@ -1,6 +1,5 @@
 """The server reads a message as the web client displays it."""
 
-import cProfile
 import random
 from collections.abc import Iterator
 from typing import Any
@@ -22,6 +21,7 @@ from hearth.core.notifications.rules import keyword_text
 from hearth.core.text.markdown import MarkdownToken, outside_spoilers, parse, visible_text
 from hearth.core.text.message_parts import message_parts
 from hearth.core.text.unicode import truncate
+from tests.support.call_count import count_calls
 from tests.support.javascript import map_in_node
 from tests.support.sizes import size
 
@@ -69,12 +69,7 @@ def test_the_server_finds_the_mentions_that_the_client_displays() -> None:
     "unit", ["*a ", "_a ", "`", "*", "[", "||", "\\", "http://%", "> - ", "~~`"]
 )
 def test_parsing_takes_linear_work(unit: str) -> None:
-    def calls(count: int) -> int:
-        with cProfile.Profile() as profile:
-            parse(unit * count)
-        return sum(item.callcount for item in profile.getstats())
-
-    assert calls(1000) < 5 * calls(250)
+    assert count_calls(parse, unit * 1000) < 5 * count_calls(parse, unit * 250)
 
 
 def embed_texts(kind: inspect.Type, name: str = "") -> Iterator[Any]:
