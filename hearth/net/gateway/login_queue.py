@@ -5,7 +5,7 @@ docs/develop/design/overload.md explains the design.
 
 import asyncio
 import heapq
-from collections.abc import AsyncGenerator
+from collections.abc import AsyncGenerator, Callable
 from contextlib import asynccontextmanager
 from itertools import count
 
@@ -70,6 +70,34 @@ class _Waiters:
                 future.set_result(None)
                 woken += 1
         return woken
+
+
+class _HeldSlot:
+    """Frees a login's slot once: at its end, or when no login has finished for `timeout_s`."""
+
+    def __init__(
+        self, free: Callable[[], None], count_finished: Callable[[], int], timeout_s: float
+    ) -> None:
+        self._free = free
+        self._count_finished = count_finished
+        self._timeout_s = timeout_s
+        self._timer: asyncio.TimerHandle | None = None
+
+    def start(self) -> None:
+        loop = asyncio.get_running_loop()
+        self._timer = loop.call_later(self._timeout_s, self._check, self._count_finished())
+
+    def release(self) -> None:
+        if self._timer is not None:
+            self._timer.cancel()
+            self._timer = None
+            self._free()
+
+    def _check(self, finished_before: int) -> None:
+        if self._count_finished() == finished_before:
+            self.release()
+        else:
+            self.start()
 
 
 class LoginQueue:
@@ -154,29 +182,13 @@ class LoginQueue:
         if user_id in self._users:
             yield
             return
-        timer: asyncio.TimerHandle | None = None
-
-        def release() -> None:
-            nonlocal timer
-            if timer is not None:
-                timer.cancel()
-                timer = None
-                self._release_slot()
-
-        def release_if_stalled(finished: int | None) -> None:
-            nonlocal timer
-            if finished == self._finished:
-                release()
-            else:
-                loop = asyncio.get_running_loop()
-                timer = loop.call_later(self._slot_timeout_s, release_if_stalled, self._finished)
-
+        held = _HeldSlot(self._release_slot, lambda: self._finished, self._slot_timeout_s)
         self._users.add(user_id)
         try:
             await self._acquire_slot(rank)
-            release_if_stalled(None)
+            held.start()
             yield
             self._finished += 1
         finally:
             self._users.remove(user_id)
-            release()
+            held.release()
