@@ -1,7 +1,7 @@
 """The HTTP server: protocol detection, per-IP connection limits and slow client timeouts.
 
 Like net/gateway/websocket/handshake.py, it uses aiohttp internals: `transport`, `_current_request`,
-`_request_count`, `_request_in_progress`, `_paused`, `_messages`, `_waiter` and
+`_handle_request`, `_request_count`, `_request_in_progress`, `_paused`, `_messages`, `_waiter` and
 `_next_keepalive_close_time`.
 tests/integration/rest/test_slow_clients.py and tests/sfu/test_tcp.py check that they still work.
 """
@@ -334,6 +334,11 @@ class _AiohttpConnection(RequestHandler):
     def _is_idle(self) -> bool:
         """Return whether aiohttp has written every response and waits for the next request."""
         return self._waiter is not None and not self._waiter.done() and not self._messages
+
+    def _handle_request(self, request: web.BaseRequest, *args: Any, **kwargs: Any) -> Any:
+        # aiohttp sets this only once the handler's task runs, and would miss an earlier disconnect.
+        self._current_request = request
+        return super()._handle_request(request, *args, **kwargs)
 
     def connection_lost(self, exc: BaseException | None) -> None:
         if self.key is not None and self._manager is not None:

@@ -213,6 +213,31 @@ async def test_a_slow_request_body_is_rejected(servers: list[LimitedServer]) -> 
     writer.close()
 
 
+async def test_a_body_fails_if_its_connection_ends_before_the_handler_starts(
+    servers: list[LimitedServer],
+) -> None:
+    app = await opened(servers, LimitedServer(head_timeout_s=3600.0))
+    make_request, errors = app.http.request_factory, []
+
+    def drop_connection(message, body, protocol, *more):
+        protocol.transport.abort()
+        return make_request(message, body, protocol, *more)
+
+    async def read_body(request):
+        try:
+            await request.read()
+        except (ConnectionError, RuntimeError) as error:
+            errors.append(error)
+        return web.Response()
+
+    app.http.request_factory = drop_connection
+    app.http.request_handler = read_body
+    _, writer = await app.connect(POST)
+    await wait_until(lambda: errors)
+    writer.close()
+    assert isinstance(errors[0], ConnectionError)
+
+
 async def test_a_long_but_steady_request_body_is_accepted(servers: list[LimitedServer]) -> None:
     """Only the average speed counts, not the duration."""
     app = await opened(servers, LimitedServer(body_rate_bytes=1, head_timeout_s=3600.0))
