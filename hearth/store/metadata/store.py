@@ -40,7 +40,7 @@ from hearth.store.metadata.queries.interactions import InteractionQueries
 from hearth.store.metadata.queries.invites import InviteQueries
 from hearth.store.metadata.queries.login_methods import LoginMethodQueries
 from hearth.store.metadata.queries.member_records import MemberRecordQueries
-from hearth.store.metadata.queries.members import MemberQueries, UserLookup, count_members
+from hearth.store.metadata.queries.members import MemberQueries, UserLookup
 from hearth.store.metadata.queries.notifications import NotificationQueries
 from hearth.store.metadata.queries.oauth import OAuthQueries
 from hearth.store.metadata.queries.operator import OperatorQueries
@@ -77,29 +77,18 @@ from hearth.store.suspicion import report_suspicion
 
 WAL_IDLE_S = 5.0
 
-MAX_BATCHED_MEMBERS = 2_000
-"""A larger guild loads alone, and lets smaller ones pass."""
-
-_SnapshotKey = tuple[int, UserLookup | None, bool]
-"""An aggregate, the lookup for its users, and whether it is known to be large."""
+_SnapshotKey = tuple[int, UserLookup | None]
 
 
 def _load_snapshots(
     connection: SqlConnection, keys: list[_SnapshotKey]
-) -> dict[_SnapshotKey, Snapshot | int]:
-    """Return snapshots, but only the member count of a guild that turns out to be large."""
-    unsized = [key for key in keys if not key[2]]
-    counts = count_members(skip_spares(connection), [key[0] for key in unsized])
-    found: dict[_SnapshotKey, Snapshot | int] = {
-        key: counts[key[0]] for key in unsized if counts.get(key[0], 0) > MAX_BATCHED_MEMBERS
-    }
-    keys = [key for key in keys if key not in found]
+) -> dict[_SnapshotKey, Snapshot]:
+    found: dict[_SnapshotKey, Snapshot] = {}
     for get_cached in {key[1] for key in keys}:
-        group = [key for key in keys if key[1] == get_cached]
-        ids = [key[0] for key in group]
+        ids = [key[0] for key in keys if key[1] == get_cached]
         snapshots = guilds.load_guild_snapshots(connection, ids, get_cached)
         snapshots |= dms.load_dm_snapshots(connection, {*ids} - snapshots.keys())
-        found |= {key: snapshots[key[0]] for key in group if key[0] in snapshots}
+        found |= {(id, get_cached): snapshot for id, snapshot in snapshots.items()}
     return found
 
 
@@ -267,12 +256,8 @@ class SqlMetadataStore(
 
         A guild lacks the users that `get_cached` finds. That function runs in a thread.
         """
-        read = partial(self._database.read_batched, _load_snapshots, consistent=True)
-        found = await read((aggregate_id, get_cached, False))
-        if isinstance(found, int):
-            found = await read((aggregate_id, get_cached, True), size=found)
-        assert not isinstance(found, int)
-        return found
+        key = aggregate_id, get_cached
+        return await self._database.read_batched(_load_snapshots, key, consistent=True)
 
     async def check(self) -> list[str]:
         """Check the integrity of all data, and describe each problem."""

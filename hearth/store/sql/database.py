@@ -4,12 +4,10 @@ import asyncio
 import os
 import sys
 import threading
-from bisect import bisect_right, insort
 from collections.abc import AsyncGenerator, Callable, Iterable, Mapping, Sequence, Set
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import AbstractContextManager, asynccontextmanager, suppress
 from enum import Enum, auto
-from operator import itemgetter
 from pathlib import Path
 from queue import SimpleQueue
 from typing import Any, Protocol, TypeVar
@@ -197,8 +195,8 @@ PendingRead = tuple[Callable[[SqlConnection], Any], "asyncio.Future[Any]"]
 BatchLoader = Callable[[SqlConnection, list[K]], Mapping[K, T]]
 """A function that loads the values for several keys."""
 
-PendingKey = tuple[Any, "asyncio.Future[Any]", int]
-"""A key, the future for its value, and its `size`."""
+PendingKey = tuple[Any, "asyncio.Future[Any]"]
+"""A key, and the future for its value."""
 
 ReadOutcome = tuple["asyncio.Future[Any]", Any, BaseException | None]
 """A future, with its value or its error."""
@@ -212,14 +210,9 @@ MAX_CONSISTENT_BATCH_KEYS = 16
 READS_PER_TASK = 16
 """Reads that a thread runs before returning their results."""
 
-MAX_PASSES = 32
-"""Batches that may pass a read with a `size`. A crowd's small reads could otherwise starve it."""
-
 MAX_DEADLOCK_RETRIES = 3
 
 _IN_DOUBT_POLL_INTERVAL_S = 0.25
-
-_size = itemgetter(2)
 
 
 class TransactionMode(Enum):
@@ -271,8 +264,6 @@ class Database:
         self._long_keys: dict[BatchLoader[Any, Any], list[PendingKey]] = {}
         """The keys of consistent reads. They wait here, so that short reads can pass them."""
         self._free_long_reads = engine.long_readers
-        self._passes = 0
-        """The batches that have passed a waiting read with a `size`."""
         self._is_scheduled = False
         self._free_threads = max(1, len(reading))
         """Idle reader threads. Negative while reads are queued."""
@@ -314,18 +305,17 @@ class Database:
         return await future
 
     async def read_batched(
-        self, fn: BatchLoader[K, T], key: K, *, consistent: bool = False, size: int = 0
+        self, fn: BatchLoader[K, T], key: K, *, consistent: bool = False
     ) -> T | None:
         """Return the result of `fn` for one key, or None if there is none; see `read`.
 
         Keys requested in the same loop iteration, or while no thread is free, share one call.
-        A consistent read with a `size` runs alone, and smaller ones of `fn` pass it.
         """
         future, queues = (
             self._schedule_read(),
             self._long_keys if consistent else self._pending_keys,
         )
-        insort(queues.setdefault(fn, []), (key, future, size), key=_size)
+        queues.setdefault(fn, []).append((key, future))
         try:
             return await future
         except DatabaseUnavailableError:
@@ -386,18 +376,10 @@ class Database:
         """Submit one batch. Loaders take turns, because hundreds of guilds can be waiting."""
         fn = next(iter(self._long_keys))
         pending = self._long_keys.pop(fn)
-        small_count = bisect_right(pending, 0, key=_size)
-        chosen = slice(min(small_count, MAX_CONSISTENT_BATCH_KEYS))
-        if small_count < len(pending):
-            self._passes += 1
-            if not small_count or self._passes > MAX_PASSES:
-                chosen = slice(small_count, small_count + 1)
-                self._passes = 0
-        batch = pending[chosen]
-        del pending[chosen]
-        if pending:
-            self._long_keys[fn] = pending
-        self._submit(loop, [_batch_read(loop, fn, batch)], TransactionMode.READ)
+        if rest := pending[MAX_CONSISTENT_BATCH_KEYS:]:
+            self._long_keys[fn] = rest
+        read = _batch_read(loop, fn, pending[:MAX_CONSISTENT_BATCH_KEYS])
+        self._submit(loop, [read], TransactionMode.READ)
 
     def _submit(
         self, loop: asyncio.AbstractEventLoop, reads: Sequence[PendingRead], mode: TransactionMode
@@ -525,12 +507,12 @@ def _batch_read(
     loop: asyncio.AbstractEventLoop, fn: BatchLoader[Any, Any], pending: Sequence[PendingKey]
 ) -> PendingRead:
     """Return one read for all these keys. Each future gets its own part of the result."""
-    keys = list({key for key, _, _ in pending})
+    keys = list({key for key, _ in pending})
 
     def distribute(batch: "asyncio.Future[Mapping[Any, Any]]") -> None:
         error = batch.exception()
         values: Mapping[Any, Any] = batch.result() if error is None else {}
-        _resolve((future, values.get(key), error) for key, future, _ in pending)
+        _resolve((future, values.get(key), error) for key, future in pending)
 
     batch: asyncio.Future[Mapping[Any, Any]] = loop.create_future()
     batch.add_done_callback(distribute)

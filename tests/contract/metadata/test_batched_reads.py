@@ -2,7 +2,6 @@
 
 import asyncio
 import threading
-from functools import partial
 
 import msgspec
 import pytest
@@ -17,13 +16,7 @@ from hearth.core.users.models import User
 from hearth.core.users.relationships import UserNote
 from hearth.runtime.rpc import decode_snapshot, encode_snapshot
 from hearth.store.metadata import SqlMetadataStore
-from hearth.store.metadata.queries import guilds
-from hearth.store.sql.database import (
-    MAX_CONSISTENT_BATCH_KEYS,
-    MAX_PASSES,
-    READS_PER_TASK,
-    SqlConnection,
-)
+from hearth.store.sql.database import MAX_CONSISTENT_BATCH_KEYS, READS_PER_TASK, SqlConnection
 from tests.support.harness import wait_until
 
 USERS = range(1, 41)
@@ -115,48 +108,6 @@ async def test_a_short_read_passes_the_guilds_that_wait_to_be_loaded(
         free.set()
     await asyncio.gather(*reads)
     assert order.index(-1) < len(order) // 2
-
-
-async def test_large_guilds_load_alone_and_the_smallest_first(
-    store: SqlMetadataStore, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    sizes = {GUILD + 1: 9, GUILD + 2: 5, GUILD + 3: 7, GUILD + 4: 2, GUILD + 5: 2}
-    members = [
-        Member(guild_id=guild_id, user_id=user_id, joined_at_ms=1)
-        for guild_id, size in sizes.items()
-        for user_id in USERS[10 : 8 + size]
-    ]
-    await store.commit(members, [])
-    batches: list[list[int]] = []
-    load = guilds.load_guild_snapshots
-
-    def record(connection: SqlConnection, ids: list[int], get_cached: None) -> object:
-        batches.append(sorted(sizes[guild_id] for guild_id in ids))
-        return load(connection, ids, get_cached)
-
-    monkeypatch.setattr(guilds, "load_guild_snapshots", record)
-    monkeypatch.setattr("hearth.store.metadata.store.MAX_BATCHED_MEMBERS", 2)
-    monkeypatch.setattr(store._database, "_free_long_reads", 1)
-    snapshots = await asyncio.gather(*map(store.load_snapshot, sizes))
-    assert [len(snapshot.members) for snapshot in snapshots] == [*sizes.values()]
-    assert batches == [[2, 2], [5], [7], [9]]
-
-
-async def test_a_stream_of_small_loads_does_not_starve_a_large_guild(
-    store: SqlMetadataStore, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    database, order = store._database, list[int]()
-
-    def record(connection: SqlConnection, keys: list[int]) -> dict[int, int]:
-        order.extend(keys)
-        return {}
-
-    monkeypatch.setattr(database, "_free_long_reads", 1)
-    monkeypatch.setattr("hearth.store.sql.database.MAX_CONSISTENT_BATCH_KEYS", 1)
-    read = partial(database.read_batched, record, consistent=True)
-    await asyncio.gather(read(-2, size=9), read(-1, size=5), *map(read, range(3 * MAX_PASSES)))
-    assert (order.index(-1), order.index(-2)) == (MAX_PASSES, 2 * MAX_PASSES + 1)
-    assert [key for key in order if key >= 0] == [*range(3 * MAX_PASSES)]
 
 
 async def test_short_reads_do_not_starve_a_guild_that_waits(store: SqlMetadataStore) -> None:

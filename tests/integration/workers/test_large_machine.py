@@ -173,38 +173,6 @@ async def test_a_crowd_stays_connected_until_the_leader_has_its_guilds(
     moving.cancel()
 
 
-async def test_a_post_passes_the_larger_guilds_that_a_new_leader_has_yet_to_load(
-    group: InProcessMachine, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    env, large_ids = group.gateway_env, range(5000, 5400, 10)
-    member_count = len((await group.runtime.load_aggregate(GUILD_ID)).snapshot.members)
-    monkeypatch.setattr("hearth.store.metadata.store.MAX_BATCHED_MEMBERS", member_count)
-    user_ids = range(100, 100 + member_count)
-    for user_id in user_ids:
-        await env.create_user(user_id)
-    for guild_id in large_ids:
-        await env.guild(guild_id, ANN, user_ids)
-    worker = await group.follower()
-    await worker.cut()
-    await group.replace_leader()
-    await worker.reconnect()
-    leader, loaded = group.runtime, list[int]()
-    leader.load_hooks.append(lambda aggregate: loaded.append(aggregate.id))
-    await leader.aggregate_id_of(TEXT)
-    # The leader has all requests before it loads anything.
-    monkeypatch.setattr(env.directory._database, "_free_long_reads", 0)
-    env.runtimes.append(worker.runtime)
-    posts = []
-    for guild_id in *large_ids, GUILD_ID:
-        worker.line._backlog.lift()
-        posts.append(asyncio.create_task(group.say("one", to=guild_id + 1)))
-        await wait_until(lambda guild_id=guild_id: guild_id in leader._loading)
-    env.directory._database._free_long_reads = 1
-    env.directory._database._dispatch_reads(asyncio.get_running_loop())
-    await asyncio.gather(*posts)
-    assert loaded.index(GUILD_ID) == 0
-
-
 async def test_an_open_member_list_waits_for_a_new_leaders_background_loads(
     group: InProcessMachine,
 ) -> None:

@@ -25,16 +25,6 @@ _PAGE_SIZE = 2_000
 _ID = USERS.columns.index("id")
 
 
-def count_members(connection: SqlConnection, guild_ids: list[int]) -> dict[int, int]:
-    """Return the number of members of each guild that has any."""
-    if not guild_ids:
-        return {}
-    condition, parameter = connection.in_condition("guild_id", guild_ids)
-    source = f"FROM members WHERE {condition} GROUP BY guild_id"
-    rows = connection.bulk(["guild_id", "count(*)"], source, [parameter])
-    return {row[0]: row[1] for row in rows}
-
-
 def load_guild_members(connection: SqlConnection, guild_id: int) -> MemberTable:
     """Return a guild's members by user ID."""
     members = _load_pages(connection, guild_id, expects_full_pages=True)
