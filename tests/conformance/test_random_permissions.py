@@ -1,10 +1,9 @@
 """Compares permissions in random guilds: `resolve_permissions`, discord.py and a second
 implementation.
 
-A failure prints the seed of its guild. HEARTH_WORLD=<seed> runs only this guild.
+A failure prints the seed of its guild. HEARTH_SEEDS=<seed> runs only this guild.
 """
 
-import os
 import random
 from collections import Counter
 from collections.abc import Callable, Iterator
@@ -44,9 +43,10 @@ from tests.support.conformance.random_guilds import (
     random_guild,
     to_snapshot,
 )
-from tests.support.sizes import SOAK
+from tests.support.sizes import seeds
 
-GUILD_COUNT = 10_000 if SOAK else 400
+GUILD_COUNT = 400
+SEEDS = seeds(GUILD_COUNT, 10_000)
 
 EVERY = frozenset(BIT)
 
@@ -340,7 +340,7 @@ def compare(spec: GuildSpec, seen: Counter[str]) -> None:
         for id in (None, *kinds):
             channel = None if id is None else ours.channels[id]
             got = resolve_permissions(ours, member, channel, NOW_MS)
-            where = f"HEARTH_WORLD={spec['seed']} member {who['id']} in {id or 'the guild'}"
+            where = f"HEARTH_SEEDS={spec['seed']} member {who['id']} in {id or 'the guild'}"
             assert named(got) == documented(spec, who, kinds.get(id)), where
             assert not got & ~ALL_PERMISSIONS, where
             seen["cases"] += 1
@@ -400,7 +400,7 @@ def compare_ranks(spec: GuildSpec) -> None:
     """Compare the role hierarchy with discord.py."""
     ours = to_snapshot(spec)
     theirs = to_discord_guild(spec)
-    where = f"HEARTH_WORLD={spec['seed']}"
+    where = f"HEARTH_SEEDS={spec['seed']}"
     by_rank = sorted(ours.roles.values(), key=role_rank)
     assert [role.id for role in by_rank] == [role.id for role in sorted(theirs.roles)], where
     for actor in ours.members.values():
@@ -419,21 +419,11 @@ def compare_ranks(spec: GuildSpec) -> None:
             assert outranks(ours, actor, role) is above, where
 
 
-def seeds() -> list[str]:
-    """Return the guilds: always the same, but new ones in each soak run."""
-    one = os.environ.get("HEARTH_WORLD")
-    if one is not None:
-        return [one]
-    base = random.SystemRandom().getrandbits(32) if SOAK else 1
-    return [f"{base}-{i}" for i in range(GUILD_COUNT)]
-
-
 def test_the_three_agree_in_random_guilds():
     seen: Counter[str] = Counter()
-    chosen = seeds()
-    for seed in chosen:
-        compare(random_guild(seed), seen)
-    if len(chosen) >= GUILD_COUNT:
+    for seed in SEEDS:
+        compare(random_guild(str(seed)), seen)
+    if len(SEEDS) >= GUILD_COUNT:
         # Delete reasons that never occur.
         assert [difference.name for difference in DIFFERENCES if not seen[difference.name]] == []
         assert seen["orphans"]
@@ -441,8 +431,8 @@ def test_the_three_agree_in_random_guilds():
 
 def test_an_anonymous_reader_sees_only_published_channels_that_everyone_can_read():
     nobody, seen = {"id": 0, "roles": [], "out": None}, Counter[bool]()
-    for seed in seeds():
-        spec, rng = random_guild(seed), random.Random(seed)
+    for seed in SEEDS:
+        spec, rng = random_guild(str(seed)), random.Random(seed)
         ours = to_snapshot(spec)
         ours.channels = {
             id: replace(channel, published=rng.random() < 0.8, nsfw=rng.random() < 0.2)
@@ -458,14 +448,14 @@ def test_an_anonymous_reader_sees_only_published_channels_that_everyone_can_read
                 and {"VIEW_CHANNEL", "READ_MESSAGE_HISTORY"} <= documented(spec, nobody, x)
             )
             got = public_channel(ours, ours.channels[x["id"]])
-            assert got is (ruling if expected else None), f"HEARTH_WORLD={seed} in {x['id']}"
+            assert got is (ruling if expected else None), f"HEARTH_SEEDS={seed} in {x['id']}"
             seen[expected] += 1
-    assert len(seeds()) == 1 or seen[True] > 100
+    assert len(SEEDS) < GUILD_COUNT or seen[True] > 100
 
 
 def test_ranks_are_those_of_discord_py():
-    for seed in seeds()[:: 1 if len(seeds()) == 1 else 10]:
-        compare_ranks(random_guild(seed))
+    for seed in SEEDS[:: 1 if len(SEEDS) < GUILD_COUNT else 10]:
+        compare_ranks(random_guild(str(seed)))
 
 
 def test_an_unexplained_difference_is_found():

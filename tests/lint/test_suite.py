@@ -178,3 +178,10 @@ def test_no_file_imports_a_test_module() -> None:
     )
     files = [*functions(), *ROOT.glob("perf/**/*.py")]
     assert [path for path in files if pattern.search(path.read_text())] == []
+
+
+def test_only_one_function_parses_the_selection_of_seeds() -> None:
+    """Call `seeds`, so that HEARTH_SEEDS means the same in every test."""
+    pattern = re.compile(r'(environ\.get\(|environ\[|getenv\()"HEARTH_SEEDS"')
+    readers = [path for path in functions() if pattern.search(path.read_text())]
+    assert readers == [ROOT / "tests/support/sizes.py"]

@@ -27,6 +27,7 @@ from tests.contract.samples import entities
 from tests.contract.samples.entities import ANN, BOB, BOT, CATEGORY, CHANNEL, GUILD
 from tests.support.damaged_metadata import USER_IDS, DamagedData, create_metadata
 from tests.support.file_damage import PAGE_BYTES
+from tests.support.sizes import seeds
 
 USER = USER_IDS[5]
 TOKEN = entities.token.hash
@@ -477,7 +478,7 @@ def try_write(connection, table, statement, parameters):
         connection.rollback()
 
 
-@pytest.mark.parametrize("seed", range(int(os.environ.get("HEARTH_SEEDS", "1"))))
+@pytest.mark.parametrize("seed", seeds(1, 10))
 def test_a_write_reports_a_flipped_index_entry_or_is_unaffected(data, seed):
     rng = random.Random(seed)
     with closing(sqlite3.connect(data.path, isolation_level=None)) as sql:

@@ -5,7 +5,6 @@ runs.
 """
 
 import asyncio
-import os
 import random
 import traceback
 from collections.abc import Iterator
@@ -31,6 +30,7 @@ from tests.support.integration.chaos import GAP_S, PAUSE_S, SEEDS
 from tests.support.requirements import unsupported
 from tests.support.services.proxies import Proxy, haproxy
 from tests.support.services.s3 import S3Server
+from tests.support.sizes import seeds
 from tests.support.variants import variants
 
 RUN_S = 120.0
@@ -148,10 +148,9 @@ async def test_a_call_leaves_a_node_that_is_killed(crowd: ClusterGuild) -> None:
 @pytest.mark.timeout(0)
 async def test_random_failures(crowd: ClusterGuild, capsys: pytest.CaptureFixture[str]) -> None:
     """The runs go on after a fault, so that one pass shows all faults."""
-    chosen = [int(item) for item in os.environ.get("HEARTH_SEEDS", "").split(",") if item]
     results: dict[str, list[Result]] = {}
     failed: list[int] = []
-    for seed in chosen or range(SEEDS):
+    for seed in seeds(SEEDS, SEEDS):
         plan = Plan.draw(seed)
         if plan.outage == "cut" and crowd.nodes[0].machine is None:
             log_progress(
