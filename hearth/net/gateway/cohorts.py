@@ -10,6 +10,7 @@ from hearth.core.events.base import Event
 from hearth.core.guilds.models import Snapshot
 from hearth.core.visibility import VisibilityIndex, cohort_key, diff_visibility
 from hearth.net.gateway.history_filter import HistoryFilter
+from hearth.net.gateway.member_lists.tracker import LARGE_GUILD_THRESHOLD
 from hearth.net.gateway.session import Cohort, Session
 
 
@@ -22,6 +23,7 @@ class GuildSessions:
         "cohorts",
         "guild_id",
         "history",
+        "is_large",
         "last_snapshot",
         "visibility",
     )
@@ -31,6 +33,8 @@ class GuildSessions:
         self.visibility = visibility
         self.last_snapshot = snapshot
         """The guild with its channels and roles as the sessions know them."""
+        self.is_large = snapshot.member_count > LARGE_GUILD_THRESHOLD
+        """Whether the sessions know it as large. Commits change a snapshot's members in place."""
         self.cohorts: dict[Hashable, Cohort] = {}
         self.history = HistoryFilter()
         self._by_channel: dict[int, list[Cohort]] = {}

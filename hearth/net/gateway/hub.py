@@ -352,7 +352,6 @@ class Hub:
         self, aggregate: Aggregate | None, guild: GuildSessions | None, commit: Commit
     ) -> None:
         if aggregate is not None and guild is not None:
-            self.focus.presences.flush_guild(guild)
             self._update_guild_access(aggregate, guild, commit)
         self._add_new_members(commit)
         self._track_recipients(commit, aggregate)
@@ -362,6 +361,7 @@ class Hub:
     def _update_guild_access(
         self, aggregate: Aggregate, guild: GuildSessions, commit: Commit
     ) -> None:
+        self.focus.presences.on_guild_change(guild, aggregate.snapshot)
         if aggregate.snapshot is None:
             for session in list(guild.sessions()):
                 self._remove_from_guild(session, aggregate, GuildDelete(aggregate.id, "deleted"))

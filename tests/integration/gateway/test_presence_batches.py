@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from hearth.core.guilds.members import Member
-from hearth.net.gateway import audience, saved_sessions
+from hearth.net.gateway import audience, cohorts, ready, saved_sessions
 from hearth.net.gateway.focus import presences
 from tests.support.harness import wait_until
 from tests.support.integration.gateway import (
@@ -156,6 +156,60 @@ async def test_a_shown_page_gets_no_presences_of_large_guilds(
         monkeypatch.setattr(module, "LARGE_GUILD_THRESHOLD", 2)
     await env.connect(f"token{ANN}")
     assert (await page.set_hidden(False))[BATCH] == {"presences": [], "guild_ids": []}
+
+
+@pytest.mark.usefixtures("no_timers")
+@pytest.mark.parametrize("is_hidden", [True, False])
+async def test_a_page_is_told_each_time_a_guild_becomes_large(
+    env: GatewayEnv, monkeypatch: pytest.MonkeyPatch, is_hidden: bool
+) -> None:
+    for module in (audience, cohorts, presences):
+        monkeypatch.setattr(module, "LARGE_GUILD_THRESHOLD", 3)
+    page, other = await Page.open(env), await env.connect(f"token{CAT}")
+    await page.set_hidden(is_hidden)
+    invite = await env.call("create_channel_invite", ANN, channel_id=GUILD_ID + 1)
+    for status in "dnd", "idle":
+        set_status(page.client, status)
+        await env.settle()
+        await env.call("accept_invite", DAN, code=invite.code)
+        await env.call("update_guild_member", ANN, {"nick": status}, guild_id=GUILD_ID, user_id=DAN)
+        # A waiting batch comes first, because nothing would keep it current.
+        waiting, notice = (data for name, data in await page.read() if name == BATCH)
+        assert waiting["presences"][0]["status"] == status
+        assert notice == {"presences": [], "large_guild_id": str(GUILD_ID)}
+        await env.call("delete_guild_member", ANN, guild_id=GUILD_ID, user_id=DAN)
+        assert BATCH not in dict(await page.read())
+    assert BATCH not in other.names()
+
+
+async def test_a_page_catches_up_in_a_guild_that_became_small_while_it_was_hidden(
+    env: GatewayEnv, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    for module in (audience, cohorts, presences, ready):
+        monkeypatch.setattr(module, "LARGE_GUILD_THRESHOLD", 2)
+    page = await Page.open(env)
+    await page.set_hidden(True)
+    await env.connect(f"token{CAT}")
+    await env.call("update_guild", ANN, {"owner_id": str(CAT)}, guild_id=GUILD_ID)
+    await env.call("delete_guild_member", CAT, guild_id=GUILD_ID, user_id=ANN)
+    await env.settle()
+    await page.set_hidden(False)
+    assert page.statuses == {BOB: "online", CAT: "online"} == (await Page.open(env)).statuses
+
+
+async def test_a_page_catches_up_in_a_guild_that_it_rejoined_while_hidden(env: GatewayEnv) -> None:
+    cat = await env.connect(f"token{CAT}")
+    page = await Page.open(env)
+    await page.set_hidden(True)
+    invite = await env.call("create_channel_invite", ANN, channel_id=GUILD_ID + 1)
+    await env.call("delete_guild_member", ANN, guild_id=GUILD_ID, user_id=BOB)
+    await env.call("accept_invite", BOB, code=invite.code)
+    await env.settle()
+    set_status(cat, "dnd")
+    await page.read()
+    assert page.statuses[CAT] == "online"
+    await page.set_hidden(False)
+    assert page.statuses == {BOB: "online", CAT: "dnd"} == (await Page.open(env)).statuses
 
 
 async def test_bots_and_other_clients_get_each_presence(env: GatewayEnv) -> None:

@@ -13,7 +13,7 @@ from msgspec.structs import replace
 from hearth.core.commits import Commit, Entity, apply_commit, decode_commit
 from hearth.core.guilds.members import Member
 from hearth.core.guilds.models import Snapshot
-from hearth.core.guilds.partial import borrow_members, keep_rows
+from hearth.core.guilds.partial import MemberRows, borrow_members, keep_rows
 from hearth.core.messages.dms.models import Recipient
 from hearth.core.ports.broker import Broker, Position, Topic
 from hearth.core.users.events import EventsLost
@@ -160,8 +160,12 @@ class ReplayHub(Hub):
     ) -> None:
         """Go back to before `changes`. `voice` has the voice states that were known then."""
         snapshot = copy_snapshot(now)
-        for _, undo in reversed(changes):
-            snapshot = apply_commit(snapshot, undo) if undo else snapshot
+        for commit, undo in reversed(changes):
+            if undo is None:
+                continue
+            if snapshot.is_partial:  # The member count is wrong if an undone row is missing.
+                keep_rows(snapshot, MemberRows([row for row in commit.save if type(row) is Member]))
+            snapshot = apply_commit(snapshot, undo)
         self._aggregate = Aggregate(self.runtime, aggregate_id)
         self._aggregate.set_snapshot(apply_commit(snapshot, Commit(aggregate_id, 0, 0, voice)))
 

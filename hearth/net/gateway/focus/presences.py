@@ -6,6 +6,7 @@ from collections.abc import Callable, Container
 import msgspec
 from msgspec import Raw
 
+from hearth.core.guilds.models import Snapshot
 from hearth.core.users.events import PresenceUpdate, friend_presence
 from hearth.net.gateway.cohorts import GuildSessions
 from hearth.net.gateway.focus.heads import SessionTimers
@@ -61,11 +62,20 @@ class PresenceBatcher:
             self.forget(session)
             self._send_batch(session, {"presences": [*entries.values()]})
 
-    def flush_guild(self, guild: GuildSessions) -> None:
-        """Send the batches of a guild's sessions, so that a change of members can't pass them."""
-        if self._pending and guild.last_snapshot.member_count <= LARGE_GUILD_THRESHOLD:
+    def on_guild_change(self, guild: GuildSessions, snapshot: Snapshot | None) -> None:
+        """Send a guild's batches ahead of a commit's events, and say if its presences end here."""
+        was_large = guild.is_large
+        guild.is_large = snapshot is not None and snapshot.member_count > LARGE_GUILD_THRESHOLD
+        if was_large:
+            return
+        if self._pending:
             for session in guild.sessions():
                 self.flush(session)
+        if guild.is_large:  # Users get no event for the join that has made it large.
+            data: dict[str, object] = {"presences": [], "large_guild_id": str(guild.guild_id)}
+            for session in guild.sessions():
+                if session.batches_presences:
+                    self._send_batch(session, data)
 
     def send_all(self, session: Session) -> None:
         """Send the presences that READY would have in its guilds."""

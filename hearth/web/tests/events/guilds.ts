@@ -5,7 +5,7 @@ import { loadMentionedMember } from "../../src/actions/messages/markup/mentioned
 import * as gateway from "../../src/actions/users/session.ts";
 import { lastAudit } from "../../src/store/moderation/audit.ts";
 import { versionOf } from "../../src/store/moderation/cases.ts";
-import { guilds, memberOf, members, removalOf, roles, rolesOf } from "../../src/store/guilds/guilds.ts";
+import { guilds, hasAllMembers, memberOf, members, removalOf, roles, rolesOf } from "../../src/store/guilds/guilds.ts";
 import { requestChanges } from "../../src/store/community/joinRequests.ts";
 import { listKey, lists } from "../../src/store/guilds/lists.ts";
 import { plannedIn } from "../../src/store/community/planned.ts";
@@ -47,6 +47,15 @@ export const guildRows: Table = {
     GUILD_CREATE({ sets }) {
       receive("GUILD_DELETE", { id: GUILD, removal: "kicked" });
       sets(guild(GUILD), () => [roleNames(), roster(), removalOf(GUILD)], [["Crew", "@everyone"], { count: 2, ids: [ann.id, bob.id] }, undefined]);
+    },
+    PRESENCES_UPDATE({ sets, keeps }) {
+      const size = () => [guilds[GUILD]?.large, roster().count, hasAllMembers(GUILD)];
+      keeps({ presences: [] }, size);
+      keeps({ presences: [], large_guild_id: NEW }, guildIds);
+      sets({ presences: [], large_guild_id: GUILD }, size, [true, 251, false]);
+      // The guild shrinks again, but the page has missed who came and went.
+      for (let count = 251; count > 2; count -= 1) receive("GUILD_MEMBER_REMOVE", { guild_id: GUILD, user: { id: NEW } });
+      expect(size()).toEqual([true, 2, false]);
     },
     GUILD_UPDATE({ sets, keeps }) {
       keeps({ id: NEW, name: "Cave" }, guildIds);

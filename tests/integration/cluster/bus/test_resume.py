@@ -6,6 +6,7 @@ from typing import Any
 import pytest
 
 from hearth.core.guilds import partial
+from hearth.core.guilds.members import Member
 from hearth.core.operations import Principal
 from hearth.core.permissions import P
 from hearth.net.cluster.bus.digests import writer
@@ -13,7 +14,8 @@ from hearth.net.cluster.huge_guilds import replicas
 from hearth.net.cluster.leader_discovery import ClusterView
 from hearth.net.cluster.sessions import journal, locations, mailbox, service
 from hearth.net.cluster.sessions.service import ClusterSessions
-from hearth.net.gateway import ready, session_mover
+from hearth.net.gateway import cohorts, ready, session_mover
+from hearth.net.gateway.focus import presences
 from hearth.net.gateway.hub import MAX_DETACHED
 from tests.support.harness import wait_until
 from tests.support.integration.bus import ClusterWorker, InProcessCluster, with_and_without_valkey
@@ -59,9 +61,10 @@ class User:
         self.token, self.client, self.session_id = f"token{user_id}", client, client.session.id
 
     @classmethod
-    async def at(cls, worker: Worker, user_id: int = BOB) -> "User":
+    async def at(cls, worker: Worker, user_id: int = BOB, **options: object) -> "User":
         client = MemoryClient(worker.gateway)
-        client.say((2, {"token": f"token{user_id}", "properties": {}, "intents": ALL_INTENTS}))
+        identify = {"token": f"token{user_id}", "properties": {}, "intents": ALL_INTENTS}
+        client.say((2, identify | options))
         await next_event(client, "READY")
         await worker.catch_up()
         return cls(user_id, client)
@@ -83,6 +86,10 @@ class User:
 
     def texts(self) -> list[str]:
         return [d["content"] for t, d in self.events() if t == "MESSAGE_CREATE" and d["content"]]
+
+    async def set_hidden(self, is_hidden: bool) -> None:
+        self.client.say((37, {"subscriptions": {}, "focus": {"hidden": is_hidden}}))
+        await next_event(self.client, "FOCUS_UPDATE")
 
 
 async def pass_time(cluster: InProcessCluster, seconds: float) -> None:
@@ -482,6 +489,26 @@ async def test_presence_and_member_lists_survive_a_crash(old: Worker, new: Worke
     assert bob.client.session.presence.status == "dnd"
     await new.call("update_guild_member", ANN, {"nick": "Bobby"}, guild_id=GUILD_ID, user_id=BOB)
     await wait_until(lambda: any("LIST" in t and "Bobby" in str(d) for t, d in bob.events()))
+
+
+@pytest.mark.parametrize("max_replicated", [1, 10], ids=["partial", "full"])
+async def test_a_page_learns_that_a_guild_became_large_after_a_crash(
+    old: Worker, new: Worker, monkeypatch: pytest.MonkeyPatch, max_replicated: int
+) -> None:
+    monkeypatch.setattr(partial, "MAX_REPLICATED_MEMBERS", max_replicated)
+    for module in cohorts, presences:
+        monkeypatch.setattr(module, "LARGE_GUILD_THRESHOLD", 3)
+    page = await User.at(old, batches_presences=True)
+    await page.set_hidden(True)
+    await old.leave()
+    member = Member(guild_id=GUILD_ID, user_id=CAT, joined_at_ms=1)
+    runtime = new.cluster.leader.runtime
+    await runtime.write([member], ())
+    runtime.publish(await runtime.load_aggregate(GUILD_ID), [member])
+    await new.catch_up()
+    assert await page.resume(new) == "RESUMED"
+    notice = "PRESENCES_UPDATE", {"presences": [], "large_guild_id": str(GUILD_ID)}
+    assert page.events().count(notice) == 1
 
 
 @pytest.mark.parametrize("broken_links", [[0], [1], [1, 0]], ids=["none", "split", "healed"])

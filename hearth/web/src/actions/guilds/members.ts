@@ -1,14 +1,17 @@
 // Asks the gateway for members of a guild.
 import type { Id } from "../../core/api/types.ts";
+import { subscribedGuilds } from "../../store/guilds/lists.ts";
 import { command } from "../users/session.ts";
 
 /** Request parts of the member list of a large guild, by index. */
 export function subscribe(guildId: Id, channelId: Id, ranges: [number, number][]): void {
+  subscribedGuilds.add(guildId);
   command(14, { guild_id: guildId, typing: true, activities: true, threads: false, channels: { [channelId]: ranges } });
 }
 
 /** Stop the updates of a guild's member list. */
 export function unsubscribe(guildId: Id): void {
+  subscribedGuilds.delete(guildId);
   command(14, { guild_id: guildId, channels: {} });
 }
 

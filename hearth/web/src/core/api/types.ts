@@ -207,6 +207,8 @@ export interface Guild extends GuildSettings {
   system_channel_id: Id | null;
   system_channel_flags: number;
   member_count: number;
+  /** Whether the guild has become large while this page was open. The page has missed joins and departures since. */
+  outgrown?: boolean;
   large: boolean;
   joined_at: string;
   unavailable?: boolean;

@@ -6,9 +6,9 @@ import type { Channel, Id } from "../../core/api/types.ts";
 import { serverNow } from "../../core/time/serverClock.ts";
 import { shell } from "../../i18n/shell.ts";
 import { channels, worldOf } from "../../store/guilds/channels.ts";
-import { colourIn, guilds, members, nameIn, rolesOf } from "../../store/guilds/guilds.ts";
+import { colourIn, hasAllMembers, members, nameIn, rolesOf } from "../../store/guilds/guilds.ts";
 import { type Item, type List, listKey, lists } from "../../store/guilds/lists.ts";
-import { isDormant, LARGE_GUILD_MEMBERS } from "../../store/messages/focus.ts";
+import { isDormant } from "../../store/messages/focus.ts";
 import { session } from "../../store/users/session.ts";
 import { statusOf } from "../../store/users/users.ts";
 import { createRowWindow } from "../../ui/rowWindow.ts";
@@ -54,7 +54,7 @@ function computed(channel: Channel): Item[] {
 
 export default function MemberList(props: { channel: Channel }): JSX.Element {
   const guildId = createMemo(() => props.channel.guild_id as Id);
-  const large = () => (guilds[guildId()]?.member_count ?? 0) > Math.min(LARGE_GUILD_MEMBERS, Object.keys(members[guildId()] ?? {}).length);
+  const large = () => !hasAllMembers(guildId());
   let scroller!: HTMLElement;
   const { first, end, height } = createRowWindow(() => scroller, (offset) => Math.floor(offset / ROW_PX));
 

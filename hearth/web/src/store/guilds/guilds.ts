@@ -7,6 +7,7 @@ import { compare } from "../../core/api/snowflake.ts";
 import { type Emoji, type Guild, type Id, isWebhook, type Member, type Role, type Sound, type Sticker, type User } from "../../core/api/types.ts";
 import { serverNow } from "../../core/time/serverClock.ts";
 import type { Reducers } from "../events.ts";
+import { LARGE_GUILD_MEMBERS } from "../messages/focus.ts";
 import { nicknameOf } from "../users/relationships.ts";
 import { learn, userName, users } from "../users/users.ts";
 
@@ -71,6 +72,12 @@ export function rolesOf(guildId: Id): Role[] {
     (a, b) =>
       Number(a.id === guildId) - Number(b.id === guildId) || b.position - a.position || compare(a.id, b.id),
   );
+}
+
+/** Return whether a guild is small, and has been since it arrived, so that its members and their statuses are current. */
+export function hasAllMembers(guildId: Id): boolean {
+  const guild = guilds[guildId];
+  return !guild?.outgrown && (guild?.member_count ?? 0) <= Math.min(LARGE_GUILD_MEMBERS, Object.keys(members[guildId] ?? {}).length);
 }
 
 export function memberOf(guildId: Id | undefined, userId: Id): Member | undefined {
@@ -171,6 +178,9 @@ export const reducers: Reducers = {
   GUILD_MEMBER_REMOVE(d: { guild_id: Id; user: { id: Id } }) {
     if (guilds[d.guild_id]) setGuilds(d.guild_id, "member_count", (count) => Math.max(0, count - 1));
     setMembers(d.guild_id, produce((all) => void delete all?.[d.user.id]));
+  },
+  PRESENCES_UPDATE({ large_guild_id: id = "" }: { large_guild_id?: Id }) {
+    if (guilds[id]) setGuilds(id, (was) => ({ large: true, outgrown: true, member_count: Math.max(was.member_count, LARGE_GUILD_MEMBERS + 1) }));
   },
   GUILD_MEMBERS_CHUNK(d: { guild_id: Id; members: Member[] }) {
     for (const member of d.members) noteMember(d.guild_id, member);

@@ -19,6 +19,15 @@ export { lists };
 
 export const listKey = (guildId: Id, id: string): string => `${guildId}/${id}`;
 
+/** The guilds whose member list gets updates. */
+export const subscribedGuilds = new Set<Id>();
+
+/** Return the users in the member lists of those guilds. */
+export function listedIds(): Id[] {
+  const open = Object.entries(lists).filter(([key]) => subscribedGuilds.has(key.split("/")[0] ?? ""));
+  return open.flatMap(([, list]) => list.items.flatMap((item) => (item && "member" in item ? item.member : [])));
+}
+
 type Told = { group: { id: string; count: number } } | { member: Member & { presence?: Presence } };
 
 interface Update {

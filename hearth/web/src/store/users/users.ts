@@ -24,6 +24,9 @@ export function statusOf(id: Id): Status {
   return statuses[id] ?? "offline";
 }
 
+/** Return the users who aren't shown as offline. */
+export const onlineIds = (): Id[] => Object.keys(statuses).filter((id) => statuses[id] !== "offline");
+
 /** Return whether a user is what remains of a deleted account. Nobody can choose such a name. */
 export const isDeleted = (user: Pick<User, "username"> | undefined): boolean => /^deleted_user_[0-9a-f]+$/.test(user?.username ?? "");
 
