@@ -123,6 +123,7 @@ class FocusFilter:
         self.sessions[session] = msgspec.structs.replace(focus, guilds={})
         if focus.hidden:
             self.hidden.add(session)
+            self.presences.flush(session)  # It has collected presences while it was arriving.
         if focus.keywords:
             self._keywords.replace(session, focus.keywords)
         for cohort in session.cohorts:

@@ -49,6 +49,8 @@ class CatchUp:
             guild_ids = []
         contacts = await self._contacts.current(session.user_id)
         topics = [*contacts, *map(view_topic, guild_ids)]
+        if session.batches_presences and session.guilds:
+            topics.append(session.user_id)  # Its own presence may have been in a waiting batch.
         while self._room and hub.sessions.get(session.id) is session:
             if not (topics := [topic for topic in topics if not await self._try_topic(topic)]):
                 return
@@ -60,6 +62,13 @@ class CatchUp:
             return False
         has_gap = not uplink.history.is_complete(topic, self._since)
         sends_all = has_gap and uplink.has_content(topic, final=True)
+        if topic == self._session.user_id:
+            if sends_all or self._has_changed(topic):
+                presence = runtime.presence.get(topic)
+                event = PresenceUpdate(topic, presence and presence.for_user(topic))
+                self._hub.focus.presences.add([self._session], event)
+                self._hub.focus.presences.flush(self._session)  # A large guild would overtake it.
+            return sends_all or not has_gap
         if topic > 0:
             if sends_all or self._has_changed(topic):
                 for contact_id in self._unsent(topic, [topic]):

@@ -87,9 +87,33 @@ class User:
     def texts(self) -> list[str]:
         return [d["content"] for t, d in self.events() if t == "MESSAGE_CREATE" and d["content"]]
 
+    async def set_status(self, status: str) -> None:
+        self.client.say((3, {"status": status}))
+        await wait_until(lambda: self.client.session.presence.status == status)
+
     async def set_hidden(self, is_hidden: bool) -> None:
         self.client.say((37, {"subscriptions": {}, "focus": {"hidden": is_hidden}}))
         await next_event(self.client, "FOCUS_UPDATE")
+
+    async def statuses(self, worker: Worker) -> dict[int, str]:
+        """Return who is online on a page, once it has its waiting batch."""
+        for name in "presences", "presence-catch-up":
+            await worker.runtime.tasks.wait(name)
+        worker.gateway.hub.focus.presences.flush(self.client.session)
+        await worker.catch_up()
+        self.client.take()
+        entries: list[Any] = []
+        for _, name, data in self.client.told:
+            if name == "READY":
+                entries += (entry for guild in data["guilds"] for entry in guild["presences"])
+            elif name == "PRESENCE_UPDATE":
+                entries.append(data)
+            elif name == "PRESENCES_UPDATE":
+                if "guild_ids" in data:
+                    entries.clear()
+                entries += data["presences"]
+        statuses = {int(entry["user"]["id"]): entry["status"] for entry in entries}
+        return {user_id: status for user_id, status in statuses.items() if status != "offline"}
 
 
 async def pass_time(cluster: InProcessCluster, seconds: float) -> None:
@@ -489,6 +513,56 @@ async def test_presence_and_member_lists_survive_a_crash(old: Worker, new: Worke
     assert bob.client.session.presence.status == "dnd"
     await new.call("update_guild_member", ANN, {"nick": "Bobby"}, guild_id=GUILD_ID, user_id=BOB)
     await wait_until(lambda: any("LIST" in t and "Bobby" in str(d) for t, d in bob.events()))
+
+
+@pytest.fixture
+def no_batch_timers(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Let presence batches wait until something else sends them."""
+    monkeypatch.setattr("hearth.net.gateway.focus.heads.SLOT_S", 1e12)
+
+
+@pytest.mark.usefixtures("no_batch_timers")
+@pytest.mark.parametrize("how", ["crash", "drain"])
+@pytest.mark.parametrize("is_hidden", [False, True], ids=["visible", "hidden"])
+async def test_a_page_gets_the_presences_that_its_worker_withheld(
+    cluster: InProcessCluster, old: Worker, new: Worker, is_hidden: bool, how: str
+) -> None:
+    ann, phone = await User.at(new, ANN), await User.at(new)
+    page = await User.at(old, batches_presences=True)
+    await page.set_hidden(is_hidden)
+    await pass_time(cluster, 10)
+    await ann.set_status("idle")
+    for user in phone, page:
+        await user.set_status("dnd")
+    # The journal goes on while the batch waits.
+    await pass_time(cluster, presences.MAX_DELAY_S)
+    await old.say("hello")
+    await old.catch_up()
+    await old.leave(how)
+    assert await page.resume(new) == "RESUMED"
+    assert await page.statuses(new) == {ANN: "online" if is_hidden else "idle", BOB: "dnd"}
+    await page.set_hidden(False)
+    assert await page.statuses(new) == {ANN: "idle", BOB: "dnd"}
+
+
+@pytest.mark.usefixtures("no_batch_timers")
+async def test_no_batch_waits_for_a_page_that_arrives_hidden(
+    old: Worker, new: Worker, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    # Later changes don't update the batch, so it would overwrite a friend's newer presence.
+    ann, page = await User.at(new, ANN), await User.at(old, batches_presences=True)
+    await page.set_hidden(True)
+    await old.leave()
+    claim = new.sessions._claim
+
+    async def claim_after_a_change(*arguments: Any) -> bool:
+        await ann.set_status("idle")
+        return await claim(*arguments)
+
+    monkeypatch.setattr(new.sessions, "_claim", claim_after_a_change)
+    assert await page.resume(new) == "RESUMED"
+    waiting = new.gateway.hub.focus.presences._pending
+    assert ANN not in waiting.get(page.client.session, ())
 
 
 @pytest.mark.parametrize("max_replicated", [1, 10], ids=["partial", "full"])
