@@ -9,6 +9,7 @@ import msgspec
 from msgspec import Struct
 
 from hearth.core.guilds.models import Snapshot
+from hearth.core.guilds.partial import summarize
 
 STORED_TABLES = (
     *("channels", "roles", "members", "recipients", "integrations", "automod_rules"),
@@ -16,7 +17,7 @@ STORED_TABLES = (
 )
 """The snapshot tables that are stored before they are published, apart from threads."""
 
-_ALGORITHM_VERSION = 1
+_ALGORITHM_VERSION = 2
 """Increment this if `fingerprint` changes its output for the same fields."""
 
 _encode = msgspec.msgpack.Encoder().encode
@@ -49,9 +50,10 @@ def fingerprint(snapshot: Snapshot) -> bytes:
     return sha256(_encode(stored_parts(snapshot))).digest()[:16]
 
 
-def full_fingerprint(snapshot: Snapshot) -> bytes:
-    """Return the fingerprint of a snapshot with all members, whether or not it has a summary."""
-    return fingerprint(msgspec.structs.replace(snapshot, summary=None))
+def full_fingerprint(snapshot: Snapshot, *, is_summarized: bool) -> bytes:
+    """Return a full replica's fingerprint, for a leader with or without a summary."""
+    summary = summarize(snapshot.members.values()) if is_summarized else None
+    return fingerprint(msgspec.structs.replace(snapshot, summary=summary))
 
 
 @cache

@@ -96,6 +96,7 @@ from hearth.runtime.metadata import MetadataStore
 from hearth.runtime.outbox import Outbox
 from hearth.runtime.overload import LoadShedder
 from hearth.runtime.partitions import LedPartitions
+from hearth.runtime.preload import Preload
 from hearth.runtime.presence.directory import PresenceDirectory
 from hearth.runtime.receipts import pending_receipt
 from hearth.runtime.replica_demand import ReplicaDemand
@@ -266,6 +267,7 @@ class Runtime:
         """Confirm or drop an `UNCONFIRMED` replica."""
         self.confirm_in_background: Callable[[Aggregate], Awaitable[None]] | None = None
         """The same, without delaying what clients wait for. Set in one machine's workers."""
+        self._preload = Preload()
         self._loading: dict[int, asyncio.Future[Aggregate]] = {}
         self._buffered: dict[int, list[Commit]] = {}
         """Commits that arrived while their aggregate was loading."""
@@ -388,9 +390,7 @@ class Runtime:
             epoch = epochs.get(partition)
             self._buffered[aggregate_id] = []
             if leader is None:
-                # In a cluster, a cached user may be evicted during the read.
-                get_cached = None if self.has_peers else self.users.loaded.get
-                snapshot = await self.metadata.load_snapshot(aggregate_id, get_cached)
+                snapshot = await self._read_snapshot(aggregate_id)
                 if snapshot is not None and partition in epochs:
                     channel_ids = [*snapshot.channels, *snapshot.threads]
                     await self.log.open_aggregate(aggregate_id, channel_ids)
@@ -415,6 +415,25 @@ class Runtime:
         finally:
             self._buffered.pop(aggregate_id, None)
             del self._loading[aggregate_id]
+
+    async def _read_snapshot(self, aggregate_id: int) -> Snapshot | None:
+        # In a cluster, a cached user may be evicted during the read.
+        get_cached = None if self.has_peers else self.users.loaded.get
+        roster = self._preload.rosters.pop(aggregate_id, None)
+        snapshot = await self.metadata.load_snapshot(
+            aggregate_id, get_cached, with_members=roster is None
+        )
+        if snapshot is not None and roster is not None:
+            snapshot.members, snapshot.summary = roster
+            await self.users.load(roster.members)  # The preload lacks those who have changed.
+        return snapshot
+
+    def adopt(self, preload: Preload) -> None:
+        """Use a preload. Call this before the first write, and only with partial replicas."""
+        self._preload = preload
+        self.users.loaded.update(preload.users)
+        preload.users.clear()
+        asyncio.get_running_loop().call_later(IDLE_TTL_S, preload.clear)
 
     def user_aggregate(self, user_id: int) -> Aggregate:
         """Return a user's aggregate, which has no snapshot. Another leader's user gets a blank."""
@@ -647,6 +666,7 @@ class Runtime:
         except StorageFullError as error:
             raise error.to_api_error() from error
         finally:
+            self._preload.invalidate(save, delete)
             self._invalidate_written((*save, *delete))
 
     async def write_and_notify(self, save: Sequence[Entity], events: Sequence[Event]) -> None:

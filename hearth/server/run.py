@@ -28,6 +28,7 @@ from hearth.net.listeners import Listener, bind_sockets
 from hearth.net.tls.certificate import ServerCertificate
 from hearth.net.workers.voice_relay import VOICE_SOCKET
 from hearth.runtime.bus import MemoryBus
+from hearth.runtime.preload import Preload
 from hearth.runtime.runtime import Runtime
 from hearth.server.bootstrap import open_runtime
 from hearth.server.http import (
@@ -105,13 +106,17 @@ async def serve(
     async with AsyncExitStack() as stack:
         stack.callback(signals.hold)  # A closed loop's handlers would swallow them.
         stack.enter_context(note_damage())
+        preload = await _stand_by(config, worker)
         runtime = await enter_with_retry(
-            stack, lambda: open_runtime(config, metrics, bus=bus, is_serving=True), stop
+            stack,
+            lambda: open_runtime(config, metrics, bus=bus, is_serving=True),
+            stop,
+            on_retry=preload.clear,  # Offline commands can change the data during the wait.
         )
         if runtime is None:  # Stopped while waiting for storage.
             return
         server = _Server(runtime, metrics, stop, worker, setup)
-        await server.start(stack)
+        await server.start(stack, preload)
         await server.announce(on_ready, on_claim_link)
         await stop.wait()
         await server.shut_down()
@@ -144,14 +149,15 @@ class _Server:
         self._data_dir = self._config.server.data
         self._has_running_workers = worker is not None and worker.running_peers > 0
 
-    async def start(self, stack: AsyncExitStack) -> None:
+    async def start(self, stack: AsyncExitStack, preload: Preload) -> None:
         """Start all services. `stack` releases those that `shut_down` does not."""
         config, runtime, services = self._config, self._runtime, self._services
         if not self._has_running_workers:
             # A broken cache may fail a cold start, but must not take down a running server.
             await check_cache(config)
         cache_health = start_counter_sync(config, runtime, self._metrics)
-        self._leader = None if self._worker is None else await self._open_rpc(self._worker)
+        worker = self._worker
+        self._leader = None if worker is None else await self._open_rpc(worker, preload)
         with optional_step("restore-sessions"):  # Before the jobs, whose events they must receive.
             await self._restore_sessions()
         with optional_step("migrate-emojis"):
@@ -218,14 +224,14 @@ class _Server:
 
     # Startup steps
 
-    async def _open_rpc(self, worker: Worker) -> "Leader":
+    async def _open_rpc(self, worker: Worker, preload: Preload) -> "Leader":
         """Open the endpoint to which workers connect."""
         from hearth.net.workers.leader import Leader  # A single process never loads these.
         from hearth.server.workers import partial_replicas
         from hearth.server.workers.presence import start_presence
 
         uplink = start_presence(self._runtime, self._data_dir)
-        await partial_replicas.start_if_needed(self._runtime, uplink)
+        await partial_replicas.start_if_needed(self._runtime, uplink, preload)
         leader = Leader(
             self._runtime,
             self._gateway,
@@ -324,6 +330,15 @@ class _Server:
             if not self._stop.is_worker_only:
                 self._leader.stop()
             await self._leader.drain()
+
+
+async def _stand_by(config: Config, worker: Worker | None) -> Preload:
+    """In a reload, wait for the old leader to exit."""
+    if worker is None or not worker.predecessors:
+        return Preload()
+    from hearth.server.workers.standby import stand_by  # A single process never loads this module.
+
+    return await stand_by(config, worker)
 
 
 def _create_bus(worker: Worker | None) -> MemoryBus:

@@ -251,6 +251,9 @@ METRICS = {
             ("reload.lost", "rolling reload", "lost sessions / sequence gaps", ""),
         )
     },
+    "reload.stall": MetricLabel(
+        WORKERS, "reload with the posts of 20,000 people", "slowest post / leader crash", "×"
+    ),
     "worker.memory": MetricLabel(WORKERS, "idle server", "memory per additional worker", "MB"),
     "worker.bus.light": MetricLabel(WORKERS, "cluster bus, light load", "CPU / own socket", "×"),
     "worker.bus.full": MetricLabel(WORKERS, "cluster bus, full load", "CPU / own socket", "×"),

@@ -80,6 +80,8 @@ class FrameKind(IntEnum):
     """Return a topic's generation in the broker. Leaders of earlier versions return nothing."""
     RESEND = 50
     """Return recently published entries that the broker has lost."""
+    SUMMARIES = 51
+    """Follow the loaded guilds with at least so many members, and return their summaries."""
 
 
 _KINDS = {int(kind): kind for kind in FrameKind}
@@ -186,6 +188,11 @@ class RpcConnection(asyncio.Protocol):
     async def wait_idle(self) -> None:
         """Wait until no request is in flight."""
         await self._idle.wait()
+
+    async def wait_closed(self) -> None:
+        """Wait until the connection has ended, if there is one, and all its frames are handled."""
+        if self._transport is not None:
+            await self._closed.wait()
 
     def abort(self) -> None:
         """Close the connection at once. Unsent frames are lost."""

@@ -14,7 +14,7 @@ from hearth.core.cluster.partitions import partition_of
 from hearth.core.commits import Commit, decode_commit
 from hearth.core.errors import INTERNAL, SHUTTING_DOWN, ApiError
 from hearth.core.fingerprints import fingerprint_format
-from hearth.core.guilds.models import Snapshot
+from hearth.core.guilds.models import MemberSummary, Snapshot
 from hearth.core.messages.files.attachments import Upload
 from hearth.core.operations import OPERATIONS, OperationResult, Principal
 from hearth.core.ports.errors import DamagedMetadataError
@@ -24,6 +24,7 @@ from hearth.net.cluster.bus.records import Replayed
 from hearth.net.cluster.channel_heads import ChannelHead, ChannelHeadCache
 from hearth.net.workers.backlog import RequestBacklog
 from hearth.net.workers.connection import (
+    CLOSE_TIMEOUT_S,
     DAMAGED_METADATA,
     FrameKind,
     PeerClosedError,
@@ -181,6 +182,13 @@ class LeaderClient:
         self._closing = True
         await self._connection.close()
 
+    async def wait_closed(self) -> None:
+        """Wait until the last frame of a leader that has exited is handled."""
+        with suppress(TimeoutError):
+            async with asyncio.timeout(CLOSE_TIMEOUT_S):
+                await self._connection.wait_closed()
+        self._connection.abort()
+
     @property
     def is_resyncing(self) -> bool:
         """Whether commits and barriers are held back."""
@@ -263,6 +271,11 @@ class LeaderClient:
                 await asyncio.sleep(RETRY_DELAY_S)
             except (RemoteError, TimeoutError):
                 raise ApiError(SHUTTING_DOWN, headers={"Retry-After": "1"}) from None
+
+    async def follow_summaries(self, min_members: int) -> dict[int, MemberSummary]:
+        """Follow the leader's large guilds, and return their summaries by ID."""
+        response = await self._request(FrameKind.SUMMARIES, _encode(min_members))
+        return _decode(response, type=dict[int, MemberSummary])
 
     def unfollow(self, aggregate_ids: Iterable[int]) -> None:
         """Unsubscribe from these aggregates."""

@@ -17,9 +17,9 @@ from hearth.actions.messages.consumers.journal import throttle_since
 from hearth.actions.voice.participants import leave_voice
 from hearth.core.commits import AggregateLoaded, Commit, encode_commit
 from hearth.core.errors import ApiError
-from hearth.core.fingerprints import fingerprint, fingerprint_format, full_fingerprint
+from hearth.core.fingerprints import fingerprint, fingerprint_format
 from hearth.core.guilds.channels import Channel
-from hearth.core.guilds.models import Snapshot
+from hearth.core.guilds.models import MemberSummary, Snapshot
 from hearth.core.messages.log import LogEntry, MessageLog
 from hearth.core.operations import SYSTEM, Principal
 from hearth.core.ports.errors import DamagedMetadataError, StorageUnavailableError
@@ -123,6 +123,8 @@ class LeaderInfo(Struct, array_like=True):
     """Replaces `row` if each partition has a journal. Empty journals are omitted."""
     serves_partial: bool = False
     """Whether the leader serves partial replicas. A user ID in `SNAPSHOT` then asks for one."""
+    serves_summaries: bool = False
+    """Whether the leader answers `SUMMARIES`."""
 
 
 class LoggedBatch(Struct, array_like=True):
@@ -220,8 +222,9 @@ class LeaderBus(MemoryBus):
         snapshot = aggregate.snapshot
         if snapshot is not None and self.connections:
             counts = [thread.count for thread in snapshot.threads.values()]
-            full, brief = full_fingerprint(snapshot), snapshot.summary and fingerprint(snapshot)
-            loaded = AggregateLoaded(aggregate.id, aggregate.version, full, counts, brief or b"")
+            own = fingerprint(snapshot)
+            for_partial = b"" if snapshot.summary is None else own
+            loaded = AggregateLoaded(aggregate.id, aggregate.version, own, counts, for_partial)
             self._send(Commit(0, 0, 0, [loaded]), LINGER_S)
 
     def begin_batch(
@@ -471,7 +474,7 @@ class Leader(RpcService):
         origin, has_voice = self._runtime.settings.origin, self._gateway.has_voice
         form, is_partial = fingerprint_format(), bool(self._runtime.huge_guilds.poll_member_lists)
         info = LeaderInfo(
-            origin, has_voice, complete, self._migrations, form, row, rows, is_partial
+            origin, has_voice, complete, self._migrations, form, row, rows, is_partial, is_partial
         )
         connection.send(FrameKind.ANSWER, _encode(info), number)
 
@@ -498,6 +501,17 @@ class Leader(RpcService):
                 and connection in self._connections
             ):
                 self._follow(connection, aggregate.id, aggregate.snapshot)
+
+    def _follow_summaries(
+        self, connection: RpcConnection, min_members: int
+    ) -> dict[int, MemberSummary]:
+        summaries: dict[int, MemberSummary] = {}
+        for aggregate in self._runtime.aggregates.values():
+            summary = aggregate.snapshot and aggregate.snapshot.summary
+            if summary and summary.count >= min_members and connection in self._connections:
+                self._bus.follow(aggregate.id, connection)
+                summaries[aggregate.id] = summary
+        return summaries
 
     async def _load(self, aggregate_ids: Iterable[int]) -> None:
         """Load aggregates. A corrupt one is logged by its task and must not block the rest."""
@@ -548,6 +562,8 @@ class Leader(RpcService):
         if kind is FrameKind.FOLLOW:
             await self._refollow(connection, _decode(data, type=RefollowRequest))
             return b""
+        if kind is FrameKind.SUMMARIES:
+            return _encode(self._follow_summaries(connection, _decode(data, type=int)))
         if kind is FrameKind.MISSED:
             rows, last_rows = _decode(data, type=tuple[dict[int, int], dict[int, int]])
             missed = await find_missed(self._runtime, rows, last_rows)

@@ -135,7 +135,9 @@ class ReplicaSync:
         elif aggregate.snapshot.is_partial:
             is_same = fingerprint(aggregate.snapshot) == loaded.partial_fingerprint
         else:
-            is_same = full_fingerprint(aggregate.snapshot) == loaded.fingerprint
+            is_summarized = bool(loaded.partial_fingerprint)
+            own = full_fingerprint(aggregate.snapshot, is_summarized=is_summarized)
+            is_same = own == loaded.fingerprint
         if is_same:
             self._keep_or_drop(aggregate, (loaded.n, loaded.counts))
         else:

@@ -43,6 +43,7 @@ async def enter_with_retry(
     open_context: Callable[[], AbstractAsyncContextManager[T]],
     stop: asyncio.Event,
     timeout_s: float = inf,
+    on_retry: Callable[[], None] = lambda: None,
 ) -> T | None:
     """Enter `open_context()` on `stack`, retrying on `StorageUnreachableError`.
 
@@ -56,6 +57,7 @@ async def enter_with_retry(
         except StorageUnreachableError as error:
             if time.monotonic() >= deadline:
                 raise
+            on_retry()
             if str(error) != reason or time.monotonic() > logged_at + _LOG_INTERVAL_S:
                 reason, logged_at = str(error), time.monotonic()
                 _log_wait(error)

@@ -9,6 +9,7 @@ from hearth.net.cluster.huge_guilds.replicas import PartialReplicas
 from hearth.net.cluster.huge_guilds.rosters import serve_rosters
 from hearth.net.gateway.connection import Gateway
 from hearth.runtime.periodic import run_periodically
+from hearth.runtime.preload import Preload
 from hearth.runtime.presence.uplink import PresenceUplink
 from hearth.runtime.runtime import Runtime
 
@@ -38,7 +39,8 @@ def start_sweep(runtime: Runtime, sweep: Callable[[], None]) -> None:
     )
 
 
-async def start_if_needed(runtime: Runtime, uplink: PresenceUplink) -> None:
+async def start_if_needed(runtime: Runtime, uplink: PresenceUplink, preload: Preload) -> None:
     """Let one machine's leader serve partial replicas, if full ones would be too large."""
     if await runtime.metadata.has_more_memberships(MAX_REPLICATED_MEMBERSHIPS):
+        runtime.adopt(preload)
         start_sweep(runtime, configure_leader(runtime, uplink))

@@ -62,6 +62,9 @@ HANDOVER_TIMEOUT_S = 240.0
 HANDOVER_S_PER_CONNECTION = 0.4
 """A crowd gets longer, because a nearly full machine moves only a few clients per second."""
 
+STANDBY_TIMEOUT_S = 120.0
+"""How long the next leader may preload guilds before the old one retires."""
+
 SLOW_START_S = 10.0
 """A replacement that takes longer may need the database connections of the replaced workers."""
 
@@ -74,7 +77,7 @@ EXIT_POLL_INTERVAL_S = 0.02
 EXIT_RESTART = 76
 """Exit code with which a leader that is not ready yet asks for a restart with new settings."""
 
-_READY = "up"
+_READY, _STANDBY = "up", "standby"
 _RELOAD_SIGNALS = SERVER_SIGNALS - STOP_SIGNALS
 _SIGNALS = SERVER_SIGNALS | {signal.SIGCHLD}
 
@@ -105,11 +108,17 @@ class Worker(Struct):
     """Created before the fork, so that every worker accepts the others' session tickets."""
     watchdog: Watchdog | None = None
     """Armed by `signal_ready`. The leader has none."""
+    predecessors: Sequence[int] = ()
+    """In a reload, the PID of the old leader. It retires after `signal_standby`."""
 
     def report_status(self, line: str) -> None:
         """Send a line to the supervisor. Call this only before `signal_ready`."""
         with suppress(BrokenPipeError):  # A supervisor that is stopping has closed the pipe.
             os.write(self.status_fd, f"{line}\n".encode())
+
+    def signal_standby(self) -> None:
+        """Report that the old leader can retire."""
+        self.report_status(_STANDBY)
 
     def signal_ready(self) -> None:
         """Report that startup is complete. Repeated calls do nothing."""
@@ -224,19 +233,26 @@ class Supervisor:
             return 0
         return EXIT_RESTART if exit_codes == [EXIT_RESTART] else 1
 
-    def _start(self, slot: int) -> list[str] | None:
-        """Fork a child and wait for it. Return its status lines, or None if it never got ready."""
+    def _start(self, slot: int, predecessors: Sequence[int] = ()) -> list[str] | None:
+        """Fork a child and wait for it. Return its status lines, or None if it never got ready.
+
+        A leader's `predecessors` retire once it is on standby.
+        """
         number = LEADER_SLOT if slot == LEADER_SLOT else self._lowest_free_number()
-        running_peers = sum(_is_alive(pid) for pid in self._children)
+        running_peers = sum(map(_is_alive, self._children.keys() - predecessors))
         self._watchdogs[number].disarm()
         read_fd, write_fd = os.pipe()
         supervisor_pid = os.getpid()
         pid = os.fork()  # noqa: TID251 - workers share the imported code
         if pid == 0:
             os.close(read_fd)
-            self._run_child(slot, number, running_peers, write_fd, supervisor_pid)
+            worker = self._create_worker(slot, number, running_peers, write_fd, predecessors)
+            self._run_child(worker, supervisor_pid)
         os.close(write_fd)
         self._children[pid] = WorkerProcess(slot, number, time.monotonic())
+        if predecessors and not self._take_over(pid, read_fd, predecessors):
+            os.close(read_fd)
+            return None
         if slot == LEADER_SLOT and not self._is_node:
             logger.info("owner starts pid=%d", pid)  # Documented: scripts look for this line.
         slow_at = time.monotonic() + SLOW_START_S
@@ -252,7 +268,14 @@ class Supervisor:
         lines = output.decode().splitlines()
         return lines[:-1] if lines and lines[-1] == _READY else None
 
-    def _create_worker(self, slot: int, number: int, running_peers: int, status_fd: int) -> Worker:
+    def _create_worker(
+        self,
+        slot: int,
+        number: int,
+        running_peers: int,
+        status_fd: int,
+        predecessors: Sequence[int],
+    ) -> Worker:
         return Worker(
             slot=slot,
             number=number,
@@ -266,14 +289,12 @@ class Supervisor:
             pool_size=len(self._worker_sockets),
             tls_context=self._tls_context,
             watchdog=None if slot == LEADER_SLOT else self._watchdogs[number],
+            predecessors=predecessors,
         )
 
-    def _run_child(
-        self, slot: int, number: int, running_peers: int, status_fd: int, supervisor_pid: int
-    ) -> NoReturn:
+    def _run_child(self, worker: Worker, supervisor_pid: int) -> NoReturn:
         exit_code = 1
         try:
-            worker = self._create_worker(slot, number, running_peers, status_fd)
             for sock in self._all_sockets() - set(worker.sockets):
                 sock.close()
             # Ctrl-C reaches the whole process group, but the supervisor coordinates shutdown.
@@ -291,7 +312,7 @@ class Supervisor:
                     signal.pthread_sigmask(signal.SIG_UNBLOCK, _SIGNALS)
                 exit_code = self._worker_main(worker)
         except Exception:
-            logger.exception("worker failed worker=%d", number)
+            logger.exception("worker failed worker=%d", worker.number)
         finally:
             os._exit(exit_code)  # Never unwind into the supervisor's stack.
 
@@ -324,14 +345,12 @@ class Supervisor:
         """
         old_children = dict(self._children)
         for slot in range(len(self._slot_sockets)):
-            if is_stop_pending():
+            if _is_reload_canceled():
                 return
             # A slot can be empty, because the leader of earlier versions served clients itself.
             old_pids = [pid for pid, child in old_children.items() if child.slot == slot]
             if slot == LEADER_SLOT:
-                # Only one process at a time can lock the data directory.
-                self._retire(old_pids)
-                self._start(slot)
+                self._replace_leader(old_pids)
             elif self._start(slot) is not None:
                 # The replacement starts first, so that it can take over the sessions.
                 self._replaced += old_pids
@@ -346,6 +365,33 @@ class Supervisor:
             logger.info("workers replaced count=%d", len(self._worker_sockets))
         elif not _is_reload_canceled():
             logger.error("workers not replaced kept=%d reason=no successor started", remaining)
+
+    def _replace_leader(self, old_pids: Sequence[int]) -> None:
+        """Only one process at a time can lock the data directory, so the old one exits first."""
+        has_workers = len(self._children) > len(old_pids)
+        if has_workers and not self._is_node:
+            self._start(LEADER_SLOT, old_pids)
+        else:
+            self._retire(old_pids)
+            self._start(LEADER_SLOT)
+
+    def _take_over(self, standby: int, status_fd: int, predecessors: Sequence[int]) -> bool:
+        """Retire the old leader once `standby` reports. Return False if the reload is canceled.
+
+        A child that exits ends the wait, because its replacement comes after the leader's.
+        """
+        deadline = time.monotonic() + STANDBY_TIMEOUT_S
+        while not _is_reload_canceled():
+            has_reported = select.select([status_fd], [], [], POLL_INTERVAL_S)[0]
+            has_lost_child = not all(map(_is_alive, self._children))
+            if has_reported or has_lost_child or time.monotonic() > deadline:
+                self._retire(predecessors)
+                return True
+        # The old leader stays, so that it can stop the server and save the sessions.
+        os.kill(standby, signal.SIGKILL)
+        os.waitpid(standby, 0)
+        del self._children[standby]
+        return False
 
     def _retire(self, pids: Sequence[int], timeout_s: float = HANDOVER_TIMEOUT_S) -> None:
         """Ask children to hand over their sessions, and wait for them to exit."""

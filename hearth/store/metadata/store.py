@@ -77,18 +77,19 @@ from hearth.store.suspicion import report_suspicion
 
 WAL_IDLE_S = 5.0
 
-_SnapshotKey = tuple[int, UserLookup | None]
+_SnapshotKey = tuple[int, UserLookup | None, bool]
+"""The arguments of `load_snapshot`."""
 
 
 def _load_snapshots(
     connection: SqlConnection, keys: list[_SnapshotKey]
 ) -> dict[_SnapshotKey, Snapshot]:
     found: dict[_SnapshotKey, Snapshot] = {}
-    for get_cached in {key[1] for key in keys}:
-        ids = [key[0] for key in keys if key[1] == get_cached]
-        snapshots = guilds.load_guild_snapshots(connection, ids, get_cached)
+    for options in {key[1:] for key in keys}:
+        ids = [key[0] for key in keys if key[1:] == options]
+        snapshots = guilds.load_guild_snapshots(connection, ids, *options)
         snapshots |= dms.load_dm_snapshots(connection, {*ids} - snapshots.keys())
-        found |= {(id, get_cached): snapshot for id, snapshot in snapshots.items()}
+        found |= {(id, *options): snapshot for id, snapshot in snapshots.items()}
     return found
 
 
@@ -250,13 +251,13 @@ class SqlMetadataStore(
         return await self._database.write(step)
 
     async def load_snapshot(
-        self, aggregate_id: int, get_cached: UserLookup | None = None
+        self, aggregate_id: int, get_cached: UserLookup | None = None, *, with_members: bool = True
     ) -> Snapshot | None:
         """Return a whole guild, or a DM with its recipients and their users.
 
         A guild lacks the users that `get_cached` finds. That function runs in a thread.
         """
-        key = aggregate_id, get_cached
+        key = aggregate_id, get_cached, with_members
         return await self._database.read_batched(_load_snapshots, key, consistent=True)
 
     async def check(self) -> list[str]:

@@ -14,6 +14,8 @@ from hearth.store.sql.database import SqlConnection
 _TABLE = "_sqlite_migrations"
 _SET = "hearth"
 
+_ADDITIONS = ("CREATE TABLE", "CREATE INDEX", "CREATE UNIQUE INDEX")
+
 
 class UnknownMigrationError(StorageOpenError):
     """A newer version has migrated this database. The message is meant for the operator."""
@@ -24,6 +26,12 @@ class Migration(NamedTuple):
 
     name: str
     sql: str
+
+    def may_change(self, tables: Sequence[str]) -> bool:
+        """Return False only if these tables certainly keep their columns and rows."""
+        mention = re.compile(rf"\b({'|'.join(tables)})\b", re.IGNORECASE)
+        statements = map(str.upper, split_statements(self.sql, {}))
+        return any(mention.search(each) for each in statements if not each.startswith(_ADDITIONS))
 
 
 def load_migrations(skipped: Set[str] = frozenset()) -> list[Migration]:
@@ -122,6 +130,8 @@ def split_statements(sql: str, keywords: Mapping[str, str]) -> Iterator[str]:
 
 
 def _substitute_keywords(statement: str, keywords: Mapping[str, str]) -> str:
+    if not keywords:
+        return statement
     text = re.sub(rf"\b({'|'.join(keywords)})\b", lambda found: keywords[found[0]], statement)
     return text.strip()
 

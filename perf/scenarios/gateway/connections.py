@@ -1,4 +1,4 @@
-"""Measures 100,000 people on one server with several workers.
+"""Measures 100,000 people on one server with several workers, and a change of its leader.
 
 For another size: `python -m perf.scenarios.gateway.connections PEOPLE`.
 """
@@ -7,12 +7,14 @@ import asyncio
 import math
 import os
 import random
+import re
 import signal
 import ssl
 import sys
 import time
 from collections import Counter, defaultdict
-from collections.abc import Callable
+from collections.abc import Callable, Generator
+from contextlib import contextmanager
 from pathlib import Path
 
 import aiohttp
@@ -38,6 +40,9 @@ PEOPLE, PEOPLE_PER_WATCHER = 100_000, 100
 WORKERS = 6
 """Workers, and processes for hidden pages. Each may open 20,000 files on many machines."""
 
+STALL_PEOPLE, STALL_PEOPLE_PER_WATCHER = 20_000, 20
+"""In `reload_stall`, only the watchers are connected, and they post for everybody."""
+
 TIMEOUT_S = 7200
 """For the logins, and for the reload."""
 
@@ -46,6 +51,7 @@ KEYS = (
     *("crowd.reload", "crowd.reload.cpu", "crowd.reload.lost"),
 )
 
+_DATA = harness.BUILD / "full-server" / "data"
 _MEMBERS = {tier.online: tier.members for tier in TIERS}
 
 
@@ -75,14 +81,14 @@ def _visitor(token: str, communities: list[Community], rng: random.Random | None
     return Visitor(token, commands, channel)
 
 
-def _groups(population: Population) -> list[list[Visitor]]:
+def _groups(population: Population, people_per_watcher: int) -> list[list[Visitor]]:
     """Return the watchers, and then groups of hidden pages. All arrive in random order."""
     communities, rng = defaultdict[int, list[Community]](list), random.Random(1)
     for community in population.communities:
         for user_id in community.online:
             communities[user_id].append(community)
     people = rng.sample([*population.tokens.items()], len(population.tokens))
-    count = len(people) // PEOPLE_PER_WATCHER
+    count = len(people) // people_per_watcher
     pages = [
         _visitor(token, communities[user_id], rng if number < count else None)
         for number, (user_id, token) in enumerate(people)
@@ -100,6 +106,8 @@ class _Run:
         self._server, self._tallies, self._people = server, tallies, people
         self._watchers, self._audiences = watchers, Counter(each.channel for each in watchers)
         self._expected = 0
+        self._post_rate = RATES["post"] / WATCHING_SHARE * len(watchers)
+        self._slowest_post_s = 0.0
 
     async def measure(self, context: ssl.SSLContext, seconds: float) -> None:
         started_at, cpu_ns = time.monotonic(), self._server.cpu_ns()
@@ -111,8 +119,7 @@ class _Run:
         await asyncio.sleep(seconds / 2)
         self._report("crowd.rest", (self._server.cpu_ns() - cpu_ns) / 1e7 / (seconds / 2))
 
-        url, connector = f"https://127.0.0.1:{self._server.port}", aiohttp.TCPConnector(ssl=context)
-        async with aiohttp.ClientSession(url, connector=connector) as client:
+        async with self._open_client(context) as client:
             ends_at = time.monotonic() + seconds
             await self._chat(client, lambda: time.monotonic() > ends_at)
             self._report("crowd.delivery", p99_ms(self._delays_s()), goal=250)
@@ -120,18 +127,52 @@ class _Run:
             reloading = asyncio.create_task(self._reload())
             await self._chat(client, reloading.done)
             await reloading
-            progress(f"    slowest delivery: {max(self._delays_s()):.1f} s")
+            progress(f"    slowest post: {self._slowest_post_s:.1f} s")
         lost = self._total("lost_sessions"), self._total("gaps")
         self.results.append(
             Result("crowd.reload.lost", " / ".join(map(str, lost)), "0 / 0", not any(lost))
         )
 
-    async def _reload(self) -> None:
-        server, started_at = self._server, time.monotonic()
-        old, cpu_s = {*harness.descendants(server.pid)} - {server.pid}, self._server_cpu_s()
+    async def measure_stalls(
+        self, context: ssl.SSLContext, seconds: float, post_rate: float
+    ) -> list[float]:
+        """Return the slowest post of a reload, and of a crash of the leader."""
+        await self._wait(lambda: self._total("connected") == self._people, "the logins")
+        self._post_rate, stalls = post_rate, list[float]()
+        async with self._open_client(context) as client:
+            for outage in None, self._replace_workers, self._kill_leader:
+                self._slowest_post_s = 0.0
+                running = asyncio.gather(asyncio.sleep(seconds), *([outage()] if outage else []))
+                await self._chat(client, running.done)
+                await running
+                progress(f"    slowest post: {self._slowest_post_s:.2f} s")
+                stalls.append(self._slowest_post_s)
+        if self._total("lost_sessions") or self._total("gaps"):
+            raise BenchmarkError("a session was lost, or has missed an event")
+        return stalls[1:]
+
+    def _open_client(self, context: ssl.SSLContext) -> aiohttp.ClientSession:
+        # With a limit, posts would wait for each other's connections.
+        connector = aiohttp.TCPConnector(ssl=context, limit=0)
+        return aiohttp.ClientSession(f"https://127.0.0.1:{self._server.port}", connector=connector)
+
+    async def _kill_leader(self) -> None:
+        log = (harness.BUILD / "hearth.log").read_text()
+        leader_pid = int(re.findall(r"owner starts pid=(\d+)", log)[-1])
+        if leader_pid not in harness.descendants(self._server.pid):
+            raise BenchmarkError("the log names another server's leader")
+        os.kill(leader_pid, signal.SIGKILL)
+
+    async def _replace_workers(self) -> None:
+        server = self._server
+        old = {*harness.descendants(server.pid)} - {server.pid}
         server.child.send_signal(signal.SIGHUP)
         await self._wait(lambda: old.isdisjoint(harness.descendants(server.pid)), "the reload")
         await self._wait(lambda: self._total("connected") == self._people, "the resumes")
+
+    async def _reload(self) -> None:
+        started_at, cpu_s = time.monotonic(), self._server_cpu_s()
+        await self._replace_workers()
         self._report("crowd.reload", time.monotonic() - started_at)
         self._report("crowd.reload.cpu", (self._server_cpu_s() - cpu_s) * 1000 / self._people, 1)
         self._print_status()
@@ -143,11 +184,11 @@ class _Run:
 
     async def _chat(self, client: aiohttp.ClientSession, is_over: Callable[[], bool]) -> None:
         """Type and post at the rate of `evening`. Fail if a watcher misses a message."""
-        rng, rate = random.Random(2), RATES["post"] / WATCHING_SHARE * len(self._watchers)
+        rng = random.Random(2)
         async with asyncio.TaskGroup() as tasks:
             while not is_over():
                 tasks.create_task(self._post(client, rng.choice(self._watchers), random_text(rng)))
-                await asyncio.sleep(rng.expovariate(max(rate, 1)))
+                await asyncio.sleep(rng.expovariate(max(self._post_rate, 1)))
         if not self._total("lost_sessions"):
             await self._wait(lambda: self._total("deliveries") >= self._expected, "a delivery", 30)
         if self._total("deliveries") > self._expected:
@@ -155,9 +196,11 @@ class _Run:
 
     async def _post(self, client: aiohttp.ClientSession, author: Visitor, text: str) -> None:
         path, headers = f"{seed.API}/channels/{author.channel}", {"Authorization": author.token}
+        started_at = time.monotonic()
         await self._request(client, f"{path}/typing", headers, None)
         body = {"content": text, "nonce": str(time.monotonic_ns()), "enforce_nonce": True}
         await self._request(client, f"{path}/messages", headers, body)
+        self._slowest_post_s = max(self._slowest_post_s, time.monotonic() - started_at)
         self._expected += self._audiences[author.channel]
 
     async def _request(
@@ -207,25 +250,41 @@ class _Run:
         self.results.append(Result(key, text, f"< {goal}" if goal else "", met))
 
 
-def measure(people: int, seconds: float) -> list[Result]:
-    """Return the figures of all phases that have succeeded. The chat lasts for `seconds`."""
-    data = harness.BUILD / "full-server" / "data"
-    groups = _groups(dataset.copy_cached(data, people))
-    settings, context = issue_certificate(data.parent)
+@contextmanager
+def _start(groups: list[list[Visitor]], workers: int) -> Generator[tuple[_Run, ssl.SSLContext]]:
+    """Start the server on `_DATA`, and the pages."""
+    settings, context = issue_certificate(_DATA.parent)
     context.check_hostname, context.verify_mode = False, ssl.CERT_NONE  # It saves the pages CPU.
     # Browsers offer X25519, which Python 3.11 can't select. A system's default may cost far more.
     context.set_ecdh_curve("prime256v1")
-    with servers.hearth_with_workers(data, WORKERS, **settings) as server:
+    with servers.hearth_with_workers(_DATA, workers, **settings) as server:
         with open_pages(groups, server.port, context) as tallies:
-            run = _Run(server, tallies, groups[0], people)
-            try:
-                asyncio.run(run.measure(context, seconds))
-            except* Exception as errors:  # noqa: BLE001  Earlier phases keep their figures.
-                progress(f"  failed: {errors.exceptions[0]!r}")
-            except* KeyboardInterrupt:
-                progress("  interrupted")
+            yield _Run(server, tallies, groups[0], sum(map(len, groups))), context
         server.kill()  # Saving all sessions would take a while. The workers exit with it.
+
+
+def measure(people: int, seconds: float) -> list[Result]:
+    """Return the figures of all phases that have succeeded. The chat lasts for `seconds`."""
+    groups = _groups(dataset.copy_cached(_DATA, people), PEOPLE_PER_WATCHER)
+    with _start(groups, WORKERS) as (run, context):
+        try:
+            asyncio.run(run.measure(context, seconds))
+        except* Exception as errors:  # noqa: BLE001  Earlier phases keep their figures.
+            progress(f"  failed: {errors.exceptions[0]!r}")
+        except* KeyboardInterrupt:
+            progress("  interrupted")
     return run.results
+
+
+@scenario("reload.stall", rounds=1)
+def reload_stall(scale: Scale) -> list[Result]:
+    people = scale.of(STALL_PEOPLE, dataset.GROUP)
+    watchers = _groups(dataset.copy_cached(_DATA, people), STALL_PEOPLE_PER_WATCHER)[0]
+    with _start([watchers], workers=2) as (run, context):
+        stalls = run.measure_stalls(context, scale.of(20, 1), RATES["post"] * people)
+        reload_s, crash_s = asyncio.run(stalls)
+    detail = {"reload_s": round(reload_s, 2), "crash_s": round(crash_s, 2)}
+    return [Result("reload.stall", f"{reload_s / crash_s:.2f}", "", None, detail)]
 
 
 @scenario(*KEYS, rounds=1, timeout_s=2 * TIMEOUT_S)

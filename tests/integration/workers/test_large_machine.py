@@ -17,6 +17,7 @@ from hearth.net.gateway import ready
 from hearth.net.workers import session_transfer
 from hearth.net.workers.follower import LeaderClient
 from hearth.runtime.aggregate import UNCONFIRMED
+from hearth.runtime.preload import Preload
 from hearth.runtime.presence.uplink import MAX_RESENT
 from hearth.server.workers import partial_replicas, supervisor
 from tests.support.harness import wait_until
@@ -57,7 +58,9 @@ async def test_only_a_machine_with_many_members_has_partial_replicas(
     runtime = group.runtime
     count = len(await runtime.metadata.memberships(range(10_000), private=False))
     monkeypatch.setattr(partial_replicas, "MAX_REPLICATED_MEMBERSHIPS", count + room)
-    await partial_replicas.start_if_needed(runtime, runtime.presence.uplink)
+    preload = Preload()
+    await partial_replicas.start_if_needed(runtime, runtime.presence.uplink, preload)
+    assert (runtime._preload is preload) == (room < 0)
     assert (await group.follower()).line.info.serves_partial == (room < 0)
 
 

@@ -21,6 +21,8 @@ supervisor.RESTART_DELAY_S, supervisor.HANDOVER_TIMEOUT_S = 0.1, 15
 supervisor.TICK_S = 0.02
 supervisor.restart.is_recovery_planned = lambda: True
 fault, restarted, addresses = sys.argv[1], pathlib.Path(sys.argv[2]), ["127.0.0.1:0"]
+if fault == "standby-timeout":
+    supervisor.STANDBY_TIMEOUT_S = 0.1
 reloads = int(os.environ.get("RELOADS", 0))
 os.environ["RELOADS"] = str(reloads + 1)
 
@@ -29,6 +31,14 @@ async def serve(worker):
     if fault == "start" and reloads == 1 and worker.slot:
         os.kill(os.getppid(), signal.SIGHUP)  # The operator is already trying again.
         return 1
+    if fault.startswith("standby") and worker.predecessors:
+        logging.info("preloading")
+        if fault == "standby-crash":
+            return 1
+        if fault == "standby-old-crash":
+            os.kill(*worker.predecessors, signal.SIGKILL)
+        while os.path.exists(f"/proc/{worker.predecessors[0]}"):
+            time.sleep(0.02)
     is_faulty = fault in ("crash", "hang") and reloads == 1 and worker.slot == 1
     if not is_faulty or fault != "hang" or worker.crashes[0]:
         worker.watchdog = None  # This function blocks the event loop.
@@ -38,7 +48,9 @@ async def serve(worker):
             time.sleep(60 if fault == "hang" else 0)
             return 1
         restarted.touch()
-    signal.sigwait({signal.SIGHUP, signal.SIGTERM})
+    received = signal.sigwait({signal.SIGHUP, signal.SIGTERM})
+    if not worker.slot and not reloads:
+        logging.info("old leader got %s", received.name)
     if fault == "crowd" and worker.slot == 1 and not reloads:
         logging.info("moving clients")
         signal.sigwait({signal.SIGTERM})
@@ -80,3 +92,25 @@ def test_a_rollback_ends_a_long_reload_while_another_reload_waits(tmp_path: Path
     assert (was_queued, is_queued, server.returncode) == (False, True, 0), log
     assert "timeout" not in log
     assert "launcher" not in log
+
+
+@pytest.mark.parametrize("fault", ["standby-crash", "standby-old-crash", "standby-timeout"])
+def test_a_reload_goes_on_without_the_standbys_report(tmp_path: Path, fault: str) -> None:
+    command = sys.executable, "-c", SERVER, fault, tmp_path
+    with subprocess.Popen(command, stderr=subprocess.PIPE, text=True) as server:
+        assert "preloading\n" in server.stderr
+        assert "workers replaced count=3\n" in server.stderr
+        server.terminate()
+    assert server.returncode == 0
+
+
+@pytest.mark.parametrize("stop", [signal.SIGTERM, restart.RECOVERY_SIGNAL])
+def test_the_old_leader_stops_the_server_while_its_successor_preloads(
+    tmp_path: Path, stop: signal.Signals
+) -> None:
+    command = sys.executable, "-c", SERVER, "standby", tmp_path
+    with subprocess.Popen(command, stderr=subprocess.PIPE, text=True) as server:
+        assert "preloading\n" in server.stderr
+        server.send_signal(stop)
+        log = server.stderr.read()
+    assert (log, server.returncode) == ("old leader got SIGTERM\n", 0)

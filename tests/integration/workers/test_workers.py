@@ -3,15 +3,19 @@
 import asyncio
 import os
 import signal
+import sqlite3
 from collections.abc import AsyncGenerator, AsyncIterator, Iterator
-from contextlib import asynccontextmanager, suppress
+from contextlib import asynccontextmanager, closing, suppress
 from pathlib import Path
 from typing import Any
 
 import aiohttp
 import pytest
 
+from hearth.core.backups.manifest import METADATA_FILE
 from hearth.server.shutdown import LATE_IDLE_TIMEOUT_S
+from hearth.server.workers.partial_replicas import MAX_REPLICATED_MEMBERSHIPS
+from hearth.server.workers.standby import MIN_MEMBERS
 from tests.support.cluster.voice_traffic import Caller, run_call, wait_for_audio
 from tests.support.earlier_versions import RELEASES, check_out, write_executable
 from tests.support.harness import Gateway, Server, poll_until, wait_until
@@ -274,6 +278,29 @@ async def knock(port: int, pause_s: float, over: asyncio.Future[str]) -> int:
 
 async def test_an_upgrade_replaces_every_worker_and_loses_no_session(guild_env: GuildEnv) -> None:
     await check_reload(guild_env)
+
+
+async def test_a_large_server_preloads_its_guilds_in_a_reload(tmp_path: Path) -> None:
+    server = Server(tmp_path / "data", HEARTH_SERVER_WORKERS=str(WORKERS))
+    guild_env = GuildEnv(server.start())
+    server.stop()
+    numbers = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT ?)"
+    with closing(sqlite3.connect(server.data / METADATA_FILE)) as sql, sql:
+        users = f"{numbers} INSERT INTO users (id, username) SELECT i, 'idle' || i FROM n"
+        sql.execute(users, [MIN_MEMBERS])
+        guilds = f"{numbers} INSERT INTO guilds (id, name, owner_id) SELECT i, 'Idle', 1 FROM n"
+        sql.execute(guilds, [MAX_REPLICATED_MEMBERSHIPS // MIN_MEMBERS])
+        sql.execute(
+            "INSERT INTO members (guild_id, user_id, joined_at_ms)"
+            " SELECT guilds.id, users.id, 1 FROM guilds, users WHERE username LIKE 'idle%'"
+        )
+    try:
+        server.start()
+        await check_reload(guild_env)
+        assert f"preloaded guilds=1 users={MIN_MEMBERS + 2}" in server.log.read_text()
+    finally:
+        await asyncio.gather(*(client.close() for client in guild_env.clients))
+        server.kill()
 
 
 async def test_released_workers_hand_their_sessions_to_this_version(tmp_path: Path) -> None:

@@ -20,6 +20,7 @@ from hearth.net.workers.leader import Leader, LeaderBus, LeaderInfo
 from hearth.net.workers.resync import ReplicaSync
 from hearth.net.workers.session_transfer import SessionTransfers
 from hearth.runtime.bus import MemoryBus
+from hearth.runtime.preload import Preload
 from hearth.runtime.runtime import Runtime
 from hearth.store.messages.log import LmdbLog
 from hearth.util.tasks import BackgroundTasks
@@ -129,13 +130,15 @@ class InProcessMachine:
         ids = SnowflakeGenerator(self.epoch)
         return Runtime(log=log, bus=bus, placement=placement, ids=ids, tasks=tasks, **extra)
 
-    async def replace_leader(self, migrations: int = 1) -> None:
+    async def replace_leader(self, migrations: int = 1, preload: Preload | None = None) -> None:
         """Stop the leader and start a new one, on which `gateway_env.call` then runs."""
         await self._owning.aclose()
         self.epoch += 1
         self.log._subscribers.clear()
         tasks = BackgroundTasks()
         runtime = self.runtime = self.make_runtime(self.log, LeaderBus(), LocalPlacement(), tasks)
+        if preload is not None:
+            runtime.adopt(preload)
         self.gateway_env.runtimes.append(runtime)
         owner = self.owner = Leader(
             runtime,

@@ -8,6 +8,7 @@ from msgspec import Struct
 
 from hearth.core.community.scheduled_events.models import ACTIVE, ScheduledEvent
 from hearth.core.guilds.channels import Channel
+from hearth.core.guilds.member_table import MemberTable
 from hearth.core.guilds.models import Guild, Snapshot
 from hearth.core.guilds.roles import Role
 from hearth.core.messages.expressions.emojis import Emoji
@@ -59,7 +60,10 @@ _GUILD_COLUMNS = {
 
 
 def load_guild_snapshots(
-    connection: SqlConnection, ids: list[int], get_cached: UserLookup | None = None
+    connection: SqlConnection,
+    ids: list[int],
+    get_cached: UserLookup | None = None,
+    with_members: bool = True,
 ) -> dict[int, Snapshot]:
     """Return whole guilds by ID, each table in order of its IDs, but no cached users."""
     guilds = GUILDS.group_by(connection, "id", ids)
@@ -73,7 +77,10 @@ def load_guild_snapshots(
     emojis, stickers, sounds = parts(EMOJIS), parts(STICKERS), parts(SOUNDS)
     events = parts(SCHEDULED_EVENTS, f"AND status <= {int(ACTIVE)}")
     integrations = INTEGRATIONS.group_by(connection, "guild_id", guilds, "ORDER BY bot_id")
-    members = {key: load_guild_members(connection, key) for key in guilds}
+    members = {
+        key: load_guild_members(connection, key) if with_members else MemberTable()
+        for key in guilds
+    }
     user_ids = chain.from_iterable(members.values())
     users = load_member_users(
         connection, filterfalse(get_cached, user_ids) if get_cached else user_ids

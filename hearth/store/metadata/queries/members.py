@@ -1,6 +1,7 @@
 """Members in SQL."""
 
 from collections.abc import Callable, Iterable
+from itertools import filterfalse
 from typing import Any
 
 from hearth.core.cluster.partitions import PartitionFilter
@@ -94,6 +95,20 @@ def _read_page(
 
 class MemberQueries(BaseQueries):
     """Queries for memberships."""
+
+    async def load_members(
+        self, guild_id: int, get_cached: UserLookup
+    ) -> tuple[MemberTable, dict[int, User]]:
+        """Return a guild's members, and those of their users that `get_cached` doesn't find.
+
+        This reads no other table, so it works before most pending migrations.
+        """
+
+        def read(connection: SqlConnection) -> tuple[MemberTable, dict[int, User]]:
+            members = load_guild_members(connection, guild_id)
+            return members, load_member_users(connection, filterfalse(get_cached, members))
+
+        return await self._database.read(read, consistent=True)
 
     async def has_more_memberships(self, limit: int) -> bool:
         """Return whether all guilds together have more than `limit` members."""
