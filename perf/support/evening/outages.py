@@ -225,6 +225,7 @@ class Run:
     async def _skip_ahead(self, phase: Phase) -> None:
         """Send a sample of the requests that pages spread over minutes, and estimate the others."""
         recorder = self._crowd.recorder
+        recorder.is_skipping_ahead = True
         planned, recorder.planned_loads = recorder.planned_loads, {}
         for load, timers in planned.items():
             timers.cancel(load)
@@ -238,6 +239,7 @@ class Run:
             await asyncio.sleep(0.01)
         rest = self._rest_cpu_per_s * (time.monotonic() - start)
         phase.skipped_cpu = (self._cpu() - before - rest) * skipped_per_sampled
+        recorder.is_skipping_ahead = False
 
     async def _wait(self, start: float, condition: Callable[[], bool]) -> None:
         while not condition():

@@ -118,6 +118,8 @@ class Recorder:
     planned_loads: dict[Callable[[], None], Timers] = field(default_factory=lambda: {})
     """The requests that pages will send because of an outage, with the timers that start them."""
     running_loads: int = 0
+    is_skipping_ahead: bool = False
+    """If set, a running load sends its follow-up requests at once instead of planning them."""
     client_etag: str = ""
     turns: dict[bool, asyncio.Semaphore] = field(
         default_factory=lambda: {key: asyncio.Semaphore(MAX_BUSY_PAGES) for key in (True, False)}
@@ -455,12 +457,16 @@ class Page:
         if is_new_session:
             await self._get_in_turn(OWN_PATHS)
             await self._fetch_commands()
-        if self.new_client_files:
+        if self.new_client_files and self.recorder.is_skipping_ahead:
             await self._upgrade_client()
+        elif self.new_client_files:
+            factor = random.uniform(0, 20 if self.is_watching else 30)
+            self._load_later(factor * self._gateway.crowd_s, self._upgrade_client)
 
     async def _upgrade_client(self) -> None:
         """Download the new client as the service worker does. A hidden page then reloads."""
         files = self.new_client_files
+        await self._get_in_turn(["/"])
         self._etags.pop("/", None)
         await self._get_in_turn([WORKER_PATH, "/"])
         lanes = [files[lane::WORKER_CONNECTIONS] for lane in range(WORKER_CONNECTIONS)]

@@ -73,6 +73,15 @@ test.each([
   expect(pauses).toEqual(extras);
 });
 
+test.each([
+  [false, [16_000, 80_000]],
+  [true, [132_000, 360_000]],
+])("a page that is hidden (%s) requests and downloads after %o ms", (isHidden, delays) => {
+  const machine = Object.assign(connected(), { isHidden });
+  machine.receive({ op: 11, d: { spread_ms: 8000 } }, 0);
+  expect([machine.turnMs("request"), machine.turnMs("download")]).toEqual(delays);
+});
+
 test("only a server that has run for a while lowers the spread", () => {
   const machine = connected();
   const after = (op: number, spread_ms?: number) => (machine.receive({ op, d: { ...hello.d, spread_ms } }, 0), machine.spreadMs);

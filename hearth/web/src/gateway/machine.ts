@@ -30,6 +30,9 @@ const REFUSED_MS = 1_500;
 const HELLO_MS = 15_000;
 /** When a page returns, in multiples of the server's spread: after RECONNECT, and after a loss without notice. */
 const RETURN = { call: [0, 0, 0, 0], visible: [0.2, 0.4, 0, 0], hidden: [0.8, 1.8, 1.5, 3.5] } as const;
+/** When a page does work that can wait, in multiples of the spread. Downloading a new client costs the server eight resumes. */
+const TURNS = { request: { visible: [1, 3], hidden: [3, 30] }, download: { visible: [0, 20], hidden: [0, 90] } } as const;
+export type Deferred = keyof typeof TURNS;
 /** Close codes after which another attempt would fail too. */
 const FINAL = new Map([
   [4004, gateway.loggedOut],
@@ -183,6 +186,12 @@ export class Machine {
   /** Return how long a crowd may delay this page's return. */
   crowdMs(): number {
     return this.spreadMs * (this.isHidden ? 3 : 1);
+  }
+
+  /** Return a random delay for work that all pages have after a restart. */
+  turnMs(work: Deferred): number {
+    const [from, to] = TURNS[work][this.isHidden ? "hidden" : "visible"];
+    return this.spreadMs * (from + (to - from) * this.random());
   }
 
   private priority(): keyof typeof RETURN {

@@ -2,7 +2,7 @@
 import { gatewayUrl, introduction, storedParts, takeSocket } from "../core/api/early.ts";
 import { Driver, type Wire } from "./driver.ts";
 import { mergeParts, type SplitReady, storeParts } from "./guildParts.ts";
-import { Machine, type Output, type Payload, READ_MARKS, type State } from "./machine.ts";
+import { type Deferred, Machine, type Output, type Payload, READ_MARKS, type State } from "./machine.ts";
 import { Monitor } from "./monitor.ts";
 
 const VOICE_STATE = 4;
@@ -82,11 +82,10 @@ export class Connection {
     this.driver.run(this.machine.replaceSession(performance.now()));
   }
 
-  /** Wait until a restarted server has time for requests that aren't urgent, or until the page is shown or hidden. */
-  afterCrowd(): Promise<unknown> {
+  /** Wait until a restarted server has time for work that isn't urgent, or until the page is shown or hidden. */
+  waitForTurn(work: Deferred): Promise<unknown> {
     return new Promise((done) => {
-      // Hidden pages go on to load an upgraded client, which costs the server several logins.
-      setTimeout(done, this.machine.crowdMs() * (1 + (this.machine.isHidden ? 9 : 2) * Math.random()));
+      setTimeout(done, this.machine.turnMs(work));
       document.addEventListener("visibilitychange", done, { once: true });
     });
   }

@@ -1,8 +1,10 @@
 // Compares the client of this page with the server's.
 import type { WebClient } from "../../store/users/session.ts";
+import { serverPage } from "../../api/page.ts";
+import { afterCrowd, connection } from "../users/session.ts";
 import { renewWorker } from "./worker.ts";
 
-export { serverPage } from "../../api/page.ts";
+export { serverPage };
 
 const ASSETS = 'script[src^="/assets/"], link[rel=stylesheet][href^="/assets/"]';
 
@@ -15,12 +17,26 @@ export function runsClient({ assets, bucket }: WebClient): boolean {
 }
 
 /** Return a name for the client in the server's `page`, or null if this page runs the same client. */
-export async function newerClient(page: string): Promise<string | null> {
+export function otherClient(page: string): string | null {
   const first = /src="(\/assets\/[^"]+\.js)"/.exec(page)?.[1];
   const assets = page.match(/\/assets\/[\w./-]+/g) ?? [];
   const bucket = /<meta name="bucket" content="([^"]*)">/.exec(page)?.[1] ?? "";
-  if (!first || runsClient({ assets, bucket })) return null;
+  return !first || runsClient({ assets, bucket }) ? null : first + bucket;
+}
+
+/** Like `otherClient`, but also download that client. */
+export async function newerClient(page: string): Promise<string | null> {
+  const name = otherClient(page);
   // The service worker gets the new client first, so that it cannot open the old one again.
-  await renewWorker().catch(() => {});
-  return first + bucket;
+  if (name) await renewWorker().catch(() => {});
+  return name;
+}
+
+/** Return the server's page after a restart's crowd. If it has another client, wait for this page's turn to download it. */
+export async function pageInTurn(): Promise<string> {
+  const page = await afterCrowd(serverPage);
+  if (!otherClient(page)) return page;
+  await connection?.waitForTurn("download");
+  // That can take minutes, in which the server may have changed again.
+  return serverPage();
 }

@@ -97,7 +97,7 @@ function start(token: string): void {
       detectFreeze();
       const resumed = name === "RESUMED" ? (d as store.Resumed) : null;
       const mayHaveRestarted = name === "READY" ? !isFirst : resumed !== null && !resumed.now;
-      if (mayHaveRestarted && connection) crowd = connection.afterCrowd();
+      if (mayHaveRestarted && connection) crowd = connection.waitForTurn("request");
       isFirst &&= name !== "READY";
       if (name === "READY" || name === "RESUMED") resyncClock();
       // The version is the server's time. Mutes and statuses need it before the first response arrives.

@@ -1,8 +1,7 @@
 // Replaces this page by the server's newer client, in a quiet moment or when the person asks for it.
 import { createEffect, createRoot, createSignal, untrack } from "solid-js";
 import { whenIdle } from "../../core/time/idle.ts";
-import { newerClient, runsClient, serverPage } from "../../actions/shell/update.ts";
-import { afterCrowd } from "../../actions/users/session.ts";
+import { newerClient, pageInTurn, runsClient, serverPage } from "../../actions/shell/update.ts";
 import { gateway } from "../../i18n/gateway.ts";
 import { carried, carryOver } from "../../store/shell/carried.ts";
 import { isIdle } from "../../store/users/idle.ts";
@@ -85,7 +84,7 @@ export function watchUpdates(): void {
       if (session.connection !== "ready" || (hasLooked && session.isSameProcess)) return;
       hasLooked = session.webClient !== null && runsClient(session.webClient);
       if (hasLooked) setNewer(null);
-      else whenIdle().then(() => afterCrowd(serverPage)).then(look).catch(() => {});
+      else whenIdle().then(pageInTurn).then(look).catch(() => {});
     });
     createEffect(() => {
       if (!newer() || newer() === tried || !(hidden() || isIdle()) || !path().startsWith("/channels")) return;
