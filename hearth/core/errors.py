@@ -45,6 +45,13 @@ class ApiError(Exception):
         """The permissions that the caller lacks, for the request log of a bot."""
 
     @property
+    def outage_reason(self) -> str | None:
+        """A short cause for the log. None unless this is a 503."""
+        if self.error.status != 503:
+            return None
+        return str(self.extra.get("reason", self.error.text))
+
+    @property
     def body(self) -> dict[str, Any]:
         """The response's body, before it is encoded as JSON."""
         return {"message": self.error.text, "code": self.error.code, **self.extra}

@@ -3,11 +3,19 @@
 import asyncio
 import logging
 from collections.abc import Coroutine
-from typing import Any, TypeVar
+from typing import Any, Protocol, TypeVar, runtime_checkable
 
 T = TypeVar("T")
 
 logger = logging.getLogger(__name__)
+
+
+@runtime_checkable
+class _MayBeOutage(Protocol):
+    """An error that says whether an outage explains it. A traceback would suggest a bug."""
+
+    @property
+    def outage_reason(self) -> str | None: ...
 
 
 class BackgroundTasks:
@@ -49,5 +57,11 @@ class BackgroundTasks:
 
     def _on_done(self, task: asyncio.Task[Any]) -> None:
         self._running.discard(task)
-        if not task.cancelled() and (error := task.exception()) is not None:
+        if task.cancelled() or (error := task.exception()) is None:
+            return
+        if isinstance(error, _MayBeOutage) and error.outage_reason:
+            logger.warning(
+                "task interrupted name=%s reason=%s", task.get_name(), error.outage_reason
+            )
+        else:
             logger.error("task failed name=%s", task.get_name(), exc_info=error)

@@ -48,6 +48,11 @@ class StorageUnavailableError(StorageFullError):
         self.failure = failure
         self.retry_s = retry_s
 
+    @property
+    def outage_reason(self) -> str | None:
+        """A short cause for the log."""
+        return self.reason
+
     def copy(self) -> "StorageUnavailableError":
         return StorageUnavailableError(str(self), self.reason, self.retry_s, self.failure)
 

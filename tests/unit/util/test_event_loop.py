@@ -14,6 +14,8 @@ from types import SimpleNamespace
 
 import pytest
 
+from hearth.core.errors import SHUTTING_DOWN, UNKNOWN_GUILD, ApiError
+from hearth.core.ports.errors import DatabaseUnavailableError, StorageUnavailableError
 from hearth.util import memory
 from hearth.util.clock import SystemClock
 from hearth.util.logs import LineFormatter
@@ -64,6 +66,31 @@ async def test_a_failed_task_is_logged_and_others_continue(
     go.set()
     assert await waiting == "done"
     assert len(tasks) == 0
+
+
+@pytest.mark.parametrize(
+    ("error", "line"),
+    [
+        (ApiError(SHUTTING_DOWN), "interrupted name=load reason=503: Service Unavailable"),
+        (DatabaseUnavailableError("No answer.", 1), "interrupted name=load reason=database away"),
+        (
+            StorageUnavailableError("No answer.", "broker away", 1),
+            "interrupted name=load reason=broker away",
+        ),
+        (ApiError(UNKNOWN_GUILD), "failed name=load"),
+    ],
+)
+async def test_only_an_outage_is_logged_without_a_traceback(
+    caplog: pytest.LogCaptureFixture, error: Exception, line: str
+):
+    async def fail() -> None:
+        raise error
+
+    task = BackgroundTasks().start(fail(), name="load")
+    await asyncio.wait([task])
+    assert task.exception() is error
+    assert caplog.messages == [f"task {line}"]
+    assert ("Traceback" in caplog.text) == line.startswith("failed")
 
 
 async def test_closing_cancels_tasks_and_rejects_new_ones():

@@ -69,11 +69,16 @@ class Round:
         self._api.violations.clear()
         for node in self._deployment.nodes:
             lines = node.log.read_bytes()[self._log_starts[node] :].decode().splitlines()
-            # The callers that share a load handle its error.
             self.failures += (
                 f"{node.name} logged {line}"
                 for line, after in pairwise(lines)
-                if after.startswith("Traceback") and "name=load-" not in line
+                if after.startswith("Traceback")
+            )
+            # A load's callers handle its error. Any other task has abandoned its work.
+            self.failures += (
+                f"{node.name} logged {line}"
+                for line in lines
+                if "task interrupted" in line and "name=load-" not in line
             )
 
     def save_logs(self, folder: Path) -> None:
