@@ -34,8 +34,11 @@ _COMMANDS = {
 @click.version_option(__version__, prog_name="hearth")
 def main() -> None:
     """Run and manage a Hearth chat server."""
-    # Files are private by default, in every command and child process.
     context = click.get_current_context()
+    # A server runs commands too. `serve` holds its signals, and `bot` passes its mask on.
+    if context.invoked_subcommand not in ("serve", "bot"):
+        signals.unblock()
+    # Files are private by default, in every command and child process.
     context.meta["umask"] = previous = os.umask(0o077)
     context.call_on_close(lambda: os.umask(previous))
     if os.environ.get("PUID") or os.environ.get("PGID"):

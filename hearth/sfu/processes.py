@@ -9,7 +9,7 @@ import logging
 import secrets
 import socket
 import zlib
-from asyncio.subprocess import DEVNULL, Process
+from asyncio.subprocess import DEVNULL
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import ExitStack
 from functools import partial
@@ -35,6 +35,7 @@ from hearth.core.voice.streams import VideoReport
 from hearth.sfu import control
 from hearth.sfu.transport.tcp_handover import HandoverTarget, TcpHandover
 from hearth.util import child_process
+from hearth.util.child_process import Process
 
 logger = logging.getLogger(__name__)
 

@@ -23,7 +23,7 @@ from hearth.sfu import control
 from hearth.sfu.media import InProcessMedia, configure
 from hearth.sfu.room import Peer
 from hearth.sfu.sfu import Sfu
-from hearth.util import logs
+from hearth.util import logs, signals
 from hearth.util.loop import run_loop
 from hearth.util.memory import MemoryReclaimer, collect_and_freeze, tune_gc
 from hearth.util.parent_process import exit_with_parent
@@ -267,6 +267,7 @@ def main() -> None:
     """Run until the server ends the process."""
     for number in (signal.SIGTERM, signal.SIGINT):
         signal.signal(number, signal.SIG_IGN)
+    signals.unblock()
     faulthandler.enable()
     control_socket, udp, handover_socket, parent = map(int, sys.argv[1:])
     # The server could die without closing the socket.

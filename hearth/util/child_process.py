@@ -1,19 +1,28 @@
-"""Starts, stops and reaps child processes. `parent_process` is the child's side."""
+"""Starts, stops and reaps child processes. `parent_process` is the child's side.
+
+Every start is a vfork. A full fork, which uvloop's subprocesses and `preexec_fn` make, would pause
+the event loop while it copies the page tables. A child therefore inherits the signals that the
+server blocks, and calls `signals.unblock` itself.
+"""
 
 import asyncio
+import errno
 import os
-import signal
-import subprocess
+import socket
+import subprocess  # noqa: TID251
 import sys
+import threading
 import time
-from asyncio.subprocess import DEVNULL, PIPE, Process
-from collections.abc import Callable, Mapping, Sequence
-from contextlib import suppress
+from asyncio.subprocess import DEVNULL, PIPE
+from collections.abc import Callable, Collection, Mapping, Sequence
+from contextlib import ExitStack, suppress
 from math import inf
 from pathlib import Path
-from typing import Any
+from typing import IO, Any
 
 POLL_INTERVAL_S = 0.2
+
+MAX_LINE_BYTES = 1 << 16
 
 
 def hearth_command(executable: Path | None) -> list[str]:
@@ -21,10 +30,118 @@ def hearth_command(executable: Path | None) -> list[str]:
     return [str(executable)] if executable else [sys.executable, "-m", "hearth"]
 
 
-async def start(command: Sequence[str], env: Mapping[str, str] = {}, **options: Any) -> Process:
-    """Start a program with `env` added to our environment. stdin and stdout default to pipes."""
-    options = {"stdin": PIPE, "stdout": PIPE, **options}
-    return await asyncio.create_subprocess_exec(*command, env={**os.environ, **env}, **options)
+class Process:
+    """A running child. `stdin` and `stdout` are None unless they were requested as pipes."""
+
+    def __init__(
+        self,
+        popen: subprocess.Popen[bytes],
+        stdin: asyncio.StreamWriter | None,
+        stdout: asyncio.StreamReader | None,
+    ) -> None:
+        self._popen = popen
+        self.pid = popen.pid
+        self.stdin = stdin
+        self.stdout = stdout
+        self._exited = asyncio.Event()
+        loop = asyncio.get_running_loop()
+        threading.Thread(target=self._reap, args=[loop], name="reaper", daemon=True).start()
+
+    @property
+    def returncode(self) -> int | None:
+        """The exit code, or the negated signal that killed the process. None while it runs."""
+        return self._popen.returncode
+
+    def kill(self) -> None:
+        """Kill the process if it is running."""
+        self._popen.kill()
+
+    async def wait(self) -> int:
+        """Wait until the process has exited, and return its exit code."""
+        await self._exited.wait()
+        return self._popen.returncode
+
+    async def communicate(self, data: bytes = b"") -> bytes:
+        """Send all of the input, wait for the exit, and return the output."""
+        assert self.stdin is not None
+        assert self.stdout is not None
+        if not self.stdin.is_closing():
+            self.stdin.write(data)
+            self.stdin.close()
+        output = await self.stdout.read()
+        await self.wait()
+        return output
+
+    def _reap(self, loop: asyncio.AbstractEventLoop) -> None:
+        self._popen.wait()
+        with suppress(RuntimeError):  # The loop has closed.
+            loop.call_soon_threadsafe(self._on_exit)
+
+    def _on_exit(self) -> None:
+        if self.stdin is not None:
+            self.stdin.close()
+        self._exited.set()
+
+
+class _PipeProtocol(asyncio.StreamReaderProtocol):
+    def eof_received(self) -> bool:
+        """Close our end once the child has closed its own."""
+        super().eof_received()
+        return False
+
+
+async def _open_pipe(
+    reader: asyncio.StreamReader, child_ends: ExitStack, on_failure: ExitStack
+) -> tuple[socket.socket, asyncio.Transport, _PipeProtocol]:
+    """Return the child's end and ours. They are sockets, because uvloop closes a pipe twice."""
+    ours, theirs = socket.socketpair()
+    child_ends.enter_context(theirs)
+    loop = asyncio.get_running_loop()
+    transport, protocol = await loop.create_connection(lambda: _PipeProtocol(reader), sock=ours)
+    on_failure.callback(transport.abort)
+    return theirs, transport, protocol
+
+
+async def start(
+    command: Sequence[str],
+    env: Mapping[str, str] = {},
+    *,
+    stdin: int = PIPE,
+    stdout: int | IO[bytes] = PIPE,
+    stderr: int | IO[bytes] | None = None,
+    pass_fds: Collection[int] = (),
+    limit: int = MAX_LINE_BYTES,
+) -> Process:
+    """Start a program with `env` added to our environment. `limit` is its longest line."""
+    writer, reader = None, None
+    with ExitStack() as child_ends, ExitStack() as on_failure:
+        if stdin == PIPE:
+            end, transport, protocol = await _open_pipe(
+                asyncio.StreamReader(), child_ends, on_failure
+            )
+            writer = asyncio.StreamWriter(transport, protocol, None, asyncio.get_running_loop())
+            stdin = end.fileno()
+        if stdout == PIPE:
+            reader = asyncio.StreamReader(limit)
+            end, _, _ = await _open_pipe(reader, child_ends, on_failure)
+            stdout = end.fileno()
+        # A child that exits with its parent does so when the thread that started it ends.
+        popen = subprocess.Popen(  # noqa: S603, ASYNC220
+            command,
+            env={**os.environ, **env},
+            stdin=stdin,
+            stdout=stdout,
+            stderr=stderr,
+            pass_fds=pass_fds,
+        )
+        on_failure.callback(popen.wait)
+        on_failure.callback(popen.kill)
+        try:
+            process = Process(popen, writer, reader)
+        except RuntimeError as error:  # The limit on processes includes threads.
+            raise OSError(errno.EAGAIN, os.strerror(errno.EAGAIN)) from error
+        on_failure.pop_all()
+    return process
 
 
 async def start_module(
@@ -37,9 +154,8 @@ async def start_module(
 
 def kill(process: Process | None) -> None:
     """Kill a process if it is running."""
-    if process is not None and process.returncode is None:
-        with suppress(ProcessLookupError):
-            process.kill()
+    if process is not None:
+        process.kill()
 
 
 async def stop(process: Process, grace_s: float = 0.0) -> int:
@@ -50,16 +166,9 @@ async def stop(process: Process, grace_s: float = 0.0) -> int:
                 await asyncio.wait_for(process.wait(), grace_s)
     finally:
         kill(process)
-    if process.stdin is not None:
-        process.stdin.close()
     if process.stdout is not None:
         await process.stdout.read()  # Unread output would keep the pipe open.
     return await process.wait()
-
-
-def _unblock_signals() -> None:
-    """Clear the mask that a child inherits. In the parent, that would deliver held signals."""
-    signal.pthread_sigmask(signal.SIG_SETMASK, ())
 
 
 def run(
@@ -72,13 +181,7 @@ def run(
     deadline, env = time.monotonic() + timeout_s, {**os.environ, **env}
     try:
         process = subprocess.Popen(  # noqa: S603
-            command,
-            env=env,
-            stdin=DEVNULL,
-            stdout=PIPE,
-            stderr=PIPE,
-            errors="replace",
-            preexec_fn=_unblock_signals,
+            command, env=env, stdin=DEVNULL, stdout=PIPE, stderr=PIPE, errors="replace"
         )
     except OSError as error:
         return "", f"{command[0]}: {error.strerror}"

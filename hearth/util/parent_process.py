@@ -7,6 +7,7 @@ import signal
 import sys
 from collections.abc import Callable
 
+from hearth.util import signals
 from hearth.util.priority import prefer_oom_kill, set_low_priority
 
 _PR_SET_PDEATHSIG = 1
@@ -17,6 +18,7 @@ def init_child(set_priority: Callable[[], None] = set_low_priority) -> None:
     # Terminals and systemd signal the whole process group, but the server stops its children.
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, signal.SIG_IGN)
+    signals.unblock()
     # Earlier versions pass no PID to image workers.
     if not exit_with_parent(int(sys.argv[1]) if sys.argv[1:] else os.getppid()):
         sys.exit()

@@ -75,6 +75,11 @@ def release() -> None:
     signal.pthread_sigmask(signal.SIG_BLOCK, SERVER_SIGNALS)  # Later threads inherit this.
 
 
+def unblock() -> None:
+    """In a child process: clear the mask that it has inherited from the server."""
+    signal.pthread_sigmask(signal.SIG_SETMASK, ())
+
+
 def is_stop_pending() -> bool:
     """Return whether SIGTERM or SIGINT is being held."""
     return bool(signal.sigpending() & STOP_SIGNALS)

@@ -62,7 +62,11 @@ class Program:
             try:
                 # Inherited descriptors, such as PM2's IPC channel, are meant for the program.
                 self._process = subprocess.Popen(  # noqa: S603, ASYNC220
-                    self._command, env=env, umask=self._umask, preexec_fn=prepare, close_fds=False
+                    self._command,
+                    env=env,
+                    umask=self._umask,
+                    preexec_fn=prepare,  # noqa: PLW1509 - the program isn't ours, and we are small
+                    close_fds=False,
                 )
             except OSError as error:
                 click.echo(f"Error: Cannot run {self._command[0]}: {error.strerror}.", err=True)

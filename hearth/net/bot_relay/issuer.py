@@ -14,6 +14,7 @@ from cryptography.hazmat.primitives.serialization import NoEncryption, pkcs12
 from hearth.net.bot_relay.hosts import PATH_PREFIXES, RELAY_HOST
 from hearth.net.tls.local_ca import CA_VALIDITY_DAYS, LocalCa
 from hearth.net.tls.x509_util import certificate_hosts, certificate_pem
+from hearth.util import signals
 from hearth.util.atomic_write import write_atomically
 
 _NAMES = [*PATH_PREFIXES, f"*.{RELAY_HOST}"]
@@ -41,6 +42,7 @@ def _write_truststore(file: Path, bundle: Path) -> None:
 
 def main(task: str, file: str, bundle: str = "") -> None:
     """Run a task for `certificates.py`."""
+    signals.unblock()
     try:
         if task == "identity":
             sys.stdout.buffer.write(certificate_pem(_ensure_identity(Path(file))))

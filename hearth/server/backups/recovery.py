@@ -351,7 +351,7 @@ async def _run_process(request: RestoreRequest) -> RestoreResponse:
     """Run the child process. Secrets go through a pipe, which other users cannot read."""
     process = await child_process.start_module("hearth.server.backups.restore_process")
     try:
-        output, _ = await process.communicate(msgspec.json.encode(request, enc_hook=str))
+        output = await process.communicate(msgspec.json.encode(request, enc_hook=str))
     finally:
         await child_process.stop(process)
     if process.returncode:

@@ -10,7 +10,6 @@ import logging
 import os
 import secrets
 import shutil
-from asyncio.subprocess import Process
 from collections.abc import Iterator, Sequence
 from contextlib import AsyncExitStack, suppress
 from datetime import datetime, time, timedelta
@@ -39,6 +38,7 @@ from hearth.store.data_directory import POSTGRES_ID_FILE
 from hearth.store.filesystem import FileCopier, fsync_dir
 from hearth.store.location import Location, identify_instance, identify_location
 from hearth.util import child_process
+from hearth.util.child_process import Process
 from hearth.util.metrics import Metrics
 from hearth.util.shared_uplink import uplink_descriptor
 

@@ -8,7 +8,6 @@ import asyncio
 import logging
 import pickle
 import sys
-from asyncio.subprocess import Process
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import suppress
 from pathlib import Path
@@ -29,6 +28,7 @@ from hearth.core.imports.foreign import (
 from hearth.core.imports.ports import ImportSource, ImportSourceError
 from hearth.store.imports.archive import ImportArchive
 from hearth.util import child_process
+from hearth.util.child_process import Process
 from hearth.util.parent_process import init_child
 from hearth.util.priority import set_idle_priority
 

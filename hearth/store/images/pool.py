@@ -13,7 +13,7 @@ import os
 import secrets
 import sys
 import time
-from asyncio.subprocess import DEVNULL, Process
+from asyncio.subprocess import DEVNULL
 from collections.abc import AsyncGenerator, AsyncIterable, AsyncIterator
 from contextlib import AbstractAsyncContextManager, asynccontextmanager, nullcontext, suppress
 from math import inf
@@ -33,6 +33,7 @@ from hearth.core.messages.previews.open_graph import PageMetadata
 from hearth.core.ports.errors import StorageFullError
 from hearth.store.free_space import NO_SPACE_ERRNOS, disk_full_error, free_bytes
 from hearth.util import child_process
+from hearth.util.child_process import Process
 
 logger = logging.getLogger(__name__)
 

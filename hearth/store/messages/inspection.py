@@ -59,7 +59,7 @@ async def inspect_open_log(tables: LogTables, tail_rows: int) -> Inspection:
             __name__, tables.path, tables.map_size_bytes, tail_rows
         )
         try:
-            output, _ = await process.communicate()
+            output = await process.communicate()
         finally:
             code = await child_process.stop(process)
     if code:

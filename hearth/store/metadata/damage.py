@@ -31,7 +31,7 @@ async def check_in_child(path: Path) -> list[str] | None:
     except OSError:
         return None
     try:
-        output, _ = await process.communicate()
+        output = await process.communicate()
     finally:
         code = await child_process.stop(process)
     if -code in (SIGABRT, SIGBUS, SIGSEGV):

@@ -12,7 +12,6 @@ import os
 import select
 import sys
 import time
-from asyncio.subprocess import Process
 from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
@@ -27,6 +26,7 @@ from hearth.store.search.tables import IndexChange, apply
 from hearth.store.sql.database import SqlConnection
 from hearth.store.sql.sqlite import SqliteEngine
 from hearth.util import child_process
+from hearth.util.child_process import Process
 from hearth.util.parent_process import init_child
 from hearth.util.priority import cpu_idle_s, set_idle_priority
 

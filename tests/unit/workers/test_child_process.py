@@ -1,13 +1,20 @@
 """Starting and stopping child processes."""
 
+import asyncio
+import mmap
 import os
+import resource
 import signal
 import sys
+from collections.abc import Awaitable, Callable
+from contextlib import suppress
 from pathlib import Path
+from typing import Any
 
 import pytest
 
 from hearth.util import child_process
+from hearth.util.loop import run_loop
 from tests.support.harness import is_running, wait_until
 
 CHILD = """
@@ -62,11 +69,84 @@ def test_an_orphan_exits_at_once() -> None:
     assert child_process.run([sys.executable, "-c", CHILD, "0"]) == ("", None)
 
 
-def test_a_program_takes_the_signals_that_its_parent_blocks() -> None:
-    mask = signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGTERM})
+@pytest.mark.parametrize(
+    "setup",
+    [
+        "from hearth.util.parent_process import init_child; init_child()",
+        "from hearth.cli import main; main(['rollback', '--help'], standalone_mode=False)",
+    ],
+    ids=["module", "command"],
+)
+def test_a_child_takes_the_signals_that_its_parent_holds(setup: str) -> None:
+    script = f"import signal; {setup}; print(signal.pthread_sigmask(signal.SIG_BLOCK, ()))"
+    mask = signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGTERM, signal.SIGALRM})
     try:
-        output, _ = child_process.run(["grep", "SigBlk", "/proc/self/status"])
+        signal.raise_signal(signal.SIGALRM)
+        output, _ = child_process.run([sys.executable, "-c", script])
+        assert signal.sigtimedwait({signal.SIGALRM}, 0)
     finally:
-        blocked = signal.pthread_sigmask(signal.SIG_SETMASK, mask)
-    assert int(output.split()[1], 16) == 0
-    assert signal.SIGTERM in blocked
+        signal.pthread_sigmask(signal.SIG_SETMASK, mask)
+    assert output.splitlines()[-1] == "set()"
+
+
+def test_no_start_copies_the_parent() -> None:
+    """A fork write-protects the parent's pages, so each one faults on its next write."""
+    page_count = 2000
+
+    async def count_faults(starting: Awaitable[object]) -> int:
+        with mmap.mmap(-1, page_count * mmap.PAGESIZE, mmap.MAP_PRIVATE) as heap:
+            with suppress(OSError):  # The kernel may have no huge pages.
+                heap.madvise(mmap.MADV_NOHUGEPAGE)
+            heap[:: mmap.PAGESIZE] = bytes(page_count)
+            await starting
+            before = resource.getrusage(resource.RUSAGE_THREAD).ru_minflt
+            heap[:: mmap.PAGESIZE] = bytes(page_count)
+            return resource.getrusage(resource.RUSAGE_THREAD).ru_minflt - before
+
+    async def start() -> None:
+        await child_process.stop(await child_process.start(["true"], pass_fds=(2,)))
+
+    async def main() -> None:
+        run_faults = await count_faults(asyncio.to_thread(child_process.run, ["true"]))
+        start_faults = await count_faults(start())
+        assert (run_faults < page_count / 2, start_faults < page_count / 2) == (True, True)
+
+    run_loop(main())
+
+
+@pytest.mark.parametrize("run", [asyncio.run, run_loop], ids=["asyncio", "uvloop"])
+def test_a_process_exchanges_data_and_leaves_no_descriptors(
+    run: Callable[[Any], None], tmp_path: Path
+) -> None:
+    data = os.urandom(1 << 20)
+
+    async def exchange() -> None:
+        process = await child_process.start(["cat"])
+        assert (await process.communicate(data), process.returncode) == (data, 0)
+        process = await child_process.start(["sh", "-c", "echo early; exit 3"])
+        assert (await process.communicate(data), process.returncode) == (b"early\n", 3)
+        process = await child_process.start(["cat"])
+        process.stdin.write(b"last\n")
+        assert await process.stdout.readline() == b"last\n"
+        child_process.kill(process)
+        assert await process.wait() == -signal.SIGKILL
+        assert process.stdin.is_closing()
+        assert await process.stdout.read() == b""
+        with pytest.raises(FileNotFoundError):
+            await child_process.start([str(tmp_path / "missing")])
+        for steps in range(8):
+            starting = asyncio.create_task(child_process.start(["cat"]))
+            for _ in range(steps):
+                await asyncio.sleep(0)
+            if not starting.cancel():
+                await child_process.stop(starting.result())
+            await asyncio.wait([starting])
+
+    async def main() -> None:
+        await exchange()  # The loop opens some descriptors of its own on first use.
+        await asyncio.sleep(0.01)
+        before = {*os.listdir("/proc/self/fd")}
+        await exchange()
+        await wait_until(lambda: len(os.listdir("/proc/self/fd")) <= len(before))
+
+    run(main())

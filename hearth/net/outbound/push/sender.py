@@ -7,7 +7,7 @@ notifications through a new one, as it would after a network error.
 import asyncio
 import logging
 import socket
-from asyncio.subprocess import DEVNULL, Process
+from asyncio.subprocess import DEVNULL
 from collections.abc import Callable
 from contextlib import ExitStack
 from itertools import count
@@ -23,6 +23,7 @@ from hearth.net.outbound.push.ipc import (
     read_frame,
 )
 from hearth.util import child_process
+from hearth.util.child_process import Process
 
 logger = logging.getLogger(__name__)
 
