@@ -1,4 +1,4 @@
-"""What a leader has read before it took over (see `server/workers/standby.py`)."""
+"""Members and users that a standby leader has preloaded (see `server/workers/standby.py`)."""
 
 from collections.abc import MutableMapping, Sequence
 from typing import NamedTuple
