@@ -340,7 +340,7 @@ class ImagePool:
         timeout_s = REQUEST_TIMEOUT_S + size / BYTES_PER_S
         is_large = size > LARGE_IMAGE_BYTES and request["do"] in ("clean", "variant", "convert")
         async with self._large_image_lock if is_large else nullcontext(), self._worker_slots:
-            worker = self._idle.pop() if self._idle else await _start_worker()
+            worker = await self._take_worker()
             assert worker.stdin is not None
             assert worker.stdout is not None
             try:
@@ -364,6 +364,15 @@ class ImagePool:
         if "bad" in response:
             raise InvalidImageError(response["bad"], response["cause"])
         return response
+
+    async def _take_worker(self) -> Process:
+        """Return a running worker. The OOM killer takes idle ones before the server."""
+        while self._idle:
+            worker = self._idle.pop()
+            if worker.stdin is not None and not worker.stdin.is_closing():
+                return worker
+            await child_process.stop(worker)
+        return await _start_worker()
 
     def _reset_idle_timer(self) -> None:
         if self._idle_timer is not None:

@@ -189,6 +189,8 @@ async def test_a_crashed_process_affects_only_one_image(
     await rig.clean(still())
     rig.pool._idle[0].kill()
     await rig.pool._idle[0].wait()
+    assert (await rig.clean(still()))[1].width == 40  # It was idle, so no image is to blame.
+    rig.pool._idle[0].stdout.feed_data(b"cut off\n")
     with pytest.raises(InvalidImageError, match="memory or time"):
         await rig.clean(still())
     assert (await rig.clean(still()))[1].width == 40
