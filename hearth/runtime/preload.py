@@ -29,8 +29,11 @@ class Preload:
         for row in *save, *delete:
             if isinstance(row, Member):
                 self.rosters.pop(row.guild_id, None)
-        if any(isinstance(row, User | Guild) for row in delete):
-            self.rosters.clear()  # The database deletes their memberships.
+        for row in delete:  # The database deletes their memberships.
+            if isinstance(row, Guild):
+                self.rosters.pop(row.id, None)
+            elif isinstance(row, User):
+                self.rosters.clear()
 
     def clear(self) -> None:
         """Drop everything."""

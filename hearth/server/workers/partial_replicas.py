@@ -44,3 +44,5 @@ async def start_if_needed(runtime: Runtime, uplink: PresenceUplink, preload: Pre
     if await runtime.metadata.has_more_memberships(MAX_REPLICATED_MEMBERSHIPS):
         runtime.adopt(preload)
         start_sweep(runtime, configure_leader(runtime, uplink))
+    else:
+        preload.clear()

@@ -13,6 +13,7 @@ from functools import partial
 
 from hearth.config import Config
 from hearth.core.commits import Commit
+from hearth.core.guilds.members import Member
 from hearth.core.guilds.models import MemberSummary
 from hearth.core.guilds.partial import summarize
 from hearth.core.users.models import User
@@ -52,6 +53,8 @@ class Preloader:
         self._preload = Preload()
         self._summaries: dict[int, MemberSummary | None] = {}
         """The leader's latest summary of each guild, or None if it has none."""
+        self._changed_guilds: set[int] = set()
+        """Those with a change of members since their read began. A digest can be made to match."""
         self._changed_users: set[int] = set()
         self._has_unknown_changes = False
         leader.bus.subscribe(self._track)
@@ -91,19 +94,23 @@ class Preloader:
         return preload
 
     async def _read(self, metadata: MetadataStore, guild_id: int) -> None:
+        self._changed_guilds.discard(guild_id)
         members, users = await metadata.load_members(guild_id, self._preload.users.get)
         self._preload.rosters[guild_id] = Roster(members, summarize(members.values()))
         self._preload.users.update(users)
 
     def _is_current(self, guild_id: int) -> bool:
         roster = self._preload.rosters.get(guild_id)
-        return roster is not None and roster.summary == self._summaries[guild_id]
+        if roster is None or guild_id in self._changed_guilds:
+            return False
+        return roster.summary == self._summaries[guild_id]
 
     def _track(self, commit: Commit) -> None:
         if commit.unknown_types:
             self._has_unknown_changes = True
         if commit.save or commit.delete:
             rows = (*commit.save, *commit.delete)
+            self._changed_guilds.update(row.guild_id for row in rows if isinstance(row, Member))
             self._changed_users.update(row.id for row in rows if isinstance(row, User))
             self._summaries[commit.aggregate_id] = commit.members and commit.members.summary
 

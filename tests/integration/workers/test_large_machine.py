@@ -59,8 +59,10 @@ async def test_only_a_machine_with_many_members_has_partial_replicas(
     count = len(await runtime.metadata.memberships(range(10_000), private=False))
     monkeypatch.setattr(partial_replicas, "MAX_REPLICATED_MEMBERSHIPS", count + room)
     preload = Preload()
+    preload.users[ANN] = runtime.user(ANN)
     await partial_replicas.start_if_needed(runtime, runtime.presence.uplink, preload)
     assert (runtime._preload is preload) == (room < 0)
+    assert not preload.users
     assert (await group.follower()).line.info.serves_partial == (room < 0)
 
 

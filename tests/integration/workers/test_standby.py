@@ -1,19 +1,26 @@
 """A leader that has preloaded a guild ends up with what SQL has, whatever changed meanwhile."""
 
 import asyncio
+import os
 import random
 from types import SimpleNamespace
 
 import pytest
 from msgspec.structs import replace
 
+from hearth.config import Config
+from hearth.config.sections import ServerConfig
 from hearth.core.commits import Commit
 from hearth.core.guilds import partial
 from hearth.core.guilds.members import Member
 from hearth.core.guilds.partial import summarize
 from hearth.net.workers.follower import LeaderClient
 from hearth.runtime.bus import MemoryBus
+from hearth.runtime.preload import Preload
+from hearth.server import run
+from hearth.server.bootstrap import open_runtime
 from hearth.server.workers import standby
+from hearth.store.lock import lock_directory
 from hearth.store.metadata.queries import guilds
 from hearth.store.sql.migrate import Migration, load_migrations
 from hearth.util.tasks import BackgroundTasks
@@ -146,6 +153,15 @@ async def test_a_guild_that_changes_during_its_read_is_read_again(reload):
     await reload.assert_equals_sql()
 
 
+async def test_equal_digests_do_not_excuse_a_change(reload, monkeypatch):
+    """Somebody with many accounts can choose nicknames that restore a digest."""
+    summary = reload.machine.runtime.aggregates[GUILD_ID].snapshot.summary
+    monkeypatch.setattr("hearth.core.commits.next_summary", lambda *_: summary)
+    await reload.preload()
+    await reload.set_nick()
+    assert not await reload.take_over()
+
+
 async def test_a_guild_that_keeps_changing_does_not_hold_up_the_reload(reload):
     reload.during_read = reload.set_nick
     await reload.preload()
@@ -197,6 +213,43 @@ async def test_the_new_leaders_own_write_invalidates_a_roster(reload, row):
     await reload.take_over()
     await reload.machine.runtime.write([], [bob])
     await reload.assert_equals_sql()
+
+
+async def test_deleting_a_guild_spares_the_other_rosters(reload):
+    guild = reload.machine.runtime.aggregates[GUILD_ID].snapshot.guild
+    await reload.preload()
+    await reload.take_over()
+    preload = reload.machine.runtime._preload
+    preload.invalidate([], [replace(guild, id=GUILD_ID + 1)])
+    assert GUILD_ID in preload.rosters
+    preload.invalidate([], [guild])
+    assert not preload.rosters
+
+
+@pytest.mark.parametrize("has_command", [False, True])
+async def test_an_offline_command_between_two_leaders_voids_the_preload(
+    tmp_path, monkeypatch, has_command
+):
+    config, preload = Config(server=ServerConfig(data=tmp_path)), Preload()
+    preload.users[ANN] = "Ann"
+    os.close(lock_directory(tmp_path))
+    os.utime(tmp_path / "lock", (1, 1))
+
+    async def stand_by(*_):
+        if has_command:
+            async with open_runtime(config):
+                pass
+        return preload
+
+    def start(*_):
+        raise EOFError
+
+    monkeypatch.setattr(run, "_stand_by", stand_by)
+    monkeypatch.setattr(run, "_Server", start)
+    monkeypatch.setattr(run.signals, "hold", lambda: None)
+    with pytest.raises(EOFError):
+        await run.serve(config, print, stop=asyncio.Event())
+    assert bool(preload.users) != has_command
 
 
 @pytest.mark.parametrize(
