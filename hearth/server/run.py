@@ -108,7 +108,7 @@ async def serve(
         stack.callback(signals.hold)  # A closed loop's handlers would swallow them.
         stack.enter_context(note_damage())
         offline_mark = read_offline_mark(config.server.data)
-        preload = await _stand_by(config, worker)
+        preload = await _stand_by(config, worker, stop)
         runtime = await enter_with_retry(
             stack,
             lambda: open_runtime(config, metrics, bus=bus, is_serving=True),
@@ -336,13 +336,13 @@ class _Server:
             await self._leader.drain()
 
 
-async def _stand_by(config: Config, worker: Worker | None) -> Preload:
+async def _stand_by(config: Config, worker: Worker | None, stop: StopSignal) -> Preload:
     """In a reload, wait for the old leader to exit."""
     if worker is None or not worker.predecessors:
         return Preload()
     from hearth.server.workers.standby import stand_by  # A single process never loads this module.
 
-    return await stand_by(config, worker)
+    return await stand_by(config, worker, stop)
 
 
 def _create_bus(worker: Worker | None) -> MemoryBus:

@@ -3,8 +3,11 @@
 import os
 import sys
 import time
-from contextlib import suppress
+from collections.abc import Generator
+from contextlib import contextmanager, suppress
 from pathlib import Path
+
+_OOM_SCORE = Path("/proc/self/oom_score_adj")
 
 
 def set_low_priority() -> None:
@@ -36,7 +39,21 @@ def yield_single_core() -> None:
 def prefer_oom_kill() -> None:
     """Ask the kernel to kill this process before the server if memory runs out."""
     with suppress(OSError):
-        Path("/proc/self/oom_score_adj").write_text("1000")
+        _OOM_SCORE.write_text("1000")
+
+
+@contextmanager
+def oom_kill_preferred() -> Generator[None]:
+    """Apply `prefer_oom_kill` within the context. Returning to the old score needs no privilege."""
+    score = "0"
+    with suppress(OSError):
+        score = _OOM_SCORE.read_text()
+    prefer_oom_kill()
+    try:
+        yield
+    finally:
+        with suppress(OSError):
+            _OOM_SCORE.write_text(score)
 
 
 def cpu_idle_s() -> float:

@@ -10,6 +10,7 @@ import logging
 import os
 from collections.abc import Awaitable, Callable, Sequence
 from functools import partial
+from pathlib import Path
 
 from hearth.config import Config
 from hearth.core.commits import Commit
@@ -26,6 +27,7 @@ from hearth.server.run import LEADER_SOCKET
 from hearth.server.workers.supervisor import Worker
 from hearth.store.metadata.backends import open_metadata_readonly
 from hearth.store.sql.migrate import Migration, load_migrations
+from hearth.util.priority import oom_kill_preferred
 from hearth.util.tasks import BackgroundTasks
 
 logger = logging.getLogger(__name__)
@@ -115,8 +117,8 @@ class Preloader:
             self._summaries[commit.aggregate_id] = commit.members and commit.members.summary
 
 
-async def stand_by(config: Config, worker: Worker) -> Preload:
-    """Preload what can be preloaded, and return once the old leader has exited."""
+async def stand_by(config: Config, worker: Worker, stop: asyncio.Event) -> Preload:
+    """Preload what can be preloaded, and return once the old leader has exited or `stop` is set."""
     data = config.server.data
     tasks = BackgroundTasks()
     migrations = load_migrations()
@@ -130,19 +132,23 @@ async def stand_by(config: Config, worker: Worker) -> Preload:
             logger.warning("preload incomplete reason=%r", error)
         worker.signal_standby()
 
-    tasks.start(prepare(), name="preload")
-    await _wait_for_exit(worker.predecessors)
+    with oom_kill_preferred():  # Otherwise the kernel would pick the old leader, which is larger.
+        tasks.start(prepare(), name="preload")
+        await _wait_for_exit(worker.predecessors, stop)
+    if stop.is_set():
+        await leader.close()  # A leader that stops the server waits for all its connections.
     await tasks.close()
+    worker.peers = [pid for pid in worker.peers if not _is_zombie(pid)]
     preload = await preloader.finish()
     if preload.rosters:
         logger.info("preloaded guilds=%d users=%d", len(preload.rosters), len(preload.users))
     return preload
 
 
-async def _wait_for_exit(pids: Sequence[int]) -> None:
+async def _wait_for_exit(pids: Sequence[int], stop: asyncio.Event) -> None:
     """Wait until the supervisor has reaped these processes."""
     for pid in pids:
-        while _exists(pid):  # noqa: ASYNC110 - only a parent is notified
+        while _exists(pid) and not stop.is_set():  # noqa: ASYNC110 - only a parent is notified
             await asyncio.sleep(POLL_INTERVAL_S)
 
 
@@ -152,3 +158,11 @@ def _exists(pid: int) -> bool:
     except ProcessLookupError:
         return False
     return True
+
+
+def _is_zombie(pid: int) -> bool:
+    """Return whether a worker has exited. The supervisor reaps it once the new leader is ready."""
+    try:
+        return Path(f"/proc/{pid}/stat").read_bytes().rpartition(b") ")[2].startswith(b"Z")
+    except OSError:
+        return False

@@ -96,8 +96,8 @@ class Worker(Struct):
     """Open gateway connections per client address, across all workers."""
     crashes: memoryview
     """Shared memory whose only item counts the workers that exited with an error."""
-    running_peers: int
-    """How many other children were running when this one was forked."""
+    peers: Sequence[int]
+    """The PIDs of the other children that were running at the fork, or when a standby took over."""
     status_fd: int
     """The pipe to the supervisor, or -1 after `signal_ready`."""
     replaces: bool = False
@@ -110,6 +110,11 @@ class Worker(Struct):
     """Armed by `signal_ready`. The leader has none."""
     predecessors: Sequence[int] = ()
     """In a reload, the PID of the old leader. It retires after `signal_standby`."""
+
+    @property
+    def running_peers(self) -> int:
+        """The number of `peers`."""
+        return len(self.peers)
 
     def report_status(self, line: str) -> None:
         """Send a line to the supervisor. Call this only before `signal_ready`."""
@@ -239,14 +244,14 @@ class Supervisor:
         A leader's `predecessors` retire once it is on standby.
         """
         number = LEADER_SLOT if slot == LEADER_SLOT else self._lowest_free_number()
-        running_peers = sum(map(_is_alive, self._children.keys() - predecessors))
+        peers = [*filter(_is_alive, self._children.keys() - predecessors)]
         self._watchdogs[number].disarm()
         read_fd, write_fd = os.pipe()
         supervisor_pid = os.getpid()
         pid = os.fork()  # noqa: TID251 - workers share the imported code
         if pid == 0:
             os.close(read_fd)
-            worker = self._create_worker(slot, number, running_peers, write_fd, predecessors)
+            worker = self._create_worker(slot, number, peers, write_fd, predecessors)
             self._run_child(worker, supervisor_pid)
         os.close(write_fd)
         self._children[pid] = WorkerProcess(slot, number, time.monotonic())
@@ -272,7 +277,7 @@ class Supervisor:
         self,
         slot: int,
         number: int,
-        running_peers: int,
+        peers: Sequence[int],
         status_fd: int,
         predecessors: Sequence[int],
     ) -> Worker:
@@ -283,7 +288,7 @@ class Supervisor:
             requests=self._requests[number],
             sessions=self._sessions[number],
             crashes=self._crashes,
-            running_peers=running_peers,
+            peers=peers,
             status_fd=status_fd,
             replaces=bool(self._pids_in(slot)),
             pool_size=len(self._worker_sockets),
@@ -381,8 +386,10 @@ class Supervisor:
         A child that exits ends the wait, because its replacement comes after the leader's.
         """
         deadline = time.monotonic() + STANDBY_TIMEOUT_S
-        while not _is_reload_canceled():
+        while True:
             has_reported = select.select([status_fd], [], [], POLL_INTERVAL_S)[0]
+            if _is_reload_canceled():
+                break
             has_lost_child = not all(map(_is_alive, self._children))
             if has_reported or has_lost_child or time.monotonic() > deadline:
                 self._retire(predecessors)

@@ -3,6 +3,9 @@
 import asyncio
 import os
 import random
+import subprocess
+import sys
+from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
@@ -24,6 +27,7 @@ from hearth.store.lock import lock_directory
 from hearth.store.metadata.queries import guilds
 from hearth.store.sql.migrate import Migration, load_migrations
 from hearth.util.tasks import BackgroundTasks
+from tests.support.harness import is_running, wait_until
 from tests.support.integration.followers import in_process_machine, next_event
 from tests.support.integration.gateway import ANN, BOB, GUILD_ID
 from tests.support.sizes import seeds
@@ -250,6 +254,54 @@ async def test_an_offline_command_between_two_leaders_voids_the_preload(
     with pytest.raises(EOFError):
         await run.serve(config, print, stop=asyncio.Event())
     assert bool(preload.users) != has_command
+
+
+def read_oom_score():
+    return Path("/proc/self/oom_score_adj").read_text()
+
+
+@pytest.fixture
+async def waiting(reload, monkeypatch):
+    """Run a standby, for which other processes play the old leader and a worker."""
+    command, stop, reported = (sys.executable, "-S", "-c", "input()"), asyncio.Event(), []
+    old, peer = (subprocess.Popen(command, stdin=subprocess.PIPE) for _ in range(2))  # noqa: ASYNC220
+    path = reload.machine.path
+    worker = SimpleNamespace(number=0, predecessors=[old.pid], peers=[peer.pid, os.getpid()])
+    worker.signal_standby = lambda: reported.append(True)
+    monkeypatch.setattr(standby, "LEADER_SOCKET", path.name)
+    monkeypatch.setattr(standby, "MIN_MEMBERS", 100)
+    config, oom_score = Config(server=ServerConfig(data=path.parent)), read_oom_score()
+    task = asyncio.create_task(standby.stand_by(config, worker, stop))
+    await wait_until(lambda: reported)
+    yield SimpleNamespace(
+        old=old, peer=peer, worker=worker, stop=stop, task=task, oom_score=oom_score
+    )
+    task.cancel()
+    for process in old, peer:
+        process.kill()
+        process.communicate()
+
+
+async def test_a_stopped_standby_does_not_keep_the_old_leader_waiting(reload, waiting):
+    waiting.stop.set()
+    await waiting.task
+    await wait_until(lambda: not reload.machine.runtime.bus.connections)
+
+
+async def test_the_new_leader_does_not_wait_for_a_worker_that_has_died(reload, waiting):
+    waiting.peer.kill()
+    await wait_until(lambda: not is_running(waiting.peer.pid))  # It is not reaped yet.
+    await reload.machine.owner.close()
+    waiting.old.communicate(b"\n")
+    await waiting.task
+    assert waiting.worker.peers == [os.getpid()]
+
+
+async def test_the_kernel_kills_a_standby_first_if_memory_runs_out(waiting):
+    assert read_oom_score() == "1000\n"
+    waiting.stop.set()
+    await waiting.task
+    assert read_oom_score() == waiting.oom_score
 
 
 @pytest.mark.parametrize(
