@@ -12,8 +12,9 @@ import click
 
 from hearth.server.upgrades.installation import EXECUTABLE_ENV
 from hearth.server.upgrades.restart import QUEUED_NOTICE, RESTART_SIGNAL, is_queued
+from hearth.server.workers.reexec import STANDBY_TIMEOUT_S
 
-SHUTDOWN_TIMEOUT_S = 180.0
+SHUTDOWN_TIMEOUT_S = 180.0 + STANDBY_TIMEOUT_S
 """Timeout for the old version to release the admin socket. The new one has no limit."""
 
 POLL_INTERVAL_S = 0.05

@@ -32,7 +32,7 @@ from hearth.server.operator.subcommands import run_command
 from hearth.server.tls.https import HttpsManager
 from hearth.server.upgrades import restart
 from hearth.server.upgrades.releases import UpdateChecker
-from hearth.server.workers.reexec import DRY_RUN_TIMEOUT_S, dry_run_error
+from hearth.server.workers.reexec import DRY_RUN_TIMEOUT_S, STANDBY_TIMEOUT_S, dry_run_error
 
 DOCTOR_TIMEOUT_S = 30
 
@@ -203,7 +203,7 @@ class MaintenanceService:
             text = f"The server would fail to restart, so it was left running. {error}"
             return TaskFinding("server", "trouble", text)
         os.kill(os.getpid(), restart.RESTART_SIGNAL)
-        await asyncio.sleep(2 * DRY_RUN_TIMEOUT_S)
+        await asyncio.sleep(2 * DRY_RUN_TIMEOUT_S + STANDBY_TIMEOUT_S)
         if restart.is_queued(os.getppid()):
             return TaskFinding("server", "warning", restart.QUEUED_NOTICE)
         return TaskFinding(

@@ -29,6 +29,9 @@ REPLACES_DATA_ENV = "_HEARTH_REPLACES_DATA"
 DRY_RUN_TIMEOUT_S = 60.0
 """Timeout for the dry run."""
 
+STANDBY_TIMEOUT_S = 120.0
+"""How long the next leader may preload guilds before the old one retires."""
+
 
 class WorkerProcess(Struct, frozen=True, rename={"slot": "place", "started_at": "began"}):
     """A worker's slot, number and monotonic start time."""

@@ -35,7 +35,7 @@ from hearth.net.listeners import bind_worker_sockets, inherited_sockets, unlink_
 from hearth.net.tls.certificate import create_context
 from hearth.server.upgrades import restart
 from hearth.server.workers import reexec
-from hearth.server.workers.reexec import SupervisorHandover, WorkerProcess
+from hearth.server.workers.reexec import STANDBY_TIMEOUT_S, SupervisorHandover, WorkerProcess
 from hearth.server.workers.watchdog import TICK_S, Watchdog, wait_for_signal
 from hearth.util.parent_process import exit_with_parent
 from hearth.util.shared_counters import SharedCounter, create_shared_counters, create_shared_int
@@ -61,9 +61,6 @@ HANDOVER_TIMEOUT_S = 240.0
 
 HANDOVER_S_PER_CONNECTION = 0.4
 """A crowd gets longer, because a nearly full machine moves only a few clients per second."""
-
-STANDBY_TIMEOUT_S = 120.0
-"""How long the next leader may preload guilds before the old one retires."""
 
 SLOW_START_S = 10.0
 """A replacement that takes longer may need the database connections of the replaced workers."""
