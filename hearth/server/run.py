@@ -342,7 +342,7 @@ async def _stand_by(config: Config, worker: Worker | None, stop: StopSignal) -> 
         return Preload()
     from hearth.server.workers.standby import stand_by  # A single process never loads this module.
 
-    return await stand_by(config, worker, stop)
+    return await stand_by(config, worker, config.server.data / LEADER_SOCKET, stop)
 
 
 def _create_bus(worker: Worker | None) -> MemoryBus:

@@ -23,7 +23,6 @@ from hearth.net.workers.service import PEER_TIMEOUT_S
 from hearth.runtime.bus import MemoryBus
 from hearth.runtime.metadata import MetadataStore
 from hearth.runtime.preload import Preload, Roster
-from hearth.server.run import LEADER_SOCKET
 from hearth.server.workers.supervisor import Worker
 from hearth.store.metadata.backends import open_metadata_readonly
 from hearth.store.sql.migrate import Migration, load_migrations
@@ -117,12 +116,12 @@ class Preloader:
             self._summaries[commit.aggregate_id] = commit.members and commit.members.summary
 
 
-async def stand_by(config: Config, worker: Worker, stop: asyncio.Event) -> Preload:
-    """Preload what can be preloaded, and return once the old leader has exited or `stop` is set."""
+async def stand_by(config: Config, worker: Worker, path: Path, stop: asyncio.Event) -> Preload:
+    """Preload, and return once the old leader at `path` has exited or `stop` is set."""
     data = config.server.data
     tasks = BackgroundTasks()
     migrations = load_migrations()
-    leader = LeaderClient(data / LEADER_SOCKET, worker.number, len(migrations), MemoryBus(), tasks)
+    leader = LeaderClient(path, worker.number, len(migrations), MemoryBus(), tasks)
     preloader = Preloader(leader, migrations)
 
     async def prepare() -> None:

@@ -268,10 +268,9 @@ async def waiting(reload, monkeypatch):
     path = reload.machine.path
     worker = SimpleNamespace(number=0, predecessors=[old.pid], peers=[peer.pid, os.getpid()])
     worker.signal_standby = lambda: reported.append(True)
-    monkeypatch.setattr(standby, "LEADER_SOCKET", path.name)
     monkeypatch.setattr(standby, "MIN_MEMBERS", 100)
     config, oom_score = Config(server=ServerConfig(data=path.parent)), read_oom_score()
-    task = asyncio.create_task(standby.stand_by(config, worker, stop))
+    task = asyncio.create_task(standby.stand_by(config, worker, path, stop))
     await wait_until(lambda: reported)
     yield SimpleNamespace(
         old=old, peer=peer, worker=worker, stop=stop, task=task, oom_score=oom_score
