@@ -146,7 +146,9 @@ async def test_a_restart_survives_a_closed_output_and_repeated_signals(tmp_path)
 def test_closing_the_terminal_stops_the_server_cleanly(tmp_path):
     terminal, device = pty.openpty()
     server = Server(tmp_path / "data")
-    server.prefix = ("setsid", "sh", "-c", f'exec "$@" <{os.ttyname(device)}', "sh")
+    # Under nohup, the server would inherit an ignored SIGHUP.
+    command = f'exec env --default-signal=HUP "$@" <{os.ttyname(device)}'
+    server.prefix = ("setsid", "sh", "-c", command, "sh")
     server.start()
     os.close(terminal)
     os.close(device)
