@@ -207,12 +207,15 @@
     };
   };
 
-  /** Stop all timers and events for a while, and then move the clock on by a night. */
+  /**
+   * Stop all timers and events for a while, and then move the clock on by ten minutes.
+   * After 15, the call would lose its video, unless the server's unchanged clock had corrected the page's first.
+   */
   probe.sleep = (ms) =>
     void setTimeout(() => {
       for (const until = performance.now() + ms; performance.now() < until; );
       const { now } = Date;
-      Date.now = () => now() + 8 * 3_600_000;
+      Date.now = () => now() + 600_000;
     });
 
   /** Return the labels of all controls that the page has shown. */
