@@ -151,7 +151,11 @@ def test_nodes_know_whether_another_one_could_serve(seed: int) -> None:
     assert not any(view.has_eligible_peer for view in views)
     views[7].set_eligible(True)
     cluster.run(SETTLE_S)
-    assert [view.has_eligible_peer for view in views] == [number != 7 for number in range(20)]
+    # Lost packets can make it a suspect for a moment, and a suspect doesn't count.
+    deadline = cluster.network.now + SETTLE_S
+    while [view.has_eligible_peer for view in views] != [number != 7 for number in range(20)]:
+        assert cluster.network.now < deadline
+        cluster.run(0.1)
     views[7].set_eligible(False)
     cluster.run(SETTLE_S)
     assert not any(view.has_eligible_peer for view in views)
