@@ -5,7 +5,7 @@ import { PAGE, takePage } from "../../core/api/early.ts";
 import { Refusal } from "../../core/api/refusal.ts";
 import { compare } from "../../core/api/snowflake.ts";
 import { type Channel, type Emoji, type Id, isWebhook, type Message, MessageFlag } from "../../core/api/types.ts";
-import { channels, isLive, noteThreads } from "../../store/guilds/channels.ts";
+import { channels, expectThreads, isLive, noteThreads } from "../../store/guilds/channels.ts";
 import { guilds, memberOf } from "../../store/guilds/guilds.ts";
 import { apply } from "../../store/index.ts";
 import { noteLosses } from "../../store/messages/losses.ts";
@@ -39,14 +39,15 @@ function once(key: string, work: () => Promise<void>): Promise<void> {
 
 async function page(channelId: Id, query: Record<string, string | number>): Promise<Message[]> {
   const onHeaders = (headers: Headers) => noteLosses(channelId, headers.get("X-Hearth-Gaps"));
+  const noteResponse = expectThreads();
   const found = await request<Message[]>("GET", `/channels/${channelId}/messages`, { query: { limit: PAGE, ...query }, onHeaders });
-  meet(channels[channelId]?.guild_id, found);
+  meet(channels[channelId]?.guild_id, found, noteResponse);
   return found;
 }
 
 /** Ask for the members that wrote these messages, and note their threads: of both, only some are known. */
-function meet(guildId: Id | undefined, found: Message[]): void {
-  noteThreads(found.flatMap((message) => message.thread ?? []));
+function meet(guildId: Id | undefined, found: Message[], note: typeof noteThreads): void {
+  note(found.flatMap((message) => message.thread ?? []));
   meetMembers(guildId, found.flatMap(({ author }) => (isWebhook(author) ? [] : author.id)));
 }
 
@@ -65,7 +66,7 @@ export function meetMembers(guildId: Id | undefined, userIds: Id[]): void {
 async function placeEarly(channelId: Id, id?: Id): Promise<boolean> {
   const found = await takePage<Message[]>(token(), channelId);
   if (!found || stretches[channelId] || (id && !found.some((message) => message.id === id))) return false;
-  meet(channels[channelId]?.guild_id, found);
+  meet(channels[channelId]?.guild_id, found, (threads) => noteThreads(threads.filter(({ id }) => !channels[id])));
   place(channelId, found, "newest", { atStart: found.length < PAGE, atEnd: true }, true);
   return true;
 }

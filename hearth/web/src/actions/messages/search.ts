@@ -3,7 +3,7 @@ import { request } from "../../api/client.ts";
 import { reasonOf, Refusal } from "../../core/api/refusal.ts";
 import { asksAnything, PAGE, queryOf } from "../../core/messages/search.ts";
 import type { Channel, Id, Message, User } from "../../core/api/types.ts";
-import { channels, noteThreads, privateList } from "../../store/guilds/channels.ts";
+import { channels, expectThreads, privateList } from "../../store/guilds/channels.ts";
 import { guilds } from "../../store/guilds/guilds.ts";
 import { isAgeConfirmed } from "../../store/moderation/ageConfirmation.ts";
 import { type Search, search, setSearch } from "../../store/messages/search.ts";
@@ -82,8 +82,7 @@ async function fetchByOffset(scope: Id, query: ReturnType<typeof queryOf>, page:
 }
 
 function showPage(reply: Found, page: number): void {
-  const { titles = [], threads = [], channels: dms = [] } = reply;
-  noteThreads([...threads, ...titles]);
+  const { titles = [], channels: dms = [] } = reply;
   const messages = reply.messages.flat().map((one) => ({ ...one, guild_id: channels[one.channel_id]?.guild_id }));
   for (const user of [...messages.flatMap((one) => [one.author, ...one.mentions]), ...dms.flatMap((dm) => dm.recipients)]) learn(user);
   // A cursor skips what an earlier page lacked, so gaps count until the search starts over.
@@ -116,8 +115,10 @@ export async function find(change: Partial<Pick<Search, "text" | "filters" | "so
   // A change of the scope or the account resets the search, which is then idle.
   const isCurrent = () => run === last && search.phase !== "idle";
   try {
+    const noteThreads = expectThreads();
     const reply = await fetchPage();
     if (!isCurrent()) return;
+    noteThreads([...(reply.threads ?? []), ...(reply.titles ?? [])]);
     showPage(reply, page);
     if (search.phase === "indexing") setTimeout(() => isCurrent() && void find({ page }, { quiet: true }), INDEX_POLL_MS);
   } catch (error) {

@@ -64,7 +64,8 @@ export interface ThreadChange {
 }
 
 export async function changeThread(id: Id, change: ThreadChange): Promise<void> {
-  noteThreads([await request<Channel>("PATCH", `/channels/${id}`, { body: change })]);
+  const noteResponse = expectThreads();
+  noteResponse([await request<Channel>("PATCH", `/channels/${id}`, { body: change })]);
 }
 
 export async function deleteThread(id: Id): Promise<void> {

@@ -1,7 +1,7 @@
 // Channels of guilds, DMs and groups by ID, and the person's permissions in them.
 // Threads are here if the person has joined them, or once something has referred to them (actions/threads/meeting.ts).
 import { batch } from "solid-js";
-import { createStore, produce, reconcile } from "solid-js/store";
+import { createStore, produce, reconcile, unwrap } from "solid-js/store";
 import { CHANNEL_SETTINGS, type UnreadStateObject } from "../../core/api/schema.ts";
 import { pickSettings } from "../../core/api/settings.ts";
 import { GROUP, GROUP_OWNER, P, type Permission, PRIVATE, resolve, type World } from "../../core/guilds/permissions.ts";
@@ -265,13 +265,22 @@ const COUNT_LAG_MS = 3000;
 /** Threads that were deleted or lost. A response that was already on its way must not bring them back. */
 export const removedThreads = new Set<Id>();
 
-/** Call before a request for threads. The result notes the response, which can restore those that were removed earlier. */
+/** The number of updates to threads so far, and that number at each thread's last update. */
+let threadUpdates = 0;
+const updatedAt = new Map<Id, number>();
+
+/**
+ * Call before a request for threads. The result notes the response, which can restore those that were removed earlier.
+ * A thread that an event has updated meanwhile keeps that state, because the response may be older.
+ */
 export function expectThreads(): (list: Channel[]) => void {
   // No event announces that the deletion of an archived thread was undone.
   const removedEarlier = new Set(removedThreads);
+  const since = threadUpdates;
+  const newest = (one: Channel) => ((updatedAt.get(one.id) ?? 0) > since ? { ...one, ...unwrap(channels[one.id]) } : one);
   return (list) => {
     for (const { id } of list) if (removedEarlier.has(id)) removedThreads.delete(id);
-    noteThreads(list);
+    noteThreads(list.map(newest));
   };
 }
 
@@ -373,6 +382,8 @@ export const reducers: Reducers = {
     setChannels(d.id, { archive: undefined, bridged: undefined, ...pickSettings(CHANNEL_SETTINGS, d), ...shown(d), last_message_id: mergeLast(d) });
   },
   THREAD_UPDATE(d: Channel) {
+    threadUpdates += 1;
+    updatedAt.set(d.id, threadUpdates);
     removedThreads.delete(d.id);
     if (!channels[d.id] || isArchived(channels[d.id]) !== isArchived(d)) checkForum(d);
     noteThreads([d]);

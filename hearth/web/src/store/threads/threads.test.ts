@@ -1,7 +1,7 @@
 import { beforeEach, expect, test } from "vitest";
 import type { Channel, Message } from "../../core/api/types.ts";
 import { alertOf } from "../notifications/alertRules.ts";
-import { channels, may, noteThreads } from "../guilds/channels.ts";
+import { channels, expectThreads, may, noteThreads } from "../guilds/channels.ts";
 import { apply } from "../index.ts";
 import { setPlace } from "../shell/place.ts";
 import { guildBadge, hasNews } from "../notifications/reads.ts";
@@ -88,4 +88,14 @@ test.each([
 ])("%s takes a private thread away", (name, d) => {
   apply(name, d);
   expect(channels[MINE]).toBeUndefined();
+});
+
+test("a response doesn't undo an update that has overtaken it", () => {
+  const noteSlow = expectThreads();
+  apply("THREAD_UPDATE", thread(OTHER, { name: "[Deleted]" }));
+  const noteLater = expectThreads();
+  noteSlow([thread(OTHER, { name: "secret", member: { user_id: me.id } }), thread(MINE, { name: "renamed" })]);
+  expect([channels[OTHER]?.name, channels[OTHER]?.member, channels[MINE]?.name]).toEqual(["[Deleted]", { user_id: me.id }, "renamed"]);
+  noteLater([thread(OTHER, { name: "restored" })]);
+  expect(channels[OTHER]?.name).toBe("restored");
 });
