@@ -248,10 +248,10 @@ async def test_an_outage_ends_no_session_and_a_damaged_guild_only_its_own(
     await crowd.restart()
     errors, load = [error], crowd.env.directory.load_snapshot
 
-    async def fail_once(guild_id: int, get_cached: Any) -> object:
+    async def fail_once(guild_id: int, get_cached: Any, **options: bool) -> object:
         if guild_id == OTHER_GUILD_ID and errors:
             raise errors.pop()
-        return await load(guild_id, get_cached)
+        return await load(guild_id, get_cached, **options)
 
     monkeypatch.setattr(restoration, "RETRY_DELAY_S", 0.0)
     monkeypatch.setattr(crowd.env.directory, "load_snapshot", fail_once)

@@ -378,15 +378,15 @@ class CallBarrier:
         self._open = asyncio.Event()
         real = getattr(gateway_env.directory, name)
 
-        async def held(*args: Any) -> Any:
+        async def held(*args: Any, **options: Any) -> Any:
             nonlocal skip
-            value = None if before else await real(*args)
+            value = None if before else await real(*args, **options)
             if skip:
                 skip -= 1
             elif not first or not self.reached.is_set():
                 self.reached.set()
                 await self._open.wait()
-            return await real(*args) if before else value
+            return await real(*args, **options) if before else value
 
         setattr(gateway_env.directory, name, held)
         self.open = self._open.set
