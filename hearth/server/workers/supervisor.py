@@ -368,17 +368,19 @@ class Supervisor:
         elif not _is_reload_canceled():
             logger.error("workers not replaced kept=%d reason=no successor started", remaining)
 
-    def _replace_leader(self, old_pids: Sequence[int]) -> None:
+    def _replace_leader(self, old_pids: list[int]) -> None:
         """Only one process at a time can lock the data directory, so the old one exits first."""
         has_workers = len(self._children) > len(old_pids)
         if has_workers and not self._is_node:
             self._start(LEADER_SLOT, old_pids)
-        else:
-            self._retire(old_pids)
-            self._start(LEADER_SLOT)
+            has_standby_failed = self._pids_in(LEADER_SLOT) == old_pids
+            if _is_reload_canceled() or not has_standby_failed:
+                return
+        self._retire(old_pids)
+        self._start(LEADER_SLOT)
 
     def _take_over(self, standby: int, status_fd: int, predecessors: Sequence[int]) -> bool:
-        """Retire the old leader once `standby` reports. Return False if the reload is canceled.
+        """Retire the old leader once `standby` reports. Return False if the standby has ended.
 
         A child that exits ends the wait, because its replacement comes after the leader's.
         """
@@ -387,7 +389,10 @@ class Supervisor:
             has_reported = select.select([status_fd], [], [], POLL_INTERVAL_S)[0]
             if _is_reload_canceled():
                 break
-            has_lost_child = not all(map(_is_alive, self._children))
+            if has_reported and not os.read(status_fd, len(_STANDBY) + 1):  # It has exited.
+                self._log_exit(self._children.pop(standby), os.waitpid(standby, 0)[1])
+                return False
+            has_lost_child = not all(map(_is_alive, self._children.keys() - {standby}))
             if has_reported or has_lost_child or time.monotonic() > deadline:
                 self._retire(predecessors)
                 return True
@@ -411,7 +416,7 @@ class Supervisor:
 
     def _wait_for_exit(self, pid: int, deadline: float) -> None:
         child, tick_at = self._children[pid], time.monotonic() + TICK_S
-        while not os.waitpid(pid, os.WNOHANG)[0]:
+        while _is_alive(pid):
             if self._replaced and not self._is_node:
                 if _is_reload_canceled():
                     return
@@ -426,9 +431,14 @@ class Supervisor:
                 logger.error("worker killed after handover timeout worker=%d", child.number)
                 os.kill(pid, signal.SIGKILL)
                 os.waitpid(pid, 0)
-                break
+                del self._children[pid]
+                return
             time.sleep(EXIT_POLL_INTERVAL_S)
+        status = os.waitpid(pid, 0)[1]
         del self._children[pid]
+        # SIGHUP itself ends a worker that is still starting.
+        if os.waitstatus_to_exitcode(status) not in (0, -signal.SIGHUP):
+            self._log_exit(child, status)
 
     # Exits and shutdown
 
@@ -456,16 +466,8 @@ class Supervisor:
         child = self._children.pop(pid, None)
         if child is None:
             return
+        self._log_exit(child, status)
         uptime_s = time.monotonic() - child.started_at
-        logger.log(
-            logging.ERROR if status else logging.INFO,
-            "worker exited worker=%d code=%d uptime_s=%.0f",
-            child.number,
-            os.waitstatus_to_exitcode(status),
-            uptime_s,
-        )
-        if status:
-            self._crashes[0] += 1
         self._failures = self._failures + 1 if uptime_s < MIN_UPTIME_S else 0
         if self._has_given_up():
             return
@@ -473,6 +475,18 @@ class Supervisor:
             time.sleep(RESTART_DELAY_S)
         if all(pid in self._replaced for pid in self._pids_in(child.slot)):
             self._start(child.slot)
+
+    def _log_exit(self, child: WorkerProcess, status: int) -> None:
+        """Log an exit, and count it if it is a crash."""
+        logger.log(
+            logging.ERROR if status else logging.INFO,
+            "worker exited worker=%d code=%d uptime_s=%.0f",
+            child.number,
+            os.waitstatus_to_exitcode(status),
+            time.monotonic() - child.started_at,
+        )
+        if status:
+            self._crashes[0] += 1
 
     def _stop_all(self) -> list[int]:
         """Stop all children and return their exit codes. The leader waits for the workers."""

@@ -3,6 +3,7 @@
 import signal
 import subprocess
 import sys
+from itertools import takewhile
 from pathlib import Path
 
 import pytest
@@ -99,9 +100,11 @@ def test_a_reload_goes_on_without_the_standbys_report(tmp_path: Path, fault: str
     command = sys.executable, "-c", SERVER, fault, tmp_path
     with subprocess.Popen(command, stderr=subprocess.PIPE, text=True) as server:
         assert "preloading\n" in server.stderr
-        assert "workers replaced count=3\n" in server.stderr
+        log = "".join(takewhile(lambda line: "workers replaced" not in line, server.stderr))
         server.terminate()
     assert server.returncode == 0
+    assert log.count("worker exited worker=0") == (fault != "standby-timeout")
+    assert "owner starts" in log
 
 
 @pytest.mark.parametrize("stop", [signal.SIGTERM, restart.RECOVERY_SIGNAL])
