@@ -2,6 +2,8 @@
 
 import asyncio
 import time
+from collections.abc import AsyncGenerator
+from contextlib import asynccontextmanager
 from typing import Any
 
 from playwright.async_api import Locator, Page, expect
@@ -34,6 +36,14 @@ TEXT_SHARE = """(field) => {
 }"""
 """Returns the share of the screen's width that a field's text gets."""
 
+_WATCH_TOUCH = """(element) => ({
+  miss: new Promise((resolve) => {
+    const check = ({ target }) => resolve(element.contains(target) ? null : target.outerHTML);
+    addEventListener("touchstart", check, { capture: true, passive: true, once: true });
+  }),
+})"""
+"""Returns an object whose `miss` resolves to what the next touch hits outside an element."""
+
 
 async def open_tab(page: Page, name: str) -> None:
     """Open a tab of the home screen. A conversation has no tabs, so go back first."""
@@ -61,7 +71,8 @@ class Finger:
 
     async def down(self, on: Locator) -> None:
         """Touch the middle of an element."""
-        await self._tell("touchStart", *await _middle(on))
+        async with _aim(on) as at:
+            await self._tell("touchStart", *at)
 
     async def up(self) -> None:
         """Lift the finger."""
@@ -69,9 +80,9 @@ class Finger:
 
     async def swipe(self, on: Locator) -> None:
         """Swipe down without a pause at the start."""
-        x, y = await _middle(on)
-        moves = [self._tell("touchMove", x, y + 12 * step) for step in range(1, 9)]
-        await asyncio.gather(self._tell("touchStart", x, y), *moves)
+        async with _aim(on) as (x, y):
+            moves = [self._tell("touchMove", x, y + 12 * step) for step in range(1, 9)]
+            await asyncio.gather(self._tell("touchStart", x, y), *moves)
 
     async def sideways(self, x: int, y: int, by: int) -> None:
         """Swipe from a point to the right, or to the left if `by` is negative.
@@ -90,31 +101,39 @@ class Finger:
 
     async def drag(self, on: Locator, right: int = 0, down: int = 0) -> None:
         """Drag slowly from an element, and rest there without lifting the finger."""
-        x, y = await _middle(on)
-        start = time.time() - 2
-        await asyncio.gather(
-            self._tell("touchStart", x, y, time_s=start),
-            self._tell("touchMove", x + right, y + down, time_s=start + 1),
-        )
+        async with _aim(on) as (x, y):
+            start = time.time() - 2
+            await asyncio.gather(
+                self._tell("touchStart", x, y, time_s=start),
+                self._tell("touchMove", x + right, y + down, time_s=start + 1),
+            )
 
     async def tap(self, on: Locator) -> None:
         """Tap an element."""
-        at = await _middle(on)
-        await asyncio.gather(self._tell("touchStart", *at), self.up())
+        async with _aim(on) as at:
+            await asyncio.gather(self._tell("touchStart", *at), self.up())
 
     async def double_tap(self, on: Locator) -> None:
         """Tap an element twice. That takes 150 ms for the page, also on a slow machine."""
-        at = await _middle(on)
-        now = time.time()
-        await asyncio.gather(
-            self._tell("touchStart", *at, time_s=now),
-            self._tell("touchEnd", time_s=now + 0.03),
-            self._tell("touchStart", *at, time_s=now + 0.12),
-            self._tell("touchEnd", time_s=now + 0.15),
-        )
+        async with _aim(on) as at:
+            now = time.time()
+            await asyncio.gather(
+                self._tell("touchStart", *at, time_s=now),
+                self._tell("touchEnd", time_s=now + 0.03),
+                self._tell("touchStart", *at, time_s=now + 0.12),
+                self._tell("touchEnd", time_s=now + 0.15),
+            )
 
 
-async def _middle(of: Locator) -> tuple[float, float]:
-    box = await of.bounding_box()
+@asynccontextmanager
+async def _aim(element: Locator) -> AsyncGenerator[tuple[float, float]]:
+    """Yield the middle of an element, and then check that the touch landed on it.
+
+    Browsers move a touch to a control nearby, whose effect could pass for the expected one.
+    """
+    watch = await element.evaluate_handle(_WATCH_TOUCH)
+    box = await element.bounding_box()
     assert box is not None
-    return box["x"] + min(box["width"] / 2, 40), box["y"] + box["height"] / 2
+    yield box["x"] + min(box["width"] / 2, 40), box["y"] + box["height"] / 2
+    miss = await watch.evaluate("watch => watch.miss")
+    assert miss is None, f"The touch landed on {miss[:200]}"
