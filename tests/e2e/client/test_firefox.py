@@ -161,14 +161,25 @@ async def test_users_in_firefox_and_chromium_hear_and_see_each_other(
         await call_through_the_server(server, browser, firefox)
 
 
-async def call_through_the_server(server: Server, browser: Browser, firefox: Firefox) -> None:
-    """Each video has the size that it is shown in."""
+async def check_voice(server: Server, firefox: Firefox) -> None:
+    """Check that a guest reaches the media server over UDP and TCP."""
     guest = await firefox.tab()
     await guest.go(f"{server.url}/voice-check")
-    ways = "() => document.querySelector('main').innerText.match(/Responded in/g)?.length"
-    await guest.until_so(lambda count: count == 2, ways)
+    results = "() => document.querySelector('main')?.innerText.match(/Responded in|No response/g)"
+    udp, tcp = await guest.until(results)
+    if tcp == "No response":
+        # Firefox binds its TCP socket to a random port, and gives up if another socket has that.
+        guest.faults[:] = [fault for fault in guest.faults if "ICE failed" not in fault]
+        await guest.click("button", "Test again")
+        _, tcp = await guest.until(results)
+    assert udp == tcp == "Responded in"
     assert guest.faults == []
     await guest.close()
+
+
+async def call_through_the_server(server: Server, browser: Browser, firefox: Firefox) -> None:
+    """Each video has the size that it is shown in."""
+    await check_voice(server, firefox)
     ann = await log_in(firefox, server, "ann", OWN_MICROPHONE)
     bob = await Speaker.come(browser, server, "bob", 880)
     await ann.click("link", "Den")
