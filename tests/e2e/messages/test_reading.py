@@ -8,7 +8,7 @@ from playwright.async_api import Browser, Route, expect
 
 from tests.support.e2e.accessibility import Inspector
 from tests.support.e2e.browser import WebUser, wait_for_paint
-from tests.support.harness import PASSWORD, Client, Server
+from tests.support.harness import PASSWORD, Client, Server, poll_until
 from tests.support.samples.images import still
 
 Clients = Callable[[str], Client]
@@ -161,4 +161,8 @@ async def test_a_deletion_can_be_undone(server: Server, browser: Browser, client
     await page.reload()
     await reader.connected()
     await reader.expect_messages(["two", "three"])
-    assert reader.faults == []
+    # The new page repeats the deletion, because it can't know that the first request arrived.
+    settled = "!Object.keys(localStorage).some((key) => key.startsWith('hearth.unfinished.'))"
+    await poll_until(lambda: page.evaluate(settled))
+    assert [fault for fault in reader.faults if "404" not in fault] == []
+    assert [message["content"] for message in (await ann.get(path)).body] == ["three", "two"]
