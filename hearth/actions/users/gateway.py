@@ -13,6 +13,7 @@ from hearth.core.operations import operation
 from hearth.core.rate_limits import Rate
 from hearth.core.serialization import Snowflake
 from hearth.core.users.gateway import GatewayBotObject, GatewayObject, SessionStartLimit
+from hearth.core.users.subscriptions import LARGE_GUILD_THRESHOLD
 from hearth.core.voice.soundboard import SoundObject, sound_object
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.scopes import BotScope, GuildScope, PublicScope
@@ -138,7 +139,9 @@ async def request_guild_members(
             member.user_id for member in await find_members_by_prefix(scope, body.query, limit)
         ]
     else:
-        scope.rate_limit("request_guild_members whole", FULL_LIST_RATE)
+        # When a guild becomes small, all of a user's pages ask at once.
+        if scope.caller.kind != "user" or len(members) > LARGE_GUILD_THRESHOLD:
+            scope.rate_limit("request_guild_members whole", FULL_LIST_RATE)
         matches = scope.aggregate.member_cache.sorted_ids(scope.snapshot)
         if body.limit:
             matches = matches[: body.limit]

@@ -10,6 +10,12 @@ from msgspec import UNSET, Meta, Struct, UnsetType
 from hearth.core.notifications.models import MAX_KEYWORDS, Keyword
 from hearth.core.serialization import Snowflake
 
+LARGE_GUILD_THRESHOLD = 250
+"""Up to this many members, everyone receives all presence, typing and member events.
+
+In larger guilds, users must subscribe to them.
+"""
+
 MAX_SUBSCRIBED_CHANNELS = 5
 """Per session and guild."""
 

@@ -12,10 +12,10 @@ from hearth.core.messages.events import MessageAck, MessageCreate
 from hearth.core.permissions import resolve_permissions
 from hearth.core.users.events import FriendPresence, PresenceUpdate, TypingStart
 from hearth.core.users.models import User
+from hearth.core.users.subscriptions import LARGE_GUILD_THRESHOLD
 from hearth.net.gateway.cohorts import GuildSessions
 from hearth.net.gateway.focus.filter import FocusFilter
 from hearth.net.gateway.member_lists.subscriptions import SubscriptionManager
-from hearth.net.gateway.member_lists.tracker import LARGE_GUILD_THRESHOLD
 from hearth.net.gateway.pending_sessions import PendingSessionRegistry
 from hearth.net.gateway.pump import WritePump
 from hearth.net.gateway.session import Cohort, Session

@@ -8,9 +8,9 @@ from collections.abc import Hashable, Iterable, Iterator
 
 from hearth.core.events.base import Event
 from hearth.core.guilds.models import Snapshot
+from hearth.core.users.subscriptions import LARGE_GUILD_THRESHOLD
 from hearth.core.visibility import VisibilityIndex, cohort_key, diff_visibility
 from hearth.net.gateway.history_filter import HistoryFilter
-from hearth.net.gateway.member_lists.tracker import LARGE_GUILD_THRESHOLD
 from hearth.net.gateway.session import Cohort, Session
 
 

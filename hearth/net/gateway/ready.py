@@ -19,10 +19,10 @@ from hearth.core.messages.dms.models import DmChannelObject
 from hearth.core.serialization import timestamp
 from hearth.core.users.models import Application, PrivateUserObject
 from hearth.core.users.presence import Presence, SharedPresence, presence_object
+from hearth.core.users.subscriptions import LARGE_GUILD_THRESHOLD
 from hearth.core.voice.models import voice_state_object
 from hearth.net.compression.deflate import GAP
 from hearth.net.gateway import ready_user
-from hearth.net.gateway.member_lists.tracker import LARGE_GUILD_THRESHOLD
 from hearth.net.gateway.protocol import Identify
 from hearth.net.gateway.ready_guild import Roster, shared_guild_fields
 from hearth.net.gateway.ready_parts import PartLoader, SplicedPayload, join_parts

@@ -5,6 +5,7 @@ import { render, setTrustedTypesPolicy } from "solid-js/web";
 import { rejoinAfterReload } from "./actions/voice/rejoin.ts";
 import { tellOfLimits } from "./actions/shell/limits.ts";
 import { keepStatus } from "./actions/users/presence.ts";
+import "./actions/guilds/shrinking.ts";
 import { resume } from "./actions/users/session.ts";
 import { duration } from "./core/time/duration.ts";
 import { language } from "./i18n/index.ts";

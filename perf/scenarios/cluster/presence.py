@@ -14,8 +14,8 @@ from hearth.core.cluster.presence.gossip import ROUND_S
 from hearth.core.guilds.members import Member
 from hearth.core.users.models import User
 from hearth.core.users.presence import PresencePut, SessionPresence
+from hearth.core.users.subscriptions import LARGE_GUILD_THRESHOLD
 from hearth.net.gateway.connection import Gateway
-from hearth.net.gateway.member_lists.tracker import LARGE_GUILD_THRESHOLD
 from hearth.util.memory import gc_paused
 from perf.support.capacity import MEASURED_NODES, Line
 from perf.support.evening.dataset import FRIENDS, TIERS

@@ -9,6 +9,8 @@ import msgspec
 import pytest
 from msgspec.structs import replace
 
+from hearth.actions.users import gateway as gateway_actions
+from hearth.core.cluster.presence.records import Watch, view_topic
 from hearth.core.errors import ApiError
 from hearth.core.events.base import Intent
 from hearth.core.fingerprints import fingerprint
@@ -26,6 +28,7 @@ from hearth.net.gateway import audience, ready
 from hearth.net.gateway.connection import Gateway
 from hearth.net.gateway.member_lists import subscriptions, tracker
 from hearth.runtime.dispatch import PermissionCheck, RequestContent, dispatch_operation
+from hearth.runtime.presence import uplink
 from tests.support.harness import wait_until
 from tests.support.integration.gateway import ALL_INTENTS, BOT, GatewayEnv, MemoryClient
 from tests.support.integration.gossip_workers import GossipWorkers
@@ -429,6 +432,54 @@ async def test_a_guild_shrinks_below_the_threshold_and_grows_again(twins: Twins)
     await twins.compare(lists_restarted=True)
     assert twins.replica.is_partial
     await change_a_status(twins, "dnd")
+
+
+async def read_statuses(twins: Twins, page: MemoryClient) -> dict[int, str]:
+    """Return who is online according to all of a page's events."""
+    page.gateway.hub.focus.presences.flush(page.session)
+    await twins.settle()
+    page.take()
+    parts = [d["guilds"][0] if name == "READY" else d for _, name, d in page.told]
+    entries = [entry for d in parts if "presences" in d for entry in d["presences"]]
+    statuses = {int(entry["user"]["id"]): entry["status"] for entry in entries}
+    return {user_id: status for user_id, status in statuses.items() if status != "offline"}
+
+
+@pytest.mark.parametrize("twins", [len(USERS) - 1], indirect=True)
+async def test_pages_catch_up_with_a_guild_that_becomes_small(
+    twins: Twins, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def report(user_id: int, status: str) -> None:
+        presence = SessionPresence(user_id, "s", "web", PresencePut(status=status))
+        twins.env.runtime.presence.report(presence, [GUILD])
+
+    async def open_page(worker: Gateway) -> MemoryClient:
+        return await twins.workers.connect(worker, LOCAL[1], batches_presences=True)
+
+    monkeypatch.setattr(gateway_actions, "LARGE_GUILD_THRESHOLD", len(USERS) - 1)
+    monkeypatch.setattr(uplink, "WAIT_S", 3600)
+    monkeypatch.setattr(twins.env.runtime.settings, "scale", 1.0)
+    for user_id, status in zip(REMOTE, ["idle", "online", "invisible"], strict=False):
+        report(user_id, status)
+    pages = [await open_page(worker) for worker in (twins.partial, twins.full)]
+    await twins.call("leave_guild", USERS[-1])
+    await twins.settle()
+    # The partial replica's presences arrive late, with a change that no event reports.
+    link, view = twins.partial.runtime.presence.uplink, Watch(view_topic(GUILD))
+    send = link.send
+    monkeypatch.setattr(link, "send", lambda request: request == view or send(request))
+    await twins.call("leave_guild", USERS[-2])
+    await twins.settle()
+    for page in pages:
+        assert page.names().count("GUILD_MEMBER_REMOVE") == 1
+        page.say((8, {"guild_id": str(GUILD), "query": "", "limit": 0, "presences": True}))
+    await wait_until(lambda: view.topic in link._waiters or pages[0].take())
+    report(REMOTE[1], "dnd")
+    send(view)
+    await twins.settle()
+    expected = {LOCAL[1]: "online", REMOTE[0]: "idle", REMOTE[1]: "dnd"}
+    for page in (*pages, await open_page(twins.partial)):
+        assert await read_statuses(twins, page) == expected
 
 
 @pytest.mark.parametrize("change", ["ban_user_from_guild", "update_guild_member"])

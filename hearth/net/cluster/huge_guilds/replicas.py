@@ -284,13 +284,17 @@ class PartialReplicas:
     async def _send_chunk(self, session: Session, request: MemberRequestResult, index: int) -> None:
         if request.presences and session.intents & ready.PRESENCES:
             await self._presence.load(ready.chunk_user_ids(request, index))
+            await self._presence.guilds.wait([request.guild_id])
         replica = await self.load_member(request.guild_id, session.user_id)
         rows = await self._fetch(replica, ready.chunk_user_ids(request, index))
         if replica.snapshot is None or not replica.snapshot.can_access(session.user_id):
             rows = MemberRows()
         users = {user.id: user for user in rows.users}
         members = {m.user_id: member_object(m, users[m.user_id]) for m in rows.members}
-        presences = {i: p for i in members if request.presences and (p := self._presence.get(i))}
+        find_presence = self._presence.get
+        if session.is_user and replica.snapshot and ready.is_small(replica.snapshot.member_count):
+            find_presence = replica.snapshot.presences.get  # Later events are changes to these.
+        presences = {i: p for i in members if request.presences and (p := find_presence(i))}
         # A lazy event stays out of the session journal, which a million members would flood.
         build = partial(ready.build_chunk, session, request, index, members, presences)
         self._hub.send(session, build() if ready.chunk_count(request) == 1 else LazyPayload(build))

@@ -8,9 +8,9 @@ from msgspec import Raw
 
 from hearth.core.guilds.models import Snapshot
 from hearth.core.users.events import PresenceUpdate, friend_presence
+from hearth.core.users.subscriptions import LARGE_GUILD_THRESHOLD
 from hearth.net.gateway.cohorts import GuildSessions
 from hearth.net.gateway.focus.heads import SessionTimers
-from hearth.net.gateway.member_lists.tracker import LARGE_GUILD_THRESHOLD
 from hearth.net.gateway.session import Session
 from hearth.net.gateway.websocket.codec import Payload
 from hearth.runtime.runtime import Runtime

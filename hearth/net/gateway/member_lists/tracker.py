@@ -16,7 +16,7 @@ from hearth.core.guilds.members import Member
 from hearth.core.guilds.models import Snapshot
 from hearth.core.users.events import friend_presence
 from hearth.core.users.presence import presence_object
-from hearth.core.users.subscriptions import GuildSubscription
+from hearth.core.users.subscriptions import LARGE_GUILD_THRESHOLD, GuildSubscription
 from hearth.core.visibility import VisibilityIndex, visible_channels
 from hearth.net.gateway.member_lists.rows import (
     GroupOrder,
@@ -42,12 +42,6 @@ from hearth.net.gateway.member_lists.sorting import (
 
 MAX_LISTS = 100
 """Maximum member lists of one guild that are kept. Additional channels have no list."""
-
-LARGE_GUILD_THRESHOLD = 250
-"""Up to this many members, everyone receives all presence, typing and member events.
-
-In larger guilds, users must subscribe to them.
-"""
 
 LIST_UPDATE = "GUILD_MEMBER_LIST_UPDATE"
 

@@ -196,9 +196,9 @@ test("a member list follows its operations", () => {
   const row = (user: typeof me) => ({ member: { user, roles: [], nick: null, presence: { user, status: "online" } } });
   update({ op: "SYNC", range: [0, 99], items: [{ group: { id: "online", count: 1 } }, row(me)] });
   update({ op: "INSERT", index: 2, item: row(bob) }, { op: "UPDATE", index: 0, item: { group: { id: "online", count: 2 } } });
-  expect(lists[listKey(GUILD, "everyone")]?.items).toEqual([{ group: { id: "online", count: 2 } }, { member: "1" }, { member: "2" }]);
+  expect(lists[listKey(GUILD, "everyone")]?.items).toMatchObject([{ group: { id: "online", count: 2 } }, { member: "1" }, { member: "2" }]);
   update({ op: "DELETE", index: 1 });
-  expect(lists[listKey(GUILD, "everyone")]?.items.at(-1)).toEqual({ member: "2" });
+  expect(lists[listKey(GUILD, "everyone")]?.items.at(-1)).toMatchObject({ member: "2" });
 });
 
 const spoken = (user_id: string, channel_id: string | null, more: object = {}) => ({

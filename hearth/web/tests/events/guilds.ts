@@ -2,6 +2,7 @@
 import { expect, vi } from "vitest";
 import { createMemo, createRoot } from "solid-js";
 import { loadMentionedMember } from "../../src/actions/messages/markup/mentionedMembers.ts";
+import "../../src/actions/guilds/shrinking.ts";
 import * as gateway from "../../src/actions/users/session.ts";
 import { lastAudit } from "../../src/store/moderation/audit.ts";
 import { versionOf } from "../../src/store/moderation/cases.ts";
@@ -10,6 +11,7 @@ import { requestChanges } from "../../src/store/community/joinRequests.ts";
 import { listKey, lists } from "../../src/store/guilds/lists.ts";
 import { plannedIn } from "../../src/store/community/planned.ts";
 import { connectionIs } from "../../src/store/users/session.ts";
+import { statusOf } from "../../src/store/users/users.ts";
 import { ann, bob, cat, GUILD, guild, M1, M2, member, message, NEW, OTHER_GUILD, ready, receive, ROLE, role } from "../support/session.ts";
 import type { Row, Table } from "./table.ts";
 
@@ -26,6 +28,26 @@ const changesSounds = (payload: object, expected: string[]): Row => ({ sets }) =
 const listUpdate = (...ops: object[]) => ({ guild_id: GUILD, id: "everyone", groups: [], member_count: 3, online_count: 1, ops });
 const listItem = (account: object) => ({ member: member(account) });
 const listed = () => lists[listKey(GUILD, "everyone")]?.items.map((item) => item && "member" in item && item.member);
+
+const grown = { presences: [], large_guild_id: GUILD };
+
+/** Let the guild grow and shrink, and return the requests for its members. */
+function shrink(): () => object[] {
+  const command = vi.spyOn(gateway, "command");
+  receive("PRESENCES_UPDATE", grown);
+  receive("GUILD_MEMBER_REMOVE", member(cat));
+  return () => command.mock.calls.flatMap(([op, d]) => (op === 8 ? [d as object] : []));
+}
+
+const endsRequests = (payload: object): Row => ({ sets }) => {
+  const requests = shrink();
+  const isRepeated = () => {
+    const before = requests().length;
+    vi.advanceTimersByTime(10_000);
+    return requests().length > before;
+  };
+  sets(payload, isRepeated, false);
+};
 
 const event = (id: string, name: string, more = {}) => ({ id, guild_id: GUILD, name, status: 1, ...more });
 const changesEvents = (payload: object, expected: string[]): Row => ({ sets }) => {
@@ -47,6 +69,11 @@ export const guildRows: Table = {
     GUILD_CREATE({ sets }) {
       receive("GUILD_DELETE", { id: GUILD, removal: "kicked" });
       sets(guild(GUILD), () => [roleNames(), roster(), removalOf(GUILD)], [["Crew", "@everyone"], { count: 2, ids: [ann.id, bob.id] }, undefined]);
+    },
+    PRESENCE_UPDATE({ sets, keeps }) {
+      sets({ guild_id: GUILD, user: bob, status: "idle" }, () => statusOf(bob.id), "idle");
+      receive("PRESENCES_UPDATE", grown);
+      keeps({ guild_id: GUILD, user: bob, status: "dnd" }, () => statusOf(bob.id));
     },
     PRESENCES_UPDATE({ sets, keeps }) {
       const size = () => [guilds[GUILD]?.large, roster().count, hasAllMembers(GUILD)];
@@ -96,6 +123,22 @@ export const guildRows: Table = {
     MESSAGE_CREATE({ sets, keeps }) {
       sets(message(M1, { author: cat, member: { nick: "Kit" } }), () => memberOf(GUILD, cat.id)?.nick, "Kit");
       keeps(message(M2, { member: { nick: "Outdated" } }), () => memberOf(GUILD, bob.id));
+    },
+  },
+  "actions/guilds/shrinking.ts": {
+    READY: endsRequests(ready()),
+    GUILD_DELETE: endsRequests({ id: GUILD }),
+    PRESENCES_UPDATE: endsRequests(grown),
+    GUILD_MEMBER_REMOVE({ sets, keeps }) {
+      const command = vi.spyOn(gateway, "command");
+      keeps(member(bob), () => command.mock.calls);
+      receive("PRESENCES_UPDATE", grown);
+      sets(member(cat), () => command.mock.calls.map(([op]) => op), [8]);
+    },
+    GUILD_MEMBERS_CHUNK({ sets, keeps }) {
+      const chunk = { ...shrink()()[0], members: [member(ann), member(cat)], presences: [] };
+      keeps({ ...chunk, nonce: "other" }, () => hasAllMembers(GUILD));
+      sets(chunk, roster, { count: 2, ids: [ann.id, cat.id] });
     },
   },
   "store/guilds/lists.ts": {

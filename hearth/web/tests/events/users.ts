@@ -1,7 +1,6 @@
 // Handlers that maintain the session, its settings, and other users.
 import { expect, vi } from "vitest";
 import "../../src/actions/users/strangers.ts";
-import { subscribe, unsubscribe } from "../../src/actions/guilds/members.ts";
 import { prepare } from "../../src/actions/shell/offline.ts";
 import * as offlineCopy from "../../src/store/shell/known.ts";
 import { notes } from "../../src/store/users/notes.ts";
@@ -10,7 +9,7 @@ import { serverAlerts } from "../../src/store/console/serverAlerts.ts";
 import { session } from "../../src/store/users/session.ts";
 import { settings } from "../../src/store/users/settings.ts";
 import { customStatusOf, statusOf, users } from "../../src/store/users/users.ts";
-import { ann, bob, cat, GROUP, GUILD, guild, M1, member, message, NEW, OTHER_GUILD, ready, receive, TEXT, user } from "../support/session.ts";
+import { ann, bob, cat, GROUP, GUILD, guild, M1, member, message, NEW, OTHER_GUILD, ready, receive, user } from "../support/session.ts";
 import type { Row, Table } from "./table.ts";
 import { serverConfig } from "../../src/store/shell/serverConfig.ts";
 
@@ -68,25 +67,14 @@ export const userRows: Table = {
       const status = () => statusOf(bob.id);
       const start = (more: object) => receive("READY", ready({ guilds: [guild(GUILD)], presences: [idle], ...more }));
       const grown = { presences: [], large_guild_id: GUILD };
-      const shown = { presences: [], guild_ids: [] };
-      const large = { guilds: [guild(GUILD, { member_count: 251 })] };
-      for (const [payload, state] of [[grown, {}], [shown, large]] as const) {
-        start({ ...state, relationships: [friend] });
-        keeps(payload, () => [status(), statusOf(ann.id)]);
-        start({ guilds: [...large.guilds, guild(OTHER_GUILD)] });
-        keeps(payload, status);
-        start(state);
-        const ops = [{ op: "SYNC", range: [0, 99], items: [{ member: member(bob, { presence: idle }) }] }];
-        receive("GUILD_MEMBER_LIST_UPDATE", { guild_id: GUILD, id: "everyone", groups: [], ops });
-        subscribe(GUILD, TEXT, [[0, 99]]);
-        keeps(payload, status);
-        unsubscribe(GUILD);
-        sets(payload, status, "offline");
-      }
-      start(large);
-      keeps({ ...shown, presences: [idle] }, status);
-      start({ ...large, private_channels: [dm] });
-      keeps(shown, status);
+      start({ relationships: [friend] });
+      keeps(grown, () => [status(), statusOf(ann.id)]);
+      start({ guilds: [guild(GUILD), guild(OTHER_GUILD)] });
+      keeps(grown, status);
+      start({});
+      keeps({ presences: [] }, status);
+      sets(grown, status, "offline");
+      start({ private_channels: [dm] });
       // Only the server knows whether a DM keeps the status visible.
       vi.stubGlobal("fetch", () => Promise.resolve({ ok: true, status: 200, headers: new Headers(), json: () => [idle] }));
       sets(grown, status, "offline");
@@ -149,7 +137,7 @@ export const userRows: Table = {
     },
     PRESENCES_UPDATE: ({ sets }) => sets({ presences: [idle] }, profile, ["bob", "idle", "Baking"]),
     GUILD_CREATE: updatesProfile(guild(NEW, { members: [member(robert)], presences: [idle] })),
-    GUILD_MEMBERS_CHUNK: updatesProfile({ guild_id: GUILD, members: [member(robert)], presences: [idle] }),
+    GUILD_MEMBERS_CHUNK: renames({ guild_id: GUILD, members: [member(robert)] }),
     USER_UPDATE({ sets }) {
       sets({ ...ann, avatar: "hash" }, () => users[ann.id]?.avatar, "hash");
       sets({ ...ann, avatar: "hash", global_name: "Anna" }, () => users[ann.id]?.global_name, "Anna");

@@ -11,10 +11,10 @@ from hearth.core.messages.events import MessageCreate, MessageUpdate
 from hearth.core.ports.broker import Position
 from hearth.core.users.events import TypingStart
 from hearth.core.users.models import User
+from hearth.core.users.subscriptions import LARGE_GUILD_THRESHOLD
 from hearth.net.cluster.bus.publisher import PendingEntry, Publisher
 from hearth.net.cluster.bus.records import Digest, HeadsChanged, Record, digest_topic
 from hearth.net.gateway.focus.filter import concerned_user_ids, is_filtered
-from hearth.net.gateway.member_lists.tracker import LARGE_GUILD_THRESHOLD
 from hearth.runtime.aggregate import Aggregate
 
 INTERVAL_S = 10.0

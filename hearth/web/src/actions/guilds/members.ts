@@ -1,21 +1,55 @@
 // Asks the gateway for members of a guild.
-import type { Id } from "../../core/api/types.ts";
-import { subscribedGuilds } from "../../store/guilds/lists.ts";
+import { createEffect, onCleanup } from "solid-js";
+import type { Id, Member, Presence } from "../../core/api/types.ts";
+import { channels } from "../../store/guilds/channels.ts";
+import { guilds } from "../../store/guilds/guilds.ts";
+import { setOpenRows } from "../../store/guilds/lists.ts";
+import { listen } from "../../store/index.ts";
+import { isDormant } from "../../store/messages/focus.ts";
+import { session } from "../../store/users/session.ts";
+import { dropTemporaryStatuses, setTemporaryStatuses } from "../../store/users/users.ts";
 import { command } from "../users/session.ts";
+
+/** The server's limit. */
+const MAX_IDS_PER_REQUEST = 100;
+
+export interface MemberChunk {
+  guild_id: Id;
+  members: Member[];
+  presences?: Presence[];
+  nonce?: string;
+}
+
+let statusRequests = 0;
 
 /** Request parts of the member list of a large guild, by index. */
 export function subscribe(guildId: Id, channelId: Id, ranges: [number, number][]): void {
-  subscribedGuilds.add(guildId);
+  setOpenRows(guildId, channels[channelId]?.member_list_id, ranges);
   command(14, { guild_id: guildId, typing: true, activities: true, threads: false, channels: { [channelId]: ranges } });
 }
 
 /** Stop the updates of a guild's member list. */
 export function unsubscribe(guildId: Id): void {
-  subscribedGuilds.delete(guildId);
+  setOpenRows(guildId);
   command(14, { guild_id: guildId, channels: {} });
 }
 
 /** Request members by the beginning of their name. They arrive as an event. */
 export function findMembers(guildId: Id, query: string, limit = 10): void {
-  command(8, { guild_id: guildId, query, limit, presences: true });
+  command(8, { guild_id: guildId, query, limit });
+}
+
+/** Load the statuses of some members of a large guild, and keep them for as long as the calling view is open. */
+export function loadStatuses(guildId: () => Id | undefined, userIds: () => Id[]): void {
+  createEffect(() => {
+    if (!guilds[guildId() ?? ""]?.outgrown || !userIds().length || session.connection !== "ready" || isDormant()) return;
+    const nonce = `statuses ${++statusRequests}`;
+    const stopListening = listen((name, d) => {
+      const chunk = d as MemberChunk;
+      if (name === "GUILD_MEMBERS_CHUNK" && chunk.nonce === nonce) setTemporaryStatuses(nonce, chunk.presences ?? []);
+    });
+    onCleanup(stopListening);
+    onCleanup(() => dropTemporaryStatuses(nonce));
+    command(8, { guild_id: guildId(), user_ids: userIds().slice(0, MAX_IDS_PER_REQUEST), presences: true, nonce });
+  });
 }

@@ -55,7 +55,7 @@ function meet(guildId: Id | undefined, found: Message[], note: typeof noteThread
 export function meetMembers(guildId: Id | undefined, userIds: Id[]): void {
   if (!guildId || !guilds[guildId]?.large) return;
   const ids = new Set(userIds.filter((id) => !memberOf(guildId, id)));
-  if (ids.size) command(8, { guild_id: guildId, user_ids: [...ids].slice(0, 100), presences: true });
+  if (ids.size) command(8, { guild_id: guildId, user_ids: [...ids].slice(0, 100) });
 }
 
 /**

@@ -207,7 +207,7 @@ export interface Guild extends GuildSettings {
   system_channel_id: Id | null;
   system_channel_flags: number;
   member_count: number;
-  /** Whether the guild has become large while this page was open. The page has missed joins and departures since. */
+  /** Whether the guild is large, or has been since the page got all its members. The page misses joins, departures and statuses. */
   outgrown?: boolean;
   large: boolean;
   joined_at: string;

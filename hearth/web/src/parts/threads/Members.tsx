@@ -1,5 +1,6 @@
 // The members of a thread, in place of the member list of a channel.
 import { createEffect, createMemo, type JSX, onCleanup, Show, untrack } from "solid-js";
+import { loadStatuses } from "../../actions/guilds/members.ts";
 import { listThreadMembers, removeFromThread } from "../../actions/threads/threads.ts";
 import type { Channel, Id } from "../../core/api/types.ts";
 import { shell } from "../../i18n/shell.ts";
@@ -30,6 +31,7 @@ export default function Members(props: { thread: Channel }): JSX.Element {
     untrack(() => noteThreadMembers(members.id, members.ids));
     onCleanup(() => noteThreadMembers(members.id, undefined));
   });
+  loadStatuses(guildId, () => threadMembers[props.thread.id] ?? []);
   const order = new Intl.Collator();
   const ids = createMemo(() =>
     (threadMembers[props.thread.id] ?? [])

@@ -2,6 +2,7 @@
 import { createEffect, createSignal, type JSX, Show, Suspense } from "solid-js";
 import { createBackgroundResource } from "../../ui/loading/resource.ts";
 import { lazy } from "../../ui/loading/lazy.ts";
+import { loadStatuses } from "../../actions/guilds/members.ts";
 import { loadProfile } from "../../actions/users/profiles.ts";
 import { bannerUrl } from "../../core/users/banner.ts";
 import { hexColor } from "../../core/users/profile.ts";
@@ -42,6 +43,10 @@ export default function Profile(props: { shown: Shown }): JSX.Element {
   const { id, guildId, beside, focusNote } = props.shown;
   const isOwn = id === myId();
   const [reply] = createBackgroundResource(hasAccount(id), () => loadProfile(id, guildId));
+  loadStatuses(
+    () => guildId,
+    () => (hasAccount(id) ? [id] : []),
+  );
   const main = () => loaded(reply)?.user_profile;
   const inGuild = () => loaded(reply)?.guild_member_profile;
   const names = () => (isDeleted(users[id]) ? [] : [users[id]?.username, users[id]?.global_name, nicknameOf(id)]);

@@ -4,12 +4,13 @@ import { createStore, produce, reconcile } from "solid-js/store";
 import { GUILD_SETTINGS } from "../../core/api/schema.ts";
 import { pickSettings } from "../../core/api/settings.ts";
 import { compare } from "../../core/api/snowflake.ts";
-import { type Emoji, type Guild, type Id, isWebhook, type Member, type Role, type Sound, type Sticker, type User } from "../../core/api/types.ts";
+import { type Emoji, type Guild, type Id, isWebhook, type Member, type Presence, type Role, type Sound, type Sticker, type User } from "../../core/api/types.ts";
 import { serverNow } from "../../core/time/serverClock.ts";
 import type { Reducers } from "../events.ts";
 import { LARGE_GUILD_MEMBERS } from "../messages/focus.ts";
 import { nicknameOf } from "../users/relationships.ts";
-import { learn, userName, users } from "../users/users.ts";
+import { myId } from "../users/session.ts";
+import { learn, setStatus, userName, users } from "../users/users.ts";
 
 const [guilds, setGuilds] = createStore<Record<Id, Guild>>({});
 const [roles, setRoles] = createStore<Record<Id, Record<Id, Role>>>({});
@@ -40,6 +41,8 @@ function shown(d: Whole): Guild {
     system_channel_id: d.system_channel_id ?? null,
     member_count: d.member_count ?? 0,
     large: d.large ?? false,
+    // A large guild arrives with only the user's own member.
+    outgrown: d.members?.length === 1 && d.member_count > 1,
     joined_at: d.joined_at ?? new Date(serverNow()).toISOString(),
     emojis: d.emojis ?? [],
     stickers: d.stickers ?? [],
@@ -74,7 +77,7 @@ export function rolesOf(guildId: Id): Role[] {
   );
 }
 
-/** Return whether a guild is small, and has been since it arrived, so that its members and their statuses are current. */
+/** Return whether a guild is small, and the page has caught up with it, so that its members and their statuses are current. */
 export function hasAllMembers(guildId: Id): boolean {
   const guild = guilds[guildId];
   return !guild?.outgrown && (guild?.member_count ?? 0) <= Math.min(LARGE_GUILD_MEMBERS, Object.keys(members[guildId] ?? {}).length);
@@ -121,6 +124,12 @@ export function noteMember(guildId: Id, member: Partial<Member> & { user: Member
     holds: "pending" in member ? 0 : was?.holds,
     ...member,
   } as Member);
+}
+
+/** Record that a guild is small again and has all its members, once those who have left meanwhile are removed. */
+export function completeMembers(guildId: Id, departedIds: Id[]): void {
+  setMembers(guildId, produce((all) => departedIds.forEach((id) => delete all[id])));
+  setGuilds(guildId, { outgrown: false, member_count: Object.keys(members[guildId] ?? {}).length });
 }
 
 function changeSounds({ guild_id: id = "" }: Sound, how: (all: Sound[]) => Sound[]): void {
@@ -178,6 +187,10 @@ export const reducers: Reducers = {
   GUILD_MEMBER_REMOVE(d: { guild_id: Id; user: { id: Id } }) {
     if (guilds[d.guild_id]) setGuilds(d.guild_id, "member_count", (count) => Math.max(0, count - 1));
     setMembers(d.guild_id, produce((all) => void delete all?.[d.user.id]));
+  },
+  PRESENCE_UPDATE({ guild_id, user, status, activities }: Presence) {
+    // A large guild sends the last status of a member who leaves the list's rows, and no later one.
+    if (guild_id && (!guilds[guild_id]?.outgrown || user.id === myId())) setStatus(user.id, status, activities);
   },
   PRESENCES_UPDATE({ large_guild_id: id = "" }: { large_guild_id?: Id }) {
     if (guilds[id]) setGuilds(id, (was) => ({ large: true, outgrown: true, member_count: Math.max(was.member_count, LARGE_GUILD_MEMBERS + 1) }));

@@ -3,9 +3,10 @@ import { createStore, produce } from "solid-js/store";
 import type { Id, Member, Presence } from "../../core/api/types.ts";
 import type { Reducers } from "../events.ts";
 import { noteMember } from "./guilds.ts";
-import { setStatus } from "../users/users.ts";
+import { myId } from "../users/session.ts";
+import { setStatus, setTemporaryStatuses } from "../users/users.ts";
 
-export type Item = { group: { id: string; count: number } } | { member: Id };
+export type Item = { group: { id: string; count: number } } | { member: Id; presence?: Presence };
 
 export interface List {
   groups: { id: string; count: number }[];
@@ -19,13 +20,18 @@ export { lists };
 
 export const listKey = (guildId: Id, id: string): string => `${guildId}/${id}`;
 
-/** The guilds whose member list gets updates. */
-export const subscribedGuilds = new Set<Id>();
+/** The rows that get updates, by guild. Other rows are kept only to fill a list until its update arrives. */
+const openRows = new Map<Id, { key: string; ranges: [number, number][] }>();
 
-/** Return the users in the member lists of those guilds. */
-export function listedIds(): Id[] {
-  const open = Object.entries(lists).filter(([key]) => subscribedGuilds.has(key.split("/")[0] ?? ""));
-  return open.flatMap(([, list]) => list.items.flatMap((item) => (item && "member" in item ? item.member : [])));
+/** Record which rows of a guild's member lists get updates. */
+export function setOpenRows(guildId: Id, listId = "everyone", ranges: [number, number][] = []): void {
+  openRows.set(guildId, { key: listKey(guildId, listId), ranges });
+  showStatuses();
+}
+
+function showStatuses(): void {
+  const rows = [...openRows.values()].flatMap(({ key, ranges }) => ranges.flatMap(([start, end]) => lists[key]?.items.slice(start, end + 1)));
+  setTemporaryStatuses("list", rows.flatMap((row) => (row && "member" in row && row.presence) || []));
 }
 
 type Told = { group: { id: string; count: number } } | { member: Member & { presence?: Presence } };
@@ -49,21 +55,25 @@ function taken(guildId: Id, told: Told): Item {
   if ("group" in told) return { group: told.group };
   const { presence, ...member } = told.member;
   noteMember(guildId, member);
-  setStatus(member.user.id, presence?.status ?? "offline", presence?.activities);
-  return { member: member.user.id };
+  // A worker with only part of a guild reports the user's own status in no other way.
+  if (presence && member.user.id === myId()) setStatus(member.user.id, presence.status, presence.activities);
+  return { member: member.user.id, presence };
 }
 
 export const reducers: Reducers = {
-  READY: () => setLists(produce((all) => Object.keys(all).forEach((key) => delete all[key]))),
+  READY() {
+    setLists(produce((all) => Object.keys(all).forEach((key) => delete all[key])));
+    showStatuses();
+  },
   GUILD_MEMBER_LIST_UPDATE(d: Update) {
     const key = listKey(d.guild_id, d.id);
     const items = [...(lists[key]?.items ?? [])];
     for (const op of d.ops) {
+      if ("range" in op) items.fill(undefined, op.range[0], op.range[1] + 1);
       if (op.op === "SYNC") op.items.forEach((item, i) => (items[op.range[0] + i] = taken(d.guild_id, item)));
       else if (op.op === "INSERT") items.splice(op.index, 0, taken(d.guild_id, op.item));
       else if (op.op === "UPDATE") items[op.index] = taken(d.guild_id, op.item);
       else if (op.op === "DELETE") items.splice(op.index, 1);
-      else for (let i = op.range[0]; i <= op.range[1] && i < items.length; i += 1) items[i] = undefined;
     }
     // No operation updates a heading whose count has changed.
     items.forEach((item, i) => {
@@ -71,5 +81,6 @@ export const reducers: Reducers = {
       if (group) items[i] = { group };
     });
     setLists(key, { groups: d.groups, items, memberCount: d.member_count, onlineCount: d.online_count });
+    showStatuses();
   },
 };

@@ -1,14 +1,16 @@
 // Users by ID as the newest event or reply showed them, and their online status.
-import { createStore, produce, reconcile } from "solid-js/store";
+import { createStore } from "solid-js/store";
 import { readActivities, readCustomStatus, type RichActivity } from "../../core/users/activities.ts";
 import type { Activity, Id, Presence, Status, User } from "../../core/api/types.ts";
 import { shell } from "../../i18n/shell.ts";
 import type { Reducers } from "../events.ts";
 
 const [users, setUsers] = createStore<Record<Id, User>>({});
-const [statuses, setStatuses] = createStore<Record<Id, Status>>({});
-const [customs, setCustoms] = createStore<Record<Id, Activity>>({});
-const [richActivities, setRichActivities] = createStore<Record<Id, RichActivity[]>>({});
+type Shown = Pick<Presence, "status" | "activities">;
+/** The statuses that the server sends by itself: those of the user, friends, DM partners and members of small guilds. */
+const [statuses, setStatuses] = createStore<Record<Id, Shown>>({});
+/** The statuses from large guilds, by the view that has asked for them. The member list's are the newest. */
+const [temporary, setTemporary] = createStore<Record<string, Record<Id, Presence> | undefined>>({ list: {} });
 export { users };
 
 /** Store the newest name and picture of a user. */
@@ -20,12 +22,19 @@ export function learn(user: User | undefined | null): void {
   setUsers(id, { id, username, global_name: global_name ?? null, avatar: avatar ?? null, bot, imported });
 }
 
-export function statusOf(id: Id): Status {
-  return statuses[id] ?? "offline";
+/** Return whether a user is online, apart from temporary statuses. */
+export const isKnownOnline = (id: Id): boolean => (statuses[id]?.status ?? "offline") !== "offline";
+
+export const onlineIds = (): Id[] => Object.keys(statuses).filter(isKnownOnline);
+
+function presenceOf(id: Id): Shown | undefined {
+  if (isKnownOnline(id)) return statuses[id];
+  return Object.values(temporary).find((view) => view?.[id])?.[id] ?? statuses[id];
 }
 
-/** Return the users who aren't shown as offline. */
-export const onlineIds = (): Id[] => Object.keys(statuses).filter((id) => statuses[id] !== "offline");
+export function statusOf(id: Id): Status {
+  return presenceOf(id)?.status ?? "offline";
+}
 
 /** Return whether a user is what remains of a deleted account. Nobody can choose such a name. */
 export const isDeleted = (user: Pick<User, "username"> | undefined): boolean => /^deleted_user_[0-9a-f]+$/.test(user?.username ?? "");
@@ -38,22 +47,28 @@ export function userName(user: Pick<User, "username" | "global_name"> | undefine
 
 /** Return a person's custom status: its text is in `state`. */
 export function customStatusOf(id: Id): Activity | undefined {
-  return customs[id];
+  return readCustomStatus(presenceOf(id)?.activities);
 }
 
 /** Return what a user is playing, watching or listening to. */
 export function activitiesOf(id: Id): RichActivity[] {
-  return richActivities[id] ?? [];
+  return readActivities(presenceOf(id)?.activities);
 }
 
+/** Return the change that replaces all entries. `reconcile` would merge activities, whose keys other users choose. */
+const replacing = (old: object = {}, presences: Presence[]) =>
+  Object.fromEntries([...Object.keys(old).map((id) => [id, undefined]), ...presences.map((presence) => [presence.user.id, presence])]);
+
 export function setStatus(id: Id, status: Status, activities?: Activity[]): void {
-  if (statuses[id] !== status) setStatuses(id, status);
-  const rich = readActivities(activities);
-  if (rich.length || richActivities[id]?.length) setRichActivities(id, rich);
-  const says = readCustomStatus(activities);
-  // The store would merge the new status with the old one.
-  if (says || customs[id]) setCustoms(produce((all) => void (says ? (all[id] = says) : delete all[id])));
+  setStatuses(id, { status, activities: activities?.length ? activities : undefined });
 }
+
+/** Replace the statuses that a view of a large guild shows. Nothing would keep them current once it has closed. */
+export function setTemporaryStatuses(view: string, presences: Presence[]): void {
+  setTemporary(view, replacing(temporary[view], presences));
+}
+
+export const dropTemporaryStatuses = (view: string): void => setTemporary(view, undefined);
 
 interface Ready {
   user: User;
@@ -70,39 +85,24 @@ export const reducers: Reducers = {
     for (const user of [d.user, ...(d.users ?? [])]) learn(user);
     for (const channel of d.private_channels) channel.recipients?.forEach(learn);
     for (const relationship of d.relationships ?? []) learn(relationship.user);
-    const found: Record<Id, Status> = { [d.user.id]: d.sessions?.at(-1)?.status ?? "online" };
-    const says: Record<Id, Activity> = {};
-    const activities: Record<Id, RichActivity[]> = {};
-    const note = (presence: Presence) => {
-      found[presence.user.id] = presence.status;
-      if (presence.activities?.length) activities[presence.user.id] = readActivities(presence.activities);
-      const one = readCustomStatus(presence.activities);
-      if (one) says[presence.user.id] = one;
-    };
-    d.presences?.forEach(note);
-    for (const guild of d.guilds) {
-      for (const member of guild.members ?? []) learn(member.user);
-      guild.presences?.forEach(note);
-    }
-    setStatuses(reconcile(found));
-    setCustoms(reconcile(says));
-    setRichActivities(reconcile(activities));
+    for (const guild of d.guilds) for (const member of guild.members ?? []) learn(member.user);
+    const own = { user: { id: d.user.id }, status: d.sessions?.at(-1)?.status ?? "online" };
+    setStatuses(replacing(statuses, [own, ...(d.presences ?? []), ...d.guilds.flatMap((guild) => guild.presences ?? [])]));
   },
   GUILD_CREATE(d: { members?: { user: User }[]; presences?: Presence[] }) {
     for (const member of d.members ?? []) learn(member.user);
     for (const presence of d.presences ?? []) setStatus(presence.user.id, presence.status, presence.activities);
   },
   PRESENCE_UPDATE(d: Presence) {
-    setStatus(d.user.id, d.status, d.activities);
+    if (!d.guild_id) setStatus(d.user.id, d.status, d.activities);
   },
   PRESENCES_UPDATE(d: { presences: Presence[] }) {
     for (const presence of d.presences) setStatus(presence.user.id, presence.status, presence.activities);
   },
   GUILD_MEMBER_ADD: (d: { user: User }) => learn(d.user),
   GUILD_MEMBER_UPDATE: (d: { user: User }) => learn(d.user),
-  GUILD_MEMBERS_CHUNK(d: { members: { user: User }[]; presences?: Presence[] }) {
+  GUILD_MEMBERS_CHUNK(d: { members: { user: User }[] }) {
     for (const member of d.members) learn(member.user);
-    for (const presence of d.presences ?? []) setStatus(presence.user.id, presence.status, presence.activities);
   },
   USER_UPDATE: (d: User) => learn(d),
   MESSAGE_CREATE(d: { author: User; mentions: User[] }) {

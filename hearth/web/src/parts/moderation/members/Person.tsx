@@ -1,5 +1,6 @@
 // The panel for a person: what the moderators of a community know of them, and what they can do.
 import { createEffect, createMemo, createSignal, type JSX, Match, on, Show, Switch } from "solid-js";
+import { loadStatuses } from "../../../actions/guilds/members.ts";
 import { createResource } from "../../../ui/loading/resource.ts";
 import { actOn, lastMessages, lookUpPerson } from "../../../actions/moderation/desk.ts";
 import { unban } from "../../../actions/guilds/guilds.ts";
@@ -40,6 +41,7 @@ export function Person(props: { guildId: Id; userId: Id; onClose: () => void }):
   const { guildId, userId } = props;
   const [found, { refetch }] = createResource(() => lookUpPerson(guildId, userId));
   const [messages, { refetch: refetchMessages }] = createResource(() => lastMessages(guildId, userId));
+  loadStatuses(() => guildId, () => [userId]);
   const [tab, setTab] = createSignal<Tab>("messages");
   const [deed, setDeed] = createSignal<Deed | null>(null);
   const person = () => loaded(found);
