@@ -6,6 +6,7 @@ import os
 import resource
 import signal
 import sys
+import threading
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from pathlib import Path
@@ -53,6 +54,19 @@ async def test_stop_reaps_despite_unread_output(program: str, grace_s: float, co
     process = await child_process.start([program])
     assert await child_process.stop(process, grace_s) == code
     assert await child_process.stop(process) == code
+
+
+async def test_a_start_at_the_thread_limit_leaves_no_child(monkeypatch: pytest.MonkeyPatch) -> None:
+    def refuse(_: threading.Thread) -> None:
+        raise RuntimeError("can't start new thread")
+
+    children = Path("/proc/thread-self/children")
+    before = {*children.read_text().split()}  # noqa: ASYNC240
+    with monkeypatch.context() as patch:
+        patch.setattr(threading.Thread, "start", refuse)
+        with pytest.raises(BlockingIOError):
+            await child_process.start(["sleep", "999"])
+    assert {*children.read_text().split()} <= before  # noqa: ASYNC240
 
 
 async def test_a_child_ignores_group_signals_and_dies_with_its_parent() -> None:
