@@ -325,6 +325,12 @@ class BackupScheduler:
                 )
             finally:
                 watch.cancel()
+                if self._closed or self._reconfiguring:
+                    logger.warning(
+                        "backup interrupted reason=%s retry=%s",
+                        "the leader is stopping" if self._closed else "its settings have changed",
+                        "manual" if due_at is None else "automatic",
+                    )
                 await self._clean()
             if self._closed or self._reconfiguring:
                 return stopping

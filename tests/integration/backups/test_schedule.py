@@ -287,6 +287,7 @@ async def test_a_backup_that_hangs_ends_with_its_server(backup_env: BackupEnv) -
     running, pid = await hanging()
     assert await asyncio.to_thread(server.stop) == 0
     assert "The server is stopping" in (await running).stderr
+    assert re.findall("backup interrupted .* retry=(.*)", server.log.read_text()) == ["manual"]
     assert not is_running(pid)
     assert not (server.data / "backups" / "work").exists()
 
