@@ -2,14 +2,41 @@
 
 import json
 import socket
+import time
+from math import inf
 from pathlib import Path
 from typing import Any
+
+from hearth.util.supervisor_lock import is_supervised
+
+LEADER_TIMEOUT_S = 5.0
+"""How long a call waits for a supervisor's next leader. The doctor's checks have ten seconds."""
+
+POLL_INTERVAL_S = 0.05
+
+NOT_READY = "The server is starting or stopping. Try again in a few seconds."
 
 
 def send_admin_request(
     path: Path, request: dict[str, Any], timeout_s: float | None = None
 ) -> dict[str, Any]:
-    """Call the server that listens at `path`, and wait. Raises OSError if there is none."""
+    """Call the server that listens at `path`, and wait. Raises OSError if there is none.
+
+    A server whose supervisor has no leader is still running, so its response is an error.
+    """
+    deadline = time.monotonic() + min(LEADER_TIMEOUT_S, timeout_s or inf)
+    while True:
+        try:
+            return _send(path, request, timeout_s)
+        except (FileNotFoundError, ConnectionError):  # No leader has read the request.
+            if not is_supervised(path.parent):
+                raise
+        if time.monotonic() > deadline:
+            return {"error": {"message": NOT_READY}}
+        time.sleep(POLL_INTERVAL_S)
+
+
+def _send(path: Path, request: dict[str, Any], timeout_s: float | None) -> dict[str, Any]:
     with socket.socket(socket.AF_UNIX, socket.SOCK_STREAM) as connection:
         connection.settimeout(timeout_s)
         connection.connect(str(path))

@@ -88,7 +88,7 @@ async def open_runtime(
     # Everything closes in reverse order.
     async with AsyncExitStack() as stack:
         if agent is None:
-            stack.callback(os.close, lock_directory(data, is_serving=is_serving))
+            stack.callback(os.close, lock_directory(data))
         metadata = config.storage.metadata
         await asyncio.to_thread(check_directory, config)
         if is_confirming:

@@ -55,7 +55,6 @@ from hearth.server.tls.https import HttpsManager
 from hearth.server.voice import get_media_sockets, start_voice
 from hearth.server.workers.media_handover import MEDIA_SOCKET, accept_streams
 from hearth.server.workers.supervisor import LEADER_SLOT, Worker
-from hearth.store.lock import read_offline_mark
 from hearth.store.sql.migrate import load_migrations
 from hearth.util import kept_sockets, signals
 from hearth.util.hosts import split_host_port
@@ -107,7 +106,6 @@ async def serve(
     async with AsyncExitStack() as stack:
         stack.callback(signals.hold)  # A closed loop's handlers would swallow them.
         stack.enter_context(note_damage())
-        offline_mark = read_offline_mark(config.server.data)
         preload = await _stand_by(config, worker, stop)
         runtime = await enter_with_retry(
             stack,
@@ -117,8 +115,6 @@ async def serve(
         )
         if runtime is None:  # Stopped while waiting for storage.
             return
-        if read_offline_mark(config.server.data) != offline_mark:
-            preload.clear()  # A command has run between the two leaders, and published nothing.
         server = _Server(runtime, metrics, stop, worker, setup)
         await server.start(stack, preload)
         await server.announce(on_ready, on_claim_link)

@@ -14,7 +14,7 @@ import click
 from hearth.commands.config import load_config, report_errors, require_data
 from hearth.commands.file_ownership import preserve_ownership
 from hearth.config import Config
-from hearth.net.admin_client import send_admin_request
+from hearth.net.admin_client import NOT_READY, send_admin_request
 from hearth.util.text import escape_and_indent
 
 P = ParamSpec("P")
@@ -131,9 +131,7 @@ class AdminClient:
             try:
                 run(work)
             except AlreadyRunningError:
-                raise click.ClickException(
-                    "The server is starting or stopping. Try again in a few seconds."
-                ) from None
+                raise click.ClickException(NOT_READY) from None
         return json.loads(responses[0])
 
     def resolve_guild(self, name: str) -> int:

@@ -12,7 +12,7 @@ from hearth.commands.admin.client import AdminClient
 from hearth.commands.config import report_errors
 from hearth.commands.file_ownership import preserve_ownership
 from hearth.config import Config
-from hearth.net.admin_client import send_admin_request
+from hearth.net.admin_client import NOT_READY, send_admin_request
 
 
 @contextmanager
@@ -34,9 +34,7 @@ def ensure_server(operator: AdminClient) -> Generator[bool]:
         try:
             stop = started.result()
         except AlreadyRunningError:
-            raise click.ClickException(
-                "The server is starting or stopping. Try again in a few seconds."
-            ) from None
+            raise click.ClickException(NOT_READY) from None
         finally:
             if not started.done():  # Ctrl-C came while the data was being opened.
                 started.add_done_callback(lambda _: started.exception() or started.result()())

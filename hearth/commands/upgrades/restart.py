@@ -10,9 +10,11 @@ from typing import NamedTuple
 
 import click
 
+from hearth.net.admin_client import LEADER_TIMEOUT_S
 from hearth.server.upgrades.installation import EXECUTABLE_ENV
 from hearth.server.upgrades.restart import QUEUED_NOTICE, RESTART_SIGNAL, is_queued
 from hearth.server.workers.reexec import STANDBY_TIMEOUT_S
+from hearth.util.supervisor_lock import is_supervised
 
 SHUTDOWN_TIMEOUT_S = 180.0 + STANDBY_TIMEOUT_S
 """Timeout for the old version to release the admin socket. The new one has no limit."""
@@ -32,7 +34,12 @@ class _AdminSocket(NamedTuple):
 
 def restart_server(data: Path, program: Path) -> None:
     """Restart the server of a data directory if it runs from `program`, and say what happened."""
-    old = _inspect_admin_socket(data)
+    deadline = time.monotonic() + LEADER_TIMEOUT_S
+    while (old := _inspect_admin_socket(data)) is None and is_supervised(data):
+        if time.monotonic() > deadline:
+            click.echo("The server is starting or stopping. Restart it once it is ready.")
+            return
+        time.sleep(POLL_INTERVAL_S)
     if old is None:
         click.echo(f"No server is running with the data in {data.absolute()}. Start or restart it.")
         return

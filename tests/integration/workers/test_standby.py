@@ -19,11 +19,7 @@ from hearth.core.guilds.members import Member
 from hearth.core.guilds.partial import summarize
 from hearth.net.workers.follower import LeaderClient
 from hearth.runtime.bus import MemoryBus
-from hearth.runtime.preload import Preload
-from hearth.server import run
-from hearth.server.bootstrap import open_runtime
 from hearth.server.workers import standby
-from hearth.store.lock import lock_directory
 from hearth.store.metadata.queries import guilds
 from hearth.store.sql.migrate import Migration, load_migrations
 from hearth.util.tasks import BackgroundTasks
@@ -228,32 +224,6 @@ async def test_deleting_a_guild_spares_the_other_rosters(reload):
     assert GUILD_ID in preload.rosters
     preload.invalidate([], [guild])
     assert not preload.rosters
-
-
-@pytest.mark.parametrize("has_command", [False, True])
-async def test_an_offline_command_between_two_leaders_voids_the_preload(
-    tmp_path, monkeypatch, has_command
-):
-    config, preload = Config(server=ServerConfig(data=tmp_path)), Preload()
-    preload.users[ANN] = "Ann"
-    os.close(lock_directory(tmp_path))
-    os.utime(tmp_path / "lock", (1, 1))
-
-    async def stand_by(*_):
-        if has_command:
-            async with open_runtime(config):
-                pass
-        return preload
-
-    def start(*_):
-        raise EOFError
-
-    monkeypatch.setattr(run, "_stand_by", stand_by)
-    monkeypatch.setattr(run, "_Server", start)
-    monkeypatch.setattr(run.signals, "hold", lambda: None)
-    with pytest.raises(EOFError):
-        await run.serve(config, print, stop=asyncio.Event())
-    assert bool(preload.users) != has_command
 
 
 def read_oom_score():

@@ -13,12 +13,15 @@ import aiohttp
 import pytest
 
 from hearth.core.backups.manifest import METADATA_FILE
+from hearth.net import admin_client
 from hearth.server.shutdown import LATE_IDLE_TIMEOUT_S
 from hearth.server.workers.partial_replicas import MAX_REPLICATED_MEMBERSHIPS
 from hearth.server.workers.standby import MIN_MEMBERS
+from tests.support.cli import hearth
 from tests.support.cluster.voice_traffic import Caller, run_call, wait_for_audio
 from tests.support.earlier_versions import RELEASES, check_out, write_executable
-from tests.support.harness import Gateway, Server, poll_until, wait_until
+from tests.support.fork_server import override_constants
+from tests.support.harness import Gateway, Server, is_running, poll_until, wait_until
 from tests.support.integration.guilds import GuildEnv
 from tests.support.integration.workers import (
     PROCESSES,
@@ -384,6 +387,33 @@ async def test_the_workers_stay_if_the_new_version_cannot_start(tmp_path: Path) 
     await ann.close()
     assert workers(server) == before
     assert server.stop() == 0
+
+
+async def test_a_server_between_two_leaders_is_running(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(admin_client, "LEADER_TIMEOUT_S", 60)
+    server = started_with(tmp_path / "config.toml")
+    leader, data = leader_pid(server), ("--data", server.data)
+    timeouts = "net.admin_client.LEADER_TIMEOUT_S", "server.workers.orphans.EXIT_TIMEOUT_S"
+    impatient = override_constants({f"hearth.{name}": 0 for name in timeouts})
+    server.process.send_signal(signal.SIGSTOP)  # The supervisor can't start the next leader.
+    os.kill(leader, signal.SIGTERM)
+    await wait_until(lambda: not is_running(leader))
+    waiting = asyncio.create_task(asyncio.to_thread(server.admin_call, "list_users"))
+    for command, refusal in {
+        "admin user list": "starting or stopping",
+        "doctor voice": "starting or stopping",
+        "rollback --yes": "The server is running",
+        "serve --listen 127.0.0.1:0": "Another Hearth is running",
+    }.items():
+        result = await asyncio.to_thread(hearth, *command.split(), *data, **impatient)
+        assert result.returncode == 1, result
+        assert refusal in result.stderr
+    server.process.send_signal(signal.SIGCONT)
+    assert (await waiting)["users"] == []
+    assert server.stop() == 0
+    assert hearth("admin", "user", "list", *data).returncode == 0
 
 
 async def test_a_server_stops_while_it_tries_a_new_version(tmp_path: Path) -> None:
