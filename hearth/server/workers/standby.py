@@ -26,6 +26,7 @@ from hearth.runtime.preload import Preload, Roster
 from hearth.server.workers.supervisor import Worker
 from hearth.store.metadata.backends import open_metadata_readonly
 from hearth.store.sql.migrate import Migration, load_migrations
+from hearth.store.upgrades.metadata import Schema, StoredMetadata
 from hearth.util.priority import oom_kill_preferred
 from hearth.util.tasks import BackgroundTasks
 
@@ -60,13 +61,20 @@ class Preloader:
         self._has_unknown_changes = False
         leader.bus.subscribe(self._track)
 
-    async def run(self, open_metadata: Callable[[], Awaitable[MetadataStore]]) -> None:
+    async def run(
+        self,
+        open_metadata: Callable[[], Awaitable[MetadataStore]],
+        read_schema: Callable[[], Schema],
+    ) -> None:
         """Read the leader's large guilds, the largest first. It is safe to cancel this."""
         async with asyncio.timeout(PEER_TIMEOUT_S):
             await self._leader.connect()
-            info = self._leader.info
-            pending = self._migrations[info.migrations :]
-            if not info.serves_summaries or any(each.may_change(_TABLES) for each in pending):
+            if not self._leader.info.serves_summaries:
+                return
+            # A count would not do, because a new migration can fill a gap in the numbers.
+            applied = await asyncio.to_thread(read_schema)
+            pending = [each for each in self._migrations if each.name not in applied]
+            if any(each.may_change(_TABLES) for each in pending):
                 return
             summaries = await self._leader.follow_summaries(MIN_MEMBERS)
         self._summaries = summaries | self._summaries  # Commits that came meanwhile are no older.
@@ -119,6 +127,7 @@ class Preloader:
 async def stand_by(config: Config, worker: Worker, path: Path, stop: asyncio.Event) -> Preload:
     """Preload, and return once the old leader at `path` has exited or `stop` is set."""
     data = config.server.data
+    address = config.storage.metadata
     tasks = BackgroundTasks()
     migrations = load_migrations()
     leader = LeaderClient(path, worker.number, len(migrations), MemoryBus(), tasks)
@@ -126,7 +135,9 @@ async def stand_by(config: Config, worker: Worker, path: Path, stop: asyncio.Eve
 
     async def prepare() -> None:
         try:
-            await preloader.run(partial(open_metadata_readonly, data, config.storage.metadata))
+            await preloader.run(
+                partial(open_metadata_readonly, data, address), StoredMetadata(data, address).schema
+            )
         except Exception as error:  # noqa: BLE001 - the leader loads the rest on demand
             logger.warning("preload incomplete reason=%r", error)
         worker.signal_standby()

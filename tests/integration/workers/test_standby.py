@@ -28,7 +28,7 @@ from tests.support.integration.followers import in_process_machine, next_event
 from tests.support.integration.gateway import ANN, BOB, GUILD_ID
 from tests.support.sizes import seeds
 
-APPLIED = Migration("0001", "")
+APPLIED = Migration("0002", "")
 NEWCOMER = 77
 
 
@@ -44,12 +44,12 @@ class Reload:
     async def preload(self, pending=""):
         self.client = LeaderClient(self.machine.path, 0, 2, MemoryBus(), BackgroundTasks())
         self.machine.stack.push_async_callback(self.client.close)
-        self.preloader = standby.Preloader(self.client, [APPLIED, Migration("0002", pending)])
+        self.preloader = standby.Preloader(self.client, [Migration("0001", pending), APPLIED])
 
         async def open_metadata():
             return SimpleNamespace(load_members=self._read, close=lambda: asyncio.sleep(0))
 
-        await self.preloader.run(open_metadata)
+        await self.preloader.run(open_metadata, lambda: {APPLIED.name})
 
     async def _read(self, *arguments):
         self.reads += 1
