@@ -33,6 +33,9 @@ from tests.support.integration.workers import (
 )
 from tests.support.paths import ROOT
 from tests.support.requirements import unsupported
+from tests.support.services import cassandra
+from tests.support.services.postgres import PostgresServer
+from tests.support.variants import variants
 from tests.support.voice_bot import VoiceBot
 
 
@@ -283,27 +286,130 @@ async def test_an_upgrade_replaces_every_worker_and_loses_no_session(guild_env: 
     await check_reload(guild_env)
 
 
-async def test_a_large_server_preloads_its_guilds_in_a_reload(tmp_path: Path) -> None:
+PAUSED_STANDBY = """
+import asyncio, os
+from hearth.cli import main
+from hearth.server.workers.standby import Preloader, logger
+
+name, pause_file = os.environ["PAUSE_AFTER"], os.environ["PAUSE_FILE"]
+step = getattr(Preloader, name)
+
+async def pause_after(*arguments):
+    await step(*arguments)
+    logger.info("standby paused")
+    while os.path.exists(pause_file):
+        await asyncio.sleep(0.02)
+
+setattr(Preloader, name, pause_after)
+main()
+"""
+
+
+@pytest.fixture
+def database(engine: str) -> Iterator[PostgresServer | None]:
+    """Start a PostgreSQL server that the test may stop, if it uses one."""
+    created = PostgresServer() if engine == "postgres" else None
+    yield created
+    if created is not None:
+        created.delete()
+
+
+def add_idle_members(server: Server, database: PostgresServer | None) -> None:
+    """Make a stopped server large enough to preload its guilds."""
+    numbers = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < {})"
+    script = f"""
+        {numbers.format(MIN_MEMBERS)}
+        INSERT INTO users (id, username) SELECT i, 'idle' || i FROM n;
+        {numbers.format(MAX_REPLICATED_MEMBERSHIPS // MIN_MEMBERS)}
+        INSERT INTO guilds (id, name, owner_id) SELECT i, 'Idle', 1 FROM n;
+        INSERT INTO members (guild_id, user_id, joined_at_ms)
+        SELECT guilds.id, users.id, 1 FROM guilds, users WHERE username LIKE 'idle%';
+    """
+    if database is not None:
+        database.run(script, server.env["HEARTH_STORAGE_METADATA"].rpartition("/")[2])
+        return
+    with closing(sqlite3.connect(server.data / METADATA_FILE)) as sql:
+        sql.executescript(f"BEGIN; {script} COMMIT;")
+
+
+@pytest.mark.parametrize(
+    ("engine", "change"),
+    variants(
+        ("sqlite", "none"),
+        ("postgres", "during-read"),
+        ("postgres", "after-read"),
+        ("postgres", "outage"),
+        ("cassandra", "during-read"),
+    ),
+)
+async def test_a_large_server_preloads_its_guilds_in_a_reload(
+    tmp_path: Path, engine: str, change: str, database: PostgresServer | None
+) -> None:
     server = Server(tmp_path / "data", HEARTH_SERVER_WORKERS=str(WORKERS))
+    if database is not None:
+        server.env["HEARTH_STORAGE_METADATA"] = database.create()
+    if engine == "cassandra":
+        server.env["HEARTH_STORAGE_MESSAGES"] = cassandra.reset_keyspace()
     guild_env = GuildEnv(server.start())
     server.stop()
-    numbers = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT ?)"
-    with closing(sqlite3.connect(server.data / METADATA_FILE)) as sql, sql:
-        users = f"{numbers} INSERT INTO users (id, username) SELECT i, 'idle' || i FROM n"
-        sql.execute(users, [MIN_MEMBERS])
-        guilds = f"{numbers} INSERT INTO guilds (id, name, owner_id) SELECT i, 'Idle', 1 FROM n"
-        sql.execute(guilds, [MAX_REPLICATED_MEMBERSHIPS // MIN_MEMBERS])
-        sql.execute(
-            "INSERT INTO members (guild_id, user_id, joined_at_ms)"
-            " SELECT guilds.id, users.id, 1 FROM guilds, users WHERE username LIKE 'idle%'"
-        )
+    add_idle_members(server, database)
     try:
-        server.start()
-        await check_reload(guild_env)
-        assert f"preloaded guilds=1 users={MIN_MEMBERS + 2}" in server.log.read_text()
+        if change == "none":
+            server.start()
+            await check_reload(guild_env)
+            assert f"preloaded guilds=1 users={MIN_MEMBERS + 2}" in server.log.read_text()
+        else:
+            await check_changes_in_preload(guild_env, change, database)
     finally:
         await asyncio.gather(*(client.close() for client in guild_env.clients))
         server.kill()
+
+
+async def check_changes_in_preload(
+    guild_env: GuildEnv, change: str, database: PostgresServer | None
+) -> None:
+    """Members change after the standby has read them, and the next leader knows it."""
+    server, ann, guild = guild_env.server, guild_env.ann, f"/guilds/{guild_env.guild}"
+    pause_file = server.data.with_name("pause")
+    pause_file.touch()
+    server.program = PAUSED_STANDBY
+    server.env["PAUSE_FILE"] = str(pause_file)
+    server.env["PAUSE_AFTER"] = "run" if change == "after-read" else "_read"
+    server.start()
+    joining = guild_env.create_user("joining")
+    leaving, banned, demoted = map(guild_env.member, ("leaving", "banned", "demoted"))
+    role = await ann.post(f"{guild}/roles", {"name": "Admin", "permissions": "8"})
+    assignment = f"{guild}/members/{demoted.id}/roles/{role.body['id']}"
+    await ann.put(assignment)
+    await ann.patch(guild, {"system_channel_id": None})
+
+    async def read_access() -> list[bool]:
+        messages = f"/channels/{guild_env.channel}/messages"
+        responses = [await user.get(messages) for user in (joining, leaving, banned)]
+        responses.append(await demoted.get(f"{guild}/bans"))
+        assert {response.status for response in responses} <= {200, 403, 404}
+        return [response.status == 200 for response in responses]
+
+    async def change_members() -> None:
+        await wait_until(lambda: "standby paused" in server.log.read_text())
+        server.join(guild_env.guild, joining.name)
+        await leaving.delete(f"/users/@me{guild}")
+        await ann.put(f"{guild}/bans/{banned.id}", {})
+        await ann.delete(assignment)
+        if change != "outage":
+            pause_file.unlink()
+            return
+        await asyncio.to_thread(database.stop, "immediate")
+        pause_file.unlink()
+        await wait_until(lambda: "waiting for a storage server" in server.log.read_text())
+        await asyncio.to_thread(database.start)
+
+    assert await read_access() == [False, True, True, True]
+    await asyncio.gather(check_reload(guild_env), change_members())
+    assert await read_access() == [True, False, False, False]
+    log = server.log.read_text()
+    assert ("preloaded guilds=1" in log) == (change == "during-read")  # It was read again.
+    assert ("preload incomplete" in log) == (change == "outage")
 
 
 async def test_released_workers_hand_their_sessions_to_this_version(tmp_path: Path) -> None:
