@@ -9,6 +9,7 @@ from hearth.core.permissions import P, resolve_permissions
 from hearth.core.users.events import FriendPresence
 from hearth.core.users.models import User
 from hearth.core.users.relationships import RelationshipType
+from hearth.core.users.subscriptions import LARGE_GUILD_THRESHOLD
 from hearth.runtime.moderation.read_only import sanction_error
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import GuildScope
@@ -164,10 +165,12 @@ async def hide_presence(runtime: Runtime, user_id: int, viewer_id: int) -> list[
     """
     metadata = runtime.metadata
     relationship = await metadata.relationship(user_id, viewer_id)
-    if (
-        (relationship and relationship.type == RelationshipType.FRIEND)
-        or await metadata.shared_guilds(user_id, viewer_id, runtime.wall_ms())
-        or viewer_id not in await metadata.presence_watchers(user_id)
-    ):
+    if relationship and relationship.type == RelationshipType.FRIEND:
         return []
+    if viewer_id not in await metadata.presence_watchers(user_id):
+        return []
+    for guild_id in await metadata.shared_guilds(user_id, viewer_id, runtime.wall_ms()):
+        # Only a small guild keeps sending the presence.
+        if not await metadata.has_more_members(guild_id, LARGE_GUILD_THRESHOLD):
+            return []
     return [FriendPresence(viewer_id, user_id, None, is_hidden=True)]

@@ -27,6 +27,7 @@ from hearth.core.users.models import User
 from hearth.core.users.presence import PresencePut
 from hearth.core.users.settings import UserSetting
 from hearth.runtime.dispatch import dispatch_operation
+from hearth.runtime.moderation import dm_gate
 from tests.support.actions.app import ANN, BOB, CAT, GUILD, AppHarness
 
 DAN, BOT = 1004, 1005
@@ -254,14 +255,18 @@ async def test_a_presence_is_listed_while_a_dm_is_open_on_both_sides(app: AppHar
     assert await listed() == []
 
 
-@pytest.mark.parametrize("is_stranger", [True, False])
+@pytest.mark.parametrize("shared_guild", ["none", "large", "small"])
 @pytest.mark.parametrize("order", [("close", "block"), ("block", "close")])
 async def test_a_stranger_who_ends_a_dm_goes_offline_once(
-    app: AppHarness, order: tuple[str, str], is_stranger: bool
+    app: AppHarness, monkeypatch: pytest.MonkeyPatch, order: tuple[str, str], shared_guild: str
 ) -> None:
+    is_stranger = shared_guild != "small"
+    member_count = await app.leader.metadata.member_count(GUILD)
+    threshold = member_count - 1 if shared_guild == "large" else member_count
+    monkeypatch.setattr(dm_gate, "LARGE_GUILD_THRESHOLD", threshold)
     dm = int((await app.call("create_dm", CAT, {"recipient_id": str(BOB)}))["id"])
     await app.call("create_message", CAT, {"content": "hi"}, channel_id=dm)
-    if is_stranger:
+    if shared_guild == "none":
         await app.call("delete_guild_member", ANN, guild_id=GUILD, user_id=CAT)
     app.take_events()
     for step in order:

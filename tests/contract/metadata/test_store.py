@@ -703,6 +703,8 @@ async def test_dms_are_found_by_user_and_by_pair(populated: SqlMetadataStore) ->
     assert await populated.dm_channel_ids(BOT) == []
     assert await populated.dm_by_pair(f"{ANN}-{BOB}") == 1008
     assert await populated.dm_by_pair(f"{ANN}-{BOT}") is None
+    assert await populated.has_more_members(GUILD, 1)
+    assert not await populated.has_more_members(GUILD, await populated.member_count(GUILD))
     assert await populated.shared_guilds(BOB, ANN, 1 << 42) == {GUILD: True}
     assert await populated.shared_guilds(ANN, BOB, 1 << 42) == {GUILD: False}, "ann is held back"
     assert await populated.shared_guilds(BOB, ANN, 1) == {GUILD: False}, "DMs are paused"

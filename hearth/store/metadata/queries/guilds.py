@@ -162,6 +162,11 @@ class GuildQueries(BaseQueries):
         """Return the number of members of a guild."""
         return await self._value("SELECT count(*) FROM members WHERE guild_id = ?", guild_id) or 0
 
+    async def has_more_members(self, guild_id: int, count: int) -> bool:
+        """Return whether a guild has more than `count` members, without counting all of them."""
+        statement = "SELECT 1 FROM members WHERE guild_id = ? LIMIT 1 OFFSET ?"
+        return await self._value(statement, guild_id, count) is not None
+
     async def guilds_owned_by(self, user_id: int) -> list[int]:
         """Return the IDs of the guilds that a user owns, ascending."""
         return await self._ids("id", "FROM guilds WHERE owner_id = ? ORDER BY id", user_id)
