@@ -1,10 +1,12 @@
 // @vitest-environment happy-dom
 // A page that stayed open shows the statuses that a reloaded one shows, also in large guilds.
-import { createRoot } from "solid-js";
+import { cleanup, render } from "@solidjs/testing-library";
+import { createComponent, createRoot, createSignal } from "solid-js";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { loadStatuses, subscribe, unsubscribe } from "../src/actions/guilds/members.ts";
 import "../src/actions/guilds/shrinking.ts";
 import * as gateway from "../src/actions/users/session.ts";
+import MemberList from "../src/parts/guilds/MemberList.tsx";
 import { guilds, hasAllMembers, members } from "../src/store/guilds/guilds.ts";
 import { connectionIs } from "../src/store/users/session.ts";
 import { customStatusOf, statusOf } from "../src/store/users/users.ts";
@@ -24,6 +26,7 @@ import {
   OTHER_TEXT,
   ready,
   receive,
+  storedChannel,
   TEXT,
   user,
 } from "./support/session.ts";
@@ -56,6 +59,13 @@ function openList(): void {
   sync(row(cat, "online"), row(bob, "idle"));
 }
 
+/** Open a profile or a thread's member list. Return the function that closes it. */
+async function openView(userIds: () => string[]): Promise<() => void> {
+  const unmount = createRoot((dispose) => (loadStatuses(() => GUILD, userIds), dispose));
+  await vi.advanceTimersByTimeAsync(0);
+  return unmount;
+}
+
 function answer(accounts: object[], presences: object[], request = requests.at(-1)): void {
   receive("GUILD_MEMBERS_CHUNK", {
     guild_id: GUILD,
@@ -79,6 +89,7 @@ beforeEach(() => {
 });
 
 afterEach(async () => {
+  cleanup();
   unsubscribe(GUILD);
   await settle();
   vi.restoreAllMocks();
@@ -101,6 +112,18 @@ test.each([
   change();
   await settle();
   expect(shown()).toEqual(OFFLINE);
+});
+
+test("an open member list keeps its statuses through a reconnect, and follows a change of permissions", () => {
+  render(() => createComponent(MemberList, { channel: storedChannel(TEXT) }));
+  sync(row(bob, "idle"));
+  connectionIs("waiting");
+  expect(shown()).toEqual(["idle", "idle"]);
+  connectionIs("ready");
+  receive("CHANNEL_UPDATE", channel(TEXT, { member_list_id: "staff" }));
+  const ops = [{ op: "SYNC", range: [0, 99], items: [row(bob, "dnd")] }];
+  receive("GUILD_MEMBER_LIST_UPDATE", { guild_id: GUILD, id: "staff", groups: [], ops });
+  expect(shown()).toEqual(["dnd", "dnd"]);
 });
 
 test.each([
@@ -144,15 +167,7 @@ test("a member's status returns once the first message has opened a DM on both s
 });
 
 test("a profile gets its own status, which ends with it and yields to an open list", async () => {
-  const unmount = createRoot(
-    (dispose) => (
-      loadStatuses(
-        () => GUILD,
-        () => [bob.id],
-      ),
-      dispose
-    ),
-  );
+  const unmount = await openView(() => [bob.id]);
   expect(requests).toMatchObject([{ user_ids: [bob.id], presences: true }]);
   answer([bob], [presence(bob, "dnd")]);
   expect(shown()).toEqual(["dnd", "dnd"]);
@@ -163,6 +178,32 @@ test("a profile gets its own status, which ends with it and yields to an open li
   answer([bob], [presence(bob, "dnd")]);
   await settle();
   expect(shown()).toEqual(OFFLINE);
+});
+
+test("an open profile goes offline with its member's row", async () => {
+  const unmount = await openView(() => [bob.id]);
+  answer([bob], [presence(bob, "dnd")]);
+  openList();
+  updateList({ op: "DELETE", index: 1 });
+  receive("PRESENCE_UPDATE", { user: { id: bob.id }, status: "offline", activities: [], guild_id: GUILD });
+  expect(shown()).toEqual(OFFLINE);
+  unmount();
+});
+
+test("a thread's statuses stay during a reconnect and a wave of joins, which makes one request", async () => {
+  const [ids, setIds] = createSignal([bob.id]);
+  const unmount = await openView(ids);
+  answer([bob], [presence(bob, "idle")]);
+  connectionIs("waiting");
+  connectionIs("ready");
+  for (const { id } of [cat, dan]) {
+    setIds([...ids(), id]);
+    await vi.advanceTimersByTimeAsync(100);
+  }
+  expect(shown()).toEqual(["idle", "idle"]);
+  await vi.advanceTimersByTimeAsync(60_000);
+  expect(requests.map((request) => request.user_ids)).toEqual([[bob.id], ids()]);
+  unmount();
 });
 
 test.each([

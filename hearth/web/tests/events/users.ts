@@ -1,8 +1,9 @@
 // Handlers that maintain the session, its settings, and other users.
-import { expect, vi } from "vitest";
+import { expect, onTestFinished, vi } from "vitest";
 import "../../src/actions/users/strangers.ts";
 import { prepare } from "../../src/actions/shell/offline.ts";
 import * as offlineCopy from "../../src/store/shell/known.ts";
+import { listen } from "../../src/store/index.ts";
 import { notes } from "../../src/store/users/notes.ts";
 import { relationships } from "../../src/store/users/relationships.ts";
 import { serverAlerts } from "../../src/store/console/serverAlerts.ts";
@@ -43,6 +44,12 @@ function closeDmAsStranger(): void {
 
 export const userRows: Table = {
   "actions/users/strangers.ts": {
+    async READY({ eventuallySets }) {
+      vi.stubGlobal("fetch", () => Promise.resolve({ ok: true, status: 200, headers: new Headers(), json: () => [idle] }));
+      // The partner's first message opens the DM on their side, which no event reports.
+      onTestFinished(listen((name) => name === "READY" && receive("MESSAGE_CREATE", message(M1, { channel_id: dm.id }))));
+      await eventuallySets(ready({ guilds: [], private_channels: [dm] }), () => statusOf(bob.id), "idle");
+    },
     async CHANNEL_CREATE({ eventuallySets }) {
       receive("READY", ready({ guilds: [] }));
       vi.stubGlobal("fetch", () => Promise.resolve({ ok: true, status: 200, headers: new Headers(), json: () => [idle] }));

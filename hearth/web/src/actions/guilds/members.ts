@@ -1,5 +1,5 @@
 // Asks the gateway for members of a guild.
-import { createEffect, onCleanup } from "solid-js";
+import { createEffect, createMemo, onCleanup } from "solid-js";
 import type { Id, Member, Presence } from "../../core/api/types.ts";
 import { channels } from "../../store/guilds/channels.ts";
 import { guilds } from "../../store/guilds/guilds.ts";
@@ -12,6 +12,8 @@ import { command } from "../users/session.ts";
 
 /** The server's limit. */
 const MAX_IDS_PER_REQUEST = 100;
+/** Each join changes a thread's members, and all member requests of a user share a limit of 60 per minute. */
+const MIN_INTERVAL_MS = 3000;
 
 export interface MemberChunk {
   guild_id: Id;
@@ -41,15 +43,33 @@ export function findMembers(guildId: Id, query: string, limit = 10): void {
 
 /** Load the statuses of some members of a large guild, and keep them for as long as the calling view is open. */
 export function loadStatuses(guildId: () => Id | undefined, userIds: () => Id[]): void {
+  const largeGuildId = createMemo(() => guilds[guildId() ?? ""]?.outgrown && guildId());
   createEffect(() => {
-    if (!guilds[guildId() ?? ""]?.outgrown || !userIds().length || session.connection !== "ready" || isDormant()) return;
+    const id = largeGuildId();
+    if (!id) return;
     const nonce = `statuses ${++statusRequests}`;
+    let presences: Presence[] = [];
     const stopListening = listen((name, d) => {
       const chunk = d as MemberChunk;
-      if (name === "GUILD_MEMBERS_CHUNK" && chunk.nonce === nonce) setTemporaryStatuses(nonce, chunk.presences ?? []);
+      const update = d as Presence;
+      if (name === "GUILD_MEMBERS_CHUNK" && chunk.nonce === nonce) presences = chunk.presences ?? [];
+      // This is the last status of a member who leaves the member list's rows.
+      else if (name === "PRESENCE_UPDATE") presences = presences.map((old) => (old.user.id === update.user.id ? update : old));
+      else return;
+      setTemporaryStatuses(nonce, presences);
     });
     onCleanup(stopListening);
     onCleanup(() => dropTemporaryStatuses(nonce));
-    command(8, { guild_id: guildId(), user_ids: userIds().slice(0, MAX_IDS_PER_REQUEST), presences: true, nonce });
+
+    let nextRequestAt = 0;
+    createEffect(() => {
+      const ids = userIds().slice(0, MAX_IDS_PER_REQUEST);
+      if (!ids.length || session.connection !== "ready" || isDormant()) return;
+      const timer = setTimeout(() => {
+        nextRequestAt = performance.now() + MIN_INTERVAL_MS;
+        command(8, { guild_id: id, user_ids: ids, presences: true, nonce });
+      }, nextRequestAt - performance.now());
+      onCleanup(() => clearTimeout(timer));
+    });
   });
 }

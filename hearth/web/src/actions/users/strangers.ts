@@ -18,11 +18,12 @@ let timer: ReturnType<typeof setTimeout> | undefined;
 
 const sharesSmallGuild = (id: Id) => Object.values(guilds).some((guild) => !guild.outgrown && members[guild.id]?.[id]);
 const isStranger = (id: Id) => id !== myId() && relationships[id]?.type !== RelationshipType.FRIEND && !sharesSmallGuild(id);
+const dmPartners = () => new Set(Object.values(channels).flatMap((dm) => (dm.type === ChannelType.DM && dm.recipient_ids) || []));
 
 function check(ids: Id[]): void {
   const strangers = ids.filter(isStranger);
   if (!strangers.length) return;
-  const withDm = new Set(Object.values(channels).flatMap((dm) => (dm.type === ChannelType.DM && dm.recipient_ids) || []));
+  const withDm = dmPartners();
   for (const id of strangers) {
     if (isKnownOnline(id)) setStatus(id, "offline");
     if (withDm.has(id)) uncertain.add(id);
@@ -45,6 +46,9 @@ const checkRecipients = (d: { recipients?: { id: Id }[] }) => check(d.recipients
 
 addStore({
   reducers: {
+    READY() {
+      for (const id of dmPartners()) if (!isKnownOnline(id)) mayHaveClosed.add(id);
+    },
     RELATIONSHIP_ADD: (d: { id: Id }) => check([d.id]),
     RELATIONSHIP_REMOVE: (d: { id: Id }) => check([d.id]),
     CHANNEL_CREATE(d: { recipients?: { id: Id }[] }) {

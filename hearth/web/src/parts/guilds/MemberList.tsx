@@ -81,7 +81,9 @@ export default function MemberList(props: { channel: Channel }): JSX.Element {
   const window = createMemo(() => items().slice(first(), end()));
 
   // For a large community, the server sends the part of the list that is on screen.
-  const followed = createMemo(() => large() && !isDormant() && session.connection === "ready" && guildId());
+  const followed = createMemo(() => large() && !isDormant() && guildId());
+  // The rows keep their statuses during a reconnect.
+  const isConnected = createMemo(() => session.connection === "ready");
   const listOf = (channel?: Channel) => channel && listKey(channel.guild_id as Id, channel.member_list_id ?? "everyone");
   // Channels with the same list share a subscription.
   const source = createMemo<Id>((last) => (last && listOf(channels[last]) === listOf(props.channel) ? last : props.channel.id));
@@ -89,7 +91,7 @@ export default function MemberList(props: { channel: Channel }): JSX.Element {
   const lastStep = createMemo(() => Math.floor(first() / STEP) + Number((first() % STEP) + height() / ROW_PX > STEP / 2));
   createEffect(on(followed, (id) => id && onCleanup(() => unsubscribe(id))));
   createEffect(
-    on([followed, source, createMemo(() => Math.floor(first() / STEP)), lastStep], ([id, channel, step, end]) => {
+    on([followed, source, createMemo(() => Math.floor(first() / STEP)), lastStep, isConnected, key], ([id, channel, step, end]) => {
       if (!id) return;
       const ranges: [number, number][] = [[0, STEP - 1]];
       for (const at of new Set([step, end])) if (at > 0) ranges.push([at * STEP, at * STEP + STEP - 1]);
