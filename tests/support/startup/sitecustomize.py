@@ -7,6 +7,7 @@ import sys
 from pathlib import Path
 
 _ROOT = str(Path(__file__).parents[3])
+_index = len(sys.path)
 sys.path.append(_ROOT)
 try:
     from tests.support import hang_injection, loopback
@@ -16,7 +17,7 @@ try:
 
         switches.install(Path(_build))
 finally:
-    sys.path.remove(_ROOT)
+    del sys.path[_index]  # PYTHONPATH may name the same directory, and that entry must stay.
 
 loopback.enforce()
 hang_injection.arm()
