@@ -21,7 +21,7 @@ from hearth.commands.image_hints import find_container_problems
 from hearth.commands.setup_page import serve_with_setup, settings_for_setup, should_offer_setup
 from hearth.config import Config
 from hearth.config.file_permissions import find_permission_problems
-from hearth.util import kept_sockets, logs, signals
+from hearth.util import kept_sockets, logs, server_lock, signals
 from hearth.util.memory import gc_paused, import_lean_aiohttp
 
 logger = logging.getLogger(__name__)
@@ -106,10 +106,14 @@ def _serve_until_stopped(config: Config, options: _Options, *, is_cold_start: bo
         from hearth.server.run import run, serve
         from hearth.server.upgrades.dry_run import record_settings
         from hearth.server.workers.reexec import is_dry_run, is_successor
+        from hearth.store.lock import lock_directory
 
     if is_cold_start and signals.is_stop_pending():
         return 0
+    if is_cold_start:  # Once this server holds its lock, it doesn't notice that of another.
+        os.close(lock_directory(config.server.data))
     if not is_dry_run():
+        server_lock.hold(config.server.data)
         record_settings(config)
     if not is_successor() and should_offer_setup(config, load_explicit_values(*options)):
         if is_cold_start:

@@ -10,7 +10,6 @@ from hearth.commands.config import report_errors
 from hearth.config import Config
 from hearth.server.workers.supervisor import LEADER_SLOT, Supervisor, Worker
 from hearth.util import kept_sockets
-from hearth.util.supervisor_lock import supervising
 
 _READY, _CLAIM = "ready ", "claim "
 
@@ -39,7 +38,6 @@ def serve_with_workers(
     from hearth.server.upgrades.restart import TAKES_SIGNALS, TAKES_SOCKETS
     from hearth.server.workers.reexec import TopologyChangedError, is_dry_run, read_handover
     from hearth.server.workers.worker import serve_worker
-    from hearth.store.lock import lock_directory
     from hearth.store.metadata.backends import import_postgres
 
     try:
@@ -95,10 +93,7 @@ def serve_with_workers(
 
     supervisor = Supervisor(config.http.listen, count, work, handoff, is_node=is_node)
     kept_sockets.close_unclaimed()  # Every child would hold them.
-    if handoff is None:  # The leader would not notice another server between two of its leaders.
-        os.close(lock_directory(config.server.data))
-    with supervising(config.server.data):
-        return supervisor.run(on_status)
+    return supervisor.run(on_status)
 
 
 async def _serve_in_cluster(

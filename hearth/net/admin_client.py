@@ -7,10 +7,10 @@ from math import inf
 from pathlib import Path
 from typing import Any
 
-from hearth.util.supervisor_lock import is_supervised
+from hearth.util import server_lock
 
 LEADER_TIMEOUT_S = 5.0
-"""How long a call waits for a supervisor's next leader. The doctor's checks have ten seconds."""
+"""How long a call waits for a server's next leader. The doctor's checks have ten seconds."""
 
 POLL_INTERVAL_S = 0.05
 
@@ -22,14 +22,14 @@ def send_admin_request(
 ) -> dict[str, Any]:
     """Call the server that listens at `path`, and wait. Raises OSError if there is none.
 
-    A server whose supervisor has no leader is still running, so its response is an error.
+    A server that is starting, restarting or stopping still runs, so its response is an error.
     """
     deadline = time.monotonic() + min(LEADER_TIMEOUT_S, timeout_s or inf)
     while True:
         try:
             return _send(path, request, timeout_s)
         except (FileNotFoundError, ConnectionError):  # No leader has read the request.
-            if not is_supervised(path.parent):
+            if not server_lock.is_held(path.parent):
                 raise
         if time.monotonic() > deadline:
             return {"error": {"message": NOT_READY}}

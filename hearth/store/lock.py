@@ -5,7 +5,7 @@ import os
 from pathlib import Path
 
 from hearth.core.ports.errors import StorageOpenError
-from hearth.util.supervisor_lock import is_supervised
+from hearth.util import server_lock
 
 
 class AlreadyRunningError(Exception):
@@ -15,11 +15,11 @@ class AlreadyRunningError(Exception):
 def lock_directory(data: Path, name: str = "lock") -> int:
     """Create the data directory if needed, and lock it until the returned descriptor is closed.
 
-    Each `name` is a separate lock. A supervisor reserves all of them for its own children. Raises
+    Each `name` is a separate lock. A server reserves all of them for its own processes. Raises
     `AlreadyRunningError`, or `StorageOpenError` if the file system does not support locks.
     """
     in_use = f"Another Hearth is running on {data}."
-    if is_supervised(data):
+    if server_lock.is_held(data):
         raise AlreadyRunningError(in_use)
     data.mkdir(mode=0o700, parents=True, exist_ok=True)
     path = data / name

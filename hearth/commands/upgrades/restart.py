@@ -14,7 +14,7 @@ from hearth.net.admin_client import LEADER_TIMEOUT_S
 from hearth.server.upgrades.installation import EXECUTABLE_ENV
 from hearth.server.upgrades.restart import QUEUED_NOTICE, RESTART_SIGNAL, is_queued
 from hearth.server.workers.reexec import STANDBY_TIMEOUT_S
-from hearth.util.supervisor_lock import is_supervised
+from hearth.util import server_lock
 
 SHUTDOWN_TIMEOUT_S = 180.0 + STANDBY_TIMEOUT_S
 """Timeout for the old version to release the admin socket. The new one has no limit."""
@@ -35,7 +35,7 @@ class _AdminSocket(NamedTuple):
 def restart_server(data: Path, program: Path) -> None:
     """Restart the server of a data directory if it runs from `program`, and say what happened."""
     deadline = time.monotonic() + LEADER_TIMEOUT_S
-    while (old := _inspect_admin_socket(data)) is None and is_supervised(data):
+    while (old := _inspect_admin_socket(data)) is None and server_lock.is_held(data):
         if time.monotonic() > deadline:
             click.echo("The server is starting or stopping. Restart it once it is ready.")
             return

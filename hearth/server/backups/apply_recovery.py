@@ -23,7 +23,7 @@ from hearth.store.data_directory import PLAN_FILE, RESTORE_DIR
 from hearth.store.lock import AlreadyRunningError, lock_directory
 from hearth.store.upgrades.executable import Executable
 from hearth.store.upgrades.snapshot import REPORT_FILE, ROLLBACK_DIR
-from hearth.util import child_process
+from hearth.util import child_process, server_lock
 
 logger = logging.getLogger(__name__)
 
@@ -86,7 +86,7 @@ def _is_rolled_back(data: Path, plan: RecoveryPlan) -> bool:
 def _roll_back(config: Config, plan: RecoveryPlan) -> bool:
     """Run `hearth rollback`, and return whether it has succeeded."""
     data, command = config.server.data, build_command(config, "rollback", "--yes")
-    _, error = child_process.run(command)
+    _, error = child_process.run(command, server_lock.pass_on())
     if error is None or _is_rolled_back(data, plan):
         _finish_rollback(data, plan)
         return True

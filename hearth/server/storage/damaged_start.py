@@ -8,7 +8,7 @@ from contextlib import contextmanager
 from functools import cache
 
 from hearth.core.ports.errors import DamagedMetadataError
-from hearth.util import signals
+from hearth.util import server_lock, signals
 from hearth.util.containers import in_image
 from hearth.util.shared_counters import create_shared_int
 
@@ -53,6 +53,7 @@ def halt_on_damage(serve: Callable[[], int]) -> int:
     print(f"Error: {problem}", file=sys.stderr, flush=True)  # noqa: T201
     if in_image():
         signals.hold()
+        server_lock.release()
         logger.critical("not serving until you run `hearth admin repair` and restart the container")
         signal.sigwait(signals.STOP_SIGNALS)
     return EXIT_NEEDS_REPAIR

@@ -15,6 +15,7 @@ import pytest
 from hearth.net.rest.trust_page import CA_FILE
 from hearth.sfu.transport.udp import bind_udp
 from hearth.util import kept_sockets
+from tests.support.cli import hearth
 from tests.support.connection_probe import ConnectionProbe, ask
 from tests.support.harness import Gateway, Server, reserve_port, wait_until
 
@@ -149,6 +150,20 @@ async def test_a_version_that_takes_no_sockets_can_bind(server: Restartable) -> 
     )
     await server.restart()
     assert ask((HOST, server.port)).startswith(OK)
+
+
+async def test_no_command_takes_the_data_during_a_restart(server: Restartable) -> None:
+    server.configure(f"{HOST}:{reserve_port()}")
+    server.start().install(
+        "import os, signal\n"
+        "if '_HEARTH_TRIAL' not in os.environ: os.kill(os.getpid(), signal.SIGSTOP)"
+    )
+    await server.restart("restarting program=")
+    await wait_until(lambda: "T (stopped)" in Path(f"/proc/{server.pid}/status").read_text())
+    refusal = hearth("rollback", "--yes", "--data", server.data).stderr
+    os.kill(server.pid, signal.SIGCONT)
+    assert "The server is running" in refusal
+    await wait_until(lambda: server.log.read_text().count("ready listeners=") == 2)
 
 
 async def test_a_failed_start_frees_the_addresses(server: Restartable) -> None:
