@@ -4,6 +4,7 @@ import socket
 from datetime import UTC, datetime
 from pathlib import Path
 
+import click
 import msgspec
 
 from hearth.commands.doctor.findings import Finding
@@ -11,6 +12,8 @@ from hearth.config import Config
 from hearth.core.cluster.health import OUTDATED, UNREACHABLE
 from hearth.core.cluster.partitions import PARTITIONS
 from hearth.core.cluster.status import STATUS_SOCKET, ClusterStatus, NodeStatus
+from hearth.net.admin_client import NOT_READY
+from hearth.util import server_lock
 
 MAX_CLOCK_SKEW_S = 2.0
 """Clock skew from the database that triggers a warning."""
@@ -53,6 +56,8 @@ def fetch_cluster_status(data: Path) -> ClusterStatus | None:
             with connection.makefile("rb") as response:
                 return msgspec.json.decode(response.readline(), type=ClusterStatus)
         except (OSError, msgspec.DecodeError):
+            if server_lock.is_held(data):
+                raise click.ClickException(NOT_READY) from None
             return None
 
 

@@ -10,8 +10,10 @@ from pathlib import Path
 from typing import Any
 
 import aiohttp
+import click
 import pytest
 
+from hearth.commands.doctor.cluster import fetch_cluster_status
 from hearth.core.backups.manifest import METADATA_FILE
 from hearth.net import admin_client
 from hearth.server.shutdown import LATE_IDLE_TIMEOUT_S
@@ -516,6 +518,8 @@ async def test_a_server_between_two_leaders_is_running(
         result = await asyncio.to_thread(hearth, *command.split(), *data, **impatient)
         assert result.returncode == 1, result
         assert refusal in result.stderr
+    with pytest.raises(click.ClickException, match="starting or stopping"):
+        fetch_cluster_status(server.data)
     server.process.send_signal(signal.SIGCONT)
     assert (await waiting)["users"] == []
     assert server.stop() == 0
