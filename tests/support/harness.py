@@ -19,7 +19,7 @@ from typing import Any, Literal, Self
 import aiohttp
 import zstandard
 
-from hearth.net.admin_client import send_admin_request
+from hearth.net.admin_client import NOT_READY, send_admin_request
 from tests.support import fork_server
 from tests.support.gateway_frames import FrameDecoder
 
@@ -182,6 +182,8 @@ class Server:
         """Run an admin operation through the Unix socket. Raises `AdminError`."""
         call = {"operation": operation, "params": params, "body": body}
         reply = send_admin_request(self.data / "admin.sock", call)
+        if reply == {"error": {"message": NOT_READY}}:  # Tests poll through a slow restart.
+            raise ConnectionRefusedError(NOT_READY)
         if "error" in reply:
             raise AdminError(json.dumps(reply["error"]))
         return reply["value"]
