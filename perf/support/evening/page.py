@@ -519,7 +519,7 @@ class Page:
         self._cached.add(channel)
         unknown = {message.author.id for message in page} - self._members[guild.id] - {self.user_id}
         if guild.large and unknown:
-            self.send(8, {"guild_id": guild.id, "user_ids": [*unknown], "presences": True})
+            self.send(8, {"guild_id": guild.id, "user_ids": [*unknown]})
         return page
 
     async def _fetch_details(self) -> None:
