@@ -42,6 +42,8 @@ export function foundThreads(parentId: Id, query: Accessor<ThreadQuery>, onPage?
   const load = async () => {
     const mine = ++run;
     const asked = query();
+    // A thread that starts during the request can be missing from the response, and must count as new.
+    const fitting = below().filter((one) => fits(one, asked));
     setPhase("loading");
     setFailure("");
     try {
@@ -49,7 +51,7 @@ export function foundThreads(parentId: Id, query: Accessor<ThreadQuery>, onPage?
       if (mine !== run) return;
       batch(() => {
         onPage?.(page);
-        if (!offset) setKnown(asked.name ? null : new Set(below().flatMap((one) => (fits(one, asked) ? one.id : []))));
+        if (!offset) setKnown(asked.name ? null : new Set(fitting.flatMap((one) => (fits(one, asked) ? one.id : []))));
         setIds([...new Set([...(offset ? ids() : []), ...page.threads.map((one) => one.id)])]);
         setPhase(page.has_more ? "more" : "all");
       });
