@@ -88,7 +88,7 @@ def report_errors(config: Config) -> Generator[None]:
     """Turn storage and listener errors into a one-line message, and exit."""
     # Most commands ask a running server and need none of these modules.
     from hearth.commands.image_hints import explain_container_errors
-    from hearth.core.ports.errors import StorageFullError, StorageOpenError
+    from hearth.core.ports.errors import StorageError, StorageOpenError
     from hearth.net.listeners import NoInheritedSocketError
     from hearth.net.tls.certificate import CertificateError
     from hearth.store.lock import AlreadyRunningError
@@ -100,7 +100,7 @@ def report_errors(config: Config) -> Generator[None]:
         AlreadyRunningError,
         CertificateError,
         NoInheritedSocketError,
-        StorageFullError,
+        StorageError,
         StorageOpenError,
     ) as error:
         raise click.ClickException(str(error)) from None

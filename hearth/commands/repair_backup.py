@@ -66,7 +66,7 @@ def fetch_backup(
 
     It is the backup `name`, or else the newest undamaged one. A second call keeps what
     `folder` already has, and the caller deletes it in the end. The server may be running. Raises
-    `click.ClickException`, `StorageOpenError`, `StorageFullError`, OSError.
+    `click.ClickException`, `StorageOpenError`, `StorageError`, OSError.
     """
     config = load_backup_config(operator, place)
     keys = read_key_file(key)

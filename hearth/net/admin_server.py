@@ -19,7 +19,7 @@ from msgspec import Struct
 
 from hearth.core.errors import INTERNAL, ROUTE_NOT_FOUND, SHUTTING_DOWN, ApiError, invalid_form
 from hearth.core.operations import OPERATIONS, OPERATOR
-from hearth.core.ports.errors import StorageFullError
+from hearth.core.ports.errors import StorageError
 from hearth.core.serialization import decode
 from hearth.runtime.dispatch import dispatch_operation
 from hearth.runtime.runtime import Runtime
@@ -66,7 +66,7 @@ async def handle_admin_request(runtime: Runtime, raw: bytes, uid: int) -> bytes:
     except ApiError as exc:
         body = exc.body
         for error in (exc, exc.__cause__):
-            if isinstance(error, StorageFullError):  # Only the operator may see the disk's name.
+            if isinstance(error, StorageError):  # Only the operator may see the disk's name.
                 body["message"] = str(error)
         return msgspec.json.encode({"error": body})
     except Exception:

@@ -14,7 +14,7 @@ from hearth.core.errors import INVALID_FORM, ApiError
 from hearth.core.operations import OPERATIONS, SYSTEM
 from hearth.core.operator.stamps import UNCONFIRMED_REASON
 from hearth.core.outbox import OutboxEntry, SealedBody
-from hearth.core.ports.errors import StorageFullError, failure_reason
+from hearth.core.ports.errors import StorageError, failure_reason
 from hearth.runtime.dispatch import dispatch_operation
 from hearth.runtime.outbox import Step
 from hearth.runtime.runtime import Runtime
@@ -126,7 +126,7 @@ async def _run(runtime: Runtime, entry: OutboxEntry, *, is_retry: bool) -> None:
             elif await runtime.metadata.outbox_entry(entry.id):  # It may have just finished.
                 async with runtime.jobs.step(entry.partition_id):
                     await _call(runtime, entry, is_retry=True)
-    except (ApiError, StorageFullError) as error:
+    except (ApiError, StorageError) as error:
         # A rejected step is dropped: its guild, channel or user is gone.
         if not isinstance(error, ApiError) or error.error.status >= 500:
             logger.warning("step delayed name=%s reason=%s", entry.operation, failure_reason(error))

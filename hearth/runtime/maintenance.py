@@ -7,7 +7,7 @@ from math import inf
 
 from hearth.core.cluster.partitions import PARTITIONS
 from hearth.core.messages.log import CONSUMERS, ORPHAN_MARKER, PURGE_MARKER
-from hearth.core.ports.errors import StorageFullError, StorageOpenError, StorageUnavailableError
+from hearth.core.ports.errors import StorageError, StorageOpenError, StorageUnavailableError
 from hearth.runtime.cursors import cursor_name, led_journals, load_cursors
 from hearth.runtime.runtime import Runtime
 
@@ -134,7 +134,7 @@ async def redact(redaction: Awaitable[None]) -> None:
     """Await a metadata redaction. Like `Runtime.write`, raise a 503 if the disk is full."""
     try:
         await redaction
-    except StorageFullError as error:
+    except StorageError as error:
         raise error.to_api_error() from error
 
 

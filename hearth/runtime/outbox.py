@@ -17,7 +17,7 @@ from msgspec import Struct
 from hearth.core.cluster.partitions import partition_of
 from hearth.core.errors import ApiError
 from hearth.core.outbox import AffectedUsers, OutboxEntry, StreamPosition
-from hearth.core.ports.errors import ConflictError, StorageFullError, StorageUnavailableError
+from hearth.core.ports.errors import ConflictError, StorageError, StorageUnavailableError
 from hearth.runtime.metadata import MetadataStore
 from hearth.runtime.partitions import LedPartitions
 from hearth.util.tasks import BackgroundTasks
@@ -154,7 +154,7 @@ class Outbox:
             try:
                 positions = await self.confirm(_affected_users(batch)) if self.confirm else ()
                 await self._metadata.finish_outbox_entries(batch, positions)
-            except (StorageFullError, ConflictError):
+            except (StorageError, ConflictError):
                 await asyncio.sleep(RETRY_DELAY_S)
             else:
                 del self._finished[: len(batch)]

@@ -8,7 +8,7 @@ from math import inf
 from typing import NamedTuple
 
 from hearth.core.errors import ApiError
-from hearth.core.ports.errors import StorageFullError, failure_reason
+from hearth.core.ports.errors import StorageError, failure_reason
 from hearth.core.retry import backoff_s
 
 logger = logging.getLogger(__name__)
@@ -80,7 +80,7 @@ class _Health:
         _failing.discard(self)
 
     def _log(self, error: BaseException, now: float) -> None:
-        reason = failure_reason(error) if isinstance(error, ApiError | StorageFullError) else None
+        reason = failure_reason(error) if isinstance(error, ApiError | StorageError) else None
         kind = reason or type(error)
         if now - self._logged_at.get(kind, -inf) < LOG_INTERVAL_S:
             return
@@ -215,4 +215,4 @@ async def _wait(wait_s: float, wakeup: asyncio.Event | None) -> None:
 def _is_outage(error: BaseException) -> bool:
     if isinstance(error, ApiError):
         return error.error.status == 503
-    return isinstance(error, StorageFullError)
+    return isinstance(error, StorageError)

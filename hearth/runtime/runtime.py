@@ -71,7 +71,7 @@ from hearth.core.notifications.push.models import StoredDevice
 from hearth.core.operator.stamps import HARMLESS_KINDS
 from hearth.core.outbox import OutboxEntry
 from hearth.core.ports.clock import Clock
-from hearth.core.ports.errors import ConflictError, DatabaseUnavailableError, StorageFullError
+from hearth.core.ports.errors import ConflictError, DatabaseUnavailableError, StorageError
 from hearth.core.ports.preconditions import Insert, Precondition
 from hearth.core.ports.workers import CommitBus, LocalPlacement, Placement
 from hearth.core.users.models import ReadState, User
@@ -663,7 +663,7 @@ class Runtime:
                 # An insert fails the transaction if another leader has run the same request.
                 await self.metadata.commit([*save, Insert(receipt)], delete)
                 pending.is_open = False
-        except StorageFullError as error:
+        except StorageError as error:
             raise error.to_api_error() from error
         finally:
             self._preload.invalidate(save, delete)
@@ -744,7 +744,7 @@ class Runtime:
         """Raise a 503 if the log cannot accept messages. Call it before preparing an `append`."""
         try:
             self.log.require_space()
-        except StorageFullError as error:
+        except StorageError as error:
             raise error.to_api_error() from error
 
     def append(
@@ -774,7 +774,7 @@ class Runtime:
             entry.outlines = outline_events(events)
         try:
             self.log.put(entry)
-        except StorageFullError as error:
+        except StorageError as error:
             raise error.to_api_error() from error
         if not entry.low_priority:
             self.pending_appends += 1
@@ -946,7 +946,7 @@ def _resolve_futures(results: Sequence[tuple[LogEntry, Exception | None]]) -> No
             pending.done.set_result(None)
         elif isinstance(error, _EXPECTED_ERRORS) and entry.kind is not EntryKind.CREATE:
             pending.done.set_exception(error)
-        elif isinstance(error, StorageFullError):
+        elif isinstance(error, StorageError):
             pending.done.set_exception(error.to_api_error())
         else:
             logger.error(

@@ -93,7 +93,7 @@ class StampLedger:
 
 
 class StoreGuard:
-    """Guards a bucket or a keyspace. Every method can raise `StorageFullError`.
+    """Guards a bucket or a keyspace. Every method can raise `StorageError`.
 
     Only the coordinator calls `verify`, `renew` and `confirm`.
     """

@@ -80,7 +80,7 @@ async def open_runtime(
     and the runtime starts with empty `partitions`. `is_serving` is false for offline commands.
     With `is_confirming`, data opens even if it is a copy, or another copy has replaced it.
 
-    Raises `AlreadyRunningError`, `StorageOpenError`, `StorageFullError`, OSError.
+    Raises `AlreadyRunningError`, `StorageOpenError`, `StorageError`, OSError.
     """
     data, reserve_bytes = config.server.data, config.storage.reserve_bytes
     clock = clock or SystemClock()

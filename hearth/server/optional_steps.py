@@ -6,7 +6,7 @@ from collections.abc import Awaitable, Callable, Generator
 from contextlib import contextmanager
 
 from hearth.core.errors import ApiError
-from hearth.core.ports.errors import StorageFullError, failure_reason
+from hearth.core.ports.errors import StorageError, failure_reason
 
 logger = logging.getLogger(__name__)
 
@@ -21,7 +21,7 @@ def optional_step(name: str) -> Generator[None]:
     """Log an error of the block, and continue after the block."""
     try:
         yield
-    except (ApiError, StorageFullError) as error:
+    except (ApiError, StorageError) as error:
         logger.warning("step skipped name=%s reason=%s", name, failure_reason(error))
     except OSError as error:
         logger.error("step skipped name=%s reason=%s", name, str(error) or "timeout")

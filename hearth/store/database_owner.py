@@ -12,7 +12,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from hearth.core.operator.stamps import STAMP_MARKER
-from hearth.core.ports.errors import StorageFullError, StorageOpenError
+from hearth.core.ports.errors import StorageError, StorageOpenError
 from hearth.store.filesystem import read_or_empty, write_durably
 from hearth.store.location import was_copied
 from hearth.store.metadata import SqlMetadataStore
@@ -50,7 +50,7 @@ async def count_start(metadata: StoredMetadata, store: SqlMetadataStore) -> None
     """Make all other copies of the directory outdated. A full disk doesn't prevent a start."""
     name = await asyncio.to_thread(_cursor_name, metadata)
     count = await store.cursor(name) + 1
-    with suppress(OSError, StorageFullError):
+    with suppress(OSError, StorageError):
         # In this order, a crash doesn't lock this directory out.
         await asyncio.to_thread(write_durably, metadata.data / START_COUNT_FILE, b"%d\n" % count)
         await store.set_cursors({name: count})

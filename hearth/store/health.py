@@ -5,7 +5,7 @@ from collections.abc import Callable
 
 from hearth.core.ports.errors import (
     DamagedMetadataError,
-    StorageFullError,
+    StorageError,
     StorageOpenError,
     StorageUnavailableError,
     StorageUnreachableError,
@@ -23,7 +23,7 @@ def classify(error: BaseException) -> FailureKind:
         return error.failure
     return (
         FailureKind.OPERATOR
-        if isinstance(error, StorageFullError | StorageOpenError)
+        if isinstance(error, StorageError | StorageOpenError)
         else FailureKind.ITEM
     )
 

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 
 from hearth.core.backups.manifest import KEY_FILE
 from hearth.core.encryption import keyed_hash
-from hearth.core.ports.errors import StorageFullError, StorageOpenError
+from hearth.core.ports.errors import StorageError, StorageOpenError
 from hearth.store.data_directory import POSTGRES_ID_FILE
 from hearth.store.filesystem import read_or_empty, write_durably
 from hearth.store.sql.sqlite_tools import sqlite_tools
@@ -66,7 +66,7 @@ async def verify_secret_key(data: Path, key: bytes, metadata: "SqlMetadataStore"
     except StorageOpenError:
         if await metadata.greatest_id():
             raise
-    with suppress(StorageFullError, OSError):  # A full disk must not prevent startup.
+    with suppress(StorageError, OSError):  # A full disk must not prevent startup.
         if recorded != get_fingerprint(key):
             await metadata.set_cursors({FINGERPRINT_CURSOR: get_fingerprint(key)})
         await asyncio.to_thread(save_spare_key, data, key)

@@ -24,7 +24,7 @@ from hearth.actions.users.auth.tickets import require_active_session
 from hearth.actions.users.auth.tokens import require_local_logins
 from hearth.core.errors import NOT_IN_CONSOLE, ApiError, invalid_form
 from hearth.core.operations import OPERATIONS, OPERATOR, operation
-from hearth.core.ports.errors import StorageFullError
+from hearth.core.ports.errors import StorageError
 from hearth.core.rate_limits import Rate
 from hearth.core.serialization import decode
 from hearth.core.users.auth.login_methods import ProofObject
@@ -117,6 +117,6 @@ async def call_in_console(scope: ConsoleScope, name: str, body: ConsoleCall) -> 
 
 
 async def _mark_entry_rejected(runtime: Runtime, entry_id: int) -> None:
-    with suppress(ApiError, StorageFullError):
+    with suppress(ApiError, StorageError):
         if entry := await runtime.metadata.operator_entry(entry_id):
             await runtime.write([replace(entry, refused=True)])

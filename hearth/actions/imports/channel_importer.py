@@ -30,7 +30,7 @@ from hearth.core.messages.log import (
 from hearth.core.messages.models import Message
 from hearth.core.messages.polls.models import OpenPoll
 from hearth.core.messages.record import encode_record
-from hearth.core.ports.errors import StorageFullError
+from hearth.core.ports.errors import StorageError
 from hearth.runtime.maintenance import purge_channels, unknown_channels
 
 CHECKPOINT_MESSAGES, CHECKPOINT_INTERVAL_S = 4_000, 2.0
@@ -78,7 +78,7 @@ class ChannelImporter:
             await self._fill_gaps([id for id in gaps if id <= after])
         except BaseException:
             # Messages already written must reach the ledger, even after a pause or failure.
-            with suppress(ApiError, StorageFullError):
+            with suppress(ApiError, StorageError):
                 await self._checkpoint()
             raise
         finally:
@@ -286,7 +286,7 @@ class ChannelImporter:
         if aggregate and aggregate.snapshot and aggregate.snapshot.channel(channel_id):
             runtime.publish(aggregate, events=[MessagesRestore(channel_id, ())])
         else:
-            with suppress(ApiError, StorageFullError):  # The next startup purges them anyway.
+            with suppress(ApiError, StorageError):  # The next startup purges them anyway.
                 if await unknown_channels(runtime, [channel_id]):
                     purge_channels(runtime, [channel_id])
 

@@ -23,7 +23,7 @@ from hearth.core.messages.files.attachments import Upload
 from hearth.core.messages.files.blobs import BlobTooLargeError
 from hearth.core.messages.files.image_processor import InvalidImageError
 from hearth.core.messages.files.media_headers import MediaInfo
-from hearth.core.ports.errors import StorageFullError
+from hearth.core.ports.errors import StorageError
 from hearth.runtime.runtime import Runtime
 
 AuthorResolver = Callable[[Sequence[ForeignUser]], Awaitable[tuple[Mapping[int, int], Set[int]]]]
@@ -110,7 +110,7 @@ class ImportConverter:
             self.losses.add("file_too_large", subject)
         except InvalidImageError:
             self.losses.add("picture_unusable", subject)
-        except StorageFullError as error:
+        except StorageError as error:
             raise error.to_api_error() from error
         else:
             return blob.hash, content

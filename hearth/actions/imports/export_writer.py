@@ -66,7 +66,7 @@ async def write_guild_export(
 ) -> None:
     """Write the zip file.
 
-    On OSError, `StorageFullError` or `ApiError`, no partial file is left behind.
+    On OSError, `StorageError` or `ApiError`, no partial file is left behind.
     """
     async with ZipWriter(path, reserve_bytes=runtime.settings.reserve_bytes) as archive:
         await _ExportWriter(runtime, guild_id, archive, progress).write()

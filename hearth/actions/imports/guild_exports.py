@@ -45,7 +45,7 @@ from hearth.core.operator.exports import (
     guild_export_object,
 )
 from hearth.core.patch import FieldChange
-from hearth.core.ports.errors import ConflictError, StorageFullError
+from hearth.core.ports.errors import ConflictError, StorageError, StorageFullError
 from hearth.core.rate_limits import Rate
 from hearth.core.serialization import timestamp
 from hearth.core.users.auth.models import ACTIVE
@@ -185,7 +185,7 @@ async def export_guild_for_download(scope: OperatorScope, body: GuildSelector) -
         await remove_export(scope.runtime, last_id)
     try:
         await store_export(scope.runtime, id)
-    except StorageFullError as error:
+    except StorageError as error:
         await remove_export(scope.runtime, id)
         raise error.to_api_error() from error
     ticket = tickets.issue(
@@ -210,7 +210,7 @@ async def _export_now(scope: OperatorScope, body: GuildSelector) -> tuple[int, i
             await write_guild_export(
                 runtime, guild_id, get_export_path(runtime, id), ExportProgress()
             )
-        except StorageFullError as error:  # File storage is unavailable.
+        except StorageError as error:  # File storage is unavailable.
             raise error.to_api_error() from error
         except OSError as error:
             logger.warning("export failed guild=%d reason=%s", guild_id, error.strerror)
@@ -268,7 +268,7 @@ async def _write_export(
         await write_guild_export(runtime, export.guild_id, path, progress)
         size = (await to_thread(path.stat)).st_size
         await store_export(runtime, export.id)
-    except (OSError, StorageFullError, ApiError) as error:
+    except (OSError, StorageError, ApiError) as error:
         reason = error.strerror if isinstance(error, OSError) else error
         logger.warning("export failed guild=%d reason=%s", export.guild_id, reason)
         return replace(export, status=FAILED)

@@ -16,7 +16,7 @@ from hearth.core.imports.models import ImportCounts, ImportRun, SourceSpec
 from hearth.core.imports.ports import ImportSource, ImportSourceError
 from hearth.core.imports.progress import add_counts, merge_losses
 from hearth.core.imports.reasons import DATA_UNCONFIRMED
-from hearth.core.ports.errors import StorageFullError, awaits_confirmation
+from hearth.core.ports.errors import StorageError, awaits_confirmation
 from hearth.core.users.auth.models import ACTIVE
 from hearth.runtime.aggregate import Aggregate
 from hearth.runtime.runtime import Runtime
@@ -42,15 +42,15 @@ def get_source_service(run: ImportRun) -> str:
     return "discord" if run.kind == "dce" else run.kind
 
 
-def is_disk_full(error: Exception) -> bool:
-    """Return whether an error means that the disk has too little room."""
+def is_storage_error(error: Exception) -> bool:
+    """Return whether a store has failed, here or in another process."""
     if isinstance(error, ApiError):
         return error.error is STORAGE_FULL
-    return isinstance(error, StorageFullError)
+    return isinstance(error, StorageError)
 
 
 def explain_storage_error(error: Exception) -> str:
-    """Return the reason to show for an error that `is_disk_full` matches."""
+    """Return the reason to show for an error that `is_storage_error` matches."""
     return DATA_UNCONFIRMED if awaits_confirmation(error) else "disk_full"
 
 

@@ -17,7 +17,7 @@ from hearth.actions.imports.job import (
     ImportJob,
     closing_source,
     explain_storage_error,
-    is_disk_full,
+    is_storage_error,
 )
 from hearth.actions.imports.throttle import ImportThrottle
 from hearth.actions.operator.expiry_alerts import wake_expiry_alerts
@@ -26,7 +26,7 @@ from hearth.core.imports.bridge.models import BLOCKING_GAPS
 from hearth.core.imports.models import ImportCounts, ImportStatus
 from hearth.core.imports.ports import ImportSource, ImportSourceError
 from hearth.core.operations import SYSTEM
-from hearth.core.ports.errors import ConflictError, StorageFullError
+from hearth.core.ports.errors import ConflictError, StorageError
 from hearth.runtime.dispatch import dispatch
 
 MAX_CONCURRENT_CHANNELS = 4
@@ -87,10 +87,10 @@ async def _run_rounds(job: ImportJob) -> None:
                 ):
                     raise
                 await job.save(phase="", reason=failure.reason)
-            except (StorageFullError, ApiError) as error:
-                if job.run.state != ImportStatus.FOLLOWING or not is_disk_full(error):
+            except (StorageError, ApiError) as error:
+                if job.run.state != ImportStatus.FOLLOWING or not is_storage_error(error):
                     raise
-                with suppress(StorageFullError, ApiError):
+                with suppress(StorageError, ApiError):
                     await job.save(phase="", reason=explain_storage_error(error))
             if not job.run.follow:
                 return

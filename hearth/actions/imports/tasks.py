@@ -9,7 +9,7 @@ from collections.abc import Set
 from contextlib import suppress
 from functools import partial
 
-from hearth.actions.imports.job import ImportJob, explain_storage_error, is_disk_full
+from hearth.actions.imports.job import ImportJob, explain_storage_error, is_storage_error
 from hearth.actions.imports.undo import undo_import
 from hearth.actions.operator.alerts import raise_alert
 from hearth.core.cluster.partitions import partition_of
@@ -19,7 +19,7 @@ from hearth.core.imports.models import BUSY_STATES, DRAFT_STATES, ImportRun, Imp
 from hearth.core.imports.ports import ImportSourceError
 from hearth.core.imports.progress import sanitize_subject
 from hearth.core.imports.reasons import describe_reason
-from hearth.core.ports.errors import StorageFullError, StorageUnavailableError
+from hearth.core.ports.errors import StorageError, StorageUnavailableError
 from hearth.runtime.periodic import Backoff, supervise
 from hearth.runtime.runtime import Runtime
 
@@ -111,7 +111,7 @@ async def stop_import_tasks(runtime: Runtime) -> None:
 async def _run_with_retry(runtime: Runtime, import_id: int) -> None:
     """Work until the import is no longer busy. Each attempt begins with the stored record."""
     while True:
-        with suppress(ApiError, StorageFullError):
+        with suppress(ApiError, StorageError):
             run = await runtime.metadata.get_import_run(import_id)
             if (
                 run is None
@@ -138,7 +138,7 @@ async def _attempt(job: ImportJob) -> bool:
     except Exception as error:
         if _is_outage(error):
             return False
-        if is_disk_full(error):
+        if is_storage_error(error):
             reason = explain_storage_error(error)
         else:
             reason = "fault"

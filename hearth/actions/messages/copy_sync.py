@@ -38,7 +38,7 @@ from hearth.core.messages.polls.models import result_embeds
 from hearth.core.messages.record import encode_record
 from hearth.core.moderation.undo.models import DeletedChannel
 from hearth.core.operations import SYSTEM, Principal, operation
-from hearth.core.ports.errors import StorageFullError
+from hearth.core.ports.errors import StorageError, failure_reason
 from hearth.core.users.models import User
 from hearth.runtime.aggregate import Aggregate
 from hearth.runtime.dispatch import dispatch
@@ -57,7 +57,7 @@ _REDACTED_FLAG = MessageFlag.SOURCE_MESSAGE_DELETED
 
 
 async def follow_journal(runtime: Runtime, rows: list[JournalRow]) -> None:
-    """Record new copies, and update the copies of changed messages. Raises `StorageFullError`."""
+    """Record new copies, and update the copies of changed messages. Raises `StorageError`."""
     changed = {
         id for _, id in message_keys(rows, {EntryKind.UPDATE, EntryKind.DELETE, EntryKind.RESTORE})
     }
@@ -68,7 +68,7 @@ async def follow_journal(runtime: Runtime, rows: list[JournalRow]) -> None:
             await _record_copies(runtime, messages)
         await sync_copies(runtime, await runtime.metadata.copies_of(changed))
     except ApiError as exc:
-        raise StorageFullError(exc.error.text) from exc
+        raise StorageError(exc.error.text, failure_reason(exc)) from exc
 
 
 async def run_copy_sync(runtime: Runtime) -> None:

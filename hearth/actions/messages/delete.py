@@ -38,7 +38,7 @@ from hearth.core.messages.models import (
 )
 from hearth.core.operations import operation
 from hearth.core.permissions import P
-from hearth.core.ports.errors import StorageFullError
+from hearth.core.ports.errors import StorageError
 from hearth.core.rate_limits import Rate
 from hearth.runtime.rollback import best_effort
 from hearth.runtime.scopes import AuditDraft, ChannelScope, GuildScope, MessageScope
@@ -87,7 +87,7 @@ async def delete_message(scope: MessageScope, message_id: int) -> None:
 # On a crash: docs/develop/side-effects.md lists the exception.
 async def _remember_erasure(scope: ChannelScope, message_id: int) -> None:
     """Keep a restore from reviving a message. The deletion stands even if this fails."""
-    with suppress(StorageFullError), best_effort("erasure record"):
+    with suppress(StorageError), best_effort("erasure record"):
         await scope.runtime.write([ErasedMessage(channel_id=scope.channel.id, id=message_id)])
 
 

@@ -41,7 +41,7 @@ from hearth.core.notifications.push.errors import DELIVERY_ERRORS
 from hearth.core.notifications.push.ports import DeliveryResult
 from hearth.core.notifications.rules import NotifiablePost, NotificationVerdict
 from hearth.core.operations import SYSTEM, Handler, operation
-from hearth.core.ports.errors import StorageFullError, failure_reason
+from hearth.core.ports.errors import StorageError, failure_reason
 from hearth.core.threads.access import can_read_history
 from hearth.core.users.auth.models import ACTIVE
 from hearth.runtime.dispatch import dispatch
@@ -196,7 +196,7 @@ class DigestSender:
             except NotLeaderError:
                 if not self._runtime.jobs.covers(user_id):
                     missed.messages.clear()  # The next leader finds them again.
-            except (ApiError, StorageFullError) as error:
+            except (ApiError, StorageError) as error:
                 logger.warning("%s, digest email not recorded user=%d",
                                failure_reason(error), user_id)  # fmt: skip
             except Exception:

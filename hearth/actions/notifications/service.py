@@ -5,7 +5,7 @@ import logging
 from functools import partial
 
 from hearth.actions.notifications.notifier import Notifier
-from hearth.core.ports.errors import StorageFullError
+from hearth.core.ports.errors import StorageError
 from hearth.runtime.periodic import Backoff, supervise
 from hearth.runtime.runtime import Runtime
 
@@ -104,5 +104,5 @@ async def _shut_down(notifier: Notifier) -> None:
     await notifier.outbox.close()
     try:
         await notifier.save()
-    except StorageFullError as error:
+    except StorageError as error:
         logger.warning("%s, notification decisions lost", error.reason)

@@ -15,7 +15,7 @@ from hearth.core.notifications.email.templates import truncate_line
 from hearth.core.operations import SYSTEM, operation
 from hearth.core.operator.events import ServerAlertsUpdate
 from hearth.core.operator.models import Alert, AlertObject, AlertText, alert_object
-from hearth.core.ports.errors import StorageFullError, StorageOpenError
+from hearth.core.ports.errors import StorageError, StorageOpenError
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import OperatorScope, SystemScope
@@ -134,7 +134,7 @@ async def flush_alerts(runtime: Runtime) -> None:
     """Apply, publish and store pending alert changes. The next call retries any failure."""
     alerts = runtime.alerts
     async with alerts.lock:
-        with suppress(ApiError, StorageFullError, StorageOpenError):
+        with suppress(ApiError, StorageError, StorageOpenError):
             if not alerts.loaded:
                 alerts.by_key = {alert.key: alert for alert in await _load_alerts(runtime)}
                 alerts.loaded = True
@@ -152,7 +152,7 @@ async def _load_alerts(runtime: Runtime) -> list[Alert]:
     """Return the stored alerts, or none if they are damaged. New ones then live in memory."""
     try:
         return await runtime.metadata.alerts()
-    except (ApiError, StorageFullError):
+    except (ApiError, StorageError):
         raise
     except Exception as error:  # noqa: BLE001 - damage can cause any error
         logger.warning("stored alerts are unreadable reason=%s", error)

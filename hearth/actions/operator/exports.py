@@ -33,7 +33,12 @@ from hearth.core.operator.exports import (
     HarvestObject,
     harvest_object,
 )
-from hearth.core.ports.errors import ConflictError, StorageFullError, StorageUnavailableError
+from hearth.core.ports.errors import (
+    ConflictError,
+    StorageError,
+    StorageFullError,
+    StorageUnavailableError,
+)
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import HumanScope, OperatorScope
 
@@ -104,7 +109,7 @@ async def export_user(scope: OperatorScope, body: UserSelector) -> CreatedExport
     async with runtime.exports.lock:
         try:
             await write_export(runtime, user.id, path)
-        except StorageFullError as error:  # File storage is unavailable.
+        except StorageError as error:  # File storage is unavailable.
             raise error.to_api_error() from error
         except OSError as error:
             logger.warning("export failed user=%d reason=%s", user.id, error.strerror)
@@ -189,7 +194,7 @@ async def _run_export(runtime: Runtime, harvest: Harvest) -> None:
             await write_export(runtime, user_id, path)
             await store_export(runtime, harvest.id)
             status = COMPLETED
-        except (OSError, StorageFullError) as error:
+        except (OSError, StorageError) as error:
             reason = error.strerror if isinstance(error, OSError) else error
             logger.warning("export failed user=%d reason=%s", user_id, reason)
             await remove_export(runtime, harvest.id)

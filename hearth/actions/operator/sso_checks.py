@@ -34,7 +34,7 @@ from hearth.core.encryption import unseal
 from hearth.core.errors import ApiError
 from hearth.core.operations import operation
 from hearth.core.operator.models import UNKNOWN_UID, OperatorLogEntry
-from hearth.core.ports.errors import StorageFullError, failure_reason
+from hearth.core.ports.errors import StorageError, failure_reason
 from hearth.core.retry import FailureKind
 from hearth.core.users.auth.login_methods import RESTORED, IdentityChange, SsoIdentity
 from hearth.core.users.auth.models import ACTIVE, DELETED, SUSPENDED, Account
@@ -402,7 +402,7 @@ def _isolate(user_id: int) -> Generator[None]:
     """Log a failure of this server, so that the run continues with the other users."""
     try:
         yield
-    except (ApiError, StorageFullError) as error:
+    except (ApiError, StorageError) as error:
         logger.warning("account not checked user=%d reason=%s", user_id, failure_reason(error))
 
 

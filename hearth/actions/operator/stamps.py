@@ -9,7 +9,7 @@ from hearth.actions.operator.alerts import clear_alert, raise_alert
 from hearth.actions.operator.operator_log import log_operator_action
 from hearth.core.operations import operation
 from hearth.core.operator.stamps import BUCKET_TAKEOVER_CURSOR, DOUBT_CURSOR, Doubt, Standing
-from hearth.core.ports.errors import StorageFullError, failure_reason
+from hearth.core.ports.errors import StorageError, failure_reason
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import OperatorScope
 from hearth.runtime.stamps import StoreGuard
@@ -42,7 +42,7 @@ async def watch_stamps(runtime: Runtime) -> float | None:
             await _renew_if_due(runtime)
         elif await runtime.stamps.is_confirmed():
             return None
-    except StorageFullError as error:  # The database has its own alerts.
+    except StorageError as error:  # The database has its own alerts.
         logger.debug("stamps not renewed reason=%s", failure_reason(error))
     return POLL_INTERVAL_S
 
@@ -51,7 +51,7 @@ async def watch_protection(runtime: Runtime) -> float | None:
     """Keep this leader's write path up to date, and return the seconds to wait."""
     if runtime.stamps.keyspace is None:
         return None
-    with suppress(StorageFullError):  # Outages have their own alerts.
+    with suppress(StorageError):  # Outages have their own alerts.
         await runtime.stamps.update_protection()
     return PROTECTED_POLL_INTERVAL_S if runtime.stamps.protects_messages else POLL_INTERVAL_S
 
@@ -77,7 +77,7 @@ async def confirm_data(scope: OperatorScope) -> None:
         if state.location is not None:
             await asyncio.to_thread(state.location.confirm)
         await runtime.metadata.end_doubt()
-    except StorageFullError as error:
+    except StorageError as error:
         raise error.to_api_error() from error
     errors = await _try_each(runtime, StoreGuard.confirm)
     await verify_stamps(runtime)
@@ -87,14 +87,14 @@ async def confirm_data(scope: OperatorScope) -> None:
 
 async def _try_each(
     runtime: Runtime, action: Callable[[StoreGuard], Awaitable[None]]
-) -> list[StorageFullError]:
+) -> list[StorageError]:
     """Run an action for all guards, so that one store's outage spares the other. Return errors."""
-    errors: list[StorageFullError] = []
+    errors: list[StorageError] = []
 
     async def attempt(guard: StoreGuard) -> None:
         try:
             await action(guard)
-        except StorageFullError as error:  # Outages and full disks have their own alerts.
+        except StorageError as error:  # Outages and full disks have their own alerts.
             logger.debug("stamp skipped store=%s reason=%s", guard.store.name, error.reason)
             errors.append(error)
 
@@ -103,7 +103,7 @@ async def _try_each(
 
 
 async def verify_stamps(runtime: Runtime) -> None:
-    """Compare the stamps, and raise or clear the alert. Raises `StorageFullError`."""
+    """Compare the stamps, and raise or clear the alert. Raises `StorageError`."""
     await _try_each(runtime, StoreGuard.verify)
     await watch_protection(runtime)
     state = runtime.stamps

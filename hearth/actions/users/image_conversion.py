@@ -8,7 +8,7 @@ from hearth.core.messages.files.image_conversion import ConvertedImage, ImageCon
 from hearth.core.messages.files.image_processor import InvalidImageError
 from hearth.core.messages.files.images import IMAGE_MIME_TYPES
 from hearth.core.operations import operation
-from hearth.core.ports.errors import StorageFullError
+from hearth.core.ports.errors import StorageError
 from hearth.core.rate_limits import Rate
 from hearth.runtime.scopes import HumanScope
 
@@ -33,7 +33,7 @@ async def convert_image(scope: HumanScope, body: ImageConversion) -> ConvertedIm
     except InvalidImageError as error:
         code = "IMAGE_TOO_LARGE" if error.cause == "too large" else "IMAGE_DAMAGED"
         raise invalid_form((("image",), code, str(error))) from None
-    except StorageFullError as error:
+    except StorageError as error:
         raise error.to_api_error() from error
     return ConvertedImage(
         image=f"data:{IMAGE_MIME_TYPES[body.format]};base64,{b64encode(converted).decode()}"

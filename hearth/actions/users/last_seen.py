@@ -11,7 +11,7 @@ from itertools import islice
 
 from hearth.core.moderation.member_records import DAY_MS, LastSeen
 from hearth.core.operations import SYSTEM, operation
-from hearth.core.ports.errors import DatabaseUnavailableError, StorageFullError
+from hearth.core.ports.errors import StorageError
 from hearth.runtime.dispatch import dispatch_to_all
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import SystemScope
@@ -61,7 +61,7 @@ async def flush_last_seen(runtime: Runtime) -> None:
             await runtime.metadata.commit(
                 [LastSeen(user_id=user_id, day=day) for user_id in batch], []
             )
-        except (StorageFullError, DatabaseUnavailableError):
+        except StorageError:
             logger.warning("last-seen times not saved yet count=%d", len(pending) - start)
             return
         activity.visitors.difference_update(batch)

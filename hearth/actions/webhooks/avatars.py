@@ -16,7 +16,7 @@ from hearth.core.messages.files.blobs import BlobNotFoundError, BlobTooLargeErro
 from hearth.core.messages.files.cdn_urls import DEFAULT_AVATAR_PATH, parse_cdn_url, parse_file_link
 from hearth.core.messages.files.image_processor import InvalidImageError
 from hearth.core.messages.files.images import IMAGE_MIME_TYPES
-from hearth.core.ports.errors import StorageFullError
+from hearth.core.ports.errors import StorageError
 from hearth.core.users.default_avatars import default_avatar
 from hearth.core.webhooks.models import Webhook
 from hearth.runtime.runtime import Runtime
@@ -55,7 +55,7 @@ async def store_webhook_avatar(runtime: Runtime, webhook: Webhook, data_uri: str
             return await _resize_avatar(runtime, webhook, blob.hash)
         except InvalidImageError as bad:
             raise invalid_form((("avatar",), "IMAGE_INVALID", str(bad))) from None
-        except StorageFullError as error:
+        except StorageError as error:
             raise error.to_api_error() from error
     hash = ("a_" if content.animated else "") + blob.hash.hex()[:32]
     return build_avatar_asset(webhook, hash, blob.hash, asset_type(content))
@@ -78,7 +78,7 @@ async def resolve_avatar_url(scope: WebhookTokenScope, url: str) -> str | None:
         InvalidImageError,
         BlobNotFoundError,
         BlobTooLargeError,
-        StorageFullError,
+        StorageError,
     ):
         return None
     if asset is None or asset.hash is None:

@@ -30,7 +30,7 @@ from hearth.core.messages.models import (
 )
 from hearth.core.messages.record import encode_record
 from hearth.core.operations import SYSTEM, operation
-from hearth.core.ports.errors import StorageFullError
+from hearth.core.ports.errors import StorageError, failure_reason
 from hearth.core.webhooks.models import Webhook
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.moderation.paused import is_webhook_paused
@@ -111,7 +111,7 @@ async def _deliver(runtime: Runtime, deliveries: list[CrosspostDelivery]) -> Non
         if isinstance(outcome, ApiError):
             # Other errors mean that the follower deleted the channel or the copy.
             if outcome.error.status >= 500:
-                raise StorageFullError(outcome.error.text) from outcome
+                raise StorageError(outcome.error.text, failure_reason(outcome)) from outcome
         elif isinstance(outcome, BaseException):
             raise outcome
 

@@ -16,7 +16,7 @@ import click
 from hearth.commands.doctor.findings import Finding
 from hearth.commands.doctor.server import ServerQueryError
 from hearth.config import Config
-from hearth.core.ports.errors import StorageFullError, StorageOpenError
+from hearth.core.ports.errors import StorageError, StorageOpenError
 
 Check = Callable[[Config], list[Finding]]
 
@@ -66,7 +66,7 @@ def _collect_findings(name: str, check: Check, config: Config) -> list[Finding]:
     except ServerQueryError as error:
         text = f"The server did not respond to this check: {error}"
         return [Finding(name, "warning", text, f"Check the server log. {_RETRY_HINT}")]
-    except (StorageOpenError, StorageFullError, click.ClickException) as error:
+    except (StorageOpenError, StorageError, click.ClickException) as error:
         return [Finding(name, "trouble", str(error))]
     except OSError as error:
         where = f"{error.filename}: " if error.filename else ""

@@ -7,7 +7,7 @@ from hearth.commands.doctor.findings import Finding
 from hearth.commands.formatting import format_time
 from hearth.config import Config
 from hearth.core.operator.versions import version_key
-from hearth.core.ports.errors import StorageFullError, StorageOpenError
+from hearth.core.ports.errors import StorageError, StorageOpenError
 from hearth.net.outbound.releases import ReleaseFetchError, fetch_latest_version
 from hearth.server.upgrades.installation import get_executable, upgrade_instructions
 from hearth.server.upgrades.migration import preflight_upgrade
@@ -49,7 +49,7 @@ def _check_data(config: Config) -> list[Finding]:
     try:
         schema = StoredMetadata(data, config.storage.metadata).schema()
         preflight_upgrade(config)
-    except StorageFullError as error:
+    except StorageError as error:
         return [Finding(_SUBJECT, "trouble", str(error), "Do this before you restart Hearth.")]
     except (StorageOpenError, OSError) as error:
         text = f"The version of the data is unknown. {error}"

@@ -68,7 +68,7 @@ class StorageTransfer:
     def copy(self) -> None:
         """Copy messages and files while the server runs.
 
-        Raises `StorageOpenError`, `StorageFullError`, and `StorageUnavailableError` if a server
+        Raises `StorageOpenError`, `StorageError`, and `StorageUnavailableError` if a server
         does not respond.
         """
         self._prepare()

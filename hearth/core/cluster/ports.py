@@ -10,7 +10,7 @@ from hearth.core.cluster.reachability import LinkReport, LinkReports
 
 
 class LeaseStore(Protocol):
-    """Every method is atomic. After `StorageFullError` or a subclass, its outcome is unknown."""
+    """Every method is atomic. After `StorageError`, its outcome is unknown."""
 
     async def register(
         self, name: str, address: NodeAddress, generation: Generation
@@ -40,7 +40,7 @@ class LeaseStore(Protocol):
 
 
 class LinkStore(Protocol):
-    """The nodes' reports of broken links. Methods raise `StorageFullError` or a subclass."""
+    """The nodes' reports of broken links. Methods raise `StorageError`."""
 
     async def report_links(self, node: NodeAddress, report: LinkReport | None) -> None:
         """Replace or delete a node's report."""

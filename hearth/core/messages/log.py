@@ -253,12 +253,12 @@ class MessageLog(Protocol):
         """Queue an entry for the next batch. Subscribers get the result.
 
         Deleting a message also deletes its marks and its pin, in the same transaction. Raises
-        `StorageFullError` at once if free disk space is below the reserve, except for `REMOVALS`.
+        `StorageError` at once if free disk space is below the reserve, except for `REMOVALS`.
         """
         ...
 
     def require_space(self) -> None:
-        """Raise the `StorageFullError` that `put` would raise for a new message now."""
+        """Raise the `StorageError` that `put` would raise for a new message now."""
         ...
 
     def flush_soon(self) -> None:

@@ -14,19 +14,19 @@ class ConflictError(Exception):
     """A unique or foreign key constraint was violated. Nothing was written."""
 
 
-class StorageFullError(Exception):
-    """The disk or the message log is full. Nothing was written.
+class StorageError(Exception):
+    """A store can't do its work now, but may later. Nothing was written.
 
-    The message is for the operator: it names the disk and its free space, or the setting. `reason`
-    is a short version that is safe to show to clients.
+    Catch this class to wait, retry or answer with a 503. The message is for the operator, and
+    `reason` is a short version that is safe to show to clients.
     """
 
-    def __init__(self, text: str, reason: str = "disk full") -> None:
+    def __init__(self, text: str, reason: str) -> None:
         super().__init__(text)
         self.reason = reason
 
-    def copy(self) -> "StorageFullError":
-        return StorageFullError(str(self), self.reason)
+    def copy(self) -> "StorageError":
+        return type(self)(str(self), self.reason)
 
     def to_api_error(self) -> ApiError:
         """Return a 503 with this error as its cause, so that operators see the message."""
@@ -35,7 +35,14 @@ class StorageFullError(Exception):
         return exc
 
 
-class StorageUnavailableError(StorageFullError):
+class StorageFullError(StorageError):
+    """A disk or the message log accepts no more data. The message names the disk or the setting."""
+
+    def __init__(self, text: str, reason: str = "disk full") -> None:
+        super().__init__(text, reason)
+
+
+class StorageUnavailableError(StorageError):
     """A storage server is down or rejects requests. Nothing was written.
 
     `retry_s` is the suggested retry delay. `failure` says whether the operator must act first.
@@ -68,8 +75,7 @@ class StorageUnavailableError(StorageFullError):
 class _OutageError(StorageUnavailableError, ApiError):
     """A store that requests also read is unreachable. Nothing was written.
 
-    Code that handles a full disk handles this too, by waiting and retrying. Clients get a 503 with
-    a Retry-After header. `text` is for the operator.
+    Clients get a 503 with a Retry-After header. `text` is for the operator.
     """
 
     def __init__(
@@ -119,16 +125,16 @@ class OutdatedDataError(MessagesUnavailableError):
         self.extra = {**self.extra, "message": text}
 
 
-def failure_reason(error: ApiError | StorageFullError) -> str:
+def failure_reason(error: ApiError | StorageError) -> str:
     """Return a short reason for a failed write, for the log."""
-    if isinstance(error, StorageFullError):
+    if isinstance(error, StorageError):
         return error.reason
     return str(error.extra.get("reason", error.error.text))
 
 
 def awaits_confirmation(error: Exception) -> bool:
     """Return whether `hearth admin confirm-data` is the remedy for an error."""
-    if not isinstance(error, ApiError | StorageFullError):
+    if not isinstance(error, ApiError | StorageError):
         return False
     return failure_reason(error) == UNCONFIRMED_REASON
 

@@ -12,7 +12,7 @@ from pathlib import Path
 from hearth.core.cluster.partitions import COORDINATOR_PARTITION
 from hearth.core.errors import ApiError
 from hearth.core.ports.broker import Broker, Position, Topic
-from hearth.core.ports.errors import StorageFullError
+from hearth.core.ports.errors import StorageError
 from hearth.net.cluster.bus.broadcast import BroadcastListener
 from hearth.net.cluster.bus.digests.reader import DigestReader
 from hearth.net.cluster.bus.failover import FailoverChecks
@@ -215,7 +215,7 @@ class ClusterClient:
 
     async def _check_tokens(self) -> None:
         """End revoked sessions without the broker, because other nodes still accept logouts."""
-        with suppress(StorageFullError):
+        with suppress(StorageError):
             # They may identify again, because a rotated token looks the same in SQL.
             await end_revoked_sessions(self._gateway, self._gateway.invalidate)
 

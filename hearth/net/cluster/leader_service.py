@@ -13,7 +13,7 @@ from hearth.actions.messages.consumers.journal import throttle_since
 from hearth.core.cluster.partitions import partition_of
 from hearth.core.errors import UNAUTHORIZED, ApiError
 from hearth.core.operations import OPERATIONS, Principal
-from hearth.core.ports.errors import StorageFullError
+from hearth.core.ports.errors import StorageError
 from hearth.net.cluster.bus.publisher import bus_unavailable
 from hearth.net.cluster.bus.records import BROADCAST, aggregate_topic
 from hearth.net.cluster.bus.subscriber import MAX_STALENESS_S
@@ -134,7 +134,7 @@ class LeaderService(RpcService):
                 response = await self._serve(connection, kind, _decode_request(data))
         except _MovedError:
             response = Response(Status.MOVED)
-        except (ApiError, StorageFullError):
+        except (ApiError, StorageError):
             response = Response(Status.UNAVAILABLE)
         except Exception:
             logger.exception("request failed kind=%s", kind.name)

@@ -24,7 +24,7 @@ from hearth.core.cluster.leases import (
 from hearth.core.cluster.nodes import NodeAddress
 from hearth.core.cluster.partitions import COORDINATOR_PARTITION, PartitionGrant, PartitionMap
 from hearth.core.cluster.ports import LeaseStore, PartitionHost
-from hearth.core.ports.errors import StorageFullError
+from hearth.core.ports.errors import StorageError
 from hearth.util.tasks import BackgroundTasks
 
 logger = logging.getLogger(__name__)
@@ -112,7 +112,7 @@ class Leadership:
         async with self._acquire_lock, self._release_lock:
             if self.generation.has_broker:
                 await self._close(self.serving - {COORDINATOR_PARTITION})
-                with suppress(StorageFullError):
+                with suppress(StorageError):
                     await self._release_closed()
 
     async def stop_serving(self) -> None:
@@ -126,7 +126,7 @@ class Leadership:
         await self._tasks.close()
         if not self._id:
             return
-        with suppress(StorageFullError):
+        with suppress(StorageError):
             await self._release_closed()
             await self._store.revoke(self._id, 0.0)
             table = await self._store.renew(self._id, LeaseState.REVOKED)
@@ -141,7 +141,7 @@ class Leadership:
             await wait()
             try:
                 await step()
-            except StorageFullError:
+            except StorageError:
                 continue  # The stores log their own outages.
             except Exception:
                 logger.exception("leadership update failed")
@@ -235,5 +235,5 @@ class Leadership:
         """Keep a failure of the host from being retried like a database outage."""
         try:
             await work
-        except StorageFullError as error:
+        except StorageError as error:
             raise RuntimeError("partitions are partly open") from error

@@ -15,7 +15,7 @@ from hearth.core.cluster.reachability import (
     must_leave,
     waiting_nodes,
 )
-from hearth.core.ports.errors import StorageFullError
+from hearth.core.ports.errors import StorageError
 from hearth.net.cluster.leadership import Leadership
 from hearth.runtime.periodic import Backoff, supervise
 
@@ -76,7 +76,7 @@ class Reachability:
 
         async def probe() -> None:
             self._count(await self._probe(self._next_targets(), ROUND_S))
-            with suppress(StorageFullError):  # Nothing can move without the database.
+            with suppress(StorageError):  # Nothing can move without the database.
                 await self._report()
                 await self._evaluate()
 

@@ -14,7 +14,7 @@ from hearth.actions.users.users import render_ready_user
 from hearth.core.errors import ApiError
 from hearth.core.events.base import ALL_INTENTS, CONTENT_INTENT, NO_INTENT_REQUIRED, USER_INTENTS
 from hearth.core.operations import Principal
-from hearth.core.ports.errors import StorageFullError
+from hearth.core.ports.errors import StorageError
 from hearth.core.users.presence import PresencePut
 from hearth.core.users.ready import ReadyData
 from hearth.net.bot_relay.hosts import GATEWAY_URL, RELAY_HOST, RELAY_PARAMETER
@@ -545,7 +545,7 @@ class GatewayConnection(WebSocketConnection):
             try:
                 await self._log_in(request)
             except ApiError as exc:
-                if exc.error.status != 503 or isinstance(exc, StorageFullError):
+                if exc.error.status != 503 or isinstance(exc, StorageError):
                     raise
                 self.request_reconnect()  # A leader or the broker is away.
         elif isinstance(request, Resume):

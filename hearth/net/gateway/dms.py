@@ -10,7 +10,7 @@ from math import inf
 from hearth.core.commits import Commit
 from hearth.core.errors import ApiError
 from hearth.core.messages.dms.models import Recipient
-from hearth.core.ports.errors import StorageFullError
+from hearth.core.ports.errors import StorageError
 from hearth.core.voice.events import VoiceServerUpdate
 from hearth.net.gateway.audience import EventRouter
 from hearth.net.gateway.pending_sessions import PendingSessionRegistry
@@ -155,7 +155,7 @@ class DmReplicas:
         try:
             aggregate = await self._runtime.load_aggregate(channel_id)
             self.flush_buffered(aggregate, aggregate.version + 1 if aggregate.snapshot else inf)
-        except (ApiError, StorageFullError):  # Without a replica, no message would arrive.
+        except (ApiError, StorageError):  # Without a replica, no message would arrive.
             for user_id in [*self.users.get(channel_id, ())]:
                 self._invalidate_user(user_id)
         finally:

@@ -36,7 +36,7 @@ from hearth.core.guilds.models import Snapshot
 from hearth.core.messages.dms.models import Recipient
 from hearth.core.messages.events import MessageAck
 from hearth.core.oauth.integrations import Integration
-from hearth.core.ports.errors import DamagedMetadataError, StorageFullError
+from hearth.core.ports.errors import DamagedMetadataError, StorageError
 from hearth.core.threads.events import ThreadEvent
 from hearth.core.users.events import AuthSessionChange, EventsLost
 from hearth.core.users.models import Token
@@ -520,7 +520,7 @@ class Hub:
     async def _add_or_invalidate(self, session: Session, guild_id: int) -> None:
         try:
             await self.add_to_guild(session, guild_id)
-        except (ApiError, StorageFullError):  # Nothing else would announce the guild.
+        except (ApiError, StorageError):  # Nothing else would announce the guild.
             if self.sessions.get(session.id) is session and session.cohort(guild_id) is None:
                 self._invalidate(session)
         finally:

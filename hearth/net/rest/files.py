@@ -27,7 +27,7 @@ from hearth.core.messages.files.image_processor import InvalidImageError
 from hearth.core.messages.files.images import IMAGE_MIME_TYPES, OutputImageType
 from hearth.core.messages.gifs.proxy_urls import proxy_target
 from hearth.core.operations import FileDownload, PngImage
-from hearth.core.ports.errors import StorageFullError
+from hearth.core.ports.errors import StorageError
 from hearth.core.users.default_avatars import default_avatar
 from hearth.core.voice.default_sounds import DEFAULT_SOUNDS, render_default_sound
 from hearth.runtime.runtime import Runtime
@@ -137,7 +137,7 @@ class FileRoutes:
         try:
             size = await exports.size(id)
             return await self._send(request, size, f'"{id}"', partial(exports.read, id), headers)
-        except StorageFullError as error:
+        except StorageError as error:
             raise error.to_api_error() from error
 
     async def _serve_gif(self, request: web.BaseRequest, token: str) -> web.StreamResponse:
@@ -337,7 +337,7 @@ class FileRoutes:
         try:
             async for chunk in chunks:
                 await response.write(chunk)
-        except (BlobNotFoundError, StorageFullError) as error:
+        except (BlobNotFoundError, StorageError) as error:
             # Only a closed connection tells the client that the file is not complete.
             raise ConnectionResetError("The file cannot be read to its end.") from error
         await response.write_eof()
@@ -351,7 +351,7 @@ def _storage_errors() -> Generator[None]:
         yield
     except BlobNotFoundError:
         raise ApiError(ROUTE_NOT_FOUND) from None
-    except StorageFullError as error:
+    except StorageError as error:
         raise error.to_api_error() from error
 
 

@@ -10,7 +10,7 @@ from msgspec import json
 
 from hearth.core.messages.files.image_processor import InvalidImageError
 from hearth.core.operator.identity import ServerIdentity
-from hearth.core.ports.errors import StorageFullError
+from hearth.core.ports.errors import StorageError
 from hearth.net.rest.files import CACHE_FOREVER
 from hearth.runtime.runtime import Runtime
 
@@ -83,7 +83,7 @@ class IconRoutes:
                         version,
                         await runtime.images.render_icon(image, *ICONS[path]),
                     )
-                except (InvalidImageError, StorageFullError) as error:
+                except (InvalidImageError, StorageError) as error:
                     logger.warning("server icon not drawn reason=%s", error)
                     self._retry_at = runtime.clock.now() + RETRY_DELAY_S
                     return None

@@ -28,7 +28,7 @@ from hearth.core.errors import (
 )
 from hearth.core.messages.files.attachments import PendingUpload
 from hearth.core.operations import ANONYMOUS, operation_of
-from hearth.core.ports.errors import StorageFullError
+from hearth.core.ports.errors import StorageError
 from hearth.runtime.dispatch import dispatch_operation
 from hearth.runtime.runtime import Runtime
 
@@ -56,7 +56,7 @@ async def respond(runtime: Runtime, request: web.BaseRequest, address: str) -> w
         return web.Response(status=200)
     try:
         headers = await _handle_tus(runtime, request, method, name, address)
-    except StorageFullError as error:
+    except StorageError as error:
         raise _with_tus_headers(error.to_api_error()) from error
     except ApiError as error:
         raise _with_tus_headers(error) from None

@@ -6,7 +6,7 @@ from collections.abc import AsyncGenerator, Awaitable, Callable, Collection, Ite
 from contextlib import asynccontextmanager
 
 from hearth.core.outbox import StreamPosition
-from hearth.core.ports.errors import ConflictError, DatabaseUnavailableError, StorageFullError
+from hearth.core.ports.errors import ConflictError, DatabaseUnavailableError, StorageError
 from hearth.core.users.models import ReadState
 from hearth.runtime.metadata import MetadataStore
 from hearth.util.tasks import BackgroundTasks
@@ -135,7 +135,7 @@ class ReadStateBuffer:
             except (DatabaseUnavailableError, ConflictError):
                 self.has_failed = True
                 self._requeue(states, rewind)
-            except StorageFullError:
+            except StorageError:
                 logger.warning("disk full, read states lost=%d", len(states))
             finally:
                 self._in_flight = {}

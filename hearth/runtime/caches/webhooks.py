@@ -3,7 +3,7 @@
 import logging
 from collections.abc import Awaitable, Callable
 
-from hearth.core.ports.errors import StorageFullError
+from hearth.core.ports.errors import StorageError
 from hearth.core.webhooks.models import WebhookUse
 from hearth.runtime.metadata import MetadataStore
 from hearth.util.tasks import BackgroundTasks
@@ -57,7 +57,7 @@ class WebhookCache:
     async def _store(self, use: WebhookUse) -> None:
         try:
             await self._metadata.commit([use], [])
-        except StorageFullError:
+        except StorageError:
             logger.debug("could not record webhook use webhook=%d", use.webhook_id)
 
     async def last_uses(self, guild_id: int, webhook_ids: list[int]) -> dict[int, int]:

@@ -16,7 +16,7 @@ from hearth.core.moderation.retention.models import (
     rule_targets,
     select_rules,
 )
-from hearth.core.ports.errors import StorageFullError
+from hearth.core.ports.errors import StorageError
 from hearth.core.serialization import encode
 from hearth.core.threads.models import PINNED
 from hearth.runtime.runtime import Runtime
@@ -88,7 +88,7 @@ async def postpone_expiry(
         if ids and await runtime.metadata.has_retention_rules(aggregate_id):
             until_ms = runtime.expiry_clock.deadline_ms(GRACE_MS)
             await runtime.metadata.save_retention_holds(kind, ids, until_ms, aggregate_id)
-    except StorageFullError as error:
+    except StorageError as error:
         if kind != "pin":  # Only unpinning a message works without the database.
             raise error.to_api_error() from error
         logger.warning("retention hold skipped aggregate=%d reason=%s", aggregate_id, error)

@@ -15,7 +15,7 @@ from msgspec import Struct, field
 from hearth.core.bots.interactions.models import EphemeralMessage, Interaction
 from hearth.core.bots.interactions.ports import InteractionTransport
 from hearth.core.cluster.partitions import partition_of
-from hearth.core.ports.errors import ConflictError, StorageFullError
+from hearth.core.ports.errors import ConflictError, StorageError
 from hearth.runtime.metadata import MetadataStore
 from hearth.util.tasks import BackgroundTasks
 
@@ -99,7 +99,7 @@ class WriteBehindCache(Generic[Row]):
         self._rows[row.id] = None
 
     async def write(self, metadata: MetadataStore) -> None:
-        """Write all changes. On `StorageFullError`, they remain pending."""
+        """Write all changes. On `StorageError`, they remain pending."""
         while len(self._unwritten) > MAX_UNWRITTEN:
             oldest = next(iter(self._unwritten))
             del self._unwritten[oldest], self._rows[oldest]
@@ -152,7 +152,7 @@ class InteractionState:
                 ConflictError
             ):  # A channel or user was deleted meanwhile. The next write skips its rows.
                 self._schedule_flush()
-            except StorageFullError as error:
+            except StorageError as error:
                 logger.warning("interactions not saved reason=%s", error.reason)
                 self._schedule_flush(RETRY_DELAY_S)
 

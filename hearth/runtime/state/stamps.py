@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from hearth.core.errors import STORAGE_FULL, ApiError
 from hearth.core.ids import MAX_ID
 from hearth.core.operator.stamps import UNCONFIRMED_REASON, DataLocation, Standing
-from hearth.core.ports.errors import OutdatedDataError, StorageFullError
+from hearth.core.ports.errors import OutdatedDataError, StorageError
 from hearth.runtime.metadata import MetadataStore
 from hearth.runtime.stamps import StampLedger, StoreGuard
 
@@ -41,7 +41,7 @@ class StampState:
         return [guard for guard in (self.bucket, self.keyspace) if guard is not None]
 
     async def matches_messages(self) -> bool:
-        """Return False if the messages may be another copy's. Raises `StorageFullError`."""
+        """Return False if the messages may be another copy's. Raises `StorageError`."""
         return self.keyspace is None or await self.keyspace.may_delete()
 
     async def require_own_messages(self) -> None:
@@ -50,7 +50,7 @@ class StampState:
             raise _unconfirmed_error()
 
     async def update_protection(self) -> None:
-        """Protect the keyspace's messages, or end that. Raises `StorageFullError`."""
+        """Protect the keyspace's messages, or end that. Raises `StorageError`."""
         if self.keyspace is None:
             return
         async with self._protection_lock:  # A slow read must not undo a confirmation.
@@ -88,7 +88,7 @@ class StampState:
     async def _knows_stamps(self) -> bool:
         try:
             return all([await guard.is_current() for guard in self.guards()])
-        except StorageFullError:
+        except StorageError:
             return all(guard.standing in (None, Standing.CURRENT) for guard in self.guards())
 
 
@@ -99,5 +99,5 @@ def _unconfirmed_error() -> ApiError:
         " this is the server to keep, run `hearth admin confirm-data`, and try again."
     )
     error = ApiError(STORAGE_FULL, {"message": text, "reason": UNCONFIRMED_REASON})
-    error.__cause__ = StorageFullError(text, UNCONFIRMED_REASON)
+    error.__cause__ = StorageError(text, UNCONFIRMED_REASON)
     return error

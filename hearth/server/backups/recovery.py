@@ -36,7 +36,7 @@ from hearth.core.operator.maintenance import (
     TaskFinding,
 )
 from hearth.core.operator.models import OperatorLogEntry
-from hearth.core.ports.errors import StorageFullError, StorageOpenError
+from hearth.core.ports.errors import StorageError, StorageOpenError
 from hearth.core.serialization import timestamp
 from hearth.runtime.runtime import Runtime
 from hearth.server.operator.stored_settings import LiveSettings
@@ -138,7 +138,7 @@ class RecoveryManager:
         if (
             last := await asyncio.to_thread(swap.read_plan, self._data / LAST_RESULT_FILE)
         ) is not None:
-            with suppress(ApiError, StorageFullError):
+            with suppress(ApiError, StorageError):
                 if last.failure or not await self._runtime.metadata.operator_entry(last.entry.id):
                     await self._runtime.write([replace(last.entry, refused=bool(last.failure))])
 
@@ -198,7 +198,7 @@ class RecoveryManager:
                         await self._roll_back(form.version, entry)
                     case "delete_kept":
                         await self._delete_replaced()
-        except (StorageOpenError, StorageFullError, OSError) as error:
+        except (StorageOpenError, StorageError, OSError) as error:
             return [error_finding(str(error), _UNCHANGED)]
         return []
 

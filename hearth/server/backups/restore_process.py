@@ -22,7 +22,7 @@ from hearth.core.backups.retention import BackupRecord
 from hearth.core.encryption import NONCE_BYTES
 from hearth.core.operator.maintenance import PreparedRestore, StoredSettings, TaskFinding
 from hearth.core.operator.stored_settings import decrypt_settings, encrypt_settings
-from hearth.core.ports.errors import StorageFullError
+from hearth.core.ports.errors import StorageError
 from hearth.core.users.auth.models import ACTIVE
 from hearth.runtime.runtime import Runtime
 from hearth.server.backups.backup_process import MAX_REPORTED_FAULTS
@@ -68,7 +68,7 @@ async def handle_request(request: RestoreRequest) -> RestoreResponse:
             return RestoreResponse(
                 [error_finding(f"There is no backup {request.backup}.", "Choose another one.")]
             )
-    except StorageFullError as error:
+    except StorageError as error:
         return RestoreResponse([error_finding(str(error), "Nothing was changed.")])
     except RepositoryError as error:
         return RestoreResponse([error_finding(error.problem.text, error.problem.remedy)])

@@ -27,7 +27,7 @@ from hearth.core.backups.retention import BackupRecord
 from hearth.core.backups.schedule import BackupProblem, BackupReport
 from hearth.core.operator.maintenance import BackupsState
 from hearth.core.operator.stamps import BACKUP_STAMPS
-from hearth.core.ports.errors import StorageFullError
+from hearth.core.ports.errors import StorageError
 from hearth.core.serialization import timestamp
 from hearth.runtime.periodic import Backoff, supervise
 from hearth.runtime.runtime import Runtime
@@ -314,7 +314,7 @@ class BackupScheduler:
                     may_prune=await self._may_prune(),
                 )
                 report = await self._run_process(request)
-            except (BackupError, StorageFullError, OSError) as error:
+            except (BackupError, StorageError, OSError) as error:
                 report = BackupReport(
                     backup_trouble=BackupProblem(f"{str(error).rstrip('.')}.", _RETRY_HINT)
                 )
@@ -376,7 +376,7 @@ class BackupScheduler:
             return False
         try:
             return all([await guard.is_current() for guard in self._runtime.stamps.guards()])
-        except StorageFullError:
+        except StorageError:
             return False
 
     async def _run_process(self, request: BackupRequest) -> BackupReport:
@@ -438,7 +438,7 @@ class BackupScheduler:
         """Write a report into the log, the metrics and the state."""
         # This waits, so it comes first: the metrics must agree with the log.
         if report.stamp is not None:
-            with suppress(StorageFullError):  # The history already has the value.
+            with suppress(StorageError):  # The history already has the value.
                 if report.kept and not self._state.made_at:  # The destination has changed.
                     await self._stamps.pin_latest()
                 await self._stamps.record(report.stamp)
@@ -461,7 +461,7 @@ class BackupScheduler:
             state.made_at, state.count = report.kept[-1].made_at.timestamp(), len(report.kept)
             state.passed_at, state.kept = passed[-1] if passed else 0, report.kept
             # The state can be rebuilt from the destination.
-            with suppress(StorageFullError, OSError):
+            with suppress(StorageError, OSError):
                 await asyncio.to_thread(self._save)
 
     async def _update_alerts(self, report: BackupReport, *, quiet: bool) -> None:

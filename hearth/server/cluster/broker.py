@@ -17,7 +17,7 @@ from msgspec import Struct
 from hearth.config import Config
 from hearth.core.cluster.partitions import LeaseHolder
 from hearth.core.ports.broker import Broker, Topic
-from hearth.core.ports.errors import StorageFullError
+from hearth.core.ports.errors import StorageError
 from hearth.net.cluster import remote_broker
 from hearth.net.cluster.leader_discovery import Discovery
 from hearth.net.cluster.remote_broker import BrokerService, RemoteBroker
@@ -92,7 +92,7 @@ class BrokerHost:
             note.dump = self.broker.dump()
             try:
                 await self._write(note)
-            except StorageFullError as error:
+            except StorageError as error:
                 logger.warning("sessions were not saved: %s", error)
         await self.broker.close()
 
@@ -111,7 +111,7 @@ async def hold_broker(broker: Broker) -> AsyncGenerator[None]:
     """Keep the coordinator's broker open during the block, in case all nodes stop at once."""
     subscription = broker.subscription(lambda topic, position, data: None, lambda topics: None)
     if isinstance(broker, RemoteBroker):
-        with suppress(StorageFullError):
+        with suppress(StorageError):
             await subscription.subscribe([DRAINING])
     try:
         yield

@@ -8,7 +8,7 @@ from typing import Any, TypeVar
 from hearth.core.cluster.partitions import PartitionGrant
 from hearth.core.errors import ApiError
 from hearth.core.ids import first_id
-from hearth.core.ports.errors import StorageFullError, failure_reason
+from hearth.core.ports.errors import StorageError, failure_reason
 from hearth.runtime.future_ids import TOLERANCE_MS
 from hearth.runtime.handover import release_partitions
 from hearth.runtime.runtime import Runtime
@@ -88,7 +88,7 @@ async def retry_during_outage(step: Callable[[], Awaitable[T]]) -> T:
     while True:
         try:
             return await step()
-        except (StorageFullError, ApiError) as error:
+        except (StorageError, ApiError) as error:
             if (reason := failure_reason(error)) != logged:
                 logged = reason
                 logger.warning("leader is waiting for storage reason=%s", reason)

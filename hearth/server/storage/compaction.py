@@ -23,7 +23,7 @@ from hearth.actions.webhooks import crossposts
 from hearth.config import Config
 from hearth.core.errors import ApiError
 from hearth.core.messages.erasure.ports import CompactionResult
-from hearth.core.ports.errors import StorageFullError, StorageOpenError
+from hearth.core.ports.errors import StorageError, StorageOpenError
 from hearth.runtime.maintenance import finish_purges
 from hearth.runtime.periodic import Backoff, supervise
 from hearth.runtime.runtime import Runtime
@@ -43,7 +43,7 @@ MARKER_FILE = "compacted"
 
 POLL_INTERVAL_S = 3600.0
 
-EXPECTED_ERRORS = ApiError, StorageFullError, StorageOpenError, OSError, lmdb.Error, sqlite3.Error
+EXPECTED_ERRORS = ApiError, StorageError, StorageOpenError, OSError, lmdb.Error, sqlite3.Error
 
 CompactFile = Callable[[int], Awaitable[None]]
 """Compacts one file. The argument is the disk space to keep free, in bytes."""

@@ -10,7 +10,7 @@ from hearth.actions.messages.files.direct_uploads import ingest_upload
 from hearth.actions.operator.alerts import clear_alert, raise_alert
 from hearth.config import Config
 from hearth.core.errors import ApiError
-from hearth.core.ports.errors import StorageFullError
+from hearth.core.ports.errors import StorageError
 from hearth.server.storage.files import get_bucket_location
 from hearth.store.files.bucket import S3Bucket
 from hearth.store.files.bucket_claim import (
@@ -54,7 +54,7 @@ async def finish_file_transfer(runtime: "Runtime", config: Config, previous: str
             async with runtime.files.gc_lock:
                 await _finish(runtime, config, previous)
             break
-        except (StorageFullError, OSError) as error:
+        except (StorageError, OSError) as error:
             logger.warning("could not move files retry_s=%.0f reason=%s", delay_s, error)
             text = f"Cannot finish moving files from {previous} to {files}."
             remedy = "Keep both backends, and see the log for the reason. Hearth keeps trying."

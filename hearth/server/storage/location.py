@@ -14,7 +14,7 @@ from hearth.store.metadata import SqlMetadataStore
 async def check_location(
     data: Path, metadata: SqlMetadataStore, wall: float, *, is_node: bool, is_serving: bool
 ) -> LocationFile | None:
-    """Note a doubt in memory if the data has moved. Raises `StorageFullError`.
+    """Note a doubt in memory if the data has moved. Raises `StorageError`.
 
     An offline command never saves it, because it may run outside the server's container.
     Return the directory's location, unless it is a cluster node's, which is disposable.

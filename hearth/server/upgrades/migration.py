@@ -40,7 +40,7 @@ async def prepare_migration(config: Config, wall: float, agent: "NodeAgent | Non
     """Take a snapshot if the data is outdated, and migrate its keyspace. The caller holds the lock.
 
     Return the Unix time until which some node of the cluster keeps a snapshot, or 0. Raises
-    `StorageFullError`, `StorageOpenError`, `StorageUnreachableError`, OSError.
+    `StorageError`, `StorageOpenError`, `StorageUnreachableError`, OSError.
     """
     data = config.server.data
     metadata = StoredMetadata(data, config.storage.metadata, agent and agent.leadership)
@@ -86,7 +86,7 @@ def _take_snapshot(config: Config, metadata: StoredMetadata, wall: float) -> boo
 
 
 def preflight_upgrade(config: Config) -> None:
-    """Raise `StorageFullError` if there is no space for the pre-migration snapshot."""
+    """Raise `StorageError` if there is no space for the pre-migration snapshot."""
     metadata = StoredMetadata(config.server.data, config.storage.metadata)
     with suppress(StorageUnreachableError):  # A start waits for the database.
         # Nodes that cannot lead have neither file, and make no snapshot.

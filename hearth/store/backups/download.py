@@ -38,7 +38,7 @@ async def fetch_stores(
 ) -> BackupManifest:
     """Unpack the archive of a backup into `folder`.
 
-    Raises `StorageOpenError`, `StorageFullError`, OSError.
+    Raises `StorageOpenError`, `StorageError`, OSError.
     """
     with repository.temp_file() as archive:
         with repository.temp_file() as encrypted:

@@ -3,7 +3,7 @@
 import os
 
 from hearth.core.backups.schedule import BackupProblem
-from hearth.core.ports.errors import StorageFullError, StorageOpenError
+from hearth.core.ports.errors import StorageError, StorageOpenError
 
 
 class RepositoryError(StorageOpenError):
@@ -21,7 +21,7 @@ class CorruptBackupError(RepositoryError):
         super().__init__(text, "`hearth backups list` shows the other backups.")
 
 
-BACKUP_ERRORS = (StorageOpenError, StorageFullError, OSError)
+BACKUP_ERRORS = (StorageOpenError, StorageError, OSError)
 """Errors that a destination, a disk or damaged data can cause."""
 
 

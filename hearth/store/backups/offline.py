@@ -104,7 +104,7 @@ def create_offline_backup(
     """Fill the new directory `target`, and verify it. The caller deletes it after a failure.
 
     The caller must have fenced `keyspace`. Small files are durable only after a sync. Raises
-    `StorageFullError`, `StorageOpenError`, OSError.
+    `StorageError`, `StorageOpenError`, OSError.
     """
     data = metadata.data
     needed = estimate_backup_bytes(metadata) + reserve_bytes

@@ -37,7 +37,7 @@ from hearth.core.backups.manifest import (
     BackupManifest,
     FileDigest,
 )
-from hearth.core.ports.errors import StorageFullError
+from hearth.core.ports.errors import StorageError
 from hearth.core.serialization import timestamp
 from hearth.store.backups.damage import (
     count_messages,
@@ -193,7 +193,7 @@ class OnlineBackupWriter:
                 snapshot = await self._open_snapshot()
                 work = partial(self._write_backup, target, snapshot, previous)
                 manifest = await asyncio.get_running_loop().run_in_executor(self._thread, work)
-            except (OSError, StorageFullError, sqlite3.Error) as error:
+            except (OSError, StorageError, sqlite3.Error) as error:
                 text = _describe_error(error, target)
                 if _is_damage(error):
                     report_suspicion("a backup met damage")
@@ -422,7 +422,7 @@ def _is_damage(error: Exception) -> bool:
 
 
 def _describe_error(error: Exception, target: Path) -> str:
-    if isinstance(error, StorageFullError):
+    if isinstance(error, StorageError):
         return str(error)
     if getattr(error, "sqlite_errorcode", 0) in (sqlite3.SQLITE_FULL, sqlite3.SQLITE_IOERR_WRITE):
         return str(disk_full_error(target.parent))

@@ -122,7 +122,7 @@ def restore(
 
     `without_damaged` accepts a backup with damage. `open_bucket` opens the bucket of a backup
     that only lists its files. `metadata` and `messages` are the URLs of an empty PostgreSQL
-    database and an empty Cassandra keyspace. Raises `StorageOpenError`, `StorageFullError`,
+    database and an empty Cassandra keyspace. Raises `StorageOpenError`, `StorageError`,
     OSError.
     """
     manifest = read_manifest(backup)

@@ -47,7 +47,7 @@ class StoredKeyspace:
     """The keyspace at `address`, as seen from the data directory `data`.
 
     Before any change, the caller must claim the metadata, so that a running server keeps its
-    messages. Methods raise `StorageOpenError`, `StorageUnreachableError` and `StorageFullError`.
+    messages. Methods raise `StorageOpenError`, `StorageUnreachableError` and `StorageError`.
     """
 
     def __init__(self, data: Path, address: str, map_size_bytes: int) -> None:

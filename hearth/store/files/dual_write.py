@@ -5,7 +5,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from hearth.core.messages.files.blobs import Blob, BlobNotFoundError, BlobStore
-from hearth.core.ports.errors import StorageFullError, StorageUnavailableError
+from hearth.core.ports.errors import StorageError, StorageUnavailableError
 from hearth.store.transfer.file_state import is_transferring
 
 
@@ -30,7 +30,7 @@ class DualWriteBlobStore:
         blob = await self._new.put(chunks, max_bytes, under=under)
         if self.is_transferring():
             with suppress(
-                StorageFullError, BlobNotFoundError, OSError
+                StorageError, BlobNotFoundError, OSError
             ):  # A full disk may be the very reason for the transfer.
                 await self._old.put(self._new.read(blob.hash), max_bytes, under=under)
         return blob

@@ -30,7 +30,7 @@ from hearth.core.messages.files.images import OutputImageType, sniff_image_type
 from hearth.core.messages.files.media_headers import HEAD_BYTES, MediaInfo, may_be_media
 from hearth.core.messages.files.strip_metadata import file_type
 from hearth.core.messages.previews.open_graph import PageMetadata
-from hearth.core.ports.errors import StorageFullError
+from hearth.core.ports.errors import StorageError
 from hearth.store.free_space import NO_SPACE_ERRNOS, disk_full_error, free_bytes
 from hearth.util import child_process
 from hearth.util.child_process import Process
@@ -305,7 +305,7 @@ class ImagePool:
     async def _draw(self, banner: WidgetBanner, icon: bytes | None) -> bytes:
         file = os.devnull
         if icon is not None:
-            with suppress(InvalidImageError, BlobNotFoundError, StorageFullError):
+            with suppress(InvalidImageError, BlobNotFoundError, StorageError):
                 file = await self._cache.local_path(
                     await self.make_variant(icon, "png", 512, animated=False)
                 )

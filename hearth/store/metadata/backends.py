@@ -23,7 +23,7 @@ async def open_metadata(
 ) -> SqlMetadataStore:
     """Open the metadata of `data`. `address` is the PostgreSQL URL, or None for SQLite.
 
-    `fence` is this node's fencing token in a cluster. Raises `StorageFullError`,
+    `fence` is this node's fencing token in a cluster. Raises `StorageError`,
     `StorageOpenError`, or `StorageUnreachableError` if a previously used database is down.
     """
     if address is None:

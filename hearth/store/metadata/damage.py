@@ -8,7 +8,7 @@ from contextlib import asynccontextmanager, closing
 from pathlib import Path
 from signal import SIGABRT, SIGBUS, SIGSEGV
 
-from hearth.core.ports.errors import DamagedMetadataError, StorageFullError, StorageOpenError
+from hearth.core.ports.errors import DamagedMetadataError, StorageError, StorageOpenError
 from hearth.store.metadata.check import find_problems
 from hearth.store.sql.integrity import READ_ERRORS, REPAIR_HINT, find_faults
 from hearth.store.sql.migrate import load_migrations
@@ -72,7 +72,7 @@ async def explain_damage(path: Path) -> AsyncGenerator[None]:
     try:
         yield
     except Exception as error:
-        is_explained = isinstance(error, OSError | StorageFullError | StorageOpenError)
+        is_explained = isinstance(error, OSError | StorageError | StorageOpenError)
         if is_explained or not has_content:
             raise
         if problems := await asyncio.to_thread(find_damage, path):

@@ -166,7 +166,7 @@ class SqlMetadataStore(
     async def open(cls, path: Path | str | None) -> "SqlMetadataStore":
         """Open the SQLite file at `path`, and create or migrate it as needed.
 
-        None means a database in memory. Raises `StorageFullError`, and `UnknownMigrationError` if a
+        None means a database in memory. Raises `StorageError`, and `UnknownMigrationError` if a
         newer version has changed the file.
         """
         file = None if path is None else Path(path)
@@ -193,7 +193,7 @@ class SqlMetadataStore(
         """Delete rows by their key, then write others, in one durable transaction.
 
         The transaction happens whole or not at all. The order within `save` and within `delete`
-        does not matter. Raises `ConflictError`, `StorageFullError`, and TypeError for a type that
+        does not matter. Raises `ConflictError`, `StorageError`, and TypeError for a type that
         has no table. A cancelled caller does not learn the outcome. `save` may also contain each
         kind of `Precondition`.
 
@@ -291,7 +291,7 @@ class SqlMetadataStore(
         return self._database.is_unavailable
 
     async def commit_nothing(self) -> None:
-        """Run an empty write transaction. Raises `StorageFullError`."""
+        """Run an empty write transaction. Raises `StorageError`."""
         await self._database.write(lambda connection: None)
 
     async def greatest_id(self, *, keys_only: bool = False) -> int:

@@ -37,7 +37,7 @@ class Download(Struct, frozen=True):
     reserve_bytes: int
 
     async def run(self, read: ReadBlob) -> None:
-        """Write the file durably. Raises `BlobNotFoundError` and `StorageFullError`."""
+        """Write the file durably. Raises `BlobNotFoundError` and `StorageError`."""
         path, batch = Path(self.path), bytearray()
         with await asyncio.to_thread(path.open, "wb") as file:
             async for frame in self._frames(read):

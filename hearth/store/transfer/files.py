@@ -141,7 +141,7 @@ async def copy_files(
     """Copy what the target lacks, and read every copy back to compare it with its hash.
 
     `to` names the target. `on_progress` is called after each folder with the number of folders.
-    Raises `StorageFullError`, and `StorageUnavailableError` if a bucket does not respond or a copy
+    Raises `StorageError`, and `StorageUnavailableError` if a bucket does not respond or a copy
     is damaged.
     """
     state = _load_state(data, to)

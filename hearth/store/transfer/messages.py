@@ -34,7 +34,7 @@ _LEDGER_BATCH_BYTES = 1 << 20
 class MessageTransfer:
     """A transfer between two keyspace addresses, of which one can be None for the disk.
 
-    Methods raise `StorageOpenError`, `StorageUnreachableError` and `StorageFullError`.
+    Methods raise `StorageOpenError`, `StorageUnreachableError` and `StorageError`.
     """
 
     def __init__(

@@ -106,7 +106,7 @@ def copy_metadata(
 ) -> tuple[TableChecksums, TableChecksums]:
     """Copy all metadata and return the verified checksums. Writes must be stopped.
 
-    A URL of None means SQLite. Raises `StorageOpenError`, `StorageFullError` or
+    A URL of None means SQLite. Raises `StorageOpenError`, `StorageError` or
     `DatabaseUnavailableError`.
     """
     stage = new / METADATA_FILE

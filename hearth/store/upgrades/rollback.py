@@ -29,7 +29,7 @@ from hearth.core.backups.manifest import (
     METADATA_FILE,
     BackupManifest,
 )
-from hearth.core.ports.errors import StorageFullError, StorageOpenError
+from hearth.core.ports.errors import StorageError, StorageOpenError
 from hearth.store.backups.carry_over import (
     carry_deletions,
     carry_refresh_tokens,
@@ -176,7 +176,7 @@ def prepare(
 ) -> RollbackPlan:
     """Back up the current data, and commit to the rollback unless `confirm` raises.
 
-    A failure leaves the data unchanged. Raises `StorageFullError`, `StorageOpenError` or OSError.
+    A failure leaves the data unchanged. Raises `StorageError`, `StorageOpenError` or OSError.
     """
     metadata, keyspace, nodes = stores.metadata, stores.keyspace, stores.nodes
     require_own_database(metadata)
@@ -251,8 +251,8 @@ def _back_up_and_plan(
     except BaseException as error:
         if not (data / ROLLBACK_DIR).exists():
             clean_up(data)
-        if isinstance(error, StorageFullError):
-            raise StorageFullError(f"Nothing was rolled back. {error}") from error
+        if isinstance(error, StorageError):
+            raise StorageError(f"Nothing was rolled back. {error}", error.reason) from error
         raise
     fsync_dir(data / UPGRADES_DIR)
     return rollback

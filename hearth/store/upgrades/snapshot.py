@@ -20,7 +20,11 @@ from msgspec import Struct
 
 from hearth import __version__
 from hearth.core.backups.manifest import MESSAGES_FILE
-from hearth.core.ports.errors import StorageFullError, StorageOpenError, StorageUnreachableError
+from hearth.core.ports.errors import (
+    StorageError,
+    StorageOpenError,
+    StorageUnreachableError,
+)
 from hearth.store.backups.offline import create_offline_backup, estimate_backup_bytes
 from hearth.store.data_directory import delete_search_index, has_messages, require_messages
 from hearth.store.filesystem import fsync_dir, read_or_empty, sync_filesystem, write_durably
@@ -92,7 +96,7 @@ def will_migrate(metadata: StoredMetadata) -> bool:
 
 
 def require_space(metadata: StoredMetadata, reserve_bytes: int) -> None:
-    """Raise `StorageFullError` if the disk has no room for a snapshot."""
+    """Raise `StorageError` if the disk has no room for a snapshot."""
     needed = estimate_backup_bytes(metadata) + reserve_bytes
     if free_bytes(metadata.data) < needed:
         raise _no_space_error(disk_full_error(metadata.data, needed))
@@ -106,7 +110,7 @@ def take_snapshot(
 ) -> None:
     """Replace the snapshot with one of the current data. The caller must hold the lock.
 
-    A failure changes nothing. Raises `StorageFullError`, `StorageOpenError` or
+    A failure changes nothing. Raises `StorageError`, `StorageOpenError` or
     `StorageUnreachableError`.
     """
     data, started_at = metadata.data, time.monotonic()
@@ -129,7 +133,7 @@ def take_snapshot(
         if manifest.count_damage():
             _keep_last_good(data)
         fsync_dir(data / UPGRADES_DIR)
-    except StorageFullError as error:
+    except StorageError as error:
         raise _no_space_error(error) from error
     except StorageUnreachableError:
         raise
@@ -162,8 +166,8 @@ def _keep_last_good(data: Path) -> None:
             return
 
 
-def _no_space_error(error: StorageFullError) -> StorageFullError:
-    return StorageFullError(f"{_SNAPSHOT_REQUIRED} {error} {_OPT_OUT_HINT}")
+def _no_space_error(error: StorageError) -> StorageError:
+    return StorageError(f"{_SNAPSHOT_REQUIRED} {error} {_OPT_OUT_HINT}", error.reason)
 
 
 def discard(data: Path, name: str) -> None:

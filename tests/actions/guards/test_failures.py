@@ -29,7 +29,7 @@ from hearth.core.errors import ApiError
 from hearth.core.messages.files.attachments import DIRECT_UPLOAD_PREFIX, AttachmentRequest
 from hearth.core.messages.previews.ports import FetchError
 from hearth.core.operations import OPERATOR
-from hearth.core.ports.errors import DatabaseUnavailableError, StorageFullError
+from hearth.core.ports.errors import DatabaseUnavailableError, StorageError, StorageFullError
 from hearth.runtime.dispatch import dispatch_to_all
 from hearth.runtime.follow_ups import seal_body, unseal_body
 from hearth.runtime.moderation.retention import postpone_expiry
@@ -174,7 +174,7 @@ async def test_a_job_skips_what_is_gone_but_retries_after_a_failure(
     await scene.run("poll", wait(30 * 86_400), configure("write", AsyncMock()))
     for error in (FAULT, OUTAGE, OSError()):
         await scene.run(fail(f"{module}:dispatch", error))
-        with pytest.raises((type(error), StorageFullError)):
+        with pytest.raises((type(error), StorageError)):
             await JOBS[module](scene.runtime)
     await scene.run(fail(f"{module}:dispatch", ApiError(errors.UNKNOWN_WEBHOOK)))
     await JOBS[module](scene.runtime)

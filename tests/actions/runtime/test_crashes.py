@@ -23,7 +23,7 @@ from hearth.core.cluster.partitions import partition_of
 from hearth.core.errors import SHUTTING_DOWN, ApiError
 from hearth.core.messages.record import decode_record
 from hearth.core.moderation.member_records import LastSeen
-from hearth.core.ports.errors import StorageFullError
+from hearth.core.ports.errors import StorageError, StorageFullError
 from hearth.core.serialization import timestamp
 from hearth.runtime import dispatch
 from hearth.runtime.follow_ups import POLL_INTERVAL_S, drain_outbox
@@ -234,7 +234,7 @@ async def test_a_change_is_all_or_nothing(
         await tenant.prepare(request)
         await settle(app)
         before, _, switch.left = await stored(app), app.take_events(), steps
-        with suppress(*(() if steps is inf else (ApiError, StorageFullError))):
+        with suppress(*(() if steps is inf else (ApiError, StorageError))):
             await tenant.send(request)
         for name in "follow-up", "ban-sweep":
             await app.leader.tasks.wait(name)
@@ -274,7 +274,7 @@ async def test_repeating_a_failed_request_finishes_it(
         await tenant.prepare(request)
         await settle(app)
         before, _, switch.left = await stored(app), app.take_events(), steps
-        with suppress(ApiError, StorageFullError):
+        with suppress(ApiError, StorageError):
             response = await tenant.send(request)
         was_killed, switch.left = switch.left < 0, inf
         await restart(app)

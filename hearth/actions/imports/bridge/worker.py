@@ -24,7 +24,7 @@ from hearth.actions.imports.bridge.state import count_undeleted
 from hearth.actions.imports.bridge.titles import keep_earlier_copies, send_titles
 from hearth.actions.imports.job import (
     ImportJob,
-    is_disk_full,
+    is_storage_error,
 )
 from hearth.actions.messages.bridge import expire_consents, load_consent_expiry_ms
 from hearth.actions.messages.consumers.journal import drain
@@ -44,7 +44,7 @@ from hearth.core.imports.foreign import ForeignChannel
 from hearth.core.imports.ports import DiscordRejectedError, ImportSourceError
 from hearth.core.imports.reasons import DATA_UNCONFIRMED
 from hearth.core.permissions import P
-from hearth.core.ports.errors import StorageFullError, StorageUnavailableError, awaits_confirmation
+from hearth.core.ports.errors import StorageError, StorageUnavailableError, awaits_confirmation
 from hearth.runtime.periodic import Backoff, RetryLaterError, supervise
 
 POLL_INTERVAL_S, SCAN_INTERVAL_S = 30.0, 300.0
@@ -144,7 +144,7 @@ class ChannelWorker:
         link, stamps = self.link, self.link.runtime.stamps
         is_copy = link.has_moved and await stamps.may_be_copy()
         for guard in stamps.guards():
-            with suppress(StorageFullError):  # An outage must not hold up moderation.
+            with suppress(StorageError):  # An outage must not hold up moderation.
                 is_copy |= not await guard.is_current()
         if is_copy:
             await link.pause_as_outdated(models.COPIED)
@@ -337,8 +337,8 @@ def _explain(error: Exception) -> str | None:
         return error.reason
     if awaits_confirmation(error):
         return DATA_UNCONFIRMED
-    if is_disk_full(error) and not isinstance(error, StorageUnavailableError):
+    if is_storage_error(error) and not isinstance(error, StorageUnavailableError):
         return "disk_full"
-    if isinstance(error, ImportSourceError | ApiError | StorageFullError):
+    if isinstance(error, ImportSourceError | ApiError | StorageError):
         return "unreachable"
     return None

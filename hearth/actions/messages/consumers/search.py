@@ -13,7 +13,7 @@ from hearth.actions.messages.consumers.journal import on_journal_change, throttl
 from hearth.actions.messages.indexing import steps
 from hearth.actions.messages.indexing.lifecycle import open_shard
 from hearth.core.errors import ApiError
-from hearth.core.ports.errors import StorageFullError, failure_reason
+from hearth.core.ports.errors import StorageError, failure_reason
 from hearth.runtime.partitions import NotLeaderError
 from hearth.runtime.periodic import Backoff, supervise
 from hearth.runtime.runtime import Runtime
@@ -172,7 +172,7 @@ async def prepare_search(runtime: Runtime, aggregate_id: int, max_lag_s: float =
 async def _open(runtime: Runtime, shard: Shard) -> None:
     try:
         await open_shard(runtime, shard)
-    except (ApiError, StorageFullError) as error:
+    except (ApiError, StorageError) as error:
         logger.warning("%s consumer=search", failure_reason(error))
 
 

@@ -22,7 +22,7 @@ from hearth.core.messages.mentions import Mention
 from hearth.core.messages.models import USER_MESSAGE_TYPES, Message, MessageType
 from hearth.core.notifications.keywords import KeywordIndex
 from hearth.core.notifications.rules import keyword_text
-from hearth.core.ports.errors import StorageFullError
+from hearth.core.ports.errors import StorageError
 from hearth.core.threads.access import can_read_channel
 from hearth.core.users.models import ReadState
 from hearth.runtime.cursors import lagging_cursors, save_cursors
@@ -52,7 +52,7 @@ async def catch_up(runtime: Runtime) -> None:
     async with state.lock:
         if state.is_dirty:
             state.is_dirty = False
-            with suppress(NotLeaderError, StorageFullError):
+            with suppress(NotLeaderError, StorageError):
                 await _process_batch(runtime)
 
 

@@ -11,7 +11,7 @@ from hearth.core.messages.files.cdn_urls import DEFAULT_AVATAR_PATH, asset_keys,
 from hearth.core.messages.files.image_processor import InvalidImageError
 from hearth.core.messages.files.images import data_uri_size, parse_data_uri, sniff_image_type
 from hearth.core.messages.files.media_headers import MediaInfo
-from hearth.core.ports.errors import StorageFullError
+from hearth.core.ports.errors import StorageError
 from hearth.runtime.runtime import Runtime
 
 MAX_ASSET_BYTES = 8 << 20
@@ -33,7 +33,7 @@ async def store_blob(runtime: Runtime, data: bytes) -> Blob:
     """Store bytes as they are, or raise 503 if the disk is full. Not for photos or videos."""
     try:
         return await runtime.blobs.put(as_chunks(data), len(data))
-    except StorageFullError as error:
+    except StorageError as error:
         raise error.to_api_error() from error
 
 
@@ -58,7 +58,7 @@ async def store_image(
         return await runtime.images.store_image(as_chunks(data), max_bytes)
     except InvalidImageError as bad:
         raise invalid_form(((field,), "IMAGE_INVALID", str(bad))) from None
-    except StorageFullError as error:
+    except StorageError as error:
         raise error.to_api_error() from error
 
 

@@ -47,7 +47,7 @@ from hearth.core.messages.files.strip_metadata import may_have_location
 from hearth.core.messages.models import MessageFields
 from hearth.core.operations import SYSTEM, operation
 from hearth.core.permissions import P, has_message_access, resolve_permissions
-from hearth.core.ports.errors import StorageFullError
+from hearth.core.ports.errors import StorageError
 from hearth.core.rate_limits import Rate
 from hearth.runtime.dispatch import PermissionCheck, RequestContent, RequestReader, dispatch
 from hearth.runtime.runtime import Runtime
@@ -112,7 +112,7 @@ async def receive_upload(
     except InvalidImageError as bad:
         # The processor ran out of memory or time. Storing the original would leak its metadata.
         raise ApiError(STORAGE_FULL) from bad
-    except StorageFullError as error:
+    except StorageError as error:
         raise error.to_api_error() from error
     if content is None:
         kind = sniff_image_type(head)

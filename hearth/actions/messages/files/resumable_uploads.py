@@ -27,7 +27,7 @@ from hearth.core.messages.files.attachments import DIRECT_UPLOAD_PREFIX, Pending
 from hearth.core.messages.files.blobs import BlobNotFoundError
 from hearth.core.messages.files.media_headers import media_fields
 from hearth.core.operations import ANONYMOUS, SYSTEM, operation
-from hearth.core.ports.errors import StorageFullError
+from hearth.core.ports.errors import StorageError
 from hearth.core.rate_limits import Rate
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.runtime import Runtime
@@ -140,7 +140,7 @@ async def _require_room(runtime: Runtime, upload: PendingUpload, size: int) -> N
 async def _save(runtime: Runtime, change: UploadChange) -> None:
     try:
         is_saved = await runtime.metadata.swap_upload(change.before, change.after, change.part)
-    except StorageFullError as error:
+    except StorageError as error:
         raise error.to_api_error() from error
     if not is_saved:
         raise ApiError(UPLOAD_CONFLICT)
@@ -245,6 +245,6 @@ async def _rewind(
 
 async def _delete_parts(runtime: Runtime, parts: list[UploadPart]) -> None:
     """Free the space at once. Each part has a random nonce, so nothing else shares its blob."""
-    with suppress(StorageFullError):  # Garbage collection deletes the rest.
+    with suppress(StorageError):  # Garbage collection deletes the rest.
         for part in parts:
             await runtime.blobs.delete(part.blob, math.inf)

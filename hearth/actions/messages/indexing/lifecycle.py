@@ -8,7 +8,7 @@ from msgspec.structs import replace
 from hearth.actions.messages.indexing import snapshots, steps
 from hearth.core.ports.errors import (
     MessagesUnavailableError,
-    StorageFullError,
+    StorageError,
     StorageUnavailableError,
 )
 from hearth.runtime.cursors import led_journals
@@ -55,7 +55,7 @@ async def open_shard(runtime: Runtime, shard: Shard, *, can_wait: bool = False) 
             if missing >= MIN_SNAPSHOT_DOCUMENTS:
                 try:
                     await snapshots.restore(runtime, shard, snapshot)
-                except StorageFullError as error:
+                except StorageError as error:
                     awaited = StorageUnavailableError if can_wait else MessagesUnavailableError
                     if isinstance(error, awaited):
                         raise
@@ -166,7 +166,7 @@ async def _update_snapshot(runtime: Runtime, shard: Shard, *, erase: bool) -> No
         except Exception as error:
             if is_expired:  # It may have deleted text, and it keeps the journal from being trimmed.
                 await snapshots.publish(runtime, shard, None)
-            if not isinstance(error, StorageFullError):
+            if not isinstance(error, StorageError):
                 raise
             logger.warning("search snapshot not saved partition=%d reason=%s", shard.journal, error)
 

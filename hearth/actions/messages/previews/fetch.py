@@ -31,7 +31,7 @@ from hearth.core.messages.previews.ports import (
     WebFetcher,
     WebResponse,
 )
-from hearth.core.ports.errors import StorageFullError
+from hearth.core.ports.errors import StorageError
 from hearth.runtime.runtime import Runtime
 
 logger = logging.getLogger(__name__)
@@ -66,7 +66,7 @@ _FETCH_ERRORS = (
     InvalidImageError,
     BlobTooLargeError,
     BlobNotFoundError,
-    StorageFullError,
+    StorageError,
 )
 
 

@@ -9,7 +9,7 @@ from hearth.actions.messages.consumers.unread import catch_up
 from hearth.actions.users.read_states import count_mentions
 from hearth.core.errors import ApiError
 from hearth.core.notifications.push.ports import Notification
-from hearth.core.ports.errors import StorageFullError
+from hearth.core.ports.errors import StorageError
 from hearth.core.threads.access import can_read_channel
 from hearth.runtime.aggregate import Aggregate
 from hearth.runtime.runtime import Runtime
@@ -29,7 +29,7 @@ async def with_badge(runtime: Runtime, user_id: int, notification: Notification)
             await runtime.read_states.flush()
         async with asyncio.timeout(COUNT_TIMEOUT_S):
             return replace(notification, badge=await _count_unread(runtime, user_id))
-    except (ApiError, StorageFullError, TimeoutError):
+    except (ApiError, StorageError, TimeoutError):
         pass
     except Exception:
         logger.exception("badge not counted user=%d", user_id)

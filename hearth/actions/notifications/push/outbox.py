@@ -23,7 +23,7 @@ from hearth.core.notifications.push.errors import DELIVERY_ERRORS
 from hearth.core.notifications.push.ports import DeliveryResult, Device, Notification
 from hearth.core.notifications.push.providers import get_push_host
 from hearth.core.notifications.rules import NotifiablePost, NotificationVerdict
-from hearth.core.ports.errors import StorageFullError
+from hearth.core.ports.errors import StorageError
 from hearth.runtime.runtime import Runtime
 
 logger = logging.getLogger(__name__)
@@ -115,7 +115,7 @@ RefreshCallback = Callable[[PushJob], Awaitable[bool]]
 """Refreshes a notification's text just before sending. Returns whether to send it."""
 
 
-_OUTAGES = ApiError, StorageFullError
+_OUTAGES = ApiError, StorageError
 """The errors that a call raises while storage is unavailable."""
 
 _DROPPED = DeliveryResult(result="refused")

@@ -18,7 +18,7 @@ from hearth.core.commits import Entity
 from hearth.core.errors import invalid_form
 from hearth.core.events.base import Event
 from hearth.core.operations import operation
-from hearth.core.ports.errors import ConflictError, StorageFullError
+from hearth.core.ports.errors import ConflictError, StorageError
 from hearth.core.users.auth.models import (
     AuthSessionsLogout,
     AuthSessionsObject,
@@ -134,5 +134,5 @@ async def flush_token_uses(runtime: Runtime) -> None:
     except ConflictError:
         # A token was revoked meanwhile. The others will be used again soon.
         logger.debug("session activity not saved count=%d", len(used))
-    except StorageFullError as error:
+    except StorageError as error:
         logger.warning("%s, session activity lost=%d", error.reason, len(used))

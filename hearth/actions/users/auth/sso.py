@@ -38,7 +38,7 @@ from hearth.core.errors import (
 )
 from hearth.core.notifications.email.templates import truncate_line
 from hearth.core.operations import SYSTEM, operation
-from hearth.core.ports.errors import ConflictError, StorageFullError, failure_reason
+from hearth.core.ports.errors import ConflictError, StorageError, failure_reason
 from hearth.core.rate_limits import Rate
 from hearth.core.users import usernames
 from hearth.core.users.auth.login_methods import (
@@ -199,7 +199,7 @@ async def _apply_groups(
     try:
         leaving = await sync_groups(runtime, provider.policy, identity, profile.groups)
         await remove_members(runtime, leaving)
-    except (ApiError, StorageFullError) as error:
+    except (ApiError, StorageError) as error:
         reason = failure_reason(error)
         logger.warning("groups not applied user=%d reason=%s", identity.user_id, reason)
 

@@ -16,7 +16,7 @@ from hearth.core.ids import first_id
 from hearth.core.moderation.undo.models import GROUP_REMOVAL_REASON
 from hearth.core.operations import OPERATOR, operation
 from hearth.core.permissions import P
-from hearth.core.ports.errors import StorageFullError, failure_reason
+from hearth.core.ports.errors import StorageError, failure_reason
 from hearth.core.users.auth.login_methods import IdentityChange, SsoIdentity
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.runtime import Runtime
@@ -50,7 +50,7 @@ async def remove_members(runtime: Runtime, identities: Sequence[SsoIdentity]) ->
         waiting = len(pending.get(guild_id, set[int]()) - user_ids)
         try:
             await kick_members(runtime, guild_id, MemberRemoval([*user_ids], waiting, False))
-        except (ApiError, StorageFullError) as error:
+        except (ApiError, StorageError) as error:
             logger.warning(
                 "members not removed guild=%d reason=%s", guild_id, failure_reason(error)
             )

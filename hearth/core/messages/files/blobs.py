@@ -37,7 +37,7 @@ class BlobStore(Protocol):
         """Stream `chunks` to durable storage. A failed put leaves nothing behind.
 
         Caches pass `under` to use a key other than the hash. Raises `BlobTooLargeError`,
-        `StorageFullError`, or any error from `chunks`.
+        `StorageError`, or any error from `chunks`.
         """
         ...
 

@@ -63,7 +63,7 @@ class MediaProcessor(Protocol):
         """Store any file without its metadata, and describe it if it can be read.
 
         Raises `InvalidImageError` if the machine lacks the memory or time to remove the metadata,
-        `BlobTooLargeError` after `limit` bytes, `StorageFullError`, and every error of `chunks`.
+        `BlobTooLargeError` after `limit` bytes, `StorageError`, and every error of `chunks`.
         """
         ...
 
@@ -98,7 +98,7 @@ class MediaProcessor(Protocol):
 
         It is animated only with `animated`, and if the format allows it. A still image loses
         quality and size until it fits `max_bytes`. Raises `InvalidImageError`, `BlobNotFoundError`,
-        `StorageFullError`.
+        `StorageError`.
         """
         ...
 
@@ -107,14 +107,14 @@ class MediaProcessor(Protocol):
     ) -> bytes:
         """Crop an image or animation, and shrink it to `size` and `max_bytes`. Stores nothing.
 
-        Raises `InvalidImageError`, `StorageFullError`, or `ApiError` if the queue is full.
+        Raises `InvalidImageError`, `StorageError`, or `ApiError` if the queue is full.
         """
         ...
 
     async def render_icon(self, data: bytes, size: int, margin: float | None) -> bytes:
         """Fit an image into a square PNG. With a `margin`, a fraction of `size`, it is opaque.
 
-        Raises `InvalidImageError`, `StorageFullError`.
+        Raises `InvalidImageError`, `StorageError`.
         """
         ...
 

@@ -5,7 +5,7 @@ import logging
 from collections.abc import Sequence
 from typing import Any, ClassVar
 
-from hearth.core.ports.errors import StorageFullError
+from hearth.core.ports.errors import StorageError
 from hearth.net.gateway.websocket.frames import (
     CloseFrame,
     FrameReader,
@@ -105,7 +105,7 @@ class WebSocketConnection(asyncio.Protocol):
         try:
             for request in queue:  # It may grow.
                 await self.process(request)
-        except StorageFullError as error:
+        except StorageError as error:
             logger.warning("%s, closed socket=%s", error.reason, self.NAME)
             self.close(self.INTERNAL_ERROR_CODE)
         except Exception:

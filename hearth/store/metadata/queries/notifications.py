@@ -166,7 +166,7 @@ class NotificationQueries(BaseQueries):
     async def add_decisions(
         self, fresh: Mapping[int, Sequence[Decision]], *, lock: bool = False
     ) -> None:
-        """Add decisions by user ID, and drop old ones. Raises `StorageFullError`.
+        """Add decisions by user ID, and drop old ones. Raises `StorageError`.
 
         Pass `lock` if other processes may add decisions for the same users.
         """

@@ -11,7 +11,7 @@ from typing import Any
 import psycopg
 import redis
 
-from hearth.core.ports.errors import StorageFullError, StorageOpenError
+from hearth.core.ports.errors import StorageError, StorageOpenError
 from hearth.store.cassandra.connection import CassandraConnection
 from hearth.store.cassandra.url import KeyspaceLocation
 from tests.support.cluster.chaos.machines import START_TIMEOUT_S, Machine, Network, eventually
@@ -216,5 +216,5 @@ class Engines:
                 )
 
         await eventually(
-            lambda: asyncio.to_thread(create), START_TIMEOUT_S, StorageFullError, StorageOpenError
+            lambda: asyncio.to_thread(create), START_TIMEOUT_S, StorageError, StorageOpenError
         )
