@@ -154,10 +154,6 @@ class DamagedMetadataError(StorageOpenError):
     """The SQLite metadata is damaged, and another attempt fails too until it is repaired."""
 
 
-class AlteredRuleError(DamagedMetadataError):
-    """Damage has changed an access rule, so using it could let the wrong people in."""
-
-
 class StorageUnreachableError(StorageOpenError):
     """A storage server cannot be reached now. A later start can succeed.
 

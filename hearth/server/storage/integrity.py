@@ -131,7 +131,7 @@ async def _check_metadata(runtime: Runtime) -> list[str]:
 async def _update_rule_alert(runtime: Runtime, *, is_altered: bool) -> None:
     """This alert has its own key, so that it is emailed even while older damage is unrepaired."""
     if is_altered:
-        text = "Disk damage has changed an access rule. Requests that depend on it fail."
+        text = "Disk damage has changed an access rule. It can let the wrong people in."
         await raise_alert(runtime, ALTERED_RULE_ALERT, text, _get_remedy(runtime))
     else:
         await clear_alert(runtime, ALTERED_RULE_ALERT)

@@ -71,7 +71,7 @@ from hearth.store.metadata.queries.webhooks import WebhookQueries
 from hearth.store.metadata.queries.welcome import WelcomeQueries
 from hearth.store.sql.database import Database, SqlConnection, SqlEngine, SqlSnapshot
 from hearth.store.sql.migrate import load_migrations, migrate
-from hearth.store.sql.sqlite import SqliteConnection, SqliteEngine, compact_sqlite, skip_spares
+from hearth.store.sql.sqlite import SqliteConnection, SqliteEngine, compact_sqlite
 from hearth.store.sql.wal import wal_path
 from hearth.store.suspicion import report_suspicion
 
@@ -91,11 +91,6 @@ def _load_snapshots(
         snapshots |= dms.load_dm_snapshots(connection, {*ids} - snapshots.keys())
         found |= {(id, *options): snapshot for id, snapshot in snapshots.items()}
     return found
-
-
-def _verify_reads(engine: SqlEngine, connection: SqlConnection) -> None:
-    if isinstance(engine, SqliteEngine):
-        engine.verify_reads(connection)
 
 
 def _has_idle_wal(file: Path) -> bool:
@@ -180,14 +175,13 @@ class SqlMetadataStore(
 
         def initialize(connection: SqlConnection) -> None:
             migrate(connection, engine.keywords, load_migrations(engine.skipped_migrations))
-            _verify_reads(engine, connection)
 
         return cls(await asyncio.to_thread(Database, engine, initialize))
 
     @classmethod
     async def open_readonly(cls, engine: SqlEngine) -> "SqlMetadataStore":
         """Open read-only a database that another process has open."""
-        return cls(await asyncio.to_thread(Database, engine, partial(_verify_reads, engine)))
+        return cls(await asyncio.to_thread(Database, engine, lambda connection: None))
 
     async def commit(self, save: Iterable[Struct], delete: Iterable[Struct]) -> None:
         """Delete rows by their key, then write others, in one durable transaction.
@@ -268,7 +262,7 @@ class SqlMetadataStore(
             return faults
         find = partial(check.find_problems, checks_integrity=faults is None)
         try:
-            return await self._database.read(lambda c: find(skip_spares(c)), consistent=True)
+            return await self._database.read(find, consistent=True)
         except sqlite3.OperationalError as error:
             return [f"The metadata's schema is damaged: {error}."]
 
@@ -300,9 +294,7 @@ class SqlMetadataStore(
         Read states do not count, because clients choose their IDs. Mentions do not count, because
         the message log knows their messages. `keys_only` reads only primary keys, to avoid scans.
         """
-        return await self._database.read(
-            lambda c: schema.max_id(skip_spares(c), keys_only=keys_only)
-        )
+        return await self._database.read(lambda c: schema.max_id(c, keys_only=keys_only))
 
     def pause_writes(self) -> AbstractAsyncContextManager[None]:
         """Flush queued writes, then block new ones for the duration of the block."""

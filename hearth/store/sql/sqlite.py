@@ -1,4 +1,4 @@
-"""The SQLite engine (version 3.38 or later). Before 3.40, joins with spare copies are slow."""
+"""The SQLite engine (version 3.38 or later)."""
 
 import os
 import sqlite3
@@ -22,11 +22,8 @@ from hearth.core.retry import FailureKind
 from hearth.store.free_space import disk_full_error, free_bytes
 from hearth.store.sql.database import Database, Row, SqlConnection, Value
 from hearth.store.sql.integrity import REPAIR_HINT, find_faults
-from hearth.store.sql.spares import Spares, compare_all, compare_first, compare_json, decode_rows
 from hearth.store.sql.sqlite_tools import sqlite_tools
-from hearth.store.sql.write_guard import WriteGuard
 from hearth.store.suspicion import report_suspicion
-from hearth.util.batches import batches
 
 _READONLY_CACHE_KIB = 256
 """Page cache per read-only connection. Every write invalidates it anyway."""
@@ -68,9 +65,6 @@ _GARBLED_ERRORS = msgspec.DecodeError, UnicodeDecodeError, sqlite3.OperationalEr
 
 _RETRY_AFTER_S = 5
 
-_VERIFIED_KEYS = 10_000
-"""Keys per statement. SQLite accepts 32,766 parameters."""
-
 _BACKUP_PAGES, _PAGE_BYTES = 1_024, 4_096
 """Pages that are copied at a time, and the size of each."""
 
@@ -81,27 +75,17 @@ _COUNT_SCHEMA = "SELECT count(*) FROM sqlite_schema"
 _FLUSH_PAGES, _CANCEL_STEPS = 256, 500_000
 """During a compaction: pages between two flushes, and steps between two checks for cancellation."""
 
+_decode_rows = msgspec.json.Decoder(list[list[Any]]).decode
+
 
 class SqliteConnection:
     """`SqlConnection` on sqlite3 in autocommit mode, where only `begin` opens a transaction."""
 
     placeholders: Mapping[type, str] = {int: "?", str: "?", bytes: "?"}
 
-    def __init__(self, raw: sqlite3.Connection, spares: Spares | None = None) -> None:
+    def __init__(self, raw: sqlite3.Connection) -> None:
         self._raw = raw
         self._is_reading = False
-        self._spares = spares
-        self._guard = None if spares is None else WriteGuard(raw, spares)
-
-    def load_spares(self) -> Spares:
-        """Compare all further reads with the spare copies. The schema must be final."""
-        self._spares = Spares(self._raw)
-        self._guard = WriteGuard(self._raw, self._spares)
-        return self._spares
-
-    def without_spares(self) -> "SqliteConnection":
-        """Return a view of this connection that reads only one copy."""
-        return SqliteConnection(self._raw)
 
     def empty_wal(self) -> None:
         """Move the WAL into the file, unless a reader or a full disk prevents it."""
@@ -119,24 +103,12 @@ class SqliteConnection:
         self._raw.interrupt()
 
     def execute(self, sql: str, parameters: Sequence[Value] = ()) -> None:
-        if self._guard is None:
-            self._raw.execute(sql, parameters)
-        else:
-            self._guard.execute(sql, parameters)
-
-    def verify_keys(self, table: str, column: str, values: Sequence[Value], scans: bool) -> None:
-        """See `WriteGuard.verify_keys`."""
-        if self._guard is not None:
-            self._guard.verify_keys(table, column, values, scans)
+        self._raw.execute(sql, parameters)
 
     def one(self, sql: str, parameters: Sequence[Value] = ()) -> Row | None:
-        if self._spares is not None and self._spares.covers(sql):
-            return self._spares.read(self._raw, compare_first, sql, parameters)
         return self._raw.execute(sql, parameters).fetchone()
 
     def all(self, sql: str, parameters: Sequence[Value] = ()) -> list[Row]:
-        if self._spares is not None and self._spares.covers(sql):
-            return self._spares.read(self._raw, compare_all, sql, parameters)
         return self._raw.execute(sql, parameters).fetchall()
 
     def bulk(
@@ -152,18 +124,8 @@ class SqliteConnection:
         # The aggregate gets the rows in the order of the inner SELECT. SQLite ignores this order
         # only for count, min and max.
         sql = f"SELECT json_group_array(json_array({names})) FROM (SELECT {inner} {source})"  # noqa: S608
-        if self._spares is not None and self._spares.covers(sql):
-            return self._spares.read(self._raw, compare_json, sql, parameters)
         row = self._raw.execute(sql, parameters).fetchone()
-        return decode_rows(row[0])
-
-    def bulk_agreed(
-        self, table: str, columns: Sequence[str], condition: str, parameters: Sequence[Value]
-    ) -> list[list[Any]]:
-        """See `Spares.read_agreed`."""
-        if self._spares is None:
-            return []
-        return self._spares.read_agreed(self._raw, table, columns, condition, parameters)
+        return _decode_rows(row[0])
 
     def in_condition(self, column: str, values: Iterable[int]) -> tuple[str, Value]:
         # The statement stays the same for any number of values, so SQLite can keep it prepared.
@@ -286,12 +248,6 @@ class SqliteEngine:
         self._readonly = readonly
         # Shared in-memory connections lock whole tables and never wait, so tests use only one.
         self.readers = readers if path else 0
-        self._spares: Spares | None = None
-
-    def verify_reads(self, first: SqlConnection) -> None:
-        """Make `first` and all later connections compare access rules with their spare copies."""
-        assert isinstance(first, SqliteConnection)
-        self._spares = first.load_spares()
 
     def connect(self, write: bool) -> SqliteConnection:
         """Return a new connection. A new file is readable by its owner only."""
@@ -318,7 +274,7 @@ class SqliteEngine:
         except BaseException:
             raw.close()
             raise
-        return SqliteConnection(raw, self._spares)
+        return SqliteConnection(raw)
 
     def open_snapshot(self) -> "SqliteSnapshot":
         assert self._path is not None, "an in-memory database cannot be copied"
@@ -356,48 +312,6 @@ class SqliteEngine:
         # The error's text can quote a row.
         report_suspicion(f"{METADATA_FILE}: {type(error).__name__}")
         return f" {REPAIR_HINT}"
-
-
-def bulk_counted(
-    connection: SqlConnection,
-    table: str,
-    columns: Sequence[str],
-    condition: str,
-    parameters: Sequence[Value],
-    count: int,
-) -> list[list[Any]]:
-    """Like `SqlConnection.bulk`, but faster if the table's key selects exactly `count` rows.
-
-    `condition` may end with an order and a limit, but must not name another table.
-    """
-    if isinstance(connection, SqliteConnection):
-        rows = connection.bulk_agreed(table, columns, condition, parameters)
-        if len(rows) == count:
-            return rows
-    return connection.bulk(columns, f"FROM {table} WHERE {condition}", parameters)
-
-
-def verify_keys(
-    connection: SqlConnection,
-    table: str,
-    column: str,
-    values: Sequence[Value],
-    *,
-    scans: bool = False,
-) -> None:
-    """Raise `DamagedMetadataError` if a search for these values would miss a row or find another.
-
-    Call this before a search in a table without a spare copy decides what is deleted. It notices
-    altered index entries, and with `scans` also entries that have vanished.
-    """
-    if isinstance(connection, SqliteConnection):
-        for batch in batches(values, _VERIFIED_KEYS):
-            connection.verify_keys(table, column, batch, scans)
-
-
-def skip_spares(connection: SqlConnection) -> SqlConnection:
-    """Return a connection for reads that decide nothing about access or deletion."""
-    return connection.without_spares() if isinstance(connection, SqliteConnection) else connection
 
 
 async def compact_sqlite(database: Database, reserve_bytes: int, *fts_tables: str) -> None:

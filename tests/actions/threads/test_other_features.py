@@ -8,6 +8,7 @@ import pytest
 from hearth.actions.messages.consumers import unread
 from hearth.actions.messages.scheduled import send_due_messages
 from hearth.core import errors
+from hearth.core.guilds.channels import Channel, ChannelType
 from hearth.core.permissions import P
 from hearth.core.serialization import timestamp
 from hearth.runtime.caches import archived_threads
@@ -16,6 +17,7 @@ from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, 
 from tests.support.actions.attachments import uploaded_file
 from tests.support.actions.commands import BOT
 from tests.support.actions.exports import export, folder
+from tests.support.actions.forums import make_forum
 from tests.support.actions.interactions import NOBODY, InteractionEnv, play
 from tests.support.actions.messages import result_ids, run_search
 from tests.support.actions.push import DeviceEnv, phones
@@ -30,7 +32,7 @@ from tests.support.actions.threads import (
 )
 from tests.support.actions.undo import set_mod_permissions, undo
 from tests.support.actions.webhooks import Hook
-from tests.support.harness import wait_until
+from tests.support.harness import poll_until, wait_until
 
 assert folder
 assert phones
@@ -178,6 +180,22 @@ async def test_a_ban_deletes_messages_in_archived_threads_too(app: AppHarness) -
     body = {"delete_message_seconds": 3600}
     await app.call("ban_user_from_guild", ANN, body, guild_id=GUILD, user_id=BOB)
     await wait_until(lambda: app.log.last_id(thread) is None)
+
+
+async def test_a_ban_removes_a_forum_post_among_many_conversations(app: AppHarness) -> None:
+    ids = range(10_000, 11_100)
+    await app.leader.write(
+        [Channel(id=id, guild_id=None, type=ChannelType.GROUP_DM, name="") for id in ids]
+    )
+    forum_id = int((await make_forum(app))["id"])
+    post_id = await start_thread(app, BOB, channel_id=forum_id, message={"content": "spam"})
+    body = {"delete_message_seconds": 3600}
+    await app.call("ban_user_from_guild", ANN, body, guild_id=GUILD, user_id=BOB)
+
+    async def is_removed() -> bool:
+        return (await app.snapshot()).channel(post_id) is None
+
+    await poll_until(is_removed)
 
 
 async def test_many_opened_archived_threads_do_not_pile_up(

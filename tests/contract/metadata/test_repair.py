@@ -14,7 +14,7 @@ from pathlib import Path
 import msgspec
 import pytest
 
-from hearth.core.ports.errors import AlteredRuleError, StorageOpenError
+from hearth.core.ports.errors import StorageOpenError
 from hearth.core.users.settings import UserSettingsPatch
 from hearth.store.metadata import SqlMetadataStore
 from hearth.store.metadata.damage import explain_damage, find_damage
@@ -397,44 +397,34 @@ def ban_user(data: DamagedData) -> None:
     data.sql(f"INSERT INTO bans (guild_id, user_id) VALUES ({GUILD}, {USER})")
 
 
-async def test_a_flipped_index_hides_no_ban(data: DamagedData) -> None:
+def test_a_ban_that_an_index_hides_is_reported_and_applied(data: DamagedData) -> None:
     ban_user(data)
     data.flip("sqlite_autoindex_bans_1", USER.to_bytes(8))
-    async with open_store(data) as store:
-        with pytest.raises(AlteredRuleError):
-            await store.bans_for_users(GUILD, [USER])
+    assert find_damage(data.path) == [f"Table bans is damaged: {ALTERED_RULE}."]
     assert f"because they are banned: 1 (user{USER})" in "".join(data.repair().lines)
     assert data.sql(f"SELECT 1 FROM members {_MINE}") == []
 
 
 @pytest.mark.parametrize(
-    ("table", "change", "needle"),
+    ("table", "column", "value", "needle"),
     [
-        ("roles", "permissions = 0x41424344", b"ABCD"),
-        ("members", "communication_disabled_until_ms = 0x41424344", b"ABCD"),
-        (
-            "channels",
-            f"""overwrites = '[{{"id":1,"type":0,"deny":1024}}]' WHERE id = {CHANNEL}""",
-            b'"id":1,"type":0,"deny":1024',
-        ),
+        ("channels", "overwrites", '[{"id":1,"type":0,"allow":0,"deny":1024}]', b'"deny":1024'),
+        ("accounts", "bio", "ABCD", b"ABCD"),
     ],
 )
-async def test_a_guild_with_a_flipped_rule_does_not_load(
-    data: DamagedData, table: str, change: str, needle: bytes
+def test_an_altered_row_is_reported_and_a_backup_restores_it(
+    data: DamagedData, table: str, column: str, value: str, needle: bytes
 ) -> None:
-    data.sql(f"UPDATE {table} SET {change}")
+    data.sql(f"UPDATE {table} SET {column} = '{value}'")
+    data.backup = data.data / "backup"
+    data.backup.mkdir()
+    shutil.copy(data.path, data.backup)
+    rows = data.rows()[table]
     data.flip(table, needle, bit=4)
-    async with open_store(data) as store:
-        with pytest.raises(AlteredRuleError, match=table):
-            await store.load_snapshot(GUILD)
-
-
-async def test_a_flipped_token_logs_nobody_in(data: DamagedData) -> None:
-    (hash,) = data.sql(f"SELECT hash FROM tokens {_MINE}")
-    data.flip("tokens", USER.to_bytes(8))
-    async with open_store(data) as store:
-        with pytest.raises(AlteredRuleError):
-            await store.token_owner(hash)
+    assert data.rows()[table] != rows
+    assert find_damage(data.path)[0].startswith(f"Table {table} is damaged")
+    assert data.repair(with_backup=True).is_whole
+    assert data.rows()[table] == rows
 
 
 async def test_an_unreadable_spare_fails_no_read(data: DamagedData) -> None:

@@ -12,9 +12,11 @@ import aiohttp
 import pytest
 
 from hearth.server.storage.damaged_start import EXIT_NEEDS_REPAIR
+from hearth.store.suspicion import SUSPICION_FILE
 from tests.support.cli import hearth
 from tests.support.damaged_metadata import DamagedData
 from tests.support.file_damage import PAGE_BYTES
+from tests.support.fork_server import override_constants
 from tests.support.harness import Server, poll_until
 from tests.support.variants import variants
 
@@ -112,27 +114,24 @@ def run_sql(server: Server, statement: str) -> None:
 
 
 @pytest.mark.parametrize("workers", variants("1", "2"))
-async def test_a_flipped_permission_closes_only_its_community(tmp_path: Path, workers: str) -> None:
+async def test_the_daily_check_reports_a_flipped_permission(tmp_path: Path, workers: str) -> None:
     server = Server(tmp_path / "data").start()
     ann = server.create_user("ann")
     try:
-        guild, damaged = server.guild("Den", "ann")
-        _, intact = server.guild("Loft", "ann")
+        guild, channel = server.guild("Den", "ann")
         assert server.stop() == 0
         run_sql(server, f"UPDATE roles SET permissions = 0x12345670 WHERE id = {guild}")
         flip_in_place(server, tmp_path / "copy", "roles", bytes.fromhex("12345670"))
         server.env["HEARTH_SERVER_WORKERS"] = workers
+        server.env |= override_constants({"hearth.server.storage.integrity.MIN_UPTIME_S": 0})
+        os.utime(server.data / SUSPICION_FILE, (0, 0))  # The last check was long ago.
         server.start()
-        assert (await ann.get(f"/channels/{damaged}/messages")).status >= 500
 
         async def is_alerted() -> bool:
             return "damaged-rule" in str(server.admin_call("list_alerts"))
 
         await poll_until(is_alerted)
-        assert (await ann.post(f"/channels/{intact}/messages", {"content": "up"})).status == 200
-        session = await ann.connect()
-        await ann.post(f"/channels/{intact}/messages", {"content": "live"})
-        assert (await session.event("MESSAGE_CREATE"))["content"] == "live"
+        assert (await ann.post(f"/channels/{channel}/messages", {"content": "up"})).status == 200
         keys = {alert["key"] for alert in server.admin_call("list_alerts")["alerts"]}
         assert not keys & {"damage", "database"}
         assert server.stop() == 0
@@ -150,8 +149,9 @@ async def test_a_flipped_permission_closes_only_its_community(tmp_path: Path, wo
 def test_the_image_waits_for_a_repair_instead_of_exiting(tmp_path: Path, workers: str) -> None:
     server = Server(tmp_path / "data").start()
     assert server.stop() == 0
-    run_sql(server, "REPLACE INTO stored_settings VALUES (1, 0x12345670, x'00')")
-    flip_in_place(server, tmp_path / "copy", "stored_settings", bytes.fromhex("12345670"))
+    data = DamagedData(server.data / "metadata.db", tmp_path / "copy")
+    data.blank(*data.pages("stored_settings"))
+    shutil.copy(data.path, server.data)
     program = (
         "from hearth.util import containers; containers.IMAGE_MARKER_FILE = '/';"
         "import runpy; runpy.run_module('hearth', run_name='__main__')"

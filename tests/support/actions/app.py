@@ -42,7 +42,6 @@ from hearth.store.metadata.schema import TABLES
 from hearth.store.search.fts import FtsIndex
 from hearth.store.search.shards import ShardDirectory
 from hearth.store.sql.database import Row, SqlConnection
-from hearth.store.sql.sqlite import SqliteConnection
 from hearth.util.tasks import BackgroundTasks
 from tests.support.actions.cluster import LEADERS, InProcessRpc, MemoryCluster
 from tests.support.cluster.presence import share_presence
@@ -73,9 +72,6 @@ BACKGROUND_TABLES = {"read_states", "interactions", "ephemeral_messages", "webho
 
 def all_rows(connection: SqlConnection) -> dict[str, set[Row]]:
     """Return the rows of each table, except the background tables."""
-    if isinstance(connection, SqliteConnection):
-        # Comparing each table with its spare copy is slow, and finds only damage to a file.
-        connection = connection.without_spares()
     names = {table.name for table in TABLES} - BACKGROUND_TABLES
     return {name: set(connection.all(f"SELECT * FROM {name}")) for name in names}
 

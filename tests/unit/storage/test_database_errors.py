@@ -7,7 +7,7 @@ from acsylla import errors as cassandra
 from psycopg import errors as postgres
 from redis._parsers import BaseParser
 
-from hearth.core.ports.errors import AlteredRuleError, ConflictError, DatabaseUnavailableError
+from hearth.core.ports.errors import ConflictError, DamagedMetadataError, DatabaseUnavailableError
 from hearth.core.retry import FailureKind
 from hearth.core.service_health import OUTAGE_THRESHOLD_S
 from hearth.store.cache import connection
@@ -109,7 +109,7 @@ def test_only_rejections_and_long_outages_need_the_operator() -> None:
     now = 0.0
     health = StoreHealth(lambda: now)
     health.failed(ConflictError())
-    health.failed(AlteredRuleError("It has an alert of its own."))
+    health.failed(DamagedMetadataError("It has an alert of its own."))
     health.failed(DatabaseUnavailableError("down", 1))
     now += OUTAGE_THRESHOLD_S
     assert health.problem() is None

@@ -18,7 +18,6 @@ from hearth.store.metadata.queries.sanctions import suspended_condition
 from hearth.store.metadata.queries.users import USERS
 from hearth.store.metadata.tables import Table
 from hearth.store.sql.database import SqlConnection
-from hearth.store.sql.sqlite import skip_spares
 
 ACCOUNTS = Table(Account, "accounts", ["user_id"])
 CREDENTIALS = Table(Credential, "credentials", ["user_id"])
@@ -65,12 +64,8 @@ class AccountQueries(BaseQueries):
         return await self._few(TOKENS, "WHERE user_id = ? ORDER BY created_at_ms, hash", user_id)
 
     async def has_token_from(self, user_id: int, address: bytes) -> bool:
-        """Return whether a user has logged in from an address. Anybody can cause this query."""
-        where = "user_id = ? AND address = ?"
-        token = await self._database.read(
-            lambda connection: TOKENS.one(skip_spares(connection), where, (user_id, address))
-        )
-        return token is not None
+        """Return whether a user has logged in from an address."""
+        return await self._one(TOKENS, "user_id = ? AND address = ?", user_id, address) is not None
 
     async def token_uses(self, user_id: int) -> dict[bytes, int]:
         """Return when each of a user's tokens was last used: epoch milliseconds by hash."""

@@ -6,7 +6,6 @@ from hearth.core.messages.files.assets import Asset
 from hearth.store.metadata.base import BaseQueries
 from hearth.store.metadata.tables import Table
 from hearth.store.sql.database import SqlConnection
-from hearth.store.sql.sqlite import verify_keys
 
 ASSETS = Table(Asset, "assets", ["path"])
 
@@ -50,12 +49,9 @@ class AssetQueries(BaseQueries):
 
         def read(connection: SqlConnection) -> set[bytes]:
             unused = {*requested}
-            columns = (*BLOB_COLUMNS, *_TEMPORARY_BLOB_COLUMNS)
-            for table, column in columns:
+            for table, column in (*BLOB_COLUMNS, *_TEMPORARY_BLOB_COLUMNS):
                 query = f"SELECT 1 FROM {table} WHERE {column} = ? LIMIT 1"  # noqa: S608
                 unused = {blob for blob in unused if not connection.one(query, (blob,))}
-            for table, column in columns:  # A reference that damage hides would cost its file.
-                verify_keys(connection, table, column, [*unused], scans=True)
             return {*requested} - unused
 
         return await self._database.read(read)

@@ -8,8 +8,6 @@ from hearth.store.metadata.base import BaseQueries, aggregate_of, in_partitions
 from hearth.store.metadata.queries.channels import is_hidden_sql
 from hearth.store.metadata.tables import Table
 from hearth.store.sql.database import SqlConnection
-from hearth.store.sql.spares import COMPLETE
-from hearth.store.sql.sqlite import verify_keys
 
 ATTACHMENTS = Table(StoredFile, "attachments", ids=["id"], parents=[("channels", "channel_id")])
 UPLOADS = Table(PendingUpload, "uploads", ["name"])
@@ -40,7 +38,6 @@ class AttachmentQueries(BaseQueries):
         requested = list(message_ids)
 
         def read(connection: SqlConnection) -> list[StoredFile]:
-            verify_keys(connection, "attachments", "message_id", requested)
             files: list[StoredFile] = []
             for message_id in requested:
                 clause = "WHERE message_id = ? ORDER BY id"
@@ -58,7 +55,7 @@ class AttachmentQueries(BaseQueries):
         """
         led = in_partitions(aggregate_of("attachments.channel_id"), partitions)
         unclaimed = "message_id IS NULL AND scheduled_id IS NULL"
-        clause = f"WHERE {led} AND {unclaimed} AND id < ? ORDER BY id LIMIT ? {COMPLETE}"
+        clause = f"WHERE {led} AND {unclaimed} AND id < ? ORDER BY id LIMIT ?"
         return await self._few(ATTACHMENTS, clause, before, limit)
 
     async def guild_file_bytes(self, guild_id: int) -> int:
@@ -95,7 +92,7 @@ class AttachmentQueries(BaseQueries):
 
     async def expired_uploads(self, before_ms: int, limit: int) -> list[PendingUpload]:
         """Return up to `limit` uploads that were announced before `before_ms`, oldest first."""
-        clause = f"WHERE created_at_ms < ? ORDER BY created_at_ms LIMIT ? {COMPLETE}"
+        clause = "WHERE created_at_ms < ? ORDER BY created_at_ms LIMIT ?"
         return await self._few(UPLOADS, clause, before_ms, limit)
 
     async def upload_guild_id(self, upload: PendingUpload) -> int | None:

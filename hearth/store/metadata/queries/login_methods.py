@@ -13,7 +13,6 @@ from hearth.core.users.auth.login_methods import (
 from hearth.core.users.auth.models import DELETED, RECOVERY_KEY_KIND, SUSPENDED
 from hearth.store.metadata.base import BaseQueries
 from hearth.store.metadata.tables import Table
-from hearth.store.sql.spares import COMPLETE
 
 PASSKEYS = Table(Passkey, "passkeys", ids=["id"])
 USED_CHALLENGES = Table(UsedChallenge, "used_challenges", ["user_id", "challenge"])
@@ -35,7 +34,7 @@ class LoginMethodQueries(BaseQueries):
 
     async def passkeys(self, user_id: int) -> list[Passkey]:
         """Return a user's passkeys, oldest first."""
-        return await self._few(PASSKEYS, f"WHERE user_id = ? ORDER BY id {COMPLETE}", user_id)
+        return await self._few(PASSKEYS, "WHERE user_id = ? ORDER BY id", user_id)
 
     async def count_passkey_accounts(self, domain: str | None) -> PasskeyAccounts:
         """Count the accounts that have only passkeys, of which none belongs to `domain`."""

@@ -12,8 +12,6 @@ from hearth.store.metadata.base import BaseQueries, in_partitions
 from hearth.store.metadata.queries.users import USERS
 from hearth.store.metadata.tables import Table
 from hearth.store.sql.database import SqlConnection
-from hearth.store.sql.spares import COMPLETE
-from hearth.store.sql.sqlite import bulk_counted
 from hearth.util.batches import batches
 
 UserLookup = Callable[[int], User | None]
@@ -27,21 +25,10 @@ _ID = USERS.columns.index("id")
 
 
 def load_guild_members(connection: SqlConnection, guild_id: int) -> MemberTable:
-    """Return a guild's members by user ID."""
-    members = _load_pages(connection, guild_id, expects_full_pages=True)
-    if len(members) < _PAGE_SIZE:
-        return members
-    # A page is full even if damage hides one of its rows.
-    count = connection.one("SELECT count(*) FROM members WHERE guild_id = ?", (guild_id,))
-    if count is not None and count[0] == len(members):
-        return members
-    return _load_pages(connection, guild_id, expects_full_pages=False)
+    """Return a guild's members by user ID.
 
-
-def _load_pages(
-    connection: SqlConnection, guild_id: int, *, expects_full_pages: bool
-) -> MemberTable:
-    """Members who differ only in their first two columns share one object, as do equal roles."""
+    Members who differ only in their first two columns share one object, as do equal roles.
+    """
     members = MemberTable()
     ids: dict[int, int] = {}
     sets: dict[str, tuple[int, ...]] = {}
@@ -55,7 +42,7 @@ def _load_pages(
     decode_member = MEMBERS.reader(roles=intern_roles)
     alike: dict[tuple[Any, ...], Member] = {}
     after = -1
-    while rows := _read_page(connection, guild_id, after, expects_full_pages and bool(members)):
+    while rows := _read_page(connection, guild_id, after):
         for row in rows:
             after = row[0]
             rest = tuple(row[2:])
@@ -75,22 +62,15 @@ def load_member_users(connection: SqlConnection, user_ids: Iterable[int]) -> dic
     users: dict[int, User] = {}
     for page in batches(sorted({*user_ids}), _PAGE_SIZE):
         condition, parameter = connection.in_condition("id", page)
-        rows = bulk_counted(connection, "users", USERS.columns, condition, (parameter,), len(page))
-        for row in rows:
+        for row in connection.bulk(USERS.columns, f"FROM users WHERE {condition}", (parameter,)):
             users[row[_ID]] = USERS.from_row(row)
     return users
 
 
-def _read_page(
-    connection: SqlConnection, guild_id: int, after: int, is_likely_full: bool
-) -> list[list[Any]]:
+def _read_page(connection: SqlConnection, guild_id: int, after: int) -> list[list[Any]]:
     """Return rows without their first column, which is the guild's ID."""
-    columns = MEMBERS.columns[1:]
-    condition = "guild_id = ? AND user_id > ? ORDER BY user_id LIMIT ?"
-    parameters = guild_id, after, _PAGE_SIZE
-    if is_likely_full:
-        return bulk_counted(connection, "members", columns, condition, parameters, _PAGE_SIZE)
-    return connection.bulk(columns, f"FROM members WHERE {condition}", parameters)
+    source = "FROM members WHERE guild_id = ? AND user_id > ? ORDER BY user_id LIMIT ?"
+    return connection.bulk(MEMBERS.columns[1:], source, (guild_id, after, _PAGE_SIZE))
 
 
 class MemberQueries(BaseQueries):
@@ -121,9 +101,7 @@ class MemberQueries(BaseQueries):
         They leave with their last session.
         """
         led = " OR ".join(in_partitions(column, partitions) for column in ("guild_id", "user_id"))
-        return await self._many(
-            MEMBERS, f"WHERE temporary = 1 AND roles = '[]' AND ({led}) {COMPLETE}"
-        )
+        return await self._many(MEMBERS, f"WHERE temporary = 1 AND roles = '[]' AND ({led})")
 
     async def temporary_memberships(self, user_ids: list[int]) -> list[Member]:
         """Like `temporary_members`, but for up to a few hundred users."""

@@ -54,11 +54,7 @@ def load_presence_watchers(connection: SqlConnection, user_ids: list[int]) -> di
 
 
 # This form uses the small index channels_unarchived, and reads no row of an archived thread.
-# The range is for the spare copy, which would otherwise be scanned.
-_ACTIVE = (
-    "AND EXISTS (SELECT 1 FROM channels WHERE id + 0 = +channel_id AND archived = 0"
-    " AND id BETWEEN +channel_id AND +channel_id)"
-)
+_ACTIVE = "AND EXISTS (SELECT 1 FROM channels WHERE id + 0 = +channel_id AND archived = 0)"
 
 
 def load_user_states(

@@ -11,7 +11,6 @@ from hearth.store.metadata.queries import consumers
 from hearth.store.metadata.queries.channels import CHANNELS, IS_THREAD, is_hidden_sql
 from hearth.store.metadata.tables import Table
 from hearth.store.sql.database import SqlConnection
-from hearth.store.sql.spares import COMPLETE
 
 RETENTION_RULES = Table(RetentionRule, "retention_rules", ["target_id"])
 
@@ -102,7 +101,7 @@ class RetentionQueries(BaseQueries):
     async def delete_old_audit_entries(self, guild_id: int | None, before: int, limit: int) -> int:
         """Delete up to `limit` entries below an ID, in one guild or in all. Return the count."""
         source, values = _old_entries(guild_id, before)
-        ids = await self._ids("id", f"{source} ORDER BY id LIMIT ? {COMPLETE}", *values, limit)
+        ids = await self._ids("id", f"{source} ORDER BY id LIMIT ?", *values, limit)
 
         def write(connection: SqlConnection) -> None:
             condition, parameter = connection.in_condition("id", ids)

@@ -9,18 +9,13 @@ from hearth.store.metadata.base import BaseQueries
 from hearth.store.metadata.queries.invites import INVITES
 from hearth.store.metadata.tables import Table
 from hearth.store.sql.database import SqlConnection
-from hearth.store.sql.spares import COMPLETE
 
 DEPARTURES = Table(Departure, "departures", ["guild_id", "user_id"])
 
 
 def suspended_condition(column: str) -> str:
     """Return the condition that the user in `column` is suspended, or a bot whose owner is."""
-    # The spare copy of the applications has to be scanned, so only a bot gets that far.
-    owner = (
-        "SELECT o.owner_id FROM users so CROSS JOIN applications o"  # noqa: S608
-        f" WHERE so.id = {column} AND so.bot = 1 AND o.bot_id = so.id"
-    )
+    owner = f"SELECT o.owner_id FROM applications o WHERE o.bot_id = {column}"  # noqa: S608
     return (
         f"EXISTS (SELECT 1 FROM accounts s WHERE s.disabled = {SUSPENDED}"  # noqa: S608
         f" AND s.user_id IN ({column}, ({owner})))"
@@ -48,4 +43,4 @@ class SanctionQueries(BaseQueries):
 
     async def list_invites_by_user(self, user_id: int) -> list[Invite]:
         """Return the invites that a user created, in all guilds."""
-        return await self._many(INVITES, f"WHERE inviter_id = ? ORDER BY code {COMPLETE}", user_id)
+        return await self._many(INVITES, "WHERE inviter_id = ? ORDER BY code", user_id)

@@ -6,7 +6,6 @@ from hearth.core.messages.announcements import Crosspost
 from hearth.core.webhooks.models import Webhook, WebhookUse
 from hearth.store.metadata.base import BaseQueries
 from hearth.store.metadata.tables import Table
-from hearth.store.sql.spares import COMPLETE
 
 WEBHOOKS = Table(Webhook, "webhooks", ids=["id"])
 WEBHOOK_USES = Table(
@@ -36,7 +35,7 @@ class WebhookQueries(BaseQueries):
 
     async def list_webhooks_by_user(self, user_id: int) -> list[Webhook]:
         """Return the webhooks that a user has created, oldest first, even in deleted channels."""
-        return await self._few(WEBHOOKS, f"WHERE user_id = ? ORDER BY id {COMPLETE}", user_id)
+        return await self._few(WEBHOOKS, "WHERE user_id = ? ORDER BY id", user_id)
 
     async def get_webhook_uses(self, guild_id: int) -> dict[int, int]:
         """Return the last use time for each of a guild's webhooks that has been used."""
