@@ -61,12 +61,3 @@ class Action(Policy, frozen=True):
 
     stores_response: bool = False
     """Set this only if the response has nothing but IDs, counts and fixed texts."""
-
-
-POLICIES: dict[str, Creation | Action] = {}
-"""The policies by operation name, filled by `hearth.actions.idempotency`."""
-
-
-def takes_key(operation_name: str) -> bool:
-    """Return whether an operation uses the header. A message keeps its key in the log."""
-    return operation_name in POLICIES or operation_name == "create_message"

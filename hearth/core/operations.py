@@ -7,6 +7,7 @@ from typing import Any, TypeVar, get_args, get_origin, get_type_hints
 
 from msgspec import Struct
 
+from hearth.core.idempotency import Action, Creation
 from hearth.core.rate_limits import Rate, RateLimitStatus
 
 T = TypeVar("T")
@@ -135,6 +136,12 @@ class Operation(Struct, frozen=True, kw_only=True):
     affinity: Affinity | None = None
     text_type: str = "text/plain"
     extension: bool = False
+    retry: Creation | Action | None = None
+
+    @property
+    def takes_key(self) -> bool:
+        """Whether it uses the `Idempotency-Key` header. A message keeps its key in the log."""
+        return self.retry is not None or self.name == "create_message"
 
     @property
     def response_type(self) -> Any:
@@ -180,6 +187,7 @@ def operation(
     affinity: Affinity | None = None,
     text_type: str = "text/plain",
     extension: bool = False,
+    retry: Creation | Action | None = None,
 ) -> Callable[[HandlerT], HandlerT]:
     """Declare the function below as an operation.
 
@@ -195,7 +203,7 @@ def operation(
     result that is `Created` has the status 201. `oauth` is the OAuth2 scope that a Bearer token
     needs; without it, Bearer tokens are rejected. With `quiet`, responses have the headers of the
     rate limit only once it is reached: libraries expect no limit there. `text_type` is the content
-    type of a response that is a str.
+    type of a response that is a str. `retry` says how a POST answers a repeated `Idempotency-Key`.
 
     With `anywhere`, any worker may run the operation on its copy of the aggregate. Such an
     operation changes nothing. It reads only the snapshot, users, SQL, and the methods of the log
@@ -245,6 +253,7 @@ def operation(
             affinity=affinity,
             text_type=text_type,
             extension=extension,
+            retry=retry,
         )
         _BY_HANDLER[handler] = OPERATIONS[operation_id]
         return handler

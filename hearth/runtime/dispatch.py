@@ -28,7 +28,7 @@ from msgspec import Raw, Struct
 from hearth.core.cluster.partitions import partition_of
 from hearth.core.errors import MISSING_SCOPE, UNAUTHORIZED, ApiError
 from hearth.core.guilds.partial import PARTIAL_READS
-from hearth.core.idempotency import CHANGE_PARAM, POLICIES
+from hearth.core.idempotency import CHANGE_PARAM
 from hearth.core.messages.files.attachments import Upload
 from hearth.core.operations import (
     ANY_SCOPE,
@@ -514,13 +514,12 @@ async def _run(call: _Call, aggregate: Aggregate, scope: Scope | None) -> object
         arguments["body"] = content.body
     if operation.query is not None:
         arguments["query"] = content.query
-    policy = POLICIES.get(operation.name)
     with call.runtime.load:
         try:
-            if policy is None:
+            if operation.retry is None:
                 return await operation.handler(scope, **arguments)
             run = partial(operation.handler, scope, **arguments)
-            return await run_once(scope, operation, policy, content.body, run)
+            return await run_once(scope, operation, operation.retry, content.body, run)
         except ApiError:
             await scope.rollback.run()
             raise

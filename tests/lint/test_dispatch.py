@@ -30,6 +30,7 @@ VARIABLE_LOOKUPS = {
 LITERAL_LOOKUPS = {
     # The handler is in a higher layer.
     ("actions/bots/developer_portal.py", "erase_user"),
+    ("actions/messages/dms.py", "get_channel"),
     ("actions/messages/raid_detection.py", "judge_newcomers"),
     ("actions/operator/account_deletion.py", "withdraw_claimed"),
     ("actions/operator/purge.py", "withdraw_claimed"),

@@ -16,6 +16,7 @@ from hearth.core.errors import MAX_EMOJIS, UNKNOWN_EMOJI, ApiError, invalid_form
 from hearth.core.messages.expressions.emojis import MAX_EMOJI_BYTES, EmojiObject
 from hearth.core.messages.files.assets import Asset
 from hearth.core.operations import operation
+from hearth.runtime.refetch import refetch
 
 PATH = "/applications/{application_id}/emojis"
 
@@ -39,7 +40,14 @@ async def get_application_emoji(
     return (await _serialize_emojis(scope, await _get_emoji(scope, emoji_id)))[0]
 
 
-@operation("POST", PATH, commits=True, status=201, body_bytes=IMAGE_BODY_BYTES)
+@operation(
+    "POST",
+    PATH,
+    commits=True,
+    status=201,
+    body_bytes=IMAGE_BODY_BYTES,
+    retry=refetch(ApplicationEmoji, get_application_emoji),
+)
 async def create_application_emoji(
     scope: ApplicationScope, application_id: int, body: ApplicationEmojiCreate
 ) -> EmojiObject:

@@ -6,6 +6,7 @@ from msgspec.structs import replace
 
 from hearth.actions.bots.applications import (
     ensure_key_pair,
+    get_application,
     serialize_application,
     with_new_key_pair,
 )
@@ -32,12 +33,14 @@ from hearth.core.errors import (
     ApiError,
     invalid_form,
 )
+from hearth.core.idempotency import Action
 from hearth.core.operations import OPERATIONS, SYSTEM, Principal, operation
 from hearth.core.rate_limits import Rate
 from hearth.core.users import usernames
 from hearth.core.users.auth.models import ACTIVE, MyUserPatch, PasswordForm
 from hearth.core.users.models import Application, User, UserObject, hash_client_secret, user_object
 from hearth.runtime.dispatch import dispatch
+from hearth.runtime.refetch import refetch
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import HumanScope, SystemUserScope
 
@@ -94,7 +97,15 @@ async def get_application_allowance(scope: HumanScope) -> ApplicationAllowance:
     return ApplicationAllowance(allowed, settings.applications_per_person)
 
 
-@operation("POST", "/applications", commits=True, status=201, rate=CREATE_RATE, extension=True)
+@operation(
+    "POST",
+    "/applications",
+    commits=True,
+    status=201,
+    rate=CREATE_RATE,
+    extension=True,
+    retry=refetch(Application, get_application),
+)
 async def create_application(scope: HumanScope, body: ApplicationCreate) -> ApplicationObject:
     """Create an application with a bot of the same name, without privileged intents."""
     runtime, caller_id = scope.runtime, scope.caller.user_id
@@ -137,7 +148,7 @@ async def update_application_bot(
     return user_object(scope.runtime.user(bot.user_id))
 
 
-@operation("POST", f"{PATH}/bot/reset", extension=True)
+@operation("POST", f"{PATH}/bot/reset", extension=True, retry=Action())
 async def reset_application_token(
     scope: ApplicationOwnerScope, application_id: int, body: PasswordForm
 ) -> BotTokenObject:
@@ -165,7 +176,7 @@ async def replace_tokens(scope: SystemUserScope) -> BotTokenObject:
     return BotTokenObject(text)
 
 
-@operation("POST", f"{PATH}/reset", commits=True, extension=True)
+@operation("POST", f"{PATH}/reset", commits=True, extension=True, retry=Action())
 async def reset_application_secret(
     scope: ApplicationOwnerScope, application_id: int, body: PasswordForm
 ) -> ClientSecretObject:

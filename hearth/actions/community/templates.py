@@ -6,7 +6,7 @@ import string
 from msgspec import UNSET
 from msgspec.structs import replace
 
-from hearth.actions.guilds.guilds import create_my_guild, save_new_guild
+from hearth.actions.guilds.guilds import create_my_guild, get_guild, save_new_guild
 from hearth.actions.messages.files.assets import IMAGE_BODY_BYTES
 from hearth.core.community.template_conversion import guild_form_from_template, serialize_guild
 from hearth.core.community.templates import (
@@ -18,7 +18,8 @@ from hearth.core.community.templates import (
     TemplateUse,
 )
 from hearth.core.errors import HAS_TEMPLATE, UNKNOWN_GUILD_TEMPLATE, ApiError
-from hearth.core.guilds.models import GuildObject
+from hearth.core.guilds.models import Guild, GuildObject
+from hearth.core.idempotency import Action
 from hearth.core.ids import created_ms
 from hearth.core.operations import operation, operation_of
 from hearth.core.permissions import P
@@ -27,6 +28,7 @@ from hearth.core.users.models import user_json
 from hearth.runtime.follow_ups import follow_up, unfinished_entries
 from hearth.runtime.moderation.paused import is_paused
 from hearth.runtime.outbox import Step
+from hearth.runtime.refetch import refetch
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import GuildScope, PublicScope, UserScope
 
@@ -51,6 +53,7 @@ async def get_guild_template(scope: PublicScope, code: str) -> TemplateObject:
     status=201,
     body_bytes=IMAGE_BODY_BYTES,
     extension=True,
+    retry=refetch(Guild, get_guild),
 )
 async def create_guild_from_template(scope: UserScope, code: str, body: TemplateUse) -> GuildObject:
     """Create a guild with the roles, channels and settings of a template. The caller owns it."""
@@ -83,7 +86,7 @@ async def list_guild_templates(scope: GuildScope) -> list[TemplateObject]:
     return [await _render_for_manager(scope, template)]
 
 
-@operation("POST", _TEMPLATES_PATH, needs=P.MANAGE_GUILD, commits=True)
+@operation("POST", _TEMPLATES_PATH, needs=P.MANAGE_GUILD, commits=True, retry=Action())
 async def create_guild_template(scope: GuildScope, body: TemplateCreate) -> TemplateObject:
     """Save a guild as a template, with the channels that the caller can see."""
     runtime = scope.runtime

@@ -7,7 +7,7 @@ import msgspec
 from msgspec import Struct
 from msgspec.structs import replace
 
-from hearth.actions.console.allowlist import ALLOWED_OPERATIONS, PASSWORD_LINK_OPERATIONS
+from hearth.actions.console.allowlist import ALLOWED_OPERATIONS, PASSWORD_LINK_OPERATIONS, READ_ONLY
 from hearth.actions.console.log_summaries import summarize_request
 from hearth.actions.console.scopes import (
     ConsoleProofScope,
@@ -23,6 +23,7 @@ from hearth.actions.users.auth.mfa_codes import consume_mfa_code
 from hearth.actions.users.auth.tickets import require_active_session
 from hearth.actions.users.auth.tokens import require_local_logins
 from hearth.core.errors import NOT_IN_CONSOLE, ApiError, invalid_form
+from hearth.core.idempotency import Action
 from hearth.core.operations import OPERATIONS, OPERATOR, operation
 from hearth.core.ports.errors import StorageError
 from hearth.core.rate_limits import Rate
@@ -32,6 +33,7 @@ from hearth.core.users.auth.models import CurrentPassword, MfaCode, MfaCodeSubmi
 from hearth.core.wire_names import wire_name
 from hearth.runtime.dispatch import dispatch_operation
 from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import Params
 
 
 @wire_name("ConsoleProofAsked")
@@ -82,8 +84,18 @@ async def create_console_proof(scope: ConsoleProofScope, body: ConsoleProofForm)
     return issue_console_proof(scope)
 
 
+def _is_change(params: Params, body: object) -> bool:
+    return ALLOWED_OPERATIONS.get(str(params["name"]), READ_ONLY).summary is not None
+
+
 # On a crash: the callee makes the whole change.
-@operation("POST", "/console/calls/{name}", rate=Rate(200, per=10), extension=True)
+@operation(
+    "POST",
+    "/console/calls/{name}",
+    rate=Rate(200, per=10),
+    extension=True,
+    retry=Action(applies=_is_change),
+)
 async def call_in_console(scope: ConsoleScope, name: str, body: ConsoleCall) -> ConsoleResponse:
     """Run a console operation. Only server operators can call this.
 

@@ -32,6 +32,7 @@ from hearth.core.guilds.bans import (
 )
 from hearth.core.guilds.events import GuildBanAdd, GuildBanRemove, GuildMemberRemove
 from hearth.core.guilds.members import Member
+from hearth.core.idempotency import Action
 from hearth.core.ids import first_id
 from hearth.core.messages.models import Message
 from hearth.core.messages.sweeps import MessageSweep
@@ -95,6 +96,7 @@ async def ban_user_from_guild(scope: GuildScope, user_id: int, body: BanPut) -> 
     needs=P.BAN_MEMBERS | P.MANAGE_GUILD,
     commits=True,
     rate=Rate(5, per=60),
+    retry=Action(stores_response=True),
 )
 async def bulk_ban_users_from_guild(scope: GuildScope, body: BulkBan) -> BulkBanObject:
     """Ban up to 200 users. The response lists those who could not be banned."""

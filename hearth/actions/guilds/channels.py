@@ -55,6 +55,7 @@ from hearth.core.rate_limits import Rate
 from hearth.core.threads.models import ThreadObject
 from hearth.core.users.events import TypingStart
 from hearth.core.webhooks.models import webhooks_in_channel
+from hearth.runtime.refetch import refetch
 from hearth.runtime.scopes import AuditDraft, ChannelScope, GuildScope, MessageScope
 
 AnyChannel = ChannelObject | ThreadObject | DmChannelObject
@@ -90,6 +91,7 @@ async def get_channel(scope: ChannelScope) -> AnyChannel:
     needs=P.MANAGE_CHANNELS,
     commits=True,
     status=201,
+    retry=refetch(Channel, get_channel),
 )
 async def create_guild_channel(scope: GuildScope, body: ChannelCreateForm) -> ChannelObject:
     """Create a channel. Without overwrites of its own, it copies those of its category."""

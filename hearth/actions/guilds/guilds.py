@@ -35,6 +35,7 @@ from hearth.core.rate_limits import Rate
 from hearth.core.users.auth.models import ACTIVE
 from hearth.core.validation import FormProblem
 from hearth.runtime.maintenance import purge_channels
+from hearth.runtime.refetch import refetch
 from hearth.runtime.scopes import AuditDraft, GuildScope, UserScope
 
 MAX_GUILDS_PER_USER, MAX_GUILDS_PER_BOT = 100, 10
@@ -139,6 +140,7 @@ async def update_guild(scope: GuildScope, body: GuildPatch) -> GuildObject:
     rate=Rate(10, per=3600),
     body_bytes=IMAGE_BODY_BYTES,
     extension=True,
+    retry=refetch(Guild, get_guild),
 )
 async def create_my_guild(scope: UserScope, body: GuildCreate) -> GuildObject:
     """Create a guild with the given roles and channels. The caller owns it."""

@@ -42,6 +42,7 @@ from hearth.core.guilds.invites import (
 from hearth.core.guilds.members import Hold, Member
 from hearth.core.guilds.models import Snapshot
 from hearth.core.guilds.public_access import is_open_to_everyone
+from hearth.core.idempotency import Creation
 from hearth.core.operations import Principal, operation
 from hearth.core.patch import FieldChange
 from hearth.core.permissions import P, resolve_permissions
@@ -113,6 +114,14 @@ class InviteeScope(GuildScope):
         return 0 if self.member is None else super().permissions_in(channel)
 
 
+async def _replay_invite(scope: GuildScope, code: str, body: object) -> InviteObject | None:
+    """Return the invite that an earlier attempt has created, if it still works."""
+    invite = await scope.runtime.metadata.invite(code)
+    if invite is None or invite.is_expired(scope.runtime.wall_ms()):
+        return None
+    return await _render_for_member(scope, invite)
+
+
 @operation(
     "POST",
     "/channels/{channel_id}/invites",
@@ -120,6 +129,7 @@ class InviteeScope(GuildScope):
     commits=True,
     rate=Rate(5, per=15),
     files=P.CREATE_INSTANT_INVITE,
+    retry=Creation(Invite, _replay_invite, "code"),
 )
 async def create_channel_invite(scope: ChannelScope, body: InviteCreateForm) -> InviteObject:
     """Create an invite to a channel.
@@ -449,14 +459,6 @@ async def _load_active_invites(scope: GuildScope) -> list[Invite]:
         for invite in existing
         if not invite.is_expired(now) and invite.channel_id in channels
     ]
-
-
-async def replay_invite(scope: GuildScope, code: str, body: object) -> InviteObject | None:
-    """Return the invite that an earlier attempt has created, if it still works."""
-    invite = await scope.runtime.metadata.invite(code)
-    if invite is None or invite.is_expired(scope.runtime.wall_ms()):
-        return None
-    return await _render_for_member(scope, invite)
 
 
 async def _render_for_member(

@@ -30,6 +30,7 @@ from hearth.core.guilds.events import ChannelUpdate, GuildRoleUpdate
 from hearth.core.guilds.forms import ChannelPosition, RoleMove, RolePosition
 from hearth.core.guilds.member_table import scan_traits
 from hearth.core.guilds.roles import MAX_GUILD_ROLES, Role, RoleObject, role_object
+from hearth.core.idempotency import Action
 from hearth.core.operations import operation
 from hearth.core.permissions import P, outranks, role_rank
 from hearth.runtime.scopes import AuditDraft, GuildScope
@@ -70,6 +71,7 @@ async def bulk_update_guild_roles(
     needs=P.MANAGE_ROLES,
     commits=True,
     extension=True,
+    retry=Action(),
 )
 async def move_guild_role(scope: GuildScope, role_id: int, body: RoleMove) -> list[RoleObject]:
     """Move a role to another role's position, and return all roles.

@@ -45,6 +45,7 @@ from hearth.core.guilds.roles import (
 from hearth.core.operations import operation
 from hearth.core.patch import FieldChange, diff_fields
 from hearth.core.permissions import ALL_PERMISSIONS, P, outranks
+from hearth.runtime.refetch import refetch
 from hearth.runtime.scopes import AuditDraft, GuildScope
 
 AUDITED_FIELDS = (
@@ -77,6 +78,7 @@ async def get_guild_role(scope: GuildScope, role_id: int) -> RoleObject:
     needs=P.MANAGE_ROLES,
     commits=True,
     body_bytes=IMAGE_BODY_BYTES,
+    retry=refetch(Role, get_guild_role),
 )
 async def create_guild_role(scope: GuildScope, body: RoleCreate) -> RoleObject:
     """Create a role just above @everyone."""

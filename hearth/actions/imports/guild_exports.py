@@ -50,6 +50,7 @@ from hearth.core.rate_limits import Rate
 from hearth.core.serialization import timestamp
 from hearth.core.users.auth.models import ACTIVE
 from hearth.runtime.dispatch import dispatch
+from hearth.runtime.refetch import refetch
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import AuditDraft, GuildScope, OperatorScope, PublicScope
 
@@ -83,8 +84,32 @@ class GuildOwnerScope(GuildScope):
             raise ApiError(MISSING_PERMISSIONS)
 
 
+@operation("GET", _PATH, extension=True)
+async def get_guild_export(scope: GuildOwnerScope) -> GuildExportObject | None:
+    """Return the guild's latest export, unless it has expired."""
+    runtime = scope.runtime
+    export = await runtime.metadata.guild_export(scope.guild.id)
+    if export is None:
+        return None
+    url = None
+    if export.status == COMPLETED:
+        ticket = tickets.issue(
+            runtime, _LINK_PURPOSE, (export.guild_id, export.id, scope.caller.user_id), LINK_TTL_S
+        )
+        url = f"/api/v10/guild-exports/{ticket}"
+    progress = runtime.exports.progress.get(export.id, ExportProgress())
+    return guild_export_object(export, progress, url, _cooldown_s(runtime, export))
+
+
 # On a crash: a job repeats the step.
-@operation("POST", _PATH, rate=Rate(10, per=60), commits=True, extension=True)
+@operation(
+    "POST",
+    _PATH,
+    rate=Rate(10, per=60),
+    commits=True,
+    extension=True,
+    retry=refetch(GuildExport, get_guild_export),
+)
 async def create_guild_export(scope: GuildOwnerScope, body: GuildExportCreate) -> GuildExportObject:
     """Start a guild export. Limited to one per hour, but a failed export can be retried."""
     runtime, now = scope.runtime, scope.runtime.wall_ms()
@@ -101,23 +126,6 @@ async def create_guild_export(scope: GuildOwnerScope, body: GuildExportCreate) -
     if last is not None:
         await remove_export(runtime, last.id)
     return guild_export_object(export, ExportProgress(), None, _cooldown_s(runtime, export))
-
-
-@operation("GET", _PATH, extension=True)
-async def get_guild_export(scope: GuildOwnerScope) -> GuildExportObject | None:
-    """Return the guild's latest export, unless it has expired."""
-    runtime = scope.runtime
-    export = await runtime.metadata.guild_export(scope.guild.id)
-    if export is None:
-        return None
-    url = None
-    if export.status == COMPLETED:
-        ticket = tickets.issue(
-            runtime, _LINK_PURPOSE, (export.guild_id, export.id, scope.caller.user_id), LINK_TTL_S
-        )
-        url = f"/api/v10/guild-exports/{ticket}"
-    progress = runtime.exports.progress.get(export.id, ExportProgress())
-    return guild_export_object(export, progress, url, _cooldown_s(runtime, export))
 
 
 def _cooldown_s(runtime: Runtime, last: GuildExport) -> float:

@@ -18,6 +18,7 @@ from hearth.actions.messages.render import decode_messages, preload_messages
 from hearth.actions.messages.undo import UndoActionResolver, begin_deletion, retain_for_undo
 from hearth.core.errors import MESSAGE_TOO_OLD, SYSTEM_MESSAGE, UNAUTHORIZED, ApiError
 from hearth.core.guilds.audit_log import AuditAction
+from hearth.core.idempotency import Action
 from hearth.core.ids import MAX_ID, created_ms
 from hearth.core.messages.models import UNDELETABLE_TYPES, BulkDelete, Message
 from hearth.core.messages.sweeps import MessageSweep
@@ -44,6 +45,7 @@ MAX_BULK_DELETE_AGE_MS = 14 * 24 * 3_600_000
     "/channels/{channel_id}/messages/bulk-delete",
     needs=P.MANAGE_MESSAGES,
     rate=Rate(5, per=5),
+    retry=Action(),
 )
 async def bulk_delete_messages(scope: MessageScope, body: BulkDelete) -> None:
     """Delete 2 to 100 messages of the last two weeks. Missing messages are ignored."""

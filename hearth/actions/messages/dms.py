@@ -33,6 +33,7 @@ from hearth.core.errors import (
 from hearth.core.events.base import Event
 from hearth.core.guilds.channels import Channel, ChannelPatch, ChannelType
 from hearth.core.guilds.display_names import clean_name
+from hearth.core.idempotency import Creation
 from hearth.core.messages.dms.events import (
     ChannelRecipientAdd,
     ChannelRecipientRemove,
@@ -51,25 +52,45 @@ from hearth.core.messages.dms.models import (
     dm_pair_key,
 )
 from hearth.core.messages.models import MessageType
-from hearth.core.operations import operation
+from hearth.core.operations import OPERATIONS, operation
 from hearth.core.permissions import P
 from hearth.core.ports.errors import ConflictError
 from hearth.core.rate_limits import Rate
 from hearth.core.text.unicode import truncate
 from hearth.core.users.models import User
+from hearth.runtime.dispatch import dispatch_operation
 from hearth.runtime.follow_ups import follow_up
 from hearth.runtime.maintenance import purge_channels
 from hearth.runtime.moderation.dm_gate import can_send_dm, dm_denied_error, hide_presence
 from hearth.runtime.oauth import require_grantor
 from hearth.runtime.outbox import Step
 from hearth.runtime.runtime import Runtime
-from hearth.runtime.scopes import ChannelScope, Scope, UserScope
+from hearth.runtime.scopes import ChannelScope, Params, Scope, UserScope
 
 BOT_GROUP_RATE = Rate(10, per=600)
 """Rate limit for the groups that a bot creates."""
 
 
-@operation("POST", "/users/@me/channels", rate=Rate(10, per=10))
+def _is_group(params: Params, body: DmCreateForm) -> bool:
+    return bool(body.access_tokens) or len(body.user_ids) > 1
+
+
+# On a crash: the step only reads.
+async def _replay_group(scope: Scope, id: str, body: object) -> object:
+    """Return the group that an earlier attempt has created."""
+    params = {"channel_id": int(id)}
+    result = await dispatch_operation(
+        scope.runtime, OPERATIONS["get_channel"], scope.caller, params
+    )
+    return result.value
+
+
+@operation(
+    "POST",
+    "/users/@me/channels",
+    rate=Rate(10, per=10),
+    retry=Creation(Channel, _replay_group, applies=_is_group),
+)
 async def create_dm(scope: UserScope, body: DmCreateForm) -> DmChannelObject:
     """Open the DM with a user, or create a group. Others see a DM after its first message."""
     runtime = scope.runtime

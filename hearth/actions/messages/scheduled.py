@@ -26,6 +26,7 @@ from hearth.core.cluster.partitions import PartitionFilter
 from hearth.core.commits import Entity
 from hearth.core.errors import INVALID_TOKEN, SLOWMODE, UNKNOWN_MESSAGE, ApiError, invalid_form
 from hearth.core.events.base import Event
+from hearth.core.idempotency import Creation
 from hearth.core.ids import created_ms, first_id
 from hearth.core.imports.bridge.audience import is_restricted
 from hearth.core.messages.expressions.stickers import StickerItem
@@ -111,8 +112,31 @@ async def list_scheduled_messages(scope: HumanScope) -> list[ScheduledMessageObj
     return [render_scheduled_message(scope.runtime, message) for message in pending]
 
 
+async def _replay_scheduled(
+    scope: HumanScope, id: str, body: ScheduleCreate
+) -> ScheduledMessageObject:
+    """Return the message that an earlier attempt has scheduled."""
+    for message in await scope.runtime.metadata.scheduled_messages(scope.caller.user_id):
+        if message.id == int(id):
+            return render_scheduled_message(scope.runtime, message)
+    # The message may have been sent already. Its files are in the channel then.
+    return render_scheduled_message(scope.runtime, _from_form(int(id), scope.caller.user_id, body))
+
+
+def _get_enforced_nonce(body: ScheduleCreate) -> str | None:
+    """Return the idempotency key that a request's nonce stands for."""
+    return f"{body.channel_id}/{body.nonce}" if body.nonce and body.enforce_nonce else None
+
+
 # On a crash: the step only reads.
-@operation("POST", PATH, rate=Rate(10, per=10), commits=True, extension=True)
+@operation(
+    "POST",
+    PATH,
+    rate=Rate(10, per=10),
+    commits=True,
+    extension=True,
+    retry=Creation(ScheduledMessage, _replay_scheduled, nonce=_get_enforced_nonce),
+)
 async def schedule_message(scope: HumanScope, body: ScheduleCreate) -> ScheduledMessageObject:
     """Schedule a message in a channel where the caller can write."""
     runtime, caller_id = scope.runtime, scope.caller.user_id
@@ -135,22 +159,6 @@ async def schedule_message(scope: HumanScope, body: ScheduleCreate) -> Scheduled
     rows = [replace(item, scheduled_id=message.id) for item in files.rows]
     async with claim_uploads(runtime, files.used):
         return await _save_scheduled(scope, message, rows, files.used)
-
-
-def get_enforced_nonce(body: ScheduleCreate) -> str | None:
-    """Return the idempotency key that a request's nonce stands for."""
-    return f"{body.channel_id}/{body.nonce}" if body.nonce and body.enforce_nonce else None
-
-
-async def replay_scheduled(
-    scope: HumanScope, id: str, body: ScheduleCreate
-) -> ScheduledMessageObject:
-    """Return the message that an earlier attempt has scheduled."""
-    for message in await scope.runtime.metadata.scheduled_messages(scope.caller.user_id):
-        if message.id == int(id):
-            return render_scheduled_message(scope.runtime, message)
-    # The message may have been sent already. Its files are in the channel then.
-    return render_scheduled_message(scope.runtime, _from_form(int(id), scope.caller.user_id, body))
 
 
 def _from_form(id: int, user_id: int, body: ScheduleCreate) -> ScheduledMessage:

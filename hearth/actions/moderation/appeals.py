@@ -19,6 +19,7 @@ from hearth.core.events.base import Event
 from hearth.core.guilds.audit_log import AuditAction
 from hearth.core.guilds.bans import Ban
 from hearth.core.guilds.events import GuildBanRemove
+from hearth.core.idempotency import Action
 from hearth.core.ids import MAX_ID
 from hearth.core.moderation.events import AppealsUpdate, CasesUpdate
 from hearth.core.moderation.reports.models import (
@@ -145,7 +146,14 @@ async def _list_unseen(runtime: Runtime, user_id: int) -> list[Report | Appeal]:
     return [case for case in cases if case.state != OPEN and not case.seen]
 
 
-@operation("POST", "/guilds/{guild_id}/appeals", commits=True, rate=Rate(5, per=60), extension=True)
+@operation(
+    "POST",
+    "/guilds/{guild_id}/appeals",
+    commits=True,
+    rate=Rate(5, per=60),
+    extension=True,
+    retry=Action(),
+)
 async def appeal_ban(scope: NonMemberScope, body: AppealCreate) -> MyAppealObject:
     """Ask a guild's moderators to lift the caller's ban."""
     runtime, caller_id = scope.runtime, scope.caller.user_id

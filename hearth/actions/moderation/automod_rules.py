@@ -40,6 +40,7 @@ from hearth.core.patch import FieldChange
 from hearth.core.permissions import P
 from hearth.core.rate_limits import Rate
 from hearth.core.validation import FormProblem
+from hearth.runtime.refetch import refetch
 from hearth.runtime.scopes import AuditDraft, GuildScope
 
 RULES_PATH = "/guilds/{guild_id}/auto-moderation/rules"
@@ -61,7 +62,14 @@ async def get_auto_moderation_rule(scope: GuildScope, rule_id: int) -> RuleObjec
     return rule_object(_get_rule(scope, rule_id))
 
 
-@operation("POST", RULES_PATH, needs=P.MANAGE_GUILD, commits=True, rate=_WRITE_RATE)
+@operation(
+    "POST",
+    RULES_PATH,
+    needs=P.MANAGE_GUILD,
+    commits=True,
+    rate=_WRITE_RATE,
+    retry=refetch(AutomodRule, get_auto_moderation_rule),
+)
 async def create_auto_moderation_rule(scope: GuildScope, body: RuleCreate) -> RuleObject:
     """Create an automod rule. It does nothing until it is `enabled`."""
     rule = build_rule(scope, body)

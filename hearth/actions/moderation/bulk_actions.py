@@ -9,6 +9,7 @@ from hearth.core.errors import MISSING_PERMISSIONS, NOBODY_BANNED, ApiError, Err
 from hearth.core.guilds.audit_log import AuditAction
 from hearth.core.guilds.bans import BulkBan
 from hearth.core.guilds.members import MemberPatch
+from hearth.core.idempotency import Action
 from hearth.core.moderation.member_records import (
     BulkActionFailure,
     MemberFlag,
@@ -40,6 +41,7 @@ REQUIRED_PERMISSIONS = {
     commits=True,
     rate=Rate(10, per=10),
     extension=True,
+    retry=Action(stores_response=True),
 )
 async def act_on_guild_members(scope: ModeratorScope, body: MembersAction) -> MembersActionObject:
     """Time out, kick, ban, flag or change a role for up to 200 users, and list any failures."""

@@ -12,6 +12,7 @@ from hearth.core.errors import (
 )
 from hearth.core.guilds.audit_log import AuditAction, AuditLogQuery, audit_entry_object
 from hearth.core.guilds.members import member_object
+from hearth.core.idempotency import Creation
 from hearth.core.moderation.member_records import (
     FormerNameObject,
     JoinSourceObject,
@@ -94,8 +95,21 @@ async def get_guild_person(scope: ModeratorScope, user_id: int) -> MemberRecordO
     )
 
 
+async def _replay_note(scope: GuildScope, id: str, body: object) -> ModeratorNoteObject | None:
+    """Return the note that an earlier attempt has created."""
+    for note in await _load_notes(scope, int(scope.params["user_id"])):
+        if note.id == int(id):
+            return moderator_note_object(note)
+    return None
+
+
 @operation(
-    "POST", "/guilds/{guild_id}/people/{user_id}/notes", commits=True, status=201, extension=True
+    "POST",
+    "/guilds/{guild_id}/people/{user_id}/notes",
+    commits=True,
+    status=201,
+    extension=True,
+    retry=Creation(ModeratorNote, _replay_note),
 )
 async def create_moderator_note(
     scope: ModeratorScope, user_id: int, body: NoteCreate
@@ -136,14 +150,6 @@ async def delete_moderator_note(scope: ModeratorScope, user_id: int, note_id: in
     await scope.commit(
         delete=[note], audit=[AuditDraft(AuditAction.MEMBER_UPDATE, user_id, [removed])]
     )
-
-
-async def replay_note(scope: GuildScope, id: str, body: object) -> ModeratorNoteObject | None:
-    """Return the note that an earlier attempt has created."""
-    for note in await _load_notes(scope, int(scope.params["user_id"])):
-        if note.id == int(id):
-            return moderator_note_object(note)
-    return None
 
 
 async def _load_notes(scope: GuildScope, user_id: int) -> list[ModeratorNote]:

@@ -7,6 +7,7 @@ from hearth.actions.messages.bulk_delete import (
 )
 from hearth.core.errors import missing_permissions
 from hearth.core.guilds.audit_log import AuditAction
+from hearth.core.idempotency import Action
 from hearth.core.ids import first_id
 from hearth.core.moderation.undo.forms import DeletedObject, RecentMessagesDelete
 from hearth.core.operations import operation
@@ -15,7 +16,13 @@ from hearth.core.rate_limits import Rate
 from hearth.runtime.scopes import GuildScope
 
 
-@operation("POST", "/guilds/{guild_id}/messages/bulk-delete", rate=Rate(20, per=10), extension=True)
+@operation(
+    "POST",
+    "/guilds/{guild_id}/messages/bulk-delete",
+    rate=Rate(20, per=10),
+    extension=True,
+    retry=Action(stores_response=True),
+)
 async def delete_recent_messages(scope: GuildScope, body: RecentMessagesDelete) -> DeletedObject:
     """Delete a user's messages from the last `seconds`, wherever the caller has MANAGE_MESSAGES."""
     runtime = scope.runtime

@@ -19,6 +19,7 @@ from hearth.core.errors import UNAUTHORIZED, ApiError
 from hearth.core.guilds.audit_log import AuditAction
 from hearth.core.guilds.events import GuildMemberRemove
 from hearth.core.guilds.members import Member
+from hearth.core.idempotency import Action
 from hearth.core.ids import created_ms
 from hearth.core.moderation.member_records import DAY_MS, RosterObject
 from hearth.core.moderation.prune import (
@@ -71,6 +72,7 @@ async def list_prunable_members(scope: GuildScope, query: PrunedMembersQuery) ->
     needs=REQUIRED_PERMISSIONS,
     commits=True,
     rate=Rate(5, per=60),
+    retry=Action(stores_response=True),
 )
 async def prune_guild(scope: GuildScope, body: PruneBody) -> PruneObject:
     """Remove lower-ranked members who have been inactive for `days`.

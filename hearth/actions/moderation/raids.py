@@ -20,6 +20,7 @@ from hearth.core.guilds.audit_log import AuditAction
 from hearth.core.guilds.events import GuildMemberUpdate, GuildUpdate
 from hearth.core.guilds.members import Hold, Member, MemberObject, member_object
 from hearth.core.guilds.models import Guild, incidents_object
+from hearth.core.idempotency import Action
 from hearth.core.messages.models import Message, MessageType
 from hearth.core.moderation.raid_detection import DAY_MS, HOUR_MS, MINUTE_MS
 from hearth.core.moderation.raids import (
@@ -129,7 +130,12 @@ async def list_raid_queue(scope: GuildScope) -> list[MemberObject]:
 
 
 @operation(
-    "POST", "/guilds/{guild_id}/raid-queue", needs=P.KICK_MEMBERS, commits=True, extension=True
+    "POST",
+    "/guilds/{guild_id}/raid-queue",
+    needs=P.KICK_MEMBERS,
+    commits=True,
+    extension=True,
+    retry=Action(stores_response=True),
 )
 async def decide_raid_queue(scope: GuildScope, body: QueueDecision) -> QueueOutcome:
     """Admit queued members, or remove them and their messages. Other members are unaffected.

@@ -12,6 +12,7 @@ from hearth.core.errors import CASE_DECIDED, UNKNOWN_CASE, USERS_ONLY, ApiError,
 from hearth.core.guilds.audit_log import AuditAction
 from hearth.core.guilds.channels import ChannelType
 from hearth.core.guilds.members import Member
+from hearth.core.idempotency import Creation
 from hearth.core.ids import MAX_ID, created_ms
 from hearth.core.messages.files.attachments import Attachment
 from hearth.core.messages.files.cdn_urls import parse_file_link
@@ -60,12 +61,21 @@ _REPORT_RATE = Rate(10, per=60)
 # Member operations
 
 
+async def _replay_report(scope: GuildScope, id: str, body: object) -> FiledReportObject | None:
+    """Return the report that an earlier attempt has filed."""
+    for report in await scope.runtime.metadata.list_reports_by_user(scope.caller.user_id):
+        if report.id == int(id):
+            return await _render_filed(scope, report)
+    return None
+
+
 @operation(
     "POST",
     "/channels/{channel_id}/messages/{message_id}/reports",
     commits=True,
     rate=_REPORT_RATE,
     extension=True,
+    retry=Creation(Report, _replay_report),
 )
 async def report_message(
     scope: MessageScope, message_id: int, body: ReportCreate
@@ -106,6 +116,7 @@ async def report_message(
     commits=True,
     rate=_REPORT_RATE,
     extension=True,
+    retry=Creation(Report, _replay_report),
 )
 async def report_member(scope: GuildScope, user_id: int, body: ReportCreate) -> FiledReportObject:
     """Report a member to the guild's moderators, saving a copy of their profile."""
@@ -198,14 +209,6 @@ async def _submit(scope: GuildScope, report: Report) -> FiledReportObject:
             store_only=[report], events=[ReportsUpdate(ReportSubject.from_report(report))]
         )
     return await _render_filed(scope, report)
-
-
-async def replay_report(scope: GuildScope, id: str, body: object) -> FiledReportObject | None:
-    """Return the report that an earlier attempt has filed."""
-    for report in await scope.runtime.metadata.list_reports_by_user(scope.caller.user_id):
-        if report.id == int(id):
-            return await _render_filed(scope, report)
-    return None
 
 
 async def _render_filed(scope: GuildScope, report: Report) -> FiledReportObject:

@@ -10,6 +10,7 @@ from hearth.actions.oauth.incoming_webhooks import list_webhook_channels, valida
 from hearth.actions.oauth.installs import install_in_guild, install_step, require_installable
 from hearth.actions.oauth.validation import AuthorizationRequest, validate_authorization_request
 from hearth.core.errors import invalid_form
+from hearth.core.idempotency import Action
 from hearth.core.oauth.integrations import BOT_SCOPE, InstallRequest
 from hearth.core.oauth.models import (
     WEBHOOK_SCOPE,
@@ -96,7 +97,9 @@ async def _list_guild_choices(
     return sorted(choices, key=lambda item: item.name.casefold())
 
 
-@operation("POST", "/oauth2/authorize", commits=True, rate=Rate(30, per=60), extension=True)
+@operation(
+    "POST", "/oauth2/authorize", commits=True, rate=Rate(30, per=60), extension=True, retry=Action()
+)
 async def answer_oauth2_request(
     scope: HumanScope, query: AuthorizeQuery, body: AuthorizeBody
 ) -> OAuthRedirectObject:

@@ -39,6 +39,7 @@ from hearth.core.ports.errors import (
     StorageFullError,
     StorageUnavailableError,
 )
+from hearth.runtime.refetch import refetch
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import HumanScope, OperatorScope
 
@@ -57,8 +58,17 @@ class CreatedExport(Struct):
 # Self-service
 
 
+@operation("GET", "/users/@me/harvest", extension=True)
+async def get_harvest(scope: HumanScope) -> HarvestObject | None:
+    """Return the caller's last export, as long as it is kept."""
+    harvest = await scope.runtime.metadata.harvest(scope.caller.user_id)
+    return None if harvest is None else harvest_object(harvest)
+
+
 # On a crash: a job repeats the step.
-@operation("POST", "/users/@me/harvest", commits=True, extension=True)
+@operation(
+    "POST", "/users/@me/harvest", commits=True, extension=True, retry=refetch(Harvest, get_harvest)
+)
 async def create_harvest(scope: HumanScope) -> HarvestObject:
     """Start an export of the caller's data. Limited to one a day, unless the last one failed."""
     runtime, user_id = scope.runtime, scope.caller.user_id
@@ -75,13 +85,6 @@ async def create_harvest(scope: HumanScope) -> HarvestObject:
         await remove_export(runtime, last.id)
     runtime.jobs.start(user_id, _run_export(runtime, harvest), name="export")
     return harvest_object(harvest)
-
-
-@operation("GET", "/users/@me/harvest", extension=True)
-async def get_harvest(scope: HumanScope) -> HarvestObject | None:
-    """Return the caller's last export, as long as it is kept."""
-    harvest = await scope.runtime.metadata.harvest(scope.caller.user_id)
-    return None if harvest is None else harvest_object(harvest)
 
 
 @operation("GET", "/users/@me/harvest/{harvest_id}/download", extension=True)

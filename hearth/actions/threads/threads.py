@@ -34,6 +34,7 @@ from hearth.core.errors import (
     invalid_form,
 )
 from hearth.core.guilds.channels import FORUM_TYPES, Channel, ChannelType
+from hearth.core.idempotency import Creation
 from hearth.core.messages.events import MessageCreate
 from hearth.core.messages.log import EntryKind, LogEntry
 from hearth.core.messages.models import (
@@ -48,7 +49,7 @@ from hearth.core.operations import operation
 from hearth.core.permissions import P
 from hearth.core.rate_limits import Rate
 from hearth.core.threads.forum_posts import PostObject, ThreadOrPostBody
-from hearth.core.threads.models import ThreadFromMessage, ThreadObject
+from hearth.core.threads.models import ThreadCount, ThreadFromMessage, ThreadObject
 from hearth.runtime.follow_ups import follow_up, is_retry
 from hearth.runtime.outbox import Step
 from hearth.runtime.scopes import ChannelScope, MessageScope
@@ -66,6 +67,21 @@ _PUBLIC_THREAD_TYPES: dict[int, ChannelType] = {
 """The type of a public thread, by the type of its channel."""
 
 
+async def _replay_thread(scope: MessageScope, id: str, body: object) -> ThreadObject | None:
+    """Return the thread or post that an earlier attempt has created."""
+    thread_id = int(id)
+    if await awaits_discard(scope, thread_id):
+        raise ApiError(SHUTTING_DOWN, headers={"Retry-After": "1"})
+    await scope.runtime.archived_threads.load(scope.aggregate, thread_id)
+    inside = MessageScope(scope.runtime, scope.aggregate, scope.caller, {"channel_id": thread_id})
+    inside.authorize()
+    thread = await render_current_thread(inside)
+    if scope.channel.type not in FORUM_TYPES:
+        return thread
+    messages = await first_messages(scope, [thread_id])
+    return PostObject(**asdict(thread), message=messages[0]) if messages else None
+
+
 @operation(
     "POST",
     "/channels/{channel_id}/threads",
@@ -73,6 +89,7 @@ _PUBLIC_THREAD_TYPES: dict[int, ChannelType] = {
     commits=True,
     status=201,
     files=P.ATTACH_FILES,
+    retry=Creation(ThreadCount, _replay_thread, "thread_id"),
 )
 async def create_thread(scope: MessageScope, body: ThreadOrPostBody) -> ThreadObject | PostObject:
     """Start a thread, private unless `type` says otherwise. In a forum, create a post."""
@@ -103,6 +120,7 @@ async def create_thread(scope: MessageScope, body: ThreadOrPostBody) -> ThreadOb
     rate=CREATE_RATE,
     commits=True,
     status=201,
+    retry=Creation(ThreadCount, _replay_thread, "thread_id"),
 )
 async def create_thread_from_message(
     scope: MessageScope, message_id: int, body: ThreadFromMessage
@@ -140,21 +158,6 @@ async def create_thread_from_message(
             )
             await _post(scope, starter)
     return render_new_thread(scope, thread)
-
-
-async def replay_thread(scope: MessageScope, id: str, body: object) -> ThreadObject | None:
-    """Return the thread or post that an earlier attempt has created."""
-    thread_id = int(id)
-    if await awaits_discard(scope, thread_id):
-        raise ApiError(SHUTTING_DOWN, headers={"Retry-After": "1"})
-    await scope.runtime.archived_threads.load(scope.aggregate, thread_id)
-    inside = MessageScope(scope.runtime, scope.aggregate, scope.caller, {"channel_id": thread_id})
-    inside.authorize()
-    thread = await render_current_thread(inside)
-    if scope.channel.type not in FORUM_TYPES:
-        return thread
-    messages = await first_messages(scope, [thread_id])
-    return PostObject(**asdict(thread), message=messages[0]) if messages else None
 
 
 def _resolve_thread_type(scope: ChannelScope, requested: int | None) -> ChannelType:

@@ -16,6 +16,7 @@ from hearth.actions.users.email_queue import (
 from hearth.core.commits import Entity
 from hearth.core.encryption import unseal, unseal_ticket
 from hearth.core.errors import FEATURE_DISABLED, INVALID_LINK, ApiError, invalid_form
+from hearth.core.idempotency import Action
 from hearth.core.notifications.email.models import (
     EmailAddress,
     QueuedEmail,
@@ -151,7 +152,7 @@ async def verify_email(scope: PublicScope, body: VerifyEmailForm) -> VerifiedEma
     return VerifiedEmailObject(user_id=user_id)
 
 
-@operation("POST", "/auth/verify/resend", rate=Rate(3, per=300), extension=True)
+@operation("POST", "/auth/verify/resend", rate=Rate(3, per=300), extension=True, retry=Action())
 async def resend_verification(scope: HumanScope) -> None:
     """Send the link that confirms the caller's email address again."""
     runtime, caller_id = scope.runtime, scope.caller.user_id

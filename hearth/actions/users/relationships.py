@@ -22,6 +22,7 @@ from hearth.core.errors import (
     ApiError,
 )
 from hearth.core.events.base import Event
+from hearth.core.idempotency import Action
 from hearth.core.operations import operation
 from hearth.core.rate_limits import Rate
 from hearth.core.users.events import (
@@ -64,7 +65,9 @@ async def load_relationships(runtime: Runtime, user_id: int) -> list[Relationshi
 
 
 # On a crash: the callee makes the whole change.
-@operation("POST", "/users/@me/relationships", rate=Rate(10, per=60), extension=True)
+@operation(
+    "POST", "/users/@me/relationships", rate=Rate(10, per=60), extension=True, retry=Action()
+)
 async def send_friend_request(scope: HumanScope, body: FriendRequest) -> None:
     """Send a friend request to the user with this name."""
     user = await scope.runtime.metadata.user_by_name(body.username.strip().lower())

@@ -17,6 +17,7 @@ from hearth.core.errors import (
 )
 from hearth.core.guilds.audit_log import AuditAction
 from hearth.core.guilds.channels import ChannelType
+from hearth.core.idempotency import Action
 from hearth.core.messages.files.assets import Asset
 from hearth.core.messages.files.images import data_uri_size, parse_data_uri
 from hearth.core.messages.files.media_headers import HEAD_BYTES, sniff_audio_type
@@ -42,6 +43,7 @@ from hearth.core.voice.soundboard import (
     SoundsObject,
     sound_object,
 )
+from hearth.runtime.refetch import refetch
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import AuditDraft, ChannelScope, GuildScope, UserScope
 
@@ -70,7 +72,14 @@ async def get_guild_soundboard_sound(scope: GuildScope, sound_id: int) -> SoundO
     return (await _render_sounds(scope, SOUNDS.get(scope, sound_id)))[0]
 
 
-@operation("POST", PATH, needs=P.CREATE_GUILD_EXPRESSIONS, commits=True, status=201)
+@operation(
+    "POST",
+    PATH,
+    needs=P.CREATE_GUILD_EXPRESSIONS,
+    commits=True,
+    status=201,
+    retry=refetch(Sound, get_guild_soundboard_sound),
+)
 async def create_guild_soundboard_sound(scope: GuildScope, body: SoundCreate) -> SoundObject:
     """Create a sound from an MP3, Ogg or WAV file of up to 512 KiB and 5.2 seconds."""
     require_free_slot(len(scope.snapshot.sounds), scope.runtime.settings.limits.sounds, MAX_SOUNDS)
@@ -119,6 +128,7 @@ async def delete_guild_soundboard_sound(scope: GuildScope, sound_id: int) -> Non
     "/channels/{channel_id}/send-soundboard-sound",
     needs=P.SPEAK | P.USE_SOUNDBOARD,
     rate=Rate(5, per=10),
+    retry=Action(),
 )
 async def send_soundboard_sound(scope: ChannelScope, body: SoundSend) -> None:
     """Play a sound in the voice channel that you are in."""

@@ -17,6 +17,7 @@ from hearth.core.errors import (
 )
 from hearth.core.guilds.audit_log import AuditAction
 from hearth.core.guilds.channels import ChannelType
+from hearth.core.idempotency import Action
 from hearth.core.messages.models import MessageType
 from hearth.core.operations import operation
 from hearth.core.patch import FieldChange, diff_fields
@@ -37,7 +38,7 @@ _AUDITED_FIELDS = ("topic", "privacy_level")
 
 
 # On a crash: the callee makes the whole change.
-@operation("POST", "/stage-instances")
+@operation("POST", "/stage-instances", retry=Action())
 async def create_stage_instance(scope: UserScope, body: StageCreate) -> StageInstanceObject:
     """Open a stage. Needs the permissions of a stage moderator."""
     params: dict[str, int | str] = {"channel_id": body.channel_id}

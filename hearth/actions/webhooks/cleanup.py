@@ -7,6 +7,7 @@ from hearth.actions.messages.bulk_delete import (
 from hearth.actions.webhooks.scopes import WebhookScope
 from hearth.core.errors import MISSING_ACCESS, ApiError
 from hearth.core.guilds.audit_log import AuditAction
+from hearth.core.idempotency import Action
 from hearth.core.ids import first_id
 from hearth.core.operations import operation
 from hearth.core.permissions import P
@@ -20,6 +21,7 @@ from hearth.core.webhooks.models import WebhookCleanup, WebhookCleanupObject
     needs=P.MANAGE_WEBHOOKS | P.MANAGE_MESSAGES,
     rate=Rate(5, per=60),
     extension=True,
+    retry=Action(stores_response=True),
 )
 async def bulk_delete_webhook_messages(
     scope: WebhookScope, body: WebhookCleanup

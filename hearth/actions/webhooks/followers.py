@@ -29,6 +29,7 @@ from hearth.core.errors import (
 )
 from hearth.core.guilds.audit_log import AuditAction
 from hearth.core.guilds.channels import ChannelType
+from hearth.core.idempotency import Action
 from hearth.core.messages.announcements import (
     Crosspost,
     FollowChannelForm,
@@ -77,7 +78,12 @@ class FollowedChannel(Struct):
 
 
 # On a crash: the callee makes the whole change.
-@operation("POST", "/channels/{channel_id}/followers", rate=Rate(10, per=60))
+@operation(
+    "POST",
+    "/channels/{channel_id}/followers",
+    rate=Rate(10, per=60),
+    retry=Action(stores_response=True),
+)
 async def follow_channel(scope: MessageScope, body: FollowChannelForm) -> FollowerObject:
     """Follow an announcement channel. Requires MANAGE_WEBHOOKS in the target channel."""
     if scope.channel.type != ChannelType.GUILD_ANNOUNCEMENT:
@@ -190,6 +196,7 @@ async def delete_channel_follower(scope: ChannelScope, webhook_id: int) -> None:
     "/channels/{channel_id}/messages/{message_id}/crosspost",
     needs=P.SEND_MESSAGES,
     commits=True,
+    retry=Action(),
 )
 async def crosspost_message(scope: MessageScope, message_id: int) -> MessageObject:
     """Publish a message to the channel's followers. Others' messages require MANAGE_MESSAGES."""

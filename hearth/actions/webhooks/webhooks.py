@@ -47,6 +47,7 @@ from hearth.core.webhooks.models import (
 )
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.moderation.paused import is_webhook_paused
+from hearth.runtime.refetch import refetch
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import AuditDraft, ChannelScope, GuildScope
 
@@ -56,12 +57,21 @@ TOKEN_BYTES = 51
 _MANAGE_PERMISSIONS = P.VIEW_CHANNEL | P.MANAGE_WEBHOOKS
 
 
+@operation("GET", "/webhooks/{webhook_id}")
+async def get_webhook(scope: WebhookScope) -> WebhookObject:
+    """Get a webhook. Requires MANAGE_WEBHOOKS, unless it belongs to the calling bot."""
+    if scope.webhook.application_id != scope.caller.user_id:
+        scope.require(P.MANAGE_WEBHOOKS)
+    return (await _serialize_webhooks(scope, [scope.webhook]))[0]
+
+
 @operation(
     "POST",
     "/channels/{channel_id}/webhooks",
     needs=P.MANAGE_WEBHOOKS,
     commits=True,
     body_bytes=IMAGE_BODY_BYTES,
+    retry=refetch(Webhook, get_webhook),
 )
 async def create_webhook(scope: ChannelScope, body: WebhookCreate) -> WebhookObject:
     """Create a webhook. If a bot creates it, it belongs to the bot's application."""
@@ -135,14 +145,6 @@ async def get_guild_webhooks(scope: GuildScope) -> list[WebhookObject]:
     )
 
 
-@operation("GET", "/webhooks/{webhook_id}")
-async def get_webhook(scope: WebhookScope) -> WebhookObject:
-    """Get a webhook. Requires MANAGE_WEBHOOKS, unless it belongs to the calling bot."""
-    if scope.webhook.application_id != scope.caller.user_id:
-        scope.require(P.MANAGE_WEBHOOKS)
-    return (await _serialize_webhooks(scope, [scope.webhook]))[0]
-
-
 @operation(
     "PATCH",
     "/webhooks/{webhook_id}",
@@ -163,7 +165,12 @@ async def update_webhook(scope: WebhookScope, body: WebhookPatch) -> WebhookObje
 
 
 @operation(
-    "POST", "/webhooks/{webhook_id}/token", needs=P.MANAGE_WEBHOOKS, commits=True, extension=True
+    "POST",
+    "/webhooks/{webhook_id}/token",
+    needs=P.MANAGE_WEBHOOKS,
+    commits=True,
+    extension=True,
+    retry=refetch(Webhook, get_webhook),
 )
 async def replace_webhook_token(scope: WebhookScope) -> WebhookObject:
     """Rotate a webhook's token. The old URL stops working immediately.

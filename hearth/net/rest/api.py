@@ -34,7 +34,6 @@ from hearth.core.idempotency import (
     KEY_PATTERN,
     NO_REPLAY_HEADER,
     NO_REPLAY_PARAM,
-    takes_key,
 )
 from hearth.core.operations import (
     ANONYMOUS,
@@ -149,7 +148,7 @@ class RestApi:
             params = route.params.copy()  # Cached routes are shared between requests.
         for name in route.context_params:
             params[name] = self._context_param(request, name)
-        if takes_key(operation.name) and (key := request.headers.get(KEY_HEADER)):
+        if operation.takes_key and (key := request.headers.get(KEY_HEADER)):
             params[KEY_PARAM] = _parse_idempotency_key(key)
             if request.headers.get(NO_REPLAY_HEADER) == "1":
                 params[NO_REPLAY_PARAM] = 1

@@ -12,7 +12,7 @@ import hearth.actions.all  # noqa: F401  # pyright: ignore[reportUnusedImport]
 from hearth import __version__
 from hearth.core.errors import ERRORS
 from hearth.core.events.base import EVENTS, NO_INTENT_REQUIRED, Intent
-from hearth.core.idempotency import KEY_HEADER, KEY_PATTERN, takes_key
+from hearth.core.idempotency import KEY_HEADER, KEY_PATTERN
 from hearth.core.messages.search.models import SearchResultsObject
 from hearth.core.operations import OPERATIONS, FileDownload, Operation, PngImage, RawBody
 from hearth.core.permissions import permission_names
@@ -168,7 +168,7 @@ def _operation(operation: Operation, schemas: SchemaBuilder) -> Json:
     }
     if operation.commits and scope.has_snapshot:
         spec["parameters"].append({"$ref": "#/components/parameters/Reason"})
-    if takes_key(operation.name):
+    if operation.takes_key:
         spec["parameters"].append({"$ref": "#/components/parameters/IdempotencyKey"})
     if operation.body is not None:
         schema = schemas.request_schema(operation.body)
@@ -239,7 +239,7 @@ def _responses(operation: Operation, schemas: SchemaBuilder) -> Json:
             "content": {"application/json": {"schema": schema}},
         }
     possible = {400, 403, 404, 429, 503}
-    if takes_key(operation.name):
+    if operation.takes_key:
         possible |= {409, 422}
     own_secret = operation.scope.token_in_path or operation.name in TOKEN_ROUTES
     if own_secret or not issubclass(operation.scope, PublicScope):

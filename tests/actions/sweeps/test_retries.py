@@ -14,7 +14,7 @@ from hearth.core.errors import (
     UNKNOWN_MESSAGE,
     ApiError,
 )
-from hearth.core.idempotency import POLICIES, Creation
+from hearth.core.idempotency import Creation
 from hearth.core.operations import OPERATIONS
 from hearth.runtime.follow_ups import drain_outbox
 from hearth.runtime.idempotency import prune_receipts
@@ -32,6 +32,7 @@ DAY_S = 86_400
 KEY: dict[str, Any] = {"idempotency_key": "k"}
 IN_GUILD: dict[str, Any] = {"guild_id": GUILD, **KEY}
 MESSAGE = {"content": "On my way", "nonce": "n", "enforce_nonce": True}
+POLICIES = {name: each.retry for name, each in OPERATIONS.items() if each.retry is not None}
 
 MORE_SAMPLES = [
     Request("create_application", NAMED),
@@ -45,7 +46,7 @@ WITHOUT_SAMPLE = {"call_in_console", "resend_verification"}
 def test_each_post_has_a_policy_or_a_reason() -> None:
     posts = [name for name, operation in OPERATIONS.items() if operation.method == "POST"]
     exceptions = " ".join(WITHOUT_POLICY.values()).split()
-    assert sorted([*POLICIES, *exceptions]) == sorted(posts)
+    assert sorted([*POLICIES, *exceptions]) == sorted(posts), "Pass `retry` to `@operation`."
 
 
 async def read_rows(app: AppHarness) -> dict[str, object]:

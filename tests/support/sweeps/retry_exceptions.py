@@ -1,4 +1,4 @@
-"""The POST operations without a policy in `hearth/actions/idempotency.py`, by reason."""
+"""The POST operations without a `retry` policy, by reason."""
 
 WITHOUT_POLICY = {
     "the message log stores its key": "create_message",

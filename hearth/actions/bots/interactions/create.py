@@ -65,6 +65,7 @@ from hearth.core.errors import (
 )
 from hearth.core.guilds.channels import TEXT_CHANNELS
 from hearth.core.i18n.negotiation import negotiate_locale
+from hearth.core.idempotency import Action
 from hearth.core.ids import created_ms
 from hearth.core.messages.files.attachments import Attachment, AttachmentRequest, PreparedFiles
 from hearth.core.messages.models import Message, MessageFields
@@ -76,7 +77,7 @@ from hearth.core.users.models import Application
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.languages import load_locale
 from hearth.runtime.moderation.paused import is_application_paused
-from hearth.runtime.scopes import HumanScope, MessageScope
+from hearth.runtime.scopes import HumanScope, MessageScope, Params
 from hearth.runtime.state.interactions import PendingInteraction
 
 RATE = Rate(50, per=5)
@@ -111,8 +112,19 @@ class _ValidatedInteraction(Struct, kw_only=True):
     trigger: InteractionRecord | None = None
 
 
+def _is_submission(params: Params, body: object) -> bool:
+    return not isinstance(body, AutocompleteRequest)
+
+
 # On a crash: the callee makes the whole change.
-@operation("POST", "/interactions", rate=RATE, files=P.ATTACH_FILES, extension=True)
+@operation(
+    "POST",
+    "/interactions",
+    rate=RATE,
+    files=P.ATTACH_FILES,
+    extension=True,
+    retry=Action(applies=_is_submission),
+)
 async def create_interaction(scope: InteractionCreateScope, body: AnyInteractionRequest) -> None:
     """Run a command, use a component, request autocomplete or submit a modal.
 

@@ -54,6 +54,7 @@ from hearth.core.rate_limits import Rate
 from hearth.core.validation import FormProblem
 from hearth.core.voice.models import StageCreate
 from hearth.core.voice.permissions import STAGE_MODERATOR
+from hearth.runtime.refetch import refetch
 from hearth.runtime.scopes import AuditDraft, ChannelScope, GuildScope
 
 MAX_OPEN_EVENTS = 100
@@ -100,7 +101,14 @@ async def get_guild_scheduled_event(scope: GuildScope, query: EventQuery) -> Sch
     return rendered
 
 
-@operation("POST", EVENTS_PATH, commits=True, rate=Rate(20, per=60), body_bytes=IMAGE_BODY_BYTES)
+@operation(
+    "POST",
+    EVENTS_PATH,
+    commits=True,
+    rate=Rate(20, per=60),
+    body_bytes=IMAGE_BODY_BYTES,
+    retry=refetch(ScheduledEvent, get_guild_scheduled_event),
+)
 async def create_guild_scheduled_event(
     scope: GuildScope, body: EventCreate
 ) -> ScheduledEventObject:

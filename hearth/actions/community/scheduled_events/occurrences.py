@@ -34,6 +34,7 @@ from hearth.core.community.scheduled_events.recurrence import (
 )
 from hearth.core.errors import EVENT_FINISHED, UNKNOWN_SCHEDULED_EVENT, ApiError, invalid_form
 from hearth.core.guilds.audit_log import AuditAction
+from hearth.core.idempotency import Action
 from hearth.core.operations import operation
 from hearth.core.patch import diff_fields
 from hearth.core.validation import FormProblem
@@ -50,7 +51,7 @@ _OUT_OF_ORDER = (
 _AUDITED_FIELDS = ("scheduled_start_time", "scheduled_end_time", "is_canceled")
 
 
-@operation("POST", EVENT_PATH + "/exceptions", commits=True)
+@operation("POST", EVENT_PATH + "/exceptions", commits=True, retry=Action(stores_response=True))
 async def create_guild_scheduled_event_exception(
     scope: GuildScope, body: ExceptionCreate
 ) -> ExceptionObject:

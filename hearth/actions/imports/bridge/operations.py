@@ -16,6 +16,7 @@ from hearth.core.errors import (
 )
 from hearth.core.guilds.audit_log import AuditAction
 from hearth.core.guilds.channels import Channel
+from hearth.core.idempotency import Action
 from hearth.core.ids import MAX_ID, created_ms, first_id
 from hearth.core.imports.bridge.audience import (
     BRIDGEABLE_TYPES,
@@ -116,7 +117,13 @@ async def set_channel_bridge(scope: ChannelScope, body: BridgeChannelForm) -> No
 
 
 # On a crash: the callee makes the whole change.
-@operation("POST", "/guilds/{guild_id}/bridge/finish", needs=P.ADMINISTRATOR, extension=True)
+@operation(
+    "POST",
+    "/guilds/{guild_id}/bridge/finish",
+    needs=P.ADMINISTRATOR,
+    extension=True,
+    retry=Action(),
+)
 async def finish_bridge(scope: GuildScope, body: BridgeFinishForm) -> None:
     """Fetch what is missing, post a last notice, remove the webhooks and delete the bot's token.
 

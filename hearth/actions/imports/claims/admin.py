@@ -17,6 +17,7 @@ from hearth.actions.imports.claims.invitations import create_personal_link, invi
 from hearth.actions.imports.claims.restore_permissions import get_former_roles, restore_permissions
 from hearth.actions.messages.consumers.search import prepare_search
 from hearth.core.guilds.audit_log import AuditAction
+from hearth.core.idempotency import Action
 from hearth.core.imports.claims.forms import (
     AuthorActionForm,
     AuthorActionResult,
@@ -129,7 +130,11 @@ async def _serialize_authors(
 
 # On a crash: the effect is that of a lost response.
 @operation(
-    "POST", "/guilds/{guild_id}/imported-authors/{author_id}", rate=Rate(30, per=10), extension=True
+    "POST",
+    "/guilds/{guild_id}/imported-authors/{author_id}",
+    rate=Rate(30, per=10),
+    extension=True,
+    retry=Action(),
 )
 async def steer_imported_author(
     scope: GuildScope, author_id: int, body: AuthorActionForm

@@ -32,6 +32,7 @@ from hearth.core.errors import (
 )
 from hearth.core.guilds.invites import InviteCreateForm
 from hearth.core.i18n.negotiation import get_translations
+from hearth.core.idempotency import Action
 from hearth.core.imports.claims.forms import (
     ClaimGreetingForm,
     ClaimGreetingObject,
@@ -60,6 +61,7 @@ LINK_INVITE_TTL_S = (SECRET_TTL_MS[ADMIN_LINK] + DAY_MS) // 1000
     needs=P.ADMINISTRATOR,
     rate=Rate(10, per=60),
     extension=True,
+    retry=Action(),
 )
 async def steer_invitation(scope: GuildScope, body: InvitationActionForm) -> InvitationObject:
     """Create an imported guild's invitation. The owner can also use and replace the import bot."""

@@ -14,6 +14,7 @@ from hearth.actions.imports.claims.claim_secrets import MAX_HOURLY_PER_SENDER, g
 from hearth.actions.users.auth import tickets
 from hearth.core.errors import USERS_ONLY, ApiError
 from hearth.core.i18n.negotiation import get_translations
+from hearth.core.idempotency import Action
 from hearth.core.imports.authors import hash_author_id
 from hearth.core.imports.claims.forms import ClaimForm, ClaimOutcome, MyAuthorObject, MyClaimsObject
 from hearth.core.imports.claims.models import DISCORD, PRESENT, ImportedAuthor, ImportOrigin
@@ -69,7 +70,9 @@ async def list_my_claims(scope: ClaimantScope) -> MyClaimsObject:
 
 
 # On a crash: the effect is that of a lost response.
-@operation("POST", "/guilds/{guild_id}/claims", rate=Rate(15, per=60), extension=True)
+@operation(
+    "POST", "/guilds/{guild_id}/claims", rate=Rate(15, per=60), extension=True, retry=Action()
+)
 async def claim_imported_author(scope: ClaimantScope, body: ClaimForm) -> ClaimOutcome:
     """Run one step of claiming an imported author's messages. A claim grants no permissions."""
     runtime, origin = scope.runtime, await require_origin(scope)

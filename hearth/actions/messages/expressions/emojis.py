@@ -30,6 +30,7 @@ from hearth.core.messages.files.images import sniff_image_type
 from hearth.core.messages.limits import require_free_slot
 from hearth.core.operations import operation
 from hearth.core.permissions import P
+from hearth.runtime.refetch import refetch
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import GuildScope
 
@@ -79,6 +80,7 @@ async def get_guild_emoji(scope: GuildScope, emoji_id: int) -> EmojiObject:
     commits=True,
     status=201,
     body_bytes=IMAGE_BODY_BYTES,
+    retry=refetch(Emoji, get_guild_emoji),
 )
 async def create_guild_emoji(scope: GuildScope, body: EmojiCreate) -> EmojiObject:
     """Create an emoji from a PNG, JPEG, GIF, WebP or AVIF of up to 256 KiB."""

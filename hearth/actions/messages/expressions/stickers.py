@@ -33,6 +33,7 @@ from hearth.core.messages.files.attachments import Upload
 from hearth.core.messages.limits import require_free_slot
 from hearth.core.operations import operation
 from hearth.core.permissions import P
+from hearth.runtime.refetch import refetch
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import ChannelScope, GuildScope, UserScope
 
@@ -74,6 +75,7 @@ async def get_sticker(scope: UserScope, sticker_id: int) -> StickerObject:
     commits=True,
     status=201,
     files=P.CREATE_GUILD_EXPRESSIONS,
+    retry=refetch(Sticker, get_guild_sticker),
 )
 async def create_guild_sticker(scope: GuildScope, body: StickerCreate) -> StickerObject:
     """Create a sticker from a `file`: a PNG, APNG or GIF of up to 512 KiB and 320 pixels a side."""

@@ -12,6 +12,7 @@ from hearth.actions.moderation.undo.step import UndoStep
 from hearth.actions.threads.purge import restore_threads
 from hearth.core.errors import UNKNOWN_ACTION, ApiError, invalid_form
 from hearth.core.guilds.audit_log import AuditEntry, audit_entry_object
+from hearth.core.idempotency import Action
 from hearth.core.ids import created_ms, first_id
 from hearth.core.moderation.undo.forms import (
     ActionsObject,
@@ -82,7 +83,12 @@ async def list_moderator_actions(scope: GuildScope, query: ActionsQuery) -> Acti
 
 
 @operation(
-    "POST", "/guilds/{guild_id}/actions/undo", commits=True, rate=Rate(10, per=10), extension=True
+    "POST",
+    "/guilds/{guild_id}/actions/undo",
+    commits=True,
+    rate=Rate(10, per=10),
+    extension=True,
+    retry=Action(),
 )
 async def undo_moderator_actions(scope: GuildScope, body: UndoForm) -> UndoneObject:
     """Atomically undo the given actions, or all recent actions by one account.
@@ -129,6 +135,7 @@ async def undo_moderator_actions(scope: GuildScope, body: UndoForm) -> UndoneObj
     commits=True,
     rate=Rate(10, per=10),
     extension=True,
+    retry=Action(),
 )
 async def undo_my_actions(scope: GuildScope, body: UndoOwnForm) -> UndoneObject:
     """Undo the caller's latest timeout, kick, ban or message deletion for each user.

@@ -14,6 +14,7 @@ from hearth.actions.notifications.push.vapid import is_p256_point, vapid_public_
 from hearth.actions.users.settings import adopt_client_locale
 from hearth.core.encryption import keyed_hash, unseal
 from hearth.core.errors import UNAUTHORIZED, ApiError, invalid_form
+from hearth.core.idempotency import Action
 from hearth.core.notifications.push.errors import DELIVERY_ERRORS, delivery_error_name
 from hearth.core.notifications.push.models import (
     MAX_DEVICES,
@@ -186,7 +187,7 @@ async def unregister_device(scope: HumanScope, body: DeviceDelete) -> None:
         await runtime.write([], matches)
 
 
-@operation("POST", "/users/@me/devices/test", rate=Rate(5, per=60), extension=True)
+@operation("POST", "/users/@me/devices/test", rate=Rate(5, per=60), extension=True, retry=Action())
 async def notify_my_devices(scope: HumanScope) -> list[DeviceTestObject]:
     """Send a test notification to each of the caller's devices, and return the results."""
     return await send_test_notification(scope.runtime, scope.caller.user_id)

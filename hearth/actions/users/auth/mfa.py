@@ -27,6 +27,7 @@ from hearth.core.errors import (
 )
 from hearth.core.guilds.audit_log import AuditAction
 from hearth.core.guilds.events import GuildUpdate
+from hearth.core.idempotency import Action
 from hearth.core.notifications.email.templates import truncate_line
 from hearth.core.operations import operation
 from hearth.core.patch import diff_fields
@@ -127,7 +128,9 @@ async def disable_totp(scope: HumanScope, body: TotpDisable) -> TokenObject:
     return TokenObject(token=await rotate_token(scope, delete=[factor, *old_codes], events=[event]))
 
 
-@operation("POST", "/users/@me/mfa/codes-verification", commits=True, extension=True)
+@operation(
+    "POST", "/users/@me/mfa/codes-verification", commits=True, extension=True, retry=Action()
+)
 async def regenerate_backup_codes(scope: HumanScope, body: BackupCodesForm) -> BackupCodes:
     """Create new backup codes. The old codes become invalid."""
     runtime, caller_id = scope.runtime, scope.caller.user_id
