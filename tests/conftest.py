@@ -3,6 +3,7 @@
 import gc
 import os
 from collections.abc import Generator, Iterator
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 import pytest
@@ -14,6 +15,7 @@ from tests.support.requirements import missing
 from tests.support.sizes import SOAK
 
 if TYPE_CHECKING:
+    from tests.support.lived_in.server import LivedInServer
     from tests.support.services.s3 import S3Server
     from tests.support.services.seaweedfs import SeaweedServer
 
@@ -62,6 +64,19 @@ def weed(tmp_path_factory: pytest.TempPathFactory) -> Iterator["SeaweedServer"]:
     running = SeaweedServer(tmp_path_factory.mktemp("weed"))
     yield running
     running.kill()
+
+
+@pytest.fixture
+def lived_in_server(tmp_path: Path) -> Iterator["LivedInServer"]:
+    """Start a server on its own copy of the small lived-in data."""
+    from tests.support.lived_in.cache import copy_lived_in
+    from tests.support.lived_in.server import LivedInServer
+
+    copy_lived_in(tmp_path / "data")
+    running = LivedInServer(tmp_path / "data").start()
+    yield running
+    if running.process is not None:
+        assert running.stop() == 0
 
 
 def pytest_configure(config: pytest.Config) -> None:

@@ -18,6 +18,7 @@ import shutil
 import time
 from collections.abc import AsyncIterator, Callable, Iterator, Sequence
 from dataclasses import asdict, dataclass, field
+from functools import cache
 from itertools import accumulate, islice
 from pathlib import Path
 from typing import Any
@@ -47,7 +48,9 @@ from hearth.core.messages.record import encode_record
 from hearth.core.permissions import DEFAULT_PERMISSIONS, P
 from hearth.core.users.models import ReadState, User
 from hearth.core.users.relationships import Relationship, RelationshipType
+from hearth.runtime.cursors import led_journals, save_cursors
 from hearth.runtime.maintenance import CONSUMERS, check_stores
+from hearth.runtime.runtime import Runtime
 from hearth.server.bootstrap import open_runtime
 from hearth.store.files.disk import DiskBlobStore
 from hearth.store.messages.log import LmdbLog
@@ -426,6 +429,7 @@ async def _create_avatars(rng: random.Random, blobs: DiskBlobStore, count: int) 
 # Messages
 
 
+@cache
 def vocabulary() -> list[str]:
     """Return made-up words, the most frequent first."""
     rng = random.Random(4)
@@ -467,20 +471,18 @@ def _entries(
         message = Message(
             id=0, channel_id=room.id, author_id=author, type=int(MessageType.DEFAULT), content=text
         )
-        message = _enrich(rng, made, room, message)
+        message = enrich(rng, made.roles, room, message)
         if i in with_files:
             kept = tuple(replace(item, id=ids.generate(now_ms)) for item in bundles.pop())
             message = replace(message, attachments=kept)
         message = replace(message, id=ids.generate(now_ms))
         yield LogEntry(EntryKind.CREATE, room.id, message.id, encode_record(message))
-        yield from _later_changes(rng, room, message, now_ms)
+        yield from later_changes(rng, room, message, now_ms)
         room.last.append(message.id)
         del room.last[:-20]
 
 
-def _enrich(
-    rng: random.Random, made: YearDataset, room: ActiveChannel, message: Message
-) -> Message:
+def enrich(rng: random.Random, roles: list[int], room: ActiveChannel, message: Message) -> Message:
     """Add links, mentions, replies, embeds or other scripts to some messages."""
     chance = rng.random()
     text = message.content
@@ -493,7 +495,7 @@ def _enrich(
     elif chance < 0.12:
         message = replace(message, content="".join(rng.choices(IDEOGRAPHS, k=12)))
     elif chance < 0.125 and room.guild is not None:
-        role = rng.choice(made.roles)
+        role = rng.choice(roles)
         message = replace(message, content=f"<@&{role}> {text}", mention_roles=(role,))
     elif chance < 0.126 and room.guild is not None:
         message = replace(message, content=f"@everyone {text}", mention_everyone=True)
@@ -511,7 +513,7 @@ def _enrich(
     return message
 
 
-def _later_changes(
+def later_changes(
     rng: random.Random, room: ActiveChannel, message: Message, now_ms: int
 ) -> Iterator[LogEntry]:
     """Yield the later edits, deletions, reactions and pins of a message."""
@@ -539,21 +541,29 @@ def _later_changes(
         yield LogEntry(EntryKind.PIN, room.id, message.id, at_ms=now_ms + 5000)
 
 
+async def finish_consumers(runtime: Runtime) -> None:
+    """Derive mentions, counters, file references and the search index from generated messages."""
+    for consumer in (unread, attachments):
+        while await consumer.step(runtime):
+            pass
+    # The others have nothing to do with these messages, but would read them during a measurement.
+    ends = {journal: runtime.log.last_row(partition=journal) for journal in led_journals(runtime)}
+    for name in CONSUMERS:
+        await save_cursors(runtime, name, {journal: row for journal, row in ends.items() if row})
+    # A real server finishes this one-time scan of the log on its first start.
+    await runtime.metadata.consume(BACKFILL_CURSOR, MAX_ID, [], [])
+    await search.catch_up(runtime)
+    # Do the hourly clean-up now, so that it does not disturb a measurement.
+    await trim_mentions(runtime)
+
+
 async def _run_consumers(
     data: Path, rng: random.Random, made: YearDataset, rooms: list[ActiveChannel]
 ) -> None:
     """Let all consumers catch up, then check that everything agrees."""
     states: list[ReadState] = []
     async with open_runtime(load_config(None, str(data), "127.0.0.1:0")) as runtime:
-        for consumer in (unread, attachments):
-            while await consumer.step(runtime):
-                pass
-        # The others have nothing to do in this year, but would read it during a measurement.
-        for name in CONSUMERS:
-            await runtime.metadata.consume(name, runtime.log.last_row(), [], [])
-        # A real server finishes this one-time scan of the log on its first start.
-        await runtime.metadata.consume(BACKFILL_CURSOR, MAX_ID, [], [])
-        await search.catch_up(runtime)
+        await finish_consumers(runtime)
         for room in rooms:
             last = runtime.log.last_id(room.id)
             if last is not None:
@@ -563,8 +573,6 @@ async def _run_consumers(
                     if rng.random() < 0.9
                 ]
         await runtime.write(states)
-        # Do the hourly clean-up now, so that it does not disturb a measurement.
-        await trim_mentions(runtime)
         faults = await check_stores(runtime)
     if faults:
         raise BenchmarkError(f"the year is not sound: {faults[:5]}")

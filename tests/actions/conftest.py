@@ -9,6 +9,8 @@ from argon2.profiles import CHEAPEST
 
 from hearth.actions.users.auth import passwords
 from tests.support.actions.app import AppHarness, SharedStores
+from tests.support.lived_in.fill import fill
+from tests.support.lived_in.model import SMALL, LivedIn, Shape
 from tests.support.services.postgres import shared_store
 from tests.support.variants import variants
 
@@ -23,6 +25,7 @@ def _cheap_hashes() -> Iterator[None]:
 
 
 POSTGRES_FILES = {
+    "tests/actions/test_lived_in.py",
     "tests/actions/operator/test_query_plans.py",
     "tests/actions/notifications/test_handover.py",
     "tests/actions/imports/test_authors.py",
@@ -80,3 +83,13 @@ async def app(request: pytest.FixtureRequest) -> AsyncIterator[AppHarness]:
     differences = await env.differences()
     await env.close()
     assert differences == []
+
+
+@pytest.fixture
+async def lived_in(app: AppHarness) -> LivedIn:
+    """Add the small lived-in server to `app`, beside its usual guild."""
+    manifest = await fill(app.leaders, Shape().scale(SMALL))
+    await asyncio.sleep(0)
+    app.bots.add(manifest.users["bot"])
+    app.take_events()
+    return manifest

@@ -14,6 +14,8 @@ import click
 from tests.demo.community import create_demo
 from tests.demo.content import MEMBER, OWNER
 from tests.support.harness import PASSWORD, Server
+from tests.support.lived_in.cache import copy_lived_in
+from tests.support.lived_in.model import ACCOUNTS, FULL
 
 
 async def serve(server: Server, wait: Callable[[], Awaitable[object]]) -> None:
@@ -21,18 +23,39 @@ async def serve(server: Server, wait: Callable[[], Awaitable[object]]) -> None:
     click.echo("Creating the demo community...")
     demo = await create_demo(server)
     async with demo.online():
-        click.echo(f"\nOpen {server.url} and log in with the password '{PASSWORD}':")
-        click.echo(f"  {OWNER} owns the community and operates the server")
-        click.echo(f"  {MEMBER} is an ordinary member")
-        click.echo("Ctrl+C stops the demo and deletes its data.")
+        accounts = {
+            OWNER: "owns the community and operates the server",
+            MEMBER: "is an ordinary member",
+        }
+        print_logins(server, accounts)
         await wait()
+
+
+def serve_lived_in(stack: ExitStack, server: Server) -> None:
+    """Serve the lived-in server at full size until the program is interrupted."""
+    click.echo("Preparing the lived-in server. Unless it is cached, this takes a few minutes...")
+    copy_lived_in(server.data, FULL)
+    stack.callback(server.start().stop)
+    print_logins(server, ACCOUNTS)
+    signal.pause()
+
+
+def print_logins(server: Server, accounts: dict[str, str]) -> None:
+    """Say where to log in, and as whom."""
+    click.echo(f"\nOpen {server.url} and log in with the password '{PASSWORD}':")
+    for name, description in accounts.items():
+        click.echo(f"  {name} {description}")
+    click.echo("Ctrl+C stops the demo and deletes its data.")
 
 
 @click.command()
 @click.option("--port", type=click.IntRange(1, 65535), default=8080, show_default=True)
 @click.option("--cluster", is_flag=True, help="Run three nodes and their storage engines.")
-def main(port: int, cluster: bool) -> None:
+@click.option("--lived-in", is_flag=True, help="Serve three years of data and 100,000 members.")
+def main(port: int, cluster: bool, lived_in: bool) -> None:
     """Start a temporary server with a demo community."""
+    if cluster and lived_in:
+        raise click.UsageError("The lived-in server has only one node. Use make demo.")
     try:
         socket.create_server(("127.0.0.1", port)).close()
     except OSError as error:
@@ -49,6 +72,8 @@ def main(port: int, cluster: bool) -> None:
 
             nodes = start_cluster(stack, folder, port)
             asyncio.run(serve(nodes[0], partial(operate, nodes)))
+        elif lived_in:
+            serve_lived_in(stack, Server(folder / "data", port=port))
         else:
             server = Server(folder / "data", port=port).start()
             stack.callback(server.stop)

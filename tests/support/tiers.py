@@ -46,6 +46,7 @@ FAST_PATHS = (
     "tests/e2e/smoke/",
     "tests/integration/cli/test_lazy_imports.py",
     "tests/integration/gateway/test_gateway.py",
+    "tests/integration/guilds/test_lived_in.py",
     "tests/integration/messages/test_messages.py",
     "tests/integration/rest/test_operations.py",
     "tests/integration/users/auth/test_login.py",
