@@ -1,4 +1,4 @@
-"""Writes the golden dump of a new migration. `make tables` runs it.
+"""Golden dumps of the metadata. Each release writes one with `--write`.
 
 NAME.sql is a dump of a database with `ENTITIES`, made when NAME was the newest migration.
 NAME.json is the result of `stored_entities` at that time, as [type, fields]. These files stand for
@@ -9,7 +9,9 @@ import asyncio
 import sqlite3
 import sys
 import tempfile
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
+from functools import cache
 from pathlib import Path
 
 import msgspec
@@ -22,6 +24,11 @@ from hearth.store.sql.migrate import load_migrations
 from tests.contract.samples.entities import ENTITIES, stored_entities
 from tests.support.memory_metadata import new_database
 from tests.support.paths import GOLDEN_SCHEMAS
+
+DUMPS = sorted(path.stem for path in GOLDEN_SCHEMAS.glob("*.sql"))
+
+CURRENT_SCHEMA = load_migrations()[-1].name
+"""It has no golden dump until its release."""
 
 
 def missing_steps() -> list[str]:
@@ -46,9 +53,20 @@ def missing_steps() -> list[str]:
     return steps
 
 
+@cache
+def read_dump(schema: str) -> str:
+    """Return a golden dump, or a fresh one of `CURRENT_SCHEMA`."""
+    if schema != CURRENT_SCHEMA:
+        return (GOLDEN_SCHEMAS / f"{schema}.sql").read_text("utf-8")
+    # The caller may be in an event loop.
+    with tempfile.TemporaryDirectory() as scratch, ThreadPoolExecutor(1) as pool:
+        pool.submit(asyncio.run, write_missing_dump(Path(scratch))).result()
+        return Path(scratch, f"{schema}.sql").read_text("utf-8")
+
+
 async def write_missing_dump(directory: Path) -> None:
     """Write the pair of files for the newest migration, unless `directory` has it."""
-    dump = directory / f"{load_migrations()[-1].name}.sql"
+    dump = directory / f"{CURRENT_SCHEMA}.sql"
     if dump.exists():
         return
     with tempfile.TemporaryDirectory() as scratch:
@@ -68,4 +86,5 @@ async def write_missing_dump(directory: Path) -> None:
 if __name__ == "__main__":
     if todo := missing_steps():
         sys.exit("\n".join(todo))
-    asyncio.run(write_missing_dump(GOLDEN_SCHEMAS))
+    if "--write" in sys.argv:
+        asyncio.run(write_missing_dump(GOLDEN_SCHEMAS))

@@ -28,6 +28,7 @@ from hearth.store.backups.carry_over import (
     unpublish_channels,
 )
 from hearth.store.sql.migrate import load_migrations
+from tests.contract.dumps import DUMPS, read_dump
 from tests.support.harness import PASSWORD, Client, Server
 from tests.support.paths import GOLDEN_FORMATS, GOLDEN_SCHEMAS, ROOT, SITECUSTOMIZE_DIR
 from tests.support.requirements import CACHE, probe, require_program
@@ -40,7 +41,7 @@ def _lacks_a_migration(schema: str) -> bool:
     return not all(name in dump for name in reversed(_NAMES))
 
 
-SCHEMAS = [name for name in _NAMES if _lacks_a_migration(name)]
+SCHEMAS = [name for name in DUMPS if _lacks_a_migration(name)]
 """The golden dumps that lack a migration of this version."""
 
 RELEASES = {
@@ -64,6 +65,7 @@ RELEASES = {
     68: "2923be86",
     69: "e2a3dfcf4",
     73: "17b3c0266",
+    76: "0c29db1b1",
 }
 """The newest release of each data format, by the number of its last migration."""
 
@@ -80,12 +82,10 @@ TEXTS = ["one", "two", "three"]
 
 
 def from_dump(data: Path, schema: str) -> Path:
-    """Make a data directory from the golden metadata of a migration and the oldest golden log."""
+    """Make a data directory from the metadata dump of a migration and the oldest golden log."""
     (data / "messages").mkdir(parents=True)
     with closing(sqlite3.connect(data / "metadata.db")) as sql:
-        sql.executescript(
-            f"PRAGMA synchronous = OFF; {(GOLDEN_SCHEMAS / f'{schema}.sql').read_text()}"
-        )
+        sql.executescript(f"PRAGMA synchronous = OFF; {read_dump(schema)}")
     # A rollback takes these steps too, and then changes no row.
     newer = Path(shutil.copy(data / "metadata.db", data / "newer.db"))
     for step in carry_refresh_tokens, postpone_retention, unpublish_channels:

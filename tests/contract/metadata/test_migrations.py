@@ -2,6 +2,7 @@
 
 import asyncio
 import os
+import re
 import sqlite3
 from collections.abc import Iterator
 from pathlib import Path
@@ -25,16 +26,13 @@ from hearth.store.sql.migrate import (
     split_statements,
 )
 from hearth.store.sql.sqlite import SqliteConnection, SqliteEngine
-from tests.contract.dumps import write_missing_dump
+from tests.contract.dumps import CURRENT_SCHEMA, DUMPS, write_missing_dump
 from tests.contract.samples.entities import ANN, BOB, BOT, CHANNEL, ENTITIES, GUILD, stored_entities
 from tests.support.earlier_versions import RELEASES
 from tests.support.memory_metadata import new_database
-from tests.support.paths import GOLDEN_SCHEMAS
-from tests.support.variants import rotating
+from tests.support.paths import GOLDEN_SCHEMAS, ROOT
 
 NAMES = [migration.name for migration in load_migrations()]
-MAIN_DUMPS = {NAMES[0], *(name for name in NAMES if int(name[:4]) >= max(RELEASES))}
-"""The oldest dump passes through every migration. Users have the last release's, or a later one."""
 WORDS = SqliteEngine.keywords
 
 
@@ -57,29 +55,38 @@ def tables(connection: SqliteConnection) -> set[str]:
     return {row[0] for row in connection.all("SELECT name FROM sqlite_schema WHERE type = 'table'")}
 
 
-def test_every_migration_has_a_golden_dump() -> None:
+def test_migrations_have_distinct_numbers() -> None:
     assert sorted(NAMES) == NAMES
     # Numbers are reserved before the work is done. A number may be missing, but never used twice.
     assert len({name[:4] for name in NAMES}) == len(NAMES)
-    for pattern in ("0*.sql", "0*.json"):
-        dumps = sorted(path.stem for path in GOLDEN_SCHEMAS.glob(pattern))
-        assert dumps == NAMES, "Run `make tables` after each new migration."
+
+
+def test_every_release_has_a_golden_dump() -> None:
+    assert sorted(path.stem for path in GOLDEN_SCHEMAS.glob("*.json")) == DUMPS
+    assert {*DUMPS} <= {*NAMES}
+    assert RELEASES.keys() <= {int(name[:4]) for name in DUMPS}
+    newest_section = re.findall(r"^## .*", (ROOT / "CHANGELOG.md").read_text("utf-8"), re.M)[0]
+    is_tagged = os.environ.get("GITHUB_REF_TYPE") == "tag"
+    if is_tagged or "unreleased" not in newest_section.lower():
+        assert CURRENT_SCHEMA in DUMPS, (
+            "For a release, run `python -m tests.contract.dumps --write`. Otherwise, start an"
+            " unreleased section in CHANGELOG.md."
+        )
 
 
 async def test_a_dump_is_written_once(tmp_path: Path) -> None:
     await write_missing_dump(tmp_path)
-    dump = tmp_path / f"{NAMES[-1]}.sql"
+    dump = tmp_path / f"{CURRENT_SCHEMA}.sql"
     assert len(msgspec.json.decode(dump.with_suffix(".json").read_bytes())) == len(ENTITIES)
     dump.write_text("released")
     await write_missing_dump(tmp_path)
     assert dump.read_text() == "released"
 
 
-@pytest.fixture(params=[name if name in MAIN_DUMPS else rotating(name) for name in NAMES])
+@pytest.fixture(params=DUMPS)
 def golden(request: pytest.FixtureRequest, tmp_path: Path) -> tuple[Path, list[Any]]:
     """Create a database from a dump, and return it with its expected records."""
     dump = GOLDEN_SCHEMAS / f"{request.param}.sql"
-    assert dump.exists(), "Run `make tables` after each new migration."
     old = sqlite3.connect(tmp_path / "old.db")
     old.execute("PRAGMA synchronous = OFF")
     old.executescript(dump.read_text("utf-8"))

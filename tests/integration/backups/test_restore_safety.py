@@ -20,6 +20,7 @@ from hearth.store.backups.carry_over import find_revived, readonly_uri
 from hearth.store.backups.swap import LAST_RESULT_FILE, STAGING_DIR, RecoveryPlan
 from hearth.store.data_directory import PLAN_FILE
 from hearth.store.upgrades.snapshot import REPORT_FILE
+from tests.contract.dumps import CURRENT_SCHEMA
 from tests.support import earlier_versions
 from tests.support.harness import Server, wait_until
 from tests.support.integration.backups import entry_of_now
@@ -33,11 +34,8 @@ from tests.support.integration.console_restore import (
 )
 from tests.support.integration.rollback import good
 from tests.support.integration.self_upgrade import MIGRATION, Machine
-from tests.support.paths import GOLDEN_SCHEMAS
 
 __all__ = ["start"]
-
-NEWEST = max(each.stem for each in GOLDEN_SCHEMAS.glob("0*.sql"))
 
 
 def run(data: Path, statement: str, *values: Any) -> list[Any]:
@@ -62,7 +60,7 @@ def concluded(data: Path, entry: OperatorLogEntry) -> RecoveryPlan:
 
 @pytest.mark.parametrize("is_same_server", [True, False])
 def test_a_swap_keeps_the_stricter_objections(tmp_path: Path, is_same_server: bool) -> None:
-    data = earlier_versions.from_dump(tmp_path / "data", NEWEST)
+    data = earlier_versions.from_dump(tmp_path / "data", CURRENT_SCHEMA)
     run(data, "DELETE FROM objections")
     stage = shutil.copytree(data, tmp_path / "stage").rename(data / STAGING_DIR)
     run(stage, "INSERT INTO objections VALUES ('raised', 1), ('strict', 2)")
@@ -79,7 +77,7 @@ def test_a_swap_keeps_the_stricter_objections(tmp_path: Path, is_same_server: bo
 
 
 def test_a_kept_objection_warns_only_if_its_author_is_back(tmp_path: Path) -> None:
-    old, new = (earlier_versions.from_dump(tmp_path / name, NEWEST) for name in "ab")
+    old, new = (earlier_versions.from_dump(tmp_path / name, CURRENT_SCHEMA) for name in "ab")
     stores, key = (readonly_uri(new / "metadata.db"), readonly_uri(old / "metadata.db")), bytes(32)
     run(new, "INSERT INTO objections VALUES (?, 2)", hash_author_id(key, ALL_GUILDS, 77))
     assert (find_revived(*stores, key)[1], find_revived(*stores)[1]) == (False, True)
@@ -105,7 +103,7 @@ def test_a_rollback_keeps_objections(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize("damaged", ["nothing", "settings", "file"])
 def test_a_rollback_that_loses_the_settings_pauses_backups(tmp_path: Path, damaged: str) -> None:
-    data = earlier_versions.from_dump(tmp_path / "data", NEWEST)
+    data = earlier_versions.from_dump(tmp_path / "data", CURRENT_SCHEMA)
     run(data, "DELETE FROM stored_settings")
     (kept := data / "upgrades/rolled-back-2999-01-01-000000").mkdir(parents=True)
     shutil.copy(data / "metadata.db", kept)
@@ -124,7 +122,7 @@ def test_a_rollback_that_loses_the_settings_pauses_backups(tmp_path: Path, damag
     "report", ['{"objections_lost":false}', '{"objections_lost":true}', "{}", "{", None]
 )
 def test_the_report_of_a_rollback_tells_of_objections(tmp_path: Path, report: str | None) -> None:
-    data = earlier_versions.from_dump(tmp_path / "data", NEWEST)
+    data = earlier_versions.from_dump(tmp_path / "data", CURRENT_SCHEMA)
     (kept := data / "upgrades/rolled-back-2999-01-01-000000").mkdir(parents=True)
     shutil.copy(data / "metadata.db", kept)
     run(kept, "INSERT INTO objections VALUES ('new', 2)")
@@ -136,7 +134,7 @@ def test_the_report_of_a_rollback_tells_of_objections(tmp_path: Path, report: st
 
 @pytest.mark.parametrize("is_done", [False, True])
 async def test_a_start_marks_an_abandoned_order_as_failed(tmp_path: Path, is_done: bool) -> None:
-    data = earlier_versions.from_dump(tmp_path / "data", NEWEST)
+    data = earlier_versions.from_dump(tmp_path / "data", CURRENT_SCHEMA)
     order = RecoveryPlan(entry=entry_of_now(), backup="2027-01-01.1", kept="upgrades/replaced-1")
     swap.save_plan(data / STAGING_DIR / PLAN_FILE, order)
     if is_done:

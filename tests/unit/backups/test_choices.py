@@ -25,11 +25,10 @@ from hearth.store.backups.choices import (
 )
 from hearth.store.cassandra.bulk.log_file import LogFile
 from hearth.store.metadata.schema import TABLES
+from tests.contract.dumps import CURRENT_SCHEMA, read_dump
 from tests.contract.samples.entities import ANN, BOB, BOT, GUILD
 from tests.support.earlier_versions import OLDER_FORMATS
 from tests.support.paths import GOLDEN_FORMATS, GOLDEN_SCHEMAS
-
-NEWEST = max(GOLDEN_SCHEMAS.glob("*.sql")).stem
 
 KEPT = {
     "passwords": ["UPDATE credentials SET password_hash = 'new'"],
@@ -150,10 +149,10 @@ def restore(tmp_path: Path) -> Restore:
     log = tmp_path / "data.mdb"
     log.write_bytes(gzip.decompress((GOLDEN_FORMATS / "log-6742cc8.mdb.gz").read_bytes()))
 
-    def run(change: str, schema: str = NEWEST, before: str = "", **options: bool) -> str:
-        for name, dump, script in (("older", schema, before), ("newer", NEWEST, change)):
+    def run(change: str, schema: str = CURRENT_SCHEMA, before: str = "", **options: bool) -> str:
+        for name, dump, script in (("older", schema, before), ("newer", CURRENT_SCHEMA, change)):
             with closing(sqlite3.connect(tmp_path / name)) as sql:
-                text = (GOLDEN_SCHEMAS / f"{dump}.sql").read_text("utf-8")
+                text = read_dump(dump)
                 sql.executescript(
                     f"PRAGMA synchronous = OFF; {text} UPDATE accounts SET disabled = 0;"
                     f" UPDATE links SET expires_at_ms = 1 << 50; PRAGMA foreign_keys = ON; {script}"
@@ -233,7 +232,7 @@ def test_a_used_claim_link_stays_invalid(restore: Restore, tmp_path: Path) -> No
     ids=["revoked", "taken over", "in good standing"],
 )
 def test_a_deleted_account_gets_no_webhook_back(tmp_path: Path, change: str) -> None:
-    dump = (GOLDEN_SCHEMAS / f"{NEWEST}.sql").read_text("utf-8")
+    dump = read_dump(CURRENT_SCHEMA)
     deletion = f"UPDATE accounts SET disabled = {DELETED} WHERE user_id = {ANN}; {change}"
     for name, script in (("older", ""), ("newer", deletion)):
         with closing(sqlite3.connect(tmp_path / name)) as sql:
