@@ -8,6 +8,8 @@ from typing import NamedTuple
 
 from hearth.core.ports.errors import StorageOpenError
 from hearth.store.sql.database import SqlConnection
+from hearth.store.sql.integrity import SPARE_CONDITION
+from hearth.store.sql.sqlite import SqliteConnection
 
 # Migrations are recorded in the format of sqlite-utils, so that its commands can show them. Its
 # migration runner is not used, because the same migrations must run on PostgreSQL.
@@ -15,6 +17,9 @@ _TABLE = "_sqlite_migrations"
 _SET = "hearth"
 
 _ADDITIONS = ("CREATE TABLE", "CREATE INDEX", "CREATE UNIQUE INDEX")
+
+_SPARE_DIRECTIVE = re.compile(r"^-- spare: (\w+)$", re.MULTILINE)
+"""This line in a migration gives a table a spare index, which later migrations keep complete."""
 
 
 class UnknownMigrationError(StorageOpenError):
@@ -64,8 +69,7 @@ def migrate(
             pending = [migration for migration in known if migration.name not in applied]
             max_id = connection.all(f"SELECT COALESCE(MAX(id), 0) FROM {_TABLE}")[0][0]  # noqa: S608
             for number, migration in enumerate(pending, int(str(max_id)) + 1):
-                for statement in split_statements(migration.sql, keywords):
-                    connection.execute(statement)
+                _apply(connection, keywords, migration)
                 connection.execute(
                     f"INSERT INTO {_TABLE} (id, migration_set, name, applied_at)"  # noqa: S608
                     " VALUES (?, ?, ?, ?)",
@@ -80,6 +84,38 @@ def migrate(
     finally:
         connection.set_foreign_keys(True)
     return [migration.name for migration in pending]
+
+
+def _apply(connection: SqlConnection, keywords: Mapping[str, str], migration: Migration) -> None:
+    """Run a migration's statements, and rebuild the spare indexes of the tables that it changes."""
+    spared: list[str] = []
+    if isinstance(connection, SqliteConnection):
+        # SQLite refuses to drop a column that is in an index.
+        spared = _drop_spares(connection, migration)
+        spared += _SPARE_DIRECTIVE.findall(migration.sql)
+    for statement in split_statements(migration.sql, keywords):
+        connection.execute(statement)
+    for table in spared:
+        _create_spare(connection, table)
+
+
+def _drop_spares(connection: SqlConnection, migration: Migration) -> list[str]:
+    """Drop the spare indexes that a migration may outdate, and return their tables."""
+    query = "SELECT tbl_name FROM sqlite_schema WHERE name = tbl_name || '_spare' ORDER BY name"
+    tables = [table for (table,) in connection.all(query) if migration.may_change([table])]
+    for table in tables:
+        connection.execute(f"DROP INDEX {table}_spare")
+    return tables
+
+
+def _create_spare(connection: SqlConnection, table: str) -> None:
+    """Index all columns of a table, starting with its key. A dropped table is skipped."""
+    query = "SELECT name FROM pragma_table_info(?) ORDER BY pk = 0, pk, cid"
+    columns = ", ".join(name for (name,) in connection.all(query, [table]))
+    if columns:
+        connection.execute(
+            f"CREATE INDEX {table}_spare ON {table} ({columns}) WHERE {SPARE_CONDITION}"
+        )
 
 
 def require_known_migrations(applied: Set[str], known: Set[str]) -> None:

@@ -199,6 +199,55 @@ def test_a_table_with_dependent_tables_can_be_rebuilt(connection: SqliteConnecti
     assert connection.all("SELECT id FROM children") == [], "keys are enforced again"
 
 
+def spare_columns(connection: SqliteConnection) -> dict[str, list[str]]:
+    """Return the columns of each table's spare index."""
+    rows = connection.all(
+        "SELECT tbl_name, info.name FROM sqlite_schema s, pragma_index_info(s.name) info"
+        " WHERE s.name = tbl_name || '_spare' ORDER BY seqno"
+    )
+    found: dict[str, list[str]] = {}
+    for table, column in rows:
+        found.setdefault(table, []).append(column)
+    return found
+
+
+def test_every_spare_index_is_complete(connection: SqliteConnection) -> None:
+    known = load_migrations()
+    migrate(connection, WORDS, known)
+    spares = spare_columns(connection)
+    for table, columns in spares.items():
+        rows = connection.all("SELECT name FROM pragma_table_info(?)", [table])
+        assert sorted(columns) == sorted(name for (name,) in rows)
+    declared = re.findall(r"(?i)--\s*spare:\s*(\S+)", "".join(each.sql for each in known))
+    assert {*declared} <= spares.keys()
+
+
+@pytest.mark.parametrize(
+    ("change", "columns"),
+    [
+        ("SELECT 1;", ["id", "old"]),
+        ("ALTER TABLE parents ADD COLUMN new TEXT;", ["id", "old", "new"]),
+        ("ALTER TABLE parents RENAME COLUMN old TO new;", ["id", "new"]),
+        ("ALTER TABLE parents DROP COLUMN old;", ["id"]),
+        (REBUILD, ["id", "name"]),
+        ("DROP TABLE parents;", None),
+    ],
+    ids=["nothing", "add", "rename", "drop", "rebuild", "drop the table"],
+)
+def test_a_spare_index_follows_its_table(
+    connection: SqliteConnection, change: str, columns: list[str] | None
+) -> None:
+    first = Migration(
+        "0001_parents",
+        "-- spare: parents\nCREATE TABLE parents (old TEXT, id ID PRIMARY KEY);\n"
+        "INSERT INTO parents VALUES ('a', 1);",
+    )
+    migrate(connection, WORDS, [first])
+    migrate(connection, WORDS, [first, Migration("0002_change", change)])
+    assert spare_columns(connection).get("parents") == columns
+    assert connection.check_integrity() == []
+
+
 def test_a_migration_that_breaks_a_foreign_key_is_rolled_back(connection: SqliteConnection) -> None:
     known = [Migration("0001_family", FAMILY), Migration("0002_bad", "DELETE FROM parents;")]
     migrate(connection, WORDS, known[:1])

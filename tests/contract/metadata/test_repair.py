@@ -54,7 +54,9 @@ def test_every_table_has_a_policy_and_every_locked_one_a_spare_copy(data: Damage
     tables = data.sql("SELECT name FROM sqlite_schema WHERE type = 'table'")
     assert {*tables} - {"_sqlite_migrations"} == {*POLICIES}, "see repair/metadata/policies.py"
     spared = data.sql("SELECT tbl_name FROM sqlite_schema WHERE name = tbl_name || '_spare'")
-    assert {lock.table for lock in LOCKS} | {"recipients", "thread_members"} <= {*spared}
+    others = {"deleted_channels", "recipients", "thread_members"}
+    missing = ({lock.table for lock in LOCKS} | others) - {*spared}
+    assert not missing, "Add the line `-- spare: TABLE` to a migration."
 
 
 def test_an_intact_file_stays_untouched(data: DamagedData) -> None:
@@ -425,6 +427,16 @@ def test_an_altered_row_is_reported_and_a_backup_restores_it(
     assert find_damage(data.path)[0].startswith(f"Table {table} is damaged")
     assert data.repair(with_backup=True).is_whole
     assert data.rows()[table] == rows
+
+
+def test_an_altered_record_of_a_deleted_channel_is_reported_and_repaired(data: DamagedData) -> None:
+    data.sql(f"UPDATE deleted_channels SET channel_id = {CROWDED_CHANNEL}")
+    rows = data.rows()
+    data.flip("deleted_channels", bytes.fromhex("8480808080808000"))  # The row ID, as a varint.
+    assert data.sql("SELECT channel_id FROM deleted_channels") == [CROWDED_CHANNEL + 1]
+    assert find_damage(data.path) == [f"Table deleted_channels is damaged: {ALTERED_RULE}."]
+    data.repair()
+    assert data.rows()["deleted_channels"] == rows["deleted_channels"]
 
 
 async def test_an_unreadable_spare_fails_no_read(data: DamagedData) -> None:

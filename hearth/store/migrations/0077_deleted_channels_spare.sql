@@ -1,0 +1,2 @@
+-- Only its row in this table hides a deleted channel.
+-- spare: deleted_channels
