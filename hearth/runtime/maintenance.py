@@ -10,6 +10,7 @@ from hearth.core.messages.log import CONSUMERS, ORPHAN_MARKER, PURGE_MARKER
 from hearth.core.ports.errors import StorageError, StorageOpenError, StorageUnavailableError
 from hearth.runtime.cursors import cursor_name, led_journals, load_cursors
 from hearth.runtime.runtime import Runtime
+from hearth.runtime.state.stamps import unconfirmed_error
 
 BATCH_SIZE = 1000
 """Batch size for channel lookups."""
@@ -44,7 +45,7 @@ async def _purge(runtime: Runtime, channel_id: int) -> None:
     """
     while True:
         try:
-            if await runtime.stamps.matches_messages():
+            if await runtime.stamps.may_destroy_messages():
                 await runtime.log.purge(channel_id)
         except StorageUnavailableError as error:
             await asyncio.sleep(error.retry_s)
@@ -78,8 +79,8 @@ async def purge_orphans(runtime: Runtime, *, include_unknown: bool = False) -> N
     A channel that is merely missing from SQL may be newer than a restored database. Its messages
     are kept and marked, unless `include_unknown` is set.
     """
-    if include_unknown:
-        await runtime.stamps.require_own_messages()
+    if include_unknown and not await runtime.stamps.may_destroy_messages():
+        raise unconfirmed_error()
     metadata = runtime.metadata
     async with runtime.messages.consumer_locks[PURGE_TASK]:
         # In this order, a channel that is deleted meanwhile has its marker.
@@ -140,7 +141,7 @@ async def redact(redaction: Awaitable[None]) -> None:
 
 async def trim_journal(runtime: Runtime) -> int:
     """Delete old journal rows that every consumer has read; return how many."""
-    if not await runtime.stamps.matches_messages():  # Another copy may not have read them.
+    if not await runtime.stamps.may_destroy_messages():  # Another copy may not have read them.
         return 0
     log, journals = runtime.log, led_journals(runtime)
     cursors = [await load_cursors(runtime, consumer, journals) for consumer in CONSUMERS]

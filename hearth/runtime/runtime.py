@@ -765,7 +765,7 @@ class Runtime:
         """
         if self._commits_ended:
             raise ApiError(SHUTTING_DOWN, headers={"Retry-After": "1"})
-        if self.stamps.protects_messages and entry.kind not in HARMLESS_KINDS:
+        if not self.stamps.message_status.may_destroy and entry.kind not in HARMLESS_KINDS:
             self.stamps.require_changeable([entry.id])
         done: asyncio.Future[None] = asyncio.get_running_loop().create_future()
         entry.context = PendingAppend(aggregate, self.require_led(aggregate), events, done, collect)

@@ -1,6 +1,6 @@
 """Keeps the history of stamps in SQL, and decides whether this data may delete in a store.
 
-For a service without a stamp, ask `runtime.stamps.is_confirmed()`.
+For a service without a stamp, ask `runtime.stamps.read_status()`.
 """
 
 import asyncio

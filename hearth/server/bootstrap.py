@@ -13,7 +13,7 @@ from hearth.actions.users.auth.sessions import flush_token_uses
 from hearth.config import Config
 from hearth.core.backups.manifest import MESSAGES_FILE, METADATA_FILE
 from hearth.core.ids import SnowflakeGenerator
-from hearth.core.operator.stamps import KEYSPACE_STAMPS, database_stamps
+from hearth.core.operator.stamps import KEYSPACE_STAMPS, DataStatus, database_stamps
 from hearth.core.ports.clock import Clock
 from hearth.core.ports.workers import CommitBus, LocalPlacement, Placement
 from hearth.runtime.bus import MemoryBus
@@ -200,13 +200,14 @@ async def _guard_keyspace(runtime: Runtime, log: "CassandraLog", *, is_serving: 
     ledger = StampLedger(runtime.metadata, KEYSPACE_STAMPS)
     runtime.stamps.keyspace = StoreGuard(KeyspaceStamp(log.session), ledger)
     if is_serving:  # Offline commands act for the operator, who may read everything.
-        log.require_access = runtime.stamps.require_current
+        log.require_access = runtime.stamps.require_servable
     if runtime.has_peers:
         # A node opens the keyspace even with outdated data, so an outage must delay its start.
         with explain_open_errors(log.location):
-            await runtime.stamps.update_protection()
+            await runtime.stamps.update_message_status()
         return
-    runtime.stamps.protects_messages = True  # It stays so during an outage.
+    # It stays so during an outage.
+    runtime.stamps.message_status = DataStatus(may_serve=True, may_destroy=False)
     # A node has no such ID, because it doesn't know the greatest one of all partitions.
     runtime.stamps.inherited_id = runtime.make_id()
     await watch_protection(runtime)

@@ -68,7 +68,7 @@ async def find_conflicting_ids(runtime: Runtime, guild_id: int, ids: Sequence[in
     deleted = {id for id in ids if runtime.cached_aggregate_id_of(id) not in (None, guild_id)}
     # A channel with the ID of an orphan would reveal its messages.
     orphans = (await runtime.metadata.markers(ORPHAN_MARKER)).keys() & ids
-    if not await runtime.stamps.matches_messages():  # Deleted channels still have theirs too.
+    if not await runtime.stamps.may_destroy_messages():  # Deleted channels still have theirs too.
         orphans |= (await runtime.metadata.markers(PURGE_MARKER)).keys() & ids
     return deleted | orphans | await runtime.metadata.ids_used_elsewhere(guild_id, ids)
 

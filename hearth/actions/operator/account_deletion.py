@@ -47,6 +47,7 @@ from hearth.runtime.moderation.paused import is_invite_paused, is_webhook_paused
 from hearth.runtime.outbox import Step
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import HumanScope, OperatorScope, Scope, SystemScope, SystemUserScope
+from hearth.runtime.state.stamps import unconfirmed_error
 
 
 class SuspensionForm(Struct):
@@ -131,8 +132,8 @@ async def delete_user(scope: OperatorScope, body: UserDeleteForm) -> None:
     """
     runtime = scope.runtime
     user = await find_user(runtime, body.user)
-    if body.purge:
-        await runtime.stamps.require_own_messages()
+    if body.purge and not await runtime.stamps.may_destroy_messages():
+        raise unconfirmed_error()
     await log_operator_action(scope, "delete_user", user.id)
     params: dict[str, int | str] = {
         "user_id": user.id,

@@ -181,7 +181,7 @@ class _ProviderCheck:
         pending = await self._runtime.metadata.linked_user_ids(self._provider.issuer)
         random.shuffle(pending)  # Accounts that always fail must not hide the others.
         tasks = min(MIN_CONCURRENCY + len(pending) // USERS_PER_TASK, MAX_CONCURRENCY)
-        self._is_data_confirmed = await self._runtime.stamps.is_confirmed()
+        self._is_data_confirmed = (await self._runtime.stamps.read_status()).may_destroy
         await asyncio.gather(*(self._drain(pending) for _ in range(tasks)))
         if self.is_stopping:
             return ""

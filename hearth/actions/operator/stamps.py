@@ -40,7 +40,7 @@ async def watch_stamps(runtime: Runtime) -> float | None:
             runtime.stamps.database = None
         if runtime.stamps.guards():
             await _renew_if_due(runtime)
-        elif await runtime.stamps.is_confirmed():
+        elif (await runtime.stamps.read_status()).may_destroy:
             return None
     except StorageError as error:  # The database has its own alerts.
         logger.debug("stamps not renewed reason=%s", failure_reason(error))
@@ -52,8 +52,10 @@ async def watch_protection(runtime: Runtime) -> float | None:
     if runtime.stamps.keyspace is None:
         return None
     with suppress(StorageError):  # Outages have their own alerts.
-        await runtime.stamps.update_protection()
-    return PROTECTED_POLL_INTERVAL_S if runtime.stamps.protects_messages else POLL_INTERVAL_S
+        await runtime.stamps.update_message_status()
+    if runtime.stamps.message_status.may_destroy:
+        return POLL_INTERVAL_S
+    return PROTECTED_POLL_INTERVAL_S
 
 
 async def renew_at_stop(runtime: Runtime) -> None:
@@ -135,7 +137,7 @@ async def _describe_effects(runtime: Runtime, *, is_outdated: bool) -> str:
     awaits_bucket = has_bucket and not await runtime.metadata.cursor(BUCKET_TAKEOVER_CURSOR)
     if is_outdated or awaits_bucket or runtime.stamps.keyspace is not None:
         effects.append("No files are deleted.")
-    if runtime.stamps.is_outdated:
+    if not runtime.stamps.message_status.may_serve:
         effects.append("No messages can be read or posted.")
     if runtime.stamps.keyspace is not None:
         effects.append("Existing messages can't be edited or deleted.")

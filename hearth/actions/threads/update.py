@@ -189,7 +189,7 @@ async def _is_own_unanswered_post(scope: ChannelScope) -> bool:
 async def require_changeable_notices(scope: GuildScope, thread_id: int) -> None:
     """Raise `ApiError` if a rename would leave the old title in a notice. Nothing retries that."""
     runtime = scope.runtime
-    if runtime.stamps.protects_messages:
+    if not runtime.stamps.message_status.may_destroy:
         notices = await runtime.metadata.copies_of([thread_id])
         runtime.stamps.require_changeable(notice.id for notice in notices)
 

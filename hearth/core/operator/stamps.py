@@ -5,7 +5,7 @@ replacing a random stamp in its bucket, keyspace and backup destination, and fir
 a history in SQL. A snapshot or a second copy of the data lacks the later stamps.
 """
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from enum import Enum, IntEnum, auto
 from typing import Protocol
 
@@ -68,6 +68,15 @@ class Standing(Enum):
     """The store belongs to another server, or to a copy that an operator has chosen."""
 
 
+class DataStatus(Struct, frozen=True):
+    """What the data may do in external stores. See `get_status`."""
+
+    may_serve: bool
+    """Whether its bans and permissions are as new as the store's contents."""
+    may_destroy: bool
+    """Whether no other copy can need what it deletes, overwrites or spends."""
+
+
 class StampedStore(Protocol):
     """An external store with a stamp. Both methods can raise `StorageUnavailableError`."""
 
@@ -120,6 +129,13 @@ def get_standing(stamp: Stamp | None, history: StampHistory) -> Standing:
     if stamp.term in history or stamp.term in history.values():
         return Standing.FORKED
     return Standing.FOREIGN
+
+
+def get_status(standings: Collection[Standing], *, has_doubt: bool = False) -> DataStatus:
+    """Combine the detectors. Any sign of a copy stops destruction, but only proof stops serving."""
+    is_outdated = Standing.FORKED in standings or Standing.FOREIGN in standings
+    is_only_copy = not has_doubt and all(standing is Standing.CURRENT for standing in standings)
+    return DataStatus(may_serve=not is_outdated, may_destroy=is_only_copy)
 
 
 def next_stamp(previous: Stamp | None, value: int) -> Stamp:

@@ -55,7 +55,7 @@ async def keyspace(app):
 
 async def list_verdicts(app):
     await app.run_job(watch_protection)
-    return {leader.stamps.is_outdated for leader in app.leaders}
+    return {not leader.stamps.message_status.may_serve for leader in app.leaders}
 
 
 @pytest.mark.parametrize("is_forked", [False, True])
@@ -157,7 +157,7 @@ async def test_the_log_refuses_leaders_and_workers_but_lets_a_takeover_end(
     await app.run_job(watch_protection)
     monkeypatch.setattr(cassandra_log, "CassandraWriter", MagicMock())
     log = cassandra_log.CassandraLog(MagicMock(), app.clock.wall, 0)
-    log.require_access = app.leader.stamps.require_current
+    log.require_access = app.leader.stamps.require_servable
     worker = RemoteLog(lambda _id, _kind, data: handle_log_read(log, data))
 
     for target, name in [*((log, name) for name in CALLS), (worker, "page")]:

@@ -53,7 +53,7 @@ async def share_keyspace(app, stamp=None):
 
 async def confirm(app):
     await dispatch(app.coordinator, confirm_data, OPERATOR, {})
-    assert not app.coordinator.stamps.protects_messages
+    assert app.coordinator.stamps.message_status.may_destroy
     await app.run_job(watch_protection)
 
 

@@ -165,7 +165,7 @@ async def test_a_move_without_external_services_asks_nothing(tmp_path: Path) -> 
     for data in tmp_path / "data", tmp_path / "moved":
         async with open_runtime(Config(server=ServerConfig(data=data)), is_serving=True) as runtime:
             await watch_stamps(runtime)
-            assert (alerts(runtime), await runtime.stamps.matches_messages()) == ([], True)
+            assert (alerts(runtime), await runtime.stamps.may_destroy_messages()) == ([], True)
         copy_data(data, "moved" if data.name == "data" else "unused")
 
 
@@ -519,7 +519,7 @@ async def test_restored_data_is_unconfirmed_unless_it_replaces_itself(
             pass
         restore_in_console(target, copy_data(data, "older"))
     async with open_runtime(Config(server=ServerConfig(data=target))) as runtime:
-        assert await runtime.stamps.is_confirmed() == (way == "own console")
+        assert (await runtime.stamps.read_status()).may_destroy == (way == "own console")
 
 
 async def test_an_older_database_makes_no_backup_unless_it_was_restored(tmp_path: Path) -> None:

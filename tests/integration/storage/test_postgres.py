@@ -200,7 +200,7 @@ async def test_a_duplicate_of_the_database_is_unconfirmed(
         storage = StorageConfig(metadata=url)
         config = Config(server=ServerConfig(data=tmp_path / "data"), storage=storage)
         async with open_runtime(config, is_serving=is_serving) as runtime:
-            return await runtime.stamps.is_confirmed()
+            return (await runtime.stamps.read_status()).may_destroy
 
     url = database.create()
     assert await is_confirmed(url)

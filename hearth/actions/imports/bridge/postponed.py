@@ -51,7 +51,7 @@ class PostponedChanges:
             return
         for kind in get_args(ChangeKind):
             for id, stream_id in (await self._metadata.markers(self._prefix(kind))).items():
-                if link.runtime.stamps.protects_messages and not link.is_finishing:
+                if not link.runtime.stamps.message_status.may_destroy and not link.is_finishing:
                     self._set_waiting(is_waiting=True)
                     return
                 with suppress(DiscordRejectedError):  # The next gap or the finish tries again.

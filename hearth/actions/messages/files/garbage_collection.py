@@ -32,7 +32,7 @@ async def collect_files(runtime: Runtime) -> int:
     Attachments are collected only in partitions whose journal consumer has caught up, because until
     then they can look unattached.
     """
-    if not await runtime.stamps.matches_messages():
+    if not await runtime.stamps.may_destroy_messages():
         return 0
     before_ms = runtime.expiry_clock.now_ms() - int(UPLOAD_TTL_S * 1000)
     deleted = 0
@@ -74,7 +74,7 @@ async def collect_blobs(runtime: Runtime) -> int:
     alerts = await runtime.metadata.alerts()
     if any(alert.key == REPAIR_FILES_ALERT and alert.raised_at_ms for alert in alerts):
         return 0
-    if not await runtime.stamps.matches_messages():
+    if not await runtime.stamps.may_destroy_messages():
         return 0
     cutoff = await _references_complete_until(runtime) - BLOB_GRACE_S
     deleted, snapshots = 0, await search_snapshot_blobs(runtime)

@@ -74,7 +74,7 @@ async def advance_clocks(runtime: Runtime) -> None:
 
 async def delete_expired(runtime: Runtime) -> None:
     """Enforce all rules in this leader's partitions."""
-    if not await runtime.stamps.matches_messages():
+    if not await runtime.stamps.may_destroy_messages():
         return
     if runtime.log.needs_repair():  # The missing pins and replies may protect something.
         return

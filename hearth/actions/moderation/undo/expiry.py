@@ -53,7 +53,7 @@ async def erase_expired(runtime: Runtime) -> None:
     while actions := await runtime.metadata.list_expired_actions(
         before, BATCH_SIZE, runtime.jobs.partitions
     ):
-        if not await runtime.stamps.matches_messages():
+        if not await runtime.stamps.may_destroy_messages():
             return
         await _call_per_guild(runtime, erase_actions, actions)
 

@@ -94,7 +94,7 @@ async def test_a_provider_that_lost_its_sessions_raises_no_doubt(app, club):
     restart(app)
     club.tokens.clear()
     assert [await club.keeps(dan, seconds) for seconds in (1000, 25 * HOUR_S)] == [True, True]
-    assert await app.coordinator.stamps.is_confirmed()
+    assert (await app.coordinator.stamps.read_status()).may_destroy
 
 
 async def test_the_spent_token_of_a_snapshot_is_no_removal(app, club):
