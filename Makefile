@@ -8,11 +8,12 @@ ARGS ?=
 ARCH :=
 BASE :=
 FORM :=
+FROM :=
 OPTIONS :=
+PART :=
 PATHS :=
 SHARD :=
 SUBJECT :=
-TURN :=
 # EXTRA_VENV=NAME uses a second environment, .venv/NAME, to test with another PYTHON.
 VENV := .venv$(EXTRA_VENV:%=/%)
 BIN := $(VENV)/bin
@@ -34,8 +35,7 @@ help:
 	@echo "make test    run the fast tests; a selection: ARGS='tests/unit -k config'"
 	@echo ""
 	@echo "make demo-cluster  start the demo on three nodes, with PostgreSQL, Cassandra, Valkey and S3"
-	@echo "make test-slow  run the slow tests; a selection: SUBJECT='voice cluster'"
-	@echo "make test-rotation  run one turn of the tests' further variants; another: TURN=3"
+	@echo "make test-slow  run the slow tests; a selection: SUBJECT='voice cluster' or PART=gate"
 	@echo "make quick   run tests of any tier, installing no programs: ARGS='tests/unit/server/test_config.py'"
 	@echo "make format  format the server and the web client"
 	@echo "make check   check format, lint, style and types"
@@ -95,14 +95,16 @@ test: $(DEV) $(WEB)
 	@$(BIN)/pytest -q --tier=fast $(OPTIONS) $(or $(ARGS),-n auto)
 
 # Three workers fill two cores. A fourth only prolongs calls and clusters, whose load is steady.
+# Only a heavy test of packages needs the image, whose build takes minutes.
 test-slow: $(DEV) $(WEB)
 	@packaging/test-deps.sh slow
-	@$(if $(findstring packages,$(or $(SUBJECT)$(ARGS),packages)),packaging/test-image.sh || true)
+	@$(if $(findstring packages,$(or $(SUBJECT)$(ARGS)$(PART:heavy=),packages)),packaging/test-image.sh || true)
 	@$(BIN)/pytest -q --tier=slow --retry-alone $(SUBJECT:%=--subject=%) $(SHARD:%=--shard=%) \
-		$(OPTIONS) $(or $(ARGS),-n 3)
+		$(PART:%=--part=%) $(FROM:%=--from-file=%) $(OPTIONS) $(or $(ARGS),-n 3)
 
+# An earlier name, which scripts may still use.
 test-rotation:
-	@$(MAKE) --no-print-directory test-slow OPTIONS='--rotation $(TURN:%=--turn=%) $(OPTIONS)'
+	@$(MAKE) --no-print-directory test-slow PART=heavy
 
 quick: $(DEV) $(if $(findstring tests/e2e,$(ARGS)),$(WEB))
 	@$(BIN)/pytest -q $(or $(ARGS),--tier=fast tests/unit tests/actions --ignore=tests/unit/tooling/test_web_client.py)

@@ -1,13 +1,11 @@
 #!/bin/sh
 # Builds packaging/Dockerfile with Buildah, for the package tests. It needs root, but no registry:
 # the base image is a bootstrapped Debian that trusts this machine's certificate authorities.
-# With TESTS_REUSE_IMAGE set, it keeps the image of an earlier call.
 set -eu
 cd "$(dirname "$0")/.."
 image=$PWD/.cache/dockerfile.tar
 base=${XDG_CACHE_HOME:-$HOME/.cache}/hearth/bookworm.tar
 mkdir -p "${image%/*}" "${base%/*}"
-[ -z "${TESTS_REUSE_IMAGE:-}" ] || [ ! -e "$image" ] || exit 0
 rm -f "$image"
 unshare --mount --uts true
 

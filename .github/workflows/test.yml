@@ -5,11 +5,6 @@ on:
     branches: [main]
   pull_request:
   workflow_call:
-    inputs:
-      full-matrix:
-        description: Run all variants of each test, instead of one turn of the rotation
-        type: boolean
-        default: false
 
 permissions:
   contents: read
@@ -21,12 +16,11 @@ concurrency:
 jobs:
   test:
     runs-on: ubuntu-24.04
-    # The hour of .ci/run, and the container's build.
-    timeout-minutes: ${{ inputs.full-matrix && 150 || 70 }}
+    timeout-minutes: 120
     strategy:
       fail-fast: false
       matrix:
-        parts: [check fast, slow=1/3, slow=2/3, slow=3/3]
+        parts: [check fast, slow=1/6, slow=2/6, slow=3/6, slow=4/6, slow=5/6, slow=6/6]
     steps:
       - uses: actions/checkout@v5
         with:
@@ -39,8 +33,7 @@ jobs:
         run: |
           sudo chown --recursive root: .
           docker run --rm --init --privileged --user root --shm-size 2g --env CI \
-            --env HEARTH_TEST_TURN=${{ github.run_number }} \
-            ${{ inputs.full-matrix && '--env HEARTH_FULL_MATRIX=1' || '' }} \
+            --env HEARTH_FULL_MATRIX=1 \
             --volume "$PWD:/src" --workdir /src hearth-dev .ci/run ${{ matrix.parts }}
       - name: Return the checkout to the runner
         if: always()

@@ -32,7 +32,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption(
         "--retry-alone", action="store_true", help="run each failed test again in its own process"
     )
-    parser.addoption("--flaky-file", type=Path, help="append the tests that passed only on retry")
+    parser.addoption("--summary-file", type=Path, help="append the flaky and the left-out tests")
 
 
 @pytest.hookimpl(wrapper=True, tryfirst=True)
@@ -150,11 +150,16 @@ def _report_flaky(terminal: pytest.TerminalReporter) -> None:
     for report in flaky:
         terminal.section(f"first attempt of {report.nodeid}", "_")
         terminal.write_line(report.longreprtext)
-    for report in flaky:
-        terminal.write_line(f"FLAKY {report.nodeid} failed, then passed alone", yellow=True)
-    if file := terminal.config.option.flaky_file:
+    summarize(terminal, [f"FLAKY {report.nodeid} failed, then passed alone" for report in flaky])
+
+
+def summarize(terminal: pytest.TerminalReporter, lines: list[str]) -> None:
+    """Print lines that CI repeats at its end."""
+    for line in lines:
+        terminal.write_line(line, yellow=True)
+    if file := terminal.config.option.summary_file:
         with file.open("a") as output:
-            output.writelines(f"{report.nodeid}\n" for report in flaky)
+            output.writelines(f"{line}\n" for line in lines)
 
 
 def _report_skipped(terminal: pytest.TerminalReporter) -> None:

@@ -8,7 +8,7 @@ from pathlib import Path
 from tests.support.paths import ROOT
 from tests.support.requirements import require_program
 
-PLUGINS = "deadline", "tiers", "outcomes", "costs", "scheduling", "rotation"
+PLUGINS = "costs", "deadline", "tiers", "outcomes", "scheduling", "gate", "rotation"
 
 _ENV = {
     "HEARTH_FULL_MATRIX": "",

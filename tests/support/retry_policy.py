@@ -15,12 +15,17 @@ MAX_TRACEBACK_CHARS = 6000
 _PROMISES = {
     "a leak": r"leak|/test_memory\.py",
     "a lost message": (
-        r"lose[a-z_]*_no(thing|_)|(nothing|no_message)\w*_is_lost|\blost\b|\bdoubled\b"
+        r"(?<!c)lose[a-z_]*_no(thing|_)|(nothing|no_message)\w*_is_lost|\blost\b|\bdoubled\b"
         r"|(messages|confirmed_[a-z]+|events_in_flight)_survive"
         r"|/text_traffic\.py|/lifecycle_walk/(walk|watcher)\.py"
     ),
 }
 """Patterns for a failed assertion: its test ID, its file, its source line or its message."""
+
+
+def broken_promise(text: str) -> str:
+    """Return the kind of loss or leak that a test's ID or failure speaks of, or an empty string."""
+    return next((kind for kind, pattern in _PROMISES.items() if re.search(pattern, text)), "")
 
 
 def logged_traceback(folder: Path, since_wall: float) -> str:
@@ -50,9 +55,8 @@ def reason_not_to_retry(nodeid: str, failure: BaseException, server_traceback: b
         if isinstance(error, AssertionError) and not isinstance(error.__cause__, TimeoutError):
             # Later lines can quote a whole log.
             evidence = " ".join([nodeid, place, *message.splitlines()[:1]])
-            for reason, pattern in _PROMISES.items():
-                if re.search(pattern, evidence):
-                    return reason
+            if reason := broken_promise(evidence):
+                return reason
     return ""
 
 

@@ -1,182 +1,127 @@
-"""A pytest plugin that leaves further variants out of a run, and runs them in turns instead.
+"""A pytest plugin that orders the heavy tests, and reports those that a run did not reach.
 
-Each variant belongs to one of `TURNS` turns. `--rotation` runs only the variants of one turn.
+Recently changed files come first. The others follow in alphabetical order, from a start that each
+commit moves on. The order depends only on the commit, so every full clone of it has the same one.
 """
 
-import re
 import subprocess
 import textwrap
-import time
-import zlib
 from collections import Counter
 from collections.abc import Generator
-from contextlib import suppress
 from pathlib import Path
-from typing import Any
 
 import pytest
 
-from tests.support import sizes
-from tests.support.deadline import OUT_OF_TIME
-from tests.support.exclusive import is_exclusive
-from tests.support.scheduling import group
+from tests.support.costs import recorded_costs
+from tests.support.deadline import is_out_of_time
+from tests.support.outcomes import summarize
+from tests.support.tiers import file_of
 
-TURNS = 5
-"""A prime, so that a CI that sees only every second or third turn still reaches all of them."""
+CYCLE_COMMITS = 200
+"""The start passes all files once in this many commits."""
 
-COMMITS_PER_TURN = 50
-"""CI may see only the last commit of a push. It misses no turn if it runs at least this often."""
+RECENT_COMMITS = 100
+"""A fresh clone can't tell which commits a push has added, so this many count as new."""
+
+MAX_CHANGED_S = 600
+"""The cost of the changed files that come first. A sweeping change must not stop the rotation."""
 
 MAX_LISTED_FILES = 8
 
 
-def current_turn(root: Path) -> int:
-    """Return how many turns have passed. Without the full Git history, a turn lasts a day."""
-    # Git would otherwise find a repository around an unpacked source archive.
-    git = "git", f"--git-dir={root / '.git'}"
-    with suppress(OSError, subprocess.CalledProcessError):
-        if _output(*git, "rev-parse", "--is-shallow-repository") == "false":
-            return int(_output(*git, "rev-list", "--count", "HEAD")) // COMMITS_PER_TURN
-    return int(time.time()) // 86_400
+def order_files(root: Path, files: set[str]) -> list[str]:
+    """Return the files in the order in which this commit runs them."""
+    ordered = sorted(files)
+    start = len(ordered) * (_count_commits(root) % CYCLE_COMMITS) // CYCLE_COMMITS
+    return list(dict.fromkeys([*_changed_files(root, files), *ordered[start:], *ordered[:start]]))
 
 
-def _output(*command: str) -> str:
-    return subprocess.check_output(command, stderr=subprocess.DEVNULL, text=True).strip()
+def _count_commits(root: Path) -> int:
+    """Return the length of the history. A shallow clone counts hours to its commit instead."""
+    if _git(root, "rev-parse", "--is-shallow-repository") == "true":
+        return int(_git(root, "log", "-1", "--format=%ct")) // 3600
+    return int(_git(root, "rev-list", "--count", "HEAD") or 0)
+
+
+def _changed_files(root: Path, files: set[str]) -> list[str]:
+    """Return the recently changed files, newest first."""
+    # The first commit of a shallow clone has no parent, and seems to add every file.
+    log = _git(root, "log", f"-{RECENT_COMMITS}", "--min-parents=1", "--name-only", "--format=")
+    costs = recorded_costs(root)
+    changed: list[str] = []
+    total_s = 0.0
+    for file in dict.fromkeys(log.splitlines()):
+        if file in files and total_s < MAX_CHANGED_S:
+            changed.append(file)
+            total_s += costs.get(("slow", file), 1)
+    return changed
+
+
+def _git(root: Path, *arguments: str) -> str:
+    """Return Git's output, or nothing in a source archive."""
+    if not (root / ".git").exists():
+        return ""
+    return subprocess.check_output(["git", *arguments], cwd=root, text=True).strip()
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
-    parser.addoption("--rotation", action="store_true", help="run one turn of further variants")
-    parser.addoption("--turn", type=int, help="choose that turn (default: by the commit count)")
-    parser.addoption("--left-out-file", type=Path, help="append the summary of what was left out")
+    parser.addoption("--from-file", help="leave out the heavy tests that precede this file")
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    config.addinivalue_line("markers", "rotates: a further variant, which CI runs in its turn")
-    if hasattr(config, "workerinput"):
-        config.option.turn = config.workerinput["turn"]
-    elif config.option.rotation and config.option.turn is None:
-        config.option.turn = current_turn(config.rootpath)
-    config.pluginmanager.register(Rotation(config))
+    if config.option.part == "heavy" and not hasattr(config, "workerinput"):
+        config.pluginmanager.register(LeftOut())
 
 
-def pytest_sessionfinish(session: pytest.Session) -> None:
-    """Accept a shard or a subject that has no variant in this turn."""
-    if session.config.option.rotation and session.exitstatus == pytest.ExitCode.NO_TESTS_COLLECTED:
-        session.exitstatus = pytest.ExitCode.OK
+@pytest.hookimpl(wrapper=True, tryfirst=True)
+def pytest_collection_modifyitems(
+    config: pytest.Config, items: list[pytest.Item]
+) -> Generator[None]:
+    """Sort after all other plugins."""
+    yield
+    if config.option.part != "heavy":
+        return
+    files = order_files(config.rootpath, {file_of(item.nodeid) for item in items})
+    if first := config.option.from_file:
+        if first not in files:
+            raise pytest.UsageError(f"{first} has no heavy tests")
+        files = files[files.index(first) :]
+    ranks = {file: rank for rank, file in enumerate(files)}
+    items[:] = [item for item in items if file_of(item.nodeid) in ranks]
+    items.sort(key=lambda item: ranks[file_of(item.nodeid)])
 
 
-class Rotation:
-    """Assigns variants to turns, selects them, and reports those that did not run."""
+class LeftOut:
+    """Names the tests that have no result at the end of a run."""
 
-    def __init__(self, config: pytest.Config) -> None:
-        self._config = config
-        self._turns: dict[str, int] = {}
-        self._left_out: list[str] = []
+    def __init__(self) -> None:
+        self._collected: list[str] = []
+        self._finished: set[str] = set()
 
-    @pytest.hookimpl(wrapper=True)
-    def pytest_pycollect_makeitem(
-        self, collector: pytest.Collector, name: str
-    ) -> Generator[None, Any, Any]:
-        """Deal out a function's variants. No selection has removed any of them yet."""
-        items = yield
-        if not isinstance(items, list):
-            return items
-        further = [item for item in items if item.get_closest_marker("rotates")]
-        if further and len(further) == len(items):
-            raise collector.CollectError(
-                f"All variants of {name} rotate. Make the setup that most users have its default."
-            )
-        # Files begin at different turns, which evens out the turns. The offset depends on nothing
-        # but the file's name, so that a new test never makes another miss its turn.
-        offset = zlib.crc32(collector.nodeid.encode())
-        for index, item in enumerate(further):
-            self._turns[item.nodeid] = (offset + index) % TURNS
-        return items
-
-    @pytest.hookimpl(wrapper=True, tryfirst=True)
-    def pytest_collection_modifyitems(self, items: list[pytest.Item]) -> Generator[None]:
-        """Select after all other plugins, so that a file's shard does not depend on the turn."""
-        yield
-        dropped = [item for item in items if not self._is_selected(item.nodeid)]
-        items[:] = [item for item in items if self._is_selected(item.nodeid)]
-        self._config.hook.pytest_deselected(items=dropped)
-        self._left_out = [item.nodeid for item in dropped if item.nodeid in self._turns]
-        if hasattr(self._config, "workeroutput"):
-            self._config.workeroutput["left_out"] = self._left_out
-        if self._config.option.rotation:
-            _shift_start(items, cycle=self._config.option.turn // TURNS)
-
-    def _is_selected(self, nodeid: str) -> bool:
-        option = self._config.option
-        if nodeid not in self._turns:
-            return not option.rotation
-        if sizes.FULL_MATRIX or self._is_named(nodeid):
-            return True
-        return option.rotation and self._turns[nodeid] == option.turn % TURNS
-
-    def _is_named(self, nodeid: str) -> bool:
-        """Return whether the command asks for this variant, and not just for its function."""
-        config = self._config
-        name = nodeid.partition("::")[2]
-        if any(argument.endswith(f"::{name}") for argument in config.args):
-            return True
-        if config.getoption("lf", False) and nodeid in config.cache.get("cache/lastfailed", {}):
-            return True
-        parameters = name.lower().partition("[")[2]
-        words = {*re.findall(r"[^\s()]+", config.option.keyword.lower())} - {"and", "or", "not"}
-        return any(word.rpartition("[")[2] in parameters for word in words)
+    def pytest_collection_finish(self, session: pytest.Session) -> None:
+        self._collected = [item.nodeid for item in session.items]
 
     @pytest.hookimpl(optionalhook=True)
-    def pytest_configure_node(self, node: Any) -> None:
-        node.workerinput["turn"] = self._config.option.turn
+    def pytest_xdist_node_collection_finished(self, ids: list[str]) -> None:
+        self._collected = ids
 
-    @pytest.hookimpl(optionalhook=True)
-    def pytest_testnodedown(self, node: Any) -> None:
-        """Take the list from any worker that has not crashed. The controller collects nothing."""
-        self._left_out = getattr(node, "workeroutput", {}).get("left_out", self._left_out)
+    def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
+        if (report.when == "call" or not report.passed) and not is_out_of_time(report):
+            self._finished.add(report.nodeid)
 
-    @pytest.hookimpl(wrapper=True, tryfirst=True)
-    def pytest_terminal_summary(self, terminalreporter: pytest.TerminalReporter) -> Generator[None]:
-        yield
-        if hasattr(self._config, "workerinput"):
-            return
-        late = [report.nodeid for report in terminalreporter.stats.get(OUT_OF_TIME, ())]
-        lines = self._summarize(late)
-        for line in lines:
-            terminalreporter.write_line(line)
-        if file := self._config.option.left_out_file:
-            with file.open("a") as output:
-                output.writelines(f"{line}\n" for line in lines)
-
-    def _summarize(self, late: list[str]) -> list[str]:
-        option = self._config.option
-        lines: list[str] = []
-        if self._left_out:
-            kind = "further variants"
-            if option.rotation:
-                kind = f"variants outside turn {option.turn % TURNS}"
-            lines.append(f"left out {len(self._left_out)} {kind}:")
-            lines += _count_by_file(self._left_out)
-            lines.append(
-                f"  To run them: make test-rotation TURN=0 to {TURNS - 1}, or HEARTH_FULL_MATRIX=1"
-            )
-        if late:
-            lines.append(f"left out {len({*late})} variants of this turn, because time ran out:")
-            lines += _count_by_file(late)
-            lines.append(f"  To run them: make test-rotation TURN={option.turn}")
-        return lines
+    @pytest.hookimpl(trylast=True)
+    def pytest_terminal_summary(self, terminalreporter: pytest.TerminalReporter) -> None:
+        files = [file_of(nodeid) for nodeid in self._collected if nodeid not in self._finished]
+        lines = [f"left out {len(files)} of {len(self._collected)} heavy tests"]
+        if files:
+            lines += _count_by_path(files)
+            lines.append(f"to run them: make test-slow PART=heavy FROM={files[0]}")
+        summarize(terminalreporter, lines)
 
 
-def _shift_start(items: list[pytest.Item], cycle: int) -> None:
-    """Begin each cycle further down, so that a deadline does not always cut the same files."""
-    groups = list(dict.fromkeys(group(item.nodeid) for item in items))
-    postponed = groups[: len(groups) * (cycle % TURNS) // TURNS]
-    items.sort(key=lambda item: (is_exclusive(item.nodeid), group(item.nodeid) in postponed))
-
-
-def _count_by_file(nodeids: list[str]) -> list[str]:
-    files = Counter(nodeid.partition("::")[0] for nodeid in dict.fromkeys(nodeids))
-    if len(files) > MAX_LISTED_FILES:
-        files = Counter(file.rpartition("/")[0] for file in files.elements())
-    listed = ", ".join(f"{name}({count})" for name, count in sorted(files.items()))
+def _count_by_path(files: list[str]) -> list[str]:
+    counts = Counter(files)
+    if len(counts) > MAX_LISTED_FILES:
+        counts = Counter(file.rpartition("/")[0] for file in files)
+    listed = ", ".join(f"{path}({count})" for path, count in counts.items())
     return textwrap.wrap(listed, width=110, initial_indent="  ", subsequent_indent="  ")

@@ -1,40 +1,52 @@
-"""A pytest plugin that spreads tests over processes and CI jobs by their recorded time."""
+"""A pytest plugin that spreads test files over workers and CI jobs, without overloading the CPU.
 
+Three workers have six shares of the machine. A worker waits until its next slow file's shares are
+free, so two workers run beside a browser, and one beside a call.
+"""
+
+import fcntl
 import os
 import re
+import time
 from collections import Counter
 from collections.abc import Generator
 from contextlib import suppress
 from pathlib import Path
-from typing import Any
+from typing import IO, Any
 
 import pytest
 from xdist.scheduler import LoadFileScheduling
 
-from tests.support.costs import Cost, process_tree, recorded_costs
-from tests.support.exclusive import is_exclusive
-from tests.support.tiers import tier
+from tests.support.costs import recorded_costs
+from tests.support.tiers import file_of, tier
 
 REAL_TIME = (
-    "tests/e2e/voice/test_call_view.py",
-    "tests/e2e/voice/test_encryption.py",
-    "tests/e2e/voice/test_remotes.py",
-    "tests/e2e/voice/test_p2p.py",
     "tests/e2e/client/test_firefox.py",
-    "tests/e2e/voice/test_turn.py",
-    "tests/e2e/voice/test_voice.py",
-    "tests/e2e/voice/test_failures.py",
-    "tests/e2e/voice/test_websocket.py",
+    "tests/e2e/cluster/test_rolling_upgrade.py",
+    "tests/e2e/voice/",
     "tests/integration/storage/test_cassandra_ring.py",
     "tests/sfu/test_browsers.py",
     "tests/sfu/test_networks.py",
 )
-"""Files with a steady load, such as audio and video. Two at once would starve each other."""
+"""Tests with a steady load, such as audio and video, that fail on a busy CPU."""
 
-REAL_TIME_NICE = -6
+BROWSERS = "tests/e2e/", "tests/packages/"
+
+WORKER_SHARES = 2
+BROWSER_SHARES = 3
+ALL_SHARES = 6
 
 MAX_WORKERS = 8
-UNRECORDED = Cost(1, 1)
+POLL_INTERVAL_S = 0.05
+
+_HELD_SHARES = pytest.StashKey[IO[bytes]]()
+
+
+def shares(file: str) -> int:
+    """Return how much of the machine a slow file needs."""
+    if file.startswith(REAL_TIME):
+        return ALL_SHARES
+    return BROWSER_SHARES if file.startswith(BROWSERS) else WORKER_SHARES
 
 
 def group(nodeid: str) -> str:
@@ -43,13 +55,9 @@ def group(nodeid: str) -> str:
     All tests of a client library form one group, because their API calls are compared at the end.
     The tests of packages share one build.
     """
-    if is_exclusive(nodeid):
-        return "exclusive"
-    file = nodeid.partition("::")[0]
-    if file in REAL_TIME:
-        return "real time"
+    file = file_of(nodeid)
     folder = file.rpartition("/")[0]
-    return folder if folder.startswith(("tests/conformance/", "tests/packages")) else file
+    return f"{folder}/" if folder.startswith(("tests/conformance/", "tests/packages")) else file
 
 
 class ByFile(LoadFileScheduling):
@@ -72,26 +80,47 @@ def pytest_xdist_auto_num_workers() -> int:
     return min(len(os.sched_getaffinity(0)) + 1, MAX_WORKERS)
 
 
-@pytest.hookimpl(wrapper=True)
-def pytest_runtest_call(item: pytest.Item) -> Generator[None, None, None]:
-    """Give real-time tests more of the CPU: their steady load alone can use up an equal share."""
-    if group(item.nodeid) != "real time" or not hasattr(item.config, "workerinput"):
+@pytest.hookimpl(wrapper=True, tryfirst=True)
+def pytest_runtest_protocol(
+    item: pytest.Item, nextitem: pytest.Item | None
+) -> Generator[None, object, object]:
+    """Hold a file's shares from its first test to its last. The wait precedes the timeout."""
+    config = item.config
+    if config.option.tier != "slow" or not hasattr(config, "workerinput"):
         return (yield)
-    _renice_sessions(REAL_TIME_NICE)
+    if _HELD_SHARES not in config.stash:
+        config.stash[_HELD_SHARES] = _lock_shares(config, shares(file_of(item.nodeid)))
     try:
         return (yield)
     finally:
-        _renice_sessions(0)
+        if nextitem is None or nextitem.path != item.path:
+            config.stash[_HELD_SHARES].close()
+            del config.stash[_HELD_SHARES]
 
 
-def _renice_sessions(nice: int) -> None:
-    for pid in process_tree():
-        with suppress(OSError):  # It takes root, and a kernel with autogroups.
-            Path(f"/proc/{pid}/autogroup").write_text(str(nice))
+def _lock_shares(config: pytest.Config, count: int) -> IO[bytes]:
+    """Lock one byte of a file for each share. Closing the file, or a crash, releases them."""
+    total = max(config.workerinput["workercount"] * WORKER_SHARES, ALL_SHARES)
+    if count == ALL_SHARES:
+        count = total
+    # The workers' temporary directories share one parent per run.
+    file = Path(config.option.basetemp).with_name("shares.lock").open("wb")
+    # One more byte is the queue. Without it, small requests would starve a large one.
+    fcntl.lockf(file, fcntl.LOCK_EX, 1, total)
+    locked: set[int] = set()
+    while True:
+        for share in range(total):
+            with suppress(BlockingIOError):
+                fcntl.lockf(file, fcntl.LOCK_EX | fcntl.LOCK_NB, 1, share)
+                locked.add(share)
+            if len(locked) == count:
+                fcntl.lockf(file, fcntl.LOCK_UN, 1, total)
+                return file
+        time.sleep(POLL_INTERVAL_S)
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
-    parser.addoption("--shard", default="1/1", help="run one of several equal parts, such as 2/3")
+    parser.addoption("--shard", help="run one of several equal parts, such as 2/3")
 
 
 @pytest.hookimpl(wrapper=True)
@@ -100,27 +129,27 @@ def pytest_collection_modifyitems(
 ) -> Generator[None, None, None]:
     """Keep this shard's groups, longest first, so that all workers finish together."""
     yield
-    match = re.fullmatch(r"(\d+)/(\d+)", config.option.shard)
+    match = re.fullmatch(r"(\d+)/(\d+)", config.option.shard or "1/1")
     if not match or not 1 <= int(match[1]) <= int(match[2]):
         raise pytest.UsageError("--shard takes a part and the number of parts, such as 2/3")
-    loads_s = [0.0] * int(match[2])
+    loads = [0.0] * int(match[2])
     ranks: dict[str, int] = {}
-    for name, duration_s in _group_durations(config, items).most_common():
-        shard = loads_s.index(min(loads_s))
-        loads_s[shard] += duration_s
+    for name, load in _group_loads(config, items).most_common():
+        shard = loads.index(min(loads))
+        loads[shard] += load
         if shard + 1 == int(match[1]):
             ranks[name] = len(ranks)
     config.hook.pytest_deselected(items=[item for item in items if group(item.nodeid) not in ranks])
-    items[:] = sorted(
-        (item for item in items if group(item.nodeid) in ranks),
-        key=lambda item: (is_exclusive(item.nodeid), ranks[group(item.nodeid)]),
-    )
+    items[:] = [item for item in items if group(item.nodeid) in ranks]
+    items.sort(key=lambda item: ranks[group(item.nodeid)])
+    if config.option.tier == "slow":
+        # Files that need equal shares fit together without gaps.
+        items.sort(key=lambda item: shares(group(item.nodeid)))
 
 
-def _group_durations(config: pytest.Config, items: list[pytest.Item]) -> Counter[str]:
+def _group_loads(config: pytest.Config, items: list[pytest.Item]) -> Counter[str]:
     costs = recorded_costs(config.rootpath)
-    files = {(group(item.nodeid), tier(item), item.nodeid.partition("::")[0]) for item in items}
-    durations: Counter[str] = Counter()
-    for name, file_tier, file in sorted(files):
-        durations[name] += costs.get((file_tier, file), UNRECORDED).elapsed_s
-    return durations
+    loads: Counter[str] = Counter()
+    for file_tier, file in sorted({(tier(item), file_of(item.nodeid)) for item in items}):
+        loads[group(file)] += costs.get((file_tier, file), 1) * shares(file)
+    return loads

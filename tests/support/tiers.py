@@ -1,12 +1,17 @@
-"""A pytest plugin that puts each test into one tier, and selects tests by tier and subject."""
+"""A pytest plugin that puts each test into one tier, and selects tests by tier and subject.
+
+A run leaves further variants out, unless it asks for them.
+"""
 
 import re
+from collections.abc import Generator
 from functools import cache
 from pathlib import Path
+from typing import Any
 
 import pytest
 
-from tests.support import requirements
+from tests.support import requirements, sizes
 
 TIERS = {"style": "make check", "fast": "make test", "slow": "make test-slow", "soak": "make soak"}
 """The command of each tier. CI runs all but the last."""
@@ -88,6 +93,11 @@ SOAK_TESTS = {
 """The only tests that may be marked `soak`. Each has a short variant that CI runs."""
 
 
+def file_of(nodeid: str) -> str:
+    """Return the file of a test."""
+    return nodeid.partition("::")[0]
+
+
 def tier(item: pytest.Item) -> str:
     """Return the tier of a test."""
     if item.nodeid.startswith("tests/lint/"):
@@ -104,20 +114,6 @@ def _is_fast_only(name: str, file: Path) -> bool:
     return is_unit_test and not re.search(
         rb"mark\.(slow|rotates)|support\.variants", file.read_bytes()
     )
-
-
-def slow_files(root: Path) -> set[str]:
-    """Return the test files that their path or a marker makes slow, without importing them."""
-    names: set[str] = set()
-    for file in root.glob("tests/**/test_*.py"):
-        name = file.relative_to(root).as_posix()
-        if name.startswith("tests/lint/") or "node_modules" in file.parts:
-            continue
-        if _has_slow_path(name) or re.search(
-            rb"(?m)^(@|pytestmark).*mark\.slow", file.read_bytes()
-        ):
-            names.add(name)
-    return names
 
 
 def _has_slow_path(name: str) -> bool:
@@ -141,6 +137,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 
 def pytest_configure(config: pytest.Config) -> None:
+    config.addinivalue_line("markers", "rotates: a further variant, and so one of CI's heavy tests")
     requirements.running_tier = config.option.tier
 
 
@@ -157,13 +154,28 @@ def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool 
     return None
 
 
+@pytest.hookimpl(wrapper=True)
+def pytest_pycollect_makeitem(collector: pytest.Collector, name: str) -> Generator[None, Any, Any]:
+    """Require a default variant of each function. No selection has removed any variant yet."""
+    items = yield
+    if isinstance(items, list) and items and all(map(_is_further_variant, items)):
+        raise collector.CollectError(
+            f"All variants of {name} rotate. Make the setup that most users have its default."
+        )
+    return items
+
+
+def _is_further_variant(item: pytest.Item) -> bool:
+    return item.get_closest_marker("rotates") is not None
+
+
 def pytest_itemcollected(item: pytest.Function) -> None:
     """Mark the tests that their path or their variant makes slow."""
-    file = item.nodeid.partition("::")[0]
+    file = file_of(item.nodeid)
     ids = item.callspec.id.split("-") if hasattr(item, "callspec") else ()
     words = *ids, *item.fixturenames
     is_slow_variant = SLOW_VARIANTS & {*words} and not item.nodeid.startswith("tests/unit/")
-    if is_slow_variant or item.get_closest_marker("rotates") or _has_slow_path(file):
+    if is_slow_variant or _is_further_variant(item) or _has_slow_path(file):
         item.add_marker(pytest.mark.slow)
 
 
@@ -182,9 +194,25 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Func
 def _is_selected(item: pytest.Item, config: pytest.Config) -> bool:
     if config.option.subject and subjects(item.nodeid).isdisjoint(config.option.subject):
         return False
+    if _is_further_variant(item) and not _asks_for_variant(config, item.nodeid):
+        return False
     if config.option.tier is None:
         return tier(item) != "soak"
     return tier(item) == config.option.tier or (config.option.tier == "soak" and _scales(item.path))
+
+
+def _asks_for_variant(config: pytest.Config, nodeid: str) -> bool:
+    """Return whether the command asks for this variant, and not just for its function."""
+    if sizes.FULL_MATRIX or config.option.part == "heavy":
+        return True
+    name = nodeid.partition("::")[2]
+    if any(argument.endswith(f"::{name}") for argument in config.args):
+        return True
+    if config.getoption("lf", False) and nodeid in config.cache.get("cache/lastfailed", {}):
+        return True
+    parameters = name.lower().partition("[")[2]
+    words = {*re.findall(r"[^\s()]+", config.option.keyword.lower())} - {"and", "or", "not"}
+    return any(word.rpartition("[")[2] in parameters for word in words)
 
 
 @cache

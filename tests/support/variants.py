@@ -1,4 +1,4 @@
-"""Declares which parameters of a test run on every commit, and which take turns."""
+"""Declares which parameters of a test are its default, and which join CI's heavy tests."""
 
 from collections.abc import Iterable, Iterator
 from typing import Any

@@ -1,17 +1,17 @@
-"""The records of test costs stay complete, and within their budget."""
+"""Only whole, successful files get a recorded cost."""
 
 from pathlib import Path
 
 import pytest
 
-from tests.support.costs import MAX_FIXED_CPU_S, RECORDS, Cost, budget_faults, recorded_costs
+from tests.support.costs import RECORDS, recorded_costs
 from tests.support.pytest_project import run_pytest, write
 
 pytestmark = pytest.mark.slow
 
 FILE = "tests/test_a.py"
 OTHER = "tests/test_b.py"
-ROWS = f"tier,file,cpu_s,elapsed_s\nslow,{FILE},90,99\nslow,{OTHER},80,88\n"
+ROWS = f"tier,file,elapsed_s\nslow,{FILE},99\nslow,{OTHER},88\n"
 RECORD = "--tier=slow", "--record-costs"
 
 
@@ -24,33 +24,22 @@ def project(tmp_path: Path) -> Path:
 
 
 def test_recording_one_file_keeps_the_others(project: Path) -> None:
-    run_pytest(project, *RECORD, FILE)
+    write(project / FILE, "import time\ndef test_one(): time.sleep(0.6)")
+    run_pytest(project, *RECORD, FILE, "-p", "xdist.plugin", "-n1")
     costs = recorded_costs(project)
-    assert costs["slow", FILE].cpu_s < 90
-    assert costs["slow", OTHER] == Cost(80, 88)
+    assert 1 <= costs["slow", FILE] < 99
+    assert costs["slow", OTHER] == 88
 
 
-@pytest.mark.parametrize("part", ["-kone", f"{FILE}::test_one", "--shard=1/2", "--co", "-x"])
+@pytest.mark.parametrize(
+    "part", ["-kone", f"{FILE}::test_one", "--shard=1/2", "--part=heavy", "--co", "-x"]
+)
 def test_a_partial_run_records_nothing(project: Path, part: str) -> None:
     run_pytest(project, *RECORD, part)
     assert (project / RECORDS).read_text() == ROWS
 
 
-def test_a_failure_does_not_lower_a_cost(project: Path) -> None:
+def test_a_failed_file_keeps_its_cost(project: Path) -> None:
     _, output = run_pytest(project, *RECORD)
     assert f"record again: {OTHER}" in output
-    assert recorded_costs(project)["slow", OTHER] == Cost(80, 88)
-
-
-def test_each_kind_of_slow_file_needs_a_cost(project: Path) -> None:
-    slow = ["tests/contract/test_postgres.py", "tests/e2e/test_new.py", "tests/unit/test_marked.py"]
-    for file in (*slow, "tests/unit/test_postgres.py", "tests/lint/test_style.py"):
-        write(project / file, "")
-    write(project / slow[-1], "@pytest.mark.slow")
-    assert [fault.split()[0] for fault in budget_faults(project)] == slow
-
-
-@pytest.mark.parametrize("excess_s", [0, 1])
-def test_both_tiers_count_toward_the_budget(project: Path, excess_s: int) -> None:
-    write(project / RECORDS, f"{ROWS}fast,{FILE},{MAX_FIXED_CPU_S - 170 + excess_s},1")
-    assert len(budget_faults(project)) == excess_s
+    assert recorded_costs(project)["slow", OTHER] == 88

@@ -1,18 +1,18 @@
-"""Default variants always run, and further ones run in their turn while there is time."""
+"""The heavy tests are all that the gate leaves, and run in a fixed order while there is time."""
 
 import re
-import time
 from pathlib import Path
 
 import pytest
 
 from tests.support import rotation
+from tests.support.costs import RECORDS
 from tests.support.pytest_project import git, run_pytest, write
-from tests.support.rotation import TURNS, current_turn
+from tests.support.rotation import MAX_CHANGED_S, order_files
 
 pytestmark = pytest.mark.slow
 
-FILE = "tests/unit/test_sample.py"
+FILE = "tests/test_sample.py"
 IMPORTS = "import time, pytest\nfrom tests.support.variants import rotating, variants\n"
 SAMPLE = f"""{IMPORTS}
 @pytest.fixture(params=variants("single", pytest.param((), id="nodes")))
@@ -21,33 +21,35 @@ def server(): pass
 @pytest.mark.parametrize("screen, width", variants(("desktop", 9), ("tablet", 6), ("phone", 3)))
 def test_page(server, screen, width): pass
 """
-DEFAULT = "single-desktop-9"
+DEFAULT = "page[single-desktop-9]"
+HEAVY = "--tier=slow", "--part=heavy"
 
 
 @pytest.fixture
 def project(tmp_path: Path) -> Path:
     write(tmp_path / FILE, SAMPLE)
+    write(tmp_path / RECORDS, f"tier,file,elapsed_s\nslow,{FILE},1")
     return tmp_path
 
 
 def selected(project: Path, *options: str, **env: str) -> list[str]:
     status, output = run_pytest(project, "--collect-only", *options, **env)
     assert status == 0, output
-    return re.findall(r"::test_\w+\[(.*)]", output)
+    return re.findall(r"::test_(\S+)", output)
 
 
-def test_the_default_and_the_turns_add_up_to_the_full_matrix(project: Path) -> None:
-    ran = selected(project)
-    assert ran == [DEFAULT]
-    for turn in range(TURNS):
-        (variant,) = selected(project, "--tier=slow", "--rotation", f"--turn={turn + 13}")
-        ran.append(variant)
-    assert sorted(ran) == sorted(selected(project, HEARTH_FULL_MATRIX="1"))
+def test_the_gate_and_the_heavy_tests_add_up_to_the_full_matrix(project: Path) -> None:
+    write(project / "tests/test_new.py", "def test_plain(): pass\ndef test_loses_nothing(): pass")
+    gate = selected(project, "--tier=slow", "--part=gate")
+    assert sorted(gate) == ["loses_nothing", DEFAULT]
+    everything = selected(project, HEARTH_FULL_MATRIX="1")
+    assert len(everything) == 8
+    assert sorted(gate + selected(project, *HEAVY)) == sorted(everything)
 
 
 def test_a_variant_runs_if_the_command_names_it(project: Path) -> None:
-    assert selected(project, f"{FILE}::test_page[nodes-phone-3]") == ["nodes-phone-3"]
-    assert selected(project, "-k", "phone and not nodes") == ["single-phone-3"]
+    assert selected(project, f"{FILE}::test_page[nodes-phone-3]") == ["page[nodes-phone-3]"]
+    assert selected(project, "-k", "phone and not nodes") == ["page[single-phone-3]"]
     assert selected(project, f"{FILE}::test_page", "-k", "page") == [DEFAULT]
 
 
@@ -58,75 +60,139 @@ def test_a_function_needs_a_default_variant(project: Path) -> None:
     assert "All variants of test_page rotate" in output
 
 
-def test_the_last_lines_say_what_the_workers_left_out(project: Path) -> None:
-    _, output = run_pytest(project, "-p", "xdist.plugin", "-n1", "--left-out-file=left")
-    lines = (project / "left").read_text().splitlines()
-    assert output.splitlines()[-4:-1] == lines
-    assert lines[:2] == ["left out 5 further variants:", f"  {FILE}(5)"]
+def commit(project: Path, *files: str) -> None:
+    for file in files:
+        with (project / file).open("a") as output:
+            output.write("changed\n")
+    git(project, "add", ".")
+    git(project, "commit", "--allow-empty", "--message=next")
 
 
-def test_shards_share_a_turn_and_each_cycle_begins_with_another_file(tmp_path: Path) -> None:
-    for name in "abcde":
-        mark = f"@pytest.mark.parametrize('n', variants(*['{name}'] * {TURNS + 1}))"
-        write(tmp_path / f"tests/test_{name}.py", f"{IMPORTS}{mark}\ndef test_it(n): pass")
-    options = "--rotation", "--turn=0"
-    whole = selected(tmp_path, *options)
-    assert len(whole) == 5
-    assert selected(tmp_path, *options, "--shard=1/2") == whole[::2]
-    assert selected(tmp_path, *options, "--shard=2/2") == whole[1::2]
-    assert selected(tmp_path, "--rotation", f"--turn={TURNS}") == [*whole[1:], whole[0]]
+def order(project: Path) -> str:
+    return "".join(order_files(project, {*"abcd"}))
 
 
-def test_a_turn_without_variants_passes(tmp_path: Path) -> None:
-    write(tmp_path / FILE, "def test_plain(): assert False")
-    assert run_pytest(tmp_path, "--rotation")[0] == 0
+@pytest.fixture
+def history(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+    """A repository with the files a to d, whose start moves by one file with each commit."""
+    monkeypatch.setattr(rotation, "CYCLE_COMMITS", 4)
+    monkeypatch.setattr(rotation, "RECENT_COMMITS", 2)
+    monkeypatch.setenv("GIT_COMMITTER_DATE", f"@{3600 * 400_002} +0000")
+    git(tmp_path, "init")
+    commit(tmp_path, *"abcd")
+    return tmp_path
 
 
-LATE = f"""{IMPORTS}
-@pytest.mark.parametrize("kind", variants("default", "failing", "running", "late"))
-def test_variant(kind):
-    if kind == "running":
-        time.sleep(20)
-    if kind in ("running", "late"):
-        open("finished", "w").close()
-    assert kind == "default"
+def test_each_file_comes_first_once_in_a_cycle(history: Path) -> None:
+    for expected in ("bcda", "cdab", "dabc", "abcd", "bcda"):
+        assert order(history) == expected
+        commit(history)
 
-def test_fixed(): assert False
+
+def test_recently_changed_files_come_first(history: Path) -> None:
+    commit(history, "b")
+    commit(history, "c")
+    assert order(history) == "cbda"
+    git(history, "clone", ".", "clone")
+    assert order(history / "clone") == "cbda"
+    git(history, "commit", "--allow-empty", "--message=next")
+    assert order(history) == "cabd"
+
+
+def test_a_sweeping_change_leaves_time_for_the_rotation(history: Path) -> None:
+    write(history / RECORDS, f"tier,file,elapsed_s\nslow,a,{MAX_CHANGED_S}")
+    commit(history, *"abcd")
+    assert order(history) == "acdb"
+
+
+def test_the_order_needs_no_full_history(history: Path) -> None:
+    commit(history, "b")
+    git(history, "clone", "--depth=1", history.as_uri(), "shallow")
+    assert order(history / "shallow") == "cdab"
+    (history / "archive").mkdir()
+    assert order(history / "archive") == "abcd"
+
+
+LATE = """
+import signal, time, pytest
+
+@pytest.fixture
+def slow_teardown():
+    yield
+    time.sleep(60)
+
+def test_passes(): pass
+
+def test_fails(): assert False
+
+def test_hangs(slow_teardown):
+    time.sleep(60)
+
+def test_late(): assert False
+
+def test_ignores_its_timeout():
+    signal.signal(signal.SIGALRM, signal.SIG_IGN)
+    signal.signal(signal.SIGINT, signal.SIG_IGN)
+    open("stuck", "w").close()
+    time.sleep(600)
 """
 
-DEADLINE_SOON = """
-import time, pytest
+# Each test gets its own deadline, so that the outcomes don't depend on the machine's speed.
+DEADLINES = """
+import os, signal, threading, time, pytest
 from tests.support import deadline
 
 deadline.GRACE_S = 0.2
+deadline.TEARDOWN_S = 2
 
-@pytest.hookimpl(wrapper=True)
-def pytest_runtest_setup(item):
-    remaining_s = {"test_variant[failing]": 99, "test_variant[running]": 1}.get(item.name, -9)
+@pytest.hookimpl(wrapper=True, tryfirst=True)
+def pytest_runtest_protocol(item):
+    remaining_s = {"test_hangs": 1, "test_late": -9}.get(item.name, 99)
     item.config.option.deadline = time.time() + remaining_s
     return (yield)
+
+def end_the_overrun_when_stuck():
+    while not os.path.exists("stuck"):
+        time.sleep(0.1)
+    if signal.alarm(0):
+        signal.alarm(1)
+
+def pytest_configure(config):
+    if not hasattr(config, "workerinput"):
+        threading.Thread(target=end_the_overrun_when_stuck, daemon=True).start()
 """
 
 
-def test_only_further_variants_give_way_to_the_deadline(project: Path) -> None:
-    write(project / FILE, LATE)
-    write(project / "conftest.py", DEADLINE_SOON)
-    options = "-p", "pytest_timeout", "--timeout=99", "--require-programs", "-p", "xdist.plugin"
-    _, output = run_pytest(project, *options, "-n1", HEARTH_FULL_MATRIX="1")
-    assert not (project / "finished").exists(), output
-    assert re.findall(r"FAILED \S+::(\S+)", output) == ["test_variant[failing]", "test_fixed"]
-    assert "left out 2 variants of this turn, because time ran out" in output
+def run_late(project: Path, tests: str) -> tuple[int, list[str]]:
+    """Run some tests of `LATE`, and return the exit code and the lines for CI's summary."""
+    write(project / "tests/test_sample.py", LATE)
+    write(project / "conftest.py", DEADLINES)
+    plugins = "-p", "pytest_timeout", "-p", "tests.support.timeouts", "-p", "xdist.plugin"
+    options = "--timeout=99", "--require-programs", "--deadline=2e9", "--summary-file=summary"
+    status, output = run_pytest(project, *HEAVY, *plugins, *options, "-n1", "-k", tests)
+    assert "Timeout" not in output
+    return status, (project / "summary").read_text().splitlines()
 
 
-def test_turns_follow_the_commits_or_else_the_days(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+def test_a_cut_run_passes_and_says_what_it_left_out(tmp_path: Path) -> None:
+    status, summary = run_late(tmp_path, "passes or hangs or late")
+    assert status == 0
+    assert summary == [
+        "left out 2 of 3 heavy tests",
+        f"  {FILE}(2)",
+        f"to run them: make test-slow PART=heavy FROM={FILE}",
+    ]
+
+
+@pytest.mark.parametrize(("first", "expected"), [("passes", 0), ("fails", 1)])
+def test_a_stuck_worker_neither_prolongs_a_run_nor_changes_its_result(
+    tmp_path: Path, first: str, expected: int
 ) -> None:
-    monkeypatch.setattr(rotation, "COMMITS_PER_TURN", 2)
-    monkeypatch.setattr(time, "time", lambda: 70.5 * 86_400)
-    git(tmp_path, "init")
-    for turn in (0, 1, 1, 2):
-        git(tmp_path, "commit", "--allow-empty", "--message=next")
-        assert current_turn(tmp_path) == turn
-    git(tmp_path, "clone", "--depth=1", tmp_path.as_uri(), "shallow")
-    (tmp_path / "archive").mkdir()
-    assert current_turn(tmp_path / "shallow") == current_turn(tmp_path / "archive") == 70
+    status, summary = run_late(tmp_path, f"{first} or ignores")
+    assert (status, summary[0]) == (expected, "left out 1 of 2 heavy tests")
+
+
+def test_a_run_continues_from_a_file(tmp_path: Path) -> None:
+    for name in "abc":
+        write(tmp_path / f"tests/test_{name}.py", f"def test_{name}(): pass")
+    assert selected(tmp_path, *HEAVY, "--from-file=tests/test_b.py") == ["b", "c"]

@@ -5,7 +5,6 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.costs import recorded_costs
 from tests.support.pytest_project import run_pytest, write
 
 pytestmark = pytest.mark.slow
@@ -63,10 +62,11 @@ def test_a_missing_program_fails_where_programs_are_required(tmp_path: Path) -> 
 
 def test_a_test_that_passes_alone_is_flaky(tmp_path: Path) -> None:
     options = "--tier=slow", "--subject=voice", "--retry-alone", "-p", "xdist.plugin", "-n1"
-    status, output = run(tmp_path, *options, "--flaky-file=flaky")
+    status, output = run(tmp_path, *options, "--summary-file=summary")
     assert status == 0, output
-    assert f"FLAKY {FILE}::test_voice_fails_once" in output
-    assert (tmp_path / "flaky").read_text() == f"{FILE}::test_voice_fails_once\n"
+    line = f"FLAKY {FILE}::test_voice_fails_once failed, then passed alone\n"
+    assert line in output
+    assert (tmp_path / "summary").read_text() == line
 
 
 FAULTS = """
@@ -174,10 +174,10 @@ def test_each_test_is_in_exactly_one_tier(tmp_path: Path) -> None:
 
 
 def test_shards_split_the_files_by_their_recorded_time(tmp_path: Path) -> None:
-    rows = ["tier,file,cpu_s,elapsed_s"]
+    rows = ["tier,file,elapsed_s"]
     for name, elapsed_s in {"a": 10, "b": 50, "c": 30}.items():
         write(tmp_path / f"tests/test_{name}.py", f"def test_{name}(): pass")
-        rows.append(f"slow,tests/test_{name}.py,1,{elapsed_s}")
+        rows.append(f"slow,tests/test_{name}.py,{elapsed_s}")
     write(tmp_path / "tests/test_new.py", "def test_new(): pass")
     write(tmp_path / "tests/costs.csv", "\n".join(rows))
     assert selected(tmp_path, "--shard=1/2") == ["b"]
@@ -185,47 +185,32 @@ def test_shards_split_the_files_by_their_recorded_time(tmp_path: Path) -> None:
     assert run(tmp_path, "--shard=3/2")[0] == pytest.ExitCode.USAGE_ERROR
 
 
-BUSY_SAMPLE = """
-import subprocess, sys
-
-def test_busy():
-    subprocess.run([sys.executable, "-c", "import time\\nwhile time.process_time() < 2.1: pass"])
-"""
-
-
-def test_a_files_cost_includes_its_child_processes(tmp_path: Path) -> None:
-    options = "--tier=fast", "--record-costs", "-p", "xdist.plugin", "-n1"
-    _, output = run(tmp_path, *options, source=BUSY_SAMPLE)
-    assert f"s elapsed  {FILE}" in output
-    assert recorded_costs(tmp_path)["fast", FILE].cpu_s >= 2
-
-
-EXCLUSIVE_SAMPLE = """
+# Each file waits until its expected company has arrived, and then looks for any more.
+CROWD = """
 import time
 from pathlib import Path
-import pytest
 
-def test_a_direct_call_switches_to_the_server_without_gaps():
-    assert len(list(Path().glob("finished-*"))) == 4
-
-@pytest.mark.parametrize("number", range(4))
-def test_other(number):
-    time.sleep(0 if number else 1)
-    Path(f"finished-{number}").touch()
+def test_company():
+    me = Path(f"{Path(__file__).stem}.running")
+    me.touch()
+    while len(list(Path().glob("test_*"))) < expected:
+        time.sleep(0.05)
+    time.sleep(0.3)
+    running = len(list(Path().glob("*.running")))
+    me.rename(me.with_suffix(".done"))
+    assert running <= expected
 """
 
 
-def test_an_exclusive_test_waits_for_all_other_workers(tmp_path: Path) -> None:
-    options = (
-        "-p",
-        "xdist.plugin",
-        "-p",
-        "tests.support.exclusive",
-        "-n2",
-        f"--basetemp={tmp_path}/tmp",
-    )
-    _, output = run(tmp_path, *options, source=EXCLUSIVE_SAMPLE)
-    assert "5 passed" in output
+@pytest.mark.parametrize(
+    ("folder", "expected"), [("integration", 3), ("e2e/users", 2), ("e2e/voice", 1)]
+)
+def test_browsers_get_two_workers_and_calls_one(tmp_path: Path, folder: str, expected: int) -> None:
+    for name in "abc":
+        write(tmp_path / f"tests/{folder}/test_{name}.py", f"expected = {expected}{CROWD}")
+    plugins = "-p", "xdist.plugin", "-p", "pytest_timeout", "--timeout=60"
+    _, output = run_pytest(tmp_path, "--tier=slow", *plugins, "-n3")
+    assert "3 passed" in output
 
 
 HUNG = """
