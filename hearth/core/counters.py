@@ -5,6 +5,8 @@ from typing import NamedTuple
 CounterKey = int | str | tuple[int | str | None, ...] | None
 """Must have the same value in every process."""
 
+MAX_KEYS = 1_000_000
+
 _MIN_PRUNE_SIZE = 1_000
 """Smaller tables are not pruned."""
 
@@ -20,7 +22,7 @@ class CounterValue(NamedTuple):
 class CounterTable:
     """Counters by key. Beyond `max_keys`, the least recently updated are evicted."""
 
-    def __init__(self, max_keys: int = 1_000_000) -> None:
+    def __init__(self, max_keys: int = MAX_KEYS) -> None:
         self.rows: dict[CounterKey, CounterValue] = {}
         self.changed: set[CounterKey] | None = None
         """Keys that changed since they were saved. None if nothing saves them."""

@@ -11,6 +11,8 @@ from msgspec import Struct
 
 from hearth.core.rate_limits import RateLimitStatus
 
+_MAX_TEXT_LENGTH = 1000
+
 
 class ErrorSpec(Struct, frozen=True, gc=False):
     """One error. `code` and `text` are in the response's body; `status` is the HTTP status."""
@@ -912,4 +914,4 @@ def form_errors(*problems: tuple[tuple[str | int, ...], str, str]) -> dict[str, 
 
 def _truncate(text: str) -> str:
     """Cut the middle out of a very long string, such as one that quotes the request."""
-    return text if len(text) <= 1000 else f"{text[:100]}…{text[-300:]}"
+    return text if len(text) <= _MAX_TEXT_LENGTH else f"{text[:100]}…{text[-300:]}"

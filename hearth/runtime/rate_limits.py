@@ -67,6 +67,7 @@ def _bearer_key(caller: Principal, bearer: BearerGrant) -> int:
 
 
 GLOBAL_REQUESTS_PER_S = 50
+MAX_BUCKETS = 50_000
 
 
 class GlobalRateLimiter:
@@ -81,7 +82,7 @@ class GlobalRateLimiter:
         key = caller.user_id if caller.bearer is None else _bearer_key(caller, caller.bearer)
         bucket = self._buckets.get(key)
         if bucket is None:
-            if len(self._buckets) > 50_000:
+            if len(self._buckets) > MAX_BUCKETS:
                 self._buckets.clear()
             bucket = self._buckets[key] = RateLimitBucket()
         now, totals = self._runtime.clock.now(), self._runtime.counters.request_totals

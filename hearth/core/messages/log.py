@@ -52,6 +52,9 @@ ADDITIONS = frozenset({EntryKind.CREATE, EntryKind.RESTORE, EntryKind.IMPORT})
 REMOVALS = frozenset({EntryKind.DELETE, EntryKind.UNMARK, EntryKind.CLEAR, EntryKind.UNPIN})
 """Changes that are accepted even if the disk is full, because they free space."""
 
+TAIL_ROWS = 10_000
+"""How many journal rows a check compares with the messages."""
+
 NONCE_TTL_MS = 600_000
 """How long a nonce finds its message."""
 
@@ -453,7 +456,7 @@ class MessageLog(Protocol):
         """
         ...
 
-    async def check(self, *, tail_rows: int = 10_000) -> list[str]:
+    async def check(self, *, tail_rows: int = TAIL_ROWS) -> list[str]:
         """Check records, marks, pins and the journal, and return a message for each problem.
 
         Only the last `tail_rows` journal rows are compared with the records.

@@ -18,6 +18,8 @@ from hearth.core.text.unicode import ACCENTS, INVISIBLE, VOWEL_POINTS, normalize
 PHRASE_BREAK = "¶"
 """A word that no text has. It keeps its neighbors from matching as one phrase."""
 
+_MAX_CACHED_TRANSLATIONS = 8192
+
 _NUKTAS = "\u093c\u09bc\u0a3c\u0abc\u0b3c"
 _IGNORED = re.compile(f"[{INVISIBLE}{ACCENTS}{VOWEL_POINTS}{_NUKTAS}]+")
 
@@ -83,7 +85,7 @@ class _TranslationTable(dict[int, str]):
 
     def __missing__(self, code: int) -> str:
         translated = _translate_char(code)
-        if len(self) > 8192:
+        if len(self) > _MAX_CACHED_TRANSLATIONS:
             self.clear()
         self[code] = translated
         return translated

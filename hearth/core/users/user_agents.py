@@ -8,6 +8,7 @@ from typing import Any
 import msgspec
 
 MAX_NAME_LENGTH = 64
+MAX_PROPERTIES_LENGTH = 4096
 
 _SYSTEMS = (
     ("Android", "Android"), ("iPhone", "iOS"), ("iPad", "iOS"), ("Windows", "Windows"),
@@ -36,7 +37,7 @@ def identify_client(agent: str, properties: str) -> tuple[str | None, str | None
 
 
 def _parse_properties(text: str) -> dict[str, Any]:
-    if not text or len(text) > 4096:
+    if not text or len(text) > MAX_PROPERTIES_LENGTH:
         return {}
     try:
         properties = msgspec.json.decode(base64.b64decode(text), type=dict[str, Any])

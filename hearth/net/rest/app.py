@@ -84,6 +84,7 @@ SETUP_PATH = "/setup"
 """The path of the setup page, and of its requests."""
 
 MAX_BODY_BYTES = 1024 * 1024
+MAX_CACHED_URLS = 1000
 CONNECTION_RETRY_AFTER_S = 5.0
 """Retry delay for an IP address with too many gateway connections."""
 
@@ -360,7 +361,7 @@ class HttpApp:
         origin = self._public_url or self._proxies.origin(peer, headers, scheme, host)
         url = self._urls.get(origin)
         if url is None:
-            if len(self._urls) > 1000:
+            if len(self._urls) > MAX_CACHED_URLS:
                 self._urls.clear()
             url = self._urls[origin] = "ws" + origin.removeprefix("http").rstrip("/") + "/gateway"
         return url

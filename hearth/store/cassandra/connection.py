@@ -17,6 +17,7 @@ T = TypeVar("T")
 SCHEMA_TIMEOUT_S = 60.0
 """Timeout for creating or truncating tables."""
 
+PAGE_ROWS = 1_000
 PAGE_TIMEOUT_S = 20.0
 
 _RETRY_DELAY_S = 0.2
@@ -95,7 +96,7 @@ class CassandraConnection:
                 return [row.as_tuple() for row in result]
 
     def pages(
-        self, cql: str, values: Sequence[Any] = (), size: int = 1_000
+        self, cql: str, values: Sequence[Any] = (), size: int = PAGE_ROWS
     ) -> Iterator[list[tuple[Any, ...]]]:
         """Yield the rows of a large result in pages. Raises `StorageUnavailableError`."""
         statement = self.run(self.session.bind(cql, values))

@@ -18,6 +18,7 @@ from hearth.core.cluster.partitions import PARTITIONS, PartitionGrant, partition
 from hearth.core.ids import MAX_ID
 from hearth.core.messages.log import (
     REMOVALS,
+    TAIL_ROWS,
     CommitCallback,
     JournalRow,
     LogEntry,
@@ -421,7 +422,7 @@ class CassandraLog:
 
     # Health
 
-    async def check(self, *, tail_rows: int = 10_000) -> list[str]:
+    async def check(self, *, tail_rows: int = TAIL_ROWS) -> list[str]:
         from hearth.store.cassandra.check import check_keyspace  # Not needed at startup.
 
         async def checkpoint() -> int:

@@ -9,6 +9,7 @@ import lmdb
 import msgspec
 from msgspec import Struct
 
+from hearth.core.messages.log import TAIL_ROWS
 from hearth.core.ports.errors import StorageOpenError
 from hearth.store.messages.pages import PageFile
 from hearth.store.messages.scan import LogScan
@@ -16,9 +17,6 @@ from hearth.store.messages.swap import DATA_FILE
 from hearth.store.messages.tables import LogTables
 from hearth.util import child_process
 from hearth.util.parent_process import init_child
-
-TAIL_ROWS = 10_000
-"""How many journal rows a check compares with the messages."""
 
 
 class Inspection(Struct, frozen=True):

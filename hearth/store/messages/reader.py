@@ -9,10 +9,10 @@ from itertools import starmap
 from pathlib import Path
 from typing import TYPE_CHECKING, Concatenate, ParamSpec, TypeVar
 
-from hearth.core.messages.log import CommitCallback, JournalRow, LogEntry, MessageMarks
+from hearth.core.messages.log import TAIL_ROWS, CommitCallback, JournalRow, LogEntry, MessageMarks
 from hearth.core.ports.errors import StorageOpenError
 from hearth.store.messages import journal, residency
-from hearth.store.messages.inspection import TAIL_ROWS, Inspection, inspect_open_log
+from hearth.store.messages.inspection import Inspection, inspect_open_log
 from hearth.store.messages.snapshot import LogSnapshot
 from hearth.store.messages.swap import LOCK_FILE, lock_log_files
 from hearth.store.messages.tables import MAX_UINT64, LogTables, message_key

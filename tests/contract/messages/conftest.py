@@ -2,7 +2,7 @@
 
 import pytest
 
-from hearth.store.messages.inspection import TAIL_ROWS
+from hearth.core.messages.log import TAIL_ROWS
 from hearth.store.messages.reader import LogReader
 
 

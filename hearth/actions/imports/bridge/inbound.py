@@ -38,6 +38,8 @@ from hearth.core.imports.ports import DiscordRejectedError
 from hearth.core.messages.models import USER_MESSAGE_TYPES, MessageType
 from hearth.core.permissions import P
 
+MAX_RECENT = 1000
+
 COMPARED_HISTORY_MS = 7 * 86_400_000
 """After a gap, messages are compared back to this long before the last one that was read."""
 
@@ -55,7 +57,7 @@ class InboundReader:
         self._unread: set[int] = set()
         self._announced = defaultdict[int, set[int]](set)
         """Each stream's new messages. A slow one can appear below the cursor."""
-        self._recent = deque[int](maxlen=1000)
+        self._recent = deque[int](maxlen=MAX_RECENT)
         """Messages that were just copied or deleted."""
         self._echoes = deque[RemoteEvent]()
         self._changed: set[tuple[int, int]] = set()

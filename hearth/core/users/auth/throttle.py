@@ -2,6 +2,8 @@
 
 from hearth.core.counters import CounterKey, CounterTable, CounterValue
 
+MAX_KEYS = 50_000
+
 
 class LoginThrottle(CounterTable):
     """Failures by key. After `free` failures, each one doubles the waiting time.
@@ -12,7 +14,7 @@ class LoginThrottle(CounterTable):
 
     FAILURE_TTL_S = 3600.0
 
-    def __init__(self, *, base_s: float = 1.0, max_s: float = 300.0, keys: int = 50_000) -> None:
+    def __init__(self, *, base_s: float = 1.0, max_s: float = 300.0, keys: int = MAX_KEYS) -> None:
         super().__init__(keys)
         self._base_s = base_s
         self._max_s = max_s

@@ -11,6 +11,9 @@ from hearth.runtime.runtime import Runtime
 T = TypeVar("T")
 R = TypeVar("R")
 
+MAX_KEYS = 20_000
+"""Addresses whose requests are counted."""
+
 SLICE_S = 0.0006
 """Rendering pauses after this much CPU time."""
 
@@ -30,7 +33,7 @@ class Throttle:
     def __init__(self, runtime: Runtime, per_address: Rate, total: Rate, workers: int) -> None:
         self._runtime, self._workers = runtime, workers
         self._per_address, self._total = per_address, total
-        self._addresses, self._everyone = Quota(max_keys=20_000), Quota()
+        self._addresses, self._everyone = Quota(max_keys=MAX_KEYS), Quota()
         self._turn = asyncio.Lock()
 
     def admit(self, address: str, cost: int = 1) -> float:

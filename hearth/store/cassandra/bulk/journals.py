@@ -15,12 +15,14 @@ from hearth.store.cassandra.bulk.scan import Positions, read_states, scan_journa
 from hearth.store.cassandra.connection import CassandraConnection
 from hearth.store.sql.database import SqlConnection
 
+_PAGE_SIZE = 10_000
+
 
 def read_aggregates(sql: SqlConnection) -> dict[int, int]:
     """Return the guild or DM of every channel."""
-    query = "SELECT id, coalesce(guild_id, id) FROM channels WHERE id > ? ORDER BY id LIMIT 10000"
+    query = "SELECT id, coalesce(guild_id, id) FROM channels WHERE id > ? ORDER BY id LIMIT ?"
     aggregates: dict[int, int] = {}
-    while rows := sql.all(query, (next(reversed(aggregates), -1),)):
+    while rows := sql.all(query, (next(reversed(aggregates), -1), _PAGE_SIZE)):
         aggregates |= {row[0]: row[1] for row in rows}
     return aggregates
 

@@ -17,6 +17,8 @@ R = TypeVar("R")
 
 MAX_CONCURRENT_REQUESTS = 8
 
+_REQUEST_BATCH_SIZE = 1_000
+_MUTATION_BATCH_SIZE = 2_000
 _RETRY_DELAYS_S = 0.2, 1.0, 3.0, 10.0
 
 
@@ -69,11 +71,11 @@ def select_each(
 
 def write_each(connection: CassandraConnection, requests: Iterable[Sequence[Statement]]) -> None:
     """Send each group of statements as one request."""
-    for batch in batched(requests, 1_000):
+    for batch in batched(requests, _REQUEST_BATCH_SIZE):
         run_each(connection, lambda statements: connection.session.write(*statements), batch)
 
 
 def write_all(connection: CassandraConnection, mutations: Iterable[Mutation]) -> None:
     """Write any number of mutations."""
-    for batch in batched(mutations, 2_000):
+    for batch in batched(mutations, _MUTATION_BATCH_SIZE):
         write_each(connection, pack_requests(batch))
