@@ -13,6 +13,7 @@ from hypothesis.internal.conjecture import providers
 from tests.support import ast_workaround, fork_server
 from tests.support.requirements import missing
 from tests.support.sizes import SOAK
+from tests.support.thresholds import lowering
 
 if TYPE_CHECKING:
     from tests.support.lived_in.server import LivedInServer
@@ -24,6 +25,7 @@ pytest.register_assert_rewrite(
     *(f"tests.support.{level}" for level in ("actions", "contract", "e2e", "integration")),
     "tests.support.lifecycle_walk",
 )
+lowering.install()
 ast_workaround.enable()
 fork_server.enable()
 # Backups and restores would wait for the writes of all other tests and builds.

@@ -24,6 +24,7 @@ from pathlib import Path
 from typing import IO, Any
 
 from tests.support.paths import SITECUSTOMIZE_DIR
+from tests.support.thresholds import lowering
 
 _MAX_REQUEST_BYTES = 1 << 18
 _INT_BYTES = 8
@@ -303,6 +304,7 @@ def _main() -> None:
     codes: list[int] = []
     atexit.register(_exit_fast, codes)  # It runs after all threads and all other exit handlers.
     gc.disable()
+    lowering.install()
 
     import hearth.server.run  # noqa: F401
     from hearth.cli import main

@@ -11,6 +11,7 @@ _index = len(sys.path)
 sys.path.append(_ROOT)
 try:
     from tests.support import hang_injection, loopback
+    from tests.support.thresholds import lowering
 
     if _build := os.environ.get("MUTATION_BUILD"):
         from tests.mutation import switches
@@ -19,6 +20,7 @@ try:
 finally:
     del sys.path[_index]  # PYTHONPATH may name the same directory, and that entry must stay.
 
+lowering.install()
 loopback.enforce()
 hang_injection.arm()
 if "PYTEST_VERSION" in os.environ:  # Benchmarks run this file too.
