@@ -514,7 +514,7 @@ async def _run(call: _Call, aggregate: Aggregate, scope: Scope | None) -> object
         arguments["body"] = content.body
     if operation.query is not None:
         arguments["query"] = content.query
-    with call.runtime.load:
+    with call.runtime.load.track_call():
         try:
             if operation.retry is None:
                 return await operation.handler(scope, **arguments)

@@ -11,6 +11,12 @@ POLL_INTERVAL_S: Final = 0.001
 MAX_WAIT_S: Final = 0.02
 """The longest that background work waits. A constantly busy server must still notify users."""
 
+MAX_URGENT_S: Final = 0.25
+"""Background work stops yielding to a call at this age.
+
+An export, a backup or a long poll would otherwise slow it to one step per `MAX_WAIT_S`.
+"""
+
 MIN_SLICE_S, MAX_SLICE_S = 0.00025, 0.005
 """Time slices for background work: between calls, and under constant load."""
 
@@ -33,10 +39,28 @@ SLACK_STEP_S: Final = 0.01
 """The poll interval of postponed work. A shorter one would itself slow a fan-out down."""
 
 
+class _Call:
+    """A context manager that lists a call while it runs."""
+
+    __slots__ = ("_calls", "started_at", "task")
+
+    def __init__(self, calls: dict["_Call", None]) -> None:
+        self._calls = calls
+        self.started_at = monotonic()
+        self.task = asyncio.current_task()
+
+    def __enter__(self) -> None:
+        self._calls[self] = None
+
+    def __exit__(self, *_: object) -> None:
+        del self._calls[self]
+
+
 class LoadTracker:
-    """Counts in-flight calls. Use it as a context manager around each call."""
+    """Knows the in-flight calls."""
 
     __slots__ = (
+        "_calls",
         "_counted_at",
         "_is_busy",
         "_next_read_at",
@@ -44,11 +68,11 @@ class LoadTracker:
         "_started",
         "is_delivering",
         "is_saturated",
-        "running",
     )
 
     def __init__(self) -> None:
-        self.running = 0
+        self._calls: dict[_Call, None] = {}
+        """In the order in which they started."""
         self.is_delivering: Callable[[], bool] = lambda: False
         """Returns whether events are waiting to be written to sessions."""
         self.is_saturated = False
@@ -56,12 +80,22 @@ class LoadTracker:
         self._started, self._counted_at, self._is_busy = 0, monotonic(), False
         self._slice_ends_at = self._next_read_at = 0.0
 
-    def __enter__(self) -> None:
-        self.running += 1
+    def track_call(self) -> _Call:
+        """Return the context manager to put around a call."""
         self._started += 1
+        return _Call(self._calls)
 
-    def __exit__(self, *_: object) -> None:
-        self.running -= 1
+    @property
+    def running(self) -> int:
+        """The number of in-flight calls."""
+        return len(self._calls)
+
+    def _has_urgent_call(self) -> bool:
+        """Return whether a young call is running, other than one that does this work itself."""
+        for call in reversed(self._calls):
+            if call.task is not asyncio.current_task():
+                return monotonic() - call.started_at < MAX_URGENT_S
+        return False
 
     @property
     def is_busy(self) -> bool:
@@ -93,18 +127,18 @@ class LoadTracker:
         A fan-out yields between its steps, so work that starts then delays all remaining sessions.
         """
         for _ in range(int(min(interval_s * TIMER_SLACK, MAX_TIMER_SLACK_S) / SLACK_STEP_S)):
-            if not (self.running or self.is_delivering()):
+            if not (self._has_urgent_call() or self.is_delivering()):
                 break
             await asyncio.sleep(SLACK_STEP_S)
 
     async def wait_for_idle(self) -> None:
-        """Yield to the event loop, then wait up to `MAX_WAIT_S` for all calls to finish.
+        """Yield to the event loop, then wait up to `MAX_WAIT_S` for urgent calls to finish.
 
         Call this between steps of background work.
         """
         await asyncio.sleep(0)
         for _ in range(int(MAX_WAIT_S / POLL_INTERVAL_S)):
-            if not self.running:
+            if not self._has_urgent_call():
                 break
             await asyncio.sleep(POLL_INTERVAL_S)
 
@@ -118,19 +152,19 @@ class LoadTracker:
         if stopped < self._slice_ends_at:
             return
         deadline = stopped + MAX_WAIT_S if low_priority and not self.is_saturated else 0.0
-        if self.running or self.is_busy:
+        if self._has_urgent_call() or self.is_busy:
             await asyncio.sleep(POLL_INTERVAL_S)
             for _ in range(LOOP_STEPS_PER_REQUEST):
-                if not self.running:
+                if not self._has_urgent_call():
                     await asyncio.sleep(0)
         else:
             await asyncio.sleep(0)
-        while self.running and (now := monotonic()) < deadline:
+        while self._has_urgent_call() and (now := monotonic()) < deadline:
             stopped = now
             await asyncio.sleep(POLL_INTERVAL_S)
         if low_priority:
-            self.is_saturated = self.running > 0
+            self.is_saturated = self._has_urgent_call()
         resumed = monotonic()
         # A saturated loop resumes us late. Use a longer slice then, or the backlog would only grow.
-        earned_s = min((resumed - stopped) / 4, MAX_SLICE_S) if self.running else 0.0
+        earned_s = min((resumed - stopped) / 4, MAX_SLICE_S) if self._has_urgent_call() else 0.0
         self._slice_ends_at = resumed + max(earned_s, MIN_SLICE_S)
