@@ -17,6 +17,7 @@ SECTIONS = (
     DELIVERY := "Message delivery",
     MEMORY := "Memory and size",
     YEAR := "A year of data",
+    LIVED_IN := "A lived-in server",
     VOICE := "Voice and video",
     CLIENT := "Web client",
     WORKERS := "Workers",
@@ -41,6 +42,7 @@ _UPGRADE = "a restart with a new client, 10,000 online"
 _VISIT = "a first visit until it is quiet, with the offline copy"
 _UPLINK = "audio lost or late, and frame rate, worst viewer"
 _YEAR = "1 million messages, 10,000 files"
+_LIVED_IN = "three years old, 100,000 members, 21,000 threads"
 _COSTS = "CPU of leaders / workers / Cassandra / PostgreSQL / Valkey"
 _TUNNEL = "HTTPS only, {}: Chromium / Firefox"
 _PHONE = "9 Mbit/s, 170 ms, 4× CPU throttling"
@@ -125,6 +127,18 @@ METRICS = {
     "relay.memory": MetricLabel(MEMORY, "`hearth bot run`, 100 MB up and down", "peak RSS", "MB"),
     "package.size": MetricLabel(MEMORY, "executable with cluster drivers", "download", "MB"),
     "package.unpacked": MetricLabel(MEMORY, "executable with cluster drivers", "unpacked", "MB"),
+    "livedin.stall": MetricLabel(
+        LIVED_IN, _LIVED_IN, "longest event loop stall of an action, login or job", "ms"
+    ),
+    "livedin.write": MetricLabel(
+        LIVED_IN, "that community is deleted", "slowest write of somebody else", "s"
+    ),
+    "livedin.growth": MetricLabel(
+        LIVED_IN, _LIVED_IN, "CPU of the action that grows most / with a tenth of the data", "×"
+    ),
+    "livedin.export": MetricLabel(
+        LIVED_IN, _LIVED_IN, "time of an operator's export / the owner's", "×"
+    ),
     "year.search": MetricLabel(YEAR, f"{_YEAR}, 200 messages/s", "search p95", "ms"),
     "year.global_search": MetricLabel(
         YEAR, "1.1 million messages in 20 guilds, 200 messages/s", "global search p95", "ms"

@@ -74,12 +74,12 @@ def hearth_with_workers(data: Path, workers: int, module: str = "hearth", **more
         return Server("hearth", command, port, stderr=log, env=environment, cores=CORES)
 
 
-def instrumented(data: Path) -> Server:
+def instrumented(data: Path, module: str = "perf.support.instrumented_server") -> Server:
     """Start Hearth with a timer that records event loop stalls."""
     (data / "sessions").unlink(missing_ok=True)
     port = free_port()
     with (BUILD / "hearth.log").open("ab") as log:
-        command = module_command("perf.support.instrumented_server", data, port)
+        command = module_command(module, data, port)
         return Server("watched", command, port, stderr=log, env=_environment())
 
 

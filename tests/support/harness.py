@@ -433,6 +433,11 @@ class Gateway:
         """Return the names of all events received."""
         return [t for _, t, _ in self.dispatches]
 
+    def forget_events(self) -> None:
+        """Discard the events received so far, except for the last sequence number."""
+        del self.dispatches[:-1]
+        self._waiting.clear()
+
     def cut(self) -> None:
         """Drop the TCP connection without a close frame."""
         transport = self.socket.get_extra_info("socket")
