@@ -67,7 +67,11 @@ def require_intact(data: Path, *, uses_postgres: bool = False) -> None:
     require_settled(data, uses_postgres=uses_postgres)
     metadata, messages = data / "metadata.db", data / "messages" / "data.mdb"
     if not uses_postgres and has_messages(data) and not _size(metadata):
-        raise StorageOpenError(f"{metadata} is empty or missing, but there are messages. {_REMEDY}")
+        raise StorageOpenError(
+            f"{metadata} is empty or missing, but there are messages. Check that the data is fully"
+            " copied and its disk is mounted. If so, restore a backup. To keep newer messages at"
+            " the price of locked accounts and channels, run `hearth admin repair`."
+        )
     if _size(metadata) and not _size(data / "metadata.db-wal"):
         with metadata.open("rb") as file:
             head = file.read(32)

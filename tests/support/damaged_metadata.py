@@ -20,6 +20,7 @@ from hearth.store.repair.metadata.pages import PageFile
 from hearth.store.repair.metadata.policies import POLICIES
 from hearth.store.repair.metadata.trees import Forest
 from hearth.store.repair.report import RepairReport
+from hearth.store.repair.startup import delete_unseen_report
 from tests.contract.samples import entities
 from tests.contract.samples.entities import ENTITIES, GUILD, ROLE
 from tests.support.file_damage import PAGE_BYTES, damage_file
@@ -126,6 +127,8 @@ class DamagedData:
             progress=shares.append,
             keep_uncertain=keep_uncertain,
         )
+        if not dry_run:
+            delete_unseen_report(self.data)
         assert shares == sorted(shares)
         assert shares[-1] == 1
         return report

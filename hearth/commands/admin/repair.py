@@ -61,7 +61,7 @@ def repair(
     """
     from hearth.commands.repair_backup import fetch_backup
     from hearth.store.repair.originals import ORIGINALS_DIR, choose_originals, has_originals
-    from hearth.store.repair.startup import DOWNLOAD_DIR, delete_download
+    from hearth.store.repair.startup import DOWNLOAD_DIR, delete_download, delete_unseen_report
 
     if place is not None and key is None:
         raise click.UsageError("--place needs --key.")
@@ -104,6 +104,8 @@ def repair(
         "originals": str(originals) if originals.exists() else kept,
     }
     operator.show(value, *report.lines, *_conclude(report, backup, kept, dry_run=dry_run))
+    if not dry_run:
+        delete_unseen_report(data)
     if not report.is_whole:
         sys.exit(EXIT_LOSSES)
 

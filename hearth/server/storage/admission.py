@@ -29,7 +29,7 @@ from hearth.store.messages.log import LmdbLog
 from hearth.store.metadata import SqlMetadataStore
 from hearth.store.metadata.backends import open_metadata
 from hearth.store.metadata.damage import explain_damage
-from hearth.store.repair.startup import contain_damage, delete_download
+from hearth.store.repair.startup import contain_damage, delete_download, delete_unseen_report
 from hearth.store.secret_key import load_secret_key, verify_secret_key
 from hearth.store.suspicion import watch_for_damage
 from hearth.store.upgrades.metadata import StoredMetadata
@@ -105,6 +105,7 @@ async def _admit_directory(startup: Startup) -> bytes:
     key = await asyncio.to_thread(load_secret_key, data)
     stack.enter_context(watch_for_damage(data))
     await asyncio.to_thread(delete_download, data)
+    await asyncio.to_thread(delete_unseen_report, data)
     if storage.messages is None:
         await asyncio.to_thread(contain_damage, data, storage.metadata, storage.map_size_bytes)
     return key

@@ -8,12 +8,13 @@ from hearth.core.ports.errors import StorageOpenError
 class UncertainCopiesError(StorageOpenError):
     """There are copies of missing data, but some of them may have been deleted since."""
 
-    def __init__(self, subject: str) -> None:
-        super().__init__(
+    def __init__(self, subject: str, *warnings: str) -> None:
+        question = (
             f"There are older copies of {subject}. Hearth can't tell which of them were deleted or"
             " edited since. Run `hearth admin repair` with --keep-uncertain to use them anyway, or"
             " with --drop-uncertain."
         )
+        super().__init__(" ".join([question, *warnings]))
 
 
 class RepairReport(Struct):

@@ -12,10 +12,18 @@ from hearth.store.suspicion import is_suspected, report_suspicion
 DOWNLOAD_DIR = "repair.download"
 """Holds a decrypted backup while a repair runs."""
 
+UNSEEN_REPORT_FILE = "repair.report"
+"""Holds the result of a metadata repair until the command has printed it."""
+
 
 def delete_download(data: Path) -> None:
     """Delete the backup that a killed repair has left."""
     shutil.rmtree(data / DOWNLOAD_DIR, ignore_errors=True)
+
+
+def delete_unseen_report(data: Path) -> None:
+    """Keep the next repair from repeating the last one's result."""
+    (data / UNSEEN_REPORT_FILE).unlink(missing_ok=True)
 
 
 def contain_damage(data: Path, metadata: str | None, map_size_bytes: int) -> None:

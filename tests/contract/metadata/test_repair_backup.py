@@ -121,7 +121,10 @@ def test_the_operator_decides_on_profiles(data: DamagedData, keep: bool) -> None
 def test_a_name_is_uncertain_once_the_records_of_deleted_accounts_are_lost(
     data: DamagedData,
 ) -> None:
+    count = len(data.sql("SELECT id FROM users"))
     destroy(data, "users", "accounts", "erasures")
+    with pytest.raises(UncertainCopiesError, match=rf"final.*recovered_ID: {count}\..*restore"):
+        data.repair(with_backup=True, keep_uncertain=None)
     data.repair(with_backup=True)
     assert data.sql(f"SELECT username FROM users WHERE id = {USER}") == [f"recovered_{USER}"]
 

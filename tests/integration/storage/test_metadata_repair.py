@@ -6,12 +6,14 @@ import sqlite3
 import subprocess
 import sys
 from contextlib import closing
+from functools import partial
 from pathlib import Path
 
 import aiohttp
 import pytest
 
 from hearth.server.storage.damaged_start import EXIT_NEEDS_REPAIR
+from hearth.store.repair.metadata import repair_metadata
 from hearth.store.suspicion import SUSPICION_FILE
 from tests.support.cli import hearth
 from tests.support.damaged_metadata import DamagedData
@@ -96,6 +98,31 @@ async def test_a_backup_brings_back_only_the_files_of_existing_messages(tmp_path
         await ann.close()
         if server.process is not None:
             server.kill()
+
+
+@pytest.mark.parametrize("starts_between", [False, True])
+def test_an_interrupted_repair_reports_its_losses_later(
+    tmp_path: Path, starts_between: bool
+) -> None:
+    server = Server(tmp_path / "data").start()
+    server.create_user("ann")
+    assert server.stop() == 0
+    data = DamagedData(server.data / "metadata.db", tmp_path / "copy")
+    data.destroy("tokens", keeps_witnesses=True)
+    shutil.copy(data.path, server.data)
+    # The command ends after this step if it is killed, or has a question about the messages.
+    report = repair_metadata(
+        server.data, None, data.originals, dry_run=False, progress=lambda share: None
+    )
+    repair = partial(hearth, "admin", "--data", server.data, "repair")
+    if starts_between:
+        assert server.start().stop() == 0
+    else:
+        assert repair("--dry-run").returncode == 3
+        done = repair()
+        assert done.returncode == 3
+        assert report.lines[1] in done.stdout
+    assert "Nothing is damaged" in repair().stdout
 
 
 def flip_in_place(server: Server, copy: Path, table: str, needle: bytes) -> None:

@@ -28,6 +28,12 @@ NO_PROFILE = "without the backup's profile, because it may have been cleared sin
 
 DELETED_USERNAME = "printf('deleted_user_%x', id)"
 
+_RENAME_WARNING = (
+    "Accounts that --drop-uncertain renames to recovered_ID: {count}. To keep their usernames and"
+    " avoid the locks, restore the backup instead, with `hearth backups restore` or"
+    " `hearth admin restore`. That loses everything newer than the backup."
+)
+
 _REDACTED_SINCE = (
     "SELECT user_id AS id FROM (SELECT * FROM main.erasures EXCEPT SELECT * FROM backup.erasures)"
     " UNION SELECT id FROM (SELECT id, state FROM main.imported_authors WHERE state"
@@ -79,7 +85,10 @@ def fill_gaps(draft: Draft, purged_ids: Collection[int], keep_uncertain: bool | 
         f"{POLICIES[each.name].label} ({each.uncertain})" for each in tables if each.uncertain
     ]
     if counts and keep_uncertain is None:
-        raise UncertainCopiesError(f"these records: {'; '.join(counts)}")
+        warnings = ["This choice is final."]
+        if renamed := sum(each.uncertain_names for each in tables):
+            warnings.append(_RENAME_WARNING.format(count=renamed))
+        raise UncertainCopiesError(f"these records: {'; '.join(counts)}", *warnings)
 
 
 def record_loss(draft: Draft, table: str, values: Values) -> None:
@@ -103,6 +112,8 @@ class _TableFiller:
         self.name = shape.name
         self.uncertain = 0
         """How many rows depend on the operator's choice."""
+        self.uncertain_names = 0
+        """How many of them are users whose username depends on it."""
         self._keeps_uncertain = keeps_uncertain
         self._draft = draft
         self._shape = shape
@@ -224,6 +235,7 @@ class _TableFiller:
         if earlier is not None and not self._is_erased(earlier):
             blanks = self._find_blanks(earlier, missing)
             self.uncertain += bool(blanks)
+            self.uncertain_names += "username" in blanks
             if not blanks:
                 found.append((earlier, restored))
             elif self._keeps_uncertain:

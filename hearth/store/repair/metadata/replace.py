@@ -14,13 +14,14 @@ from hearth.core.backups.manifest import MESSAGES_FILE, METADATA_FILE
 from hearth.core.ports.errors import StorageOpenError
 from hearth.store.backups.carry_over import immutable_uri, readonly_uri
 from hearth.store.data_directory import POSTGRES_ID_FILE, has_messages
-from hearth.store.filesystem import fsync_dir, make_private_dirs, write_durably
+from hearth.store.filesystem import fsync_dir, make_private_dirs, read_or_empty, write_durably
 from hearth.store.free_space import disk_full_error, free_bytes
 from hearth.store.messages.salvage.history import read_purged_channels
 from hearth.store.metadata.damage import find_damage
 from hearth.store.repair.metadata.rebuild import rebuild
 from hearth.store.repair.originals import set_aside
 from hearth.store.repair.report import RepairReport
+from hearth.store.repair.startup import UNSEEN_REPORT_FILE
 from hearth.store.sql.integrity import READ_ERRORS
 from hearth.store.sql.sqlite import SqliteEngine
 from hearth.store.sql.wal import read_wal, wal_path
@@ -67,7 +68,7 @@ def repair_metadata(
     is_damaged = _is_damaged(data)
     # A repair without a backup turns a missing file into an empty one.
     is_blank = not is_damaged and earlier is not None and _has_lost_all_users(path, earlier)
-    report = RepairReport()
+    report = _read_unseen_report(data)
     if is_damaged or is_blank:
         needed = _SPACE_FACTOR * max(_size(path) + _size(wal_path(path)), _size(earlier or path))
         if free_bytes(data) < needed:
@@ -95,6 +96,14 @@ def repair_metadata(
             _install(data, originals, report)
     progress(1.0)
     return report
+
+
+def _read_unseen_report(data: Path) -> RepairReport:
+    """Return the result of an interrupted run. The new file doesn't show what that run lost."""
+    try:
+        return msgspec.json.decode(read_or_empty(data / UNSEEN_REPORT_FILE), type=RepairReport)
+    except msgspec.DecodeError:
+        return RepairReport()
 
 
 def _is_damaged(data: Path) -> bool:
@@ -157,6 +166,7 @@ def _install(data: Path, originals: Path, report: RepairReport) -> None:
     make_private_dirs(originals)
     text = "\n".join([*report.lines, *report.details, ""])
     write_durably(originals / REPORT_FILE, text.encode())
+    write_durably(data / UNSEEN_REPORT_FILE, msgspec.json.encode(report))
     delete_session_files(data)  # Their clients would keep what the repair has changed.
     # The file goes first. Without its WAL, it would look intact and be outdated.
     for suffix in ("", "-wal", "-shm"):
