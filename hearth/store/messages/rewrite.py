@@ -16,6 +16,7 @@ import msgspec
 
 from hearth.core.ports.errors import StorageFullError
 from hearth.store.free_space import disk_full_error, free_bytes, translate_lmdb_error
+from hearth.store.messages.lmdb_format import open_lmdb
 from hearth.util.parent_process import init_child
 
 BATCH_BYTES = 512 << 10
@@ -84,7 +85,7 @@ def copy_keys(source: lmdb.Environment, target: lmdb.Environment, keys: list[Key
 
 def open_target(path: Path, map_size_bytes: int) -> lmdb.Environment:
     """Open the new log."""
-    return lmdb.open(str(path), map_size=map_size_bytes, max_dbs=16, mode=0o600)
+    return open_lmdb(path, map_size=map_size_bytes, max_dbs=16, mode=0o600)
 
 
 def require_space(path: Path, needed_bytes: int) -> None:

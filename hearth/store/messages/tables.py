@@ -19,6 +19,7 @@ from hearth.store.messages import journal
 from hearth.store.messages.channel_heads import ChannelHeads, seek_last
 from hearth.store.messages.check import check_integrity
 from hearth.store.messages.gaps import GAPS_KEY, KeyRanges, decode_gaps
+from hearth.store.messages.lmdb_format import open_lmdb
 from hearth.store.messages.marks import MarkTables
 from hearth.store.messages.residency import FileMapping
 from hearth.store.messages.swap import DATA_FILE
@@ -84,8 +85,8 @@ class LogTables:
         """Called in any thread with the channel and the ID of each of these messages."""
         path.mkdir(mode=0o700, parents=True, exist_ok=True)
         try:
-            self.env = env = lmdb.open(
-                str(path),
+            self.env = env = open_lmdb(
+                path,
                 map_size=map_size_bytes,
                 max_dbs=16,
                 max_readers=MAX_READERS,

@@ -15,6 +15,7 @@ from hearth.core.messages.log import JournalRow
 from hearth.core.messages.log_rules import Tally
 from hearth.store.cassandra.bulk.content import Content, ContentHash, MessageKey, Pins, digest
 from hearth.store.messages import journal
+from hearth.store.messages.lmdb_format import open_lmdb
 from hearth.store.messages.tables import message_key
 
 BATCH_MESSAGES, BATCH_BYTES = 2_000, 4 << 20
@@ -34,8 +35,8 @@ class LogFile:
         """Open the log in the directory `path`. Only a new one can be changed."""
         if create:
             path.mkdir(mode=0o700, parents=True)
-        self._env = lmdb.open(
-            str(path),
+        self._env = open_lmdb(
+            path,
             map_size=map_size_bytes,
             max_dbs=16,
             mode=0o600,

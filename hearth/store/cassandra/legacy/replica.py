@@ -33,6 +33,7 @@ from hearth.store.cassandra.legacy.schema import (
 from hearth.store.cassandra.session import unavailable_error
 from hearth.store.cassandra.tables import EPOCH_BITS
 from hearth.store.messages.files import install_log
+from hearth.store.messages.lmdb_format import open_lmdb
 
 logger = logging.getLogger(__name__)
 
@@ -45,7 +46,7 @@ _recent_header = struct.Struct(">QQ")
 def open_replica(path: Path, map_size_bytes: int, *, sync: bool = True) -> lmdb.Environment:
     """Open or create the replica in the directory `path`."""
     path.mkdir(mode=0o700, exist_ok=True)
-    return lmdb.open(str(path), map_size=map_size_bytes, max_dbs=16, mode=0o600, sync=sync)
+    return open_lmdb(path, map_size=map_size_bytes, max_dbs=16, mode=0o600, sync=sync)
 
 
 def sync_replica(

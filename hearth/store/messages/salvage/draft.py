@@ -3,11 +3,10 @@
 from collections.abc import Iterator
 from pathlib import Path
 
-import lmdb
-
 from hearth.core.messages.log import JournalRow
 from hearth.store.messages.gaps import MAX_KEY
 from hearth.store.messages.journal import decode_journal_row
+from hearth.store.messages.lmdb_format import open_lmdb
 from hearth.store.messages.pages import Row
 from hearth.store.messages.rewrite import next_batch
 from hearth.store.messages.scan import ROW_TESTS
@@ -20,9 +19,7 @@ class DraftLog:
     """Tables that may change while they are read. Nothing is durable before `flush`."""
 
     def __init__(self, folder: Path, map_size_bytes: int) -> None:
-        self._env = lmdb.open(
-            str(folder), map_size=map_size_bytes, max_dbs=16, mode=0o600, sync=False
-        )
+        self._env = open_lmdb(folder, map_size=map_size_bytes, max_dbs=16, mode=0o600, sync=False)
         self._tables = {name: self._env.open_db(name) for name in ROW_TESTS}
         self._txn = self._env.begin(write=True)
         self._uncommitted = 0
