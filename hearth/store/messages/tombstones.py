@@ -68,6 +68,8 @@ class TombstoneWriter:
         self._size = 0
         self._row = 0
         self._written_row = 0
+        self._covered_row = 0
+        """After `resume`, the file lists all changes up to this row, even if the row is lost."""
 
     def resume(self, last_row: int) -> int:
         """Continue the file of a log whose journal ends at `last_row`. Return the row it knows."""
@@ -75,11 +77,14 @@ class TombstoneWriter:
         # A file that is ahead belongs to another log, as after a rollback.
         if last is None or last.row > last_row:
             self._size = 0
+            self._covered_row = 0
             with suppress(OSError):  # A new file leaves a bad block behind.
                 self._path.unlink()
             self._append([Tombstone(0, START)])
         else:
             self._written_row = self._row = last.row
+            # Rows without a tombstone leave no entry until the next checkpoint.
+            self._covered_row = last.row + _CHECKPOINT_ROWS
             if last.kind < START:  # A crash may have cut this row short.
                 self._row = max(last.row - 1, 0)
         return self._row
@@ -88,11 +93,15 @@ class TombstoneWriter:
         """Add the journal rows that follow the result of `resume`."""
         tombstones: list[Tombstone] = []
         for row in rows:
-            if not row.entries:  # It was lost.
+            is_lost = not row.entries
+            if is_lost and row.n > self._covered_row:
                 tombstones.append(Tombstone(row.n, START))
             elif row.n != self._row + 1:
                 tombstones.append(Tombstone(row.n - 1, START))
-            tombstones += list_tombstones(row)
+            missed = list_tombstones(row)
+            if missed and row.n > self._written_row:  # The file has lost its end.
+                self._covered_row = 0
+            tombstones += missed
             self._row = row.n
         if tombstones:
             self._append([*tombstones, Tombstone(self._row, CHECKPOINT)])

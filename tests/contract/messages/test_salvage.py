@@ -5,9 +5,12 @@ import gzip
 import os
 import random
 import shutil
+import subprocess
+import sys
 from contextlib import closing
 from pathlib import Path
 
+import lmdb
 import pytest
 from msgspec.structs import replace
 
@@ -264,6 +267,72 @@ async def test_tombstones_catch_up_with_the_journal(used, folder, kind):
     history = History(folder)
     assert all(map(history.is_deleted, deleted)) == history.is_complete_after(0)
     assert kind == "noise" or history.is_complete_after(0)
+
+
+def blank_journal_end(folder):
+    """Blank the journal's last page, and every other copy of its first row."""
+    first_row = min(keys_on(folder, find_page(folder, b"journal", leaf=-1)))
+    with closing(PageFile(folder / "data.mdb")) as file:
+        for number, leaf in list(file.iter_leaves(bytearray(file.page_count))):
+            if first_row in dict(leaf.rows):
+                damage_file(folder / "data.mdb", "blank", page=number)
+
+
+@pytest.mark.parametrize("ending", ["a deletion", "a crash"])
+async def test_a_start_before_the_repair_forgets_no_tombstones(used, folder, tmp_path, ending):
+    log = open_log(folder)
+    channel, id = message_key.unpack(max(used.contents[b"messages"]))
+    record = encode_record(replace(decode_record(log.get(channel, id)), id=id + 1))
+    await commit(log, LogEntry(EntryKind.DELETE, channel, id))
+    if ending == "a crash":
+        await commit(log, LogEntry(EntryKind.CREATE, channel, id + 1, record))
+    before_checkpoint = (folder / "tombstones").read_bytes()
+    await log.close()
+    (folder / "tombstones").write_bytes(before_checkpoint)
+    blank_first_leaf(folder)
+    blank_journal_end(folder)
+    direct = shutil.copytree(folder, tmp_path / "direct")
+    restored = salvage(direct, backup=used.backup).restored
+    assert restored
+
+    salvage(folder)
+    await open_log(folder).close()
+    assert salvage(folder, backup=used.backup).restored == restored
+    assert read_contents(folder) == read_contents(direct)
+
+
+async def test_truncated_tombstones_do_not_cover_lost_journal_rows(used, folder):
+    os.truncate(folder / "tombstones", 32)
+    blank_first_leaf(folder)
+    blank_journal_end(folder)
+    salvage(folder)
+    await open_log(folder).close()
+    with pytest.raises(UncertainCopiesError):
+        salvage(folder, backup=used.backup)
+
+
+def test_new_logs_have_the_format_that_a_salvage_reads(tmp_path):
+    program = (
+        "import sys, pathlib; from hearth.store.messages import rewrite, tables;"
+        "from hearth.store.messages.salvage.draft import DraftLog;"
+        "creators = tables.LogTables, rewrite.open_target, DraftLog;"
+        "[create(pathlib.Path(path), 1 << 20) for create, path in zip(creators, sys.argv[1:])]"
+    )
+    folders = [tmp_path / name for name in ("first start", "compaction", "salvage")]
+    for folder in folders:
+        folder.mkdir()
+    env = os.environ | {"LMDB_DEFAULT_LIB_VERSION": "1"}
+    subprocess.run([sys.executable, "-c", program, *folders], env=env, check=True)
+    for folder in folders:
+        with closing(PageFile(folder / "data.mdb")) as file:
+            assert file.metas, folder
+
+
+async def test_a_log_in_a_newer_lmdb_format_still_opens(tmp_path):
+    lmdb.open(str(tmp_path), lib_version=1).close()
+    log = open_log(tmp_path)
+    assert log.last_row() == 0
+    await log.close()
 
 
 async def test_trimmed_tombstones_prove_nothing_about_older_backups(folder, monkeypatch):
