@@ -38,11 +38,14 @@ class AuditQueries(BaseQueries):
             MAX_ID if before is None else before,
             -1 if after is None else after,
         ]
-        only = {"user_id": user_id, "action_type": action_type, "target_id": target_id}
+        # The narrowest filter comes first. A plus keeps the database from using another's index.
+        only = {"target_id": target_id, "user_id": user_id, "action_type": action_type}
+        prefix = ""
         for column, value in only.items():
             if value is not None:
-                where += f" AND {column} = ?"
+                where += f" AND {prefix}{column} = ?"
                 parameters.append(value)
+                prefix = "+"
         order = "DESC" if after is None else "ASC"
 
         def read(connection: SqlConnection) -> list[AuditEntry]:

@@ -60,10 +60,10 @@ class ConsoleQueries(BaseQueries):
             condition, values = "u.id = ?", [search.id]
         source = (
             f"FROM users u LEFT JOIN accounts a ON a.user_id = u.id WHERE {condition} AND u.id < ?"
-            f" AND u.bot = ? AND u.imported_in IS NULL AND {_ACCOUNT_FILTERS[search.only]}"
-            " ORDER BY u.id DESC LIMIT ?"
+            f" AND u.bot = {search.bots:d} AND u.imported_in IS NULL"
+            f" AND {_ACCOUNT_FILTERS[search.only]} ORDER BY u.id DESC LIMIT ?"
         )
-        parameters = (*values, search.before, int(search.bots), limit)
+        parameters = (*values, search.before, limit)
         rows = await self._database.read(lambda c: c.bulk(_ACCOUNT_COLUMNS, source, parameters))
         return [AccountSearchRow(*row) for row in rows]
 

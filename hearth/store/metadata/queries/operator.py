@@ -59,11 +59,9 @@ class OperatorQueries(BaseQueries):
         columns = ["u.id", "u.username", "coalesce(a.disabled, 0)"]
         source = (
             "FROM users u LEFT JOIN accounts a ON a.user_id = u.id"
-            " WHERE u.id > ? AND u.bot = ? AND u.imported_in IS NULL ORDER BY u.id LIMIT ?"
+            f" WHERE u.id > ? AND u.bot = {bots:d} AND u.imported_in IS NULL ORDER BY u.id LIMIT ?"
         )
-        rows = await self._database.read(
-            lambda c: c.bulk(columns, source, (after, int(bots), limit))
-        )
+        rows = await self._database.read(lambda c: c.bulk(columns, source, (after, limit)))
         return [AccountListRow(id, name, bots, disabled) for id, name, disabled in rows]
 
     async def guilds_after(self, after: int, limit: int) -> list[GuildListRow]:

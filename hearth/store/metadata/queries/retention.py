@@ -70,18 +70,21 @@ class RetentionQueries(BaseQueries):
         limit: int,
     ) -> list[Channel]:
         """Return a page of a rule's channels and threads, without deleted ones, ascending."""
-        where, values = in_partitions("coalesce(guild_id, id)", partitions), list[int]()
+        led = in_partitions("coalesce(guild_id, id)", partitions)
+        rest = f"{led} AND id > ? AND NOT {is_hidden_sql('channels.id')} ORDER BY id LIMIT ?"
+
+        async def read(condition: str, *values: int) -> list[Channel]:
+            clause = f"WHERE {condition} AND {rest}"
+            return await self._many(CHANNELS, clause, *values, after, limit)
+
         if channel_id:
-            where += f" AND (id = ? OR (parent_id = ? AND {IS_THREAD}))"
-            values = [channel_id, channel_id]
-        elif guild_id:
-            where += " AND guild_id = ?"
-            values = [guild_id]
-        elif not include_dms:
-            where += " AND guild_id IS NOT NULL"
-        where += f" AND id > ? AND NOT {is_hidden_sql('channels.id')}"
-        clause = f"WHERE {where} ORDER BY id LIMIT ?"
-        return await self._many(CHANNELS, clause, *values, after, limit)
+            # With OR, the database would sort all remaining threads for each page.
+            channels = await read("id = ?", channel_id)
+            channels += await read(f"parent_id = ? AND {IS_THREAD}", channel_id)
+            return sorted(channels, key=lambda channel: channel.id)[:limit]
+        if guild_id:
+            return await read("guild_id = ?", guild_id)
+        return await read("1 = 1" if include_dms else "guild_id IS NOT NULL")
 
     async def message_ids_with_files(
         self, channel_id: int, after: int, before: int, limit: int

@@ -22,6 +22,7 @@ THREAD_COUNTS = Table(
 
 _JOINED = "EXISTS (SELECT 1 FROM thread_members WHERE thread_id = channels.id AND user_id = ?)"
 _LAST_ID = "coalesce((SELECT last_id FROM thread_counts WHERE thread_id = channels.id), 0)"
+_SENT_AFTER = "id IN (SELECT thread_id FROM thread_counts WHERE last_id > ?)"
 # `>> 22` and `<< 22` convert between IDs and milliseconds (core/ids.py).
 _ORDERS = {
     "archive_time": "archive_changed_ms",
@@ -156,12 +157,11 @@ class ThreadQueries(BaseQueries):
 
         With `sent_after`, only threads count that ever had a message with a greater ID.
         """
-        source, parameters = f"FROM channels WHERE guild_id = ? AND {IS_THREAD}", [guild_id]
-        for condition, value in (("parent_id = ?", parent_id), (f"{_LAST_ID} > ?", sent_after)):
-            if value is not None:
-                source += f" AND {condition}"
-                parameters.append(value)
-        return await self._ids("id", f"{source} ORDER BY id", *parameters)
+        # The narrowest filter comes first. A plus keeps the database from using another's index.
+        filters = {_SENT_AFTER: sent_after, "parent_id = ?": parent_id, "guild_id = ?": guild_id}
+        used = {condition: value for condition, value in filters.items() if value is not None}
+        source = f"FROM channels WHERE {IS_THREAD} AND {' AND +'.join(used)} ORDER BY id"
+        return await self._ids("id", source, *used.values())
 
     async def archived_thread_ids(
         self, parent_ids: Iterable[int], moderated_ids: Iterable[int], user_id: int
