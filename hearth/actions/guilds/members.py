@@ -2,7 +2,6 @@
 
 import asyncio
 from collections.abc import Sequence
-from heapq import nsmallest
 from typing import Any
 
 from msgspec import UNSET
@@ -25,7 +24,7 @@ from hearth.core.errors import (
 )
 from hearth.core.guilds.audit_log import AuditAction
 from hearth.core.guilds.events import GuildMemberRemove, GuildMemberUpdate
-from hearth.core.guilds.member_table import scan_traits
+from hearth.core.guilds.member_table import page_member_ids, scan_traits
 from hearth.core.guilds.members import (
     BYPASSES_VERIFICATION,
     MAX_TIMEOUT_MS,
@@ -242,8 +241,7 @@ def _render_member(scope: GuildScope, member: Member) -> MemberObject:
 async def list_guild_members(scope: GuildScope, query: MembersQuery) -> list[MemberObject]:
     """Return members by ID. Bots need the GUILD_MEMBERS intent."""
     await require_members_intent(scope)
-    after = query.after
-    user_ids = nsmallest(query.limit, (i for i in scope.snapshot.members if i > after))
+    user_ids = page_member_ids(scope.snapshot.members, query.after, query.limit)
     return [_render_member(scope, scope.snapshot.members[user_id]) for user_id in user_ids]
 
 

@@ -9,7 +9,7 @@ from hearth.core.errors import UNAUTHORIZED, ApiError
 from hearth.core.guilds.audit_log import AuditAction
 from hearth.core.guilds.channels import TEXT_CHANNELS
 from hearth.core.guilds.events import GuildMemberUpdate, GuildUpdate
-from hearth.core.guilds.member_table import scan_traits
+from hearth.core.guilds.member_table import scan_join_times, scan_traits
 from hearth.core.guilds.members import Hold, Member
 from hearth.core.guilds.models import Guild
 from hearth.core.i18n.negotiation import get_translations
@@ -58,8 +58,7 @@ def get_join_baseline(scope: GuildScope) -> JoinBaseline:
     """Return the guild's normal join rate, recomputed at most hourly."""
     meter, now = get_join_meter(scope), scope.runtime.wall_ms()
     if meter.baseline is None or meter.baseline.wall_ms < now - HOUR_MS:
-        members = scope.snapshot.members.values()
-        meter.baseline = measure_join_baseline((member.joined_at_ms for member in members), now)
+        meter.baseline = measure_join_baseline(scan_join_times(scope.snapshot.members), now)
     return meter.baseline
 
 

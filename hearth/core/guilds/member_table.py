@@ -6,7 +6,7 @@ plain dict, so the functions here accept both.
 """
 
 from array import array
-from bisect import bisect_left
+from bisect import bisect_left, bisect_right
 from collections.abc import (
     Callable,
     Collection,
@@ -17,7 +17,8 @@ from collections.abc import (
     MutableMapping,
     ValuesView,
 )
-from itertools import chain, compress
+from heapq import nsmallest
+from itertools import chain, compress, islice
 from typing import Any, Protocol
 
 from msgspec.structs import replace
@@ -94,6 +95,17 @@ class MemberTable(MutableMapping[int, Member]):
         templates = chain(filter(None, self._templates), self._added.values())
         return zip(self, templates, strict=True)
 
+    def ids_after(self, after: int, limit: int) -> list[int]:
+        """Return the lowest user IDs above `after`."""
+        indexes = range(bisect_right(self._ids, after), len(self._ids))
+        packed = islice((self._ids[i] for i in indexes if self._templates[i]), limit)
+        return nsmallest(limit, chain(packed, filter(after.__lt__, self._added)))
+
+    def join_times(self) -> Iterator[int]:
+        """Return the time at which each member joined."""
+        added = (member.joined_at_ms for member in self._added.values())
+        return chain(compress(self._joined_ms, self._templates), added)
+
     def unpack_all(self, order: Callable[[Any], Iterator[Any]] = iter) -> Iterator[Member]:
         """Return all members without keeping them. `order` is `iter` or `reversed`."""
         packed = map(_unpack, order(self._ids), order(self._joined_ms), order(self._templates))
@@ -131,6 +143,9 @@ class MemberTable(MutableMapping[int, Member]):
             self._added[user_id] = member
         else:
             self._templates[index] = member
+            if self._joined_ms[index] != member.joined_at_ms:
+                self._joined_ms = self._joined_ms[:]  # Copies of the table share the array.
+                self._joined_ms[index] = member.joined_at_ms
 
     def __delitem__(self, user_id: int) -> None:
         self._unpacked.pop(user_id, None)
@@ -223,6 +238,20 @@ def scan_traits(members: Mapping[int, Member]) -> Iterator[tuple[int, MemberTrai
     if isinstance(members, MemberTable):
         return members.copy().traits()
     return zip([*members], [*members.values()], strict=True)
+
+
+def page_member_ids(members: Mapping[int, Member], after: int, limit: int) -> list[int]:
+    """Return the lowest user IDs above `after`."""
+    if isinstance(members, MemberTable):
+        return members.ids_after(after, limit)
+    return nsmallest(limit, filter(after.__lt__, members))
+
+
+def scan_join_times(members: Mapping[int, Member]) -> Iterator[int]:
+    """Return the time at which each member joined, without unpacking them."""
+    if isinstance(members, MemberTable):
+        return members.join_times()
+    return (member.joined_at_ms for member in members.values())
 
 
 def peek_member(members: Mapping[int, Member], user_id: int) -> Member | None:

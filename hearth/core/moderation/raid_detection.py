@@ -1,5 +1,6 @@
 """Detects raids by comparing recent joins with the guild's own baseline."""
 
+from bisect import bisect_left, bisect_right
 from collections import Counter
 from collections.abc import Iterable
 from typing import Final
@@ -56,9 +57,10 @@ class JoinBaseline(Struct, frozen=True, gc=False):
 
 def measure_join_baseline(joined_ms: Iterable[int], wall_ms: int) -> JoinBaseline:
     """Compute a guild's baseline from its members' join times."""
-    times = list(joined_ms)
+    times = sorted(joined_ms)
     first, last = wall_ms - HISTORY_DAYS * DAY_MS, wall_ms - HOUR_MS
-    minutes = Counter(time // MINUTE_MS for time in times if first <= time < last)
+    recent = times[bisect_left(times, first) : bisect_left(times, last)]
+    minutes = Counter(time // MINUTE_MS for time in recent)
     peaks: list[int] = []
     for window_ms, _ in WINDOWS:
         joins = Counter[int]()
@@ -71,7 +73,7 @@ def measure_join_baseline(joined_ms: Iterable[int], wall_ms: int) -> JoinBaselin
         usual = sorted(days.values(), reverse=True)[OUTLIER_DAYS:]
         peaks.append(usual[0] if usual else 0)
     settled_ms = wall_ms - ESTABLISHED_AGE_MS
-    settled = len([time for time in times if time <= settled_ms]) >= ESTABLISHED_MEMBERS
+    settled = bisect_right(times, settled_ms) >= ESTABLISHED_MEMBERS
     return JoinBaseline(wall_ms, tuple(peaks), settled)
 
 

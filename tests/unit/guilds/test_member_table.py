@@ -6,7 +6,14 @@ import tracemalloc
 import pytest
 from msgspec.structs import replace
 
-from hearth.core.guilds.member_table import MemberTable, copy_members, peek_member, scan_traits
+from hearth.core.guilds.member_table import (
+    MemberTable,
+    copy_members,
+    page_member_ids,
+    peek_member,
+    scan_join_times,
+    scan_traits,
+)
 from hearth.core.guilds.members import Member
 
 FIRST_ID = 1 << 60
@@ -29,6 +36,9 @@ def assert_equal(table, plain, probes):
     assert [*reversed(copy_members(table))] == [*reversed(plain.values())]
     traits = [(i, member.nick, member.roles) for i, member in scan_traits(table)]
     assert traits == [(i, member.nick, member.roles) for i, member in plain.items()]
+    assert [*scan_join_times(table)] == [member.joined_at_ms for member in plain.values()]
+    page = sorted(user_id for user_id in plain if user_id > probes[0])[:5]
+    assert page_member_ids(table, probes[0], 5) == page_member_ids(plain, probes[0], 5) == page
     for some in ({*probes}, {probes[0]}, dict.fromkeys(probes).keys()):
         assert table.keys() & some == some & table.keys() == plain.keys() & some
     for user_id in probes:
