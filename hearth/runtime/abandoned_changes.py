@@ -4,8 +4,7 @@ A client can't recall bytes that its operating system has accepted. After a tunn
 behind the requests of a new connection.
 """
 
-from collections import OrderedDict
-
+from hearth.core.caches import BoundedDict
 from hearth.core.errors import CHANGE_ABANDONED, ApiError
 
 MAX_CHANGES = 10_000
@@ -16,7 +15,7 @@ class AbandonedChanges:
     """The changes that clients have abandoned. Changes that conflict have the same leader."""
 
     def __init__(self) -> None:
-        self._changes: OrderedDict[tuple[int, str], None] = OrderedDict()
+        self._changes = BoundedDict[tuple[int, str], None](MAX_CHANGES)
 
     def admit(self, user_id: int, change_ids: str) -> None:
         """Raise if the first of these comma-separated IDs is abandoned, and abandon the others."""
@@ -25,5 +24,3 @@ class AbandonedChanges:
             raise ApiError(CHANGE_ABANDONED)
         for change_id in abandoned_ids:
             self._changes[user_id, change_id] = None
-        while len(self._changes) > MAX_CHANGES:
-            self._changes.popitem(last=False)

@@ -27,6 +27,7 @@ from contextlib import AbstractAsyncContextManager, nullcontext
 from msgspec import Struct
 
 from hearth.core.backups.manifest import BackupWriter
+from hearth.core.caches import ByteCache
 from hearth.core.cluster.invalidations import RecipientChange
 from hearth.core.cluster.partitions import PARTITIONS, partition_of
 from hearth.core.commits import (
@@ -80,7 +81,6 @@ from hearth.runtime.abandoned_changes import AbandonedChanges
 from hearth.runtime.aggregate import UNCONFIRMED, Aggregate
 from hearth.runtime.caches.applications import ApplicationCache
 from hearth.runtime.caches.archived_threads import ArchivedThreadCache
-from hearth.runtime.caches.commands import CommandListCache
 from hearth.runtime.caches.dm_privacy import DmPrivacyCache
 from hearth.runtime.caches.read_states import ReadStateBuffer
 from hearth.runtime.caches.relationships import RelationshipCache
@@ -122,6 +122,8 @@ from hearth.runtime.state.voice import VoiceServices
 from hearth.util.tasks import BackgroundTasks
 
 logger = logging.getLogger(__name__)
+
+COMMAND_CACHE_BYTES = 16 << 20
 
 IDLE_TTL_S = 1800.0
 """Idle seconds before an aggregate is evicted."""
@@ -209,7 +211,8 @@ class Runtime:
         self.tokens = TokenCache(metadata, self.users)
         self.applications = ApplicationCache(metadata)
         self.archived_threads = ArchivedThreadCache(metadata, tasks, clock, self.publish)
-        self.command_lists = CommandListCache()
+        self.command_lists = ByteCache(COMMAND_CACHE_BYTES)
+        """Lists of commands as JSON. Changed commands have a new key, so nothing invalidates it."""
         self.read_states = ReadStateBuffer(metadata, tasks, has_peers=self.has_peers)
         self.read_states.before_write = self.outbox.cover_published
         self.dm_privacy = DmPrivacyCache(metadata, cached=self.is_leader)

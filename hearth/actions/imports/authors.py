@@ -9,6 +9,7 @@ from typing import NamedTuple
 from msgspec.structs import replace
 
 from hearth.actions.messages.files.assets import MAX_ASSET_BYTES, as_chunks, asset_type
+from hearth.core.caches import BoundedDict
 from hearth.core.commits import Commit, Entity
 from hearth.core.guilds.bans import Ban
 from hearth.core.guilds.channels import ChannelType
@@ -74,7 +75,7 @@ class AuthorImporter:
     def __init__(self, runtime: Runtime, origin: ImportOrigin, fetch: FileFetcher | None) -> None:
         self._runtime, self._origin, self._fetch = runtime, origin, fetch
         self._guild_id = origin.guild_id
-        self._cache: dict[int, tuple[int, bool]] = {}
+        self._cache = BoundedDict[int, tuple[int, bool]](MAX_CACHED_AUTHORS)
         """Maps a foreign ID to the local ID and whether the user is excluded."""
         self._fetch_limit = asyncio.Semaphore(_MAX_CONCURRENT_AVATARS)
         self.failed_avatars = 0
@@ -115,8 +116,6 @@ class AuthorImporter:
                 foreign_users[user.id] = user
         resolved = {id: self._cache[id] for id in foreign_users if id in self._cache}
         if new := [user for id, user in foreign_users.items() if id not in resolved]:
-            if len(self._cache) > MAX_CACHED_AUTHORS:
-                self._cache.clear()
             authors = await self._upsert(new)
             await self._import_avatars(new, authors)
             for user in new:

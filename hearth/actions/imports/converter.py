@@ -13,6 +13,7 @@ from collections.abc import (
 
 from hearth.actions.messages.files.assets import MAX_ASSET_BYTES, asset_type
 from hearth.actions.messages.files.attachments import receive_upload
+from hearth.core.caches import BoundedDict
 from hearth.core.errors import FILE_TOO_LARGE, ApiError
 from hearth.core.ids import first_id
 from hearth.core.imports.foreign import ForeignUser, ImportLoss
@@ -67,9 +68,9 @@ class ImportConverter:
         self.own_emoji_ids: set[int | None] = set()
         """Emojis imported with the guild structure. Messages must not resurrect deleted ones."""
         self.copy_limit = asyncio.Semaphore(MAX_CONCURRENT_COPIES)
-        self._images: dict[str, StoredImage | None] = {}
+        self._images = BoundedDict[str, StoredImage | None](MAX_CACHED_IMAGES)
         self._stored_bytes: int | None = None
-        self._reserved: dict[int, tuple[int, int]] = {}
+        self._reserved = BoundedDict[int, tuple[int, int]](MAX_RESERVED_IDS)
 
     def take_losses(self) -> list[ImportLoss]:
         """Return and reset the losses recorded since the last call."""
@@ -80,8 +81,6 @@ class ImportConverter:
 
         `location` is the channel ID and the message ID.
         """
-        if len(self._reserved) > MAX_RESERVED_IDS:
-            del self._reserved[next(iter(self._reserved))]
         return self._reserved.setdefault(file_id, location) == location
 
     async def copy_image(self, url: str | None, subject: str) -> StoredImage | None:
@@ -93,8 +92,6 @@ class ImportConverter:
             # Unreferenced blobs are garbage collected after a few hours.
             if cached is None or await self.runtime.blobs.touch(cached[0]):
                 return cached
-        if len(self._images) >= MAX_CACHED_IMAGES:
-            del self._images[next(iter(self._images))]
         result = self._images[url] = await self._fetch_image(url, subject)
         return result
 

@@ -35,7 +35,6 @@ DOWNLOAD_TIMEOUT_S = 2.0
 CACHE_TTL_S = 1800.0
 """How long the avatar for a URL is cached."""
 
-MAX_CACHED_URLS = 2000
 
 _AVATAR_PATH = re.compile(r"(?<=/)(?:guilds|avatars|icons)/[^?#]+")
 """Finds an avatar or icon behind any base URL. Its hash identifies it."""
@@ -84,10 +83,7 @@ async def resolve_avatar_url(scope: WebhookTokenScope, url: str) -> str | None:
     if asset is None or asset.hash is None:
         return None
     await runtime.write([asset])
-    cache.pop(key, None)
     cache[key] = now + CACHE_TTL_S, asset.hash
-    if len(cache) > MAX_CACHED_URLS:
-        del cache[next(iter(cache))]
     return asset.hash
 
 

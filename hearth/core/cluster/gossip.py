@@ -10,6 +10,7 @@ from math import ceil, log2, log10
 
 from msgspec import structs
 
+from hearth.core.caches import BoundedDict
 from hearth.core.cluster.nodes import (
     GossipPacket,
     Node,
@@ -108,7 +109,7 @@ class Gossip:
         """Sequence number, node ID and deadline of the outstanding ping."""
         self._probed_indirectly = False
         """Whether others were asked to ping the same node."""
-        self._relayed: dict[int, tuple[NodeAddress, int]] = {}
+        self._relayed = BoundedDict[int, tuple[NodeAddress, int]](MAX_RELAYED_PINGS)
         """The requester's address and sequence number for each indirect ping."""
 
     @property
@@ -182,8 +183,6 @@ class Gossip:
             subject = self.reports.get(packet.about)
             if subject is None:
                 return []
-            if len(self._relayed) >= MAX_RELAYED_PINGS:
-                del self._relayed[next(iter(self._relayed))]
             ping = self._ping(subject.node)
             self._relayed[self._sequence] = source, packet.number
             return [ping]

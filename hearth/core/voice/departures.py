@@ -1,9 +1,8 @@
 """Remembers how users left voice without asking to, so that a rejoin can be decided later."""
 
-from collections import OrderedDict
-
 from msgspec import Struct
 
+from hearth.core.caches import BoundedDict
 from hearth.core.voice.models import VoiceState
 
 MAX_CACHED_ENTRIES = 4096
@@ -30,22 +29,17 @@ class DepartureLog:
     """The departures and joins in the guilds and DMs that this process leads."""
 
     def __init__(self) -> None:
-        self._departures: OrderedDict[str, Departure] = OrderedDict()
+        self._departures = BoundedDict[str, Departure](MAX_CACHED_ENTRIES)
         """By voice session."""
-        self._joins: OrderedDict[int, VoiceState] = OrderedDict()
+        self._joins = BoundedDict[int, VoiceState](MAX_CACHED_ENTRIES)
         """The newest of each user."""
 
     def record_join(self, state: VoiceState) -> None:
         self._departures.pop(state.session_id, None)
         self._joins[state.user_id] = state
-        self._joins.move_to_end(state.user_id)
-        if len(self._joins) > MAX_CACHED_ENTRIES:
-            self._joins.popitem(last=False)
 
     def record_departure(self, departure: Departure) -> None:
         self._departures[departure.state.session_id] = departure
-        if len(self._departures) > MAX_CACHED_ENTRIES:
-            self._departures.popitem(last=False)
 
     def find(self, home_id: int, user_id: int, session_id: str) -> Departure | None:
         """Return a user's own departure. Voice session IDs are public."""

@@ -12,6 +12,7 @@ from cryptography.hazmat.primitives.ciphers.aead import ChaCha20Poly1305
 from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
 from cryptography.x509.oid import NameOID
 
+from hearth.core.caches import BoundedDict
 from hearth.core.encryption import NONCE_BYTES, keyed_hash, seal, unseal
 
 SENDER_BYTES, TIMESTAMP_BYTES = 16, 8
@@ -138,7 +139,7 @@ class DatagramDecryptor:
 
     def __init__(self, key: ClusterKey) -> None:
         self._key = key
-        self._senders: dict[bytes, _SenderState] = {}
+        self._senders = BoundedDict[bytes, _SenderState](MAX_SENDERS)
 
     def open(self, wall: float, datagram: bytes) -> bytes | None:
         """Return the content of a datagram, or None. `wall` is the Unix time.
@@ -160,10 +161,7 @@ class DatagramDecryptor:
             return None
         if abs(ahead_s := stamp / 1e6 - wall) > MAX_CLOCK_SKEW_S:
             raise ClockSkewError(ahead_s)
-        self._senders.pop(sender, None)
-        self._senders[sender] = state  # Reinserting keeps the dict in LRU order.
-        if len(self._senders) > MAX_SENDERS:
-            del self._senders[next(iter(self._senders))]
+        self._senders[sender] = state
         state.record(stamp)
         return plaintext
 

@@ -9,6 +9,7 @@ from urllib.parse import quote, urlencode
 
 import msgspec
 
+from hearth.core.caches import BoundedDict
 from hearth.core.errors import (
     GIF_BAD_RESPONSE,
     GIF_KEY_REJECTED,
@@ -68,7 +69,7 @@ class GifProvider(ABC):
         self._web, self._now = web, now
         self._api_key, self._rating = api_key, rating
         self._origin = origin or self.default_origin
-        self._cache: dict[tuple[str, int], tuple[float, GifPage]] = {}
+        self._cache = BoundedDict[tuple[str, int], tuple[float, GifPage]](MAX_CACHED_PAGES)
 
     @abstractmethod
     def _path(self, query: str, page: int) -> str:
@@ -88,8 +89,6 @@ class GifProvider(ABC):
             return cached[1]
         result = self._parse(await self._download(self._path(query, page)))
         self._cache[query, page] = self._now() + CACHE_TTL_S, result
-        if len(self._cache) > MAX_CACHED_PAGES:
-            del self._cache[next(iter(self._cache))]
         return result
 
     async def _download(self, path: str) -> bytearray:

@@ -1,9 +1,9 @@
 """Caches applications, so bot calls and interactions don't query SQL for them."""
 
-from collections import OrderedDict
 from functools import partial
 
 from hearth.core.bots.request_log import RequestLogEntry
+from hearth.core.caches import BoundedDict
 from hearth.core.commits import Commit
 from hearth.core.users.models import Application
 from hearth.runtime.caches.fresh_reads import FreshReads
@@ -18,7 +18,7 @@ class ApplicationCache:
 
     def __init__(self, metadata: MetadataStore) -> None:
         self._metadata = metadata
-        self._loaded = OrderedDict[int, Application]()
+        self._loaded = BoundedDict[int, Application](MAX_ENTRIES)
         self._stale: set[int] = set()
         """Applications that `find` must read again. Running calls can still `get` them."""
         self._reads = FreshReads()
@@ -31,21 +31,15 @@ class ApplicationCache:
 
     async def find(self, application_id: int) -> Application | None:
         """Return the application with an ID, or None. A bot has the ID of its application."""
-        if application_id not in self._loaded or application_id in self._stale:
+        application = self._loaded.get(application_id)
+        if application is None or application_id in self._stale:
             query = partial(self._metadata.get_application, application_id)
             application = await self._reads.read(application_id, query)
             self._stale.discard(application_id)
             if application is None:
                 self._loaded.pop(application_id, None)
                 return None
-            return self._put(application)
-        return self._put(self._loaded[application_id])
-
-    def _put(self, application: Application) -> Application:
-        self._loaded[application.id] = application
-        self._loaded.move_to_end(application.id)
-        if len(self._loaded) > MAX_ENTRIES:
-            self._stale.discard(self._loaded.popitem(last=False)[0])
+        self._loaded[application_id] = application
         return application
 
     def apply_commit(self, commit: Commit) -> None:
@@ -58,7 +52,7 @@ class ApplicationCache:
             if isinstance(entity, Application):
                 self._reads.invalidate(entity.id)
                 if commit.aggregate_id:
-                    self._put(entity)
+                    self._loaded[entity.id] = entity
                 elif entity.id in self._loaded:  # A broadcast can be older than a local change.
                     self._stale.add(entity.id)
 

@@ -5,6 +5,7 @@ from functools import partial
 
 import msgspec
 
+from hearth.core.caches import BoundedDict
 from hearth.core.cluster.invalidations import RecipientChange
 from hearth.core.users.settings import JSON_SETTINGS, UserSetting, UserSettingsPatch
 from hearth.runtime.caches.fresh_reads import FreshReads
@@ -18,7 +19,7 @@ class DmPrivacyCache:
 
     def __init__(self, metadata: MetadataStore, *, cached: bool) -> None:
         self._metadata, self._cached = metadata, cached
-        self._unrestricted: set[int] = set()
+        self._unrestricted = BoundedDict[int, None](MAX_ENTRIES)
         self._reads = FreshReads()
 
     async def restricted_guilds(self, user_id: int) -> set[int] | None:
@@ -31,16 +32,14 @@ class DmPrivacyCache:
         if settings.restricted_guilds or settings.default_guilds_restricted:
             return set(settings.restricted_guilds or ())
         if self._cached:
-            if len(self._unrestricted) >= MAX_ENTRIES:
-                self._unrestricted.pop()
-            self._unrestricted.add(user_id)
+            self._unrestricted[user_id] = None
         return None
 
     def invalidate(self, rows: Iterable[object]) -> None:
         """Evict the users of rows that this process wrote, or that another leader announced."""
         for row in rows:
             if type(row) is RecipientChange or type(row) is UserSetting:
-                self._unrestricted.discard(row.user_id)
+                self._unrestricted.pop(row.user_id, None)
                 self._reads.invalidate(row.user_id)
 
     def clear(self) -> None:

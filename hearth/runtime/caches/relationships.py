@@ -3,6 +3,7 @@
 from collections.abc import Iterable
 from functools import partial
 
+from hearth.core.caches import BoundedDict
 from hearth.core.commits import Commit
 from hearth.core.users.relationships import Relationship, RelationshipType
 from hearth.runtime.caches.fresh_reads import FreshReads
@@ -17,7 +18,7 @@ class RelationshipCache:
 
     def __init__(self, metadata: MetadataStore) -> None:
         self._metadata = metadata
-        self._entries: dict[tuple[int, int], int] = {}
+        self._entries = BoundedDict[tuple[int, int], int](MAX_ENTRIES)
         self._reads = FreshReads()
 
     async def get_type(self, user_id: int, other_id: int) -> int:
@@ -27,8 +28,6 @@ class RelationshipCache:
         if cached is None:
             row = await self._reads.read(key, partial(self._metadata.relationship, *key))
             cached = int(RelationshipType.NONE) if row is None else row.type
-            if len(self._entries) >= MAX_ENTRIES:
-                del self._entries[next(iter(self._entries))]
             self._entries[key] = cached
         return cached
 

@@ -4,6 +4,7 @@ from collections import defaultdict
 from collections.abc import Awaitable, Callable, Iterable
 from typing import Any, TypeVar
 
+from hearth.core.caches import BoundedDict
 from hearth.core.cluster.invalidations import StandingChange
 from hearth.core.commits import Commit
 from hearth.core.community.models import WelcomeSettings
@@ -39,7 +40,7 @@ class SanctionCache:
         self._cached = cached
         self._leads = partitions.leads
         partitions.released.append(lambda _: self._drop_foreign_guilds())
-        self._caches: defaultdict[object, dict[tuple[Any, ...], Any]] = defaultdict(dict)
+        self._caches = defaultdict[object, BoundedDict[Any, Any]](lambda: BoundedDict(MAX_ENTRIES))
         """Results by query, then by arguments."""
         self._version = 0
 
@@ -69,9 +70,9 @@ class SanctionCache:
         for entity in written:
             match entity:
                 case Account() | StandingChange(disabled=int()):  # Its bots change with it.
-                    query, now = metadata.is_suspended, entity.disabled == SUSPENDED
-                    if (not now) in caches[query].values():
-                        caches[query] = {k: was for k, was in caches[query].items() if was == now}
+                    cache, now = caches[metadata.is_suspended], entity.disabled == SUSPENDED
+                    for args in [args for args, was in cache.items() if was != now]:
+                        del cache[args]
                     if entity.disabled == DELETED:  # Its departures go with it.
                         caches[metadata.list_departures].clear()
                 case Departure():
@@ -96,8 +97,9 @@ class SanctionCache:
 
     def _drop_foreign_guilds(self) -> None:
         for query in (self._metadata.list_departures, self._metadata.welcome_settings):
-            cached = self._caches[query].items()
-            self._caches[query] = {args: row for args, row in cached if self._leads(args[0])}
+            cache = self._caches[query]
+            for args in [args for args in cache if not self._leads(args[0])]:
+                del cache[args]
         self._version += 1
 
     def _read_guild(
@@ -113,7 +115,5 @@ class SanctionCache:
         version = self._version
         result = await query(*args)
         if self._cached and version == self._version:  # After a write, it may be stale.
-            if len(cache) >= MAX_ENTRIES:
-                del cache[next(iter(cache))]
             cache[args] = result
         return result

@@ -6,6 +6,7 @@ import hashlib
 from collections.abc import Awaitable, Callable, Collection
 from functools import partial
 
+from hearth.core.caches import BoundedDict
 from hearth.core.commits import Commit
 from hearth.core.errors import SHUTTING_DOWN, ApiError
 from hearth.core.ids import MAX_ID
@@ -35,7 +36,7 @@ class TokenCache:
         self._principals: dict[bytes, Principal] = {}
         self._bot_tokens: dict[int, set[bytes]] = {}
         self._reads = FreshReads()
-        self.revoked: dict[bytes, Token] = {}
+        self.revoked = BoundedDict[bytes, Token](MAX_REVOKED)
         """The most recently revoked tokens."""
         self.used: set[bytes] = set()
         """Tokens whose latest use has not been stored yet."""
@@ -142,8 +143,6 @@ class TokenCache:
                 self._bot_tokens.get(entity.user_id, set()).discard(entity.hash)
                 self.used.discard(entity.hash)
                 self.revoked[entity.hash] = entity
-                if len(self.revoked) > MAX_REVOKED:
-                    del self.revoked[next(iter(self.revoked))]
                 self._reads.invalidate(entity.hash)
 
     async def reload_revoked(self, user_ids: Collection[int] | None = None) -> None:

@@ -1,8 +1,8 @@
 """The process-wide user cache, with one object per user."""
 
-from collections import OrderedDict
 from collections.abc import Iterable, Set
 
+from hearth.core.caches import BoundedDict
 from hearth.core.commits import Commit
 from hearth.core.guilds.events import GuildMemberUpdate
 from hearth.core.users.models import User
@@ -29,7 +29,7 @@ class UserCache:
         self._unused: set[int] = set()
         """Users that the next sweep evicts, unless they are loaded again before it."""
         self._sweep_size = MIN_SWEEP_SIZE
-        self._recent_changes = OrderedDict[int, User]()
+        self._recent_changes = BoundedDict[int, User](MAX_RECENT_CHANGES)
         """Changed users who are not cached. They override a copy that was already on its way."""
 
     @property
@@ -74,9 +74,6 @@ class UserCache:
         if user.id in self.loaded:
             return False
         self._recent_changes[user.id] = user
-        self._recent_changes.move_to_end(user.id)
-        if len(self._recent_changes) > MAX_RECENT_CHANGES:
-            self._recent_changes.popitem(last=False)
         return True
 
     def known_ids(self) -> set[int]:

@@ -3,6 +3,7 @@
 import logging
 from collections.abc import Awaitable, Callable
 
+from hearth.core.caches import BoundedDict
 from hearth.core.ports.errors import StorageError
 from hearth.core.webhooks.models import WebhookUse
 from hearth.runtime.metadata import MetadataStore
@@ -14,7 +15,8 @@ STORE_INTERVAL_MS = 60_000
 """Minimum interval between writes of a webhook's last use."""
 
 MAX_ENTRIES = 100_000
-"""A table with this many webhooks starts over from SQL."""
+
+MAX_CACHED_AVATARS = 2000
 
 
 class WebhookCache:
@@ -23,11 +25,11 @@ class WebhookCache:
     def __init__(self, metadata: MetadataStore, tasks: BackgroundTasks) -> None:
         self._metadata = metadata
         self._tasks = tasks
-        self.guilds: dict[int, int] = {}
+        self.guilds = BoundedDict[int, int](MAX_ENTRIES)
         """The guild of each webhook that was called. A webhook never moves to another guild."""
-        self._used_ms: dict[int, int] = {}
-        self._stored_ms: dict[int, int] = {}
-        self.avatars: dict[tuple[int, str], tuple[float, str]] = {}
+        self._used_ms = BoundedDict[int, int](MAX_ENTRIES)
+        self._stored_ms = BoundedDict[int, int](MAX_ENTRIES)
+        self.avatars = BoundedDict[tuple[int, str], tuple[float, str]](MAX_CACHED_AVATARS)
         """Image hashes and their expiry, by webhook and `avatar_url`."""
         self.download: Callable[[str, int], Awaitable[bytes | None]] | None = None
         """Store the image at a URL for a webhook and return its blob, if the operator allows."""
@@ -38,16 +40,11 @@ class WebhookCache:
         if guild_id is None:
             guild_id = await self._metadata.get_webhook_guild_id(webhook_id)
             if guild_id is not None:
-                if len(self.guilds) >= MAX_ENTRIES:
-                    self.guilds.clear()
                 self.guilds[webhook_id] = guild_id
         return guild_id
 
     def record_use(self, webhook_id: int, wall_ms: int) -> None:
         """Record a webhook's use without waiting for the write."""
-        if len(self._used_ms) >= MAX_ENTRIES:
-            self._used_ms.clear()
-            self._stored_ms.clear()
         self._used_ms[webhook_id] = wall_ms
         if wall_ms - self._stored_ms.get(webhook_id, 0) >= STORE_INTERVAL_MS:
             self._stored_ms[webhook_id] = wall_ms

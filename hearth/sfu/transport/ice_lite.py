@@ -8,6 +8,7 @@ import secrets
 from collections import OrderedDict
 from typing import Protocol
 
+from hearth.core.caches import BoundedDict
 from hearth.core.voice.ports import PROBE_CREDENTIAL_TTL_S
 from hearth.sfu.transport.aiortc_internals import build_check_response, is_authentic, parse_check
 from hearth.sfu.transport.udp import SocketAddress, is_tcp
@@ -81,16 +82,14 @@ class CheckRateLimiter:
     """Rate limits per host or address. The oldest entries are forgotten."""
 
     def __init__(self) -> None:
-        self._buckets: OrderedDict[str | SocketAddress, tuple[float, float]] = OrderedDict()
+        self._buckets = BoundedDict[str | SocketAddress, tuple[float, float]](MAX_TRACKED_HOSTS)
 
     def allow(self, source: str | SocketAddress, now: float) -> bool:
         """Return whether one more check is allowed, and count it if so."""
-        tokens, at = self._buckets.pop(source, (CHECK_BURST, now))
+        tokens, at = self._buckets.get(source, (CHECK_BURST, now))
         tokens = min(CHECK_BURST, tokens + (now - at) * CHECKS_PER_S)
         allowed = tokens >= 1
         self._buckets[source] = (tokens - 1 if allowed else tokens, now)
-        if len(self._buckets) > MAX_TRACKED_HOSTS:
-            self._buckets.popitem(last=False)
         return allowed
 
 

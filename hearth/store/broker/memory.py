@@ -7,6 +7,7 @@ from itertools import islice
 
 from msgspec import Struct
 
+from hearth.core.caches import BoundedDict
 from hearth.core.cluster.partitions import partition_of
 from hearth.core.ports.broker import (
     POSITION_TTL_S,
@@ -61,7 +62,7 @@ class MemoryBroker:
         """The expiry, stream and offset of each entry, oldest first."""
         self._entry_bytes = 0
         self._epochs: dict[int, int] = {}
-        self._sequences: OrderedDict[int, int] = OrderedDict()
+        self._sequences = BoundedDict[int, int](_MAX_PRODUCERS)
         self._values: OrderedDict[tuple[str, bytes], tuple[bytes, float]] = OrderedDict()
         self._value_bytes = 0
         self.subscribers: dict[Topic, set[MemorySubscription]] = {}
@@ -69,10 +70,8 @@ class MemoryBroker:
     async def publish(
         self, producer: int, sequence: int, entries: Sequence[Publication]
     ) -> list[Position | None]:
-        last = self._sequences.pop(producer, 0)
+        last = self._sequences.get(producer, 0)
         self._sequences[producer] = max(last, sequence)
-        if len(self._sequences) > _MAX_PRODUCERS:
-            self._sequences.popitem(last=False)
         now = self._expire()
         positions: list[Position | None] = []
         for topic, epoch, data in entries:

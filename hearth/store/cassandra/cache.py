@@ -1,51 +1,20 @@
-"""The bounded caches in front of Cassandra."""
+"""Values that are loaded from Cassandra before the calls that need them."""
 
 import time
-from collections import OrderedDict
-from collections.abc import Container, Hashable
-from typing import Any, Generic, TypeVar
+from collections.abc import Container
+from typing import Generic, TypeVar
 
 from msgspec import UNSET, Struct, UnsetType
 
+from hearth.core.caches import BoundedDict
+
 K = TypeVar("K")
 V = TypeVar("V")
-
-ENTRY_BYTES = 400
-"""The memory that an entry takes without its payload."""
 
 PRELOAD_TTL_S = 60.0
 
 MAX_PRELOADS = 50_000
 """Above this number, the oldest preloads expire early."""
-
-
-class ByteCache:
-    """A least-recently-used cache that is bounded in bytes."""
-
-    def __init__(self, max_bytes: int) -> None:
-        self.size_bytes = 0
-        self._max_bytes = max_bytes
-        self._entries = OrderedDict[Hashable, tuple[Any, int]]()
-
-    def get(self, key: Hashable) -> Any:
-        """Return a value, or None."""
-        entry = self._entries.get(key)
-        if entry is None:
-            return None
-        self._entries.move_to_end(key)
-        return entry[0]
-
-    def put(self, key: Hashable, value: object, payload_bytes: int = 0) -> None:
-        """Store or replace a value."""
-        self.discard(key)
-        self._entries[key] = value, ENTRY_BYTES + payload_bytes
-        self.size_bytes += ENTRY_BYTES + payload_bytes
-        while self.size_bytes > self._max_bytes:
-            self.size_bytes -= self._entries.popitem(last=False)[1][1]
-
-    def discard(self, key: Hashable) -> None:
-        """Remove a value if it is there."""
-        self.size_bytes -= self._entries.pop(key, (None, 0))[1]
 
 
 class Slot(Struct, Generic[V]):
@@ -65,14 +34,12 @@ class Preloads(Generic[K, V]):
     """Values that stay in memory for a minute, and follow every commit."""
 
     def __init__(self) -> None:
-        self._slots = OrderedDict[K, Slot[V]]()
+        self._slots = BoundedDict[K, Slot[V]](MAX_PRELOADS)
 
     def reserve(self, key: K, partition: int) -> Slot[V]:
         """Return a key's slot, and renew it. Call this before the read that fills it."""
-        slot = self._slots[key] = self._slots.pop(key, None) or Slot[V](partition)
+        slot = self._slots[key] = self._slots.get(key) or Slot[V](partition)
         slot.expires_at = time.monotonic() + PRELOAD_TTL_S
-        if len(self._slots) > MAX_PRELOADS:
-            self._slots.popitem(last=False)
         return slot
 
     def get(self, key: K) -> V | UnsetType:

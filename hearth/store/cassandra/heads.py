@@ -10,8 +10,9 @@ from itertools import count
 
 from msgspec import Struct
 
+from hearth.core.caches import ByteCache
 from hearth.core.cluster.partitions import partition_of
-from hearth.store.cassandra.cache import PRELOAD_TTL_S, ByteCache
+from hearth.store.cassandra.cache import PRELOAD_TTL_S
 from hearth.store.cassandra.fencing import PartitionRow
 from hearth.store.cassandra.mutations import in_lists
 from hearth.store.cassandra.queries import Queries

@@ -5,8 +5,8 @@ from collections.abc import Iterator, Set
 
 from msgspec import Struct
 
+from hearth.core.caches import ByteCache
 from hearth.core.ids import MAX_ID
-from hearth.store.cassandra.cache import ByteCache
 from hearth.store.cassandra.heads import Head
 from hearth.store.cassandra.queries import Queries
 from hearth.store.cassandra.tables import (

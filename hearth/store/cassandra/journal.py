@@ -2,8 +2,8 @@
 
 import logging
 
+from hearth.core.caches import ByteCache
 from hearth.core.messages.log import JournalRow
-from hearth.store.cassandra.cache import ByteCache
 from hearth.store.cassandra.fencing import read_partitions
 from hearth.store.cassandra.queries import Queries
 from hearth.store.cassandra.tables import SEGMENT_BITS, decode_entries

@@ -7,10 +7,10 @@ from itertools import product
 
 from msgspec import Struct, field
 
+from hearth.core.caches import ByteCache
 from hearth.core.ids import MAX_ID
 from hearth.core.messages.log_rules import Tally
 from hearth.core.messages.record import CorruptRecordError, verify_checksum
-from hearth.store.cassandra.cache import ByteCache
 from hearth.store.cassandra.heads import Head, next_version
 from hearth.store.cassandra.mutations import in_lists
 from hearth.store.cassandra.queries import Queries

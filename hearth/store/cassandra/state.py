@@ -2,7 +2,8 @@
 
 from collections.abc import Container
 
-from hearth.store.cassandra.cache import ByteCache, Preloads
+from hearth.core.caches import ByteCache
+from hearth.store.cassandra.cache import Preloads
 from hearth.store.cassandra.heads import Heads
 from hearth.store.cassandra.id_index import IdIndex
 from hearth.store.cassandra.journal import Journals

@@ -13,6 +13,7 @@ from collections.abc import AsyncIterable, AsyncIterator, Awaitable, Callable
 from contextlib import suppress
 from pathlib import Path
 
+from hearth.core.caches import BoundedDict
 from hearth.core.messages.files.blobs import CHUNK_BYTES, Blob, BlobNotFoundError, BlobTooLargeError
 from hearth.core.ports.errors import StorageUnavailableError
 from hearth.core.retry import FailureKind
@@ -87,7 +88,7 @@ class S3BlobStore:
         self._opened_at = wall()
         self._touched: dict[bytes, float] = {}
         """When files were put or touched by this process."""
-        self._sizes: dict[bytes, int] = {}
+        self._sizes = BoundedDict[bytes, int](SIZE_CACHE_ENTRIES)
         self._deleting: dict[bytes, asyncio.Future[None]] = {}
         """Files that are being deleted. A put of the same file waits."""
         self._evictions: set[asyncio.Task[bool]] = set()
@@ -118,7 +119,7 @@ class S3BlobStore:
                 self._evictions.add(eviction)
                 eviction.add_done_callback(self._evictions.discard)
             raise
-        self._cache_size(hash, blob.size)
+        self._sizes[hash] = blob.size
         self.scrubber.record(hash.hex(), damaged=False)
         await self._trim_cache(blob.size)
         return blob
@@ -166,7 +167,7 @@ class S3BlobStore:
         size = self._sizes.get(hash)
         if size is None and (item := await self.bucket.head(blob_key(hash.hex()))) is not None:
             size = item.size
-            self._cache_size(hash, size)
+            self._sizes[hash] = size
         return size
 
     async def read(
@@ -316,7 +317,7 @@ class S3BlobStore:
         return existing
 
     async def _verify(self, hash: bytes, size: int) -> None:
-        self._cache_size(hash, size)
+        self._sizes[hash] = size
         digest = hashlib.sha256()
         try:
             async for chunk in self._download(hash):
@@ -330,11 +331,6 @@ class S3BlobStore:
         if known is None or item.written_at > known + MTIME_TOLERANCE_S:
             return item.written_at
         return known
-
-    def _cache_size(self, hash: bytes, size: int) -> None:
-        if len(self._sizes) >= SIZE_CACHE_ENTRIES:
-            del self._sizes[next(iter(self._sizes))]
-        self._sizes[hash] = size
 
 
 async def verify_chunks(

@@ -22,6 +22,7 @@ from typing import Any
 
 import msgspec
 
+from hearth.core.caches import BoundedDict
 from hearth.core.errors import rate_limited
 from hearth.core.messages.files.blobs import Blob, BlobNotFoundError, BlobStore, BlobTooLargeError
 from hearth.core.messages.files.image_conversion import Crop
@@ -94,7 +95,7 @@ class ImagePool:
         self._pending_variants: dict[bytes, asyncio.Future[None]] = {}
         self._verified: set[bytes] = set()
         self._verified_since = time.monotonic()
-        self._banners: dict[tuple[WidgetBanner, bytes | None], bytes] = {}
+        self._banners = BoundedDict[tuple[WidgetBanner, bytes | None], bytes](MAX_CACHED_BANNERS)
         self._failures: dict[bytes, tuple[str, str]] = {}
         self._convert_lock = asyncio.Lock()
         self._conversion_slots = asyncio.Semaphore(MAX_CONVERSIONS)
@@ -296,10 +297,7 @@ class ImagePool:
             # Anyone can request banners. One at a time leaves a worker free for members.
             async with self._draw_lock:
                 if key not in self._banners:
-                    drawn = await self._draw(banner, icon)
-                    if len(self._banners) >= MAX_CACHED_BANNERS:
-                        del self._banners[next(iter(self._banners))]
-                    self._banners[key] = drawn
+                    self._banners[key] = await self._draw(banner, icon)
         return self._banners[key]
 
     async def _draw(self, banner: WidgetBanner, icon: bytes | None) -> bytes:

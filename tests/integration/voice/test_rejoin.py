@@ -200,6 +200,7 @@ async def test_a_forgotten_rejoin_is_a_plain_join(
     voice_env: VoiceEnv, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(departures, "MAX_CACHED_ENTRIES", 1)
+    voice_env.gateway_env.runtime.voice.departures = DepartureLog()
     _, lost = await join(voice_env, BOB)
     await deny_connect_briefly(voice_env)
     await join(voice_env, ANN)

@@ -128,7 +128,7 @@ async def _render_commands(
         rendered = encode([_index_entry(command, locale) for command in offered])[1:-1]
         # If the commands changed during the read, they no longer match the cache key.
         if len(stored) == commands.count and max(c.version for c in stored) == commands.version:
-            runtime.command_lists.put(key, rendered)
+            runtime.command_lists.put(key, rendered, len(rendered))
     return rendered
 
 

@@ -4,6 +4,7 @@ import asyncio
 
 from hearth.actions.messages.previews.fetch import PreviewFetcher
 from hearth.actions.messages.previews.unfurl import HOURLY_FETCHES_PER_USER
+from hearth.core.caches import BoundedDict
 from hearth.core.messages.files.attachments import Attachment
 from hearth.core.messages.previews.embeds import LinkPreview
 from hearth.runtime.runtime import Runtime
@@ -21,7 +22,9 @@ class CachingGifProxy:
 
     def __init__(self, runtime: Runtime, reader: PreviewFetcher) -> None:
         self._runtime, self._reader = runtime, reader
-        self._downloads: dict[str, tuple[float, asyncio.Task[LinkPreview | None]]] = {}
+        self._downloads = BoundedDict[str, tuple[float, asyncio.Task[LinkPreview | None]]](
+            MAX_CACHED
+        )
 
     async def fetch(self, url: str, user_id: int | None) -> Attachment | None:
         runtime, now = self._runtime, self._runtime.clock.now()
@@ -36,8 +39,6 @@ class CachingGifProxy:
             expires = now + CACHE_TTL_S
             download = runtime.tasks.start(self._reader.fetch(url), name="gif")
             self._downloads[url] = expires, download
-            if len(self._downloads) > MAX_CACHED:
-                del self._downloads[next(iter(self._downloads))]
         preview = await asyncio.shield(download)
         if preview is None and url in self._downloads:
             self._downloads[url] = min(expires, now + RETRY_AFTER_S), download

@@ -24,6 +24,7 @@ from hearth.actions.messages.render import (
     load_message_users,
     require_message,
 )
+from hearth.core.caches import BoundedDict
 from hearth.core.errors import ApiError
 from hearth.core.messages.embeds import LINK_SCHEMES, url_problem
 from hearth.core.messages.events import MessageUpdate
@@ -79,7 +80,9 @@ class LinkUnfurler:
         self._reader = reader
         self.pending = 0
         """Messages whose links are being read."""
-        self._cache: dict[str, tuple[float, asyncio.Task[LinkPreview | None]]] = {}
+        self._cache = BoundedDict[str, tuple[float, asyncio.Task[LinkPreview | None]]](
+            MAX_CACHED_PAGES
+        )
         """Expiry time and fetch task by URL."""
 
     def enqueue(self, aggregate: Aggregate, message: Message) -> None:
@@ -234,10 +237,7 @@ class LinkUnfurler:
             expires_at, task = self._cache.get(url, (0.0, None))
         if task is None or now >= expires_at:
             task = self._runtime.tasks.start(self._fetch(url), name="preview")
-            self._cache.pop(url, None)
             self._cache[url] = now + CACHE_TTL_S, task
-            if len(self._cache) > MAX_CACHED_PAGES:
-                del self._cache[next(iter(self._cache))]
         return await asyncio.shield(task)
 
     async def _has_quota(self, url: str, author_id: int, now: float) -> bool:

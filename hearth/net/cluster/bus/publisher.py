@@ -4,13 +4,13 @@ import asyncio
 import logging
 import secrets
 import time
-from collections import OrderedDict
 from collections.abc import Callable
 from math import inf
 
 import msgspec
 from msgspec import Raw, Struct
 
+from hearth.core.caches import BoundedDict
 from hearth.core.cluster.partitions import partition_of
 from hearth.core.commits import Commit
 from hearth.core.errors import ApiError
@@ -76,7 +76,7 @@ class Publisher:
         self.producer = secrets.randbits(52)
         self.added = 0
         """The number of records so far."""
-        self.positions: OrderedDict[Topic, Position] = OrderedDict()
+        self.positions = BoundedDict[Topic, Position](MAX_POSITIONS)
         """Where the last entries of recently used topics went. Excludes users and digests."""
         self.buffered_bytes = 0
         self.sent_bytes = 0
@@ -191,6 +191,3 @@ class Publisher:
     def _remember(self, topic: Topic, position: Position) -> None:
         if topic.kind not in (USER, DIGEST):
             self.positions[topic] = position
-            self.positions.move_to_end(topic)
-            if len(self.positions) > MAX_POSITIONS:
-                self.positions.popitem(last=False)

@@ -6,6 +6,7 @@ from collections.abc import Iterable
 
 from yarl import URL
 
+from hearth.core.caches import BoundedDict
 from hearth.core.imports.foreign import ForeignUser
 from hearth.core.imports.ports import BotGuild, BotReport, ImportSourceError
 from hearth.core.permissions import P, permission_names
@@ -64,7 +65,7 @@ class DiscordService:
         )
         self._per_second = per_second
         self._retry_policy = retry_policy
-        self._rate_limiters: dict[bytes, DiscordRateLimiter] = {}
+        self._rate_limiters = BoundedDict[bytes, DiscordRateLimiter](MAX_RATE_LIMITERS)
 
     def open_source(self, token: str, guild_id: int, address: str | None = None) -> DiscordSource:
         return DiscordSource(self._create_api(token, address), guild_id, self._retry_policy)
@@ -156,11 +157,8 @@ class DiscordService:
         token = clean_token(token)
         site = self._parse_hearth_host(address) if address else self._site
         key = hashlib.sha256(f"{site.url} {token}".encode()).digest()
-        rate_limiter = self._rate_limiters[key] = self._rate_limiters.pop(
-            key, None
-        ) or DiscordRateLimiter(self._per_second)
-        if len(self._rate_limiters) > MAX_RATE_LIMITERS:
-            del self._rate_limiters[next(iter(self._rate_limiters))]
+        rate_limiter = self._rate_limiters.get(key) or DiscordRateLimiter(self._per_second)
+        self._rate_limiters[key] = rate_limiter
         return DiscordApi(site, token, rate_limiter)
 
     def _parse_hearth_host(self, address: str) -> DiscordHost:

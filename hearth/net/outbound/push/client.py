@@ -21,6 +21,7 @@ from aiohttp import (
 from msgspec import Struct
 from yarl import URL
 
+from hearth.core.caches import BoundedDict
 from hearth.core.notifications.push.errors import DELIVERY_ERRORS
 from hearth.core.notifications.push.ports import DeliveryResult, Device
 from hearth.core.ports.clock import Clock
@@ -135,7 +136,7 @@ class _ServiceState:
         """Whether a probe request to the degraded service is in flight."""
         self.devices: dict[int, _Backoff] = {}
         """Backoff for each device whose last request failed."""
-        self.throttled: dict[str, float] = {}
+        self.throttled = BoundedDict[str, float](MAX_TRACKED_DEVICES)
         """Retry-After deadlines, by device endpoint."""
         self.failed: set[int] = set()
         """Users whose devices failed since the last success."""
@@ -171,8 +172,6 @@ class _ServiceState:
         if device is None or "appthrottled" in response.detail:
             self.backoff.until = max(self.backoff.until, now + response.wait_s)
             return
-        if len(self.throttled) >= MAX_TRACKED_DEVICES:
-            del self.throttled[next(iter(self.throttled))]
         self.throttled[device.address] = now + response.wait_s
 
     def record_failure(

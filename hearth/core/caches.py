@@ -1,0 +1,60 @@
+"""The bounded caches: one is limited by its number of entries, and one by their size.
+
+Use `functools.lru_cache` instead for the results of a pure function.
+"""
+
+from collections import OrderedDict
+from collections.abc import Hashable
+from typing import Any, TypeVar
+
+K = TypeVar("K")
+V = TypeVar("V")
+
+ENTRY_BYTES = 400
+"""The memory that an entry of a `ByteCache` takes without its payload."""
+
+
+class BoundedDict(OrderedDict[K, V]):
+    """A dict that evicts the entry that was assigned longest ago.
+
+    A read is as fast as in a plain dict, and renews nothing. To renew an entry, assign it again.
+    """
+
+    def __init__(self, max_entries: int) -> None:
+        super().__init__()
+        self._max_entries = max_entries
+
+    def __setitem__(self, key: K, value: V) -> None:
+        super().__setitem__(key, value)
+        self.move_to_end(key)
+        if len(self) > self._max_entries:
+            self.popitem(last=False)
+
+
+class ByteCache:
+    """A least-recently-used cache that is bounded in bytes."""
+
+    def __init__(self, max_bytes: int) -> None:
+        self.size_bytes = 0
+        self._max_bytes = max_bytes
+        self._entries = OrderedDict[Hashable, tuple[Any, int]]()
+
+    def get(self, key: Hashable) -> Any:
+        """Return a value, or None."""
+        entry = self._entries.get(key)
+        if entry is None:
+            return None
+        self._entries.move_to_end(key)
+        return entry[0]
+
+    def put(self, key: Hashable, value: object, payload_bytes: int = 0) -> None:
+        """Store or replace a value."""
+        self.discard(key)
+        self._entries[key] = value, ENTRY_BYTES + payload_bytes
+        self.size_bytes += ENTRY_BYTES + payload_bytes
+        while self.size_bytes > self._max_bytes:
+            self.size_bytes -= self._entries.popitem(last=False)[1][1]
+
+    def discard(self, key: Hashable) -> None:
+        """Remove a value if it is there."""
+        self.size_bytes -= self._entries.pop(key, (None, 0))[1]
