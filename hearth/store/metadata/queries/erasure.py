@@ -71,8 +71,9 @@ class ErasureQueries(BaseQueries):
 
     async def threads_started_by(self, guild_id: int, user_ids: Collection[int]) -> list[int]:
         """Return the threads of these users, including archived and deleted ones."""
+        # The plus keeps SQLite from walking through all threads of the guild in their order.
         return await self._select_from_threads(
-            "id", user_ids, "AND guild_id = ? ORDER BY id", guild_id
+            "id", user_ids, "AND guild_id = ? ORDER BY +id", guild_id
         )
 
     async def guilds_with_threads_by(self, user_ids: Collection[int]) -> list[int]:

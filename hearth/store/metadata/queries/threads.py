@@ -111,7 +111,8 @@ class ThreadQueries(BaseQueries):
     ) -> list[Thread]:
         """Return a page of matching threads, in the filter's order."""
         direction = "ASC" if criteria.ascending else "DESC"
-        columns = [_ORDERS[criteria.sort_by], "id"] if criteria.sort_by != "id" else ["id"]
+        # The plus keeps SQLite from walking through all threads to find the few private ones.
+        columns = [_ORDERS[criteria.sort_by], "id"] if criteria.sort_by != "id" else ["+id"]
         order = [f"flags & {PINNED} DESC"] if criteria.pinned_first else []
         order += [f"{row} {direction}" for row in columns]
         clause = f"ORDER BY {', '.join(order)} LIMIT ? OFFSET ?"
