@@ -121,7 +121,7 @@ def _run(tree: Path, name: str, scale: Scale) -> dict[str, str]:
 
 def run_in(tree: Path, command: list[str]) -> str:
     """Run a Python command that imports the modules in `tree`, and return its output."""
-    # The commit needs datasets in its own format, and can export a baseline of its own.
+    # The commit needs datasets in its own format, and an old one exports a baseline of its own.
     environment = {"GIT_DIR": str(ROOT / ".git"), **os.environ, "PYTHONPATH": str(tree)}
     if tree != ROOT:
         environment["HEARTH_PERF_CACHE"] = str(cache_dir() / tree.name)

@@ -51,7 +51,6 @@ METRICS = {
     "evening.core": MetricLabel(
         EVENING, "2,000 online, each in ten communities", "server CPU", "% of a core"
     ),
-    "evening.causes": MetricLabel(EVENING, "the same load", "server CPU by cause", "ms/s"),
     "evening.memory": MetricLabel(EVENING, "the same load", "memory", "MB"),
     "evening.traffic": MetricLabel(EVENING, "the same load", "traffic to a member", "B/s"),
     "evening.delivery": MetricLabel(EVENING, "the same load", "delivery p99", "ms"),
@@ -59,7 +58,7 @@ METRICS = {
         EVENING, "10,000 online in ten times the communities", "CPU per person / 1,000 online", "×"
     ),
     "restart.login": MetricLabel(EVENING, _ARRIVAL, "server CPU per page load", "ms"),
-    "restart.memory": MetricLabel(EVENING, _ARRIVAL, "server memory / fe38b314", "×"),
+    "restart.memory": MetricLabel(EVENING, _ARRIVAL, "server memory", "MB"),
     "restart.posts": MetricLabel(EVENING, _RESTART, "longest time without a post", "s"),
     "restart.faults": MetricLabel(
         EVENING, _RESTART, "refused connections, and lost or doubled events", "errors"
@@ -69,12 +68,9 @@ METRICS = {
     "restart.presence": MetricLabel(EVENING, _RESTART, "presence events per person", "events"),
     "restart.cpu": MetricLabel(EVENING, _RESTART, "server CPU per person", "ms"),
     "restart.timeouts": MetricLabel(EVENING, _RESTART, "requests that time out", "requests"),
-    "restart.slowest": MetricLabel(EVENING, _RESTART, "slowest post / fe38b314", "×"),
-    "restart.loop": MetricLabel(EVENING, _RESTART, "event loop CPU per person / fe38b314", "×"),
+    "restart.slowest": MetricLabel(EVENING, _RESTART, "slowest post", "s"),
+    "restart.loop": MetricLabel(EVENING, _RESTART, "event loop CPU per person", "ms"),
     "crash.presence": MetricLabel(EVENING, _CRASH, "presence events per person", "events"),
-    "crash.speed": MetricLabel(
-        EVENING, _CRASH, "time until visible pages are back / fe38b314", "×"
-    ),
     "crash.visible": MetricLabel(EVENING, _CRASH, "time until visible pages are back", "s"),
     "crash.back": MetricLabel(EVENING, _CRASH, "time until everybody is back", "s"),
     "crash.cpu": MetricLabel(EVENING, _CRASH, "server CPU per person", "ms"),

@@ -45,7 +45,7 @@ def fill_figures(text: str, results: Results) -> str:
     def fill(match: re.Match[str]) -> str:
         key = match[1]
         if key == "cpus":
-            return f"<!-- figure cpus -->{_cpu_models(text, results)}<!-- /figure -->"
+            return f"<!-- figure cpus -->{' and '.join(find_cpus(text, results))}<!-- /figure -->"
         table = {"headlines": _headlines, "capacity": capacity.render}.get(key)
         value = f"\n\n{table(results)}\n\n" if table else _figure(key, results)
         return f"<!-- figure {key} -->{value}<!-- /figure -->"
@@ -62,6 +62,7 @@ def render_page(results: Results) -> str:
     dates = [row["date"] for row in results.values()]
     return Template(TEMPLATE.read_text("utf-8")).substitute(
         headlines=_headlines(results),
+        cpus=" and ".join(sorted({_cpu(results[key]) for key in HEADLINES.keys() & {*results}})),
         sections="\n\n".join(_section(heading, rows) for heading, rows in sections.items() if rows),
         first_date=min(dates),
         last_date=max(dates),
@@ -78,13 +79,15 @@ def _figure(key: str, results: Results) -> str:
     return re.sub(r" (?=[×%])", "", f"{value} {METRICS[key].unit}")
 
 
-def _cpu_models(page: str, results: Results) -> str:
+def find_cpus(page: str, results: Results) -> list[str]:
     """Return the CPUs on which a page's figures were measured."""
-    models: set[str] = set()
-    for key in results.keys() & FIGURE.findall(page):
-        cpu = results[key]["machine"].partition(",")[0]
-        models.add(re.sub(r"^\d+ × |\((R|TM)\)| Processor| @.*", "", cpu))
-    return " and ".join(sorted(models))
+    tables = {"headlines": HEADLINES, "capacity": capacity.INPUTS}
+    keys = {key for name in FIGURE.findall(page) for key in tables.get(name, [name])}
+    return sorted({_cpu(results[key]) for key in keys & results.keys()})
+
+
+def _cpu(row: dict[str, Any]) -> str:
+    return re.sub(r"^\d+ × |\((R|TM)\)| Processor| @.*", "", row["machine"].partition(",")[0])
 
 
 def _headlines(results: Results) -> str:
@@ -104,8 +107,9 @@ def _section(heading: str, results: Results) -> str:
             notes.append(f"{len(notes) + 1}. {row['note']}")
             value += f" <sup>note {len(notes)}</sup>"
         benchmark = f"`{row['command'].removeprefix('python perf/run.py ')}`"
-        rows.append((label.scenario, label.measure, value, label.unit, row["goal"], benchmark))
-    table = _table(("Scenario", "Measure", "Value", "Unit", "Goal", "Benchmark"), rows)
+        cells = label.scenario, label.measure, value, label.unit, row["goal"]
+        rows.append((*cells, _cpu(row), benchmark))
+    table = _table(("Scenario", "Measure", "Value", "Unit", "Goal", "CPU", "Benchmark"), rows)
     return "\n\n".join([f"## {heading}", table, "\n".join(notes)]).rstrip()
 
 

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from perf.support.harness import load_results
-from perf.support.report import FIGURE, MANUAL
+from perf.support.report import FIGURE, MANUAL, find_cpus
 from tests.support.paths import ROOT
 
 LISTED = tomllib.loads(Path(__file__).with_name("figures.toml").read_text("utf-8"))
@@ -86,6 +86,13 @@ def test_checked_statements_agree_with_the_results() -> None:
     for statements in LISTED["checked"].values():
         for words, (key, low, high) in statements.items():
             assert low <= float(re.split("[ ;]", results[key]["result"])[0]) <= high, words
+
+
+def test_a_page_that_mixes_cpus_names_them() -> None:
+    results = load_results()
+    pages = {path: path.read_text("utf-8") for path in MANUAL}
+    mixed = [path for path, page in pages.items() if len(find_cpus(page, results)) > 1]
+    assert [path for path in mixed if "cpus" not in FIGURE.findall(pages[path])] == []
 
 
 def test_no_inline_figure_starts_a_line() -> None:

@@ -4,13 +4,12 @@ For other sizes, or to profile the server, run `python -m perf.scenarios.server.
 """
 
 import argparse
-import asyncio
 import os
 import ssl
 import tempfile
 import time
 from collections import Counter
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Sequence
 from contextlib import AsyncExitStack, ExitStack
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -19,7 +18,7 @@ import uvloop
 
 from perf.support import harness
 from perf.support.evening import dataset, deployment
-from perf.support.evening.crowd import RATES, Crowd, connect
+from perf.support.evening.crowd import Crowd, connect
 from perf.support.evening.page import p99_ms
 from perf.support.harness import Server, progress
 from perf.support.registry import Result, Scale, scenario
@@ -28,9 +27,6 @@ SERVER_LOG = harness.BUILD / "hearth.log"
 
 LEAD_IN_S = 4
 """Unmeasured load before each slice, which fills the batches of the server and the clients."""
-
-CAUSE_S, CAUSE_TAIL_S = 5, 1
-MIN_CAUSE_ACTIONS = 20
 
 
 @dataclass
@@ -47,8 +43,6 @@ class Side:
     delays_s: list[float] = field(default_factory=list[float])
     counts: Counter[str] = field(default_factory=Counter[str])
     sizes: Counter[str] = field(default_factory=Counter[str])
-    causes: dict[str, float] = field(default_factory=dict[str, float])
-    """CPU milliseconds per second."""
 
     @property
     def core_percent(self) -> float:
@@ -81,54 +75,18 @@ class Side:
         if b"overload began" in SERVER_LOG.read_bytes()[log_bytes:]:
             raise harness.BenchmarkError(f"{self.name}: the server shed some of the load")
 
-    async def measure_causes(self) -> None:
-        """Run each action alone, and scale its cost to its rate in the evening."""
-        crowd, causes = self.crowd, self.causes
-
-        async def run(load: Awaitable[None]) -> float:
-            cpu_ns, start = self.server.cpu_ns(), time.monotonic()
-            await load
-            await crowd.settle()
-            await asyncio.sleep(CAUSE_TAIL_S)
-            background_ms = causes.get("background", 0) * (time.monotonic() - start)
-            # The background varies by more than a cheap action costs.
-            return max(0.0, (self.server.cpu_ns() - cpu_ns) / 1e6 - background_ms)
-
-        async def replay(marks: list[tuple[float, Callable[[], None]]]) -> None:
-            start = time.monotonic()
-            for at, send in marks:
-                await asyncio.sleep(start + at - marks[0][0] - time.monotonic())
-                send()
-
-        causes["background"] = await run(asyncio.sleep(CAUSE_S)) / (CAUSE_S + CAUSE_TAIL_S)
-        for kind, rate in RATES.items():
-            count = max(crowd.plan(CAUSE_S)[kind], MIN_CAUSE_ACTIONS)
-            runs_per_s = rate * len(crowd.people) / count
-            crowd.recorder.held_marks = [] if kind == "post" else None
-            causes[kind] = await run(crowd.act(CAUSE_S, {kind: count})) * runs_per_s
-            if marks := crowd.recorder.held_marks:
-                causes["read marks"] = await run(replay(marks)) * runs_per_s
-
-    def describe_causes(self) -> str:
-        ranked = sorted(self.causes.items(), key=lambda item: -item[1])
-        return ", ".join(f"{cause} {cost:.0f}" for cause, cost in ranked)
-
     def report(self) -> None:
         progress(
             f"  {self.name}: {self.core_percent:.1f}% of a core, {self.memory_mb:.0f} MB, "
             f"{self.member_bytes_per_s:.0f} B/s per member, "
             f"p99 {self.p99_ms:.0f} ms of {len(self.delays_s)} deliveries"
         )
-        if self.causes:
-            progress(f"    CPU ms/s: {self.describe_causes()}")
         for kind, count in self.counts.most_common():
             kilobytes = self.sizes[kind] / 1000 / self.seconds
             progress(f"    {count / self.seconds:7.1f}/s {kilobytes:7.1f} KB/s  {kind}")
 
 
-def measure(
-    sizes: Sequence[int], rounds: int, seconds: float, by_cause: bool = False
-) -> list[Side]:
+def measure(sizes: Sequence[int], rounds: int, seconds: float) -> list[Side]:
     """Run a server for each number of people, and alternate the load."""
     harness.BUILD.mkdir(exist_ok=True)
     started: list[tuple[dataset.Population, Server, ssl.SSLContext]] = []
@@ -147,8 +105,6 @@ def measure(
             for _ in range(rounds):
                 for side in sides:
                     await side.measure_slice(seconds)
-            if by_cause:
-                await asyncio.gather(*(side.measure_causes() for side in sides))
         return sides
 
     with ExitStack() as stack:
@@ -171,7 +127,6 @@ def measure(
 
 @scenario(
     "evening.core",
-    "evening.causes",
     "evening.memory",
     "evening.traffic",
     "evening.delivery",
@@ -179,10 +134,9 @@ def measure(
 )
 def evening(scale: Scale) -> list[Result]:
     """Measure what 2,000 people cost the server."""
-    [side] = measure([scale.of(2000, 200)], scale.rounds, scale.of(15, 5), by_cause=not scale.quick)
+    [side] = measure([scale.of(2000, 200)], scale.rounds, scale.of(15, 5))
     return [
         Result("evening.core", f"{side.core_percent:.0f}", "", None),
-        Result("evening.causes", side.describe_causes(), "", None),
         Result("evening.memory", f"{side.memory_mb:.0f}", "", None),
         Result("evening.traffic", f"{side.member_bytes_per_s:.0f}", "", None),
         Result("evening.delivery", f"{side.p99_ms:.0f}", "", None),
@@ -203,6 +157,5 @@ if __name__ == "__main__":
     parser = argparse.ArgumentParser(description="Run an evening without recording it.")
     parser.add_argument("--online", type=int, default=500)
     parser.add_argument("--seconds", type=float, default=15)
-    parser.add_argument("--causes", action="store_true", help="also measure CPU by cause")
     args = parser.parse_args()
-    measure([args.online], 1, args.seconds, args.causes)
+    measure([args.online], 1, args.seconds)

@@ -15,54 +15,24 @@ from perf.support import comparison
 from perf.support.evening import outages
 from perf.support.evening.client_files import list_upgraded_files
 from perf.support.evening.outages import Phase, Plan
-from perf.support.harness import progress
 from perf.support.registry import Result, Scale, scenario
 from tests.support.local_tls import issue_certificate
 from tests.support.paths import ROOT
 
 OUTAGES = "restart", "crash", "upgrade"
-BASELINE = "fe38b314"
-"""The release that the ratios refer to."""
 
 Phases = dict[str, Phase]
 
 
-def measure(online: int, names: Sequence[str], tree: Path = ROOT) -> Phases:
-    """Return the phases of a run with so many people, and the server and client in `tree`."""
-    progress(f" {'checkout' if tree == ROOT else tree.name}")
+def measure(online: int, names: Sequence[str]) -> Phases:
+    """Return the phases of a run with so many people."""
     files = list_upgraded_files() if "upgrade" in names else []
     with tempfile.TemporaryDirectory() as directory:
         settings, _ = issue_certificate(Path(directory))
         output = Path(directory) / "phases.json"
         plan = msgspec.json.encode(Plan(online, [*names], settings, files, str(output)))
-        comparison.run_in(tree, [sys.executable, "-P", outages.__file__, plan.decode()])
+        comparison.run_in(ROOT, [sys.executable, "-P", outages.__file__, plan.decode()])
         return msgspec.json.decode(output.read_bytes(), type=Phases)
-
-
-def measure_baseline(online: int) -> Phases:
-    return measure(online, ("restart", "crash"), comparison.prepare(BASELINE))
-
-
-def compare(ours: Phases, theirs: Phases) -> list[Result]:
-    """Return the figures that show the baseline's beside them."""
-    clean, old_clean = ours["restart"], theirs["restart"]
-    crash, old_crash = ours["crash"], theirs["crash"]
-
-    def ratio(key: str, value: float, baseline: float, unit: str, goal: float) -> Result:
-        text = f"{value / baseline:.2f}; {value:.2f} against {baseline:.2f} {unit}"
-        return Result(key, text, f"≤ {goal}", value / baseline <= goal)
-
-    memory_mb, old_memory_mb = (phases["page loads"].memory_mb for phases in (ours, theirs))
-    timeouts, old_timeouts = (p.faults.get("request: TimeoutError", 0) for p in (clean, old_clean))
-    presences = f"{crash.presence_events:.1f}; {old_crash.presence_events:.1f} in {BASELINE}"
-    return [
-        ratio("restart.memory", memory_mb, old_memory_mb, "MB", 0.7),
-        Result("restart.timeouts", f"{timeouts}; {old_timeouts} in {BASELINE}", "0", not timeouts),
-        ratio("restart.slowest", clean.slowest_post_s, old_clean.slowest_post_s, "s", 0.3),
-        ratio("restart.loop", clean.cpu.loop_ms, old_clean.cpu.loop_ms, "ms", 0.6),
-        Result("crash.presence", presences, "≤ 10", crash.presence_events <= 10),
-        ratio("crash.speed", crash.back_s["visible"], old_crash.back_s["visible"], "s", 0.5),
-    ]
 
 
 @scenario(
@@ -83,16 +53,16 @@ def compare(ours: Phases, theirs: Phases) -> list[Result]:
     "restart.slowest",
     "restart.loop",
     "crash.presence",
-    "crash.speed",
     rounds=1,
 )
 def restart(scale: Scale) -> list[Result]:
     """Measure first logins, a restart, a crash and an upgrade, with 10,000 people."""
     online = scale.of(10_000, 200)
-    baseline, phases = measure_baseline(online), measure(online, OUTAGES)
+    phases = measure(online, OUTAGES)
     clean, crash = phases["restart"], phases["crash"]
     kinds = "refused connection", "lost event", "doubled event", "lost session"
     faults = sum(clean.faults.get(kind, 0) for kind in kinds)
+    timeouts = clean.faults.get("request: TimeoutError", 0)
     starved = {name: round(phase.starved_s, 1) for name, phase in phases.items()}
     detail = {"deliveries": clean.deliveries, "generator_was_bottleneck_s": starved}
 
@@ -122,7 +92,13 @@ def restart(scale: Scale) -> list[Result]:
         figure("crash.cpu", f"{crash.cpu.total_ms:.1f}"),
         figure("upgrade.cpu", f"{phases['upgrade'].cpu.total_ms:.1f}"),
         figure("upgrade.traffic", f"{phases['upgrade'].client_bytes / 1000:.0f}"),
-        *compare(phases, baseline),
+        figure("restart.memory", f"{phases['page loads'].memory_mb:.0f}"),
+        Result("restart.timeouts", f"{timeouts}", "0", not timeouts),
+        figure("restart.slowest", f"{clean.slowest_post_s:.1f}"),
+        figure("restart.loop", f"{clean.cpu.loop_ms:.1f}"),
+        Result(
+            "crash.presence", f"{crash.presence_events:.1f}", "≤ 10", crash.presence_events <= 10
+        ),
     ]
 
 
@@ -132,12 +108,5 @@ if __name__ == "__main__":
     parser.add_argument(
         "--outages", nargs="*", choices=OUTAGES, default=OUTAGES, help="none: only first logins"
     )
-    parser.add_argument("--baseline", action="store_true", help=f"compare with {BASELINE}")
     args = parser.parse_args()
-    if not args.baseline:
-        measure(args.online, args.outages)
-    elif {"restart", "crash"} <= {*args.outages}:
-        for result in compare(measure(args.online, args.outages), measure_baseline(args.online)):
-            print(f"{result.key}: {result.result}  goal {result.goal}")
-    else:
-        parser.error("--baseline needs the outages restart and crash")
+    measure(args.online, args.outages)

@@ -1,8 +1,4 @@
-"""Takes an evening's people through first logins and outages, for the `restart` benchmark.
-
-The benchmark runs this file with the imports of the commit that it measures, so that each server
-meets its own client. Use only what the baseline commit also has.
-"""
+"""Takes an evening's people through first logins and outages, for the `restart` benchmark."""
 
 import asyncio
 import os

@@ -109,8 +109,6 @@ class Recorder:
     """The monotonic times at which posts were acknowledged."""
     counts: Counter[str] = field(default_factory=Counter[str])
     sizes: Counter[str] = field(default_factory=Counter[str])
-    held_marks: list[tuple[float, Callable[[], None]]] | None = None
-    """If set, read marks wait here with their times, so that they can be measured alone."""
     expects_outage: bool = False
     """If set, pages retry as the client does. Otherwise a lost connection fails the run."""
     faults: Counter[str] = field(default_factory=Counter[str])
@@ -542,15 +540,8 @@ class Page:
         channel, newest = self.channel, self._newest[self.channel]
         if self.is_watching and channel in self._cached and newest > self._read.get(channel, 0):
             self._read[channel] = newest
-
-            def send() -> None:
-                self.marks[channel] = newest
-                self._send_mark(is_mention)
-
-            if self.recorder.held_marks is None:
-                send()
-            else:
-                self.recorder.held_marks.append((time.monotonic(), send))
+            self.marks[channel] = newest
+            self._send_mark(is_mention)
 
     def _send_mark(self, is_mention: bool) -> None:
         channel, now = self.channel, time.time()
