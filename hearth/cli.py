@@ -27,11 +27,33 @@ _COMMANDS = {
     "rollback": "upgrades.rollback:rollback",
     "serve": "serve:serve",
     "upgrade": "upgrades.upgrade:upgrade",
+    "upgrade-notes": "upgrades.notes:upgrade_notes",
 }
 
 
+def _print_version(context: click.Context, _: click.Parameter, is_requested: bool) -> None:
+    if not is_requested or context.resilient_parsing:
+        return
+    from hearth.core.operator.upgrade_notes import get_data_format
+    from hearth.store.sql.migrate import load_migrations
+    from hearth.util.source_commit import COMMIT
+
+    data_format = get_data_format(migration.name for migration in load_migrations())
+    # Every earlier `hearth upgrade` rejects an executable that prints more than this to stdout.
+    click.echo(f"hearth, version {__version__}")
+    click.echo(f"commit {COMMIT or 'unknown'}, data format {data_format}", err=True)
+    context.exit()
+
+
 @click.group(commands=LazyCommands(_COMMANDS))
-@click.version_option(__version__, prog_name="hearth")
+@click.option(
+    "--version",
+    is_flag=True,
+    is_eager=True,
+    expose_value=False,
+    callback=_print_version,
+    help="Show the version, the commit and the data format.",
+)
 def main() -> None:
     """Run and manage a Hearth chat server."""
     context = click.get_current_context()

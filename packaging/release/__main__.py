@@ -207,7 +207,9 @@ def _unreproducible_inputs(architectures: list[Architecture]) -> Iterator[str]:
 
 
 def _has_git() -> bool:
-    return (ROOT / ".git").exists() and shutil.which("git") is not None
+    # The Dockerfile copies only the files that name the commit.
+    git = ROOT / ".git"
+    return (git.is_file() or (git / "objects").exists()) and shutil.which("git") is not None
 
 
 def _commit_timestamp() -> int:

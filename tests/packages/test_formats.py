@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from hearth import __version__
+from hearth.util.source_commit import COMMIT, COMMIT_FILE
 from tests.packages.chroot import NATIVE, Chroot, ChrootServer, Release, output, require_programs
 from tests.support.packages.formats import deb, dpkg, executable, image, use
 from tests.support.variants import rotating
@@ -59,5 +60,7 @@ def test_the_source_archive_and_the_wheel_lie_beside_the_packages(release: Relea
     with zipfile.ZipFile(release.folder / f"hearth-{__version__}-py3-none-any.whl") as wheel:
         for name in "preload.py", "preload.cjs", "issuer.py":
             assert f"hearth/net/bot_relay/{name}" in wheel.namelist()
+        if COMMIT is not None:
+            assert wheel.read(COMMIT_FILE).decode() == f"{COMMIT}\n"
     with tarfile.open(release.folder / f"hearth-{__version__}.tar.gz") as archive:
         assert f"hearth-{__version__}/packaging/release/launcher/start.c" in archive.getnames()

@@ -49,6 +49,7 @@ def upgrade(file: Path, config: Path | None, data: str | None) -> None:
             program.copy_permissions()
             version = _check_version(file, candidate)
             _preflight(candidate, settings, config)
+            _print_notes(candidate, settings, config)
             if program.replace():
                 click.echo(f"Version {version} is installed as {program.path}.")
                 click.echo(f"Version {__version__} is kept for `hearth rollback`.")
@@ -105,12 +106,25 @@ def _preflight(candidate: Path, config: Config, settings_file: Path | None) -> N
     from hearth.server.workers.reexec import DRY_RUN_ENV
     from hearth.util import child_process
 
-    args = [] if settings_file is None else ["--config", str(settings_file)]
     with preserve_ownership(config.server.data):
-        command = [candidate, "serve", "--data", config.server.data, *args]
+        command = [candidate, "serve", *_server_options(config, settings_file)]
         _, error = child_process.run(command, {DRY_RUN_ENV: "1"}, PREFLIGHT_TIMEOUT_S)
     if error is not None:
         reason = error.removeprefix("Error: ")
         raise click.ClickException(
             escape_and_indent(f"The new version cannot start, so it was not installed. {reason}")
         )
+
+
+def _print_notes(candidate: Path, config: Config, settings_file: Path | None) -> None:
+    """Print the new program's upgrade notes. If that fails, its first start still logs them."""
+    from hearth.util import child_process
+
+    command = [candidate, "upgrade-notes", *_server_options(config, settings_file)]
+    output, _ = child_process.run(command, timeout_s=PREFLIGHT_TIMEOUT_S)
+    click.echo(output, nl=False)
+
+
+def _server_options(config: Config, settings_file: Path | None) -> list[str | Path]:
+    options: list[str | Path] = ["--data", config.server.data]
+    return options if settings_file is None else [*options, "--config", settings_file]

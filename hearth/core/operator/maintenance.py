@@ -132,6 +132,12 @@ class UpdatesState(Struct, kw_only=True):
     can_roll_back: bool = False
     rollback_unsupported: list[str] = []
     """The kinds of users' choices that the earlier version can't fully keep, in English."""
+    commit: str | None = None
+    """The Git commit of the running version, if it is known."""
+    data_format: int = 0
+    """The number of its newest migration."""
+    notes: list[str] = []
+    """The notes of the last upgrade, in English, while its snapshot exists."""
 
 
 RecoveryStep = Literal[

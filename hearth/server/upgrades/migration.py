@@ -1,6 +1,7 @@
 """Startup checks, the snapshot that precedes a migration, and the migration of a keyspace."""
 
 import asyncio
+import logging
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
@@ -8,6 +9,7 @@ import msgspec
 
 from hearth.config import Config
 from hearth.core.backups.manifest import MESSAGES_FILE
+from hearth.core.operator.upgrade_notes import find_notes, get_data_format
 from hearth.core.ports.errors import (
     DatabaseUnavailableError,
     StorageOpenError,
@@ -23,6 +25,8 @@ from hearth.store.upgrades.metadata import StoredMetadata
 
 if TYPE_CHECKING:
     from hearth.server.cluster.agent import NodeAgent
+
+logger = logging.getLogger(__name__)
 
 
 def require_expected_data(config: Config) -> None:
@@ -77,6 +81,9 @@ def _take_snapshot(config: Config, metadata: StoredMetadata, wall: float) -> boo
     snapshot.require_no_rollback(data)
     snapshot.clean_up(data)
     migrates = snapshot.will_migrate(metadata)
+    if migrates:
+        for note in find_notes(get_data_format(metadata.schema())):
+            logger.warning("upgrade note: %s", note)
     if migrates and config.updates.snapshot:
         if (keyspace := get_keyspace(data, storage.messages, storage.map_size_bytes)) is not None:
             with metadata.connect(claim=True):

@@ -12,6 +12,7 @@ from hearth.actions.operator.alerts import clear_alert, flush_alerts, raise_aler
 from hearth.config import Config
 from hearth.core.backups.manifest import METADATA_FILE
 from hearth.core.operator.maintenance import TaskFinding, UpdatesState
+from hearth.core.operator.upgrade_notes import find_notes, get_data_format
 from hearth.core.operator.versions import version_key
 from hearth.core.ports.errors import (
     StorageOpenError,
@@ -41,6 +42,7 @@ from hearth.store.backups.choices import find_unsupported
 from hearth.store.free_space import free_bytes
 from hearth.store.upgrades import snapshot
 from hearth.store.upgrades.metadata import known_schema
+from hearth.util.source_commit import COMMIT
 
 logger = logging.getLogger(__name__)
 
@@ -90,6 +92,7 @@ class UpdateChecker:
     def __init__(self, live: LiveSettings, runtime: Runtime) -> None:
         self._live, self._runtime = live, runtime
         self._data = live.config.server.data
+        self._schema = known_schema()  # An upgrade may replace the files before the restart.
         self._newer: str | None = None
         self._failure: str | None = None
         self._checked_at: str | None = None
@@ -147,7 +150,7 @@ class UpdateChecker:
         since = None
         unsupported: list[str] = []
         upgrade = await asyncio.to_thread(snapshot.read_last_upgrade, self._data)
-        if version is None and upgrade is not None and upgrade.after == known_schema():
+        if version is None and upgrade is not None and upgrade.after == self._schema:
             version, since = upgrade.version, timestamp(int(upgrade.wall * 1000))
             until = timestamp(int((upgrade.wall + config.updates.snapshot_days * DAY_S) * 1000))
             unsupported = await asyncio.to_thread(_find_unsupported, self._data)
@@ -164,6 +167,9 @@ class UpdateChecker:
             rollback_since=since,
             can_roll_back=can_roll_back and version is not None,
             rollback_unsupported=unsupported,
+            commit=COMMIT,
+            data_format=get_data_format(self._schema),
+            notes=[] if upgrade is None else find_notes(get_data_format(upgrade.before)),
         )
 
     async def install(self) -> list[TaskFinding]:

@@ -12,9 +12,11 @@ from typing import Any
 import pytest
 
 from hearth import __version__
+from hearth.util.source_commit import COMMIT
 from tests.support.cli import hearth
 from tests.support.harness import PASSWORD, STOP_TIMEOUT_S, Client, Server
 from tests.support.integration.guilds import GuildEnv
+from tests.support.paths import ROOT
 
 
 def admin(data: Path, *words: str | int, stdin: str = "") -> dict[str, Any]:
@@ -218,7 +220,10 @@ def test_the_data_directory_can_come_from_environment_or_file(tmp_path: Path) ->
 
 
 def test_help_and_version_are_printed() -> None:
-    assert hearth("--version").stdout.strip().endswith(__version__)
+    version = hearth("--version")
+    newest = max((ROOT / "hearth/store/migrations").glob("*.sql")).name
+    assert version.stdout == f"hearth, version {__version__}\n"
+    assert version.stderr == f"commit {COMMIT or 'unknown'}, data format {int(newest[:4])}\n"
     output = hearth("--help")
     assert output.returncode == 0
     assert "serve" in output.stdout

@@ -1,6 +1,7 @@
 """`hearth upgrade` with real minisign signatures, and the daily update check."""
 
 import asyncio
+import os
 import shutil
 import subprocess
 from collections.abc import AsyncIterator, Iterator
@@ -17,6 +18,7 @@ from hearth.core.operator.versions import find_latest_release, version_key
 from hearth.server.upgrades.restart import RESTART_SIGNAL
 from hearth.store.upgrades.signature import SignatureError, verify_signature
 from tests.support import earlier_versions
+from tests.support.cli import hearth
 from tests.support.earlier_versions import FILES, TEXTS, history
 from tests.support.harness import Server, SocketActivatedServer, wait_until
 from tests.support.integration.maintenance import change_settings, run_task, wait_for_state
@@ -211,6 +213,44 @@ def test_a_release_knows_the_key_that_signed_it(machine: Machine) -> None:
     args = [machine.program, "upgrade", machine.script(saying("9.0.0")), "--data", machine.data]
     done = subprocess.run(args, capture_output=True, text=True)
     assert "Version 9.0.0 is installed" in good(done)
+
+
+def test_the_last_release_installs_this_version(machine: Machine) -> None:
+    """It parses the output of `--version`, and compares the version with its own."""
+    file = machine.release(__version__)
+    old_code = earlier_versions.cached_source(earlier_versions.LAST_RELEASE)
+    earlier_versions.write_executable(machine.program, old_code)
+    args = [machine.program, "upgrade", file, "--data", machine.data]
+    done = subprocess.run(args, capture_output=True, text=True, env=os.environ | machine.env)
+    assert f"Version {__version__} is installed" in good(done)
+
+
+# Upgrade notes
+
+OLDER_NOTE, NEWER_NOTE = "Certificate orders use", "An earlier nginx configuration"
+"""The beginnings of notes for the formats 53 and 73."""
+
+
+def test_an_upgrade_prints_the_notes_above_the_format_of_the_data(machine: Machine) -> None:
+    earlier_versions.from_dump(machine.data, "0053_erasure")
+    output = good(machine.run("upgrade", machine.release("9.0.0", MIGRATION)))
+    assert "The data has format 53, and will be migrated to format 9999." in output
+    assert (OLDER_NOTE in output, NEWER_NOTE in output) == (False, True)
+    assert "(docs/install/reverse-proxy.md)" in output
+
+
+def test_the_log_and_the_console_have_the_notes_of_the_last_migration(tmp_path: Path) -> None:
+    server = Server(earlier_versions.from_dump(tmp_path / "data", "0053_erasure"))
+    for _ in range(2):
+        server.start()
+        updates = server.admin_call("show_server")["machine"]["updates"]
+        printed = good(hearth("upgrade-notes", "--data", server.data))
+        assert server.stop() == 0
+    assert "no upgrade notes apply" in printed
+    for text in server.log.read_text(), " ".join(updates["notes"]):
+        assert (text.count(OLDER_NOTE), text.count(NEWER_NOTE)) == (0, 1)
+    details = f"commit {updates['commit'] or 'unknown'}, data format {updates['data_format']}\n"
+    assert hearth("--version").stderr == details
 
 
 # Newer versions

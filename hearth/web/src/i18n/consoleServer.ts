@@ -184,6 +184,9 @@ export const consoleServer = texts("consoleServer", {
   updates: {
     title: "Version",
     installed: "Installed",
+    commit: "Commit",
+    dataFormat: "Data format",
+    notes: "Notes on the last upgrade",
     newest: "Latest release",
     looked: "Last checked",
     current: "Up to date",

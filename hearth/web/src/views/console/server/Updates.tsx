@@ -1,5 +1,5 @@
 // Updates: the installed version, a newer release, its installation, and the way back.
-import { createSignal, type JSX, Show } from "solid-js";
+import { createSignal, For, type JSX, Show } from "solid-js";
 import { full, stamp } from "../../../core/time/time.ts";
 import { consoleFrame } from "../../../i18n/console.ts";
 import { consoleRestore } from "../../../i18n/consoleRestore.ts";
@@ -17,7 +17,12 @@ const text = consoleServer.updates;
 function factsOf({ version, machine: { updates } }: ServerState): [string, JSX.Element][] {
   const at = updates.looks && updates.looked_at;
   const newest = updates.newer ? <Tag tone="warn">{updates.newer}</Tag> : at && !updates.failure ? <Tag tone="ok">{text.current}</Tag> : <Tag>{text.unknown}</Tag>;
-  const facts: [string, JSX.Element][] = [[text.installed, version], [text.newest, newest]];
+  const facts: [string, JSX.Element][] = [
+    [text.installed, version],
+    [text.commit, updates.commit ?? text.unknown],
+    [text.dataFormat, updates.data_format ?? text.unknown],
+    [text.newest, newest],
+  ];
   return at ? [...facts, [text.looked, stamp(Date.parse(at), today())]] : facts;
 }
 
@@ -63,6 +68,11 @@ export default function Updates(): JSX.Element {
                 </Show>
                 <TaskResult server={server} names={["upgrade"]} />
               </Part>
+              <Show when={updates().notes?.length}>
+                <Part title={text.notes}>
+                  <For each={updates().notes}>{(note) => <Said text={note} />}</For>
+                </Part>
+              </Show>
               <Loaded call={settings}>{() => <SettingsForm settings={settings} title={text.notices} intro={text.noticesIntro} names={["updates.url"]} />}</Loaded>
               <GoBack server={server} state={state()} />
             </>

@@ -88,6 +88,9 @@ export interface ServerState {
       rollback_since: string | null;
       can_roll_back: boolean;
       rollback_unsupported?: string[];
+      commit?: string | null;
+      data_format?: number;
+      notes?: string[];
     };
     recovery: {
       obstacle: string | null;

@@ -1,0 +1,150 @@
+"""The notes for operators who upgrade, keyed by data format.
+
+A data format is the number of the newest migration. A note belongs to the first released format
+that has its change, and applies to older data. A new note therefore needs a new migration, even an
+empty one. `make tables` writes the notes to `docs/reference/upgrade-notes.md`.
+"""
+
+import re
+from collections.abc import Iterable
+from posixpath import normpath
+
+NOTES: dict[int, tuple[str, ...]] = {
+    76: (
+        "With Cassandra, resolve an `other-copy` alert before you upgrade, with"
+        " [`hearth admin confirm-data`](../reference/backups.md#unconfirmed-data). Otherwise,"
+        " the new version doesn't start if other data has used the keyspace. `hearth upgrade`"
+        " checks this before it installs, if its config file or shell has the storage settings.",
+    ),
+    73: (
+        "An earlier nginx configuration logs secret upload URLs. Add `/upload/` to the location"
+        " that turns logging off, as the [current configuration](../install/reverse-proxy.md)"
+        " does.",
+        "If you skipped the setup page, the container image now [listens on the container's"
+        " address](../install/docker.md#ports). To keep it on loopback, set"
+        " `HEARTH_HTTP_LISTEN=127.0.0.1:8080`.",
+    ),
+    68: (
+        "With single sign-on, a rejected token locks an account at once only if the provider"
+        " reports a removal, as Keycloak does. Users of [other"
+        " providers](../operate/sso-providers.md) get `grace_hours`, unless you set"
+        ' `rejected_token = "lock"`.',
+        "The old version may close its ports for this restart, so clients are refused briefly"
+        " before they resume.",
+        "SIGHUP restarts a single process that has no terminal, where it used to kill it.",
+    ),
+    66: (
+        "The client now follows browsers that are set to Spanish, French, Portuguese, Russian,"
+        " Polish or Japanese. An English account's emails and notifications switch once, when its"
+        " owner next opens the client in another language. Settings → Appearance changes them"
+        " back.",
+        "With workers, reload right after you install. Old workers get no presences from a new"
+        " leader, and their sessions catch up when they move to a new worker.",
+        "In a cluster, restart the nodes without the `jobs` role together with the last old"
+        " leader. Next to a new leader, they would send incomplete member lists at login, and"
+        " share no presences with upgraded nodes.",
+        "With Cassandra, the first start adds the table `snapshots`, so it needs the `CREATE`"
+        " permission.",
+        "With Cassandra, the search index is split into `search/` in the background, or discarded"
+        " if its format is outdated. A cluster copies large indexes to the bucket.",
+        "`/readyz` fails while an external database is down. Point load balancers at"
+        " `/readyz?role=rest`, which doesn't.",
+    ),
+    62: (
+        "In a container, the setup page's proxy and tunnel choices listen on the container's"
+        " address. If you publish port 8080, [restrict it to the"
+        " host](../install/docker.md#through-a-tunnel). Containers on the host's network are"
+        " unaffected.",
+        "`gifs.api_key` keeps the GIF proxy, which needs your provider's approval. Without"
+        " approval, switch to [direct mode](../operate/link-previews.md#gif-search).",
+        "Bans from discord.py bots delete one day of messages, as on Discord, unless the bot passes"
+        " `delete_message_seconds=0`.",
+        "Users can send 4,000 characters, and communities can have 250 emojis of each kind."
+        " Imported emojis that now fit become available. The earlier values are"
+        " `limits.message_length = 2000` and `limits.emojis = 50`.",
+        "Follows of an age-restricted channel pause until the following channel is age-restricted"
+        " too.",
+        "A server without activity in the day before the upgrade raises the [`expiry-clock`"
+        " alert](../operate/deletion.md#wrong-clocks-and-downtime).",
+        "Check the log for warnings about settings. Paths now expand `~` and `$NAME`, unless they"
+        " exist as written.",
+        "In a cluster, upgrade every node before you exempt a channel from a retention rule,"
+        " because older nodes ignore exemptions.",
+    ),
+    59: (
+        "`hearth doctor` labels warnings `warn` instead of `look`. Review scripts that read its"
+        " output.",
+    ),
+    58: (
+        "In a cluster, upgrade every node before you [require end-to-end"
+        " encryption](../install/voice.md#end-to-end-encryption) in a voice channel.",
+    ),
+    55: (
+        "With Cassandra, the first start [converts the"
+        " keyspace](../operate/development-builds.md#upgrade-to-partitions). This can take hours,"
+        " and chat is down meanwhile.",
+        "With Cassandra, communities are indexed at their first search, within the limit"
+        " `storage.search_bytes`.",
+        "A cluster needs `storage.counters` to spread its writes. [Valkey](../scale/valkey.md) then"
+        " carries all events, so it needs more memory, and its outage stops writes. Extend a"
+        " restrictive ACL first, or the nodes refuse to start. Login and quota counters reset"
+        " once.",
+        "`hearth cluster` prints partitions and load instead of votes, and calls the former owner"
+        " the coordinator.",
+        "Bursts of history requests wait up to 20 ms while messages are being stored, so that"
+        " sending stays fast.",
+    ),
+    54: (
+        "Logger names have changed, as has the wording of many log messages and of CLI output."
+        " Review log filters and alert rules. Metrics, settings, flags and `--json` keys keep"
+        " working.",
+        "Link previews are on by default, so Hearth contacts linked sites. To keep them off, set"
+        " `previews.enabled = false` first. Previews can store videos of up to 16 MB and copies of"
+        " the images in bot embeds, and both count toward storage quotas.",
+        "Verification levels apply to existing members without a role. If your server sends email,"
+        " they need a verified address.",
+        "Invites and webhooks of previously banned, kicked or disabled users are paused. [Managers"
+        " can take them over](../moderate/sanctions.md).",
+        "Banned users see the reason that a moderator enters. Reasons for earlier bans, and those"
+        " from bots or the operator, stay private.",
+        "Zip archives for import are rejected if their central directory exceeds 200 MB.",
+    ),
+    53: (
+        "`/etc/hearth` should be private, and the Debian package takes care of this. If you"
+        " installed the unit by hand and `/etc/passwd` has no `hearth` user, stop the service and"
+        " socket, and [create the user and"
+        " directory](../install/service.md#other-systemd-distributions). Then run"
+        " `sudo sh -c 'chgrp hearth /etc/hearth/* && chmod 640 /etc/hearth/*'`.",
+        "Certificate orders use `outside.proxy`. If you use an internal ACME server, make sure that"
+        " the proxy can reach it.",
+        "AutoMod keywords also match inside Chinese, Japanese and Thai sentences, so review your"
+        " rules.",
+        "The first start rebuilds the search index and erases remaining copies of deleted"
+        " messages.",
+        "A saved `restricted_guilds` setting also blocks existing DMs with non-friends, unless the"
+        " two users share an unrestricted community. It applies in both directions.",
+    ),
+    50: (
+        "Operators get full control through the new console. Review `hearth admin operator list`,"
+        " or [disable the console](../operate/console.md#disable-the-console) first.",
+    ),
+}
+"""Markdown, newest first. Links are relative to `docs/reference/`."""
+
+_LINK = re.compile(r"\[([^\]]+)\]\(([^)]+)\)")
+
+
+def get_data_format(migrations: Iterable[str]) -> int:
+    """Return the data format that these migrations produce, or 0 if there are none."""
+    return max((int(name.partition("_")[0]) for name in migrations), default=0)
+
+
+def find_notes(data_format: int) -> list[str]:
+    """Return the notes for an upgrade from a data format, as plain text."""
+    notes = [note for since, group in NOTES.items() if since > data_format for note in group]
+    return [_LINK.sub(_spell_out, note) for note in notes]
+
+
+def _spell_out(link: re.Match[str]) -> str:
+    page = normpath(f"docs/reference/{link[2]}")
+    return f"{link[1]} ({page})"
