@@ -1,6 +1,7 @@
 """Runs `make screens`: contact sheets of the web client, or the manual's screenshots.
 
-Both show the demo community. They need Chromium, and Noto's fonts for Asian scripts.
+Both show the demo community. They need Chromium, and Noto's fonts for Asian scripts. The quick
+start's screenshots also need Pebble and certutil.
 """
 
 import asyncio

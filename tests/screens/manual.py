@@ -1,6 +1,8 @@
 """Takes the screenshots of the README and the manual."""
 
+import tempfile
 from io import BytesIO
+from pathlib import Path
 from typing import Literal
 
 from PIL import Image
@@ -11,6 +13,7 @@ from tests.demo.content import COMMUNITY, OWNER
 from tests.screens.tour import fill_call
 from tests.support.e2e.browser import WebUser
 from tests.support.e2e.phone import PHONE
+from tests.support.e2e.quick_start import follow_quick_start
 from tests.support.harness import Server
 from tests.support.paths import ROOT
 from tests.support.samples.dce_export import write_export
@@ -24,6 +27,7 @@ async def save(page: Page, name: str, scheme: Literal["dark", "light"] = "dark")
     await page.emulate_media(color_scheme=scheme)
     await page.wait_for_load_state("networkidle")
     await page.wait_for_timeout(SETTLE_MS)
+    await page.get_by_text("Saved.", exact=True).wait_for(state="hidden")
     for offer in await page.get_by_role("button", name="Not now").all():
         await offer.dispatch_event("click")
         await page.wait_for_timeout(SETTLE_MS)
@@ -83,7 +87,9 @@ async def show_call(page: Page, server: Server, demo: Demo) -> None:
 
 
 async def replace_screenshots(browser: Browser, server: Server, demo: Demo) -> None:
-    """Open the demo community as its owner, and write each image in docs/images."""
+    """Write each image in docs/images: those of the quick start, then those of the demo."""
+    with tempfile.TemporaryDirectory() as folder:
+        await follow_quick_start(browser, Path(folder), save)
     owner = await WebUser.open(browser, server, OWNER, viewport={"width": 1440, "height": 900})
     await take_tour(owner.page, server, demo)
     await show_phone(browser, server, demo)

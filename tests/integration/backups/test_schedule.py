@@ -236,7 +236,7 @@ async def test_files_of_a_bucket_are_in_the_backup_and_age_opens_it(
         missing("age or zstd")
     await backup_env.begin(**settings(s3.place()))
     name = done("run", "--data", backup_env.server.data)["backup"]["name"]
-    page = (ROOT / "docs/operate/backups.md").read_text()
+    page = (ROOT / "docs/reference/backups.md").read_text()
     script = page.partition("## Open a backup without Hearth")[2].split("```")[1][2:]
     words = {"PLACE": str(backup_env.place), "NAME": name, "KEY": str(backup_env.key)}
     by_hand = await asyncio.create_subprocess_exec(
