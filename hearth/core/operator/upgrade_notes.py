@@ -10,6 +10,11 @@ from collections.abc import Iterable
 from posixpath import normpath
 
 NOTES: dict[int, tuple[str, ...]] = {
+    77: (
+        "Version 0.1.0 printed no upgrade notes. If you have upgraded this server before, read the"
+        " [notes of the older formats](upgrade-notes.md) once. One of them keeps secret upload URLs"
+        " out of nginx's logs.",
+    ),
     76: (
         "With Cassandra, resolve an `other-copy` alert before you upgrade, with"
         " [`hearth admin confirm-data`](../reference/backups.md#unconfirmed-data). Otherwise,"
