@@ -126,7 +126,7 @@ async def test_a_backup_repairs_a_damaged_log_and_replaces_a_deleted_volume(
     forward = f"{messages}?after=1"  # LMDB aborts only in this direction.
     await read_until_alert(bot_client(server, lived), forward, "hearth admin repair --key")
     assert long_texts[10] not in await history(server, lived)
-    _, repair, clean_up = code_blocks("Run a repair", "operate/repair.md")
+    repair, clean_up = code_blocks("In a container", "operate/repair.md")
     assert "Nothing is lost." in engine.shell(repair)
     await read_until_alert(bot_client(server, lived), messages, "has repaired")
     assert await history(server, lived) == everything
