@@ -213,6 +213,16 @@ def test_a_message_from_the_backup_belongs_to_its_current_claimant(
     assert fill(claimed, claimer) == {author, 2, 3, 4}
 
 
+def test_a_purged_imported_author_stays_purged_after_a_claim(used, folder, tmp_path):
+    shutil.rmtree(folder)
+    salvage(folder, backup=used.backup, keep_uncertain=True, deletions=Deletions(claimers={1: 77}))
+    claimed = shutil.copy(folder / "data.mdb", tmp_path / "claimed.mdb")
+    shutil.rmtree(folder)
+    salvage(folder, backup=claimed, keep_uncertain=True, deletions=Deletions(authors={1}))
+    found = read_contents(folder)[b"messages"]
+    assert {decode_record(stored[5:]).author_id for stored in found.values()} == {2, 3, 4}
+
+
 def test_a_full_disk_changes_nothing(folder, monkeypatch):
     before = sorted(folder.iterdir())
     with pytest.raises(StorageOpenError, match="map_size_bytes"):

@@ -148,6 +148,15 @@ def test_a_flipped_overwrite_hides_the_channel_but_revokes_nothing(data: Damaged
     assert data.sql(f"SELECT 1 FROM {overwrites} AND {hides}")
 
 
+def test_an_intact_channel_stops_following_an_unsure_one(data: DamagedData) -> None:
+    # No third index has this column, so nothing tells which copy is right.
+    data.sql(f"UPDATE channels SET bridge = 'EFGH' WHERE id = {CHANNEL}")
+    data.flip("channels", b"EFGH")
+    data.repair()
+    # The intact channel has both the follower and the app's webhook.
+    assert list_closed(data) == OF_CHANNEL
+
+
 def test_lost_cursors_expire_the_consent_to_the_bridge(data: DamagedData) -> None:
     data.destroy("cursors", keeps_witnesses=False)
     data.repair()

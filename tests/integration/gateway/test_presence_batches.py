@@ -147,6 +147,17 @@ async def test_a_waiting_batch_is_sent_before_the_pause(env: GatewayEnv) -> None
     assert [*await page.set_hidden(True)] == [BATCH, "FOCUS_UPDATE"]
 
 
+@pytest.mark.usefixtures("no_timers")
+async def test_no_older_batch_follows_the_full_list(env: GatewayEnv) -> None:
+    page = await Page.open(env)
+    await page.set_hidden(True)
+    set_status(page.client, "dnd")
+    await env.settle()
+    page.client.say((37, {"subscriptions": {}, "focus": {"hidden": False}}))
+    *_, last = (data for name, data in await page.read() if name == BATCH)
+    assert "guild_ids" in last
+
+
 async def test_a_shown_page_gets_no_presences_of_large_guilds(
     env: GatewayEnv, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -140,6 +140,12 @@ class Scene:
         await send_due_reminders(runtime)
 
 
+@pytest.fixture(autouse=True)
+def no_timer(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Leave the checks to `Scene.pushes`. On a busy machine, the real timer would add its own."""
+    monkeypatch.setattr("hearth.net.gateway.presence.confirmations.CHECK_INTERVAL_S", 3600)
+
+
 @pytest.fixture(params=["leader", "worker"])
 async def scene(gateway_env: GatewayEnv, request: pytest.FixtureRequest) -> Scene:
     env = gateway_env
@@ -234,6 +240,18 @@ async def test_an_answer_confirms_nothing_after_its_request(scene: Scene) -> Non
     await scene.pushes(0.5)
     page.say((1, page.seq))
     assert await scene.pushes() == ["dm"]
+
+
+@pytest.mark.parametrize(("events_behind", "pushes"), [(0, []), (1, ["dm"])])
+async def test_only_a_heartbeat_with_the_last_event_confirms(
+    scene: Scene, events_behind: int, pushes: list[str]
+) -> None:
+    page = await scene.open(is_frozen=True)
+    await scene.cause("dm")
+    await scene.pushes(1)
+    page.take()
+    page.say((1, page.seq - events_behind))
+    assert await scene.pushes() == pushes
 
 
 @pytest.mark.parametrize("ending", ["hidden", "closed", "cut"])

@@ -8,13 +8,17 @@ from hearth.actions.users.auth import login_codes
 from hearth.actions.users.auth.attempts import FREE_ATTEMPTS_PER_IP
 from hearth.actions.users.auth.login_codes import CODE_TTL_S, TICKET_TTL_S, prune_login_codes
 from hearth.core.errors import (
+    ACCOUNT_DISABLED,
     INVALID_LOGIN_CODE,
     RATE_LIMITED,
     SSO_REQUIRED,
+    UNAUTHORIZED,
     USERS_ONLY,
     ApiError,
 )
 from hearth.core.operations import OPERATIONS, BearerGrant, Principal
+from hearth.core.users.auth.login_codes import LoginCodeCreate
+from hearth.core.users.auth.models import SUSPENDED, Account
 from hearth.runtime.dispatch import dispatch_operation
 from tests.support.actions.accounts import (
     PASSWORD,
@@ -208,6 +212,26 @@ async def test_whatever_ends_sessions_ends_each_stage(app, ending):
     await ENDINGS[ending](app, laptop)
     for name, body in (CLAIM, unused), (FINISH, claimed), (FINISH, approved):
         await expect_error(app, INVALID_LOGIN_CODE, None, name, body)
+
+
+async def test_a_session_that_ends_while_its_call_waits_gets_no_code(app):
+    laptop = await register(app, "dan")
+    caller = await app.entry.tokens.authenticate(laptop)
+    await log_out_everywhere(app, laptop)
+    create = OPERATIONS["create_login_code"]
+    with pytest.raises(ApiError) as caught:
+        await dispatch_operation(app.entry, create, caller, {}, LoginCodeCreate(**PROOF))
+    assert caught.value.error is UNAUTHORIZED
+    assert await app.leader.metadata.list_login_codes(1 << 52) == []
+
+
+async def test_a_suspended_account_approves_no_device_even_if_a_session_is_left(app):
+    laptop = await register(app, "dan")
+    caller = await app.entry.tokens.authenticate(laptop)
+    waiting = await claim(app, laptop)
+    await app.leader.metadata.commit([Account(user_id=caller.user_id, disabled=SUSPENDED)], [])
+    await expect_error(app, ACCOUNT_DISABLED, laptop, APPROVE, waiting)
+    assert await call_with_token(app, None, FINISH, waiting) == {}
 
 
 async def test_a_ticket_does_not_revive_a_session(app):

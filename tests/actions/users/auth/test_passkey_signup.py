@@ -211,6 +211,13 @@ async def test_a_recovery_key_passes_the_gates_of_a_login(app):
     assert "token" in await call_with_token(app, None, "reset_password", body)
 
 
+async def test_a_server_with_only_single_sign_on_issues_no_recovery_key(app):
+    device, token, _ = await sign_up(app)
+    proof = await prove(app, token, device)
+    configure(app, sso_only=True)
+    await expect_error(app, SSO_REQUIRED, token, "create_recovery_key", proof)
+
+
 async def test_a_providers_lock_holds_against_a_recovery_key(app, club):
     token = await club.log_in()
     proof = {"password": (await club.confirm(token, "proof"))["proof"]}
