@@ -4,7 +4,7 @@ import { cleanup, fireEvent, render, screen } from "@solidjs/testing-library";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { edit } from "../src/actions/messages/messages.ts";
 import { vote } from "../src/actions/messages/polls.ts";
-import { hasFailedEdits, sendFailedEdits, sendUnfinished } from "../src/actions/messages/unfinished.ts";
+import { hasWaitingChanges, sendUnfinished } from "../src/actions/messages/unfinished.ts";
 import { request } from "../src/api/client.ts";
 import { newKey } from "../src/api/idempotency.ts";
 import { MessageEditor } from "../src/parts/messages/editor/MessageEditor.tsx";
@@ -52,7 +52,7 @@ test("an edit that gets no response is stored until it's sent", async () => {
   http.mockRejectedValue(new TypeError("offline"));
   await saveInEditor("two");
   http.mockReset().mockImplementation(respond);
-  await sendFailedEdits(() => {});
+  await sendUnfinished(() => {});
   expect(editsSent()).toEqual([expect.stringContaining("two")]);
   expect(readAll("unfinished.")).toEqual({});
 });
@@ -70,11 +70,11 @@ test("canceling the editor aborts its running request, and reports no failure", 
     (_url, { signal }) => new Promise((_done, fail) => signal?.addEventListener("abort", () => fail(signal.reason as Error))),
   );
   await saveInEditor("two");
-  const hadFailedEdits = hasFailedEdits();
+  const hadFailedEdits = hasWaitingChanges();
   fireEvent.click(screen.getByText("cancel"));
   await vi.advanceTimersByTimeAsync(1000);
   expect(http.mock.calls.map(([, init]) => init.signal?.aborted)).toEqual([true]);
-  expect(hasFailedEdits()).toBe(hadFailedEdits);
+  expect(hasWaitingChanges()).toBe(hadFailedEdits);
 });
 
 test("a change that another tab has taken over is no failure", async () => {

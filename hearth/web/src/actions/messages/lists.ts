@@ -3,7 +3,7 @@ import { request } from "../../api/client.ts";
 import { Refusal } from "../../core/api/refusal.ts";
 import type { Emoji, Id, Message, User } from "../../core/api/types.ts";
 import { learn } from "../../store/users/users.ts";
-import { emojiPath } from "./messages.ts";
+import { emojiPath } from "./unfinished.ts";
 
 export async function listPins(channelId: Id): Promise<Message[]> {
   const reply = await request<{ items: { message: Message }[] }>("GET", `/channels/${channelId}/messages/pins`);

@@ -12,7 +12,6 @@ import { noteLosses } from "../../store/messages/losses.ts";
 import { messages, moment, place, reactAtOnce, type Stretch, stretches } from "../../store/messages/messages.ts";
 import { lastRead, names, noteRead, reads } from "../../store/notifications/reads.ts";
 import { recordReaction } from "../../store/messages/reactions/frequent.ts";
-import { findQueued, type ReactionChange, setQueued } from "../../store/messages/reactions/queue.ts";
 import { serverNow } from "../../core/time/serverClock.ts";
 import { cancelMark, queueMark } from "../notifications/readMarks.ts";
 import { seemsConnected, session, token } from "../../store/users/session.ts";
@@ -21,7 +20,7 @@ import { nameAllEmoji } from "./emojiNames.ts";
 import { afterCrowd, command, connection } from "../users/session.ts";
 import type { AttachmentRequest } from "../../core/api/schema.ts";
 import { whenIdle } from "../../core/time/idle.ts";
-import { requestDurably } from "./unfinished.ts";
+import { emojiPath, isQueued, queueReaction, requestDurably } from "./unfinished.ts";
 
 /** Maximum pages that bring a loaded part up to date. If more are missing, only the newest are loaded. */
 const MOST_PAGES = 4;
@@ -212,29 +211,17 @@ export async function newest(channelId: Id, limit: number): Promise<Message[]> {
   return found;
 }
 
-export const emojiPath = (emoji: Emoji) => encodeURIComponent(emoji.id ? `${emoji.name}:${emoji.id}` : (emoji.name ?? ""));
-
-export async function sendReaction(change: ReactionChange): Promise<void> {
-  await requestDurably(change.on ? "PUT" : "DELETE", `${path(change)}/reactions/${emojiPath(change.emoji)}/@me`);
-  if (change.on) recordReaction(change.emoji);
-}
-
 /** Add or remove a reaction. It shows at once, is queued while offline, and is undone if the server refuses. */
 export async function react({ id, channel_id }: Message, emoji: Emoji, on: boolean): Promise<void> {
   const change = { id, channel_id, emoji, on, at: serverNow() };
-  const enqueue = () => {
-    // A request that hung must not replace a later change.
-    if ((findQueued(change)?.at ?? 0) <= change.at) setQueued(change, true);
-    // The storage may be full or blocked.
-    return findQueued(change);
-  };
   reactAtOnce(id, emoji, on);
-  if (findQueued(change)) return setQueued(change, true);
-  if (!seemsConnected() && enqueue()) return;
+  if ((!seemsConnected() || isQueued(change)) && queueReaction(change)) return;
   try {
-    await sendReaction(change);
+    await requestDurably(on ? "PUT" : "DELETE", `${path(change)}/reactions/${emojiPath(emoji)}/@me`);
+    if (on) recordReaction(emoji);
   } catch (error) {
-    if (error instanceof Refusal && error.passing && (session.connection !== "ready" || !seemsConnected()) && enqueue()) return;
+    const isOffline = session.connection !== "ready" || !seemsConnected();
+    if (error instanceof Refusal && error.passing && isOffline && queueReaction(change)) return;
     reactAtOnce(id, emoji, !on);
     throw error;
   }

@@ -1,4 +1,4 @@
-// Sends the changes to messages and favorites that were under way when their page closed, and the edits that got no response.
+// Stores changes to messages and favorites until the server confirms them, and sends them again after an outage or a closed page.
 import { createSignal } from "solid-js";
 import { abandonChange } from "../../api/abandoned.ts";
 import { type Options, request } from "../../api/client.ts";
@@ -6,10 +6,13 @@ import { newKey } from "../../api/idempotency.ts";
 import { reasonOf, Refusal } from "../../core/api/refusal.ts";
 import { CHANGE_ABANDONED } from "../../core/api/schema.ts";
 import { nonceMs } from "../../core/api/snowflake.ts";
-import type { Id, Message } from "../../core/api/types.ts";
+import type { Emoji, Id, Message } from "../../core/api/types.ts";
 import { serverNow } from "../../core/time/serverClock.ts";
 import { messages as words } from "../../i18n/messages.ts";
+import { reactions as reactionWords } from "../../i18n/reactions.ts";
+import { reactAtOnce } from "../../store/messages/messages.ts";
 import { returnToDraft } from "../../store/messages/outbox.ts";
+import { recordReaction } from "../../store/messages/reactions/frequent.ts";
 import { keep, read, readAll } from "../../store/shell/kept.ts";
 import { myId } from "../../store/users/session.ts";
 
@@ -20,12 +23,23 @@ const MAX_CHOICE_AGE_MS = 60_000;
 /** The path of an edit or a deletion. */
 const MESSAGE_PATH = /^\/channels\/(\d+)\/messages\/\d+$/;
 
+interface Reaction {
+  /** The message's ID. */
+  id: Id;
+  channel_id: Id;
+  emoji: Emoji;
+  on: boolean;
+  at: number;
+}
+
 interface Change {
   id: string;
   method: "PUT" | "PATCH" | "DELETE";
   body?: { content?: string; archive_consent?: boolean; answer_ids?: unknown[] };
   /** For an edit, when the message was edited before. */
   editedAt?: string | null;
+  /** Set for a reaction that was made offline. The page shows it, and sends it however old it is. */
+  queued?: Reaction;
 }
 
 /** The changes of this page, whose callers report their failure. */
@@ -39,12 +53,20 @@ const withdrawals = new Map<string, AbortController>();
 
 /** The number of this page's edits that got no response and wait for the connection. */
 const [failedEdits, setFailedEdits] = createSignal(0);
-export const hasFailedEdits = (): boolean => failedEdits() > 0;
+
+const [trackQueue, queueChanged] = createSignal(undefined, { equals: false });
+
+let sending: Promise<void> | undefined;
 
 const prefix = () => `unfinished.${myId()}.`;
 
 /** Return whether a change is still the newest one of its path. */
 const isCurrent = (name: string, id: string) => read<Change | null>(name, null)?.id === id;
+
+/** Make the server reject a change whose request may still arrive, although nobody waits for it. */
+function abandonLeftover({ id, queued }: Change): void {
+  if (!queued && !running.has(id)) abandonChange(id);
+}
 
 function withdrawalSignal(name: string, method: Change["method"]): AbortSignal | undefined {
   if (method !== "PATCH") return undefined;
@@ -53,11 +75,55 @@ function withdrawalSignal(name: string, method: Change["method"]): AbortSignal |
   return controller.signal;
 }
 
+export const emojiPath = (emoji: Emoji) => encodeURIComponent(emoji.id ? `${emoji.name}:${emoji.id}` : (emoji.name ?? ""));
+
+const reactionPath = ({ id, channel_id, emoji }: Reaction) =>
+  `/channels/${channel_id}/messages/${id}/reactions/${emojiPath(emoji)}/@me`;
+
+/** Store a reaction, unless a later one is waiting. Return false if the storage is full or blocked. */
+function storeReaction(reaction: Reaction): boolean {
+  const name = prefix() + reactionPath(reaction);
+  const earlier = read<Change | null>(name, null);
+  if (earlier?.queued && earlier.queued.at > reaction.at) return true;
+  if (earlier) abandonLeftover(earlier);
+  return keep(name, { id: newKey(), method: reaction.on ? "PUT" : "DELETE", queued: reaction } satisfies Change);
+}
+
+/** Return the stored changes with their paths. Queued reactions come last, the oldest first. */
+function storedChanges(): [string, Change][] {
+  // Up to version 0.1.0, reactions had a queue of their own.
+  const former = `queuedReactions.${myId()}.`;
+  for (const [key, reaction] of Object.entries(readAll<Reaction>(former))) {
+    if (storeReaction(reaction)) keep(former + key, null);
+  }
+  return Object.entries(readAll<Change>(prefix())).toSorted(([, a], [, b]) => (a.queued?.at ?? 0) - (b.queued?.at ?? 0));
+}
+
+/** Keep a reaction until the connection returns. Return false if the storage is full or blocked. */
+export function queueReaction(reaction: Reaction): boolean {
+  const isStored = storeReaction(reaction);
+  queueChanged();
+  return isStored;
+}
+
+/** Return the reactions that wait for the connection, the oldest first. */
+export function queuedReactions(): Reaction[] {
+  trackQueue();
+  return storedChanges().flatMap(([, { queued }]) => queued ?? []);
+}
+
+/** Return whether a change of the same message and emoji is waiting. */
+export const isQueued = (reaction: Reaction): boolean =>
+  queuedReactions().some((other) => reactionPath(other) === reactionPath(reaction));
+
+/** Return whether an edit or a reaction waits for the connection. */
+export const hasWaitingChanges = (): boolean => failedEdits() > 0 || queuedReactions().length > 0;
+
 /** Return whether any tab has an edit that the server hasn't confirmed. */
 export const hasStoredEdits = (): boolean => Object.values(readAll<Change>(prefix())).some(({ method }) => method === "PATCH");
 
 /** Return whether a request that failed with this error should be sent again later. */
-export function isTemporary(error: unknown): boolean {
+function isTemporary(error: unknown): boolean {
   return error instanceof Refusal && (error.passing || RETRIED_STATUSES.includes(error.status));
 }
 
@@ -79,7 +145,7 @@ export async function requestDurably<T>(
     if (isCurrent(name, id)) keep(name, null);
   };
   const earlier = read<Change | null>(name, null);
-  if (earlier && !running.has(earlier.id)) abandonChange(earlier.id);
+  if (earlier) abandonLeftover(earlier);
   running.add(id);
   keep(name, { id, method, ...details } satisfies Change);
   try {
@@ -115,9 +181,9 @@ export function withdrawEdit(channelId: Id, messageId: Id): void {
 }
 
 /** Send a stored change unless it could overwrite a newer one. Return what to tell its author, if anything. */
-async function replay(name: string, path: string, { id, method, body, editedAt }: Change): Promise<string | undefined> {
+async function replay(name: string, path: string, { id, method, body, editedAt, queued }: Change): Promise<string | undefined> {
   const ageMs = Math.abs(serverNow() - nonceMs(id));
-  if (!MESSAGE_PATH.test(path) && ageMs > MAX_CHOICE_AGE_MS) return words.pending.choiceUnknown;
+  if (!queued && !MESSAGE_PATH.test(path) && ageMs > MAX_CHOICE_AGE_MS) return words.pending.choiceUnknown;
   try {
     if (editedAt !== undefined) {
       const current = await request<Message>("GET", path);
@@ -128,20 +194,21 @@ async function replay(name: string, path: string, { id, method, body, editedAt }
     const sent = request(method, path, { body, signal: withdrawalSignal(name, method), changeId: newKey() });
     replays.set(name, sent);
     await sent.finally(() => replays.delete(name));
+    if (queued?.on) recordReaction(queued.emoji);
   } catch (error) {
     if (isTemporary(error)) throw error;
+    if (queued) return reactionWords.notSent({ reason: reasonOf(error) });
     const isGone = method === "DELETE" && error instanceof Refusal && error.status === 404;
     if (!isGone) return words.pending.changeFailed({ reason: reasonOf(error) });
   }
   return undefined;
 }
 
-/** Send the stored changes, and report those that aren't saved. Throw if it has to be tried again. */
-export async function sendUnfinished(report: (text: string) => void): Promise<void> {
+async function replayAll(report: (text: string) => void): Promise<void> {
   const start = prefix();
-  for (const [path, change] of Object.entries(readAll<Change>(start))) {
+  for (const [path, change] of storedChanges()) {
     if (running.has(change.id)) continue;
-    abandonChange(change.id);
+    abandonLeftover(change);
     const name = start + path;
     const problem = await replay(name, path, change);
     // After a logout, the text must not end up in the next user's draft.
@@ -152,15 +219,23 @@ export async function sendUnfinished(report: (text: string) => void): Promise<vo
       if (channelId && change.body?.content) returnToDraft(channelId, change.body.content, change.body.archive_consent);
       report(problem);
     }
+    const { queued } = change;
+    if (queued) reactAtOnce(queued.id, queued.emoji, problem ? !queued.on : queued.on);
     keep(name, null);
+    queueChanged();
   }
 }
 
-/** Send the edits that got no response, including those that fail meanwhile. Throw if it has to be tried again. */
-export async function sendFailedEdits(report: (text: string) => void): Promise<void> {
-  while (hasFailedEdits()) {
+/** More changes can fail or be queued during a round. */
+async function replayUntilDone(report: (text: string) => void): Promise<void> {
+  do {
     const count = failedEdits();
-    await sendUnfinished(report);
+    await replayAll(report);
     if (failedEdits() === count) setFailedEdits(0);
-  }
+  } while (hasWaitingChanges());
+}
+
+/** Send the stored changes, and report those that aren't saved. Throw if it has to be tried again. */
+export function sendUnfinished(report: (text: string) => void): Promise<void> {
+  return (sending ??= replayUntilDone(report).finally(() => (sending = undefined)));
 }

@@ -24,7 +24,7 @@ import { settings } from "../../store/users/settings.ts";
 import { userName, users } from "../../store/users/users.ts";
 import { open } from "../messages/messages.ts";
 import { keepPictures } from "../messages/media/pictures.ts";
-import { queuedReactions } from "../../store/messages/reactions/queue.ts";
+import { queuedReactions } from "../messages/unfinished.ts";
 import { prefetched, startPrefetching } from "./prefetch.ts";
 import { whenSettled } from "../../store/shell/settled.ts";
 import { installWorker } from "./worker.ts";

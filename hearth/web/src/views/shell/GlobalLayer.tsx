@@ -9,12 +9,10 @@ import { own, ringing } from "../../store/voice/voice.ts";
 import { KeyBuffer } from "../../ui/loading/KeyBuffer.ts";
 import { serverConfig } from "../../store/shell/serverConfig.ts";
 import { whenSettled, whenWanted } from "../../store/shell/settled.ts";
-import { queuedReactions } from "../../store/messages/reactions/queue.ts";
 import { say } from "../../ui/toast.tsx";
 import styles from "./GlobalLayer.module.css";
 import { Ringing } from "../../parts/voice/Ringing.tsx";
-import { sendQueuedReactions } from "../../actions/messages/queuedReactions.ts";
-import { hasFailedEdits, sendFailedEdits, sendUnfinished } from "../../actions/messages/unfinished.ts";
+import { hasWaitingChanges, sendUnfinished } from "../../actions/messages/unfinished.ts";
 
 const Switcher = lazy(async () => ({ default: (await import("../../parts/shell/keyboard/Switcher.tsx")).Switcher }));
 const Keys = lazy(() => import("../../parts/shell/keyboard/Keys.tsx"));
@@ -24,12 +22,9 @@ const VoiceStrip = lazy(() => import("../../parts/voice/VoiceStrip.tsx"));
 export function GlobalLayer(): JSX.Element {
   useShortcuts();
   whenSettled(Switcher.preload);
-  whenSettled(() => sendUnfinished((text) => say(text, true)));
-  whenWanted(hasFailedEdits, () => sendFailedEdits((text) => say(text, true)));
-  whenWanted(
-    () => queuedReactions().length > 0,
-    () => sendQueuedReactions((text) => say(text, true)),
-  );
+  const sendChanges = () => sendUnfinished((text) => say(text, true));
+  whenSettled(sendChanges);
+  whenWanted(hasWaitingChanges, sendChanges);
   onCleanup(() => setSwitching(false));
   const hasCallBar = () => own.phase !== "none" && !inMainWindow();
   // With `:has()` on the root, every inserted element would restyle the whole page.

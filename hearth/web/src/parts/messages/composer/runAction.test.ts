@@ -2,7 +2,7 @@
 import { beforeEach, expect, test, vi } from "vitest";
 import { ann, loadHistory, logIn, M1, M2, message, storedChannel, TEXT } from "../../../../tests/support/session.ts";
 import { MessageFlag } from "../../../core/api/types.ts";
-import { queuedReactions } from "../../../store/messages/reactions/queue.ts";
+import { queuedReactions } from "../../../actions/messages/unfinished.ts";
 import { readAll } from "../../../store/shell/kept.ts";
 import { runAction } from "./runAction.ts";
 
