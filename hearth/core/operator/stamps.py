@@ -69,7 +69,7 @@ class Standing(Enum):
 
 
 class DataStatus(Struct, frozen=True):
-    """What the data may do in external stores. See `get_status`."""
+    """The rights of the data in external stores. See `get_status`."""
 
     may_serve: bool
     """Whether its bans and permissions are as new as the store's contents."""

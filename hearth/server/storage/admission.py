@@ -43,7 +43,7 @@ if TYPE_CHECKING:
 
 
 class Startup(Struct, frozen=True):
-    """What every step of `open_runtime` needs. `stack` closes what they open, in reverse order."""
+    """The options of `open_runtime`. `stack` closes what its steps open, in reverse order."""
 
     stack: AsyncExitStack
     config: Config

@@ -67,7 +67,6 @@ LOWERED = {
     "*CACHE_ENTRIES": FEW,
     "*CACHE_BYTES": FEW_BYTES,
     "runtime.caches.*.MAX_ENTRIES": FEW,
-    "runtime.caches.*.MAX_BYTES": FEW_BYTES,
     "runtime.caches.users.MAX_RECENT_CHANGES": FEW,
     "store.messages.journal_cache.MAX_ENTRIES": FEW,
     "store.search.shards.MAX_OPEN_FILES": FEW,
