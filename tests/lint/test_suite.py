@@ -38,6 +38,7 @@ def ci(tmp_path: Path) -> Checkout:
     """A checkout in which `.ci/run` only records its commands."""
     checkout = Checkout(tmp_path)
     checkout.fake("bin/make")
+    checkout.fake("packaging/test-deps.sh")
     checkout.fake("bin/date", "echo 0")
     return checkout
 
