@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Iterable, Sequence
+from itertools import islice
 from pathlib import Path
 
 import msgspec
@@ -18,6 +19,7 @@ from hearth.actions.messages.render import decode_messages
 from hearth.actions.moderation.automod_rules import list_auto_moderation_rules
 from hearth.core.errors import UNKNOWN_GUILD, ApiError
 from hearth.core.guilds.channels import TEXT_CHANNELS
+from hearth.core.guilds.member_table import copy_members
 from hearth.core.guilds.models import Snapshot
 from hearth.core.ids import MAX_ID
 from hearth.core.imports import export_format
@@ -138,9 +140,8 @@ class _ExportWriter:
                 )
 
     async def _write_members(self, snapshot: Snapshot) -> None:
-        members = list(snapshot.members.values())
-        for start in range(0, len(members), PAGE_SIZE):
-            page = members[start : start + PAGE_SIZE]
+        members = iter(copy_members(snapshot.members))
+        while page := [*islice(members, PAGE_SIZE)]:
             await self._load_users(member.user_id for member in page)
             records = [
                 ForeignMember(
@@ -219,7 +220,7 @@ class _ExportWriter:
             self._users.clear()
         if len(self._images) > MAX_CACHE_SIZE:
             self._images.clear()
-        missing = set(ids) - self._users.keys()
+        missing = {id for id in ids if id not in self._users}
         self._users |= {id: ForeignUser(id=id) for id in missing}
         for user in await self._runtime.metadata.users(missing) if missing else ():
             path = f"avatars/{user.id}"
