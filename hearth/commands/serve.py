@@ -22,7 +22,7 @@ from hearth.commands.setup_page import serve_with_setup, settings_for_setup, sho
 from hearth.config import Config
 from hearth.config.file_permissions import find_permission_problems
 from hearth.util import kept_sockets, logs, server_lock, signals
-from hearth.util.memory import gc_paused, import_lean_aiohttp
+from hearth.util.memory import frozen_imports, import_lean_aiohttp
 
 logger = logging.getLogger(__name__)
 
@@ -47,7 +47,7 @@ class _Options(NamedTuple):
 def serve(config: Path | None, data: str | None, listen: tuple[str, ...]) -> None:
     """Run the server until SIGTERM or SIGINT."""
     signals.hold()
-    with gc_paused():
+    with frozen_imports():
         import_lean_aiohttp()
         from hearth.server.upgrades.restart import exec_on_restart
         from hearth.store.backups.swap import STAGING_DIR
@@ -68,7 +68,7 @@ def serve(config: Path | None, data: str | None, listen: tuple[str, ...]) -> Non
 
 def _serve_with_recovery(config: Config, options: _Options) -> None:
     """Run the server. Restores and rollbacks happen before or after, with the stores closed."""
-    with gc_paused():
+    with frozen_imports():
         from hearth.server.backups.apply_recovery import apply_recovery, resume_recovery
         from hearth.server.storage.damaged_start import halt_on_damage
         from hearth.server.upgrades.migration import require_expected_data
@@ -101,7 +101,7 @@ def _serve_with_recovery(config: Config, options: _Options) -> None:
 
 def _serve_until_stopped(config: Config, options: _Options, *, is_cold_start: bool) -> int:
     """Run the server in the mode that the configuration calls for, and return the exit code."""
-    with gc_paused():
+    with frozen_imports():
         from hearth.commands.workers import get_worker_count, serve_with_workers
         from hearth.server.run import run, serve
         from hearth.server.upgrades.dry_run import record_settings

@@ -57,7 +57,7 @@ from hearth.server.scheduler import Job, JobScope, start_job
 from hearth.store.transfer.file_state import (
     get_active_transfer,
 )
-from hearth.util.memory import MemoryReclaimer, collect_and_freeze, freeze_if_growing, tune_gc
+from hearth.util.memory import MemoryReclaimer, collect_if_growing, collect_young, tune_gc
 
 HOUR_S = 3600.0
 DAY_S = 86_400.0
@@ -226,7 +226,7 @@ def start_sweeps(
         reclaimer.run()
 
     tune_gc()
-    collect_and_freeze()
+    collect_young()
     start = runtime.tasks.start
     pause = runtime.load.postpone
     start(TaskReporter(runtime).run(), name="task-alerts")
@@ -234,5 +234,7 @@ def start_sweeps(
     start(run_periodically("gateway-sweep", 1.0, gateway.sweep, pause), name="sweep")
     start(run_periodically("http-sweep", 1.0, http.sweep, pause), name="slow")
     start(run_periodically("memory", RECLAIM_INTERVAL_S, release_memory, pause), name="tidy")
-    start(run_periodically("gc", GC_INTERVAL_S, collect_and_freeze, pause), name="settle")
-    start(run_periodically("young-gc", YOUNG_GC_INTERVAL_S, freeze_if_growing), name="settle-early")
+    start(run_periodically("gc", GC_INTERVAL_S, collect_young, pause), name="settle")
+    start(
+        run_periodically("young-gc", YOUNG_GC_INTERVAL_S, collect_if_growing), name="settle-early"
+    )

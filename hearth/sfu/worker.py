@@ -25,7 +25,7 @@ from hearth.sfu.room import Peer
 from hearth.sfu.sfu import Sfu
 from hearth.util import logs, signals
 from hearth.util.loop import run_loop
-from hearth.util.memory import MemoryReclaimer, collect_and_freeze, tune_gc
+from hearth.util.memory import MemoryReclaimer, collect_young, tune_gc
 from hearth.util.parent_process import exit_with_parent
 
 logger = logging.getLogger(__name__)
@@ -235,7 +235,7 @@ async def serve(
         await worker.sfu.load_webrtc()
         loop.add_reader(handover_socket, on_handover)
         tune_gc()
-        collect_and_freeze()
+        collect_young()
         heartbeat = loop.create_task(_heartbeat_loop(worker))
         while True:
             await worker.handle(control.REQUEST_DECODER.decode(await control.read_message(reader)))
@@ -258,7 +258,7 @@ async def _heartbeat_loop(worker: MediaWorker) -> None:
         await asyncio.sleep(HEARTBEAT_INTERVAL_S)
         count += 1
         if count % HEARTBEATS_PER_GC == 0:
-            collect_and_freeze()
+            collect_young()
         if count % HEARTBEATS_PER_TRIM == 0:
             reclaimer.run()
 

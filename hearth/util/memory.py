@@ -12,7 +12,7 @@ from importlib import import_module
 GEN0_THRESHOLD, DISABLED_THRESHOLD = 12_000, 1_000_000
 """GC thresholds. An import's in-flight messages stay below the first one."""
 
-EARLY_FREEZE_PASSES = 2
+EARLY_COLLECTION_PASSES = 2
 """Collect after this many automatic passes, to keep the pause at a few milliseconds."""
 
 MAX_HEAP_CHANGE, MAX_IDLE_CPU = 0.125, 0.03
@@ -24,18 +24,28 @@ A tenth of a core already serves thousands of people, who would all notice the p
 MAX_FULL_INTERVAL_S = 86_400.0
 
 _IS_INCREMENTAL = (3, 14) <= sys.version_info < (3, 14, 5)
-"""These versions skip most automatic passes and count none, so `freeze_if_growing` does them."""
+"""These versions skip most automatic passes and count none, so `collect_if_growing` does them."""
 
 
 @contextmanager
 def gc_paused() -> Generator[None]:
-    """Disable GC within the context, then freeze its objects, such as modules, as long-lived."""
+    """Disable GC within the context, which creates many objects and no garbage."""
     gc.disable()
     try:
         yield
     finally:
-        gc.freeze()
         gc.enable()
+
+
+@contextmanager
+def frozen_imports() -> Generator[None]:
+    """Exempt all objects up to the end of the context from GC, for good.
+
+    Modules would take more than half of the time of a full collection.
+    """
+    with gc_paused():
+        yield
+        gc.freeze()
 
 
 def import_lean_aiohttp() -> None:
@@ -56,7 +66,7 @@ def import_lean_aiohttp() -> None:
 
 
 def tune_gc() -> None:
-    """Leave all but young-generation collections to `collect_and_freeze`.
+    """Leave all but the youngest generation to `collect_young` and `MemoryReclaimer`.
 
     Python would start a full collection mid-burst, which took 80 ms with 3,000 sessions.
     """
@@ -64,31 +74,23 @@ def tune_gc() -> None:
     gc.set_threshold(young, DISABLED_THRESHOLD, DISABLED_THRESHOLD)
 
 
-def collect_and_freeze(*, full: bool = False) -> None:
-    """Collect the objects created since the last call, and freeze the survivors.
+def collect_young() -> None:
+    """Collect the objects created since the last call. This is cheap every few seconds.
 
-    This is cheap if called every few seconds. Frozen objects that later become cyclic garbage are
-    found only with `full`, which scans everything.
+    Survivors that later become cyclic garbage are found only by a full collection.
     """
-    if full:
-        gc.unfreeze()
-    gc.collect()
-    gc.freeze()
+    gc.collect(0 if _IS_INCREMENTAL else 1)
 
 
-def freeze_if_growing() -> None:
-    """Freeze early if many objects are new: 3,000 logins would cause a 30 ms pause.
-
-    The automatic passes have just inspected most of them, so only the rest is collected.
-    """
+def collect_if_growing() -> None:
+    """Collect early if many objects are new: 3,000 logins would cause a 30 ms pause."""
     new_objects, passes, _ = gc.get_count()
-    if passes + new_objects // GEN0_THRESHOLD >= EARLY_FREEZE_PASSES:
-        gc.collect(0)
-        gc.freeze()
+    if passes + new_objects // GEN0_THRESHOLD >= EARLY_COLLECTION_PASSES:
+        collect_young()
 
 
 class MemoryReclaimer:
-    """Returns memory to the system, including the reference cycles among frozen objects."""
+    """Returns memory to the system, including the reference cycles among old objects."""
 
     def __init__(self) -> None:
         self._trim = load_malloc_trim()
@@ -104,7 +106,7 @@ class MemoryReclaimer:
         # Shrinking counts too: whatever has ended may have left cycles behind.
         has_changed = abs(sys.getallocatedblocks() - self._blocks) > MAX_HEAP_CHANGE * self._blocks
         if (is_idle and has_changed) or now - self._collected_at >= MAX_FULL_INTERVAL_S:
-            collect_and_freeze(full=True)
+            gc.collect()
             self._blocks, self._collected_at = sys.getallocatedblocks(), now
         self._trim()
 

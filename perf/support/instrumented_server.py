@@ -64,6 +64,7 @@ def run_instrumented(
     tick_s: float = TICK_S, obey: Callable[[str], Awaitable[object]] | None = None
 ) -> None:
     """Serve the data of the command line. `obey` runs each nonempty line before its answer."""
+    gc.freeze()  # `hearth serve` does this after the same imports.
     config = load_config(None, sys.argv[1], f"127.0.0.1:{sys.argv[2]}")
     logs.setup(config.log.level)
     tasks = BackgroundTasks()

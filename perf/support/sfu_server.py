@@ -18,7 +18,7 @@ import uvloop
 from hearth.core.voice.ports import MediaKind, MediaPeer, MediaPermissions
 from hearth.core.voice.streams import StreamStatus, VideoReport
 from hearth.sfu.sfu import Sfu
-from hearth.util.memory import collect_and_freeze, tune_gc
+from hearth.util.memory import collect_young, tune_gc
 
 
 class NullListener:
@@ -67,7 +67,7 @@ async def serve(port: int, loudest: int) -> None:
     await sfu.load_webrtc()
     # Load the module in advance, as a voice process does (hearth/sfu/worker.py).
     tune_gc()
-    collect_and_freeze()
+    collect_young()
     reader = asyncio.StreamReader(limit=1 << 20)
     loop = asyncio.get_running_loop()
     await loop.connect_read_pipe(lambda: asyncio.StreamReaderProtocol(reader), sys.stdin)

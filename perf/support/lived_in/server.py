@@ -3,6 +3,7 @@
 server.py DATA PORT
 """
 
+import gc
 import time
 from typing import Any
 
@@ -13,7 +14,7 @@ from hearth.runtime.runtime import Runtime
 from hearth.server import jobs, leader_services
 from hearth.server.scheduler import Job, start_job
 from hearth.util.clock import SystemClock
-from hearth.util.memory import collect_and_freeze, load_malloc_trim
+from hearth.util.memory import load_malloc_trim
 from perf.support.instrumented_server import run_instrumented
 
 TICK_S = 0.005
@@ -58,7 +59,7 @@ class Controller:
             case ["evict"]:
                 self.runtime.evict([*self.runtime.aggregates])
             case ["reclaim"]:
-                collect_and_freeze(full=True)
+                gc.collect()
                 load_malloc_trim()()
             case ["skip", seconds]:
                 self.skipped_s += float(seconds)

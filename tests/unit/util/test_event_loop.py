@@ -155,19 +155,18 @@ def test_long_lived_objects_are_skipped_until_the_next_full_collection():
         created.itself = created
         return weakref.ref(created)
 
-    memory.collect_and_freeze(full=True)
+    gc.collect()
     stays = [Ring()]
     stays[0].itself = stays
-    memory.collect_and_freeze()
+    memory.collect_young()
     died = weakref.ref(stays[0])
     del stays
     young = ring()
-    memory.collect_and_freeze()
+    memory.collect_young()
     assert young() is None
     assert died() is not None
-    memory.collect_and_freeze(full=True)
+    gc.collect()
     assert died() is None
-    gc.unfreeze()
 
 
 @pytest.mark.parametrize(
@@ -180,7 +179,7 @@ def test_long_lived_objects_are_skipped_until_the_next_full_collection():
         (1000, 86_400, 80_000, True),
     ],
 )
-def test_frozen_cycles_are_freed_once_the_heap_has_changed_and_the_cpu_is_idle(
+def test_old_cycles_are_freed_once_the_heap_has_changed_and_the_cpu_is_idle(
     monkeypatch, blocks, elapsed_s, cpu_s, is_freed
 ):
     def set_usage(blocks, now, cpu_s):
@@ -192,25 +191,29 @@ def test_frozen_cycles_are_freed_once_the_heap_has_changed_and_the_cpu_is_idle(
     reclaimer = memory.MemoryReclaimer()
     cycle = type("Cycle", (), {})
     alive = weakref.ref(cycle)
-    gc.freeze()
+    memory.collect_young()
     del cycle
     set_usage(blocks, elapsed_s, cpu_s)
     reclaimer.run()
     assert (alive() is None) == is_freed
-    gc.unfreeze()
 
 
-def test_many_new_objects_are_frozen_early():
-    before = gc.get_threshold()
+def test_many_new_objects_are_collected_early(monkeypatch):
+    before, collections = gc.get_threshold(), []
     memory.tune_gc()
-    memory.collect_and_freeze(full=True)
-    settled = gc.get_freeze_count()
-    few = [[] for _ in range(memory.GEN0_THRESHOLD // 4)]
-    memory.freeze_if_growing()
-    # Other threads create and free objects meanwhile.
-    assert gc.get_freeze_count() < settled + len(few) // 2
-    kept = [[] for _ in range(memory.GEN0_THRESHOLD * memory.EARLY_FREEZE_PASSES * 2)]
-    memory.freeze_if_growing()
-    assert gc.get_freeze_count() > settled + len(kept) // 2
-    gc.unfreeze()
+    memory.collect_young()
+    monkeypatch.setattr(memory, "collect_young", lambda: collections.append(len(kept)))
+    for count in (memory.GEN0_THRESHOLD // 4, memory.GEN0_THRESHOLD * 4):
+        kept = [[] for _ in range(count)]
+        memory.collect_if_growing()
     gc.set_threshold(*before)
+    assert collections == [memory.GEN0_THRESHOLD * 4]
+
+
+def test_a_full_collection_skips_what_was_imported():
+    with memory.frozen_imports():
+        module = type("Module", (), {})
+    alive = weakref.ref(module)
+    del module
+    gc.collect()
+    assert alive() is not None
