@@ -279,9 +279,15 @@ class Client:
         """Send DELETE."""
         return await self.call("DELETE", path, **more)
 
-    async def connect(self, *, intents: int = ALL_INTENTS, **identify: Any) -> "Gateway":
-        """Identify, and return after READY (bots: after the GUILD_CREATE events of all guilds)."""
-        self.gateway = await Gateway.open(self.server)
+    async def connect(
+        self, *, intents: int = ALL_INTENTS, transport: str = "", **identify: Any
+    ) -> "Gateway":
+        """Identify, and return after READY (bots: after the GUILD_CREATE events of all guilds).
+
+        `transport` is the compression of the whole connection.
+        """
+        compress = f"&compress={transport}" if transport else ""
+        self.gateway = await Gateway.open(self.server, f"?v=10&encoding=json{compress}")
         wish = {"token": self.token, "properties": {}, **identify}
         if self.is_bot:
             wish["intents"] = intents

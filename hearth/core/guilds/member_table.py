@@ -254,6 +254,13 @@ def scan_join_times(members: Mapping[int, Member]) -> Iterator[int]:
     return (member.joined_at_ms for member in members.values())
 
 
+def with_role_or_nick(members: Mapping[int, Member]) -> Iterator[Member]:
+    """Return the current members who have a role or a nickname, unpacked one at a time."""
+    copy = members.copy() if isinstance(members, MemberTable) else dict(members)
+    user_ids = (id for id, traits in scan_traits(copy) if traits.roles or traits.nick)
+    return filter(None, (peek_member(copy, id) for id in user_ids))
+
+
 def peek_member(members: Mapping[int, Member], user_id: int) -> Member | None:
     """Return a member who is unlikely to be needed again."""
     if isinstance(members, MemberTable):

@@ -652,6 +652,7 @@ class GatewayConnection(WebSocketConnection):
             ]
             aggregates = await hub.load_guilds(session, guild_ids)
             rosters = await hub.load_rosters(session, aggregates)
+            await ready.warm_caches(runtime, session, aggregates, request, self.coding)
             user_data: ReadyUserData | None = None
             while user_data is None or pending.is_stale:
                 if pending.is_stale:
@@ -705,7 +706,7 @@ class GatewayConnection(WebSocketConnection):
                 session.push(ready.build_guild_create(session, aggregate))
         session.presence = presence
         announced = self._attach(session)
-        session.flush()
+        hub.pump.write_now(session)
         # A client cannot resume without the session ID in READY, so READY never needs a replay.
         # Dropping it now saves a lot of memory during a login storm.
         session.acknowledge(1)

@@ -67,7 +67,7 @@ class WritePump:
         self._invalidate = invalidate
         """Tells a session to re-identify."""
         self._is_storing, self._expedite = is_storing, expedite
-        self.flush: Callable[[Session], None] = Session.flush
+        self.flush: Callable[[Session], None] = self.write_now
         """Writes a session's events as early as possible."""
         self.is_overloaded: Callable[[], bool] = lambda: False
         self._begin_round: Callable[[], None] = self._step_or_wait
@@ -111,6 +111,11 @@ class WritePump:
                 if not session.dirty and session.is_user:
                     session.dirty = True
                     dirty.append(session)
+
+    def write_now(self, session: Session, last: int | None = None) -> None:
+        """Write a session's events up to the number `last`. A long backlog takes further rounds."""
+        if session.flush(last):
+            self.mark_dirty(session)
 
     def wake(self) -> None:
         """Write in the next event loop iteration, if a session waits."""
@@ -160,7 +165,7 @@ class WritePump:
                 templates[coding] = build_template(events, coding, MAX_WRITE_BYTES)
             if (template := templates[coding]) is None or sent + len(events) != last:
                 try:
-                    session.flush_through(last)
+                    self.write_now(session, last)
                 except Exception:  # noqa: BLE001 - it is logged
                     self._fail(session)
                 continue
@@ -265,7 +270,7 @@ class WritePump:
         """
         is_small = session.unsent <= LARGE_BACKLOG
         try:
-            session.flush()
+            self.write_now(session)
         except Exception:  # noqa: BLE001 - it is logged
             self._fail(session)
         return is_small

@@ -1,7 +1,9 @@
 """Builds per-session events: READY, GUILD_CREATE, GUILD_MEMBERS_CHUNK and RATE_LIMITED."""
 
-from collections.abc import Mapping, Sequence
+import asyncio
+from collections.abc import Iterator, Mapping, Sequence
 from functools import partial
+from itertools import islice
 from typing import Any
 
 import msgspec
@@ -13,13 +15,15 @@ from hearth.actions.users.server_config import ServerConfigObject, server_config
 from hearth.core.bots.models import PRIVILEGED_INTENT_FLAGS
 from hearth.core.errors import ApiError
 from hearth.core.events.base import Intent
-from hearth.core.guilds.members import member_object
+from hearth.core.guilds.member_table import with_role_or_nick
+from hearth.core.guilds.members import Member, member_object
 from hearth.core.guilds.models import Snapshot
 from hearth.core.messages.dms.models import DmChannelObject
 from hearth.core.serialization import timestamp
 from hearth.core.users.models import Application, PrivateUserObject
 from hearth.core.users.presence import Presence, SharedPresence, presence_object
 from hearth.core.users.subscriptions import LARGE_GUILD_THRESHOLD
+from hearth.core.visibility import visible_channels
 from hearth.core.voice.models import voice_state_object
 from hearth.net.compression.deflate import GAP
 from hearth.net.gateway import ready_user
@@ -29,7 +33,7 @@ from hearth.net.gateway.ready_parts import PartLoader, SplicedPayload, join_part
 from hearth.net.gateway.ready_user import ReadyUserData
 from hearth.net.gateway.session import LazyPayload, Session
 from hearth.net.gateway.threads import initial_threads
-from hearth.net.gateway.websocket.codec import Payload, pack_spliced
+from hearth.net.gateway.websocket.codec import PACKED, Compression, Payload, pack_spliced
 from hearth.runtime.aggregate import Aggregate, GuildPart
 from hearth.runtime.runtime import Runtime
 
@@ -39,6 +43,12 @@ PRESENCES = int(Intent.GUILD_PRESENCES)
 VOICE_STATES = int(Intent.GUILD_VOICE_STATES)
 MEMBERS_PER_CHUNK = 1000
 """Maximum members in one GUILD_MEMBERS_CHUNK."""
+
+MEMBERS_PER_STEP = 2000
+"""How many members GUILD_CREATE renders in one event loop iteration."""
+
+GUILDS_PER_STEP = 10
+"""How many guilds a user's login renders in one event loop iteration."""
 
 _INTENT_FLAGS = {Intent[name]: pair for name, pair in PRIVILEGED_INTENT_FLAGS.items()}
 """The two application flags for each privileged intent. Either one allows it."""
@@ -57,6 +67,41 @@ def client_type(properties: dict[str, Any]) -> str:
     if "ios" in browser or "android" in browser:
         return "mobile"
     return "desktop" if browser in ("discord client", "hearth desktop") else "web"
+
+
+async def warm_caches(
+    runtime: Runtime,
+    session: Session,
+    aggregates: list[Aggregate],
+    identify: Identify,
+    coding: Compression,
+) -> None:
+    """Render the shared parts of many guilds in steps, because READY itself can't pause."""
+    if not session.is_user or len(aggregates) <= GUILDS_PER_STEP:
+        return
+    is_split = coding is PACKED and _can_split(identify)
+    loader = PartLoader(runtime.users, identify.cached_parts or frozenset())
+    for number, aggregate in enumerate(aggregates, 1):
+        snapshot, visibility = aggregate.snapshot, aggregate.visibility
+        # Partial replicas cache little, so the work would be done twice.
+        if snapshot is None or visibility is None or snapshot.is_partial:
+            continue
+        if (member := snapshot.members.get(session.user_id)) is None:
+            continue
+        visible = visibility.ids(visible_channels(visibility, member.roles, member.user_id))
+        if is_split:
+            _load_parts(aggregate, snapshot, visible, None, loader)
+        else:
+            shared_guild_fields(aggregate, visible, cache=True)
+            for member in snapshot.members.values() if is_small(snapshot.member_count) else ():
+                aggregate.member_cache.json(member)
+        if number % GUILDS_PER_STEP == 0:
+            await asyncio.sleep(0)
+
+
+def _can_split(identify: Identify) -> bool:
+    """Return whether a user's READY can be made of cached parts."""
+    return not identify.capabilities & ready_user.Capability.DEDUPE_USER_OBJECTS
 
 
 def build_ready(
@@ -125,10 +170,7 @@ def build_ready(
                 guild["id"] = Raw(_encode(guild["id"]) + b"," + GAP)  # The parts' fields follow.
         return pack_spliced("READY", _encode(d), segments)
 
-    if (
-        application is None
-        and not identify.capabilities & ready_user.Capability.DEDUPE_USER_OBJECTS
-    ):
+    if application is None and _can_split(identify):
         return [SplicedPayload(build, pack)]
     prioritized = identify.capabilities & ready_user.PRIORITIZED == ready_user.PRIORITIZED
     if application is None and prioritized:
@@ -145,14 +187,37 @@ def build_guild_create(
     session: Session, aggregate: Aggregate, roster: Roster | None = None, *, joined: bool = False
 ) -> LazyPayload:
     """Return GUILD_CREATE with the visible channels. A guild just `joined` has no `unavailable`."""
+    pieces: list[bytes] = []
 
-    def build() -> Payload:
+    def render() -> Iterator[None]:
         d = guild_object_for(session, aggregate, roster)
         if not joined:
             d["unavailable"] = False
-        return Payload.from_json("GUILD_CREATE", _encode(d))
+        if "members" not in d:
+            pieces.append(_encode(d))
+            return
+        members, offline = d.pop("members"), _list_offline_members(session, aggregate)
+        pieces.extend((_encode(d)[:-1], b',"members":', _encode(members)[:-1]))
+        while batch := [*islice(offline, MEMBERS_PER_STEP)]:
+            rendered = [member_object(member, aggregate.user(member.user_id)) for member in batch]
+            pieces.extend((b",", _encode(rendered)[1:-1]))
+            if len(batch) == MEMBERS_PER_STEP:
+                yield
+        pieces.append(b"]}")
 
-    return LazyPayload(build)
+    return LazyPayload(lambda: Payload.from_json("GUILD_CREATE", *pieces), render())
+
+
+def _list_offline_members(session: Session, aggregate: Aggregate) -> Iterator[Member]:
+    """Return those with a role or a nickname whom a bot gets besides `guild_object_for`'s."""
+    snapshot = aggregate.snapshot
+    assert snapshot is not None
+    if not (needs_all_members(session) and _is_large(session, snapshot)):
+        return iter(())
+    listed = {member.user_id for member in _list_present_members(session, aggregate)}
+    return (
+        member for member in with_role_or_nick(snapshot.members) if member.user_id not in listed
+    )
 
 
 def guild_object_for(
@@ -174,25 +239,10 @@ def guild_object_for(
         all_members = not large and with_presences
     if all_members:
         members = list(snapshot.members.values())
-    elif bot and with_presences:
-        online = {
-            user_id: snapshot.members[user_id]
-            for user_id in (*snapshot.presences, session.user_id)
-            if user_id in snapshot.members
-        }
-        members = [*(aggregate.member_cache.with_role_or_nick(snapshot) | online).values()]
+    elif bot:
+        members = _list_present_members(session, aggregate)
     else:
         members = [own]
-    if not all_members and bot and session.intents & VOICE_STATES:
-        # Users in visible voice channels are always shown as members.
-        included = {member.user_id for member in members}
-        members += [
-            snapshot.members[state.user_id]
-            for state in snapshot.voice_states.values()
-            if state.user_id in snapshot.members
-            and state.user_id not in included
-            and cohort.visible & aggregate.visibility.bit(state.channel_id)
-        ]
     visible = aggregate.visibility.ids(cohort.visible)
     if bot or not all_members:
         rendered = [member_object(member, aggregate.user(member.user_id)) for member in members]
@@ -207,6 +257,24 @@ def guild_object_for(
     return shared | personal | {"members": rendered}
 
 
+def _list_present_members(session: Session, aggregate: Aggregate) -> list[Member]:
+    """Return a bot itself, and by its intents those who are online or in a visible call."""
+    snapshot, visibility = aggregate.snapshot, aggregate.visibility
+    cohort = session.cohort(aggregate.id)
+    assert snapshot is not None
+    assert visibility is not None
+    assert cohort is not None
+    user_ids = [*snapshot.presences] if session.intents & PRESENCES else []
+    user_ids.append(session.user_id)
+    if session.intents & VOICE_STATES:
+        user_ids += [
+            state.user_id
+            for state in snapshot.voice_states.values()
+            if cohort.visible & visibility.bit(state.channel_id)
+        ]
+    return [snapshot.members[id] for id in dict.fromkeys(user_ids) if id in snapshot.members]
+
+
 def _split_guild(
     session: Session, aggregate: Aggregate, roster: Roster | None, loader: PartLoader
 ) -> tuple[dict[str, Any], list[GuildPart]]:
@@ -216,13 +284,23 @@ def _split_guild(
         return _unavailable_guild(aggregate), []
     visible, small = aggregate.visibility.ids(cohort.visible), is_small(snapshot.member_count)
     guild = _session_fields(session, aggregate, visible, with_presences=small)
-    parts = [loader.guild(aggregate, snapshot), loader.channels(aggregate, snapshot, visible)]
-    if small:
-        parts.append(loader.members(aggregate, snapshot, roster))
-    else:
+    if not small:
         own = snapshot.members[session.user_id]
         guild["members"] = [member_object(own, aggregate.user(own.user_id))]
-    return guild, parts
+    return guild, _load_parts(aggregate, snapshot, visible, roster, loader)
+
+
+def _load_parts(
+    aggregate: Aggregate,
+    snapshot: Snapshot,
+    visible: list[int],
+    roster: Roster | None,
+    loader: PartLoader,
+) -> list[GuildPart]:
+    parts = [loader.guild(aggregate, snapshot), loader.channels(aggregate, snapshot, visible)]
+    if is_small(snapshot.member_count):
+        parts.append(loader.members(aggregate, snapshot, roster))
+    return parts
 
 
 def _session_fields(

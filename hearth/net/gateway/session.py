@@ -4,17 +4,30 @@ A session knows its connection only as a `write` function.
 """
 
 from bisect import bisect_right
-from collections.abc import Callable, Hashable, Sequence
+from collections.abc import Callable, Hashable, Iterator, Sequence
 from copy import copy
 from itertools import accumulate, islice
 from operator import attrgetter
 
 from hearth.core.users.presence import PresencePut
 from hearth.core.visibility import VisibilityIndex, message_access, visible_channels
-from hearth.net.gateway.websocket.codec import PLAIN, Compression, Payload, encode_frames
+from hearth.net.compression.policy import Spans
+from hearth.net.gateway.websocket.codec import (
+    PACKED,
+    PLAIN,
+    Compression,
+    Payload,
+    encode_frames,
+)
 
 MAX_WRITE_BYTES = 16 * 1024
 """Maximum size of one write, and so of the data that waits in a paused connection."""
+
+MAX_LAZY_BYTES = 256 * 1024
+"""A flush lets others go first once it has encoded this much of lazy payloads.
+
+Backpressure alone would not stop it, because a fast client never pauses the connection.
+"""
 
 _size = attrgetter("size")
 
@@ -36,20 +49,39 @@ ONLINE = PresencePut()
 class LazyPayload:
     """An event that is encoded when it is sent, because it is large: READY, GUILD_CREATE, chunks.
 
-    It has the attributes of a `Payload` that `encode_frames` needs.
+    It has the attributes of a `Payload` that `encode_frames` needs. `steps` do the part of the work
+    that is too much for one event loop iteration, before `build` is called.
     """
 
-    __slots__ = ("_payload", "build")
+    __slots__ = ("_is_compressing", "_payload", "_steps", "build")
 
-    def __init__(self, build: Callable[[], Payload]) -> None:
+    def __init__(self, build: Callable[[], Payload], steps: Iterator[None] | None = None) -> None:
         self.build: Callable[[], Payload] | None = build
         self._payload: Payload | None = None
+        self._steps = steps
+        self._is_compressing = False
+
+    def prepare(self, coding: Compression) -> bool:
+        """Do the next step of encoding, and return whether none is left."""
+        if self._take_step():
+            return False
+        if coding not in (PLAIN, PACKED) and not self._is_compressing:
+            self._steps, self._is_compressing = self.payload.prepare_in_steps(coding), True
+        return not self._take_step()
+
+    def _take_step(self) -> bool:
+        for _ in self._steps or ():
+            return True
+        self._steps = None
+        return False
 
     @property
     def payload(self) -> Payload:
         """The payload, encoded at the first call."""
         if self._payload is None:
             assert self.build is not None
+            while self._take_step():
+                pass
             self._payload, self.build = self.build(), None
         return self._payload
 
@@ -63,6 +95,11 @@ class LazyPayload:
         """Head and tail of a deflated frame, or None before `deflate`."""
         return self.payload.deflated
 
+    @property
+    def secrets(self) -> Spans | None:
+        """The secrets in the tail, if they are known."""
+        return self.payload.secrets
+
     def deflate(self) -> tuple[bytes, bytes]:
         """Create head and tail of a deflated frame."""
         return self.payload.deflate()
@@ -74,7 +111,7 @@ class LazyPayload:
     @property
     def size(self) -> int:
         """The size of a plain frame in bytes, or 0 before the event is encoded."""
-        return 0 if self._payload is None else self._payload.size
+        return 0 if self._payload is None or self._steps else self._payload.size
 
 
 QueuedPayload = Payload | LazyPayload
@@ -258,23 +295,24 @@ class Session:
         """Append an event. `flush` writes it."""
         self.events.append(event)
 
-    def flush(self) -> None:
-        """Write pending events until none is left or the connection pauses."""
-        events = self.events
-        start = self.sent - self.base
-        while (write := self.write) is not None and start < len(events):
-            data, count = encode_frames(events, self.sent + 1, self.coding, MAX_WRITE_BYTES, start)
-            self.sent += count
-            start += count
-            write(data)
+    def flush(self, last: int | None = None) -> bool:
+        """Write pending events until the connection pauses, but none after the number `last`.
 
-    def flush_through(self, last: int) -> None:
-        """Like `flush`, but hold back the events after the number `last`."""
-        events = self.events[: max(0, last - self.base)]
+        Return True if lazy payloads have used up its turn, so that the caller must continue later.
+        """
+        events = self.events if last is None else self.events[: max(0, last - self.base)]
+        lazy_bytes = 0
         while (write := self.write) is not None and (start := self.sent - self.base) < len(events):
+            first = events[start]
+            is_lazy = isinstance(first, LazyPayload)
+            if is_lazy and (lazy_bytes > MAX_LAZY_BYTES or not first.prepare(self.coding)):
+                return True
             data, count = encode_frames(events, self.sent + 1, self.coding, MAX_WRITE_BYTES, start)
             self.sent += count
+            if is_lazy:
+                lazy_bytes += first.size
             write(data)
+        return False
 
     def acknowledge(self, seq: int) -> bool:
         """Drop the events that the client has; return False if `seq` was never sent."""

@@ -5,7 +5,6 @@ from collections.abc import Callable
 import msgspec
 from msgspec import Raw, Struct
 
-from hearth.core.guilds.member_table import scan_traits
 from hearth.core.guilds.members import Member, member_object
 from hearth.core.guilds.models import Snapshot
 from hearth.core.guilds.partial import find_bots
@@ -46,7 +45,6 @@ class _Derived(Struct, gc=False):
     snapshot: Snapshot
     bots: set[int] | None = None
     sorted_ids: list[int] | None = None
-    with_role_or_nick: dict[int, Member] | None = None
     validated: dict[int, tuple[int, list[int]]] = {}
     """By chunk: the user cache's version and the user IDs at its last validation."""
 
@@ -90,17 +88,6 @@ class MemberCache:
         if derived.sorted_ids is None:
             derived.sorted_ids = sorted(snapshot.members)
         return derived.sorted_ids
-
-    def with_role_or_nick(self, snapshot: Snapshot) -> dict[int, Member]:
-        """Return the members that have a role or a nickname, by user ID."""
-        derived = self._derive(snapshot)
-        if derived.with_role_or_nick is None:
-            derived.with_role_or_nick = {
-                user_id: snapshot.members[user_id]
-                for user_id, traits in scan_traits(snapshot.members)
-                if traits.roles or traits.nick
-            }
-        return derived.with_role_or_nick
 
     def chunk(self, snapshot: Snapshot, index: int, user_ids: list[int]) -> MemberChunk:
         """Return a rendered chunk of the member list, without non-members."""

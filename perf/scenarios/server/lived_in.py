@@ -84,7 +84,7 @@ def livedin(scale: Scale) -> list[Result]:
     for _ in range(scale.rounds):
         tenth, full = measure(factor / 10), measure(factor)
         for name, cost in full.items():
-            stalls[name].append(cost.stall_ms)
+            stalls[name].append(max(cost.stall_ms, tenth[name].stall_ms))
             growths[name].append(cost.cpu_ms / max(tenth[name].cpu_ms, MIN_CPU_MS))
         writes.append(full[DELETE_COMMUNITY].slowest_write_s)
         exports.append(full[OPERATOR_EXPORT].elapsed_s / full[OWNER_EXPORT].elapsed_s)

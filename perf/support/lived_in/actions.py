@@ -4,16 +4,18 @@ Each leaves enough data for those after it. An undo needs the action that its na
 """
 
 import asyncio
+import time
 from collections.abc import Awaitable, Callable, Iterator
 from functools import partial
 from typing import NamedTuple
 
+from hearth.core.ids import first_id
 from hearth.core.operator.exports import FAILED
 from hearth.core.permissions import DEFAULT_PERMISSIONS, P
 from perf.support.harness import BenchmarkError
 from perf.support.lived_in.probe import READ_WINDOWS, TIMEOUT_S, WRITE_WINDOWS, Probe
 from perf.support.lived_in.server import JOBS
-from tests.support.harness import PASSWORD, Client
+from tests.support.harness import PASSWORD, Client, Gateway
 
 WATCHERS = 20
 WEEK_S = 7 * 86_400
@@ -44,8 +46,13 @@ def _request(probe: Probe, name: str, who: str, request: str, body: object = Non
     return Action(name, partial(probe.call, who, method, path, body), windows)
 
 
+async def _open_page(client: Client) -> Gateway:
+    """Log in as the web client does on a new device."""
+    return await client.connect(transport="deflate-dictionary", cached_parts=[])
+
+
 async def _watch_member_list(probe: Probe, client: Client, channel_id: int) -> None:
-    gateway = client.gateway or await client.connect()
+    gateway = client.gateway or await _open_page(client)
     ranges = {str(channel_id): [[0, 99]]}
     await gateway.send(14, {"guild_id": str(probe.manifest.guild), "channels": ranges})
     await gateway.event("GUILD_MEMBER_LIST_UPDATE", TIMEOUT_S)
@@ -69,13 +76,23 @@ def _logins(probe: Probe) -> Iterator[Action]:
         for client in probe.crowd[:WATCHERS]:
             await watch(client, manifest.channels[0])
 
+    async def log_in_once(name: str, transport: str) -> None:
+        client = probe.server.client(name)
+        await client.connect(transport=transport)
+        await client.close()
+
     yield Action("jobs after a start", probe.command, required=True)
     yield _request(probe, "load the community", "owner", f"GET /guilds/{manifest.guild}")
     yield Action("evict the community", partial(probe.command, "evict"), required=True)
-    yield Action("first login", clients["member"].connect, required=True)
-    yield Action("login of the busy member", clients["busy"].connect, required=True)
-    yield Action("login of a member of many threads", clients["regular"].connect)
-    yield Action("login of a bot", clients["bot"].connect, required=True)
+    yield Action("first login", partial(_open_page, clients["member"]), required=True)
+    yield Action("login of the busy member", partial(_open_page, clients["busy"]), required=True)
+    yield Action("login of the busy member with zlib", partial(log_in_once, "busy", "zlib-stream"))
+    yield Action("login of a member of many threads", partial(_open_page, clients["regular"]))
+    yield Action(
+        "login of a bot", partial(clients["bot"].connect, transport="zlib-stream"), required=True
+    )
+    yield Action("login of a bot without compression", partial(log_in_once, "bot", ""))
+    yield Action("login of a bot with zstd", partial(log_in_once, "bot", "zstd-stream"))
     yield Action("member lists of 20 sessions", connect_watchers, required=True)
     private = manifest.channels[len(manifest.channels) // len(manifest.categories) + 1]
     yield Action("member list of a private channel", partial(watch, clients["mod"], private))
@@ -262,26 +279,28 @@ def _removals(probe: Probe) -> Iterator[Action]:
     manifest, users = probe.manifest, probe.manifest.users
     guild = f"/guilds/{manifest.guild}"
 
-    async def undo_latest(count: int) -> None:
-        query = f"user_id={users['owner']}&limit={count}"
-        listed = await probe.call("owner", "GET", f"{guild}/actions?{query}")
-        body = {"action_ids": [action["id"] for action in listed["actions"]]}
-        await probe.call("owner", "POST", f"{guild}/actions/undo", body)
+    def undone(name: str, request: str, body: object = None) -> Iterator[Action]:
+        first = first_id(int(time.time() * 1000))
 
-    def undone(name: str, request: str, body: object = None, count: int = 1) -> Iterator[Action]:
+        async def undo() -> None:
+            query = f"user_id={users['owner']}&limit=1000"
+            listed = await probe.call("owner", "GET", f"{guild}/actions?{query}")
+            ids = [action["id"] for action in listed["actions"] if int(action["id"]) >= first]
+            await probe.call("owner", "POST", f"{guild}/actions/undo", {"action_ids": ids})
+
         yield _request(probe, name, "owner", request, body)
-        yield Action(f"{name}, undo", partial(undo_latest, count))
+        yield Action(f"{name}, undo", undo)
 
     week = {"delete_message_seconds": WEEK_S}
     many = {"user_ids": [str(id) for id in manifest.crowd[-BULK_SIZE:]]}
     on_many = f"POST {guild}/members/actions"
     give_role = {"action": "give_role", "role_id": str(manifest.roles[-1])}
     yield from undone("ban the spammer", f"PUT {guild}/bans/{users['spammer']}", week)
-    yield from undone("give a role to many", on_many, many | give_role, BULK_SIZE)
+    yield from undone("give a role to many", on_many, many | give_role)
     yield from undone(
-        "time out many", on_many, many | {"action": "timeout", "duration_seconds": 3600}, BULK_SIZE
+        "time out many", on_many, many | {"action": "timeout", "duration_seconds": 3600}
     )
-    yield from undone("ban many", f"POST {guild}/bulk-ban", many | week, BULK_SIZE)
+    yield from undone("ban many", f"POST {guild}/bulk-ban", many | week)
     yield from undone("ban the regular", f"PUT {guild}/bans/{users['regular']}", week)
     yield from undone("delete the common role", f"DELETE {guild}/roles/{manifest.roles[0]}")
     yield from undone("delete a category", f"DELETE /channels/{manifest.categories[1]}")

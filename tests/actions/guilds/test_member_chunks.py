@@ -7,6 +7,7 @@ import msgspec
 import pytest
 from msgspec.structs import replace
 
+from hearth.core.guilds.member_table import with_role_or_nick
 from hearth.core.guilds.members import member_object
 from tests.support.actions.app import ANN, BOB, CAT, GUILD, MODS, AppHarness
 
@@ -89,9 +90,7 @@ async def test_cached_results_equal_uncached_ones(app: AppHarness, seed: int) ->
         snapshot = await app.snapshot()
         cache, members = app.entry.aggregates[GUILD].member_cache, snapshot.members
         assert cache.sorted_ids(snapshot) == sorted(members)
-        assert cache.with_role_or_nick(snapshot) == {
-            i: member for i, member in members.items() if member.roles or member.nick
-        }
+        assert [*with_role_or_nick(members)] == [m for m in members.values() if m.roles or m.nick]
         for index, ids in enumerate([[ANN, BOB], [CAT], random.sample([ANN, BOB, CAT], 2)]):
             expected = [member_object(members[i], app.entry.user(i)) for i in ids if i in members]
             assert cache.chunk(snapshot, index, ids).to_array() == msgspec.json.encode(expected)

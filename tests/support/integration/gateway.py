@@ -269,7 +269,8 @@ class GatewayEnv:
                 for task in asyncio.all_tasks()
                 if task is not asyncio.current_task() and task.get_name() not in TIMER_TASKS
             ]
-            calm, turns = 0 if work else calm + 1, turns + 1
+            is_writing = any(gateway.hub.pump.dirty for gateway in self.gateways)
+            calm, turns = 0 if work or is_writing else calm + 1, turns + 1
             # An event loop that never rests can keep the database's threads waiting for seconds.
             await asyncio.sleep(0.001 if work and turns % 20 == 0 else 0)
 

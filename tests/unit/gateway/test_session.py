@@ -6,13 +6,16 @@ from typing import Any
 
 import msgspec
 import pytest
+import zstandard
 from hypothesis import settings
 from hypothesis.stateful import RuleBasedStateMachine, initialize, invariant, precondition, rule
 from hypothesis.strategies import booleans, integers, sampled_from
 
+from hearth.net.compression.zstd import ZstdStream
 from hearth.net.gateway import session as module
 from hearth.net.gateway.protocol import HELLO
 from hearth.net.gateway.session import LazyPayload, Session
+from hearth.net.gateway.websocket import codec
 from hearth.net.gateway.websocket.codec import PLAIN, ZLIB_STREAM, Encoding, Payload, encode_control
 
 
@@ -277,6 +280,35 @@ def test_deferred_events_are_built_when_they_are_sent(attached: tuple[Session, W
     assert event.size == event.payload.size > 0
     assert created == [1]
     assert [received["d"]["number"] for received in wire.read(10**9)] == [1]
+
+
+@pytest.mark.parametrize("name", ["zlib", "zstd"])
+def test_a_large_event_is_compressed_in_steps_without_its_secrets(
+    monkeypatch: pytest.MonkeyPatch, name: str
+) -> None:
+    monkeypatch.setattr(codec, "COMPRESSION_BATCH_BYTES", 200)
+    monkeypatch.setattr(module, "MAX_BYTES", 1000)
+    secret = "s" * 300 + '},{"a},{'
+    d = [{"name": "n" * 300, "token": secret}] * 5
+    session = make()
+    session.coding, decompressor = {
+        "zlib": (ZLIB_STREAM, zlib.decompressobj()),
+        "zstd": (ZstdStream(), zstandard.ZstdDecompressor().decompressobj()),
+    }[name]
+    written = [encode_control(HELLO, b"{}", session.coding, first=True)]
+    session.write = written.append
+    session.push(payload(1))
+    session.push(LazyPayload(lambda: Payload.from_json("READY", msgspec.json.encode(d))))
+    steps = 0
+    while session.flush():
+        steps += 1
+        assert session.trim(), "an event counts toward the backlog only once it is complete"
+    assert steps == len(d)
+    bodies, _ = split(b"".join(written))
+    *_, ready = map(decompressor.decompress, bodies)
+    assert msgspec.json.decode(ready) == {"s": 2, "op": 0, "t": "READY", "d": d}
+    assert b"n" * 300 not in bodies[-1]
+    assert bodies[-1].count(msgspec.json.encode(secret)) == len(d)
 
 
 def test_acknowledged_events_are_removed() -> None:

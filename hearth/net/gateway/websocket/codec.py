@@ -19,8 +19,9 @@ connection has a compressor (`ZstdStream`), and each message depends on the earl
 stream that refers only to a fixed dictionary, so it is shared too.
 """
 
+import re
 import zlib
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from enum import Enum
 from typing import Final, Protocol, TypeAlias
 
@@ -78,6 +79,12 @@ _MAX_KEPT_TEXT_BYTES: Final = 4096
 Such events, like member lists, mostly have one reader. Any other encoding inflates the text once.
 """
 
+COMPRESSION_BATCH_BYTES: Final = 512 * 1024
+"""A larger lazy payload is scanned and compressed in pieces of about this size."""
+
+_NEXT_OBJECT: Final = re.compile(rb'\},\{"[a-z]')
+"""A place in an array of objects. It is in no string, so cutting there splits no secret."""
+
 _STORED_S: Final = stored_header(len(_BEFORE_S) + _S_BYTES) + _BEFORE_S
 
 
@@ -115,6 +122,8 @@ class Payload(Struct, gc=False, eq=False):
     """Head and tail for zlib connections, after `deflate`."""
     packed: tuple[bytes, bytes] | None = None
     """The cached result of `pack`."""
+    secrets: Spans | None = None
+    """The secrets in the tail of a large event, after `prepare_in_steps`."""
 
     @staticmethod
     def from_json(t: str, *d: bytes) -> "Payload":
@@ -149,7 +158,30 @@ class Payload(Struct, gc=False, eq=False):
     def deflate(self) -> tuple[bytes, bytes]:
         """Create `deflated` and return it."""
         text = self.tail
-        tail = _deflate(text, _event_secrets(text))
+        return self._set_deflated(_deflate(text, _event_secrets(text)))
+
+    def prepare_in_steps(self, coding: "Compression") -> Iterator[None]:
+        """Create `deflated` or `secrets`, if that is too much for one event loop iteration."""
+        text = self.tail
+        if len(text) <= COMPRESSION_BATCH_BYTES or _event_name(text) not in COMPRESSED_EVENTS:
+            return
+        blocks: list[bytes] = []
+        secrets: list[tuple[int, int]] = []
+        offset = 0
+        while offset < len(text):
+            yield
+            boundary = _NEXT_OBJECT.search(text, offset + COMPRESSION_BATCH_BYTES)
+            piece = text[offset : boundary.start() + 1 if boundary else None]
+            spans = find_secrets(piece)
+            secrets += [(offset + start, offset + end) for start, end in spans]
+            if not isinstance(coding, ZstdStream):  # Its stream also carries other messages.
+                blocks.append(_deflate(piece, spans))
+            offset += len(piece)
+        self.secrets = secrets
+        if blocks:
+            self._set_deflated(b"".join(blocks))
+
+    def _set_deflated(self, tail: bytes) -> tuple[bytes, bytes]:
         head = frame_header(BINARY, len(_STORED_S) + _S_BYTES + len(tail)) + _STORED_S
         self.deflated = head, tail
         return self.deflated
@@ -190,6 +222,11 @@ class Encodable(Protocol):
         """Head and tail of a deflated frame, or None before `deflate`."""
         ...
 
+    @property
+    def secrets(self) -> Spans | None:
+        """The secrets in the tail, if they are known."""
+        ...
+
     def deflate(self) -> tuple[bytes, bytes]:
         """Create head and tail of a deflated frame."""
         ...
@@ -214,6 +251,8 @@ def encode_frame(payload: Encodable, s: int, coding: Compression) -> bytes:
     """Return the frame of one event with the sequence number `s` (below 10 ** 10)."""
     if isinstance(coding, ZstdStream):
         head, tail = b"%b%10d" % (_BEFORE_S, s), payload.plain[1]
+        if payload.secrets is not None:  # The tail is too large to copy.
+            return binary_frame(coding.compress(head) + coding.compress(tail, payload.secrets))
         secrets = [(len(head) + start, len(head) + end) for start, end in _event_secrets(tail)]
         return binary_frame(coding.compress(head + tail, secrets))
     if coding is ZLIB:
@@ -242,7 +281,7 @@ def encode_frames(
 
     They have at most `limit_bytes` together, but at least one frame is returned. If there are no
     payloads, the result is (b"", 0). Frames of a `ZstdStream` must be written, because the next
-    message depends on them.
+    message depends on them. Only the first payload can be a lazy one.
     """
     end = len(payloads)
     if end - start == 1:
@@ -254,6 +293,8 @@ def encode_frames(
     encoding = coding
     for index in range(start, end):
         payload = payloads[index]
+        if pieces and type(payload) is not Payload:
+            return b"".join(pieces), index - start
         head, tail = _head_and_tail(payload, encoding)
         remaining -= len(head) + _S_BYTES + len(tail)
         if remaining < 0 and pieces:
@@ -273,6 +314,8 @@ def _encode_separately(
     pieces: list[bytes] = []
     remaining = limit_bytes
     for index in range(start, len(payloads)):
+        if pieces and type(payloads[index]) is not Payload:
+            break
         head, tail = payloads[index].plain
         remaining -= len(head) + _S_BYTES + len(tail)
         if remaining < 0 and pieces:
