@@ -12,6 +12,7 @@ from pathlib import Path
 import pytest
 
 from hearth import __version__
+from hearth.util.source_commit import COMMIT
 from hearth.util.signals import SERVER_SIGNALS
 from tests.packages.chroot import Release, output
 from tests.support.requirements import probe
@@ -26,6 +27,12 @@ def refusal(*words: str | Path, **variables: object) -> str:
     done = subprocess.run([*words, "--version"], env=env, capture_output=True, text=True)
     assert (done.returncode, done.stdout) == (1, "")
     return done.stderr
+
+
+def test_the_executable_names_its_commit(release: Release, tree: Path) -> None:
+    env = {"HEARTH_UNPACKED": str(tree.parent)}
+    done = subprocess.run([release.file(), "--version"], env=env, capture_output=True, text=True)
+    assert done.stderr.startswith(f"commit {COMMIT or 'unknown'}, data format ")
 
 
 def pretend_unpacked(folder: Path, tree: Path, script: str) -> None:

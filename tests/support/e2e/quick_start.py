@@ -3,7 +3,7 @@
 import asyncio
 import os
 import signal
-from collections.abc import AsyncIterator, Awaitable, Callable
+from collections.abc import AsyncGenerator, Awaitable, Callable
 from contextlib import asynccontextmanager
 from pathlib import Path
 
@@ -45,7 +45,7 @@ def button(page: Page, label: str) -> Locator:
 
 
 @asynccontextmanager
-async def run_commands(folder: Path, env: dict[str, str]) -> AsyncIterator[Path]:
+async def run_commands(folder: Path, env: dict[str, str]) -> AsyncGenerator[Path]:
     """Run the commands that start Hearth. Yield the file with their output."""
     _, commands, _ = code_blocks("1. Start Hearth", PAGE)
     script = _USE_THIS_CHECKOUT + commands
