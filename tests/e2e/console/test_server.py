@@ -89,7 +89,7 @@ async def test_an_owner_sets_up_backups_and_restarts(
     await look("backups")
 
     for name, text in (("Settings", "Link previews"), ("Email and push", "Outgoing email"),
-                       ("Certificate", "No HTTPS"), ("Updates", "New versions")):  # fmt: skip
+                       ("Certificate", "No HTTPS"), ("Updates", "Data format")):  # fmt: skip
         await page.get_by_role("link", name=name, exact=True).click()
         await shows(text)
     await page.get_by_role("link", name="Checks", exact=True).click()
