@@ -18,9 +18,11 @@ IS_DELETED = "EXISTS (SELECT 1 FROM deleted_channels WHERE channel_id = channels
 
 def is_hidden_sql(column: str) -> str:
     """Return a condition: the channel in `column`, or its parent, is soft-deleted."""
+    # The offset keeps PostgreSQL from turning this into a join. It would expect nearly all rows to
+    # be hidden, and sort a whole table to fill one page.
     return (
         "EXISTS (SELECT 1 FROM channels h JOIN deleted_channels d"  # noqa: S608
-        f" ON d.channel_id IN (h.id, h.parent_id) WHERE h.id = {column})"
+        f" ON d.channel_id IN (h.id, h.parent_id) WHERE h.id = {column} LIMIT 1 OFFSET 0)"
     )
 
 

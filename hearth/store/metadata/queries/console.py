@@ -17,7 +17,8 @@ from hearth.store.sql.database import Value
 
 _STATE = "coalesce(a.disabled, 0)"
 _ACCOUNT_FILTERS = {
-    "all": f"{_STATE} <> {DELETED}",
+    # PostgreSQL has no statistics for `_STATE`, and would sort all users to fill one page.
+    "all": f"(a.disabled IS NULL OR a.disabled <> {DELETED})",
     "operators": f"a.operator = 1 AND a.disabled <> {DELETED}",
     "disabled": f"a.disabled IN ({DISABLED}, {SUSPENDED})",
     "deleted": f"a.disabled = {DELETED}",
