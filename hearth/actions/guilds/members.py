@@ -272,9 +272,13 @@ async def find_members_by_prefix(scope: GuildScope, prefix: str, limit: int) -> 
     members = scope.snapshot.members
     for number, (user_id, traits) in enumerate(scan_traits(members), 1):
         user = scope.aggregate.user(user_id)
-        names = (user.username, user.global_name or "", traits.nick or "")
-        # Members can leave during the scan.
-        if any(fold(name).startswith(prefix) for name in names) and user_id in members:
+        # A generator over the names would take twice as long.
+        is_match = (
+            fold(user.username).startswith(prefix)
+            or (user.global_name and fold(user.global_name).startswith(prefix))
+            or (traits.nick and fold(traits.nick).startswith(prefix))
+        )
+        if is_match and user_id in members:  # Members can leave during the scan.
             matches.append(members[user_id])
             if len(matches) == limit:
                 break

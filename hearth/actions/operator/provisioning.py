@@ -217,7 +217,7 @@ async def find_guild_id(runtime: Runtime, text: str) -> int:
     metadata = runtime.metadata
     if _is_id(text):
         guild_id = int(text)
-        if guild_id in await metadata.guild_ids():
+        if await metadata.get_guild_names([guild_id]):
             return guild_id
     ids = await metadata.guild_ids_by_name(text)
     if len(ids) > 1:

@@ -20,5 +20,6 @@ class PollQueries(BaseQueries):
 
     async def channels_with_open_polls(self, guild_id: int) -> list[int]:
         """Return the IDs of a guild's channels and threads that have an open poll."""
-        source = "FROM open_polls JOIN channels ON channels.id = channel_id WHERE guild_id = ?"
+        # The plus keeps SQLite from walking through all threads of the guild.
+        source = "FROM open_polls JOIN channels ON channels.id = channel_id WHERE +guild_id = ?"
         return await self._ids("channel_id", source, guild_id)
