@@ -1,4 +1,7 @@
-"""An export, a purge or a takeover reaches every SQL row through an index."""
+"""A deletion, an export or a takeover reaches every SQL row through an index.
+
+These checks are fast, and also run in a cluster. `sweeps/test_growth.py` covers all operations.
+"""
 
 import re
 from collections.abc import Generator, Sequence
@@ -15,6 +18,7 @@ from hearth.core.moderation.reports.models import QuotedMessage, Report
 from hearth.core.notifications.models import Decision
 from hearth.server.jobs import CLEANUP_JOBS, EMAIL_JOBS, LOG_JOBS
 from hearth.server.scheduler import JobScope
+from hearth.store.metadata.schema import TABLES
 from hearth.store.sql.database import SqlConnection, Value
 from hearth.store.sql.migrate import load_migrations, split_statements
 from hearth.store.sql.postgres import PostgresConnection, PostgresEngine
@@ -24,6 +28,7 @@ from tests.support.actions.app import ANN, BOB, GUILD, TEXT, AppHarness
 from tests.support.actions.erasure import Scene
 from tests.support.actions.imported_guild import EVE, ImportedGuild
 from tests.support.actions.push import DeviceEnv
+from tests.support.growth.plans import find_scans
 
 QUEUES = {"author_sweeps"}
 """Tables that hold only unfinished work."""
@@ -39,17 +44,10 @@ SERVICES |= {"alerts", "digests"}
 COORDINATOR_SWEEPS = {"old-rows", "passkey-alert", "scrub"}
 """Hourly passes over the whole server."""
 
-PARTIAL_INDEXES = re.findall(
-    r"INDEX (\w+) ON [^;]+WHERE", "".join(migration.sql for migration in load_migrations())
-)
-
 
 def scanned_tables(connection: SqlConnection, sql: str, parameters: Sequence[Value]) -> set[str]:
-    if isinstance(connection, SqliteConnection):  # Its plans include cascading deletes.
-        plan = "\n".join(row[3] for row in connection.all(f"EXPLAIN QUERY PLAN {sql}", parameters))
-        plan = re.sub(rf"SCAN .* INDEX ({'|'.join(PARTIAL_INDEXES)})\b", "", plan)
-        subqueries = {"json_each", "v", *re.findall(r"(?:CO-ROUTINE|MATERIALIZE) (\w+)", plan)}
-        return {*re.findall(r"SCAN ([a-z_]+)", plan)} - subqueries
+    if isinstance(connection, SqliteConnection):
+        return find_scans(connection._raw, sql, parameters)
     connection.execute("SET LOCAL enable_seqscan = off")
     return {*re.findall(r"Seq Scan on (\w+)", str(connection.all(f"EXPLAIN {sql}", parameters)))}
 
@@ -79,6 +77,20 @@ def record_statements() -> Generator[dict[str, Sequence[Value]]]:
             for name in ("execute", "one", "all"):
                 patch.setattr(kind, name, recording(getattr(kind, name)))
         yield statements
+
+
+async def test_every_foreign_key_has_an_index(app: AppHarness) -> None:
+    def find_cascade_scans(connection: SqlConnection) -> set[tuple[str, str]]:
+        found: set[tuple[str, str]] = set()
+        for table in TABLES:
+            key = " AND ".join(f"{column} = ?" for column in table.key)
+            sql = f"DELETE FROM {table.name} WHERE {key}"
+            scanned = scanned_tables(connection, sql, [None] * len(table.key))
+            found |= {(table.name, child) for child in scanned}
+        return found
+
+    metadata: Any = app.leader.metadata
+    assert await metadata._database.write(find_cascade_scans) == set()
 
 
 async def test_a_takeover_scans_no_large_table(app: AppHarness, tmp_path: Path) -> None:

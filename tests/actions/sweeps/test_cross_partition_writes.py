@@ -12,9 +12,8 @@ from hearth.core.outbox import OutboxEntry
 from hearth.runtime import dispatch
 from hearth.runtime.runtime import Runtime
 from tests.support.actions import exports
-from tests.support.sweeps.account_recipes import ACCOUNT_RECIPES, ENABLE_TOTP
-from tests.support.sweeps.recipes import NAMED, PROOF
-from tests.support.sweeps.requests import Request, client_operations
+from tests.support.sweeps.account_recipes import ACCOUNT_RECIPES, ACCOUNT_SAMPLES
+from tests.support.sweeps.requests import client_operations
 from tests.support.sweeps.samples import samples
 from tests.support.sweeps.tenant import Tenant
 
@@ -25,24 +24,6 @@ EXCEPTIONS = {
     "register writes": "The second write is the token. Without it, the new member logs in.",
 }
 """Operations that need no outbox entry, with the reason."""
-
-TICKET = {"ticket": "{mfa_ticket}"}
-MORE_SAMPLES = [
-    ENABLE_TOTP,
-    Request("create_application", NAMED),
-    Request("delete_favorite_gif", key="x"),
-    Request("delete_my_account", PROOF, given="guild"),
-    Request("disable_my_account", PROOF),
-    Request("disable_totp", {"code": "{backup_code}"}),
-    Request("login", PROOF | {"login": "{user.username}"}, by="anonymous"),
-    Request("login_with_backup_code", TICKET | {"code": "{backup_code}"}, by="anonymous"),
-    Request("login_with_totp", TICKET | {"code": "{totp.next}"}, by="anonymous"),
-    Request("regenerate_backup_codes", PROOF | {"regenerate": True}, given="backup_code"),
-    Request("register", PROOF | {"username": "{name}", "invite": "{invite.code}"}, by="anonymous"),
-    Request("reset_password", PROOF | {"token": "{reset_link}"}, by="anonymous"),
-    Request("send_friend_request", {"username": "{user.username}"}, by="member"),
-    Request("update_my_application", {"description": "x"}, by="bot"),
-]
 
 WITHOUT_SAMPLE = """
 call_in_console check_voice create_console_proof create_gif_upload forgot_password
@@ -80,7 +61,7 @@ async def test_writes_in_two_partitions_and_user_events_use_the_outbox(
     app.leader.outbox.confirm = AsyncMock(return_value=())
     unprotected = set()
     for name in sorted({*client_operations()} - {*WITHOUT_SAMPLE.split()}):
-        requests = [each for each in MORE_SAMPLES if each.name == name]
+        requests = [each for each in ACCOUNT_SAMPLES if each.name == name]
         for request in [] if OPERATIONS[name].method == "GET" else requests or samples(name)[:1]:
             tenant = Tenant(app, {**tenant.recipes, **ACCOUNT_RECIPES})
             await tenant.prepare(request)

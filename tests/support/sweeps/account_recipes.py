@@ -7,7 +7,7 @@ from msgspec.structs import replace
 
 from hearth.actions.users.email_addresses import prepare_email_change
 from tests.support.actions import accounts
-from tests.support.sweeps.recipes import PROOF
+from tests.support.sweeps.recipes import NAMED, PROOF
 from tests.support.sweeps.requests import Request
 from tests.support.sweeps.tenant import Tenant
 
@@ -46,3 +46,22 @@ async def mfa_ticket(tenant: Tenant) -> str:
 ACCOUNT_RECIPES = {
     each.__name__: each for each in (email, reset_link, totp, backup_code, mfa_ticket)
 }
+
+_TICKET = {"ticket": "{mfa_ticket}"}
+ACCOUNT_SAMPLES = [
+    ENABLE_TOTP,
+    Request("create_application", NAMED),
+    Request("delete_favorite_gif", key="x"),
+    Request("delete_my_account", PROOF, given="guild"),
+    Request("disable_my_account", PROOF),
+    Request("disable_totp", {"code": "{backup_code}"}),
+    Request("login", PROOF | {"login": "{user.username}"}, by="anonymous"),
+    Request("login_with_backup_code", _TICKET | {"code": "{backup_code}"}, by="anonymous"),
+    Request("login_with_totp", _TICKET | {"code": "{totp.next}"}, by="anonymous"),
+    Request("regenerate_backup_codes", PROOF | {"regenerate": True}, given="backup_code"),
+    Request("register", PROOF | {"username": "{name}", "invite": "{invite.code}"}, by="anonymous"),
+    Request("reset_password", PROOF | {"token": "{reset_link}"}, by="anonymous"),
+    Request("send_friend_request", {"username": "{user.username}"}, by="member"),
+    Request("update_my_application", {"description": "x"}, by="bot"),
+]
+"""Valid requests for operations whose row in the role matrix is rejected."""

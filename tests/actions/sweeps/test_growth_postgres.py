@@ -1,0 +1,51 @@
+"""The sweep of `test_growth.py`, by the rows that PostgreSQL reads."""
+
+from contextlib import ExitStack
+from pathlib import Path
+
+import pytest
+
+from hearth.core.backups.manifest import METADATA_FILE
+from tests.support.growth import sweep
+from tests.support.growth.cases import Case
+from tests.support.growth.meter import Meter, Work
+from tests.support.growth.postgres import PostgresCopy
+from tests.support.growth.server import SweptServer
+from tests.support.variants import variants
+
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
+
+SQLITE_ONLY = {"compact_storage"}
+
+KEEPS_CUSTOM_PLAN = {"delete_recent_messages"}
+"""PostgreSQL expects the generic plans of these cases to cost much more, so it never picks them."""
+
+LEFT_OUT = {"custom": SQLITE_ONLY, "generic": SQLITE_ONLY | KEEPS_CUSTOM_PLAN}
+
+
+# The driver prepares each frequent statement, and PostgreSQL may then stop planning for its values.
+@pytest.mark.parametrize("plans", variants("custom", "generic"))
+def test_no_plan_grows_with_the_data(tmp_path: Path, plans: str) -> None:
+    meter = Meter(counts_lines=False)
+    copies: dict[SweptServer, PostgresCopy] = {}
+
+    async def run_case(server: SweptServer, case: Case) -> Work:
+        if case.label in LEFT_OUT[plans]:
+            return Work()
+        async with server.open_copy() as tenant, copies[server].attach(tenant.app.leader):
+            work = await sweep.measure(server, tenant, case, meter)
+        return Work({site: count for site, count in work.items() if site.unit == "rows"})
+
+    async def compare() -> dict[str, sweep.Growth]:
+        servers = await sweep.create_servers(tmp_path, meter)
+        for server in servers:
+            copies[server] = PostgresCopy(server.data / METADATA_FILE, meter, f"force_{plans}_plan")
+            stack.callback(copies[server].disconnect)
+        return await sweep.find_growth(*servers, run_case)
+
+    with meter.install(), ExitStack() as stack:
+        growing = sweep.run(compare())
+
+    faults = sweep.describe_faults(growing)
+    assert not faults, "\n".join(faults)
+    assert sweep.SELECTION or "delete_guild" in growing, "the rows of cascades aren't counted"

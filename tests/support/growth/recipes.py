@@ -1,0 +1,95 @@
+"""The objects that the sweep's requests refer to. Whatever holds other objects is old and big."""
+
+from typing import Any
+
+from msgspec.structs import replace
+
+from hearth.core.guilds.roles import Role
+from hearth.core.permissions import ALL_PERMISSIONS, P
+from hearth.core.serialization import timestamp
+from tests.support.growth.event_loop import get_skipping_loop
+from tests.support.lived_in.content import HOUR_MS
+from tests.support.lived_in.model import LivedIn
+from tests.support.sweeps.account_recipes import ACCOUNT_RECIPES
+from tests.support.sweeps.recipes import (
+    IN_GUILD,
+    IN_VOICE,
+    LATER,
+    NAMED,
+    RECIPES,
+    TEXT,
+    after,
+    result,
+)
+from tests.support.sweeps.tenant import Tenant
+
+
+def old_objects(manifest: LivedIn) -> dict[str, Any]:
+    """Return the objects that take the place of a tenant's new ones, and some further kinds."""
+    ids = {
+        "guild": manifest.guild,
+        "owner": manifest.users["owner"],
+        "channel": manifest.channels[0],
+        "forum": manifest.forum,
+        "tag": manifest.tags[0],
+        "role": manifest.roles[0],
+        "old_member": manifest.crowd[0],
+        "old_moderator": manifest.users["mod"],
+        "old_message": manifest.old_message,
+        "old_post": manifest.archived_threads[0],
+        "popular_message": manifest.popular_message,
+        "popular_poll": manifest.poll,
+        "regular": manifest.users["regular"],
+        "busy": manifest.users["busy"],
+    }
+    return {kind: {"id": id} for kind, id in ids.items()}
+
+
+async def moderator(tenant: Tenant) -> int:
+    """Give `user` the highest role, with the permissions that the sample requests expect."""
+    runtime, guild_id = tenant.app.leader, await tenant.id("guild")
+    permissions = ALL_PERMISSIONS & ~P.ADMINISTRATOR
+    role = Role(
+        id=runtime.make_id(), guild_id=guild_id, name="top", position=999, permissions=permissions
+    )
+    aggregate = await runtime.load_aggregate(guild_id)
+    async with aggregate.call_state.lock:
+        await runtime.commit(aggregate, [role], (), ())
+    await tenant.call("join_guild", {"user": "{user}"}, **IN_GUILD)
+    await tenant.call("add_guild_member_role", by="owner", user_id="{user}", role_id=str(role.id))
+    return await tenant.id("user")
+
+
+async def enforced_rule(tenant: Tenant) -> int:
+    """Set a retention rule, and end its grace period. Nothing is old enough to expire."""
+    runtime, guild_id = tenant.app.leader, await tenant.id("guild")
+    await tenant.call("set_guild_retention", {"message_days": 2000})
+    (rule,) = await runtime.metadata.retention_rules([guild_id])
+    await runtime.write([replace(rule, wait_ms=0)])
+    return guild_id
+
+
+async def next_month(tenant: Tenant) -> int:
+    """Schedule a message, a reminder and an event, and wait until everything is due."""
+    soon = timestamp(tenant.app.leader.wall_ms() + HOUR_MS)
+    await tenant.call("schedule_message", LATER | {"scheduled_at": soon})
+    await tenant.call("save_message", {"due_at": soon})
+    await tenant.call("create_guild_scheduled_event", IN_VOICE | {"scheduled_start_time": soon})
+    get_skipping_loop().jump(31 * 86_400)
+    return 0
+
+
+GROWTH_RECIPES = {
+    **RECIPES,
+    **ACCOUNT_RECIPES,
+    "moderator": moderator,
+    "next_month": next_month,
+    "enforced_rule": enforced_rule,
+    "public_forum": after(
+        "forum", "set_channel_archive", {"published": True}, channel_id="{forum}"
+    ),
+    "unused_role": result("create_guild_role", NAMED, by="owner"),
+    "public_post": result("create_thread", NAMED | {"message": TEXT}, channel_id="{public_forum}"),
+    "everyone_mention": result("create_message", {"content": "@everyone"}),
+    "role_mention": result("create_message", {"content": "<@&{role}>"}),
+}
