@@ -17,8 +17,8 @@ from hearth.store.sql.database import Value
 
 _STATE = "coalesce(a.disabled, 0)"
 _ACCOUNT_FILTERS = {
-    # PostgreSQL has no statistics for `_STATE`, and would sort all users to fill one page.
-    "all": f"(a.disabled IS NULL OR a.disabled <> {DELETED})",
+    # With a condition on `a`, PostgreSQL would expect no match, and sort all users for one page.
+    "all": f"NOT EXISTS (SELECT 1 FROM accounts WHERE user_id = u.id AND disabled = {DELETED})",  # noqa: S608
     "operators": f"a.operator = 1 AND a.disabled <> {DELETED}",
     "disabled": f"a.disabled IN ({DISABLED}, {SUSPENDED})",
     "deleted": f"a.disabled = {DELETED}",

@@ -49,6 +49,12 @@ _NOT_BLOCKED = (
     " WHERE b.user_id = ? AND b.other_id = n.author_id AND b.type = 2)"
 )
 
+# In a join, PostgreSQL may read the channel's read states of all users for each mention.
+_IS_UNREAD = (
+    "n.message_id > coalesce((SELECT last_message_id FROM read_states r"
+    " WHERE r.user_id = ? AND r.channel_id = n.channel_id), 0)"
+)
+
 _NOT_DISMISSED = (
     "NOT EXISTS (SELECT 1 FROM dismissed_mentions d"
     " WHERE d.user_id = ? AND d.message_id = n.message_id)"
@@ -96,10 +102,9 @@ def _count_unread(
         " JOIN channels c ON c.id = n.channel_id"
         " LEFT JOIN members m ON m.guild_id = c.guild_id AND m.user_id = w.user_id"
         " LEFT JOIN recipients p ON p.channel_id = c.id AND p.user_id = w.user_id"
-        " LEFT JOIN read_states r ON r.channel_id = n.channel_id AND r.user_id = w.user_id"
         " WHERE n.target_id = w.target_id AND n.author_id <> w.user_id"
         " AND (m.user_id IS NOT NULL OR p.user_id IS NOT NULL)"
-        " AND n.message_id > coalesce(r.last_message_id, 0)"
+        f" AND {_IS_UNREAD.replace('?', 'w.user_id')}"
         " AND n.message_id >= (coalesce(m.joined_at_ms, p.joined_at_ms) - ?) << 22"
         # A dismissed message in a DM is still an unread message.
         " AND (p.user_id IS NOT NULL AND n.target_id = n.channel_id"
@@ -218,9 +223,8 @@ class ReadStateQueries(BaseQueries):
                 " JOIN channels c ON c.id = n.channel_id"
                 " LEFT JOIN members m ON m.guild_id = c.guild_id AND m.user_id = ?"
                 " LEFT JOIN recipients p ON p.channel_id = c.id AND p.user_id = ?"
-                " LEFT JOIN read_states r ON r.channel_id = c.id AND r.user_id = ?"
                 f" WHERE {condition} AND {is_visible}"
-                " AND (n.message_id >= ? OR n.message_id > coalesce(r.last_message_id, 0))"
+                f" AND (n.message_id >= ? OR {_IS_UNREAD})"
                 " AND n.message_id < ? AND n.message_id > ? AND n.author_id <> ?"
                 " AND (m.user_id IS NOT NULL OR p.user_id IS NOT NULL)"
                 " AND n.message_id >= (coalesce(m.joined_at_ms, p.joined_at_ms) - ?) << 22"
@@ -228,7 +232,7 @@ class ReadStateQueries(BaseQueries):
                 " GROUP BY n.message_id ORDER BY n.message_id DESC LIMIT ?"
             )
             parameters = (
-                *(user_id, user_id, user_id, parameter, visible_parameter, recent),
+                *(user_id, user_id, parameter, visible_parameter, recent, user_id),
                 *(before, after, user_id, EPOCH_MS, user_id, user_id, limit),
             )
             columns = [

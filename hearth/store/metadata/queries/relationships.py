@@ -32,6 +32,14 @@ DISMISSED_MENTIONS = Table(DismissedMention, "dismissed_mentions", ["user_id", "
 FRIEND, BLOCKED = int(RelationshipType.FRIEND), int(RelationshipType.BLOCKED)
 
 
+def _blocks(user_id: str, other_id: str) -> str:
+    """Return the condition that the user in one column has blocked the user in another."""
+    return (
+        f"EXISTS (SELECT 1 FROM relationships b WHERE b.user_id = {user_id}"  # noqa: S608
+        f" AND b.other_id = {other_id} AND b.type = {BLOCKED})"
+    )
+
+
 def load_presence_watchers(connection: SqlConnection, user_ids: list[int]) -> dict[int, list[int]]:
     """Return the users who see each user's presence outside guilds."""
     if not user_ids:
@@ -43,12 +51,12 @@ def load_presence_watchers(connection: SqlConnection, user_ids: list[int]) -> di
         " JOIN channels c ON c.id = me.channel_id AND c.pair IS NOT NULL"
         " JOIN recipients p ON p.channel_id = me.channel_id AND p.user_id <> me.user_id"
         f" WHERE {requested} AND me.open = 1 AND p.open = 1"
-        " AND NOT EXISTS (SELECT 1 FROM relationships b WHERE b.type = ?"
-        " AND b.user_id IN (me.user_id, p.user_id) AND b.other_id IN (me.user_id, p.user_id)))"
-        " AS others ORDER BY id"
+        # With one test for both directions, PostgreSQL reads all of a user's friends for each DM.
+        f" AND NOT {_blocks('me.user_id', 'p.user_id')}"
+        f" AND NOT {_blocks('p.user_id', 'me.user_id')}) AS others ORDER BY id"
     )
     watchers: dict[int, list[int]] = {}
-    for seen, id in connection.bulk(["seen", "id"], source, (ids, FRIEND, ids, BLOCKED)):
+    for seen, id in connection.bulk(["seen", "id"], source, (ids, FRIEND, ids)):
         watchers.setdefault(seen, []).append(id)
     return watchers
 
