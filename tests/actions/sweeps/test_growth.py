@@ -1,5 +1,6 @@
 """A step costs what it touches: all operations and jobs, on two sizes of the lived-in server."""
 
+import logging
 from pathlib import Path
 
 import pytest
@@ -15,7 +16,7 @@ from tests.support.sweeps.requests import is_listed
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
 
 
-def test_no_cost_grows_with_the_data(tmp_path: Path) -> None:
+def test_no_cost_grows_with_the_data(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
     meter = Meter()
     scans: dict[tuple[str, str], str] = {}
 
@@ -34,7 +35,9 @@ def test_no_cost_grows_with_the_data(tmp_path: Path) -> None:
     with meter.install():
         growing = sweep.run(compare())
 
-    faults = sweep.describe_faults(growing)
+    # A job or a background step that fails would look cheap.
+    faults = [record.getMessage() for record in caplog.records if record.levelno >= logging.ERROR]
+    faults += sweep.describe_faults(growing)
     # Most tables are nearly empty even on the lived-in server, so their scans wouldn't grow.
     scans = {key: sql for key, sql in scans.items() if key[1] not in listed(SCANNED_TABLES)}
     for (label, table), sql in scans.items():

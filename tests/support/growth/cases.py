@@ -21,11 +21,13 @@ from tests.support.sweeps.samples import FORWARD, samples
 
 
 class Case(NamedTuple):
-    """An operation's request, or a job's run. The label starts with the name of either."""
+    """An operation's request, a job's run, or a login's reads. The label starts with its name."""
 
     label: str
     request: Request | None = None
     job: str = ""
+    login: str = ""
+    """The kind of user whose READY data is read."""
     given: str = ""
 
 
@@ -86,6 +88,7 @@ def all_cases() -> Iterator[Case]:
         elif _is_for_operators(name):
             yield Case(name, _request(name))
     yield from (Case(f"job {name}", job=name, given=RECENT_ACTIVITY) for name in JOBS)
+    yield from (Case(f"READY {kind}", login=kind) for kind in ("old_member", "busy"))
     yield from _FURTHER
 
 
@@ -101,9 +104,8 @@ def _request(name: str, body: Any = None, **more: Any) -> Request:
     form = OPERATIONS[name].body
     if _is_for_operators(name) and form is not None:
         required = {field.name for field in structs.fields(form) if field.required}
-        body = {key: OPERATOR_FIELDS[key] for key in required & OPERATOR_FIELDS.keys()} | (
-            body or {}
-        )
+        defaults = {key: value for key, value in OPERATOR_FIELDS.items() if key in required}
+        body = defaults | (body or {})
     return Request(name, body, **more)
 
 
@@ -120,6 +122,8 @@ add(
     webhook_id="{forum_webhook}",
     webhook_token="{forum_webhook.token}",
 )
+add("list_unread_states with a mention", given="mention")
+add("list_recent_mentions with a mention", given="mention")
 add("list_messages newest")
 add("list_messages old", query={"around": "{old_message}"})
 add("list_message_reactions_by_emoji popular", message_id="{popular_message}")
@@ -138,6 +142,7 @@ add("thread_search no match", query={"name": NO_MATCH}, **IN_FORUM)
 add("create_thread post", NAMED | {"message": TEXT}, **IN_FORUM)
 add("create_message old post", TEXT, channel_id="{old_post}")
 add("delete_channel old post", channel_id="{old_post}")
+add("delete_channel forum", **IN_FORUM)
 add("delete_channel empty", channel_id="{target}")
 add("update_channel tags", {"available_tags": []}, **IN_FORUM)
 
@@ -159,7 +164,9 @@ add("delete_guild_member old", user_id="{old_member}")
 add("delete_guild_member regular", user_id="{regular}")
 
 # Jobs with work to do
-add_job("retention", "with a rule", "enforced_rule")
+add_job("retention", "with a rule", "lax_rule")
+add_job("retention", "with expired messages", "strict_rule")
+add_job("expiry", "with a deleted forum", "deleted_forum next_month")
 for _job in ("expiry", "polls", "reminders", "scheduled-events", "scheduled-messages", "threads"):
     add_job(_job, "when due", "next_month")
 

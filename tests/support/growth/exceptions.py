@@ -11,9 +11,10 @@ LINEAR = {
     "Without Cassandra's index, finding a user's messages takes a pass over the log.": """
         create_harvest, export_user, delete_user purge
     """,
-    "Each thread has its own messages to check.": """
+    "Each thread has its own messages to check or delete.": """
         get_pending_retention, preview_channel_retention, preview_guild_retention,
-        preview_server_retention, job retention with a rule
+        preview_server_retention, job retention with a rule, job retention with expired messages,
+        job expiry with a deleted forum
     """,
     "It reads recent messages, of which a larger community has more.": """
         ban_user_from_guild with deletion, dry_run_auto_moderation_rule, get_bridge
@@ -42,6 +43,7 @@ LINEAR = {
     "It deletes the reactions or thread memberships of its target.": """
         delete_message popular, delete_guild_member regular
     """,
+    "It returns all of the user's friends and DMs.": "READY busy",
     "It is a rare pass over all channels or mentions.": """
         job old-rows, job orphaned-messages, job search
     """,

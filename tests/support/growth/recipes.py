@@ -1,5 +1,6 @@
 """The objects that the sweep's requests refer to. Whatever holds other objects is old and big."""
 
+from functools import partial
 from typing import Any
 
 from msgspec.structs import replace
@@ -60,10 +61,10 @@ async def moderator(tenant: Tenant) -> int:
     return await tenant.id("user")
 
 
-async def enforced_rule(tenant: Tenant) -> int:
-    """Set a retention rule, and end its grace period. Nothing is old enough to expire."""
+async def enforce_rule(days: int, tenant: Tenant) -> int:
+    """Set a retention rule, and end its grace period."""
     runtime, guild_id = tenant.app.leader, await tenant.id("guild")
-    await tenant.call("set_guild_retention", {"message_days": 2000})
+    await tenant.call("set_guild_retention", {"message_days": days})
     (rule,) = await runtime.metadata.retention_rules([guild_id])
     await runtime.write([replace(rule, wait_ms=0)])
     return guild_id
@@ -84,7 +85,9 @@ GROWTH_RECIPES = {
     **ACCOUNT_RECIPES,
     "moderator": moderator,
     "next_month": next_month,
-    "enforced_rule": enforced_rule,
+    "lax_rule": partial(enforce_rule, 2000),
+    "strict_rule": partial(enforce_rule, 1000),
+    "deleted_forum": result("delete_channel", channel_id="{forum}"),
     "public_forum": after(
         "forum", "set_channel_archive", {"published": True}, channel_id="{forum}"
     ),

@@ -78,11 +78,13 @@ async def measure(server: SweptServer, tenant: Tenant, case: Case, meter: Meter)
         await tenant.prepare(case.request)
     await server.settle(runtime, PREPARATION_S)
     with meter.measure() as work:
-        if case.request is None:
-            await server.run_jobs(runtime, JOBS[case.job])
-        else:
+        if case.request is not None:
             await tenant.send(case.request)
             await server.settle(runtime, CALL_S)
+        elif case.job:
+            await server.run_jobs(runtime, JOBS[case.job])
+        else:
+            await runtime.metadata.ready_data(await tenant.id(case.login))
     return work
 
 
@@ -101,7 +103,7 @@ class Growth:
         return all(large[unit] <= MAX_GROWTH * small[unit] + NOISE for unit in large)
 
     def __str__(self) -> str:
-        lines = []
+        lines: list[str] = []
         for site in self.sites[:3]:
             name = re.sub(r"^SELECT [\w., ]{60,} FROM", "SELECT … FROM", site.name.strip())
             lines.append(f"    {self._small[site]} → {self._large[site]} {site.unit}: {name:.400}")
@@ -145,7 +147,7 @@ async def find_growth(
 
 def describe_faults(growing: dict[str, Growth]) -> list[str]:
     """Describe each case that grows more than it may."""
-    faults = []
+    faults: list[str] = []
     for label, growth in growing.items():
         if not is_listed(listed(LINEAR), label):
             faults.append(f"{label} grows with the data. Fix it, or list it in LINEAR:\n{growth}")
