@@ -125,6 +125,7 @@ class Operation(Struct, frozen=True, kw_only=True):
     summary: str
     status: int
     handler: Handler[Any]
+    batches: bool = False
     body_is_list: bool = False
     body_bytes: int = MAX_BODY_BYTES
     files: int = 0
@@ -176,6 +177,7 @@ def operation(
     rate: Rate = DEFAULT_RATE,
     bucket: str | None = None,
     commits: bool = False,
+    batches: bool = False,
     status: int | None = None,
     body_bytes: int = MAX_BODY_BYTES,
     files: int = 0,
@@ -204,6 +206,9 @@ def operation(
     needs; without it, Bearer tokens are rejected. With `quiet`, responses have the headers of the
     rate limit only once it is reached: libraries expect no limit there. `text_type` is the content
     type of a response that is a str. `retry` says how a POST answers a repeated `Idempotency-Key`.
+
+    An operation that commits with `follow_up_in_batches` releases the lock in between. With
+    `batches`, it waits until other such operations in its guild have run all their batches.
 
     With `anywhere`, any worker may run the operation on its copy of the aggregate. Such an
     operation changes nothing. It reads only the snapshot, users, SQL, and the methods of the log
@@ -235,6 +240,7 @@ def operation(
             rate=rate,
             bucket=hashlib.sha256((bucket or operation_id).encode()).hexdigest()[:16],
             commits=commits,
+            batches=batches,
             parameters={p: hints[p] for p in parameters if p not in ("body", "query")},
             body=body,
             body_is_list=get_origin(hints.get("body")) is list,

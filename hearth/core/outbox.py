@@ -4,6 +4,10 @@ from msgspec import Struct
 
 from hearth.core.wire_names import wire_name
 
+REFRESH_MEMBERS = "refresh_members"
+RESTORE_MEMBERS = "restore_members"
+"""While one of these two steps is pending, members can still have a deleted role."""
+
 
 @wire_name("OutboxEntry")
 class OutboxEntry(Struct, frozen=True, kw_only=True):

@@ -1,6 +1,8 @@
 """State that an aggregate needs only while it is handling calls."""
 
 import asyncio
+from collections.abc import AsyncGenerator
+from contextlib import asynccontextmanager
 
 from hearth.core.rate_limits import RateLimitBucket
 
@@ -8,14 +10,39 @@ from hearth.core.rate_limits import RateLimitBucket
 class CallState:
     """An aggregate's lock, short-window rate limits and in-flight nonces."""
 
-    __slots__ = ("buckets", "calls", "inflight", "lock")
+    __slots__ = ("_batch_lock", "buckets", "calls", "inflight", "lock")
 
     def __init__(self) -> None:
         self.lock = asyncio.Lock()
+        self._batch_lock: asyncio.Lock | None = None
         self.calls = 0
         """How many calls hold or await the lock, which is briefly free between holders."""
         self.buckets: dict[tuple[str, int | str, int], RateLimitBucket] = {}
         self.inflight: dict[bytes, asyncio.Future[None]] = {}
+
+    @property
+    def batch_lock(self) -> asyncio.Lock:
+        """Orders the operations that declare `batches`. Take it before `lock`."""
+        if self._batch_lock is None:
+            self._batch_lock = asyncio.Lock()
+        return self._batch_lock
+
+    @asynccontextmanager
+    async def unlocked(self) -> AsyncGenerator[None]:
+        """Release the lock for the duration of the block."""
+        self.lock.release()
+        try:
+            yield
+        finally:
+            await self._reacquire()
+
+    async def _reacquire(self) -> None:
+        """Take the lock even if the task is canceled, because the dispatcher will release it."""
+        try:
+            await self.lock.acquire()
+        except asyncio.CancelledError:
+            await self._reacquire()
+            raise
 
     def prune(self, now: float) -> bool:
         """Delete expired limits; return whether nothing is left."""

@@ -19,7 +19,7 @@ over RPC, unless the operation is a read that a worker can serve from its own re
 import asyncio
 import zlib
 from collections.abc import Awaitable, Callable, Sequence
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from functools import partial
 from typing import Any, TypeVar, cast
 
@@ -312,7 +312,8 @@ async def _run_locked(call: _Call, aggregate: Aggregate, scope: Scope | None) ->
     state = aggregate.call_state
     state.calls += 1  # Keeps the lock from being discarded while calls are queued on it.
     try:
-        async with state.lock:
+        batch_lock = state.batch_lock if call.operation.batches else nullcontext()
+        async with batch_lock, state.lock:
             if aggregate.snapshot is not None and aggregate.snapshot.voice_states:
                 await load_voice_bots(call.runtime, aggregate.snapshot)
             call.runtime.require_led(aggregate)

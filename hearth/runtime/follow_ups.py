@@ -2,7 +2,7 @@
 
 import asyncio
 import logging
-from collections.abc import AsyncGenerator
+from collections.abc import AsyncGenerator, Callable, Sequence
 from contextlib import asynccontextmanager
 from typing import TypeVar
 
@@ -17,8 +17,10 @@ from hearth.core.outbox import OutboxEntry, SealedBody
 from hearth.core.ports.errors import StorageError, failure_reason
 from hearth.runtime.dispatch import dispatch_operation
 from hearth.runtime.outbox import Step
+from hearth.runtime.partitions import NotLeaderError
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import Scope
+from hearth.util.batches import batches
 
 T = TypeVar("T")
 
@@ -28,6 +30,9 @@ POLL_INTERVAL_S = 30.0
 """Finds entries that were stored after their partition moved. Takeovers and failures don't wait."""
 
 MAX_BACKOFF_S = 3600.0
+
+BATCH_SIZE = 500
+"""Maximum number of members that one batch changes."""
 
 
 @asynccontextmanager
@@ -52,6 +57,40 @@ async def follow_up(
                 runtime.tasks.start(work, name=name)
             else:
                 await work
+
+
+@asynccontextmanager
+async def follow_up_in_batches(
+    scope: Scope, steps: Sequence[Step]
+) -> AsyncGenerator[list[OutboxEntry]]:
+    """Like `follow_up`, for work that grows with a guild. The caller must hold the guild's lock.
+
+    The block's commit decides the change. Each step then takes the lock for one batch, so other
+    calls get their turn, and the scope is outdated afterward.
+    """
+    runtime, outbox = scope.runtime, scope.runtime.outbox
+    entries = outbox.claim(scope.aggregate.id, steps)
+    with outbox.attempt(entries):
+        yield entries
+    if not entries:
+        return
+    remaining = [*entries]
+    async with scope.aggregate.call_state.unlocked():
+        try:
+            # A handover must not wait for all batches. The next leader finds the rest.
+            while remaining and runtime.jobs.covers(scope.aggregate.id):
+                if not await _run(runtime, remaining.pop(0), is_retry=False):
+                    break
+        finally:
+            outbox.abandon(remaining)
+
+
+def batch_steps(
+    operation: str, guild_id: int, items: Sequence[T], build_body: Callable[[list[T]], Struct]
+) -> list[Step]:
+    """Return one step for each batch of items."""
+    bodies = (build_body([*batch]) for batch in batches(items, BATCH_SIZE))
+    return [Step(operation, {"guild_id": guild_id}, body) for body in bodies]
 
 
 @asynccontextmanager
@@ -118,7 +157,8 @@ def _start_retry(runtime: Runtime, entry: OutboxEntry) -> None:
         task.add_done_callback(lambda _: outbox.retries.pop(entry.id, None))
 
 
-async def _run(runtime: Runtime, entry: OutboxEntry, *, is_retry: bool) -> None:
+async def _run(runtime: Runtime, entry: OutboxEntry, *, is_retry: bool) -> bool:
+    """Make one attempt at a step. Return whether it has succeeded."""
     try:
         with runtime.outbox.attempt([entry]):
             if not is_retry:
@@ -140,10 +180,14 @@ async def _run(runtime: Runtime, entry: OutboxEntry, *, is_retry: bool) -> None:
             runtime.outbox.backoffs[entry.id] = delay_s, runtime.clock.now() + delay_s
     else:
         runtime.outbox.finish([entry])
+        return True
+    return False
 
 
 async def _call(runtime: Runtime, entry: OutboxEntry, *, is_retry: bool) -> None:
     operation = OPERATIONS[entry.operation]
     body = operation.body and msgspec.msgpack.decode(entry.body, type=operation.body)
     params = entry.params | {"outbox_id": entry.id, "is_retry": int(is_retry)}
-    await dispatch_operation(runtime, operation, SYSTEM, params, body)
+    while (await dispatch_operation(runtime, operation, SYSTEM, params, body)).value is True:
+        if not runtime.jobs.covers(entry.partition_id):
+            raise NotLeaderError(entry.partition_id)

@@ -4,6 +4,7 @@ import asyncio
 from collections.abc import Awaitable, Iterable, Sequence
 from functools import partial
 from math import inf
+from typing import TypeVar
 
 from hearth.core.cluster.partitions import PARTITIONS
 from hearth.core.messages.log import CONSUMERS, ORPHAN_MARKER, PURGE_MARKER
@@ -11,6 +12,8 @@ from hearth.core.ports.errors import StorageError, StorageOpenError, StorageUnav
 from hearth.runtime.cursors import cursor_name, led_journals, load_cursors
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.state.stamps import unconfirmed_error
+
+T = TypeVar("T")
 
 BATCH_SIZE = 1000
 """Batch size for channel lookups."""
@@ -51,6 +54,21 @@ async def _purge(runtime: Runtime, channel_id: int) -> None:
             await asyncio.sleep(error.retry_s)
         else:
             return
+
+
+async def erase_guild_batch(runtime: Runtime, guild_id: int) -> bool:
+    """Erase one batch of a deleted guild's rows. Return False once nothing is left."""
+    channel_ids = await redact(runtime.metadata.erase_guild_batch(guild_id))
+    if channel_ids and runtime.leads(guild_id):  # Another leader finds their markers.
+        purge_channels(runtime, channel_ids)
+    return channel_ids is not None
+
+
+async def finish_erasing_guilds(runtime: Runtime) -> None:
+    """Erase what is left of the deleted guilds, so that their IDs are free."""
+    for guild_id in await runtime.metadata.deleted_guild_ids():
+        while await erase_guild_batch(runtime, guild_id):
+            pass
 
 
 async def resume_purges(runtime: Runtime) -> None:
@@ -111,7 +129,8 @@ async def _filter_orphans(runtime: Runtime, channel_ids: set[int]) -> set[int]:
 
 
 async def finish_purges(runtime: Runtime) -> None:
-    """Wait until all deleted channels are purged, so their IDs can be reused."""
+    """Wait until all deleted guilds and channels are purged, so their IDs can be reused."""
+    await finish_erasing_guilds(runtime)
     await runtime.tasks.wait(PURGE_TASK)
     await purge_orphans(runtime)
 
@@ -131,10 +150,10 @@ async def unknown_channels(runtime: Runtime, channel_ids: Sequence[int]) -> list
     return unknown
 
 
-async def redact(redaction: Awaitable[None]) -> None:
-    """Await a metadata redaction. Like `Runtime.write`, raise a 503 if the disk is full."""
+async def redact(redaction: Awaitable[T]) -> T:
+    """Await a redaction or erasure. Like `Runtime.write`, raise a 503 if the disk is full."""
     try:
-        await redaction
+        return await redaction
     except StorageError as error:
         raise error.to_api_error() from error
 

@@ -34,7 +34,10 @@ _RESYNC = "resync_users"
 
 
 class Step(NamedTuple):
-    """A call of an internal operation, which must be safe to repeat."""
+    """A call of an internal operation, which must be safe to repeat.
+
+    An operation that returns True has work left, and is called again.
+    """
 
     operation: str
     params: dict[str, int | str]
@@ -53,7 +56,7 @@ class Outbox:
         """
         self.claimed: set[int] = set()
         """The entries that the job must leave alone."""
-        self.retries: dict[int, asyncio.Task[None]] = {}
+        self.retries: dict[int, asyncio.Task[bool]] = {}
         """The running retries, by entry."""
         self.backoffs: dict[int, tuple[float, float]] = {}
         """For entries that raised an unexpected error: the last delay, and when it ends."""
@@ -95,11 +98,15 @@ class Outbox:
         except BaseException as error:
             if isinstance(error, ApiError) and error.error.status < 500:
                 self.finish(entries)
-            elif entries:
-                self.claimed.difference_update(entry.id for entry in entries)
-                if self._retry is None:
-                    self._retry = asyncio.get_running_loop().call_later(RETRY_DELAY_S, self._wake)
+            else:
+                self.abandon(entries)
             raise
+
+    def abandon(self, entries: Sequence[OutboxEntry]) -> None:
+        """Leave claimed entries to the job."""
+        self.claimed.difference_update(entry.id for entry in entries)
+        if entries and self._retry is None:
+            self._retry = asyncio.get_running_loop().call_later(RETRY_DELAY_S, self._wake)
 
     def _wake(self) -> None:
         self._retry = None

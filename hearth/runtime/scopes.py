@@ -295,9 +295,10 @@ class GuildScope(Scope):
         self.snapshot = snapshot
         self._permissions = -1
         if caller.kind == "user" or caller.kind == "bot":
-            self.member = snapshot.members.get(caller.user_id)
-            if self.member is None:
+            member = snapshot.members.get(caller.user_id)
+            if member is None:
                 raise ApiError(non_member_error)
+            self.member = snapshot.without_deleted_roles(member)
             if (
                 caller.kind == "bot"
                 and snapshot.is_stranded(caller.user_id)
@@ -392,7 +393,7 @@ class GuildScope(Scope):
         member = self.snapshot.members.get(user_id)
         if member is None:
             raise ApiError(UNKNOWN_MEMBER)
-        return member
+        return self.snapshot.without_deleted_roles(member)
 
     async def commit(
         self,

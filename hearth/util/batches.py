@@ -1,13 +1,16 @@
 """Batches items that arrive close together, so one task handles many of them."""
 
 import asyncio
-from collections.abc import Awaitable, Callable, Iterator, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator, Sequence
 from contextlib import nullcontext
 from typing import Generic, TypeVar
 
 from hearth.util.tasks import BackgroundTasks
 
 T = TypeVar("T")
+
+YIELD_BATCH_SIZE = 1000
+"""How many items `paced` yields before it lets other tasks run."""
 
 
 class Batcher(Generic[T]):
@@ -44,3 +47,11 @@ class Batcher(Generic[T]):
 def batches(items: Sequence[T], size: int) -> Iterator[Sequence[T]]:
     """Yield consecutive slices of at most `size` items."""
     return (items[start : start + size] for start in range(0, len(items), size))
+
+
+async def paced(items: Iterable[T]) -> AsyncIterator[T]:
+    """Yield items, and let other tasks run now and then, so that a long loop stalls nobody."""
+    for number, item in enumerate(items, 1):
+        yield item
+        if number % YIELD_BATCH_SIZE == 0:
+            await asyncio.sleep(0)

@@ -52,6 +52,7 @@ from hearth.core.rate_limits import Rate
 from hearth.core.serialization import timestamp
 from hearth.core.validation import FormProblem
 from hearth.runtime.follow_ups import follow_up
+from hearth.runtime.member_scans import find_held_members
 from hearth.runtime.scopes import AuditDraft, GuildScope, HumanScope
 
 REAPPLY_DELAY_MS = DAY_MS
@@ -122,8 +123,7 @@ async def update_member_verification(
     enabled = was_enabled if body.enabled is None else body.enabled
     if enabled and not after.form_fields:
         raise invalid_form((("form_fields",), "BASE_TYPE_REQUIRED", "Add a rule or a question."))
-    members = () if enabled else scope.snapshot.members.values()
-    released = [replace(m, holds=m.holds & ~Hold.RULES) for m in members if m.holds & Hold.RULES]
+    released = [] if enabled else await find_held_members(scope.snapshot, Hold.RULES)
     change = FieldChange(
         "member_verification", _render_form(before, was_enabled), _render_form(after, enabled)
     )

@@ -4,11 +4,11 @@ from collections.abc import Container, Iterable, Mapping, Sequence
 
 from msgspec.structs import replace
 
+from hearth.actions.guilds.member_refresh import refreshing_members
 from hearth.core.community.models import WelcomeSettings
 from hearth.core.errors import invalid_form
 from hearth.core.events.base import Event
-from hearth.core.guilds.events import GuildMemberUpdate, GuildUpdate
-from hearth.core.guilds.members import Member
+from hearth.core.guilds.events import GuildUpdate
 from hearth.core.permissions import P
 from hearth.core.serialization import MAX_PROBLEMS
 from hearth.core.text.emoji import normalize_emoji
@@ -46,9 +46,9 @@ async def save_welcome_settings(
     welcome: WelcomeSettings,
     features: Mapping[str, bool],
     audit: AuditDraft,
-    members: Sequence[Member] = (),
+    member_ids: Sequence[int] = (),
 ) -> None:
-    """Commit the settings, turn the guild's `features` on or off, and save changed members."""
+    """Commit the settings, turn the guild's `features` on or off, and refresh some members."""
     if not any(change.is_changed for change in audit.changes):
         return
     unchanged = {feature for feature in scope.guild.features if feature not in features}
@@ -59,8 +59,10 @@ async def save_welcome_settings(
         else [replace(scope.guild, features=new_features)]
     )
     events: list[Event] = [GuildUpdate() for _ in guilds]
-    events += [GuildMemberUpdate(member) for member in members]
-    await scope.commit(save=[*guilds, *members], store_only=[welcome], audit=[audit], events=events)
+    async with refreshing_members(scope, member_ids) as entries:
+        await scope.commit(
+            save=guilds, store_only=[welcome, *entries], audit=[audit], events=events
+        )
 
 
 class WelcomeValidator:

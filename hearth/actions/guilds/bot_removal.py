@@ -47,9 +47,8 @@ async def plan_bot_cleanup(scope: GuildScope, user_ids: Iterable[int]) -> BotCle
     if not bots:
         return cleanup
     roles = [role for role in snapshot.roles.values() if role.bot_id in bots]
-    cleanup.save, cleanup.events = plan_role_removal(
-        snapshot, [role.id for role in roles], leaving=bots
-    )
+    # Nobody else can be given a bot's role, so no member changes.
+    cleanup.save, cleanup.events = plan_role_removal(snapshot, [role.id for role in roles])
     cleanup.delete += roles
     cleanup.audit += [
         AuditDraft(AuditAction.ROLE_DELETE, r.id, role_audit_changes(r, None)) for r in roles

@@ -25,7 +25,13 @@ from hearth.core.guilds.channels import Channel, ChannelType, OverwriteType
 from hearth.core.guilds.events import GuildMemberRemove, GuildUpdate
 from hearth.core.guilds.forms import MUTABLE_FEATURES, GuildCreate, GuildPatch
 from hearth.core.guilds.members import Member
-from hearth.core.guilds.models import GUILD_SETTINGS, Guild, GuildObject, Snapshot, guild_object
+from hearth.core.guilds.models import (
+    GUILD_SETTINGS,
+    Guild,
+    GuildObject,
+    Snapshot,
+    guild_object,
+)
 from hearth.core.guilds.roles import Role
 from hearth.core.moderation.undo.models import RetainedMember
 from hearth.core.operations import operation
@@ -34,9 +40,11 @@ from hearth.core.permissions import ALL_PERMISSIONS, DEFAULT_PERMISSIONS, P
 from hearth.core.rate_limits import Rate
 from hearth.core.users.auth.models import ACTIVE
 from hearth.core.validation import FormProblem
-from hearth.runtime.maintenance import purge_channels
+from hearth.runtime.follow_ups import follow_up
+from hearth.runtime.maintenance import erase_guild_batch
+from hearth.runtime.outbox import Step
 from hearth.runtime.refetch import refetch
-from hearth.runtime.scopes import AuditDraft, GuildScope, UserScope
+from hearth.runtime.scopes import AuditDraft, GuildLeaderScope, GuildScope, UserScope
 
 MAX_GUILDS_PER_USER, MAX_GUILDS_PER_BOT = 100, 10
 """Accounts that are in this many guilds cannot create another."""
@@ -232,13 +240,15 @@ async def _delete_guild(scope: GuildScope) -> None:
     if scope.member is not None and scope.member.user_id != guild.owner_id:
         raise ApiError(MISSING_PERMISSIONS)
     scope.require_mfa(P.ADMINISTRATOR)
-    channels = [*scope.snapshot.channels, *await scope.runtime.metadata.thread_ids(guild.id)]
-    channels += [
-        channel.id for _, channel in await scope.runtime.metadata.list_deleted_channels(guild.id)
-    ]
-    # SQL rows cascade. Messages are purged in the background, which resumes after a crash.
-    await scope.commit(delete=[guild])
-    purge_channels(scope.runtime, channels)
+    step = Step("erase_guild", {"guild_id": guild.id})
+    async with follow_up(scope, step, background=True) as entries:
+        await scope.commit(delete=[guild], store_only=entries)
+
+
+@operation(name="erase_guild")
+async def erase_guild(scope: GuildLeaderScope, guild_id: int) -> bool:
+    """Erase one batch of a deleted guild's rows, and return whether any may be left."""
+    return await erase_guild_batch(scope.runtime, guild_id)
 
 
 async def _validate_ownership_transfer(scope: GuildScope, owner_id: int) -> None:

@@ -6,6 +6,7 @@ from typing import Any
 from msgspec import UNSET
 from msgspec.structs import replace
 
+from hearth.actions.guilds.member_refresh import refreshing_members
 from hearth.actions.messages.automod import screen_profile
 from hearth.actions.messages.files.assets import (
     IMAGE_BODY_BYTES,
@@ -45,6 +46,7 @@ from hearth.core.guilds.roles import (
 from hearth.core.operations import operation
 from hearth.core.patch import FieldChange, diff_fields
 from hearth.core.permissions import ALL_PERMISSIONS, P, outranks
+from hearth.runtime.member_scans import find_role_holders
 from hearth.runtime.refetch import refetch
 from hearth.runtime.scopes import AuditDraft, GuildScope
 
@@ -146,7 +148,9 @@ async def _prepare_icon(scope: GuildScope, role: Role, body: RolePatch) -> Image
     )
 
 
-@operation("DELETE", "/guilds/{guild_id}/roles/{role_id}", needs=P.MANAGE_ROLES, commits=True)
+@operation(
+    "DELETE", "/guilds/{guild_id}/roles/{role_id}", needs=P.MANAGE_ROLES, commits=True, batches=True
+)
 async def delete_guild_role(scope: GuildScope, role_id: int) -> None:
     """Delete a role below the caller's highest role, with its overwrites."""
     role = scope.get_role(role_id, UNKNOWN_ROLE)
@@ -155,34 +159,24 @@ async def delete_guild_role(scope: GuildScope, role_id: int) -> None:
         raise ApiError(INVALID_ROLE)
     require_role_below_caller(scope, role)
     save, events = plan_role_removal(scope.snapshot, [role_id])
-    await scope.commit(
-        save=save,
-        delete=[role],
-        audit=[AuditDraft(AuditAction.ROLE_DELETE, role_id, role_audit_changes(role, None))],
-        events=events,
-    )
+    holder_ids = await find_role_holders(scope.snapshot, role_id)
+    async with refreshing_members(scope, holder_ids) as entries:
+        await scope.commit(
+            save=save,
+            delete=[role],
+            audit=[AuditDraft(AuditAction.ROLE_DELETE, role_id, role_audit_changes(role, None))],
+            events=events,
+            store_only=entries,
+        )
 
 
 def plan_role_removal(
-    snapshot: Snapshot, role_ids: Collection[int], leaving: Collection[int] = ()
+    snapshot: Snapshot, role_ids: Collection[int]
 ) -> tuple[list[Entity], list[Event]]:
-    """Return the members and channels that change if roles are deleted, and the events.
-
-    Members who are `leaving` in the same commit are omitted.
-    """
+    """Return the channels that change if roles are deleted, and the events."""
     deleted_ids = frozenset(role_ids)
     save: list[Entity] = []
     events: list[Event] = [GuildRoleDelete(role_id) for role_id in role_ids]
-    for member in snapshot.members.values():
-        if not deleted_ids.isdisjoint(member.roles) and member.user_id not in leaving:
-            after = replace(
-                member,
-                roles=tuple(
-                    assigned_id for assigned_id in member.roles if assigned_id not in deleted_ids
-                ),
-            )
-            save.append(after)
-            events.append(GuildMemberUpdate(after))
     for channel in snapshot.channels.values():
         remaining = tuple(
             overwrite

@@ -16,6 +16,7 @@ from hearth.core.imports import progress
 from hearth.core.imports.foreign import SourceSurvey
 from hearth.core.imports.models import ClosedChannel, ImportCounts, ImportStatus, PreflightResult
 from hearth.core.imports.ports import ImportSourceError
+from hearth.runtime.maintenance import finish_erasing_guilds
 from hearth.runtime.runtime import Runtime
 
 
@@ -29,6 +30,7 @@ async def run_preflight(job: ImportJob) -> None:
     guild, name = survey.guild, progress.sanitize_subject(survey.guild.name)
     if not 0 < guild.id <= MAX_ID:
         raise ImportSourceError("guild_id_taken", name)
+    await finish_erasing_guilds(runtime)
     imported = await ledger.load_imported_ids(runtime, guild.id)
     if not imported[ledger.GUILD] and await is_guild_id_taken(runtime, guild.id):
         raise ImportSourceError("guild_id_taken", name)

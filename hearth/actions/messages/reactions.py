@@ -187,9 +187,9 @@ async def usable_emoji(scope: ChannelScope, emoji_id: int) -> ReactionEmoji:
             return await _application_emoji(scope, emoji_id)
         source = await scope.runtime.load_membership(emoji.guild_id, [scope.member.user_id])
         member = None if source is None else source.members.get(scope.member.user_id)
-        if member is None:
+        if source is None or member is None:
             raise ApiError(UNKNOWN_EMOJI)
-        roles = member.roles
+        roles = source.without_deleted_roles(member).roles
         scope.require(P.USE_EXTERNAL_EMOJIS)
     if not emoji.available or (emoji.roles and not {*emoji.roles} & {*roles}):
         raise ApiError(UNKNOWN_EMOJI)

@@ -8,15 +8,11 @@ import msgspec
 from msgspec import UNSET
 from msgspec.structs import replace
 
-from hearth.actions.guilds.members import SEARCH_BATCH_SIZE
-from hearth.actions.messages.automod import find_profile_violation, with_hold
+from hearth.actions.guilds.member_refresh import refreshing_members
 from hearth.core.errors import UNKNOWN_RULE, ApiError, invalid_form
 from hearth.core.events.base import Event
 from hearth.core.guilds.audit_log import AuditAction
 from hearth.core.guilds.channels import ChannelType
-from hearth.core.guilds.events import GuildMemberUpdate
-from hearth.core.guilds.member_table import copy_members
-from hearth.core.guilds.members import Member
 from hearth.core.moderation.automod.keywords import KeywordMatcher
 from hearth.core.moderation.automod.models import (
     ACTIONS_BY_TRIGGER,
@@ -255,24 +251,21 @@ async def _commit(
     action: AuditAction,
     event: Event,
 ) -> None:
-    """Commit a rule change together with the members it quarantines or releases."""
+    """Commit a rule change, and then quarantine or release the members whom it affects."""
     rule = after or before
     assert rule is not None
-    members: list[Member] = []
-    if rule.trigger_type == Trigger.MEMBER_PROFILE:
-        members = await _recheck_members(scope, [] if after is None else [after])
+    member_ids = [*scope.snapshot.members] if rule.trigger_type == Trigger.MEMBER_PROFILE else []
     old, new = _audit_fields(before), _audit_fields(after)
-    await scope.commit(
-        save=members if after is None else [after, *members],
-        delete=[rule] if after is None else [],
-        audit=[
-            AuditDraft(
-                action, rule.id, [FieldChange(key, old.get(key), new.get(key)) for key in old | new]
-            )
-        ],
-        events=[event, *(GuildMemberUpdate(member) for member in members)],
-    )
-    scope.aggregate.automod.evict(rule.id)
+    changes = [FieldChange(key, old.get(key), new.get(key)) for key in old | new]
+    async with refreshing_members(scope, member_ids) as entries:
+        await scope.commit(
+            save=[] if after is None else [after],
+            delete=[rule] if after is None else [],
+            audit=[AuditDraft(action, rule.id, changes)],
+            events=[event],
+            store_only=entries,
+        )
+        scope.aggregate.automod.evict(rule.id)
 
 
 def _audit_fields(rule: AutomodRule | None) -> dict[str, Any]:
@@ -280,15 +273,3 @@ def _audit_fields(rule: AutomodRule | None) -> dict[str, Any]:
         return {}
     fields: dict[str, Any] = msgspec.to_builtins(rule_object(rule))
     return {key: fields[key] for key in fields if key not in ("id", "guild_id", "creator_id")}
-
-
-async def _recheck_members(scope: GuildScope, rules: Sequence[AutomodRule]) -> list[Member]:
-    """Return the members whose hold changes. Sends no alerts, since the dry run lists them."""
-    changed: list[Member] = []
-    for number, member in enumerate(copy_members(scope.snapshot.members), 1):
-        after = with_hold(member, await find_profile_violation(scope, member, rules))
-        if after != member:
-            changed.append(after)
-        if number % (SEARCH_BATCH_SIZE // 4) == 0:
-            await asyncio.sleep(0)
-    return changed

@@ -100,16 +100,23 @@ def _name_filter(text: str, also: set[int]) -> MemberFilter:
     ]
 
 
-async def inactivity_filter(scope: GuildScope, days: int) -> MemberFilter:
+async def inactivity_filter(
+    scope: GuildScope, days: int, user_ids: Sequence[int] | None = None
+) -> MemberFilter:
     """Return a filter for members who neither joined nor were active in the last `days`.
 
     Activity is tracked in whole days, so matches have been inactive for at least that long.
+    With `user_ids`, the filter is valid only for those members.
     """
     runtime = scope.runtime
     since_day = today(runtime) - days
     # Copy first, because users leave this set when it is flushed, possibly during the await.
     unsaved = await unsaved_visitors(runtime)
-    saved = await runtime.metadata.get_active_member_ids(scope.guild.id, since_day)
+    if user_ids is None:
+        saved = await runtime.metadata.get_active_member_ids(scope.guild.id, since_day)
+    else:
+        last_days = await runtime.metadata.get_last_seen_days(user_ids)
+        saved = {user_id for user_id, day in last_days.items() if day >= since_day}
     since_ms = since_day * DAY_MS
     return lambda batch: [
         member

@@ -1,7 +1,7 @@
 """Prunes inactive members (Discord reference, "Guild resource")."""
 
 from collections.abc import Sequence
-from functools import cache
+from functools import cache, partial
 
 from msgspec import Struct
 
@@ -18,6 +18,7 @@ from hearth.actions.users.last_seen import today
 from hearth.core.errors import UNAUTHORIZED, ApiError
 from hearth.core.guilds.audit_log import AuditAction
 from hearth.core.guilds.events import GuildMemberRemove
+from hearth.core.guilds.member_table import peek_member
 from hearth.core.guilds.members import Member
 from hearth.core.idempotency import Action
 from hearth.core.ids import created_ms
@@ -34,13 +35,10 @@ from hearth.core.operations import Principal, operation
 from hearth.core.outbox import OutboxEntry
 from hearth.core.permissions import P, outranks
 from hearth.core.rate_limits import Rate
-from hearth.runtime.outbox import Step
+from hearth.runtime.follow_ups import BATCH_SIZE, batch_steps, follow_up_in_batches, is_retry
 from hearth.runtime.scopes import AuditDraft, GuildScope
 
 REQUIRED_PERMISSIONS = P.KICK_MEMBERS | P.MANAGE_GUILD
-
-BATCH_SIZE = 500
-"""Maximum number of members in one commit. Each commit has an audit entry of its own."""
 
 
 @operation("GET", "/guilds/{guild_id}/prune", needs=REQUIRED_PERMISSIONS, rate=Rate(10, per=10))
@@ -71,6 +69,7 @@ async def list_prunable_members(scope: GuildScope, query: PrunedMembersQuery) ->
     "/guilds/{guild_id}/prune",
     needs=REQUIRED_PERMISSIONS,
     commits=True,
+    batches=True,
     rate=Rate(5, per=60),
     retry=Action(stores_response=True),
 )
@@ -82,18 +81,17 @@ async def prune_guild(scope: GuildScope, body: PruneBody) -> PruneObject:
     days, included = body.days or DEFAULT_DAYS, parse_role_ids(body.include_roles)
     filters = await _prune_filters(scope, days, included)
     pruned = [member async for members in filter_members(scope, filters) for member in members]
-    steps: list[Step] = []
-    if rest := [member.user_id for member in pruned[BATCH_SIZE:]]:
-        id, user_id = scope.runtime.make_id(), scope.caller.user_id
-        pending = PendingPrune(id, user_id, scope.reason, days, [*included], rest)
-        steps.append(Step("resume_prune", {"guild_id": scope.guild.id}, pending))
-    with scope.runtime.outbox.on_failure(scope.guild.id, *steps) as entries:
-        await _remove(scope, pruned, days, entries)
+    first, rest = pruned[:BATCH_SIZE], [member.user_id for member in pruned[BATCH_SIZE:]]
+    id, user_id = scope.runtime.make_id(), scope.caller.user_id
+    build_body = partial(PendingPrune, id, user_id, scope.reason, days, [*included])
+    steps = batch_steps("resume_prune", scope.guild.id, rest, build_body)
+    async with follow_up_in_batches(scope, steps) as entries:
+        await _remove(scope, first, days, entries)
     return PruneObject(pruned=None if body.compute_prune_count is False else len(pruned))
 
 
 class PendingPrune(Struct):
-    """A moderator's prune, and the members that its first commit leaves."""
+    """A moderator's prune, and one batch of the members that its first commit leaves."""
 
     id: int
     user_id: int
@@ -108,36 +106,39 @@ async def resume_prune(scope: GuildScope, body: PendingPrune) -> None:
     """Remove those who are still inactive, unless a prune was undone or its moderator demoted."""
     if scope.caller.kind != "system":
         raise ApiError(UNAUTHORIZED)
-    if await has_member_update(scope, "restored_members", after=body.id):
+    if is_retry(scope) and await has_member_update(scope, "restored_members", after=body.id):
         return
     if body.user_id:
         scope.caller = Principal(kind="user", user_id=body.user_id, mfa=True)
         scope.authorize()
         scope.require(REQUIRED_PERMISSIONS)
-    scope.reason, named = body.reason, {*body.member_ids}
+    scope.reason = body.reason
     # The period keeps its start, so that a visit during a long delay counts.
     late_days = max(0, today(scope.runtime) - created_ms(body.id) // DAY_MS)
-    filters = await _prune_filters(scope, body.days + late_days, frozenset(body.role_ids))
-    found = [member async for members in filter_members(scope, filters) for member in members]
-    await _remove(scope, [member for member in found if member.user_id in named], body.days)
+    included = frozenset(body.role_ids)
+    filters = await _prune_filters(scope, body.days + late_days, included, body.member_ids)
+    members = [*filter(None, (peek_member(scope.snapshot.members, i) for i in body.member_ids))]
+    for member_filter in filters:
+        members = member_filter(members)
+    await _remove(scope, members, body.days)
 
 
 async def _remove(
     scope: GuildScope, members: Sequence[Member], days: int, entries: Sequence[OutboxEntry] = ()
 ) -> None:
-    for start in range(0, len(members), BATCH_SIZE):
-        batch = members[start : start + BATCH_SIZE]
-        options = {"delete_member_days": str(days), "members_removed": str(len(batch))}
+    """Remove one batch, which has an audit entry of its own."""
+    if members:
+        options = {"delete_member_days": str(days), "members_removed": str(len(members))}
         await scope.commit(
-            delete=batch,
+            delete=members,
             audit=[AuditDraft(AuditAction.MEMBER_PRUNE, None, options=options)],
-            events=[GuildMemberRemove(member, kicked=True) for member in batch],
-            store_only=() if start else entries,
+            events=[GuildMemberRemove(member, kicked=True) for member in members],
+            store_only=entries,
         )
 
 
 async def _prune_filters(
-    scope: GuildScope, days: int, included: frozenset[int]
+    scope: GuildScope, days: int, included: frozenset[int], user_ids: Sequence[int] | None = None
 ) -> list[MemberFilter]:
     """Return the filters for the members that a prune removes. Bots and the owner always stay."""
     snapshot, caller, user = scope.snapshot, scope.member, scope.aggregate.user
@@ -157,4 +158,4 @@ async def _prune_filters(
             and not user(member.user_id).bot
         ]
 
-    return [await inactivity_filter(scope, days), removable]
+    return [await inactivity_filter(scope, days, user_ids), removable]

@@ -35,7 +35,9 @@ from hearth.core.operations import operation
 from hearth.core.patch import FieldChange, diff_fields
 from hearth.core.permissions import P, outranks
 from hearth.core.serialization import parse_timestamp, timestamp
+from hearth.runtime.follow_ups import BATCH_SIZE
 from hearth.runtime.scopes import AuditDraft, GuildScope
+from hearth.util.batches import batches
 
 MAX_PAUSE_MS = DAY_MS + 5 * MINUTE_MS
 """One day, plus a few minutes for client clock skew."""
@@ -148,7 +150,8 @@ async def decide_raid_queue(scope: GuildScope, body: QueueDecision) -> QueueOutc
     user_ids = None if body.user_ids is None else set(body.user_ids)
     selected = [member for member in queue if user_ids is None or member.user_id in user_ids]
     if body.action == "admit":
-        await _admit(scope, selected)
+        for batch in batches(selected, BATCH_SIZE):
+            await _admit(scope, batch)
     else:
         actor = scope.member
         selected = [
@@ -156,7 +159,9 @@ async def decide_raid_queue(scope: GuildScope, body: QueueDecision) -> QueueOutc
             for member in selected
             if actor is None or outranks(scope.snapshot, actor, member)
         ]
-        await remove_with_messages(scope, selected, ban=body.action == "ban")
+        # After a crash, the others are still held in the queue, where the moderator sees them.
+        for batch in batches(selected, BATCH_SIZE):
+            await remove_with_messages(scope, [*batch], ban=body.action == "ban")
     for member in selected:
         get_join_meter(scope).newcomers.pop(member.user_id, None)
     guild = scope.guild

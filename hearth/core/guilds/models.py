@@ -155,6 +155,13 @@ class Snapshot(Struct, kw_only=True):
         assert self.guild is not None
         return self.guild
 
+    def without_deleted_roles(self, member: Member) -> Member:
+        """Return a member without the deleted roles that a pending batch has yet to remove."""
+        for role_id in member.roles:
+            if role_id not in self.roles:
+                return replace(member, roles=tuple(filter(self.roles.__contains__, member.roles)))
+        return member
+
     def thread(self, thread_id: int) -> Thread | None:
         """Return an active thread, or an archived one that is in use."""
         return self.threads.get(thread_id) or self.archived.get(thread_id)

@@ -16,7 +16,7 @@ from hearth.core.guilds.member_overwrites import revocations
 from hearth.core.guilds.members import Member
 from hearth.core.guilds.models import Guild, Snapshot
 from hearth.core.guilds.roles import Role
-from hearth.core.moderation.undo.effects import EntityChange, UndoableEntity, compute_effects
+from hearth.core.moderation.undo.effects import EffectCollector, EntityChange, UndoableEntity
 from hearth.core.moderation.undo.models import (
     DeletedChannel,
     Effect,
@@ -25,7 +25,9 @@ from hearth.core.moderation.undo.models import (
     RetainedBlob,
     RetainedMember,
 )
+from hearth.runtime.member_scans import find_role_holders
 from hearth.runtime.runtime import Runtime
+from hearth.util.batches import paced
 
 PER_USER_ACTIONS = frozenset({20, 22, 23, 24, 25})
 """Audit entry types with one action per user: kick, ban, unban, member update, role update."""
@@ -58,7 +60,11 @@ async def record_commit(
     if entries[0].action_type in PER_COMMIT_ACTIONS:
         if any(_is_bot_role(pair) for pair in pairs):
             return []  # A bot joined or left, which only its owner can redo.
-        return await record_action(runtime, _action_from_entry(entries[0]), pairs)
+        collector = EffectCollector()
+        for role in delete:
+            if isinstance(role, Role):
+                collector.add_former_holders(role.id, await find_role_holders(before, role.id))
+        return await record_action(runtime, _action_from_entry(entries[0]), pairs, collector)
     by_user: defaultdict[int, list[EntityChange]] = defaultdict(list)
     for pair in pairs:
         if isinstance(entity := pair[0] or pair[1], Member | Ban):
@@ -74,17 +80,17 @@ async def record_commit(
 
 
 async def record_action(
-    runtime: Runtime, action: ModeratorAction, pairs: Sequence[EntityChange]
+    runtime: Runtime,
+    action: ModeratorAction,
+    pairs: Sequence[EntityChange],
+    collector: EffectCollector | None = None,
 ) -> list[Entity]:
     """Return the action for the changes in `pairs`, if any, with its retained data."""
-    effects = tuple(
-        [await _with_lost_access(runtime, action, effect) for effect in compute_effects(pairs)]
-    )
-    if not effects:
-        return []
-    rows: list[Entity] = [replace(action, effects=effects)]
+    collector = collector or EffectCollector()
+    rows: list[Entity] = []
     paths: list[str] = []
-    for pair in pairs:
+    async for pair in paced(pairs):
+        collector.add(pair)
         match pair:
             case Channel() as channel, None:
                 rows.append(DeletedChannel(channel_id=channel.id, action_id=action.id))
@@ -103,8 +109,11 @@ async def record_action(
                 paths.append(icon_path(role.id))
             case _:
                 pass
+    effects = [await _with_lost_access(runtime, action, effect) for effect in collector.finish()]
+    if not effects:
+        return []
     assets = filter(None, [await runtime.metadata.asset(path) for path in paths])
-    return rows + [
+    return [replace(action, effects=tuple(effects)), *rows] + [
         RetainedBlob(action_id=action.id, name=a.path, blob=a.blob, user_id=a.user_id, asset=a)
         for a in assets
     ]
@@ -146,7 +155,8 @@ def _current_state(snapshot: Snapshot, part: UndoableEntity) -> UndoableEntity |
         case Role():
             return snapshot.roles.get(part.id)
         case Member():
-            return snapshot.members.get(part.user_id)
+            member = snapshot.members.get(part.user_id)
+            return member and snapshot.without_deleted_roles(member)
         case Ban():
             return None
 

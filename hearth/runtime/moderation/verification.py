@@ -38,7 +38,7 @@ async def unmet_requirement(
 async def _is_exempt(runtime: Runtime, snapshot: Snapshot, member: Member) -> bool:
     if member.flags & BYPASSES_VERIFICATION or runtime.user(member.user_id).bot:
         return True
-    guild, roles = snapshot.required_guild, {*member.roles}
+    guild, roles = snapshot.required_guild, {*snapshot.without_deleted_roles(member).roles}
     if roles and ONBOARDING_FEATURE in guild.features:
         # These roles are self-assignable.
         roles -= await runtime.sanctions.onboarding_roles(guild.id)

@@ -11,12 +11,21 @@ from hearth.store.sql.database import Database, SqlConnection, Value
 Row = TypeVar("Row", bound=Struct)
 
 
+def is_live_sql(guild_id: str) -> str:
+    """Return the condition that a guild isn't deleted and waiting to be erased."""
+    return f"coalesce({guild_id}, 0) NOT IN (SELECT guild_id FROM deleted_guilds)"  # noqa: S608
+
+
 def in_partitions(aggregate_id: str, partitions: PartitionFilter) -> str:
-    """Return the condition that an aggregate ID belongs to one of these partitions."""
+    """Return the condition that an aggregate belongs to one of these partitions.
+
+    A deleted guild belongs to none, so no job finds work in its remaining rows.
+    """
+    is_live = is_live_sql(aggregate_id)
     if partitions is None:
-        return "1 = 1"
+        return is_live
     numbers = ", ".join(f"{partition:d}" for partition in sorted(partitions))
-    return f"{aggregate_id} % {PARTITIONS} IN ({numbers or -1})"
+    return f"({aggregate_id} % {PARTITIONS} IN ({numbers or -1}) AND {is_live})"
 
 
 def aggregate_of(channel_id: str) -> str:

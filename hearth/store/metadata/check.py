@@ -7,6 +7,9 @@ from typing import Any
 import msgspec
 
 from hearth.core.guilds.channels import ChannelType
+from hearth.core.outbox import REFRESH_MEMBERS, RESTORE_MEMBERS
+from hearth.store.metadata.base import is_live_sql
+from hearth.store.metadata.queries.outbox import OUTBOX
 from hearth.store.metadata.schema import TABLES
 from hearth.store.metadata.tables import Table
 from hearth.store.sql.database import SqlConnection
@@ -93,7 +96,7 @@ def _check_owners(connection: SqlConnection) -> list[str]:
     source = (
         "FROM guilds g LEFT JOIN roles r ON r.id = g.id AND r.guild_id = g.id"
         " LEFT JOIN members m ON m.guild_id = g.id AND m.user_id = g.owner_id"
-        " WHERE r.id IS NULL OR m.user_id IS NULL ORDER BY g.id"
+        f" WHERE (r.id IS NULL OR m.user_id IS NULL) AND {is_live_sql('g.id')} ORDER BY g.id"
     )
     problems: list[str] = []
     columns = ["g.id", "g.owner_id", "r.id", "m.user_id"]
@@ -108,11 +111,11 @@ def _check_owners(connection: SqlConnection) -> list[str]:
 def _check_parents(connection: SqlConnection) -> list[str]:
     """Find channels and threads under a channel that is not in their guild."""
     source = (
-        "FROM channels c LEFT JOIN channels p ON p.id = c.parent_id"
+        "FROM channels c LEFT JOIN channels p ON p.id = c.parent_id"  # noqa: S608
         " WHERE c.parent_id IS NOT NULL AND (p.id IS NULL OR p.guild_id <> c.guild_id)"
         # The category of a deleted channel may be erased before the channel.
         " AND c.id NOT IN (SELECT channel_id FROM deleted_channels)"
-        " ORDER BY c.id"
+        f" AND {is_live_sql('c.guild_id')} ORDER BY c.id"
     )
     return [
         f"Channel {channel_id} is under channel {parent_id}, which is not in its guild."
@@ -121,7 +124,11 @@ def _check_parents(connection: SqlConnection) -> list[str]:
 
 
 def _check_roles(connection: SqlConnection) -> list[str]:
-    """Find members with a role that their guild does not have."""
+    """Find members with a role that their guild does not have, and that no batch will remove."""
+    pending = OUTBOX.few(
+        connection, "WHERE operation IN (?, ?)", [REFRESH_MEMBERS, RESTORE_MEMBERS]
+    )
+    changing = {entry.params["guild_id"] for entry in pending}
     roles: defaultdict[int, set[int]] = defaultdict(set)
     for guild_id, role_id in connection.bulk(["guild_id", "id"], "FROM roles"):
         roles[guild_id].add(role_id)
@@ -130,7 +137,7 @@ def _check_roles(connection: SqlConnection) -> list[str]:
         f"Member {user_id} of guild {guild_id} has role {role_id}, which is not in the guild."
         for guild_id, user_id, text in connection.bulk(["guild_id", "user_id", "roles"], source)
         for role_id in msgspec.json.decode(text, type=list[int])
-        if role_id not in roles[guild_id]
+        if role_id not in roles[guild_id] and guild_id not in changing
     ]
 
 

@@ -23,6 +23,7 @@ from hearth.store.metadata.queries.attachments import AttachmentQueries
 from hearth.store.metadata.queries.audit_log import AuditQueries
 from hearth.store.metadata.queries.bans import BanQueries
 from hearth.store.metadata.queries.bridge import BridgeQueries
+from hearth.store.metadata.queries.cascades import CascadeQueries
 from hearth.store.metadata.queries.channels import ChannelQueries
 from hearth.store.metadata.queries.claims import ClaimQueries
 from hearth.store.metadata.queries.commands import CommandQueries
@@ -110,6 +111,7 @@ class SqlMetadataStore(
     AuditQueries,
     ClaimQueries,
     BanQueries,
+    CascadeQueries,
     ChannelQueries,
     CommandQueries,
     CursorQueries,
@@ -192,7 +194,7 @@ class SqlMetadataStore(
         kind of `Precondition`.
 
         Some rows are deleted along with others:
-        - with a guild: everything that belongs to it
+        - with a guild: everything that belongs to it, but only through `erase_guild_batch`
         - with a user: tokens, password, memberships, read states and application
         - with a token: the devices that it registered
         - with a channel: its threads, read states and mentions

@@ -10,7 +10,7 @@ from contextlib import AbstractContextManager, asynccontextmanager, suppress
 from enum import Enum, auto
 from pathlib import Path
 from queue import SimpleQueue
-from typing import Any, Protocol, TypeVar
+from typing import Any, NamedTuple, Protocol, TypeVar
 
 from hearth.core.ports.errors import DatabaseUnavailableError
 from hearth.store.health import StoreHealth
@@ -23,6 +23,15 @@ Value = int | str | bytes | None
 """A value in a column or parameter."""
 
 Row = Sequence[Any]
+
+
+class Cascade(NamedTuple):
+    """A foreign key with ON DELETE CASCADE. Its columns are separated by commas."""
+
+    table: str
+    columns: str
+    parent: str
+    parent_columns: str
 
 
 class CommitInDoubtError(Exception):
@@ -49,6 +58,11 @@ class SqlConnection(Protocol):
     @property
     def placeholders(self) -> Mapping[type, str]:
         """Typed placeholders for int, str and bytes, for use where no column implies the type."""
+        ...
+
+    @property
+    def row_id_column(self) -> str:
+        """The hidden column that identifies a row of any table within one statement."""
         ...
 
     def execute(self, sql: str, parameters: Sequence[Value] = ()) -> None:
@@ -116,6 +130,14 @@ class SqlConnection(Protocol):
 
     def check_foreign_keys(self) -> list[str]:
         """Return a message for each foreign key violation."""
+        ...
+
+    def require_indexes(self) -> None:
+        """Make the open transaction look up each key in an index, whatever the statistics say."""
+        ...
+
+    def list_cascades(self) -> list[Cascade]:
+        """Return the foreign keys that delete a row along with its parent."""
         ...
 
     def check_integrity(self) -> list[str]:

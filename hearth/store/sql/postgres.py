@@ -23,7 +23,7 @@ from hearth.core.ports.errors import (
     StorageUnreachableError,
 )
 from hearth.core.retry import FailureKind
-from hearth.store.sql.database import CommitInDoubtError, DeadlockError, Row, Value
+from hearth.store.sql.database import Cascade, CommitInDoubtError, DeadlockError, Row, Value
 from hearth.store.sql.migrate import Migration, load_migrations, migrate, rebuild_schema
 from hearth.store.sql.postgres_claim import DatabaseClaim, FencingToken
 from hearth.store.sql.postgres_connection import (
@@ -45,6 +45,23 @@ from hearth.store.sql.postgres_errors import classify
 _BEGIN_WRITE = "BEGIN ISOLATION LEVEL READ COMMITTED"
 """Overrides a stricter default, under which concurrent leaders would abort each other."""
 
+_REQUIRE_INDEXES = """
+SELECT set_config(name, 'off', true) FROM unnest(
+    ARRAY['enable_seqscan', 'enable_hashjoin', 'enable_mergejoin', 'enable_material']
+) name
+"""
+
+_CASCADES = """
+SELECT c.conrelid::regclass::text, string_agg(own.attname, ',' ORDER BY k.n),
+    c.confrelid::regclass::text, string_agg(other.attname, ',' ORDER BY k.n)
+FROM pg_constraint c, unnest(c.conkey, c.confkey) WITH ORDINALITY AS k (own, other, n),
+    pg_attribute own, pg_attribute other
+WHERE c.contype = 'f' AND c.confdeltype = 'c' AND c.connamespace = current_schema()::regnamespace
+    AND (own.attrelid, own.attnum) = (c.conrelid, k.own)
+    AND (other.attrelid, other.attnum) = (c.confrelid, k.other)
+GROUP BY c.oid, c.conrelid, c.confrelid
+"""
+
 _FETCH_SIZE = 500
 """Rows decoded per fetch. Decoding blocks the event loop."""
 
@@ -56,6 +73,7 @@ class PostgresConnection:
     """
 
     placeholders: Mapping[type, str] = {int: "?::bigint", str: "?::text", bytes: "?::bytea"}
+    row_id_column = "ctid"
 
     def __init__(self, reconnector: Reconnector, claim: DatabaseClaim | None = None) -> None:
         """Only the write connection has a `claim`."""
@@ -162,6 +180,12 @@ class PostgresConnection:
     def check_foreign_keys(self) -> list[str]:
         """Return nothing: PostgreSQL never lets a row refer to a missing one."""
         return []
+
+    def require_indexes(self) -> None:
+        self.execute(_REQUIRE_INDEXES)
+
+    def list_cascades(self) -> list[Cascade]:
+        return [Cascade(*row) for row in self.all(_CASCADES)]
 
     def check_integrity(self) -> list[str]:
         """Return nothing: PostgreSQL has tools of its own for this, such as `pg_amcheck`."""

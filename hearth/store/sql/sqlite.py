@@ -20,7 +20,7 @@ from hearth.core.ports.errors import (
 )
 from hearth.core.retry import FailureKind
 from hearth.store.free_space import disk_full_error, free_bytes
-from hearth.store.sql.database import Database, Row, SqlConnection, Value
+from hearth.store.sql.database import Cascade, Database, Row, SqlConnection, Value
 from hearth.store.sql.integrity import REPAIR_HINT, find_faults
 from hearth.store.sql.sqlite_tools import sqlite_tools
 from hearth.store.suspicion import report_suspicion
@@ -72,6 +72,12 @@ _COPY_SUFFIX = ".compacting"
 
 _COUNT_SCHEMA = "SELECT count(*) FROM sqlite_schema"
 
+_CASCADES = """
+SELECT t.name, group_concat(f."from"), f."table", group_concat(f."to")
+FROM sqlite_schema t, pragma_foreign_key_list(t.name) f
+WHERE t.type = 'table' AND f.on_delete = 'CASCADE' GROUP BY t.name, f.id
+"""
+
 _FLUSH_PAGES, _CANCEL_STEPS = 256, 500_000
 """During a compaction: pages between two flushes, and steps between two checks for cancellation."""
 
@@ -82,6 +88,7 @@ class SqliteConnection:
     """`SqlConnection` on sqlite3 in autocommit mode, where only `begin` opens a transaction."""
 
     placeholders: Mapping[type, str] = {int: "?", str: "?", bytes: "?"}
+    row_id_column = "rowid"
 
     def __init__(self, raw: sqlite3.Connection) -> None:
         self._raw = raw
@@ -178,6 +185,12 @@ class SqliteConnection:
             f"Row {rowid} of table {table} references a row in {parent} that does not exist."
             for table, rowid, parent, _ in self._raw.execute("PRAGMA foreign_key_check")
         ]
+
+    def require_indexes(self) -> None:
+        """Do nothing: SQLite has no statistics here, and prefers indexes."""
+
+    def list_cascades(self) -> list[Cascade]:
+        return [Cascade(*row) for row in self.all(_CASCADES)]
 
     def check_integrity(self) -> list[str]:
         """Return a message for each damaged table, or for damage outside of all tables."""

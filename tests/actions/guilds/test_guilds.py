@@ -217,9 +217,8 @@ async def test_deleting_a_guild_deletes_all_its_data(app: AppHarness, name: str)
     await app.expect_error(UNKNOWN_GUILD, "get_guild", ANN, guild_id=GUILD)
     await app.expect_error(UNKNOWN_CHANNEL, "get_channel", ANN, channel_id=TEXT)
     assert await app.call("list_my_guilds", ANN, query={}) == []
-    for task in asyncio.all_tasks():
-        if task.get_name().startswith("purge-"):
-            await task
+    for task_name in "follow-up", "purge-channels":
+        await app.leader.tasks.wait(task_name)
     assert await app.log.channels() == []
     store = app.leader.metadata
     assert await store.guild_invites(GUILD) == []

@@ -231,6 +231,7 @@ async def test_an_erased_author_stays_out_after_an_undo_of_the_import(app: AppHa
     assert (await old.listed(query="ev"))["authors"] == []
 
     await app.call("delete_guild", ANN, guild_id=GUILD)
+    await app.leader.tasks.wait("follow-up")
     assert await directory.users([EVE.id, GUS.id]) == []
     again = await another(app, foreign_id=GUILD)
     await again.write(EVE)

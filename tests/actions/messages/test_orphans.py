@@ -11,6 +11,7 @@ from hearth.actions.operator.purge import purge_users
 from hearth.core.messages.log import PURGE_MARKER
 from hearth.runtime.maintenance import purge_orphans, resume_purges
 from hearth.server.operator.alerts import ORPHANS_ALERT, check_orphans
+from tests.contract.samples.entities import erase_guild
 from tests.support.actions.app import ANN, BOB, GUILD, TEXT, AppHarness
 from tests.support.actions.retention import post, run_for, set_rule, texts
 
@@ -32,7 +33,10 @@ async def test_an_interrupted_purge_is_finished(app: AppHarness, deleted: str):
     for id in TEXT, int(thread["id"]):
         await app.call("create_message", ANN, {"content": "x"}, channel_id=id)
     snapshot = await store.guild(GUILD)
-    await store.commit([], [snapshot.guild if deleted == "guild" else snapshot.channels[TEXT]])
+    if deleted == "guild":
+        await erase_guild(store, snapshot.guild)
+    else:
+        await store.commit([], [snapshot.channels[TEXT]])
     unload_guild(app)
     await app.run_job(resume_purges)
     assert await app.log.channels() == []

@@ -25,7 +25,6 @@ from hearth.core.messages.record import decode_record
 from hearth.core.moderation.member_records import LastSeen
 from hearth.core.ports.errors import StorageError, StorageFullError
 from hearth.core.serialization import timestamp
-from hearth.runtime import dispatch
 from hearth.runtime.follow_ups import POLL_INTERVAL_S, drain_outbox
 from hearth.runtime.outbox import Outbox, Step
 from hearth.runtime.runtime import Runtime
@@ -35,8 +34,8 @@ from hearth.store.sql.database import Database
 from tests.support.actions import accounts
 from tests.support.actions.app import ANN, BOB, CAT, GUILD, MODS, TEXT, AppHarness, all_rows
 from tests.support.actions.automod import ALERT, BLOCK, CATS, HOLD, NAMES, alerts, rule
+from tests.support.actions.crashes import KillSwitch, restart, settle
 from tests.support.actions.messages import say
-from tests.support.memory_log import MemoryLog
 from tests.support.sweeps.account_recipes import ACCOUNT_RECIPES
 from tests.support.sweeps.recipes import IN_GUILD, NAMED, OF_BOT, PROOF, RECIPES, after, result
 from tests.support.sweeps.requests import Request
@@ -170,42 +169,6 @@ IGNORED_TABLES = {
     "moderator_actions",  # Undo copies precede a deletion.
     "kept_messages",
 }
-
-
-class KillSwitch:
-    """Counts calls and writes. Once none are `left`, nothing runs and nothing is stored."""
-
-    def __init__(self, patch: pytest.MonkeyPatch) -> None:
-        self.left = inf
-        self._guard(patch, Database, "write", StorageFullError("killed"))
-        self._guard(patch, MemoryLog, "put", StorageFullError("killed"))
-        self._guard(patch, dispatch, "_dispatch_in_leader", ApiError(SHUTTING_DOWN))
-
-    def _guard(self, patch: pytest.MonkeyPatch, owner: Any, name: str, error: Exception) -> None:
-        original = getattr(owner, name)
-
-        def guarded(*args: Any) -> Any:
-            self.left -= 1
-            if self.left < 0:
-                raise error
-            return original(*args)
-
-        patch.setattr(owner, name, guarded)
-
-
-async def settle(app: AppHarness) -> None:
-    for name in "follow-up", "outbox-delete":
-        await asyncio.wait_for(app.leader.tasks.wait(name), 20)
-
-
-async def restart(app: AppHarness) -> None:
-    """Forget all work in progress, and run the job."""
-    for leader in app.leaders:
-        if leader.outbox._deleting is not None:
-            leader.outbox._deleting.cancel()
-        leader.outbox = Outbox(leader.metadata, leader.tasks, leader.partitions)
-    await app.run_job(drain_outbox)
-    await settle(app)
 
 
 async def stored(app: AppHarness) -> set[tuple[object, object]]:

@@ -6,6 +6,7 @@ from pathlib import Path
 import pytest
 
 from hearth.core.backups.manifest import METADATA_FILE
+from hearth.store.metadata.queries import cascades
 from tests.support.growth import sweep
 from tests.support.growth.cases import Case
 from tests.support.growth.meter import Meter, Work
@@ -25,7 +26,11 @@ LEFT_OUT = {"custom": SQLITE_ONLY, "generic": SQLITE_ONLY | KEEPS_CUSTOM_PLAN}
 
 # The driver prepares each frequent statement, and PostgreSQL may then stop planning for its values.
 @pytest.mark.parametrize("plans", variants("custom", "generic"))
-def test_no_plan_grows_with_the_data(tmp_path: Path, plans: str) -> None:
+def test_no_plan_grows_with_the_data(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, plans: str
+) -> None:
+    # A case runs in one transaction, where each batch would read the erased rows again.
+    monkeypatch.setattr(cascades, "BATCH_SIZE", 1_000_000)
     meter = Meter(counts_lines=False)
     copies: dict[SweptServer, PostgresCopy] = {}
 

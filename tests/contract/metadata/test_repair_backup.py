@@ -62,7 +62,7 @@ def destroy(data: DamagedData, *tables: str) -> None:
 def test_one_bad_block_in_each_table_costs_nothing_and_needs_no_decision(data: DamagedData) -> None:
     data.sql("UPDATE channels SET bridge = NULL")
     before = data.rows()
-    assert [name for name in POLICIES if not before[name]] == ["erasures"]
+    assert [name for name in POLICIES if not before[name]] == ["erasures", "deleted_guilds"]
     # These come back with their values too, but the bridge is then paused.
     paused = {"imports", "bridged_channels"}
     data.blank(*[data.pages(name)[-1] for name in POLICIES])

@@ -36,6 +36,7 @@ from tests.contract.samples.entities import (
     ENTITIES,
     GUILD,
     ROLE,
+    erase_guild,
     has_same_items,
     rows,
     run_sql,
@@ -204,7 +205,7 @@ async def test_a_commit_can_have_thousands_of_records(populated: SqlMetadataStor
 
 
 async def test_deleting_a_guild_deletes_its_records(populated: SqlMetadataStore) -> None:
-    await populated.commit([], [entities.guild])
+    await erase_guild(populated, entities.guild)
     left = [
         entities.ann,
         entities.bob,
@@ -311,7 +312,8 @@ async def test_deleting_a_user_deletes_their_records(populated: SqlMetadataStore
 async def test_owners_cannot_be_deleted_before_their_guilds(populated: SqlMetadataStore) -> None:
     with pytest.raises(ConflictError):
         await populated.commit([], [entities.ann])
-    await populated.commit([], [entities.ann, entities.guild, entities.application])
+    await erase_guild(populated, entities.guild)
+    await populated.commit([], [entities.ann, entities.application])
     left = [
         entities.bob,
         entities.bot,
@@ -763,7 +765,7 @@ async def test_deleted_channels_are_marked_for_purging(populated: SqlMetadataSto
     snapshot, ids = await populated.guild(GUILD), await populated.channel_ids(GUILD)
     await populated.commit([], [snapshot.channels[CHANNEL]])
     assert (await populated.markers("purge/"))[CHANNEL] == GUILD
-    await populated.commit([], [snapshot.guild])
+    await erase_guild(populated, snapshot.guild)
     assert await populated.markers("purge/") == dict.fromkeys(ids, GUILD)
     await populated.delete_markers("purge/", ids)
     assert await populated.markers("purge/") == {}

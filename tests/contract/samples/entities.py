@@ -703,6 +703,13 @@ async def run_sql(directory: SqlMetadataStore, sql: str) -> None:
     await directory._database.write(lambda c: c.execute(sql))
 
 
+async def erase_guild(directory: SqlMetadataStore, deleted: Guild) -> None:
+    """Delete a guild, and erase all its rows."""
+    await directory.commit([], [deleted])
+    while await directory.erase_guild_batch(deleted.id) is not None:
+        pass
+
+
 async def rows(directory: SqlMetadataStore) -> dict[str, list[tuple[object, ...]]]:
     """Return the rows of all tables that store records."""
 

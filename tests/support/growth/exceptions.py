@@ -20,10 +20,7 @@ LINEAR = {
         ban_user_from_guild with deletion, dry_run_auto_moderation_rule, get_bridge
     """,
     "It counts rows for an operator.": "find_guilds, list_guilds, show_guild, show_stats",
-    "It looks for a role's members. A bot has a role too.": """
-        delete_guild_role, delete_guild_integration, delete_my_account, guild_role_member_counts,
-        job digests
-    """,
+    "It looks for a role's members.": "delete_guild_role, guild_role_member_counts, job digests",
     "It checks each member for a moderator.": """
         dry_run_permissions, find_guild_members, list_prunable_members, preview_prune_guild,
         prune_guild, update_member_verification, get_raid_protection, update_raid_protection,
@@ -111,7 +108,7 @@ UNMEASURED = {
     "It continues an interrupted or refused step.": """
         discard_empty_thread, finish_restoring, finish_restoring_threads, note_refused_answer,
         repeat_refusals, repeat_reminders, resume_automod_action, resume_bulk_deletion,
-        resume_install, resume_prune, resume_webhook_grant, settle_refusal, store_refusals
+        resume_install, resume_webhook_grant, settle_refusal, store_refusals
     """,
     "It is a step for one user, upload or message, in a situation that no case creates.": """
         advance_upload, complete_push, confirm_address, count_upload, create_author_link,
@@ -124,6 +121,7 @@ UNMEASURED = {
         cancel_retention_rules, delete_messages_of, delete_orphaned_messages, enable_expressions,
         expire_messages, expire_thread, sweep_thread
     """,
+    "It restores one batch of members, after an undo of more than that.": "restore_members",
     "It only wakes a job.": "resend_operator_alerts, wake_email_queue, wake_expiry_alerts",
 }
 """Operations that no case runs."""

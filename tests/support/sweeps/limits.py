@@ -436,7 +436,7 @@ LIMITS = [
         R("list_guild_roles"),
     ),
     Limit(
-        "moderation.undo.commit _rejoin_threads MAX_MEMBERS_PER_THREAD",
+        "moderation.undo.restore_members rejoin_threads MAX_MEMBERS_PER_THREAD",
         2,
         R("undo_my_actions", {"action_type": 20, "user_ids": ["{member}"]}),
         [ADD_TO_THREAD, R("delete_guild_member")],

@@ -1,6 +1,5 @@
-"""Turns an undo draft into a single commit with its events and audit entries."""
+"""Turns an undo draft into a commit with its events and audit entries."""
 
-import asyncio
 from collections.abc import Sequence
 from contextlib import suppress
 
@@ -8,18 +7,17 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from hearth.actions.guilds import channels, members, roles
-from hearth.actions.messages.automod import find_profile_violation, with_hold
-from hearth.actions.messages.thread_activity import (
-    MAX_MEMBERS_PER_THREAD,
-    eligible_thread_members,
-    new_thread_members,
-)
+from hearth.actions.guilds.member_refresh import refresh_holds
 from hearth.actions.moderation.retention.rules import rule_audit
 from hearth.actions.moderation.undo.draft import UndoDraft
+from hearth.actions.moderation.undo.restore_members import (
+    MemberRestore,
+    rejoin_threads,
+    restoring_members,
+)
 from hearth.actions.moderation.undo.step import UndoStep
 from hearth.actions.threads.update import set_thread_flag, thread_audit
 from hearth.core.commits import Entity
-from hearth.core.community.models import SCREENING_FEATURE
 from hearth.core.errors import ApiError
 from hearth.core.events.base import Event
 from hearth.core.guilds.audit_log import AuditAction
@@ -45,15 +43,17 @@ from hearth.core.moderation.retention.models import RetentionRule
 from hearth.core.moderation.undo.effects import EntityChange
 from hearth.core.moderation.undo.models import DeletedChannel, MembersRemoved, ModeratorAction
 from hearth.core.patch import FieldChange
-from hearth.core.threads.events import ThreadCreate, ThreadMembersUpdate
+from hearth.core.threads.events import ThreadCreate
 from hearth.core.threads.models import Thread, ThreadFilter, ThreadMember
 from hearth.core.threads.snapshots import thread_rows
 from hearth.core.voice.events import VoiceStateUpdate
 from hearth.core.webhooks.models import webhooks_in_channel
+from hearth.runtime.follow_ups import BATCH_SIZE
 from hearth.runtime.moderation.offboarding import pardon
 from hearth.runtime.moderation.retention import postpone_expiry
 from hearth.runtime.moderation.undo import record_action
 from hearth.runtime.scopes import AuditDraft, GuildScope
+from hearth.util.batches import paced
 
 _INVERSE_PAIRS = ((10, 12), (13, 15), (22, 23), (30, 32))
 """Audit actions that reverse each other: channels, overwrites, bans and roles."""
@@ -73,13 +73,15 @@ class UndoCommit(Struct):
     audit: list[AuditDraft] = []
     events: list[Event] = []
     joined: dict[int, set[int]] = {}
-    """Restored members, by the threads they had joined."""
+    """The threads that each restored member had joined."""
+    deferred: dict[int, MemberRestore] = {}
+    """The members who don't fit into the commit, and follow in batches."""
     pardoned: set[int] = set()
     """The users whose kick or ban is undone."""
 
     async def add(self, step: UndoStep) -> None:
         """Add the current step, and record the undo itself as an action by the caller."""
-        scope, action, pairs = self.scope, step.action, self.draft.step_changes()
+        scope, action, pairs = self.scope, step.action, await self.draft.step_changes()
         inverse = ModeratorAction(
             id=scope.runtime.make_id(),
             guild_id=action.guild_id,
@@ -94,7 +96,7 @@ class UndoCommit(Struct):
         for effect in action.effects:
             for thread_id, user_id in effect.threads if isinstance(effect, MembersRemoved) else ():
                 if user_id in restored:
-                    self.joined.setdefault(thread_id, set()).add(user_id)
+                    self.joined.setdefault(user_id, set()).add(thread_id)
         if (
             action.action_type in (AuditAction.MEMBER_KICK, AuditAction.MEMBER_BAN_ADD)
             and action.target_id
@@ -124,13 +126,15 @@ class UndoCommit(Struct):
         await self._add_channels()
         await self._revoke_archive_invites()
         threads = self._add_threads()
-        self._restore_raid_notice()
         for _, guild in draft.guild.accepted_changes():
             self.save += filter(None, [guild])
             self.events.append(GuildUpdate())
         for _, asset in draft.images.accepted_changes():
+            restore = self.deferred.get(asset.user_id or 0) if asset else None
+            if asset and restore and restore.member:
+                restore.images += (asset,)
             # A later step may have removed the owner of the image again.
-            if asset and (
+            elif asset and (
                 draft.roles.get(asset.role_id or 0) or draft.members.get(asset.user_id or 0)
             ):
                 (self.beside if asset.blob else self.delete).append(asset)
@@ -138,42 +142,20 @@ class UndoCommit(Struct):
         extra = await pardon(scope.runtime, scope.snapshot, self.save, unbanned)
         restored = [row.channel_id for row in self.delete if isinstance(row, DeletedChannel)]
         await postpone_expiry(scope.runtime, scope.guild.id, "channel", restored)
-        await scope.commit(
-            save=[*self.save, *extra.save],
-            delete=self.delete,
-            hide=self.hide,
-            store_only=[*self.beside, *extra.store_only],
-            audit=self.audit,
-            events=[*self.events, *extra.events],
-            recorded=True,
-        )
-        for thread in threads:
-            with suppress(ApiError):  # The disk is full. The thread works without the flag.
-                await set_thread_flag(scope, thread.parent_id or 0, thread.id, has_thread=True)
-        with suppress(ApiError):  # The disk is full. Users can join or be added again.
-            await self._rejoin_threads()
-
-    async def _rejoin_threads(self) -> None:
-        """Restore thread memberships, after the commit that restored the guild memberships."""
-        scope, snapshot = self.scope, self.scope.aggregate.snapshot
-        if not self.joined or snapshot is None:
-            return
-        save: list[Entity] = []
-        events: list[Event] = []
-        for thread in await scope.runtime.metadata.threads(
-            scope.guild.id, self.joined, deleted=True
-        ):
-            id, capacity = thread.channel.id, MAX_MEMBERS_PER_THREAD - len(thread.members)
-            user_ids = sorted(
-                user_id for user_id in self.joined[id] if user_id in snapshot.members
-            )[:capacity]
-            save += new_thread_members(scope, id, user_ids)
-            if id in snapshot.threads and (
-                added := eligible_thread_members(snapshot, thread.channel, user_ids)
-            ):
-                events.append(ThreadMembersUpdate(id, added=tuple(added)))
-        if save:
-            await scope.commit(save=save, events=events)
+        async with restoring_members(scope, [*self.deferred.values()]) as entries:
+            await scope.commit(
+                save=[*self.save, *extra.save],
+                delete=self.delete,
+                hide=self.hide,
+                store_only=[*self.beside, *extra.store_only, *entries],
+                audit=self.audit,
+                events=[*self.events, *extra.events],
+                recorded=True,
+            )
+            for thread in threads:
+                with suppress(ApiError):  # The disk is full. The thread works without the flag.
+                    await set_thread_flag(scope, thread.parent_id or 0, thread.id, has_thread=True)
+            await rejoin_threads(scope, self.joined)
 
     def _add_rules(self) -> None:
         """Add retention rules. A stricter one waits, as it does after an edit."""
@@ -198,10 +180,13 @@ class UndoCommit(Struct):
 
     async def _add_members(self) -> None:
         scope = self.scope
-        bans, changed = (
-            [*self.draft.bans.accepted_changes()],
-            [*self.draft.members.accepted_changes()],
-        )
+        bans = [*self.draft.bans.accepted_changes()]
+        changed: list[tuple[Member | None, Member | None]] = []
+        async for old, new in paced(self.draft.members.accepted_changes()):
+            if new and not old and new.holds & Hold.QUEUE:
+                self._restore_raid_notice()
+            if len(changed) < BATCH_SIZE or new is None or not self._defer(old, new):
+                changed.append((old, new))
         # Other processes need the users for the events.
         non_member_ids = {new.user_id for old, new in changed if new and not old}
         non_member_ids |= {ban.user_id for pair in bans for ban in pair if ban}
@@ -215,11 +200,9 @@ class UndoCommit(Struct):
             elif old is not None:
                 self.delete.append(old)
                 self.events.append(GuildBanRemove(old))
-        for index, (old, drafted) in enumerate(changed, 1):
-            if index % members.SEARCH_BATCH_SIZE == 0:
-                await asyncio.sleep(0)
+        async for old, drafted in paced(changed):
             if drafted is not None:
-                new = drafted if old else await self._refresh_holds(drafted)
+                new = drafted if old else await refresh_holds(scope, drafted)
                 self.save.append(new)
                 self.events.append(GuildMemberUpdate(new) if old else GuildMemberAdd(new))
                 state = scope.snapshot.voice_states.get(new.user_id)
@@ -229,18 +212,24 @@ class UndoCommit(Struct):
                 self.delete.append(old)
                 self.events.append(GuildMemberRemove(old))
 
-    async def _refresh_holds(self, member: Member) -> Member:
-        """Recompute a restored member's holds, since their name or the rules may have changed."""
-        if member.holds & Hold.RULES and SCREENING_FEATURE not in self.scope.guild.features:
-            member = replace(member, holds=member.holds & ~Hold.RULES)
-        return with_hold(member, await find_profile_violation(self.scope, member))
+    def _defer(self, old: Member | None, new: Member) -> bool:
+        """Leave a member to a batch, unless the change takes something away that still counts."""
+        user_id = new.user_id
+        if old is None:
+            thread_ids = tuple(self.joined.pop(user_id, ()))
+            self.deferred[user_id] = MemberRestore(user_id, new.roles, new, thread_ids)
+            return True
+        lost = {*old.roles}.difference(new.roles)
+        if replace(old, roles=new.roles) != new or any(map(self.draft.roles.get, lost)):
+            return False
+        self.deferred[user_id] = MemberRestore(user_id, tuple({*new.roles}.difference(old.roles)))
+        return True
 
     def _restore_raid_notice(self) -> None:
-        """Show the raid notice again if members are restored into the raid queue."""
+        """Show the raid notice again, because a member is restored into the raid queue."""
         draft = self.draft
         guild = draft.guild.get(self.scope.guild.id)
-        restored = (new for old, new in draft.members.accepted_changes() if new and not old)
-        if guild and not guild.raid_detected_at_ms and any(m.holds & Hold.QUEUE for m in restored):
+        if guild and not guild.raid_detected_at_ms:
             draft.guild.put(
                 guild.id, replace(guild, raid_detected_at_ms=self.scope.runtime.wall_ms())
             )
@@ -310,8 +299,8 @@ class UndoCommit(Struct):
         """Return the audit entries that the same changes would produce if made manually."""
         audits: list[AuditDraft] = []
         # The entry for a restored or deleted role also covers its members and overwrites.
-        whole_role = any(None in pair and isinstance(pair[0] or pair[1], Role) for pair in pairs)
-        for pair in pairs:
+        role_pairs = [pair for pair in pairs if type(pair[0] or pair[1]) is Role]
+        for pair in role_pairs if any(None in pair for pair in role_pairs) else pairs:
             match pair:
                 case (Role() | None as old, Role() | None as new) if entity := old or new:
                     kind = (
@@ -323,8 +312,6 @@ class UndoCommit(Struct):
                     )
                     entry = AuditDraft(kind, entity.id, roles.role_audit_changes(old, new))
                     audits.append(entry if old else _mark_restored(entry))
-                case _ if whole_role:
-                    pass
                 case RetentionRule() as old, RetentionRule() as new:
                     channel = self.draft.channel(new.channel_id or 0)
                     audits.append(replace(rule_audit(old, new), id=action_id, channel=channel))

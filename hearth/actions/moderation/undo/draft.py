@@ -1,16 +1,20 @@
 """A guild as it would be after an undo. Nothing is stored until the whole draft is committed."""
 
 from collections.abc import Iterator, Mapping, Sequence
+from itertools import chain
 from typing import Any, Generic, TypeVar
 
 from hearth.core.guilds.bans import Ban
 from hearth.core.guilds.channels import Channel, ChannelType
+from hearth.core.guilds.members import Member
 from hearth.core.messages.files.assets import Asset
 from hearth.core.moderation.retention.models import RetentionRule
 from hearth.core.moderation.undo.effects import EntityChange
 from hearth.core.permissions import P
 from hearth.core.threads.models import Thread
+from hearth.runtime.member_scans import find_role_holders
 from hearth.runtime.scopes import GuildScope
+from hearth.util.batches import paced
 
 T = TypeVar("T")
 K = TypeVar("K")
@@ -37,10 +41,11 @@ class Overlay(Generic[K, T]):
         entries = {**self.stored, **self.accepted, **self.step}
         return [value for value in entries.values() if value is not None]
 
-    def step_changes(self) -> list[tuple[T | None, T | None]]:
-        """Return the objects that this step changes, before and after it."""
-        pairs = ((self._before_step(key), new) for key, new in self.step.items())
-        return [(old, new) for old, new in pairs if old != new]
+    def step_changes(self) -> Iterator[tuple[T | None, T | None]]:
+        """Yield the objects that this step changes, before and after it."""
+        for key, new in self.step.items():
+            if (old := self._before_step(key)) != new:
+                yield old, new
 
     def accepted_changes(self) -> Iterator[tuple[T | None, T | None]]:
         """Yield the objects that the accepted steps change, as stored and as they will be."""
@@ -114,9 +119,17 @@ class UndoDraft:
         overlay = self.channels if self.channels.get(channel.id) else self.deleted
         overlay.put(channel.id, channel)
 
-    def step_changes(self) -> list[EntityChange]:
+    async def find_holders(self, role_id: int) -> list[Member]:
+        """Return the members who have a role in the draft."""
+        stored_ids = await find_role_holders(self._scope.snapshot, role_id)
+        user_ids = dict.fromkeys([*stored_ids, *self.members.accepted, *self.members.step])
+        members = paced(map(self.members.get, user_ids))
+        return [member async for member in members if member and role_id in member.roles]
+
+    async def step_changes(self) -> list[EntityChange]:
         """Return what this step changes."""
-        return [pair for overlay in self._overlays for pair in overlay.step_changes()]
+        pairs = chain.from_iterable(overlay.step_changes() for overlay in self._overlays)
+        return [pair async for pair in paced(pairs)]
 
     def end_step(self, *, accept: bool) -> None:
         """Accept or drop the changes of this step."""

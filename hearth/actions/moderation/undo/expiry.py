@@ -4,6 +4,7 @@ from collections import defaultdict
 from collections.abc import Sequence
 
 from msgspec import Struct
+from msgspec.structs import replace
 
 from hearth.actions.messages.settings_cleanup import start_settings_cleanup
 from hearth.actions.messages.undo import restore_messages, undo_lock
@@ -14,7 +15,9 @@ from hearth.core.moderation.undo.models import ModeratorAction
 from hearth.core.operations import SYSTEM, Handler, operation
 from hearth.core.permissions import P
 from hearth.runtime.dispatch import dispatch
+from hearth.runtime.follow_ups import follow_up_in_batches
 from hearth.runtime.maintenance import purge_channels, redact
+from hearth.runtime.outbox import Step
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import GuildScope
 
@@ -87,27 +90,43 @@ async def finish_restoring_threads(scope: GuildScope, body: ActionIds) -> None:
 
 @operation(name="erase_actions", commits=True)
 async def erase_actions(scope: GuildScope, body: ActionIds) -> None:
-    """Erase actions and all their retained data."""
+    """Erase one batch of expired actions and their retained data."""
+    await erase_action_batch(scope, body)
+
+
+@operation(name="erase_action_batch", commits=True)
+async def erase_action_batch(scope: GuildScope, body: ActionIds) -> bool:
+    """Erase one batch of some actions' rows, and return whether any may be left."""
     if scope.caller.kind != "system":
         raise ApiError(UNAUTHORIZED)
-    await _erase(
-        scope, await scope.runtime.metadata.get_moderator_actions(scope.guild.id, body.ids)
-    )
+    runtime, metadata = scope.runtime, scope.runtime.metadata
+    untitled = [title.thread_id for title in await metadata.retained_titles(body.ids)]
+    await redact(metadata.redact_titles(untitled))
+    async with undo_lock(scope):
+        channel_ids = await redact(metadata.erase_action_batch(body.ids))
+    if channel_ids:
+        purge_channels(runtime, channel_ids)
+        start_settings_cleanup(runtime, channel_ids[0] if len(channel_ids) == 1 else None)
+    return channel_ids is not None
 
 
-@operation(name="erase_deletions", commits=True)
+@operation(name="erase_deletions", commits=True, batches=True)
 async def erase_deletions(scope: GuildScope) -> None:
     """Erase everything that moderators have deleted in a guild."""
     if scope.caller.kind != "system":
         raise ApiError(UNAUTHORIZED)
     metadata, guild_id = scope.runtime.metadata, scope.guild.id
+    before = None
     while actions := await metadata.list_undoable_actions(
-        guild_id, BATCH_SIZE, after=0, deleted=True
+        guild_id, BATCH_SIZE, after=0, before=before, deleted=True
     ):
-        await _erase(scope, actions)
+        await _erase_early(scope, actions)
+        before = actions[-1].id
 
 
-@operation("DELETE", "/guilds/{guild_id}/actions/{action_id}", commits=True, extension=True)
+@operation(
+    "DELETE", "/guilds/{guild_id}/actions/{action_id}", commits=True, batches=True, extension=True
+)
 async def erase_moderator_action(scope: GuildScope, action_id: int) -> None:
     """Permanently erase what an action deleted, ahead of its expiry. Guild owner only."""
     if scope.member is not None and scope.member.user_id != scope.guild.owner_id:
@@ -116,24 +135,13 @@ async def erase_moderator_action(scope: GuildScope, action_id: int) -> None:
     actions = await scope.runtime.metadata.get_moderator_actions(scope.guild.id, [action_id])
     if not actions or actions[0].undone:
         raise ApiError(UNKNOWN_ACTION)
-    await _erase(scope, actions)
+    await _erase_early(scope, actions)
 
 
-async def _erase(scope: GuildScope, actions: Sequence[ModeratorAction]) -> None:
-    """Delete the rows first.
-
-    After a crash, the next startup purges the messages of the channels.
-    """
-    runtime, ids = scope.runtime, {action.id for action in actions}
-    deleted = await runtime.metadata.list_deleted_channels(scope.guild.id)
-    channels = [channel for mark, channel in deleted if mark.action_id in ids]
-    deleted_ids = [channel.id for channel in channels]
-    for channel in channels:
-        deleted_ids += await runtime.metadata.thread_ids(scope.guild.id, channel.id)
-    untitled = [title.thread_id for title in await runtime.metadata.retained_titles(ids)]
-    await redact(runtime.metadata.redact_titles([*deleted_ids, *untitled]))
-    async with undo_lock(scope):
-        await runtime.write([], [*channels, *actions])
-    if channels:
-        purge_channels(runtime, deleted_ids)
-        start_settings_cleanup(runtime, deleted_ids[0] if len(deleted_ids) == 1 else None)
+async def _erase_early(scope: GuildScope, actions: Sequence[ModeratorAction]) -> None:
+    """Drop the actions' effects first, so that no undo restores a channel that is half erased."""
+    step = Step(
+        "erase_action_batch", {"guild_id": scope.guild.id}, ActionIds([a.id for a in actions])
+    )
+    async with follow_up_in_batches(scope, [step]) as entries:
+        await scope.runtime.write([*(replace(action, effects=()) for action in actions), *entries])

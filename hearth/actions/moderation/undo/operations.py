@@ -86,6 +86,7 @@ async def list_moderator_actions(scope: GuildScope, query: ActionsQuery) -> Acti
     "POST",
     "/guilds/{guild_id}/actions/undo",
     commits=True,
+    batches=True,
     rate=Rate(10, per=10),
     extension=True,
     retry=Action(),
@@ -133,6 +134,7 @@ async def undo_moderator_actions(scope: GuildScope, body: UndoForm) -> UndoneObj
     "POST",
     "/guilds/{guild_id}/actions/@me/undo",
     commits=True,
+    batches=True,
     rate=Rate(10, per=10),
     extension=True,
     retry=Action(),
@@ -181,7 +183,7 @@ async def _without_corrections(
 async def _undo(
     scope: GuildScope, actions: Sequence[ModeratorAction], *, overwrite: bool
 ) -> UndoneObject:
-    """Undo the actions still in effect in one commit, then restore their messages."""
+    """Undo the actions still in effect, then restore their messages."""
     active = [action for action in actions if not action.undone]
     draft = await create_draft(scope, active)
     commit = UndoCommit(scope, draft)

@@ -83,9 +83,9 @@ async def plan_steps(
             accept = not step.is_blocked and (ready or step.is_complete)
             yield step, accept
             draft.end_step(accept=accept)
-            await asyncio.sleep(0)
         if not accept:
-            later.record(action.user_id, action_conflict_keys(action))
+            await later.record(action.user_id, action_conflict_keys(action))
+        await asyncio.sleep(0)
 
 
 def _subject_ids(actions: Sequence[ModeratorAction]) -> set[int]:
@@ -136,9 +136,9 @@ async def _revert_effect(step: UndoStep, effect: Effect) -> None:
         case ChannelDeleted():
             revert_channels.restore_channel(step, effect)
         case HoldersChanged():
-            revert_roles.revert_holders(step, effect)
+            await revert_roles.revert_holders(step, effect)
         case RoleCreated():
-            revert_roles.delete_created_role(step, effect)
+            await revert_roles.delete_created_role(step, effect)
         case RoleDeleted():
             revert_roles.restore_role(step, effect)
         case MembersRemoved():

@@ -23,6 +23,7 @@ from hearth.core.moderation.undo.models import (
 )
 from hearth.core.permissions import P
 from hearth.runtime.moderation.undo import icon_path
+from hearth.util.batches import paced
 
 
 def _can_manage(step: UndoStep, role: Role) -> bool:
@@ -45,14 +46,14 @@ def restore_role(step: UndoStep, effect: RoleDeleted) -> None:
         _restore_icon(step, role.id)
 
 
-def delete_created_role(step: UndoStep, effect: RoleCreated) -> None:
+async def delete_created_role(step: UndoStep, effect: RoleCreated) -> None:
     """Delete a created role, reversibly. Use by others counts as a conflicting change."""
     draft, id = step.draft, effect.id
     role = draft.roles.get(id)
     if role is None:
         step.report("role_created", "done", id, name=effect.name)
         return
-    holders = [candidate for candidate in draft.members.all() if id in candidate.roles]
+    holders = await draft.find_holders(id)
     channels = [
         candidate
         for candidate in draft.channels.all()
@@ -62,7 +63,7 @@ def delete_created_role(step: UndoStep, effect: RoleCreated) -> None:
     status = step.get_status(allowed=_can_manage(step, role), changed=changed)
     if step.report("role_created", status, id, name=role.name):
         draft.roles.put(id, None)
-        for member in holders:
+        async for member in paced(holders):
             remaining = tuple(role for role in member.roles if role != id)
             draft.members.put(member.user_id, replace(member, roles=remaining))
         for channel in channels:
@@ -107,13 +108,13 @@ def _restore_icon(step: UndoStep, role_id: int) -> None:
     step.draft.images.put(path, step.images.get(path, no_icon))
 
 
-def revert_holders(step: UndoStep, effect: HoldersChanged) -> None:
+async def revert_holders(step: UndoStep, effect: HoldersChanged) -> None:
     """Take a role from those who were given it, or give it back to those who lost it."""
     kind, id = "role_given" if effect.given else "role_taken", effect.role_id
     role, members = step.draft.roles.get(id), step.draft.members
     users: defaultdict[EffectStatus, list[int]] = defaultdict(list)
     allowed = role is not None and _can_manage(step, role)
-    for user_id in effect.user_ids:
+    async for user_id in paced(effect.user_ids):
         member = members.get(user_id)
         status: EffectStatus
         if role is None or member is None:

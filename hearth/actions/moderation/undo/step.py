@@ -17,6 +17,7 @@ from hearth.core.moderation.undo.forms import EffectStatus, UndoEffectObject
 from hearth.core.moderation.undo.models import ModeratorAction
 from hearth.core.permissions import P, outranks
 from hearth.runtime.scopes import GuildScope
+from hearth.util.batches import paced
 
 
 def action_conflict_keys(action: ModeratorAction) -> list[Hashable]:
@@ -32,9 +33,9 @@ class LaterChanges:
         self.users_by_key: dict[Hashable, set[int | None]] = {}
         """The users who modified each key. See `conflict_keys`."""
 
-    def record(self, user_id: int | None, keys: Iterable[Hashable]) -> None:
+    async def record(self, user_id: int | None, keys: Iterable[Hashable]) -> None:
         """Record that a user modified these keys."""
-        for key in keys:
+        async for key in paced(keys):
             self.users_by_key.setdefault(key, set()).add(user_id)
 
 

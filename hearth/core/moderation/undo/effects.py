@@ -1,7 +1,7 @@
 """Describes the difference between two states of a guild as effects that can be undone."""
 
 from collections import defaultdict
-from collections.abc import Hashable, Iterable, Iterator
+from collections.abc import Hashable, Iterable, Iterator, Sequence
 from typing import Any, TypeVar
 
 import msgspec
@@ -44,54 +44,67 @@ _CHANNEL_FIELDS = tuple(name for name in Channel.__struct_fields__ if name != "o
 T = TypeVar("T", bound=Struct)
 
 
-def compute_effects(pairs: Iterable[EntityChange]) -> tuple[Effect, ...]:
-    """Return a change's effects in the order in which they must be reverted.
+class EffectCollector:
+    """Collects the effects of a change, one object at a time."""
 
-    Deleted objects are restored first, because other effects reference them. Created objects are
-    removed last.
-    """
-    first: list[Effect] = []
-    changes: list[Effect] = []
-    last: list[Effect] = []
-    removed: list[int] = []
-    holders: defaultdict[tuple[int, bool], list[int]] = defaultdict(list)
-    for pair in pairs:
+    def __init__(self) -> None:
+        self._first: list[Effect] = []
+        self._changes: list[Effect] = []
+        self._last: list[Effect] = []
+        self._removed: list[int] = []
+        self._holders: defaultdict[tuple[int, bool], list[int]] = defaultdict(list)
+
+    def add(self, pair: EntityChange) -> None:
+        """Add the effects of one object's change."""
         match pair:
+            case Member() as old, Member() as new:
+                self._changes += _diff_fields("member", old.user_id, old, new, MEMBER_FIELDS)
+                for role_id in {*old.roles} ^ {*new.roles}:
+                    self._holders[role_id, role_id in new.roles].append(old.user_id)
             case Channel() as old, None:
-                first.append(ChannelDeleted(old.id))
+                self._first.append(ChannelDeleted(old.id))
             case Role() as old, None:
-                first.append(RoleDeleted(old))
+                self._first.append(RoleDeleted(old))
             case Ban() as ban, None:
-                first.append(BanChanged(ban, added=False))
+                self._first.append(BanChanged(ban, added=False))
             case None, Ban() as ban:
-                first.append(BanChanged(ban, added=True))
+                self._first.append(BanChanged(ban, added=True))
             case Member() as old, None:
-                removed.append(old.user_id)
+                self._removed.append(old.user_id)
             case None, Channel() as new:
-                last.append(ChannelCreated(new.id, new.name))
+                self._last.append(ChannelCreated(new.id, new.name))
             case None, Role() as new:
-                last.append(RoleCreated(new.id, new.name))
+                self._last.append(RoleCreated(new.id, new.name))
             case Guild() as old, Guild() as new:
-                changes += _diff_fields("guild", old.id, old, new, GUILD_CHANNEL_FIELDS)
+                self._changes += _diff_fields("guild", old.id, old, new, GUILD_CHANNEL_FIELDS)
             case RetentionRule() as old, RetentionRule() as new:
                 subject = "channel" if old.channel_id else "guild"
                 limits = get_json_field(old, "limits"), get_json_field(new, "limits")
-                changes.append(FieldChanged(subject, abs(old.target_id), "retention", *limits))
+                self._changes.append(
+                    FieldChanged(subject, abs(old.target_id), "retention", *limits)
+                )
             case Role() as old, Role() as new:
-                changes += _diff_fields("role", old.id, old, new, Role.__struct_fields__)
+                self._changes += _diff_fields("role", old.id, old, new, Role.__struct_fields__)
             case Channel() as old, Channel() as new:
-                changes += _diff_fields("channel", old.id, old, new, _CHANNEL_FIELDS)
-                changes += _diff_overwrites(old, new)
-            case Member() as old, Member() as new:
-                changes += _diff_fields("member", old.user_id, old, new, MEMBER_FIELDS)
-                for role_id in {*old.roles} ^ {*new.roles}:
-                    holders[role_id, role_id in new.roles].append(old.user_id)
+                self._changes += _diff_fields("channel", old.id, old, new, _CHANNEL_FIELDS)
+                self._changes += _diff_overwrites(old, new)
             case _:
                 pass
-    if removed:
-        first.append(MembersRemoved(tuple(removed)))
-    changes += [HoldersChanged(*key, tuple(ids)) for key, ids in sorted(holders.items())]
-    return (*first, *changes, *last)
+
+    def add_former_holders(self, role_id: int, user_ids: Sequence[int]) -> None:
+        """Add members who lose a role in later batches."""
+        if user_ids:
+            self._holders[role_id, False] += user_ids
+
+    def finish(self) -> tuple[Effect, ...]:
+        """Return the effects in the order in which they must be reverted.
+
+        Deleted objects are restored first, because other effects reference them. Created objects
+        are removed last.
+        """
+        removed = [MembersRemoved(tuple(self._removed))] if self._removed else []
+        holders = [HoldersChanged(*key, tuple(ids)) for key, ids in sorted(self._holders.items())]
+        return (*self._first, *removed, *self._changes, *holders, *self._last)
 
 
 def _diff_fields(

@@ -5,7 +5,7 @@ from collections.abc import Collection
 from hearth.core.community.archive.models import ArchiveConsent, ArchiveConsentObject
 from hearth.core.guilds.channels import Channel
 from hearth.core.users.auth.models import ACTIVE
-from hearth.store.metadata.base import BaseQueries
+from hearth.store.metadata.base import BaseQueries, is_live_sql
 from hearth.store.metadata.queries.channels import CHANNELS, IS_DELETED
 from hearth.store.metadata.queries.sanctions import suspended_condition
 from hearth.store.metadata.tables import Table
@@ -22,15 +22,16 @@ LEFT JOIN archive_consents c ON c.user_id = u.id AND c.guild_id = ?
 WHERE coalesce(a.disabled, {ACTIVE}) = {ACTIVE} AND (u.bot = 0 OR NOT {suspended_condition("u.id")})
 """
 
-_CONSENTS = """
+_CONSENTS = f"""
 SELECT g.id, g.name, coalesce(c.choice, 'new') FROM guilds g
 LEFT JOIN archive_consents c ON c.guild_id = g.id AND c.user_id = ?
 WHERE g.id IN (
     SELECT guild_id FROM members WHERE user_id = ?
     UNION SELECT guild_id FROM departures WHERE user_id = ?
 ) AND (c.choice IS NOT NULL OR g.id IN (SELECT guild_id FROM channels WHERE published = 1))
+AND {is_live_sql("g.id")}
 ORDER BY g.id
-"""
+"""  # noqa: S608
 
 _ROOTS = """
 FROM channels c

@@ -6,7 +6,7 @@ from msgspec import Struct
 
 from hearth.core.guilds.channels import Channel
 from hearth.core.messages.log import PURGE_MARKER
-from hearth.store.metadata.base import BaseQueries
+from hearth.store.metadata.base import BaseQueries, is_live_sql
 from hearth.store.metadata.tables import Table
 from hearth.store.sql.database import SqlConnection
 
@@ -17,12 +17,13 @@ IS_DELETED = "EXISTS (SELECT 1 FROM deleted_channels WHERE channel_id = channels
 
 
 def is_hidden_sql(column: str) -> str:
-    """Return a condition: the channel in `column`, or its parent, is soft-deleted."""
+    """Return a condition: the channel in `column`, its parent or its guild is soft-deleted."""
     # The offset keeps PostgreSQL from turning this into a join. It would expect nearly all rows to
     # be hidden, and sort a whole table to fill one page.
     return (
-        "EXISTS (SELECT 1 FROM channels h JOIN deleted_channels d"  # noqa: S608
-        f" ON d.channel_id IN (h.id, h.parent_id) WHERE h.id = {column} LIMIT 1 OFFSET 0)"
+        f"EXISTS (SELECT 1 FROM channels h WHERE h.id = {column}"  # noqa: S608
+        " AND (EXISTS (SELECT 1 FROM deleted_channels d WHERE d.channel_id IN (h.id, h.parent_id))"
+        f" OR NOT {is_live_sql('h.guild_id')}) LIMIT 1 OFFSET 0)"
     )
 
 

@@ -2,7 +2,7 @@
 
 from hearth.core.bots.commands.models import ApplicationCommand, CommandPermissions, CommandSet
 from hearth.core.users.models import Application
-from hearth.store.metadata.base import BaseQueries
+from hearth.store.metadata.base import BaseQueries, is_live_sql
 from hearth.store.metadata.tables import Table
 from hearth.store.sql.database import Value
 
@@ -48,8 +48,9 @@ class CommandQueries(BaseQueries):
     async def list_installed_guild_ids(self, application: Application) -> list[int]:
         """Return the guilds that an application was added to, with or without its bot."""
         source = (
-            "FROM (SELECT guild_id FROM members WHERE user_id = ?"
+            "FROM (SELECT guild_id FROM members WHERE user_id = ?"  # noqa: S608
             " UNION SELECT guild_id FROM integrations WHERE application_id = ?) AS installed"
+            f" WHERE {is_live_sql('installed.guild_id')}"
         )
         return await self._ids("guild_id", source, application.bot_id, application.id)
 

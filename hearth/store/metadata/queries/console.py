@@ -8,7 +8,7 @@ from hearth.core.operator.ports import (
     InviteSearchRow,
 )
 from hearth.core.users.auth.models import DELETED, DISABLED, SUSPENDED
-from hearth.store.metadata.base import BaseQueries
+from hearth.store.metadata.base import BaseQueries, is_live_sql
 from hearth.store.metadata.name_search import like_pattern, name_condition
 from hearth.store.metadata.queries.channels import is_hidden_sql
 from hearth.store.metadata.queries.invites import INVITES
@@ -75,6 +75,7 @@ class ConsoleQueries(BaseQueries):
         condition, values = await self._contains_condition(
             text, "guilds g", "g.name", "CAST(g.id AS TEXT)"
         )
+        condition = f"({condition}) AND {is_live_sql('g.id')}"
         order = f"ORDER BY {FILE_BYTES} DESC, g.id DESC" if by_size else "ORDER BY g.id DESC"
         # The inner query picks the page, so that members are counted for its guilds only.
         page = f"SELECT g.id FROM guilds g WHERE {condition} {order} LIMIT ? OFFSET ?"  # noqa: S608

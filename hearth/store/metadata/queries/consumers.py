@@ -1,10 +1,15 @@
 """Cursors of the journal's consumers, and markers of other background work, in SQL."""
 
 from collections.abc import Iterator, Mapping, Sequence
+from functools import partial
 
 from hearth.core.operator.stamps import DOUBT_CURSOR
 from hearth.store.metadata.base import BaseQueries
 from hearth.store.sql.database import SqlConnection
+from hearth.util.batches import batches
+
+MARKER_BATCH_SIZE = 1024
+"""Maximum number of markers that one transaction deletes."""
 
 
 def _chunks(names: Sequence[str]) -> Iterator[Sequence[str]]:
@@ -94,12 +99,13 @@ class CursorQueries(BaseQueries):
     async def delete_markers(self, prefix: str, ids: Sequence[int]) -> None:
         """Delete some of the cursors that `markers` returns."""
 
-        def delete(connection: SqlConnection) -> None:
-            for id in sorted(ids):
-                connection.execute("DELETE FROM cursors WHERE consumer = ?", [f"{prefix}{id}"])
+        def delete(connection: SqlConnection, names: Sequence[str]) -> None:
+            for chunk in _chunks(names):
+                marks = ",".join("?" * len(chunk))
+                connection.execute(f"DELETE FROM cursors WHERE consumer IN ({marks})", chunk)  # noqa: S608
 
-        if ids:
-            await self._database.write(delete)
+        for names in batches([f"{prefix}{id}" for id in sorted(ids)], MARKER_BATCH_SIZE):
+            await self._database.write(partial(delete, names=names))
 
     async def set_cursors(self, cursors: Mapping[str, int]) -> None:
         """Store cursors, even if that moves them back."""

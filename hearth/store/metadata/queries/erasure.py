@@ -132,7 +132,7 @@ class ErasureQueries(BaseQueries):
                 "UPDATE copies SET source_channel_id = NULL WHERE source_id = ?", [user_id]
             )
             if titles := KEPT_TITLES.many(connection, "WHERE user_id = ?", [user_id]):
-                _redact_titles(connection, [title.thread_id for title in titles])
+                redact_thread_titles(connection, [title.thread_id for title in titles])
                 KEPT_TITLES.delete(connection, titles)
             if purge:
                 written = f"user_id = ? AND ({_ABOUT_THREAD} OR {_ABOUT_VOICE})"
@@ -147,7 +147,7 @@ class ErasureQueries(BaseQueries):
             source = f"FROM audit_log WHERE {_ABOUT_THREAD} AND NOT {exists}"
             thread_ids = await self._ids("target_id", source)
         if thread_ids:
-            await self._database.write(partial(_redact_titles, thread_ids=thread_ids))
+            await self._database.write(partial(redact_thread_titles, thread_ids=thread_ids))
 
     async def _select_in(self, table: Table[Row], column: str, ids: Collection[int]) -> list[Row]:
         if not ids:
@@ -166,7 +166,8 @@ class ErasureQueries(BaseQueries):
         return await self._database.read(read)
 
 
-def _redact_titles(connection: SqlConnection, thread_ids: Collection[int]) -> None:
+def redact_thread_titles(connection: SqlConnection, thread_ids: Collection[int]) -> None:
+    """Erase the titles of threads in audit log entries and reports."""
     about, ids = connection.in_condition("target_id", thread_ids)
     _redact_entries(connection, {"name"}, f"{about} AND {_ABOUT_THREAD}", [ids])
     inside, ids = connection.in_condition("channel_id", thread_ids)

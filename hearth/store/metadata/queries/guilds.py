@@ -16,9 +16,9 @@ from hearth.core.messages.expressions.stickers import Sticker
 from hearth.core.moderation.automod.models import AutomodRule
 from hearth.core.voice.soundboard import Sound
 from hearth.core.webhooks.models import Webhook
-from hearth.store.metadata.base import BaseQueries
+from hearth.store.metadata.base import BaseQueries, is_live_sql
 from hearth.store.metadata.queries.automod import AUTOMOD_RULES
-from hearth.store.metadata.queries.channels import CHANNELS, IS_DELETED, mark_purges_sql
+from hearth.store.metadata.queries.channels import CHANNELS, IS_DELETED
 from hearth.store.metadata.queries.emojis import EMOJIS
 from hearth.store.metadata.queries.members import (
     MEMBERS,
@@ -36,15 +36,28 @@ from hearth.store.metadata.queries.webhooks import WEBHOOKS
 from hearth.store.metadata.tables import Table
 from hearth.store.sql.database import SqlConnection
 
+_ENTRY_TABLES = (
+    "invites", "vanity_addresses", "templates", "webhooks", "integrations", "commands", "emojis",
+    "stickers", "sounds", "guild_exports",
+)  # fmt: skip
+"""Tables whose rows can be reached without loading their guild. Limits keep them small."""
+
+_MARK_DELETED = (
+    "INSERT INTO deleted_guilds (guild_id) SELECT id FROM guilds WHERE id = ?"
+    " ON CONFLICT DO NOTHING"
+)
+
+_IS_LIVE = is_live_sql("guilds.id")
+
 
 class _GuildTable(Table[Guild]):
-    """Deleting a guild cascades to its channels."""
+    """Deleting a guild only hides it, until `erase_guild_batch` has erased its rows."""
 
     def delete(self, connection: SqlConnection, structs: Sequence[Struct]) -> None:
-        ids = [struct.id for struct in structs if isinstance(struct, Guild)]
-        condition, guilds = connection.in_condition("guild_id", ids)
-        connection.execute(mark_purges_sql(condition), (guilds,))
-        super().delete(connection, structs)
+        for guild_id in (struct.id for struct in structs if isinstance(struct, Guild)):
+            connection.execute(_MARK_DELETED, (guild_id,))
+            for table in _ENTRY_TABLES:
+                connection.execute(f"DELETE FROM {table} WHERE guild_id = ?", (guild_id,))  # noqa: S608
 
 
 GUILDS = _GuildTable(Guild, "guilds", ids=["id"])
@@ -66,7 +79,7 @@ def load_guild_snapshots(
     with_members: bool = True,
 ) -> dict[int, Snapshot]:
     """Return whole guilds by ID, each table in order of its IDs, but no cached users."""
-    guilds = GUILDS.group_by(connection, "id", ids)
+    guilds = GUILDS.group_by(connection, "id", ids, f"AND {_IS_LIVE}")
 
     def parts(table: Table[Part], condition: str = "") -> dict[int, dict[int, Part]]:
         rows = table.group_by(connection, "guild_id", guilds, f"{condition} ORDER BY id")
@@ -125,7 +138,7 @@ class GuildQueries(BaseQueries):
         """Return a guild with only its roles, integrations, these members and their sponsors."""
 
         def read(connection: SqlConnection) -> Snapshot | None:
-            guild = GUILDS.one(connection, "id = ?", [guild_id])
+            guild = GUILDS.one(connection, f"id = ? AND {_IS_LIVE}", [guild_id])
             if guild is None:
                 return None
             in_guild = "WHERE guild_id = ?"
@@ -148,15 +161,16 @@ class GuildQueries(BaseQueries):
 
     async def guild_ids(self) -> list[int]:
         """Return the ID of every guild, ascending."""
-        return await self._ids("id", "FROM guilds ORDER BY id")
+        return await self._ids("id", f"FROM guilds WHERE {_IS_LIVE} ORDER BY id")
 
     async def guild_ids_by_name(self, name: str) -> list[int]:
         """Return the IDs of the guilds with exactly this name, ascending."""
-        return await self._ids("id", "FROM guilds WHERE name = ? ORDER BY id", name)
+        return await self._ids("id", f"FROM guilds WHERE name = ? AND {_IS_LIVE} ORDER BY id", name)
 
     async def listed_guilds(self) -> list[Guild]:
         """Return the guilds with the DISCOVERABLE feature, ordered by ID."""
-        return await self._many(GUILDS, "WHERE features LIKE ? ORDER BY id", '%"DISCOVERABLE"%')
+        clause = f"WHERE features LIKE ? AND {_IS_LIVE} ORDER BY id"
+        return await self._many(GUILDS, clause, '%"DISCOVERABLE"%')
 
     async def member_count(self, guild_id: int) -> int:
         """Return the number of members of a guild."""
@@ -169,7 +183,9 @@ class GuildQueries(BaseQueries):
 
     async def guilds_owned_by(self, user_id: int) -> list[int]:
         """Return the IDs of the guilds that a user owns, ascending."""
-        return await self._ids("id", "FROM guilds WHERE owner_id = ? ORDER BY id", user_id)
+        return await self._ids(
+            "id", f"FROM guilds WHERE owner_id = ? AND {_IS_LIVE} ORDER BY id", user_id
+        )
 
     async def ids_used_elsewhere(self, guild_id: int, ids: Iterable[int]) -> set[int]:
         """Return the given IDs that are in use outside a guild.

@@ -8,7 +8,7 @@ from hearth.core.cluster.partitions import PartitionFilter
 from hearth.core.guilds.member_table import MemberTable
 from hearth.core.guilds.members import Member
 from hearth.core.users.models import User
-from hearth.store.metadata.base import BaseQueries, in_partitions
+from hearth.store.metadata.base import BaseQueries, in_partitions, is_live_sql
 from hearth.store.metadata.queries.users import USERS
 from hearth.store.metadata.tables import Table
 from hearth.store.sql.database import SqlConnection
@@ -111,9 +111,10 @@ class MemberQueries(BaseQueries):
 
     async def user_guild_ids(self, user_id: int) -> list[int]:
         """Return the IDs of the guilds that a user is a member of, ascending."""
-        return await self._ids(
-            "guild_id", "FROM members WHERE user_id = ? ORDER BY guild_id", user_id
+        source = (
+            f"FROM members m WHERE user_id = ? AND {is_live_sql('m.guild_id')} ORDER BY guild_id"
         )
+        return await self._ids("guild_id", source, user_id)
 
     async def shared_guilds(self, user_id: int, other_id: int, wall_ms: int) -> dict[int, bool]:
         """Map the users' shared guilds to whether each lets `user_id` start a DM.
@@ -121,9 +122,9 @@ class MemberQueries(BaseQueries):
         A guild does not while its DMs are paused or the user is on hold.
         """
         statement = (
-            "SELECT g.id, a.holds, g.dms_disabled_until_ms FROM members a"
+            "SELECT g.id, a.holds, g.dms_disabled_until_ms FROM members a"  # noqa: S608
             " JOIN members b ON b.guild_id = a.guild_id AND b.user_id = ?"
-            " JOIN guilds g ON g.id = a.guild_id WHERE a.user_id = ?"
+            f" JOIN guilds g ON g.id = a.guild_id WHERE a.user_id = ? AND {is_live_sql('g.id')}"
         )
         rows = await self._database.read(lambda c: c.all(statement, (other_id, user_id)))
         return {row[0]: not row[1] and (row[2] or 0) <= wall_ms for row in rows}

@@ -3,7 +3,7 @@
 from hearth.core.operator.maintenance import StatisticsSample, StoredSettings
 from hearth.core.operator.models import Alert, OperatorLogEntry
 from hearth.core.operator.ports import AccountListRow, GuildListRow, OperatorListRow, ServerTotals
-from hearth.store.metadata.base import BaseQueries
+from hearth.store.metadata.base import BaseQueries, is_live_sql
 from hearth.store.metadata.queries.channels import IS_DELETED, is_hidden_sql
 from hearth.store.metadata.tables import Table
 
@@ -66,7 +66,7 @@ class OperatorQueries(BaseQueries):
 
     async def guilds_after(self, after: int, limit: int) -> list[GuildListRow]:
         """Return up to `limit` guilds with IDs above `after`, by ID."""
-        source = "FROM guilds g WHERE g.id > ? ORDER BY g.id LIMIT ?"
+        source = f"FROM guilds g WHERE g.id > ? AND {is_live_sql('g.id')} ORDER BY g.id LIMIT ?"
         rows = await self._database.read(
             lambda c: c.bulk(GUILD_ROW_COLUMNS, source, (after, limit))
         )

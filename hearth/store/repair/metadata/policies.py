@@ -149,6 +149,7 @@ POLICIES = {
         {"name": "Recovered {id}", "owner_id": NOBODY},
         erasable=("description", "icon", "banner", "splash"),
     ),
+    "deleted_guilds": Policy("records of deleted communities", "true", {}),
     "channels": Policy(
         "channels, threads and DMs",
         f"'{PURGE_MARKER}' || b.id NOT IN (SELECT consumer FROM cursors)"

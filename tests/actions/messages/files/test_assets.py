@@ -104,6 +104,7 @@ async def test_a_new_guild_and_a_new_role_have_their_icons(app: AppHarness) -> N
     await app.call("delete_guild_role", ANN, guild_id=GUILD, role_id=int(role["id"]))
     assert await kept(app, f"role-icons/{role['id']}") is None
     await app.call("delete_guild", ANN, guild_id=int(created["id"]))
+    await app.leader.tasks.wait("follow-up")
     assert await kept(app, f"icons/{created['id']}") is None
 
 
