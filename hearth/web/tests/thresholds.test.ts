@@ -10,6 +10,7 @@ import { queueMark, reconcileMarks, resetMarks } from "../src/actions/notificati
 import { listThreadMembers } from "../src/actions/threads/threads.ts";
 import * as gateway from "../src/actions/users/session.ts";
 import { withKey } from "../src/api/idempotency.ts";
+import type { BulkAckPut } from "../src/core/api/schema.ts";
 import { stretches, view } from "../src/store/messages/messages.ts";
 import { reads } from "../src/store/notifications/reads.ts";
 import { connectionIs } from "../src/store/users/session.ts";
@@ -94,8 +95,8 @@ test("read marks are sent in batches", async () => {
   const ids = makeIds(250);
   const batches: string[][] = [];
   resetMarks({
-    sendReadMarks({ nonce, read_states }) {
-      batches.push(read_states.map((mark) => mark.channel_id));
+    sendReadMarks({ nonce, read_states }: BulkAckPut & { nonce: number }) {
+      batches.push(read_states.map((mark) => String(mark.channel_id)));
       reconcileMarks("READ_MARKS_STORED", nonce);
       return true;
     },
