@@ -26,7 +26,7 @@ from hearth.core.messages.search.index import (
     id_word,
 )
 from hearth.core.messages.search.models import SearchHits
-from hearth.core.ports.errors import StorageFullError
+from hearth.core.ports.errors import StorageError
 from hearth.store.search import tables
 from hearth.store.search.integrity import is_damage
 from hearth.store.sql.database import Database, SqlConnection
@@ -412,7 +412,7 @@ class FtsIndex:
 
         with suppress(IndexDamagedError):
             if await _run_interruptibly(self._read, is_intact):
-                with suppress(StorageFullError):
+                with suppress(StorageError):
                     await _run_interruptibly(self._write, lambda c: c.execute(_CHECK_POSTINGS_SQL))
                 return []
         await self._discard()

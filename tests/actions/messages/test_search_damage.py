@@ -2,6 +2,7 @@
 
 import sqlite3
 from collections.abc import AsyncIterator
+from contextlib import closing
 from pathlib import Path
 from typing import Any
 
@@ -69,6 +70,14 @@ async def test_any_page_can_be_lost(app: AppHarness, first: str) -> None:
         assert await count_apples(app) == expected, page
         if first in ("check", "rebuild"):
             assert await index.check() == [], page
+
+
+async def test_a_check_tolerates_another_programs_write_lock(app: AppHarness) -> None:
+    index = index_of(app)
+    await index._write(lambda connection: connection.execute("PRAGMA busy_timeout = 0"))
+    with closing(sqlite3.connect(index._path, isolation_level=None)) as other:
+        other.execute("BEGIN IMMEDIATE")
+        assert await index.check() == []
 
 
 async def test_a_check_finds_a_changed_word_and_no_late_write_hides_it(app: AppHarness) -> None:
