@@ -103,7 +103,7 @@ UNMEASURED = {
         set_session_presences, show_alerts, show_presence, start_session
     """,
     "It serves another process of a cluster.": """
-        check_read_mark, claim_upload, save_last_seen, show_mentions, store_read_marks
+        check_read_mark, claim_upload, save_last_seen, store_read_marks
     """,
     "It continues an interrupted or refused step.": """
         discard_empty_thread, finish_restoring, finish_restoring_threads, note_refused_answer,
@@ -119,7 +119,7 @@ UNMEASURED = {
     """,
     "It is a step for one channel or community, in a situation that no case creates.": """
         cancel_retention_rules, delete_messages_of, delete_orphaned_messages, enable_expressions,
-        expire_messages, expire_thread, sweep_thread
+        sweep_thread
     """,
     "It restores one batch of members, after an undo of more than that.": "restore_members",
     "It only wakes a job.": "resend_operator_alerts, wake_email_queue, wake_expiry_alerts",
