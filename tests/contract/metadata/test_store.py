@@ -12,12 +12,14 @@ from hearth.core.guilds.channels import Channel, Overwrite
 from hearth.core.guilds.members import Member
 from hearth.core.guilds.roles import Role
 from hearth.core.ids import EPOCH_MS, MAX_ID, first_id
+from hearth.core.messages.dms.models import Recipient, dm_pair_key
 from hearth.core.messages.files.attachments import StoredFile
 from hearth.core.messages.mentions import Mention
 from hearth.core.ports.errors import ConflictError, StorageFullError
 from hearth.core.users.auth.models import DELETED, Account, RecoveryCode
 from hearth.core.users.models import Application, ReadState, Token, User
 from hearth.core.users.ready import ReadyData, TokenOwner
+from hearth.core.users.relationships import Relationship, RelationshipType
 from hearth.core.users.settings import DismissedMention
 from hearth.core.wire_names import get_wire_name
 from hearth.store.metadata import SqlMetadataStore
@@ -495,6 +497,23 @@ async def test_records_for_deleted_channels_and_users_are_dropped(
     assert await populated.find_read_states([(BOB, CHANNEL), (ANN, 77)]) == [here]
     assert await populated.aggregate_ids(78) == ([], [])
     assert await populated.check() == []
+
+
+@pytest.mark.parametrize(("blocker", "blocked"), [(71, 72), (72, 71)])
+async def test_a_block_hides_presences_in_a_dm_both_ways(
+    store: SqlMetadataStore, blocker: int, blocked: int
+) -> None:
+    rows: list[Struct] = [User(id=id, username=f"u{id}") for id in (71, 72, 73)]
+    for dm, pair in ((81, (71, 72)), (82, (71, 73))):
+        rows.append(Channel(id=dm, guild_id=None, type=1, name="", pair=dm_pair_key(*pair)))
+        rows += [Recipient(channel_id=dm, user_id=id, joined_at_ms=1, open=True) for id in pair]
+    await store.commit(rows, [])
+    assert await store.presence_watchers(71) == [72, 73]
+
+    kind = RelationshipType.BLOCKED
+    await store.commit([Relationship(user_id=blocker, other_id=blocked, type=kind, since_ms=1)], [])
+    assert await store.presence_watchers(71) == [73]
+    assert await store.presence_watchers(72) == []
 
 
 async def test_a_login_reads_everything_about_a_user_together(populated: SqlMetadataStore) -> None:

@@ -32,31 +32,26 @@ DISMISSED_MENTIONS = Table(DismissedMention, "dismissed_mentions", ["user_id", "
 FRIEND, BLOCKED = int(RelationshipType.FRIEND), int(RelationshipType.BLOCKED)
 
 
-def _blocks(user_id: str, other_id: str) -> str:
-    """Return the condition that the user in one column has blocked the user in another."""
-    return (
-        f"EXISTS (SELECT 1 FROM relationships b WHERE b.user_id = {user_id}"  # noqa: S608
-        f" AND b.other_id = {other_id} AND b.type = {BLOCKED})"
-    )
-
-
 def load_presence_watchers(connection: SqlConnection, user_ids: list[int]) -> dict[int, list[int]]:
     """Return the users who see each user's presence outside guilds."""
     if not user_ids:
         return {}
     requested, ids = connection.in_condition("me.user_id", user_ids)
+    is_other, _ = connection.in_condition("other_id", user_ids)
+    # If blocks were looked up for each DM, PostgreSQL could read all friends each time.
     source = (
-        "FROM (SELECT me.user_id AS seen, other_id AS id FROM relationships me"  # noqa: S608
-        f" WHERE {requested} AND type = ? UNION SELECT me.user_id, p.user_id FROM recipients me"
+        "FROM (SELECT me.user_id AS seen, p.user_id AS id FROM recipients me"  # noqa: S608
         " JOIN channels c ON c.id = me.channel_id AND c.pair IS NOT NULL"
         " JOIN recipients p ON p.channel_id = me.channel_id AND p.user_id <> me.user_id"
         f" WHERE {requested} AND me.open = 1 AND p.open = 1"
-        # With one test for both directions, PostgreSQL reads all of a user's friends for each DM.
-        f" AND NOT {_blocks('me.user_id', 'p.user_id')}"
-        f" AND NOT {_blocks('p.user_id', 'me.user_id')}) AS others ORDER BY id"
+        f" EXCEPT SELECT user_id, other_id FROM relationships me WHERE {requested} AND type = ?"
+        f" EXCEPT SELECT other_id, user_id FROM relationships WHERE {is_other} AND type = ?"
+        f" UNION SELECT user_id, other_id FROM relationships me WHERE {requested} AND type = ?)"
+        " AS others ORDER BY id"
     )
+    parameters = (ids, ids, BLOCKED, ids, BLOCKED, ids, FRIEND)
     watchers: dict[int, list[int]] = {}
-    for seen, id in connection.bulk(["seen", "id"], source, (ids, FRIEND, ids)):
+    for seen, id in connection.bulk(["seen", "id"], source, parameters):
         watchers.setdefault(seen, []).append(id)
     return watchers
 
