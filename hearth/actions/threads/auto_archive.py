@@ -17,7 +17,7 @@ from hearth.runtime.scopes import GuildScope
 POLL_INTERVAL_S = 60.0
 
 BATCH_SIZE = 100
-"""Maximum threads that one commit archives."""
+"""Threads that one commit archives, unless further ones became idle at the same time."""
 
 
 async def maintain_threads(runtime: Runtime) -> None:
@@ -55,13 +55,15 @@ async def archive_idle_threads(scope: GuildScope) -> bool:
     idle.sort(key=lambda candidate: candidate.idle_at_ms)
     save: list[Channel] = []
     at_ms = 0
-    for thread in idle[:BATCH_SIZE]:
-        # Lists paginate by this timestamp, so it must differ within a batch.
+    # Lists paginate by this timestamp, so it must be unique. The next batch can't see this one's.
+    for thread in idle:
+        if len(save) >= BATCH_SIZE and thread.idle_at_ms > at_ms:
+            break
         at_ms = max(thread.idle_at_ms, at_ms + 1)
         save.append(as_archived(thread, at_ms))
     if save:
         await scope.commit(save=save, events=[ThreadUpdate(candidate.id) for candidate in save])
-    return len(idle) > BATCH_SIZE
+    return len(idle) > len(save)
 
 
 def _is_idle(scope: GuildScope, thread: Thread, now_ms: int) -> bool:

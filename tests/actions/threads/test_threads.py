@@ -239,6 +239,26 @@ async def test_idle_threads_are_archived_and_listed_in_pages(app: AppHarness) ->
     await app.expect_error(errors.INVALID_FORM, name, CAT, query={"before": "x"}, channel_id=TEXT)
 
 
+@pytest.mark.low_thresholds
+async def test_pages_skip_no_thread_that_was_archived_in_another_batch(
+    app: AppHarness, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("hearth.actions.threads.auto_archive.BATCH_SIZE", 2)
+    for together in "abc", "def":
+        for name in together:
+            await start_thread(app, name=name, auto_archive_duration=60)
+        app.clock.seconds += 60
+    app.clock.seconds += 3600
+    await archive_idle(app.leader)
+    listed, query, has_more = "", {"limit": "2"}, True
+    while has_more:
+        page = await app.call("list_public_archived_threads", CAT, query=query, channel_id=TEXT)
+        listed += "".join(thread["name"] for thread in page["threads"])
+        query["before"] = page["threads"][-1]["thread_metadata"]["archive_timestamp"]
+        has_more = page["has_more"]
+    assert listed == "fedcba"
+
+
 async def test_a_thread_beyond_the_limit_archives_the_quietest(
     app: AppHarness, monkeypatch: pytest.MonkeyPatch
 ) -> None:
