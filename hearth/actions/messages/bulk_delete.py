@@ -10,7 +10,7 @@ from hearth.actions.messages.audit import (
     DeletionAudit,
     audit_deletion,
 )
-from hearth.actions.messages.consumers.unread import catch_up
+from hearth.actions.messages.consumers.unread import catch_up_fully
 from hearth.actions.messages.delete import delete_messages
 from hearth.actions.messages.files.attachments import delete_files
 from hearth.actions.messages.lost import delete_if_lost, record_missed_sweeps
@@ -189,7 +189,7 @@ async def delete_with_undo(
 
 async def channels_active_since(scope: GuildScope, oldest: int) -> list[int]:
     """Return the channels and threads, even deleted ones, that may have IDs from `oldest` on."""
-    await catch_up(scope.runtime)  # Thread counters show which threads have recent messages.
+    await catch_up_fully(scope.runtime)  # Counters show which threads have recent messages.
     metadata, guild_id, snapshot = scope.runtime.metadata, scope.guild.id, scope.snapshot
     archived = await metadata.thread_ids(guild_id, sent_after=oldest - 1)
     deleted = [channel.id for _, channel in await metadata.list_deleted_channels(guild_id)]

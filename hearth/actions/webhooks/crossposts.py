@@ -7,7 +7,7 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from hearth.actions.messages.bridge import queue_bridge_changes
-from hearth.actions.messages.consumers.journal import consume_batch, run_consumer
+from hearth.actions.messages.consumers.journal import consume_backlog, run_consumer
 from hearth.actions.messages.copies import copy_files, with_content_of
 from hearth.actions.messages.copy_sync import follow_journal
 from hearth.actions.messages.edit import post_change
@@ -72,8 +72,8 @@ async def run(runtime: Runtime) -> None:
 
 
 async def step(runtime: Runtime) -> int:
-    """Process the next journal rows, and return how many there were."""
-    return await consume_batch(runtime, NAME, derive)
+    """Process the journal to its end, and return the row count."""
+    return await consume_backlog(runtime, NAME, derive)
 
 
 async def derive(runtime: Runtime, rows: list[JournalRow]) -> tuple[list[Entity], list[Entity]]:

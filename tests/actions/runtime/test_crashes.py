@@ -14,6 +14,7 @@ from msgspec.structs import replace
 
 from hearth.actions.imports.claims import erasure
 from hearth.actions.messages import automod_actions, bulk_delete
+from hearth.actions.messages.consumers import unread
 from hearth.actions.moderation import prune
 from hearth.actions.oauth import incoming_webhooks, tokens
 from hearth.actions.users import presence, relationships
@@ -173,6 +174,7 @@ IGNORED_TABLES = {
 
 async def stored(app: AppHarness) -> set[tuple[object, object]]:
     """Return all rows, messages and pins, each with its kind."""
+    await app.run_job(unread.step)  # Otherwise, a sweep would store the rows of earlier messages.
     database = app.leader.metadata._database
     tables = await database.read(all_rows)
     found = {(name, row) for name in tables.keys() - IGNORED_TABLES for row in tables[name]}
@@ -187,6 +189,7 @@ async def stored(app: AppHarness) -> set[tuple[object, object]]:
 
 
 @pytest.mark.parametrize("change", CHANGES)
+@pytest.mark.low_thresholds
 async def test_a_change_is_all_or_nothing(
     app: AppHarness, monkeypatch: pytest.MonkeyPatch, change: str
 ) -> None:
@@ -228,6 +231,7 @@ REPEATABLE = {
 
 
 @pytest.mark.parametrize("change", REPEATABLE)
+@pytest.mark.low_thresholds
 async def test_repeating_a_failed_request_finishes_it(
     app: AppHarness, monkeypatch: pytest.MonkeyPatch, change: str
 ) -> None:

@@ -173,7 +173,13 @@ async def test_an_export_names_only_threads_that_the_user_sees(
     assert [thread["id"] for thread in files["threads"]] == [str(kept)]
 
 
-async def test_a_ban_deletes_messages_in_archived_threads_too(app: AppHarness) -> None:
+async def test_a_ban_deletes_messages_in_archived_threads_too(
+    app: AppHarness, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    # As in a raid, the thread's counter is more than one batch behind.
+    monkeypatch.setattr("hearth.actions.messages.consumers.journal.MAX_BATCH_ROWS", 1)
+    for _ in range(5):
+        await send_message(app, CAT, TEXT)
     thread = await start_thread(app, ANN)
     await send_message(app, BOB, thread)
     await archive_and_evict(app, thread)

@@ -63,6 +63,8 @@ CHANGED_ON_ERROR = {
     "prove_with_sso": {"links"},
     # As on Discord, a deleted message is unknown. Its author still erases the copy for the undo.
     "delete_message": {"kept_messages", "kept_blobs"},
+    # To find the threads in question, it does the work of the journal's consumer.
+    "delete_recent_messages": {"cursors", "mentions", "thread_counts"},
 }
 """The tables that an operation may change although it is rejected."""
 

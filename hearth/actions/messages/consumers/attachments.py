@@ -1,7 +1,7 @@
 """Links attachments to their messages, and deletes the files of deleted messages."""
 
 from hearth.actions.messages.consumers.journal import (
-    consume_batch,
+    consume_backlog,
     iter_messages,
     message_keys,
     run_consumer,
@@ -20,8 +20,8 @@ async def run(runtime: Runtime) -> None:
 
 
 async def step(runtime: Runtime) -> int:
-    """Process one batch of journal rows, and return the row count."""
-    return await consume_batch(runtime, NAME, derive)
+    """Process the journal to its end, and return the row count."""
+    return await consume_backlog(runtime, NAME, derive)
 
 
 async def derive(runtime: Runtime, rows: list[JournalRow]) -> tuple[list[Entity], list[Entity]]:

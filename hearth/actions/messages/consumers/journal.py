@@ -48,6 +48,9 @@ MessageKey = tuple[int, int]
 Derive = Callable[[Runtime, list[JournalRow]], Awaitable[tuple[list[Entity], list[Entity]]]]
 """Maps journal rows to the entities to save and delete. Must be idempotent."""
 
+ProcessBatch = Callable[[], Awaitable[tuple[int, bool]]]
+"""Processes the next rows. Returns their number, and whether more follow."""
+
 
 class JournalBatch(Struct):
     """The next rows of several journals, and whether more follow."""
@@ -77,10 +80,8 @@ async def run_consumer(runtime: Runtime, name: str, derive: Derive) -> None:
     await run_consumer_loop(runtime, name, lambda: _process_batch(runtime, name, derive))
 
 
-async def run_consumer_loop(
-    runtime: Runtime, name: str, process_batch: Callable[[], Awaitable[tuple[int, bool]]]
-) -> None:
-    """Call `process_batch` whenever the journal grows. It returns (row count, has more)."""
+async def run_consumer_loop(runtime: Runtime, name: str, process_batch: ProcessBatch) -> None:
+    """Call `process_batch` whenever the journal grows."""
     wakeup = asyncio.Event()
     on_journal_change(runtime, wakeup.set)
 
@@ -101,10 +102,18 @@ async def run_consumer_loop(
     )
 
 
-async def consume_batch(runtime: Runtime, name: str, derive: Derive) -> int:
-    """Process one batch of journal rows, and return the row count."""
-    processed, _ = await _process_batch(runtime, name, derive)
-    return processed
+async def consume_backlog(runtime: Runtime, name: str, derive: Derive) -> int:
+    """Process the journal to its end, and return the row count."""
+    return await run_batches(lambda: _process_batch(runtime, name, derive))
+
+
+async def run_batches(process_batch: ProcessBatch) -> int:
+    """Call `process_batch` until no rows follow, and return the row count."""
+    total, has_more = 0, True
+    while has_more:
+        processed, has_more = await process_batch()
+        total += processed
+    return total
 
 
 async def drain(
@@ -112,10 +121,7 @@ async def drain(
 ) -> None:
     """Process the journal to its end, including rows that the processing adds."""
     for _ in range(rounds):
-        processed, has_more = await _process_batch(runtime, name, derive)
-        while has_more:
-            _, has_more = await _process_batch(runtime, name, derive)
-        if not processed:
+        if not await consume_backlog(runtime, name, derive):
             return
 
 

@@ -13,6 +13,7 @@ from hearth.actions.messages.consumers.journal import (
     message_keys,
     on_journal_change,
     read_journals,
+    run_batches,
     run_consumer_loop,
 )
 from hearth.core.commits import Entity
@@ -56,9 +57,15 @@ async def catch_up(runtime: Runtime) -> None:
                 await _process_batch(runtime)
 
 
+async def catch_up_fully(runtime: Runtime) -> None:
+    """Like `catch_up`, but wait for the whole backlog. Deletions must not overlook a thread."""
+    with suppress(NotLeaderError, StorageError):
+        await step(runtime)
+
+
 async def step(runtime: Runtime) -> int:
-    """Process one batch of journal rows, and return the row count."""
-    return (await _lock_and_process(runtime))[0]
+    """Process the journal to its end, and return the row count."""
+    return await run_batches(lambda: _lock_and_process(runtime))
 
 
 async def _lock_and_process(runtime: Runtime) -> tuple[int, bool]:
