@@ -24,6 +24,8 @@ LISTED = (
     "tests/integration/upgrades/test_earlier_versions.py",
     # A test for loss whose name doesn't say so.
     "tests/integration/lifecycle/test_walk.py",
+    # The sweeps with lowered thresholds.
+    "tests/integration/thresholds/",
     # A library's API calls are compared only if all of its tests have run.
     "tests/conformance/discord_js/",
     "tests/conformance/discord_py/",

@@ -339,6 +339,7 @@ async def test_a_deferred_answer_stays_ephemeral(play: InteractionEnv) -> None:
     assert (await play.history(), public["type"]) == ([public], 20)
 
 
+@pytest.mark.low_thresholds
 async def test_old_rows_are_deleted(play: InteractionEnv) -> None:
     owner, got = play.app.leader, await play.run()
     shown = await play.say(got, flags=EPHEMERAL, components=[row(button())])

@@ -309,6 +309,7 @@ async def test_a_ban_hides_messages_while_their_deletion_runs(app, site, monkeyp
 
 
 @pytest.mark.parametrize("step", ["release", "erase"])
+@pytest.mark.low_thresholds
 async def test_an_imported_message_needs_a_current_claim_and_an_opt_in(app, news, step):
     imported = await ImportedGuild.open(app)
     await imported.write(EVE)

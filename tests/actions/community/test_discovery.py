@@ -4,6 +4,7 @@ import base64
 import io
 from typing import Any
 
+import pytest
 from PIL import Image
 
 from hearth.core.errors import (
@@ -133,6 +134,7 @@ async def test_the_widget_shows_open_channels_and_its_own_invite(app: AppHarness
     assert (await app.call("get_guild_widget", DAN, guild_id=GUILD))["instant_invite"] is None
 
 
+@pytest.mark.low_thresholds
 async def test_a_widget_that_no_font_can_render_is_english(app: AppHarness) -> None:
     await app.call("update_guild_widget_settings", ANN, {"enabled": True}, guild_id=GUILD)
     english = await app.call("get_guild_widget_png", DAN, guild_id=GUILD)

@@ -46,6 +46,7 @@ async def log(console: ConsoleClient, query: str = "") -> list[str]:
     return [entry["summary"] or entry["action"] for entry in entries]
 
 
+@pytest.mark.low_thresholds
 async def test_users_are_found_by_name_id_and_state(app: AppHarness) -> None:
     console = await ConsoleClient.open(app)
     await app.leader.save(

@@ -265,6 +265,7 @@ async def test_an_undo_counts_first_and_leaves_nothing(move: ImportEnv) -> None:
     assert (await move.whole())["done"]["messages"] == 36
 
 
+@pytest.mark.low_thresholds
 async def test_ids_of_other_messages_and_of_the_future_stay_out(move: ImportEnv) -> None:
     own = await move.app.call("create_message", ANN, {"content": "ours"}, channel_id=TEXT)
     await move.consume()

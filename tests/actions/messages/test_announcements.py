@@ -155,6 +155,19 @@ async def test_a_deleted_copy_stays_deleted(news_env: AnnouncementEnv) -> None:
     assert await news_env.copies() == []
 
 
+@pytest.mark.low_thresholds
+async def test_each_of_several_followers_gets_a_copy(news_env: AnnouncementEnv) -> None:
+    app = news_env.app
+    guild = await app.call("create_my_guild", CAT, {"name": "Choir"})
+    inbox = int(guild["system_channel_id"])
+    await app.call("follow_channel", CAT, {"webhook_channel_id": inbox}, channel_id=news_env.news)
+    app.take_events()
+    await news_env.publish()
+    assert [copy["content"] for copy in await news_env.copies()] == ["News"]
+    newest, *_ = await app.call("list_messages", CAT, channel_id=inbox)
+    assert newest["content"] == "News"
+
+
 async def test_only_deletions_arrive_after_following_has_stopped(news_env: AnnouncementEnv) -> None:
     app, at = news_env.app, await news_env.publish()
     before = await news_env.copies()

@@ -120,6 +120,7 @@ async def test_no_undo_brings_back_what_the_author_deleted(scene: Scene) -> None
         assert marks(forward) == set()
 
 
+@pytest.mark.low_thresholds
 async def test_no_undo_brings_back_the_titles_of_a_deleted_account(scene: Scene) -> None:
     await set_mod_permissions(scene.app, P.BAN_MEMBERS)
     await scene.ban(CAT)

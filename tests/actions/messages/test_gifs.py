@@ -136,6 +136,7 @@ async def test_lists_are_bounded(app: AppHarness, monkeypatch: pytest.MonkeyPatc
 @pytest.mark.parametrize(
     ("provider", "rating"), [("klipy", "content_filter=high"), ("giphy", "rating=g")]
 )
+@pytest.mark.low_thresholds
 async def test_search(app: AppHarness, site: GifSite, provider: str, rating: str) -> None:
     configure(app, site, provider=provider, api_key=API_KEY, rating="g")
     page = await app.call("search_gifs", CAT, query={"q": "Käse & co"})

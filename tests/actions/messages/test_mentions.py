@@ -239,6 +239,7 @@ async def test_read_mentions_are_deleted_after_a_week(app: AppHarness):
     assert await badge(app, BOB, GUILD) == {}
 
 
+@pytest.mark.low_thresholds
 async def test_mentions_in_a_dm_are_kept_until_everyone_has_read_them(app: AppHarness):
     created = await app.call("create_dm", ANN, {"recipients": [str(BOB), str(CAT)]})
     channel = int(created["id"])

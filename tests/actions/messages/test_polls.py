@@ -242,6 +242,7 @@ async def test_a_poll_in_a_thread_ends_while_the_thread_is_archived(app: AppHarn
     assert [item["type"] for item in await app.call("list_messages", BOB, **there)] == [46, 0]
 
 
+@pytest.mark.low_thresholds
 async def test_an_open_poll_keeps_a_quiet_thread_active(app: AppHarness) -> None:
     created = await app.call("create_thread", BOB, {"name": "t", "type": 11}, channel_id=TEXT)
     there: Any = {"channel_id": int(created["id"])}

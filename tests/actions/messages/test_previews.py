@@ -210,6 +210,7 @@ async def test_a_message_deleted_meanwhile_leaves_no_file(
     assert await app.leader.metadata.unclaimed_files(1 << 62, 10) == []
 
 
+@pytest.mark.low_thresholds
 async def test_untidy_sites_get_previews(
     app: AppHarness, site: Site, shown: PreviewEnv, monkeypatch: pytest.MonkeyPatch
 ):

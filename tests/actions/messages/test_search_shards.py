@@ -194,6 +194,7 @@ async def test_a_failed_eviction_is_finished(app: AppHarness, monkeypatch: pytes
     assert (snapshot(app), on_disk(app.leader), app.leader.blobs._values) == (None, b"", {})
 
 
+@pytest.mark.low_thresholds
 async def test_a_single_file_is_split_and_few_stay_open(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ):

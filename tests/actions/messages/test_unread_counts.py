@@ -175,6 +175,7 @@ async def test_purging_a_channel_deletes_its_mentions(app: AppHarness):
     assert await badge(app, BOB) == 0
 
 
+@pytest.mark.low_thresholds
 async def test_a_long_journal_is_processed_without_pauses(
     app: AppHarness, monkeypatch: pytest.MonkeyPatch
 ):

@@ -108,6 +108,7 @@ async def test_a_claim_moves_the_messages_to_the_account(app: AppHarness) -> Non
     assert [await names(app, ANN, name) for name in ("eve", "bob")] == [[], ["bob"]]
 
 
+@pytest.mark.low_thresholds
 async def test_members_and_dm_partners_need_no_message(app: AppHarness) -> None:
     await app.call("update_guild_member", ANN, {"nick": "Zoë"}, guild_id=GUILD, user_id=CAT)
     dm = int((await app.call("create_dm", ANN, {"recipient_id": str(BOB)}))["id"])
@@ -155,6 +156,7 @@ async def test_webhooks_have_the_name_of_their_newest_readable_message(app: AppH
 
 
 @single_process
+@pytest.mark.low_thresholds
 async def test_a_whole_name_gets_past_every_limit(
     app: AppHarness, monkeypatch: pytest.MonkeyPatch
 ) -> None:

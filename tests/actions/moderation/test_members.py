@@ -145,6 +145,7 @@ async def test_filters_narrow_the_page_together(app: AppHarness) -> None:
         await app.expect_error(error, "find_guild_members", CAT, query=query, guild_id=GUILD)
 
 
+@pytest.mark.low_thresholds
 async def test_requests_and_connections_count_as_activity(app: AppHarness) -> None:
     runtime, first = app.leader, today(app.leader)
     await add(app, DAN, "dan")

@@ -194,6 +194,7 @@ async def test_no_operation_and_no_event_reveals_marked_words(scene: Scene) -> N
     assert not re.findall(".*(?:hush|bygone).*", scene.heard())
 
 
+@pytest.mark.low_thresholds
 async def test_entries_of_earlier_versions_are_filtered_in_full_pages(scene: Scene) -> None:
     await scene.furnish()
     public = await scene.do("create_guild_channel", {"name": "public"})

@@ -186,6 +186,7 @@ async def test_a_ban_that_somebody_else_has_renewed_stays(app: AppHarness) -> No
     assert BOB not in (await capture_state(app))["members"]
 
 
+@pytest.mark.low_thresholds
 async def test_created_things_that_others_use_are_deleted_on_request_only(app: AppHarness) -> None:
     channel_id = int(
         (await app.call("create_guild_channel", CAT, {"name": "new"}, **GUILD_PARAMS))["id"]

@@ -83,6 +83,7 @@ async def test_a_reminder_reaches_the_devices(app: AppHarness, phones: DeviceEnv
         assert (notice.title, notice.body) == (text if show_text else ("Reminder", ""))
 
 
+@pytest.mark.low_thresholds
 async def test_the_reminder_of_an_event_reaches_the_devices(app: AppHarness, phones: DeviceEnv):
     at = await plan(app)
     await app.call("attend_scheduled_event", CAT, **at)
@@ -245,6 +246,7 @@ async def test_an_idle_client_is_no_reader(app: AppHarness, phones: DeviceEnv):
     assert (await phones.why(BOB))[0] == "digest do_not_disturb"
 
 
+@pytest.mark.low_thresholds
 async def test_a_push_waits_for_the_read_mark_of_an_open_client(app: AppHarness, phones: DeviceEnv):
     await show(app, BOB, status="idle")
     message = await say(app, ANN, f"<@{BOB}>")
@@ -614,6 +616,7 @@ async def test_closing_the_last_tab_is_no_reload(app: AppHarness, phones: Device
     assert (await phones.why(BOB))[0] == "never active"
 
 
+@pytest.mark.low_thresholds
 async def test_old_notifications_are_not_sent_after_a_long_stop(app: AppHarness, phones: DeviceEnv):
     await say(app, ANN, "before")
     await phones.new(60)

@@ -244,6 +244,7 @@ def known(now: Any, then: Any) -> Any:
     return now
 
 
+@pytest.mark.low_thresholds
 async def test_an_export_of_version_1_opens(move: ImportEnv) -> None:
     then = json.loads(GOLDEN.with_suffix(".json").read_text())
     assert known((await imported(move, GOLDEN))[1], then) == then
@@ -318,6 +319,7 @@ async def test_only_the_owner_exports_and_downloads(app: AppHarness, tmp_path: P
 
 
 @single_process
+@pytest.mark.low_thresholds
 async def test_an_export_survives_a_restart_and_expires(app: AppHarness, tmp_path: Path) -> None:
     runtime = app.leader
     runtime.settings.data = tmp_path

@@ -38,6 +38,7 @@ register_with_passkey start_passkey_signup
 
 @pytest.mark.slow
 @pytest.mark.parametrize("app", [1], indirect=True)
+@pytest.mark.low_thresholds
 async def test_writes_in_two_partitions_and_user_events_use_the_outbox(
     tenant: Tenant, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -58,6 +58,7 @@ async def send(tenant, request):
     return response if OPERATIONS[request.name].method == "GET" else True
 
 
+@pytest.mark.low_thresholds
 async def test_no_operation_finds_a_deleted_guild(app, tenant):
     differences = {}
     for name in client_operations():
@@ -77,6 +78,7 @@ async def test_no_operation_finds_a_deleted_guild(app, tenant):
     assert differences == {"delete_attachment": (True, 404)}
 
 
+@pytest.mark.low_thresholds
 async def test_no_job_trips_over_a_deleted_guild(app, tenant):
     for kind in "poll", "thread", "event", "scheduled", "action", "attachment":
         await tenant.get(kind)

@@ -23,6 +23,7 @@ from hearth.core.permissions import P
 from hearth.store.sql.database import SqlConnection
 from tests.support.actions import exports
 from tests.support.actions.app import all_rows
+from tests.support.actions.crashes import settle
 from tests.support.sweeps.id_exceptions import IGNORED, NOT_SWEPT, REFERENCES, SHARED
 from tests.support.sweeps.recipes import CHANNELS, RECIPES
 from tests.support.sweeps.requests import Request, Slot, client_operations, is_listed
@@ -201,7 +202,9 @@ class Sweep:
 
     async def _observe(self, request: Request, values: Mapping[Slot, object]) -> Outcome:
         """Send a request. If it has effects, start over with new objects."""
-        await exports.made(self.app)  # An earlier sample may have started one.
+        # An earlier sample may have started an export or a deletion.
+        await exports.made(self.app)
+        await settle(self.app)
         before = await self._read_rows()
         self.app.commits.clear()
         try:
@@ -241,6 +244,7 @@ def unknown_like(value: object) -> str:
 
 @pytest.mark.parametrize("app", [1], indirect=True)
 @pytest.mark.parametrize("module", BY_MODULE)
+@pytest.mark.low_thresholds
 async def test_foreign_ids_are_rejected(tenant: Tenant, module: str) -> None:
     sweep = Sweep(tenant)
     for name in BY_MODULE[module]:

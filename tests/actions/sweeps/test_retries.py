@@ -54,6 +54,7 @@ async def read_rows(app: AppHarness) -> dict[str, object]:
 
 
 @pytest.mark.parametrize("name", sorted(POLICIES.keys() - WITHOUT_SAMPLE))
+@pytest.mark.low_thresholds
 async def test_a_retry_changes_nothing(tenant: Tenant, name: str) -> None:
     app = tenant.app
     policy = POLICIES[name]

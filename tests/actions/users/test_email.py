@@ -284,6 +284,7 @@ async def test_without_a_mail_server_addresses_are_ignored(app: AppHarness) -> N
 # The queue
 
 
+@pytest.mark.low_thresholds
 async def test_emails_wait_for_a_server_that_is_away(app: AppHarness, box: Mailbox) -> None:
     token = await register(app, "dan")
     box.answer = "451 Try again later"

@@ -129,6 +129,7 @@ async def test_errors_name_invalid_settings(app: AppHarness):
     )
 
 
+@pytest.mark.low_thresholds
 async def test_protocol_buffers_are_stored_unchanged(app: AppHarness):
     at = {"settings_type": "1"}
     assert await app.call("get_proto_settings", ANN, **at) == {"settings": ""}
@@ -196,6 +197,7 @@ async def test_notification_settings_need_membership_of_the_guild(app: AppHarnes
     await app.expect_error(UNKNOWN_GUILD, "update_notification_settings", BOB, {}, guild_id="7")
 
 
+@pytest.mark.low_thresholds
 async def test_settings_of_a_channel_end_with_it(app: AppHarness):
     # An ID without a channel is all that a crash leaves.
     muted, lost = {"muted": True}, 7

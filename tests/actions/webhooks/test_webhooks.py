@@ -319,6 +319,7 @@ async def test_a_large_image_is_kept_small(app: AppHarness) -> None:
 
 
 @pytest.mark.parametrize("app", [1], indirect=True)
+@pytest.mark.low_thresholds
 async def test_messages_keep_the_image_that_they_were_posted_with(
     app: AppHarness, site: Site
 ) -> None:

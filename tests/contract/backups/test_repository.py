@@ -171,6 +171,7 @@ async def test_a_new_key_gets_all_files_again(site: BackupEnv) -> None:
     assert await site.faults("2026-01-01.1") != []
 
 
+@pytest.mark.low_thresholds
 async def test_a_destination_has_one_writer(site: BackupEnv) -> None:
     site.change(test_days=0)
     assert "disk is mounted" in await site.failed_night(0, used=True)
@@ -213,6 +214,7 @@ async def test_a_wrong_secret_names_the_section_of_backups(site: BackupEnv) -> N
     assert "not-this" not in reported
 
 
+@pytest.mark.low_thresholds
 async def test_a_full_disk_leaves_nothing(site: BackupEnv) -> None:
     await site.add(2_000_000)
     limits = resource.getrlimit(resource.RLIMIT_FSIZE)

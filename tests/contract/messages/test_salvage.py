@@ -384,6 +384,7 @@ async def test_the_last_transaction_needs_no_old_tombstones(used, folder):
     assert salvage(folder).messages == len(used.contents[b"messages"]) + 1
 
 
+@pytest.mark.low_thresholds
 async def test_truncated_tombstones_prove_nothing(used, folder):
     await trim_journal(folder)
     os.truncate(folder / "tombstones", 32)

@@ -102,6 +102,7 @@ async def test_check_finds(populated: SqlMetadataStore, sql: str, sentences: lis
 
 @SQLITE
 @pytest.mark.parametrize(("sql", "sentences"), DAMAGED, ids=[sql[:30] for sql, _ in DAMAGED])
+@pytest.mark.low_thresholds
 async def test_check_finds_damaged_text(
     populated: SqlMetadataStore, sql: str, sentences: list[str]
 ) -> None:

@@ -155,6 +155,7 @@ async def test_later_notifications_obey_retry_after(rig):
         assert await rig.send("microsoft") == "sent"
 
 
+@pytest.mark.low_thresholds
 async def test_long_and_widespread_failures_raise_alerts(rig):
     rig.reply = 403, ""
     results = [await rig.send("local", user) for user in range(MAX_REJECTED_USERS)]

@@ -285,6 +285,7 @@ async def test_an_interrupted_backup_is_not_usable(
             assert not part.exists()
 
 
+@pytest.mark.low_thresholds
 async def test_stopping_the_server_cancels_a_running_backup(server: Server, ann: Client) -> None:
     """The server does not wait for the backup, and deletes the partial files."""
     _, channel = server.guild("Den", "ann")

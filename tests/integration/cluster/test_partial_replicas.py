@@ -325,6 +325,7 @@ async def test_a_roster_is_the_same_part_of_ready_as_in_a_full_replica(
 
 
 @in_a_small_guild
+@pytest.mark.low_thresholds
 async def test_ready_has_the_changes_that_overtake_its_roster(twins: Twins) -> None:
     invite = await twins.call("create_channel_invite", OWNER, channel_id=TEXT)
     await twins.call("leave_guild", REMOTE[0])

@@ -126,6 +126,7 @@ async def test_only_viewers_get_reactions_and_typing_but_all_get_edits_and_delet
     assert scene.last[MARK[0]] == {str(TEXT): None}
 
 
+@pytest.mark.low_thresholds
 async def test_threads_reach_members_and_viewers_and_new_posts_reach_listeners(scene):
     await scene.focus(notify=True)
     await scene.do("create_thread", {"name": "a", "message": {"content": "b"}}, channel_id=FORUM)

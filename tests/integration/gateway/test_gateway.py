@@ -7,7 +7,9 @@ from typing import Any
 
 import pytest
 
+from hearth.core.ids import created_ms
 from hearth.core.permissions import P
+from hearth.net.gateway.protocol import READ_MARKS
 from tests.support.harness import ALL_INTENTS, Client, Gateway, Server
 from tests.support.integration.guilds import GuildEnv
 
@@ -328,6 +330,7 @@ async def test_sessions_resume_after_a_normal_restart(fragile_env: GuildEnv) -> 
         await resumed.close()
 
 
+@pytest.mark.low_thresholds
 async def test_clients_identify_again_after_a_crash(fragile_env: GuildEnv) -> None:
     guild_env, server = fragile_env, fragile_env.server
     gateway = await guild_env.bob.connect()
@@ -484,3 +487,20 @@ async def test_typing_is_announced(guild_env: GuildEnv) -> None:
     assert event["guild_id"] == str(guild_env.guild)
     assert event["member"]["user"]["id"] == str(guild_env.ann.id)
     assert isinstance(event["timestamp"], int)
+
+
+@pytest.mark.low_thresholds
+async def test_the_read_marks_of_each_session_are_stored_and_confirmed(guild_env: GuildEnv) -> None:
+    path = f"/channels/{guild_env.channel}"
+    readers = guild_env.ann, guild_env.bob
+    gateways = [await reader.connect() for reader in readers]
+    webhook = (await guild_env.ann.post(f"{path}/webhooks", {"name": "news"})).body
+    url = f"/webhooks/{webhook['id']}/{webhook['token']}?wait=true"
+    message_id = (await guild_env.ann.post(url, {"content": "unread by both"})).body["id"]
+    read_at = created_ms(int(message_id))
+    mark = {"channel_id": str(guild_env.channel), "message_id": message_id, "read_at": read_at}
+    for nonce, gateway in enumerate(gateways):
+        await gateway.send(READ_MARKS, {"nonce": nonce, "read_states": [mark]})
+    for nonce, (reader, gateway) in enumerate(zip(readers, gateways, strict=True)):
+        assert (await gateway.other(READ_MARKS))["d"] == nonce
+        assert (await reader.get(f"{path}/unread-state")).body["last_read_id"] == message_id

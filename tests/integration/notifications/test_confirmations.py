@@ -168,6 +168,7 @@ async def test_a_frozen_page_suppresses_nothing(scene: Scene, what: str) -> None
     assert await scene.pushes(20) == []
 
 
+@pytest.mark.low_thresholds
 async def test_a_reader_gets_no_push_for_a_frozen_phone(scene: Scene) -> None:
     phone = await scene.open(is_frozen=True)
     await scene.open()

@@ -397,6 +397,7 @@ def outcome(answer: ApiResponse) -> int:
 
 
 @pytest.mark.parametrize("name", REST)
+@pytest.mark.low_thresholds
 async def test_http_requests_of_each_role(app: RoleMatrixEnv, name: str) -> None:
     operation, row = OPERATIONS[name], REST[name]
     for role in (app.low, app.high):
@@ -460,6 +461,7 @@ async def test_a_remote_token_only_sends_signals_and_reads_the_status(app: RoleM
     await rejected.close()
 
 
+@pytest.mark.low_thresholds
 async def test_operations_of_the_operator(app: RoleMatrixEnv, tmp_path: Path) -> None:
     facts = {
         "text": app.text,

@@ -12,6 +12,7 @@ from hearth.core.operations import Principal
 from hearth.core.users.models import Token
 from tests.support.actions.app import ANN, BOB, CAT, TEXT, AppHarness
 from tests.support.harness import wait_until
+from tests.support.thresholds.lowering import IS_LOWERED
 
 SENT = DeliveryResult(result="sent")
 
@@ -59,6 +60,8 @@ class DeviceEnv:
             while await notifier.process_journal():
                 pass
             await notifier.send_due()
+            if IS_LOWERED:  # Two users are a large batch then.
+                await notifier.send_large_batches()
 
     async def wait_until_sent(self) -> None:
         """Wait until all outboxes are idle."""

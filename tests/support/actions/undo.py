@@ -6,6 +6,7 @@ from typing import Any
 from hearth.actions.moderation.undo.expiry import erase_expired
 from hearth.core.permissions import P
 from tests.support.actions.app import ANN, CAT, GUILD, MODS, TEXT, AppHarness
+from tests.support.thresholds.lowering import IS_LOWERED
 
 GUILD_PARAMS = {"guild_id": GUILD}
 WEEK_S = 7 * 24 * 3600
@@ -62,7 +63,10 @@ async def undo(app: AppHarness, who: int = ANN, **body: object) -> Any:
     """Undo the selected actions, or all of cat's."""
     app.clock.seconds += 2
     chosen = body if "action_ids" in body else {"user_id": str(CAT), **body}
-    return await app.call("undo_moderator_actions", who, chosen, **GUILD_PARAMS)
+    response = await app.call("undo_moderator_actions", who, chosen, **GUILD_PARAMS)
+    if IS_LOWERED:  # Every message returns in the background then.
+        await app.leader.tasks.wait("restore-messages")
+    return response
 
 
 async def wait_for_deletions(app: AppHarness) -> None:

@@ -261,7 +261,7 @@ class GatewayEnv:
         self.drafts.cleanup()
 
     async def settle(self) -> None:
-        """Wait until all tasks are idle."""
+        """Wait until all tasks are idle, and all events are written."""
         calm = turns = 0
         while calm < 3:
             work = [

@@ -22,6 +22,8 @@ LOWERED = {
     "*BATCH_BYTES": FEW_BYTES,
     "*CHUNK_BYTES": FEW_BYTES,
     "*.MAX_LAZY_BYTES": FEW_BYTES,
+    "*.SEARCH_BATCH_SIZE": 4,  # AutoMod uses a quarter of it.
+    "*.email_digests.PAGE_SIZE": 3,  # It must hold the mentions of one message.
     "*.CHUNK_ENTRIES": FEW,
     "*._ENTRIES_PER_ROW": FEW,
     "*.MAX_SCANNED_ENTRIES": FEW,
@@ -47,6 +49,7 @@ LOWERED = {
     "*.SORT_WINDOW_SIZE": FEW,
     "store.imports.hearth_export.PAGE_BYTES": FEW_BYTES,
     "store.search.shards.PART_BYTES": 4096,
+    "store.sql.wal._BATCH_BYTES": 8192,  # It must hold a frame.
     "*.MAX_READ_BLOCKS": FEW,
     "*.STRIP_ROWS": FEW,
     "*.MAX_READ_AHEAD": FEW,
@@ -89,7 +92,7 @@ LOWERED = {
     "*INLINE*": NONE,
     "*LARGE_*": NONE,
     "*.BATCH_THRESHOLD": NONE,
-    "*.MAX_SMALL_BATCH": NONE,
+    "*.MAX_SMALL_BATCH": FEW,
     "*.MAX_EAGER_SAVE_USERS": NONE,
     "*.MAX_CHANNEL_TAGS": NONE,
     "*.PROBE_AGGREGATE_TAGS": NONE,

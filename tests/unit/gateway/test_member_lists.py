@@ -311,6 +311,7 @@ steps = st.lists(st.tuples(st.integers(0, 20), numbers, numbers, numbers), min_s
 
 @settings(max_examples=size(50, 100), deadline=None)
 @given(steps, st.sampled_from([0, 0, 0, 0, 0, 0, 0, len(CROWD) - 2]), st.sampled_from([2, 5, 2000]))
+@pytest.mark.low_thresholds
 def test_clients_have_the_correct_list_after_random_changes(
     steps: list[tuple[int, int, int, int]], crowd: int, piece: int
 ) -> None:

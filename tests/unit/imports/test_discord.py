@@ -242,6 +242,7 @@ async def test_invalid_requests_cannot_flood() -> None:
     assert await failure(limits.acquire("GET /users/@me", 0, 500).__aenter__()) == "rate_limited"
 
 
+@pytest.mark.low_thresholds
 async def test_a_revoked_token_is_sent_once(discord: FakeDiscord, source: ImportSource) -> None:
     await source.get_guild()
     discord.revoke()

@@ -210,6 +210,7 @@ async def test_an_app_keeps_its_rich_text_beside_other_blocks(tmp_path: Path) ->
     assert found.texts("general") == ["### Report\nall is well", "### Report\n- all is well"]
 
 
+@pytest.mark.low_thresholds
 async def test_a_link_to_an_external_file_has_no_token(tmp_path: Path) -> None:
     file = {"id": "F1", "is_external": True, "url_private": f"{HOST}/doc?t=xoxe-1-a"}
     write_export(tmp_path, {DAY: [slack_message(1, ":simple_smile:", files=[file])]})

@@ -27,6 +27,7 @@ CLIENTS = {
 
 
 @pytest.mark.parametrize("name", CLIENTS)
+@pytest.mark.low_thresholds
 def test_the_client_address_comes_from_trusted_proxies(name: str):
     peer, lines, client = CLIENTS[name]
     headers = CIMultiDict(("x-forwarded-for", line) for line in lines)

@@ -314,6 +314,7 @@ async def test_a_restriction_spares_what_was_written_before_it(it, kind):
 @pytest.mark.parametrize(
     ("kind", "delay_s"), [*((kind, 0) for kind in RESTRICTIONS), ("lock", 601)]
 )
+@pytest.mark.low_thresholds
 async def test_a_prompt_restriction_stops_the_backlog_that_is_arriving(it, kind, delay_s):
     await it.claim()
     it.discord.write("first", THREAD)

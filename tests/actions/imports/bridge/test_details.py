@@ -96,6 +96,7 @@ async def test_a_late_first_attempt_at_a_forum_post_is_not_copied_back(it):
 
 
 @pytest.mark.parametrize("failure", [None, DOWN, DENIED])
+@pytest.mark.low_thresholds
 async def test_undone_deletions_keep_their_copies_and_share_a_notice(it, failure):
     ids = await it.send("a", "b")
     await it.call("bulk_delete_messages", {"messages": [*map(str, ids)]}, channel_id=TALK)

@@ -195,6 +195,7 @@ async def test_files_are_deleted_with_their_message_and_blobs_later(app: AppHarn
     assert await app.run_job(collect_blobs) == 1
 
 
+@pytest.mark.low_thresholds
 async def test_a_file_without_a_message_is_deleted_after_a_day(app: AppHarness) -> None:
     runtime = app.leader
     result = await post(app, await uploaded_file(app))
@@ -209,6 +210,7 @@ async def test_a_file_without_a_message_is_deleted_after_a_day(app: AppHarness) 
     assert await stored(app, result) != [None]
 
 
+@pytest.mark.low_thresholds
 async def test_a_file_sent_before_its_message(app: AppHarness) -> None:
     name = await announce_upload(app, size=5000, name="p.jpg")
     wish = {"attachments": [{"id": "0", "filename": "p.jpg", "uploaded_filename": name}]}

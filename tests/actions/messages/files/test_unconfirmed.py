@@ -1,5 +1,6 @@
 """The first start after a repair keeps each attachment that a message may still have."""
 
+import pytest
 from msgspec.structs import replace
 
 from hearth.actions.messages.consumers import attachments
@@ -42,6 +43,7 @@ async def settle(app, *files):
     return left
 
 
+@pytest.mark.low_thresholds
 async def test_only_the_files_of_existing_messages_stay(app):
     kept, kept_early, deleted, deleted_early = [await post_file(app) for _ in range(4)]
     await delete_message(app, deleted)

@@ -286,6 +286,7 @@ async def test_an_alert_names_users_whom_no_provider_can_remove(app, club):
 
 
 @one_process
+@pytest.mark.low_thresholds
 async def test_a_lock_ends_pushes_emails_grants_and_bots(app, club, post):
     token, dan, phones = await club.log_in(), await user_id(app), DeviceEnv(app)
     await operate(app, "add_member", {"guild": str(GUILD), "user": "dan"})

@@ -149,6 +149,7 @@ async def test_the_group_does_not_undo_a_moderators_kick(app, club):
 
 
 @pytest.mark.parametrize("ending", ["corrected", "confirmed"])
+@pytest.mark.low_thresholds
 async def test_a_mass_removal_waits_for_the_operator(app, club, ending):
     map_group(club, "club")
     token, *_ = await club.log_in_three(BOTH)

@@ -358,6 +358,7 @@ async def test_a_replica_that_outlived_an_interrupted_commit_vouches_for_the_str
 
 
 @pytest.mark.parametrize(("how", "is_done"), [("drain", False), ("crash", False), ("crash", True)])
+@pytest.mark.low_thresholds
 async def test_a_session_never_moves_without_its_remaining_member_chunks(
     old: Worker, new: Worker, how: str, is_done: bool, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -490,6 +491,7 @@ async def test_a_wrong_resume_leaves_the_session_alone(old: Worker, new: Worker)
     assert not await new.sessions.find_session(bob.session_id)
 
 
+@pytest.mark.low_thresholds
 async def test_a_session_that_cannot_be_recorded_harms_no_other(old: Worker, new: Worker) -> None:
     ann, bob = await User.at(old, ANN), await User.at(old)
     ann.client.session.shard = 0, 1 << 70
