@@ -18,10 +18,19 @@ pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
 
 SQLITE_ONLY = {"compact_storage"}
 
-KEEPS_CUSTOM_PLAN = {"delete_recent_messages"}
-"""PostgreSQL expects the generic plans of these cases to cost much more, so it never picks them."""
+GENERIC_SCANS = {
+    # A generic plan expects a third of all threads to be recent.
+    "ban_user_from_guild with deletion",
+    "delete_recent_messages",
+    "get_bridge",
+    # It expects each deleted channel to have an average share of all threads.
+    "erase_moderator_action",
+    "job expiry when due",
+    "job retention with expired messages",
+}
+"""Cases whose generic plan scans `channels`. PostgreSQL picks one only if it looks cheaper."""
 
-LEFT_OUT = {"custom": SQLITE_ONLY, "generic": SQLITE_ONLY | KEEPS_CUSTOM_PLAN}
+LEFT_OUT = {"custom": SQLITE_ONLY, "generic": SQLITE_ONLY | GENERIC_SCANS}
 
 
 # The driver prepares each frequent statement, and PostgreSQL may then stop planning for its values.
