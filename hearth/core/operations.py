@@ -125,7 +125,7 @@ class Operation(Struct, frozen=True, kw_only=True):
     summary: str
     status: int
     handler: Handler[Any]
-    batches: bool = False
+    releases_lock: bool = False
     body_is_list: bool = False
     body_bytes: int = MAX_BODY_BYTES
     files: int = 0
@@ -177,7 +177,7 @@ def operation(
     rate: Rate = DEFAULT_RATE,
     bucket: str | None = None,
     commits: bool = False,
-    batches: bool = False,
+    releases_lock: bool = False,
     status: int | None = None,
     body_bytes: int = MAX_BODY_BYTES,
     files: int = 0,
@@ -207,8 +207,8 @@ def operation(
     rate limit only once it is reached: libraries expect no limit there. `text_type` is the content
     type of a response that is a str. `retry` says how a POST answers a repeated `Idempotency-Key`.
 
-    An operation that commits with `follow_up_in_batches` releases the lock in between. With
-    `batches`, it waits until other such operations in its guild have run all their batches.
+    An operation that uses `follow_up_in_batches` declares `releases_lock`. Such operations run one
+    at a time in each guild, while other calls get the lock between two batches.
 
     With `anywhere`, any worker may run the operation on its copy of the aggregate. Such an
     operation changes nothing. It reads only the snapshot, users, SQL, and the methods of the log
@@ -240,7 +240,7 @@ def operation(
             rate=rate,
             bucket=hashlib.sha256((bucket or operation_id).encode()).hexdigest()[:16],
             commits=commits,
-            batches=batches,
+            releases_lock=releases_lock,
             parameters={p: hints[p] for p in parameters if p not in ("body", "query")},
             body=body,
             body_is_list=get_origin(hints.get("body")) is list,

@@ -4,6 +4,9 @@ from msgspec import Struct
 
 from hearth.core.wire_names import wire_name
 
+BATCH_PARAM = "is_batch"
+"""Marks a step as part of a large change. If it returns True, it has work left and runs again."""
+
 REFRESH_MEMBERS = "refresh_members"
 RESTORE_MEMBERS = "restore_members"
 """While one of these two steps is pending, members can still have a deleted role."""

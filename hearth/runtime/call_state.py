@@ -22,7 +22,7 @@ class CallState:
 
     @property
     def batch_lock(self) -> asyncio.Lock:
-        """Orders the operations that declare `batches`. Take it before `lock`."""
+        """Orders the operations that declare `releases_lock`. Take it before `lock`."""
         if self._batch_lock is None:
             self._batch_lock = asyncio.Lock()
         return self._batch_lock

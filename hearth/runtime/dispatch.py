@@ -41,6 +41,7 @@ from hearth.core.operations import (
     Principal,
     operation_of,
 )
+from hearth.core.outbox import BATCH_PARAM
 from hearth.core.ports.errors import DatabaseUnavailableError
 from hearth.core.ports.workers import LeaderChangedError, RpcClient
 from hearth.core.rate_limits import RateLimitStatus
@@ -308,11 +309,18 @@ async def _check_upload(scope: Scope, operation: Operation, permissions: int) ->
         await enforce_sanctions(scope, operation)
 
 
+def _needs_batch_lock(call: _Call) -> bool:
+    # All batches of an interrupted change resume at once, and would fill the lock's queue. A first
+    # attempt is already covered by the call that waits for it.
+    is_resumed_batch = BATCH_PARAM in call.params and bool(call.params.get("is_retry"))
+    return call.operation.releases_lock or is_resumed_batch
+
+
 async def _run_locked(call: _Call, aggregate: Aggregate, scope: Scope | None) -> object:
     state = aggregate.call_state
     state.calls += 1  # Keeps the lock from being discarded while calls are queued on it.
     try:
-        batch_lock = state.batch_lock if call.operation.batches else nullcontext()
+        batch_lock = state.batch_lock if _needs_batch_lock(call) else nullcontext()
         async with batch_lock, state.lock:
             if aggregate.snapshot is not None and aggregate.snapshot.voice_states:
                 await load_voice_bots(call.runtime, aggregate.snapshot)

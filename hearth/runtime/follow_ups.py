@@ -13,7 +13,7 @@ from hearth.core.encryption import unseal
 from hearth.core.errors import INVALID_FORM, ApiError
 from hearth.core.operations import OPERATIONS, SYSTEM
 from hearth.core.operator.stamps import UNCONFIRMED_REASON
-from hearth.core.outbox import OutboxEntry, SealedBody
+from hearth.core.outbox import BATCH_PARAM, OutboxEntry, SealedBody
 from hearth.core.ports.errors import StorageError, failure_reason
 from hearth.runtime.dispatch import dispatch_operation
 from hearth.runtime.outbox import Step
@@ -63,12 +63,15 @@ async def follow_up(
 async def follow_up_in_batches(
     scope: Scope, steps: Sequence[Step]
 ) -> AsyncGenerator[list[OutboxEntry]]:
-    """Like `follow_up`, for work that grows with a guild. The caller must hold the guild's lock.
+    """Like `follow_up`, for work that grows with a guild. The operation declares `releases_lock`.
 
     The block's commit decides the change. Each step then takes the lock for one batch, so other
     calls get their turn, and the scope is outdated afterward.
     """
     runtime, outbox = scope.runtime, scope.runtime.outbox
+    if steps and not scope.aggregate.call_state.batch_lock.locked():
+        # A retry of the request would take the released lock, and then wait for this call.
+        raise RuntimeError("an operation with batches must declare releases_lock")
     entries = outbox.claim(scope.aggregate.id, steps)
     with outbox.attempt(entries):
         yield entries
@@ -85,12 +88,17 @@ async def follow_up_in_batches(
             outbox.abandon(remaining)
 
 
+def batch_step(operation: str, guild_id: int, body: Struct | None = None) -> Step:
+    """Return a step of a large change."""
+    return Step(operation, {"guild_id": guild_id, BATCH_PARAM: 1}, body)
+
+
 def batch_steps(
     operation: str, guild_id: int, items: Sequence[T], build_body: Callable[[list[T]], Struct]
 ) -> list[Step]:
     """Return one step for each batch of items."""
     bodies = (build_body([*batch]) for batch in batches(items, BATCH_SIZE))
-    return [Step(operation, {"guild_id": guild_id}, body) for body in bodies]
+    return [batch_step(operation, guild_id, body) for body in bodies]
 
 
 @asynccontextmanager
@@ -188,6 +196,9 @@ async def _call(runtime: Runtime, entry: OutboxEntry, *, is_retry: bool) -> None
     operation = OPERATIONS[entry.operation]
     body = operation.body and msgspec.msgpack.decode(entry.body, type=operation.body)
     params = entry.params | {"outbox_id": entry.id, "is_retry": int(is_retry)}
-    while (await dispatch_operation(runtime, operation, SYSTEM, params, body)).value is True:
+    while True:
+        result = await dispatch_operation(runtime, operation, SYSTEM, params, body)
+        if BATCH_PARAM not in params or not result.value:
+            return
         if not runtime.jobs.covers(entry.partition_id):
             raise NotLeaderError(entry.partition_id)

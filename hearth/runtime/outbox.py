@@ -34,10 +34,7 @@ _RESYNC = "resync_users"
 
 
 class Step(NamedTuple):
-    """A call of an internal operation, which must be safe to repeat.
-
-    An operation that returns True has work left, and is called again.
-    """
+    """A call of an internal operation, which must be safe to repeat."""
 
     operation: str
     params: dict[str, int | str]

@@ -30,6 +30,7 @@ POSTGRES_FILES = {
     "tests/actions/notifications/test_handover.py",
     "tests/actions/imports/test_authors.py",
     "tests/actions/guilds/test_bans.py",
+    "tests/actions/guilds/test_batches.py",
     "tests/actions/bots/test_commands.py",
     "tests/actions/console/test_pages.py",
     "tests/actions/moderation/test_members.py",

@@ -105,6 +105,7 @@ async def get_member_verification(scope: ApplicantScope) -> MemberVerificationOb
     "/guilds/{guild_id}/member-verification",
     needs=P.MANAGE_GUILD,
     commits=True,
+    releases_lock=True,
     extension=True,
 )
 async def update_member_verification(

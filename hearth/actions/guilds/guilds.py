@@ -40,9 +40,8 @@ from hearth.core.permissions import ALL_PERMISSIONS, DEFAULT_PERMISSIONS, P
 from hearth.core.rate_limits import Rate
 from hearth.core.users.auth.models import ACTIVE
 from hearth.core.validation import FormProblem
-from hearth.runtime.follow_ups import follow_up
+from hearth.runtime.follow_ups import batch_step, follow_up
 from hearth.runtime.maintenance import erase_guild_batch
-from hearth.runtime.outbox import Step
 from hearth.runtime.refetch import refetch
 from hearth.runtime.scopes import AuditDraft, GuildLeaderScope, GuildScope, UserScope
 
@@ -240,7 +239,7 @@ async def _delete_guild(scope: GuildScope) -> None:
     if scope.member is not None and scope.member.user_id != guild.owner_id:
         raise ApiError(MISSING_PERMISSIONS)
     scope.require_mfa(P.ADMINISTRATOR)
-    step = Step("erase_guild", {"guild_id": guild.id})
+    step = batch_step("erase_guild", guild.id)
     async with follow_up(scope, step, background=True) as entries:
         await scope.commit(delete=[guild], store_only=entries)
 

@@ -149,7 +149,11 @@ async def _prepare_icon(scope: GuildScope, role: Role, body: RolePatch) -> Image
 
 
 @operation(
-    "DELETE", "/guilds/{guild_id}/roles/{role_id}", needs=P.MANAGE_ROLES, commits=True, batches=True
+    "DELETE",
+    "/guilds/{guild_id}/roles/{role_id}",
+    needs=P.MANAGE_ROLES,
+    commits=True,
+    releases_lock=True,
 )
 async def delete_guild_role(scope: GuildScope, role_id: int) -> None:
     """Delete a role below the caller's highest role, with its overwrites."""

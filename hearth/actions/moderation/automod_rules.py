@@ -63,6 +63,7 @@ async def get_auto_moderation_rule(scope: GuildScope, rule_id: int) -> RuleObjec
     RULES_PATH,
     needs=P.MANAGE_GUILD,
     commits=True,
+    releases_lock=True,
     rate=_WRITE_RATE,
     retry=refetch(AutomodRule, get_auto_moderation_rule),
 )
@@ -80,7 +81,9 @@ async def create_auto_moderation_rule(scope: GuildScope, body: RuleCreate) -> Ru
     return rule_object(rule)
 
 
-@operation("PATCH", RULE_PATH, needs=P.MANAGE_GUILD, commits=True, rate=_WRITE_RATE)
+@operation(
+    "PATCH", RULE_PATH, needs=P.MANAGE_GUILD, commits=True, releases_lock=True, rate=_WRITE_RATE
+)
 async def update_auto_moderation_rule(
     scope: GuildScope, rule_id: int, body: RulePatch
 ) -> RuleObject:
@@ -102,7 +105,9 @@ async def update_auto_moderation_rule(
     return rule_object(after)
 
 
-@operation("DELETE", RULE_PATH, needs=P.MANAGE_GUILD, commits=True, rate=_WRITE_RATE)
+@operation(
+    "DELETE", RULE_PATH, needs=P.MANAGE_GUILD, commits=True, releases_lock=True, rate=_WRITE_RATE
+)
 async def delete_auto_moderation_rule(scope: GuildScope, rule_id: int) -> None:
     """Delete an automod rule. Members it quarantined for their names are released."""
     rule = _get_rule(scope, rule_id)
@@ -254,7 +259,8 @@ async def _commit(
     """Commit a rule change, and then quarantine or release the members whom it affects."""
     rule = after or before
     assert rule is not None
-    member_ids = [*scope.snapshot.members] if rule.trigger_type == Trigger.MEMBER_PROFILE else []
+    affects_holds = _effect_on_profiles(before) != _effect_on_profiles(after)
+    member_ids = [*scope.snapshot.members] if affects_holds else []
     old, new = _audit_fields(before), _audit_fields(after)
     changes = [FieldChange(key, old.get(key), new.get(key)) for key in old | new]
     async with refreshing_members(scope, member_ids) as entries:
@@ -266,6 +272,13 @@ async def _commit(
             store_only=entries,
         )
         scope.aggregate.automod.evict(rule.id)
+
+
+def _effect_on_profiles(rule: AutomodRule | None) -> AutomodRule | None:
+    """Return the part of a rule that decides who is quarantined."""
+    if rule is None or not rule.enabled or rule.trigger_type != Trigger.MEMBER_PROFILE:
+        return None
+    return replace(rule, name="", editor_id=0)
 
 
 def _audit_fields(rule: AutomodRule | None) -> dict[str, Any]:

@@ -13,9 +13,8 @@ from hearth.actions.moderation.member_search import (
     filter_members,
     inactivity_filter,
 )
-from hearth.actions.moderation.scopes import load_signals
+from hearth.actions.moderation.scopes import load_signals, resume_as_moderator
 from hearth.actions.users.last_seen import today
-from hearth.core.errors import UNAUTHORIZED, ApiError
 from hearth.core.guilds.audit_log import AuditAction
 from hearth.core.guilds.events import GuildMemberRemove
 from hearth.core.guilds.member_table import peek_member
@@ -31,12 +30,13 @@ from hearth.core.moderation.prune import (
     PruneQuery,
     parse_role_ids,
 )
-from hearth.core.operations import Principal, operation
+from hearth.core.operations import operation
 from hearth.core.outbox import OutboxEntry
 from hearth.core.permissions import P, outranks
 from hearth.core.rate_limits import Rate
 from hearth.runtime.follow_ups import BATCH_SIZE, batch_steps, follow_up_in_batches, is_retry
 from hearth.runtime.scopes import AuditDraft, GuildScope
+from hearth.util.batches import batches, paced
 
 REQUIRED_PERMISSIONS = P.KICK_MEMBERS | P.MANAGE_GUILD
 
@@ -69,7 +69,7 @@ async def list_prunable_members(scope: GuildScope, query: PrunedMembersQuery) ->
     "/guilds/{guild_id}/prune",
     needs=REQUIRED_PERMISSIONS,
     commits=True,
-    batches=True,
+    releases_lock=True,
     rate=Rate(5, per=60),
     retry=Action(stores_response=True),
 )
@@ -87,7 +87,10 @@ async def prune_guild(scope: GuildScope, body: PruneBody) -> PruneObject:
     steps = batch_steps("resume_prune", scope.guild.id, rest, build_body)
     async with follow_up_in_batches(scope, steps) as entries:
         await _remove(scope, first, days, entries)
-    return PruneObject(pruned=None if body.compute_prune_count is False else len(pruned))
+    if body.compute_prune_count is False:
+        return PruneObject(pruned=None)
+    stayed = [user_id async for user_id in paced(rest) if user_id in scope.snapshot.members]
+    return PruneObject(pruned=len(pruned) - len(stayed))
 
 
 class PendingPrune(Struct):
@@ -104,15 +107,10 @@ class PendingPrune(Struct):
 @operation(name="resume_prune", commits=True)
 async def resume_prune(scope: GuildScope, body: PendingPrune) -> None:
     """Remove those who are still inactive, unless a prune was undone or its moderator demoted."""
-    if scope.caller.kind != "system":
-        raise ApiError(UNAUTHORIZED)
+    resume_as_moderator(scope, body.user_id, body.reason)
+    scope.require(REQUIRED_PERMISSIONS)
     if is_retry(scope) and await has_member_update(scope, "restored_members", after=body.id):
         return
-    if body.user_id:
-        scope.caller = Principal(kind="user", user_id=body.user_id, mfa=True)
-        scope.authorize()
-        scope.require(REQUIRED_PERMISSIONS)
-    scope.reason = body.reason
     # The period keeps its start, so that a visit during a long delay counts.
     late_days = max(0, today(scope.runtime) - created_ms(body.id) // DAY_MS)
     included = frozenset(body.role_ids)
@@ -120,7 +118,8 @@ async def resume_prune(scope: GuildScope, body: PendingPrune) -> None:
     members = [*filter(None, (peek_member(scope.snapshot.members, i) for i in body.member_ids))]
     for member_filter in filters:
         members = member_filter(members)
-    await _remove(scope, members, body.days)
+    for batch in batches(members, BATCH_SIZE):  # An earlier version stored one step for all.
+        await _remove(scope, batch, body.days)
 
 
 async def _remove(

@@ -1,9 +1,10 @@
 """Raid protection operations: invite and DM pauses, settings, and the join queue."""
 
 from collections.abc import Sequence
+from functools import partial
 from typing import Any
 
-from msgspec import UNSET
+from msgspec import UNSET, Struct
 from msgspec.structs import replace
 
 from hearth.actions.guilds.bans import remove_with_messages
@@ -15,6 +16,7 @@ from hearth.actions.guilds.raid_detection import (
     queued_members,
     raise_alarm,
 )
+from hearth.actions.moderation.scopes import resume_as_moderator
 from hearth.core.errors import MISSING_PERMISSIONS, ApiError, invalid_form
 from hearth.core.guilds.audit_log import AuditAction
 from hearth.core.guilds.events import GuildMemberUpdate, GuildUpdate
@@ -35,9 +37,9 @@ from hearth.core.operations import operation
 from hearth.core.patch import FieldChange, diff_fields
 from hearth.core.permissions import P, outranks
 from hearth.core.serialization import parse_timestamp, timestamp
-from hearth.runtime.follow_ups import BATCH_SIZE
+from hearth.runtime.follow_ups import BATCH_SIZE, batch_steps, follow_up_in_batches
+from hearth.runtime.member_scans import find_held_members
 from hearth.runtime.scopes import AuditDraft, GuildScope
-from hearth.util.batches import batches
 
 MAX_PAUSE_MS = DAY_MS + 5 * MINUTE_MS
 """One day, plus a few minutes for client clock skew."""
@@ -136,6 +138,7 @@ async def list_raid_queue(scope: GuildScope) -> list[MemberObject]:
     "/guilds/{guild_id}/raid-queue",
     needs=P.KICK_MEMBERS,
     commits=True,
+    releases_lock=True,
     extension=True,
     retry=Action(stores_response=True),
 )
@@ -149,19 +152,12 @@ async def decide_raid_queue(scope: GuildScope, body: QueueDecision) -> QueueOutc
     queue, now = queued_members(scope), scope.runtime.wall_ms()
     user_ids = None if body.user_ids is None else set(body.user_ids)
     selected = [member for member in queue if user_ids is None or member.user_id in user_ids]
-    if body.action == "admit":
-        for batch in batches(selected, BATCH_SIZE):
-            await _admit(scope, batch)
+    if body.action != "admit":
+        selected = [member for member in selected if _can_remove(scope, member)]
+    if len(selected) <= BATCH_SIZE:
+        await _decide(scope, body.action, selected)
     else:
-        actor = scope.member
-        selected = [
-            member
-            for member in selected
-            if actor is None or outranks(scope.snapshot, actor, member)
-        ]
-        # After a crash, the others are still held in the queue, where the moderator sees them.
-        for batch in batches(selected, BATCH_SIZE):
-            await remove_with_messages(scope, [*batch], ban=body.action == "ban")
+        selected = await _decide_in_batches(scope, body.action, selected)
     for member in selected:
         get_join_meter(scope).newcomers.pop(member.user_id, None)
     guild = scope.guild
@@ -176,6 +172,50 @@ async def decide_raid_queue(scope: GuildScope, body: QueueDecision) -> QueueOutc
         await _post_safety_notice(scope, false_alarm if body.action == "admit" else raid)
     done = [str(member.user_id) for member in selected]
     return QueueOutcome(user_ids=done, waiting=len(queue) - len(selected))
+
+
+class PendingDecision(Struct):
+    """A moderator's decision, and one batch of the queued members whom it concerns."""
+
+    action: str
+    user_id: int
+    reason: str | None
+    member_ids: list[int]
+
+
+async def _decide_in_batches(scope: GuildScope, action: str, members: list[Member]) -> list[Member]:
+    """Return the members who have left the queue."""
+    build_body = partial(PendingDecision, action, scope.caller.user_id, scope.reason)
+    user_ids = [member.user_id for member in members]
+    steps = batch_steps("resume_queue_decision", scope.guild.id, user_ids, build_body)
+    async with follow_up_in_batches(scope, steps) as entries:
+        await scope.runtime.write(entries)
+    scope.authorize()
+    waiting = {*await find_held_members(scope.snapshot, Hold.QUEUE)}
+    return [member for member in members if member.user_id not in waiting]
+
+
+@operation(name="resume_queue_decision", commits=True)
+async def resume_queue_decision(scope: GuildScope, body: PendingDecision) -> None:
+    """Decide about those who are still in the queue, unless the moderator was demoted."""
+    resume_as_moderator(scope, body.user_id, body.reason)
+    scope.require(P.KICK_MEMBERS | (P.BAN_MEMBERS if body.action == "ban" else 0))
+    members = filter(None, map(scope.snapshot.members.get, body.member_ids))
+    queued = [member for member in members if member.holds & Hold.QUEUE]
+    if body.action != "admit":
+        queued = [member for member in queued if _can_remove(scope, member)]
+    await _decide(scope, body.action, queued)
+
+
+def _can_remove(scope: GuildScope, member: Member) -> bool:
+    return scope.member is None or outranks(scope.snapshot, scope.member, member)
+
+
+async def _decide(scope: GuildScope, action: str, members: list[Member]) -> None:
+    if action == "admit":
+        await _admit(scope, members)
+    else:
+        await remove_with_messages(scope, members, ban=action == "ban")
 
 
 async def _admit(scope: GuildScope, members: Sequence[Member]) -> None:

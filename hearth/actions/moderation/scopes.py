@@ -2,9 +2,10 @@
 
 from msgspec import Struct
 
-from hearth.core.errors import MISSING_PERMISSIONS, ApiError
+from hearth.core.errors import MISSING_PERMISSIONS, UNAUTHORIZED, ApiError
 from hearth.core.guilds.members import Hold, Member
 from hearth.core.moderation.member_records import Signal
+from hearth.core.operations import Principal
 from hearth.core.permissions import P
 from hearth.runtime.scopes import GuildScope
 
@@ -74,3 +75,14 @@ async def load_signals(scope: GuildScope) -> MemberSignals:
     }
     flagged.discard(caller_id)
     return MemberSignals(flagged, reported, wall_ms)
+
+
+def resume_as_moderator(scope: GuildScope, user_id: int, reason: str | None) -> None:
+    """Continue a moderator's change with their current permissions. 0 stands for the operator."""
+    if scope.caller.kind != "system":
+        raise ApiError(UNAUTHORIZED)
+    scope.reason = reason
+    if user_id:
+        kind = "bot" if scope.aggregate.user(user_id).bot else "user"
+        scope.caller = Principal(kind=kind, user_id=user_id, mfa=True)
+        scope.authorize()

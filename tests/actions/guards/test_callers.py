@@ -52,7 +52,8 @@ SYSTEM_ONLY = (
     "announce_retention_rules", "cancel_retention_rules", "run_ban_sweeps",
     "erase_actions", "erase_deletions", "expire_messages", "expire_thread", "finish_restoring",
     "finish_restoring_threads", "judge_newcomers", "list_role_member_ids", "show_user",
-    "erase_action_batch", "refresh_members", "restore_members",
+    "erase_action_batch", "refresh_members", "restore_members", "resume_undo",
+    "resume_queue_decision",
     "summarize_missed", "sweep_authors", "sweep_banned", "sweep_thread", "time_out_caught",
 )  # fmt: skip
 """Operations whose scope admits members, but that only jobs may call."""

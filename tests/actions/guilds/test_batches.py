@@ -10,10 +10,13 @@ from msgspec.structs import replace
 
 from hearth.actions.moderation import prune, raids
 from hearth.actions.moderation.undo import commit as undo_commit
+from hearth.actions.moderation.undo import operations as undo_operations
 from hearth.actions.moderation.undo.expiry import erase_expired
 from hearth.actions.users.last_seen import flush_last_seen
-from hearth.core.errors import UNKNOWN_EMOJI, ApiError
+from hearth.core.errors import ApiError
+from hearth.core.guilds.bans import Ban
 from hearth.core.guilds.members import Hold, Member
+from hearth.core.idempotency import KEY_PARAM
 from hearth.core.messages.expressions.emojis import Emoji
 from hearth.core.messages.files.assets import Asset
 from hearth.core.permissions import P
@@ -25,6 +28,7 @@ from hearth.runtime.call_state import CallState
 from hearth.runtime.maintenance import PURGE_TASK, finish_purges
 from hearth.store.metadata.queries import cascades, consumers
 from hearth.store.sql.database import Database
+from hearth.store.sql.sqlite import SqliteConnection
 from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, TEXT, all_rows
 from tests.support.actions.automod import BLOCK, HOLD, NAMES, rule
 from tests.support.actions.crashes import KillSwitch, restart, settle
@@ -46,7 +50,7 @@ LAST = CROWD[-1]
 
 @pytest.fixture(autouse=True)
 def _small_batches(monkeypatch):
-    for module in follow_ups, prune, raids, undo_commit:
+    for module in follow_ups, prune, raids, undo_commit, undo_operations:
         monkeypatch.setattr(module, "BATCH_SIZE", BATCH_SIZE)
 
 
@@ -137,7 +141,13 @@ async def raid_ban(app):
     return app.call("decide_raid_queue", ANN, {"action": "ban"}, **GUILD_PARAMS)
 
 
-RESUMED = {
+async def raid_undo(app):
+    await (await raid_ban(app))
+    await app.leader.tasks.wait("ban-sweep")
+    return undo_latest(app, len(CROWD))
+
+
+RESULTS = {
     role_deletion: (0, 0),
     role_undo: (1, 0),
     role_redo: (0, 0),
@@ -145,8 +155,10 @@ RESUMED = {
     prune_undo: (0, 0),
     screening_off: (0, 0),
     name_rule: (0, Hold.AUTOMOD),
+    raid_admission: (0, 0),
+    raid_ban: None,
+    raid_undo: (0, Hold.QUEUE),
 }
-RESULTS = RESUMED | {raid_admission: (0, 0), raid_ban: None}
 """What `crowd` finds after each change."""
 
 
@@ -157,7 +169,8 @@ async def test_no_commit_changes_more_than_a_batch(app, prepare):
     await change
     assert await crowd(app) == {RESULTS[prepare]}
     for each in app.commits:
-        assert sum(type(row) is Member for row in (*each.save, *each.delete)) <= BATCH_SIZE
+        for kind in Member, Ban:
+            assert sum(type(row) is kind for row in (*each.save, *each.delete)) <= BATCH_SIZE
     events = [event for each in app.commits for event in each.events]
     announced = {event.user_id for event in events if event.name.startswith("GUILD_MEMBER_")}
     assert announced >= {*CROWD}
@@ -166,7 +179,7 @@ async def test_no_commit_changes_more_than_a_batch(app, prepare):
     assert await app.leader.metadata.outbox_entries() == []
 
 
-@pytest.mark.parametrize("prepare", RESUMED)
+@pytest.mark.parametrize("prepare", RESULTS)
 @pytest.mark.parametrize("commits", [1, 2])
 async def test_a_kill_between_batches_loses_nothing(app, monkeypatch, prepare, commits):
     switch, change = KillSwitch(monkeypatch), await prepare(app)
@@ -179,15 +192,18 @@ async def test_a_kill_between_batches_loses_nothing(app, monkeypatch, prepare, c
                 switch.left = 0
 
     app.leader.receivers.append(kill)
-    await change
+    with suppress(ApiError):  # The call may have had more to write.
+        await change
     switch.left = inf
-    assert await crowd(app) != {RESUMED[prepare]}
+    assert await crowd(app) != {RESULTS[prepare]}
     await restart(app)
-    assert await crowd(app) == {RESUMED[prepare]}
+    await app.leader.tasks.wait("ban-sweep")
+    await settle(app)
+    assert await crowd(app) == {RESULTS[prepare]}
     assert await app.leader.metadata.outbox_entries() == []
 
 
-@pytest.mark.parametrize("prepare", RESUMED)
+@pytest.mark.parametrize("prepare", RESULTS)
 async def test_other_changes_go_between_batches(app, prepare):
     change = asyncio.ensure_future(await prepare(app))
     started = asyncio.Event()
@@ -219,8 +235,8 @@ async def test_a_deleted_role_grants_nothing_while_members_still_have_it(app):
     with pytest.raises(ApiError):
         await send_message(app, LAST, "cat")
     reaction = {"channel_id": TEXT, "message_id": message_id, "emoji_name": "gold:4000"}
-    app.take_events()
-    await app.expect_error(UNKNOWN_EMOJI, "add_my_message_reaction", LAST, **reaction)
+    with pytest.raises(ApiError, match="Unknown Emoji"):
+        await app.call("add_my_message_reaction", LAST, **reaction)
     await app.call("update_guild", ANN, {"verification_level": 3}, **GUILD_PARAMS)
     member = (await app.snapshot()).members[LAST]
     await commit(app, replace(member, joined_at_ms=app.leader.wall_ms()))
@@ -308,11 +324,80 @@ async def test_a_prune_ends_when_its_moderator_is_banned(app):
     change = asyncio.ensure_future(app.call("prune_guild", CAT, {}, **GUILD_PARAMS))
     await started.wait()
     await app.call("ban_user_from_guild", ANN, user_id=CAT, **GUILD_PARAMS)
-    await change
+    assert (await change)["pruned"] == len({BOB, *CROWD} - (await app.snapshot()).members.keys())
     await settle(app)
     await restart(app)
     assert LAST in (await app.snapshot()).members
     assert await app.leader.metadata.outbox_entries() == []
+
+
+async def test_other_changes_go_between_resumed_batches(app):
+    await without_batches(await role_deletion(app))
+    started = asyncio.Event()
+    app.leader.receivers.append(lambda aggregate, before, applied: applied.events and started.set())
+    resumed = asyncio.ensure_future(restart(app))
+    await started.wait()
+    await app.call("update_guild", ANN, {"name": "new"}, **GUILD_PARAMS)
+    assert (await app.snapshot()).members[LAST].roles
+    await resumed
+
+
+async def test_a_retried_request_waits_for_the_batches_of_the_first(app):
+    at = {KEY_PARAM: "k" * 20, **GUILD_PARAMS}
+    body = NAMES | {"actions": [HOLD]}
+    calls = [app.call("create_auto_moderation_rule", ANN, body, **at) for _ in range(2)]
+    first, second = await asyncio.wait_for(asyncio.gather(*calls), 10)
+    assert first == second
+
+
+async def test_renaming_a_profile_rule_checks_no_members(app, monkeypatch):
+    rule_id = int((await (await name_rule(app)))["id"])
+    monkeypatch.setattr(follow_ups, "_call", call := AsyncMock())
+    await app.call(
+        "update_auto_moderation_rule", ANN, {"name": "x"}, rule_id=rule_id, **GUILD_PARAMS
+    )
+    call.assert_not_called()
+
+
+@pytest.mark.parametrize("exempt_by", ["the rule", "a permission"])
+async def test_undoing_a_role_deletion_lifts_the_quarantine_that_it_caused(app, exempt_by):
+    role_id = await common_role(app, P.MANAGE_GUILD if exempt_by == "a permission" else 0)
+    body = NAMES | {"trigger_metadata": {"keyword_filter": ["user*"]}, "actions": [HOLD]}
+    body["exempt_roles"] = [str(role_id)] if exempt_by == "the rule" else []
+    await app.call("create_auto_moderation_rule", ANN, body, **GUILD_PARAMS)
+    await delete_role(app, role_id)
+    assert await crowd(app) == {(0, Hold.AUTOMOD)}
+    await undo_latest(app)
+    assert await crowd(app) == {(1, 0)}
+
+
+async def test_an_undo_reports_the_results_of_its_batches(app):
+    change = await raid_undo(app)
+    change.close()
+    actions = await app.leader.metadata.list_undoable_actions(GUILD, len(CROWD), after=0)
+    oldest = actions[-1]
+    await set_mod_permissions(app, P.BAN_MEMBERS)
+    for name in "unban_user_from_guild", "ban_user_from_guild":
+        await app.call(name, CAT, user_id=oldest.target_id, **GUILD_PARAMS)
+    response = await undo(app, action_ids=[action.id for action in actions])
+    assert response["undone"] == [str(action.id) for action in actions[:-1]]
+    assert [action["id"] for action in response["left"]] == [str(oldest.id)]
+
+
+@pytest.mark.parametrize("prepare", RESULTS)
+async def test_a_guild_can_be_deleted_between_batches(app, prepare):
+    change = asyncio.ensure_future(await prepare(app))
+    started = asyncio.Event()
+    app.leader.receivers.append(lambda aggregate, before, applied: applied.events and started.set())
+    await started.wait()
+    await app.call("delete_guild", ANN, **GUILD_PARAMS)
+    with suppress(ApiError):  # The call may find the guild gone.
+        await change
+    await app.leader.tasks.wait("ban-sweep")
+    await settle(app)
+    await restart(app)
+    assert await app.leader.metadata.outbox_entries() == []
+    assert await rows_naming(app, {GUILD}) == set()
 
 
 async def test_a_canceled_call_waits_for_the_lock_that_it_must_release():
@@ -350,6 +435,9 @@ def write_sizes(monkeypatch):
 
     async def count(database, fn):
         def counted(connection):
+            if not isinstance(connection, SqliteConnection):  # PostgreSQL has no such counter.
+                sizes.append(0)
+                return fn(connection)
             (before,) = connection.one("SELECT total_changes()")
             result = fn(connection)
             sizes.append(connection.one("SELECT total_changes()")[0] - before)

@@ -221,6 +221,8 @@ INTERNAL = {
     "erase_guild",
     "refresh_members",
     "restore_members",
+    "resume_queue_decision",
+    "resume_undo",
     "erase_deletions",
     "finish_restoring",
     "delete_guild_messages_of",

@@ -121,7 +121,9 @@ UNMEASURED = {
         cancel_retention_rules, delete_messages_of, delete_orphaned_messages, enable_expressions,
         sweep_thread
     """,
-    "It restores one batch of members, after an undo of more than that.": "restore_members",
+    "It handles one batch of a change to more members than any case has.": """
+        restore_members, resume_queue_decision, resume_undo
+    """,
     "It only wakes a job.": "resend_operator_alerts, wake_email_queue, wake_expiry_alerts",
 }
 """Operations that no case runs."""

@@ -7,7 +7,8 @@ UNTRIED = {
     r".* (MAX_ID|MAX_EVENT_TIME_MS|MAX_PRESERVED_POSITION)": "It is the range of a stored number.",
     r".* \w+_M?S": "It is a duration, not a count or size.",
     r"runtime.caches.* \w+|.* MAX_(CACHE\w+|CHANNEL_LOOKUPS|RESERVED_IDS|INTERNED_DECISIONS"
-    r"|CHANGES|ENDED_RECORDS)": "It is the size of a cache.",
+    r"|CHANGES|ENDED_RECORDS|BUCKETS)"
+    r"|imports.bridge.inbound .* MAX_RECENT": "It is the size of a cache.",
     r".* (_?MAX_CONCURRENT_\w+|M\w\w_(\w*BATCH\w*|BULK_SIZE|INLINE_\w+|SCANNED_ENTRIES"
     r"|EAGER_SAVE_USERS|OPEN_FILES|INDEX_BACKLOG|IN_FLIGHT|REQUESTS_PER_\w+|UNWRITTEN|RESENT"
     r"|PENDING_\w+|OVERFLOW_IDS|AWAITED_PEOPLE))"

@@ -10,6 +10,8 @@ from hearth.util.source_commit import COMMIT_FILE, find_commit
 from tests.support.paths import ROOT
 from tests.support.requirements import require_program
 
+pytestmark = pytest.mark.slow
+
 
 def git(folder: Path, *words: str) -> str:
     identity = "-c", "user.name=Test", "-c", "user.email=test@example.org"

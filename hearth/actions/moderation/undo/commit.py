@@ -7,13 +7,13 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from hearth.actions.guilds import channels, members, roles
-from hearth.actions.guilds.member_refresh import refresh_holds
+from hearth.actions.guilds.member_refresh import MemberBatch, refresh_holds
 from hearth.actions.moderation.retention.rules import rule_audit
 from hearth.actions.moderation.undo.draft import UndoDraft
 from hearth.actions.moderation.undo.restore_members import (
     MemberRestore,
+    RestoreBatch,
     rejoin_threads,
-    restoring_members,
 )
 from hearth.actions.moderation.undo.step import UndoStep
 from hearth.actions.threads.update import set_thread_flag, thread_audit
@@ -42,16 +42,18 @@ from hearth.core.ids import MAX_ID
 from hearth.core.moderation.retention.models import RetentionRule
 from hearth.core.moderation.undo.effects import EntityChange
 from hearth.core.moderation.undo.models import DeletedChannel, MembersRemoved, ModeratorAction
+from hearth.core.outbox import REFRESH_MEMBERS, RESTORE_MEMBERS
 from hearth.core.patch import FieldChange
 from hearth.core.threads.events import ThreadCreate
 from hearth.core.threads.models import Thread, ThreadFilter, ThreadMember
 from hearth.core.threads.snapshots import thread_rows
 from hearth.core.voice.events import VoiceStateUpdate
 from hearth.core.webhooks.models import webhooks_in_channel
-from hearth.runtime.follow_ups import BATCH_SIZE
+from hearth.runtime.follow_ups import BATCH_SIZE, batch_steps, follow_up_in_batches
 from hearth.runtime.moderation.offboarding import pardon
 from hearth.runtime.moderation.retention import postpone_expiry
 from hearth.runtime.moderation.undo import record_action
+from hearth.runtime.outbox import Step
 from hearth.runtime.scopes import AuditDraft, GuildScope
 from hearth.util.batches import paced
 
@@ -76,6 +78,8 @@ class UndoCommit(Struct):
     """The threads that each restored member had joined."""
     deferred: dict[int, MemberRestore] = {}
     """The members who don't fit into the commit, and follow in batches."""
+    rechecked: list[int] = []
+    """The members whose new roles may exempt them from AutoMod, or no longer."""
     pardoned: set[int] = set()
     """The users whose kick or ban is undone."""
 
@@ -117,8 +121,8 @@ class UndoCommit(Struct):
                 channel = self.draft.channel(action.target_id or 0)
                 self.audit.append(AuditDraft(kind, action.target_id, changes, channel=channel))
 
-    async def run(self) -> None:
-        """Commit all accepted steps."""
+    async def run(self, later_steps: Sequence[Step]) -> None:
+        """Commit all accepted steps. Then run the batches, which end with `later_steps`."""
         scope, draft = self.scope, self.draft
         self._add_roles()
         self._add_rules()
@@ -142,7 +146,11 @@ class UndoCommit(Struct):
         extra = await pardon(scope.runtime, scope.snapshot, self.save, unbanned)
         restored = [row.channel_id for row in self.delete if isinstance(row, DeletedChannel)]
         await postpone_expiry(scope.runtime, scope.guild.id, "channel", restored)
-        async with restoring_members(scope, [*self.deferred.values()]) as entries:
+        steps = batch_steps(
+            RESTORE_MEMBERS, scope.guild.id, [*self.deferred.values()], RestoreBatch
+        )
+        steps += batch_steps(REFRESH_MEMBERS, scope.guild.id, self.rechecked, MemberBatch)
+        async with follow_up_in_batches(scope, [*steps, *later_steps]) as entries:
             await scope.commit(
                 save=[*self.save, *extra.save],
                 delete=self.delete,
@@ -203,6 +211,8 @@ class UndoCommit(Struct):
         async for old, drafted in paced(changed):
             if drafted is not None:
                 new = drafted if old else await refresh_holds(scope, drafted)
+                if old and old.roles != new.roles and scope.snapshot.automod_rules:
+                    self.rechecked.append(new.user_id)
                 self.save.append(new)
                 self.events.append(GuildMemberUpdate(new) if old else GuildMemberAdd(new))
                 state = scope.snapshot.voice_states.get(new.user_id)

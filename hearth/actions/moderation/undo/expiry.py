@@ -15,9 +15,8 @@ from hearth.core.moderation.undo.models import ModeratorAction
 from hearth.core.operations import SYSTEM, Handler, operation
 from hearth.core.permissions import P
 from hearth.runtime.dispatch import dispatch
-from hearth.runtime.follow_ups import follow_up_in_batches
+from hearth.runtime.follow_ups import batch_step, follow_up_in_batches
 from hearth.runtime.maintenance import purge_channels, redact
-from hearth.runtime.outbox import Step
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import GuildScope
 
@@ -102,15 +101,19 @@ async def erase_action_batch(scope: GuildScope, body: ActionIds) -> bool:
     runtime, metadata = scope.runtime, scope.runtime.metadata
     untitled = [title.thread_id for title in await metadata.retained_titles(body.ids)]
     await redact(metadata.redact_titles(untitled))
+    deleted = await metadata.list_deleted_channels(scope.guild.id)
     async with undo_lock(scope):
         channel_ids = await redact(metadata.erase_action_batch(body.ids))
     if channel_ids:
         purge_channels(runtime, channel_ids)
-        start_settings_cleanup(runtime, channel_ids[0] if len(channel_ids) == 1 else None)
+        # A channel goes after its threads, so one cleanup covers them too.
+        if erased := [channel for _, channel in deleted if channel.id in channel_ids]:
+            is_one_thread = len(erased) == 1 and erased[0].is_thread
+            start_settings_cleanup(runtime, erased[0].id if is_one_thread else None)
     return channel_ids is not None
 
 
-@operation(name="erase_deletions", commits=True, batches=True)
+@operation(name="erase_deletions", commits=True, releases_lock=True)
 async def erase_deletions(scope: GuildScope) -> None:
     """Erase everything that moderators have deleted in a guild."""
     if scope.caller.kind != "system":
@@ -125,7 +128,11 @@ async def erase_deletions(scope: GuildScope) -> None:
 
 
 @operation(
-    "DELETE", "/guilds/{guild_id}/actions/{action_id}", commits=True, batches=True, extension=True
+    "DELETE",
+    "/guilds/{guild_id}/actions/{action_id}",
+    commits=True,
+    releases_lock=True,
+    extension=True,
 )
 async def erase_moderator_action(scope: GuildScope, action_id: int) -> None:
     """Permanently erase what an action deleted, ahead of its expiry. Guild owner only."""
@@ -140,8 +147,6 @@ async def erase_moderator_action(scope: GuildScope, action_id: int) -> None:
 
 async def _erase_early(scope: GuildScope, actions: Sequence[ModeratorAction]) -> None:
     """Drop the actions' effects first, so that no undo restores a channel that is half erased."""
-    step = Step(
-        "erase_action_batch", {"guild_id": scope.guild.id}, ActionIds([a.id for a in actions])
-    )
+    step = batch_step("erase_action_batch", scope.guild.id, ActionIds([a.id for a in actions]))
     async with follow_up_in_batches(scope, [step]) as entries:
         await scope.runtime.write([*(replace(action, effects=()) for action in actions), *entries])

@@ -1,13 +1,17 @@
 """Lists moderator actions with their effects, and undoes them."""
 
-from collections.abc import Sequence
+from collections.abc import Sequence, Set
 from contextlib import suppress
+from functools import partial
+
+from msgspec import Struct
 
 from hearth.actions.messages.bulk_delete import run_shielded
 from hearth.actions.messages.undo import restore_messages
+from hearth.actions.moderation.scopes import resume_as_moderator
 from hearth.actions.moderation.undo.commit import UndoCommit
 from hearth.actions.moderation.undo.manual import list_manual_changes
-from hearth.actions.moderation.undo.plan import create_draft, plan_steps
+from hearth.actions.moderation.undo.plan import create_draft, find_independent_removals, plan_steps
 from hearth.actions.moderation.undo.step import UndoStep
 from hearth.actions.threads.purge import restore_threads
 from hearth.core.errors import UNKNOWN_ACTION, ApiError, invalid_form
@@ -29,6 +33,7 @@ from hearth.core.permissions import P
 from hearth.core.rate_limits import Rate
 from hearth.core.serialization import timestamp
 from hearth.core.users.models import user_object
+from hearth.runtime.follow_ups import BATCH_SIZE, batch_steps
 from hearth.runtime.scopes import GuildScope
 
 MAX_ACTIONS = 10_000
@@ -86,7 +91,7 @@ async def list_moderator_actions(scope: GuildScope, query: ActionsQuery) -> Acti
     "POST",
     "/guilds/{guild_id}/actions/undo",
     commits=True,
-    batches=True,
+    releases_lock=True,
     rate=Rate(10, per=10),
     extension=True,
     retry=Action(),
@@ -134,7 +139,7 @@ async def undo_moderator_actions(scope: GuildScope, body: UndoForm) -> UndoneObj
     "POST",
     "/guilds/{guild_id}/actions/@me/undo",
     commits=True,
-    batches=True,
+    releases_lock=True,
     rate=Rate(10, per=10),
     extension=True,
     retry=Action(),
@@ -185,6 +190,8 @@ async def _undo(
 ) -> UndoneObject:
     """Undo the actions still in effect, then restore their messages."""
     active = [action for action in actions if not action.undone]
+    deferred = {*(await find_independent_removals(active))[BATCH_SIZE:]}
+    active = [action for action in active if action.id not in deferred]
     draft = await create_draft(scope, active)
     commit = UndoCommit(scope, draft)
     response = UndoneObject(undone=[], left=[])
@@ -196,9 +203,11 @@ async def _undo(
             response.undone.append(str(step.action.id))
         if step.is_blocked or step.has_conflict:
             response.left.append(_serialize_step(step))
-    if response.undone:
-        scope.require_mfa(used)
-        await commit.run()
+    if response.undone or deferred:
+        scope.require_mfa(used | (P.KICK_MEMBERS if deferred else 0))
+        build_body = partial(PendingUndo, scope.caller.user_id, scope.reason, overwrite)
+        newest_first = sorted(deferred, reverse=True)
+        await commit.run(batch_steps("resume_undo", scope.guild.id, newest_first, build_body))
     # After a full disk, previously undone actions may still have messages to restore.
     ids = [*map(int, response.undone), *(action.id for action in actions if action.undone)]
     with suppress(ApiError):  # The disk is full. `finish_restores` retries.
@@ -210,7 +219,40 @@ async def _undo(
         scope.runtime.tasks.start(_restore_later(scope, ids), name="restore-messages")
     else:
         await run_shielded(scope.runtime, restore_messages(scope, ids))
+    if deferred:
+        await _report_deferred(scope, deferred, response, overwrite=overwrite)
     return response
+
+
+class PendingUndo(Struct):
+    """A moderator's undo, and one batch of the bans and kicks that its first commit leaves."""
+
+    user_id: int
+    reason: str | None
+    overwrite: bool
+    action_ids: list[int]
+
+
+@operation(name="resume_undo", commits=True)
+async def resume_undo(scope: GuildScope, body: PendingUndo) -> None:
+    """Undo those of some actions that are still in effect, as far as the moderator still may."""
+    resume_as_moderator(scope, body.user_id, body.reason)
+    actions = await scope.runtime.metadata.get_moderator_actions(scope.guild.id, body.action_ids)
+    await _undo(scope, actions, overwrite=body.overwrite)
+
+
+async def _report_deferred(
+    scope: GuildScope, action_ids: Set[int], response: UndoneObject, *, overwrite: bool
+) -> None:
+    """Add the results of the batches to a response."""
+    scope.authorize()
+    actions = await scope.runtime.metadata.get_moderator_actions(scope.guild.id, action_ids)
+    response.undone += [str(action.id) for action in actions if action.undone]
+    active = [action for action in actions if not action.undone]
+    draft = await create_draft(scope, active)
+    async for step, _ in plan_steps(scope, draft, active, overwrite=overwrite):
+        if step.is_blocked or step.has_conflict:
+            response.left.append(_serialize_step(step))
 
 
 async def _restore_later(scope: GuildScope, action_ids: Sequence[int]) -> None:

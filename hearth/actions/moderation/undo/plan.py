@@ -1,6 +1,7 @@
 """Plans an undo by reverting actions in a draft, newest first. Previews use the same plan."""
 
 import asyncio
+from collections import Counter
 from collections.abc import AsyncIterator, Mapping, Sequence
 
 from hearth.actions.moderation.undo import (
@@ -28,6 +29,7 @@ from hearth.core.moderation.undo.models import (
 )
 from hearth.core.permissions import P
 from hearth.runtime.scopes import GuildScope
+from hearth.util.batches import paced
 
 _FIELD_REVERTERS = {
     "guild": revert_channels.revert_guild_field,
@@ -86,6 +88,19 @@ async def plan_steps(
         if not accept:
             await later.record(action.user_id, action_conflict_keys(action))
         await asyncio.sleep(0)
+
+
+async def find_independent_removals(actions: Sequence[ModeratorAction]) -> list[int]:
+    """Return the bans and kicks that can be undone later, because no other action affects them."""
+    uses = Counter[int]()
+    async for action in paced(actions):
+        uses.update(_subject_ids([action]))
+    return [
+        action.id
+        async for action in paced(actions)
+        if action.action_type in (AuditAction.MEMBER_BAN_ADD, AuditAction.MEMBER_KICK)
+        and all(uses[id] == 1 for id in _subject_ids([action]))
+    ]
 
 
 def _subject_ids(actions: Sequence[ModeratorAction]) -> set[int]:

@@ -2,7 +2,7 @@
 
 from collections import defaultdict
 from collections.abc import Collection, Mapping, Sequence
-from contextlib import AbstractAsyncContextManager, suppress
+from contextlib import suppress
 
 from msgspec import Struct
 from msgspec.structs import replace
@@ -21,9 +21,9 @@ from hearth.core.guilds.member_table import peek_member
 from hearth.core.guilds.members import Member
 from hearth.core.messages.files.assets import Asset
 from hearth.core.operations import operation
-from hearth.core.outbox import RESTORE_MEMBERS, OutboxEntry
+from hearth.core.outbox import RESTORE_MEMBERS
 from hearth.core.threads.events import ThreadMembersUpdate
-from hearth.runtime.follow_ups import batch_steps, follow_up_in_batches, unfinished_entries
+from hearth.runtime.follow_ups import unfinished_entries
 from hearth.runtime.scopes import GuildScope
 
 
@@ -41,14 +41,6 @@ class RestoreBatch(Struct):
     """Some members of one undo."""
 
     restores: list[MemberRestore]
-
-
-def restoring_members(
-    scope: GuildScope, restores: Sequence[MemberRestore]
-) -> AbstractAsyncContextManager[list[OutboxEntry]]:
-    """Yield entries to store with the block's commit, and restore these members after it."""
-    steps = batch_steps(RESTORE_MEMBERS, scope.guild.id, restores, RestoreBatch)
-    return follow_up_in_batches(scope, steps)
 
 
 @operation(name=RESTORE_MEMBERS, commits=True)

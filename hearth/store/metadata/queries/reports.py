@@ -8,7 +8,7 @@ from hearth.core.guilds.bans import Ban
 from hearth.core.messages.files.attachments import StoredFile
 from hearth.core.moderation.reports.models import Appeal, Report
 from hearth.core.moderation.reports.visibility import ReportSubject
-from hearth.store.metadata.base import BaseQueries
+from hearth.store.metadata.base import BaseQueries, is_live_sql
 from hearth.store.metadata.queries.bans import BANS
 from hearth.store.metadata.tables import Table
 from hearth.store.sql.database import SqlConnection
@@ -155,7 +155,8 @@ class ReportQueries(BaseQueries):
 
         def read(connection: SqlConnection) -> dict[int, str]:
             condition, parameter = connection.in_condition("id", guild_ids)
-            rows = connection.bulk(["id", "name"], f"FROM guilds WHERE {condition}", (parameter,))
+            source = f"FROM guilds WHERE {condition} AND {is_live_sql('id')}"
+            rows = connection.bulk(["id", "name"], source, (parameter,))
             return {row[0]: row[1] for row in rows}
 
         return await self._database.read(read) if guild_ids else {}

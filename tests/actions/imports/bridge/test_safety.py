@@ -37,10 +37,11 @@ def find_await():
 async def test_a_channel_that_is_deleted_at_any_await_loses_nothing(it, monkeypatch):
     discord, aggregate = it.discord, await it.runtime.load_aggregate(OLD)
     seen = {None}
+    restoring = asyncio.Lock()
 
     async def delete_first(method, *args, **more):
         can_delete = TALK in aggregate.snapshot.channels and not aggregate.call_state.lock.locked()
-        if can_delete and (line := find_await()) not in seen:
+        if can_delete and not restoring.locked() and (line := find_await()) not in seen:
             seen.add(line)
             await it.call("delete_channel", channel_id=TALK)
         return await method(*args, **more)
@@ -49,9 +50,10 @@ async def test_a_channel_that_is_deleted_at_any_await_loses_nothing(it, monkeypa
         await it.compare()
         while TALK not in aggregate.snapshot.channels:
             await it.settle()
-            await it.undo()
-            assert await it.status("state", "reason") == ["paused", "channel_deleted"]
-            await it.pick()
+            async with restoring:  # The bridge's tasks still run, and must not delete it again yet.
+                await it.undo()
+                assert await it.status("state", "reason") == ["paused", "channel_deleted"]
+                await it.pick()
             await it.settle()
 
     it.use_up_budget()
