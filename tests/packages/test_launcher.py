@@ -12,8 +12,8 @@ from pathlib import Path
 import pytest
 
 from hearth import __version__
-from hearth.util.source_commit import COMMIT
 from hearth.util.signals import SERVER_SIGNALS
+from hearth.util.source_commit import COMMIT
 from tests.packages.chroot import Release, output
 from tests.support.requirements import probe
 from tests.support.variants import variants

@@ -107,7 +107,7 @@ class PendingPrune(Struct):
 @operation(name="resume_prune", commits=True)
 async def resume_prune(scope: GuildScope, body: PendingPrune) -> None:
     """Remove those who are still inactive, unless a prune was undone or its moderator demoted."""
-    resume_as_moderator(scope, body.user_id, body.reason)
+    resume_as_moderator(scope, body)
     scope.require(REQUIRED_PERMISSIONS)
     if is_retry(scope) and await has_member_update(scope, "restored_members", after=body.id):
         return

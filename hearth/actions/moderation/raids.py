@@ -198,7 +198,7 @@ async def _decide_in_batches(scope: GuildScope, action: str, members: list[Membe
 @operation(name="resume_queue_decision", commits=True)
 async def resume_queue_decision(scope: GuildScope, body: PendingDecision) -> None:
     """Decide about those who are still in the queue, unless the moderator was demoted."""
-    resume_as_moderator(scope, body.user_id, body.reason)
+    resume_as_moderator(scope, body)
     scope.require(P.KICK_MEMBERS | (P.BAN_MEMBERS if body.action == "ban" else 0))
     members = filter(None, map(scope.snapshot.members.get, body.member_ids))
     queued = [member for member in members if member.holds & Hold.QUEUE]

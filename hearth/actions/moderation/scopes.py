@@ -1,5 +1,7 @@
 """The moderator scope, and the warning signals shown for members."""
 
+from typing import Protocol
+
 from msgspec import Struct
 
 from hearth.core.errors import MISSING_PERMISSIONS, UNAUTHORIZED, ApiError
@@ -77,12 +79,20 @@ async def load_signals(scope: GuildScope) -> MemberSignals:
     return MemberSignals(flagged, reported, wall_ms)
 
 
-def resume_as_moderator(scope: GuildScope, user_id: int, reason: str | None) -> None:
-    """Continue a moderator's change with their current permissions. 0 stands for the operator."""
+class PendingChange(Protocol):
+    """The body of a step that continues a moderator's change."""
+
+    user_id: int
+    """The moderator, or 0 for the operator."""
+    reason: str | None
+
+
+def resume_as_moderator(scope: GuildScope, change: PendingChange) -> None:
+    """Continue a moderator's change with their current permissions."""
     if scope.caller.kind != "system":
         raise ApiError(UNAUTHORIZED)
-    scope.reason = reason
-    if user_id:
+    scope.reason = change.reason
+    if user_id := change.user_id:
         kind = "bot" if scope.aggregate.user(user_id).bot else "user"
         scope.caller = Principal(kind=kind, user_id=user_id, mfa=True)
         scope.authorize()

@@ -46,9 +46,8 @@ _BEGIN_WRITE = "BEGIN ISOLATION LEVEL READ COMMITTED"
 """Overrides a stricter default, under which concurrent leaders would abort each other."""
 
 _REQUIRE_INDEXES = """
-SELECT set_config(name, 'off', true) FROM unnest(
-    ARRAY['enable_seqscan', 'enable_hashjoin', 'enable_mergejoin', 'enable_material']
-) name
+SELECT set_config('plan_cache_mode', 'force_custom_plan', true), set_config(name, 'off', true)
+FROM unnest(ARRAY['enable_seqscan', 'enable_hashjoin', 'enable_mergejoin', 'enable_material']) name
 """
 
 _CASCADES = """

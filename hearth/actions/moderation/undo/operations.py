@@ -236,7 +236,7 @@ class PendingUndo(Struct):
 @operation(name="resume_undo", commits=True)
 async def resume_undo(scope: GuildScope, body: PendingUndo) -> None:
     """Undo those of some actions that are still in effect, as far as the moderator still may."""
-    resume_as_moderator(scope, body.user_id, body.reason)
+    resume_as_moderator(scope, body)
     actions = await scope.runtime.metadata.get_moderator_actions(scope.guild.id, body.action_ids)
     await _undo(scope, actions, overwrite=body.overwrite)
 
