@@ -1,5 +1,6 @@
 """Guilds: read, create, change, leave and delete (Discord reference, "Guild resource")."""
 
+import logging
 from collections.abc import Mapping, Sequence
 from typing import Any
 
@@ -44,6 +45,8 @@ from hearth.runtime.follow_ups import batch_step, follow_up
 from hearth.runtime.maintenance import erase_guild_batch
 from hearth.runtime.refetch import refetch
 from hearth.runtime.scopes import AuditDraft, GuildLeaderScope, GuildScope, UserScope
+
+logger = logging.getLogger(__name__)
 
 MAX_GUILDS_PER_USER, MAX_GUILDS_PER_BOT = 100, 10
 """Accounts that are in this many guilds cannot create another."""
@@ -247,7 +250,10 @@ async def _delete_guild(scope: GuildScope) -> None:
 @operation(name="erase_guild")
 async def erase_guild(scope: GuildLeaderScope, guild_id: int) -> bool:
     """Erase one batch of a deleted guild's rows, and return whether any may be left."""
-    return await erase_guild_batch(scope.runtime, guild_id)
+    has_more = await erase_guild_batch(scope.runtime, guild_id)
+    if not has_more:
+        logger.info("deleted community erased guild=%d", guild_id)
+    return has_more
 
 
 async def _validate_ownership_transfer(scope: GuildScope, owner_id: int) -> None:

@@ -64,7 +64,7 @@ async def test_a_kill_during_a_guilds_deletion_loses_no_conversation(tmp_path, w
         ready = (await busy.connect()).dispatches[0][2]
         assert len(ready["guilds"]) == manifest.shape.other_guilds
         assert (await busy.get(dm)).body[0]["content"] == "Still here"
-        await wait_until(lambda: not count_rows(server, "deleted_guilds"))
+        await wait_until(lambda: "deleted community erased" in server.log.read_text())
         assert count_rows(server, f"members WHERE guild_id = {manifest.guild}") == 0
         assert server.admin_call("check_storage")["faults"] == []
     finally:

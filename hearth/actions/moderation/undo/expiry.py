@@ -101,15 +101,11 @@ async def erase_action_batch(scope: GuildScope, body: ActionIds) -> bool:
     runtime, metadata = scope.runtime, scope.runtime.metadata
     untitled = [title.thread_id for title in await metadata.retained_titles(body.ids)]
     await redact(metadata.redact_titles(untitled))
-    deleted = await metadata.list_deleted_channels(scope.guild.id)
     async with undo_lock(scope):
         channel_ids = await redact(metadata.erase_action_batch(body.ids))
     if channel_ids:
         purge_channels(runtime, channel_ids)
-        # A channel goes after its threads, so one cleanup covers them too.
-        if erased := [channel for _, channel in deleted if channel.id in channel_ids]:
-            is_one_thread = len(erased) == 1 and erased[0].is_thread
-            start_settings_cleanup(runtime, erased[0].id if is_one_thread else None)
+        start_settings_cleanup(runtime, channel_ids[0] if len(channel_ids) == 1 else None)
     return channel_ids is not None
 
 

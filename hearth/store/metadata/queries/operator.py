@@ -17,7 +17,7 @@ _TOTALS = ", ".join(
     for what in (
         "count(*) FROM users WHERE bot = 0 AND imported_in IS NULL",
         "count(*) FROM users WHERE bot = 1 AND imported_in IS NULL",
-        "count(*) FROM guilds",
+        f"count(*) FROM guilds WHERE {is_live_sql('id')}",
         f"count(*) FROM channels WHERE type NOT BETWEEN 10 AND 12 AND NOT {IS_DELETED}",
         "count(*) FROM members",
         "count(*) FROM invites",
