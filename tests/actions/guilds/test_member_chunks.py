@@ -105,6 +105,17 @@ async def test_pruning_frees_the_members_of_a_small_guild(app: AppHarness) -> No
     assert guild.member_json(member) is not first
 
 
+async def test_pruning_keeps_the_members_of_a_large_guild(
+    app: AppHarness, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("hearth.runtime.caches.members._MAX_PRUNED_MEMBERS", 0)
+    guild = await app.entry.load_aggregate(GUILD)
+    member = guild.snapshot.members[ANN]
+    first = guild.member_json(member)
+    guild.member_cache.prune()
+    assert guild.member_json(member) is first
+
+
 async def test_pruning_keeps_the_bots(app: AppHarness) -> None:
     guild = await app.leader.load_aggregate(GUILD)
     bots = guild.member_cache.bots(guild.snapshot)

@@ -160,6 +160,14 @@ async def test_search(app: AppHarness, site: GifSite, provider: str, rating: str
     assert site.requests[-1].path == "/media/0/small.gif"
 
 
+@pytest.mark.low_thresholds
+async def test_a_gif_is_served_again_after_others(app: AppHarness, site: GifSite) -> None:
+    configure(app, site, provider="klipy", api_key=API_KEY)
+    first, second, *_ = (await app.call("search_gifs", CAT))["gifs"]
+    for gif in first, second, first:
+        assert await served_type(app, gif["src"]) == "image/gif"
+
+
 async def test_a_key_from_the_console_applies_at_once(app: AppHarness, site: GifSite) -> None:
     config = Config(
         outside=OutboundConfig(allowed_hosts=(site.host,)), gifs=GifsConfig(api_url=site.url)

@@ -191,6 +191,21 @@ async def test_a_long_journal_is_processed_without_pauses(
             pass
 
 
+async def test_a_step_scans_a_limited_number_of_entries(
+    app: AppHarness, monkeypatch: pytest.MonkeyPatch
+):
+    monkeypatch.setattr(journal, "CHUNK_ENTRIES", 1)
+    monkeypatch.setattr(journal, "MAX_SCANNED_ENTRIES", 4)
+    for _ in range(5):
+        await say(app, ANN, "hello")
+    read = app.leader.log.journal
+    rows = await read(0, 100)
+    # Unlike the logs on disk, the one in memory doesn't stop at the end of a chunk.
+    monkeypatch.setattr(app.leader.log, "journal", lambda after, *_, **__: read(after, 2))
+    assert await journal.read_journal_batch(app.leader, 0) == (rows[:4], True)
+    assert await journal.read_journal_batch(app.leader, 4) == (rows[4:], False)
+
+
 async def test_a_step_processes_a_limited_number_of_entries(
     app: AppHarness, monkeypatch: pytest.MonkeyPatch
 ):

@@ -271,6 +271,17 @@ async def test_a_keyword_survives_that_wait_in_a_large_channel(
     assert await phones.new(2) == [(BOB, "ann: kiln")]
 
 
+@pytest.mark.low_thresholds
+async def test_each_of_many_mentions_counts_in_a_large_channel(
+    app: AppHarness, phones: DeviceEnv, monkeypatch: pytest.MonkeyPatch
+):
+    monkeypatch.setattr("hearth.actions.notifications.fanout.LARGE_AUDIENCE_SIZE", 1)
+    await show(app, BOB, status="idle")
+    for number in range(8):
+        await say(app, ANN, f"{number} <@{BOB}>")
+    assert await phones.new() == [(BOB, "ann: 7 @bob and 7 more")]
+
+
 async def test_text_is_the_persons_choice(app: AppHarness, phones: DeviceEnv):
     await app.call("update_notification_preferences", BOB, {"show_text": False, "delay_s": 0})
     app.leader.activity.active_at.clear()
@@ -307,6 +318,14 @@ async def test_a_restart_loses_and_repeats_nothing(app: AppHarness, phones: Devi
     await phones.restart()
     assert await phones.new(60) == []
     assert await phones.why(CAT) == ["sent all_messages", "sent all_messages"]
+
+
+@pytest.mark.low_thresholds
+async def test_everyone_who_waits_is_notified_after_a_restart(app: AppHarness, phones: DeviceEnv):
+    await say(app, ANN, "hello")
+    assert await phones.new() == []
+    await phones.restart()
+    assert await phones.new(60) == [(BOB, "ann: hello"), (CAT, "ann: hello")]
 
 
 async def test_a_long_delay_survives_a_restart(app: AppHarness, phones: DeviceEnv):

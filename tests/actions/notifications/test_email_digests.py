@@ -3,6 +3,8 @@
 from datetime import datetime
 from zoneinfo import ZoneInfo
 
+import pytest
+
 from hearth.actions.messages.consumers import unread
 from hearth.actions.notifications.unsubscribe import unsubscribe, unsubscribe_url
 from hearth.core.i18n.negotiation import get_translations
@@ -44,6 +46,7 @@ async def test_a_conversation_arrives_as_one_and_the_next_mail_an_hour_later(
     assert ("1 direct message on" in text, "part" in text) == (True, False)
 
 
+@pytest.mark.low_thresholds
 async def test_what_was_read_muted_hidden_or_deleted_stays_out(post: DigestEnv) -> None:
     app = post.app
     read = await post.say(CAT, f"<@{ANN}> read")

@@ -391,6 +391,7 @@ async def test_a_retry_reposts_no_deleted_system_message(app: AppHarness, change
 
 
 @pytest.mark.parametrize("later", ["nothing", "undo", "visit", "moderator left"])
+@pytest.mark.low_thresholds
 async def test_an_interrupted_prune(app: AppHarness, later: str) -> None:
     await app.run_job(flush_last_seen)
     app.clock.seconds += 40 * 86_400
@@ -421,6 +422,7 @@ async def test_an_interrupted_prune(app: AppHarness, later: str) -> None:
 
 
 @pytest.mark.parametrize("later", ["nothing", "lifted", "rule deleted"])
+@pytest.mark.low_thresholds
 async def test_an_interrupted_timeout(app: AppHarness, later: str) -> None:
     tenant = Tenant(app, KINDS)
     await interrupt(tenant, CHANGES["flagged message"], automod_actions, "dispatch")

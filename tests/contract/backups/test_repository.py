@@ -238,6 +238,7 @@ async def test_an_sftp_server_must_show_a_known_key(site: BackupEnv, sftp: SftpS
     assert "rejected the login for user backup" in await site.failed_night(0)
 
 
+@pytest.mark.low_thresholds(heavy=True)
 async def test_a_lost_connection_and_a_full_sftp_server_leave_whole_backups(
     site: BackupEnv, sftp: SftpServer, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -88,6 +88,7 @@ async def test_equal_content_is_stored_once(blobs: BlobStore, wall: FakeWallCloc
     assert await older(blobs, wall.seconds + 1) == {first}
 
 
+@pytest.mark.low_thresholds
 async def test_only_old_blobs_are_deleted(blobs: BlobStore, wall: FakeWallClock) -> None:
     one, two, three = [await put(blobs, text) for text in (b"1", b"2", b"3")]
     start = wall.seconds

@@ -78,6 +78,7 @@ async def test_the_deleting_process_hears_only_of_reused_files(
     await blobs.close()
 
 
+@pytest.mark.low_thresholds
 async def test_damage_is_found_and_repaired(
     s3: S3Server, place: BucketLocation, blobs: S3BlobStore, tmp_path: Path
 ) -> None:

@@ -202,6 +202,7 @@ def query(cql: str, *values: Any) -> list[Any]:
     return cassandra.shared_connection().all(cql, values)
 
 
+@pytest.mark.low_thresholds(heavy=True)
 async def test_an_interrupted_load_follows_its_changing_source_and_comes_back(
     tmp_path: Path, sql: SqlConnection, keyspace: StoredKeyspace
 ) -> None:
@@ -376,6 +377,7 @@ def stored(id: int, text: str) -> dict[tuple[int, bytes], bytes]:
 
 
 @pytest.mark.parametrize("replica", ["stale", "missing", "diverged", "ahead", "corrupt"])
+@pytest.mark.low_thresholds(heavy=True)
 async def test_the_first_format_is_migrated_from_any_replica(
     tmp_path: Path, sql: SqlConnection, keyspace: StoredKeyspace, replica: str
 ) -> None:

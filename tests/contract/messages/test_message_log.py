@@ -250,6 +250,7 @@ async def test_messages_after_another_are_counted(rig: Rig, monkeypatch: pytest.
     assert await rig.log.count_after(4, 0, 100) == 0
 
 
+@pytest.mark.low_thresholds(heavy=True)
 async def test_a_page_cannot_have_both_before_and_after(rig: Rig):
     with pytest.raises(ValueError, match="not both"):
         await rig.log.page(1, 2, before=3, after=1)

@@ -213,6 +213,7 @@ def test_a_message_from_the_backup_belongs_to_its_current_claimant(
     assert fill(claimed, claimer) == {author, 2, 3, 4}
 
 
+@pytest.mark.low_thresholds
 def test_a_purged_imported_author_stays_purged_after_a_claim(used, folder, tmp_path):
     shutil.rmtree(folder)
     salvage(folder, backup=used.backup, keep_uncertain=True, deletions=Deletions(claimers={1: 77}))

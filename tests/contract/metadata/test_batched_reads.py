@@ -73,6 +73,7 @@ async def test_a_damaged_guild_fails_alone(store: SqlMetadataStore) -> None:
     assert [*whole.members] == [2, 3]
 
 
+@pytest.mark.low_thresholds
 async def test_a_fingerprint_depends_on_rows_but_not_on_their_order(
     store: SqlMetadataStore,
 ) -> None:

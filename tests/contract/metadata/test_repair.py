@@ -272,6 +272,7 @@ def leave_wal(data: DamagedData) -> None:
 
 
 @pytest.mark.parametrize("block", [0, 2])
+@pytest.mark.low_thresholds
 def test_a_bad_block_in_the_wal_undoes_no_later_change(data: DamagedData, block: int) -> None:
     leave_wal(data)
     assert not read_wal(data.path).is_damaged

@@ -140,6 +140,7 @@ async def test_entries_are_numbered_delivered_and_stored_once(user: Client) -> N
     assert await broker.positions([TWO, ONE]) == [positions[1], last]
 
 
+@pytest.mark.low_thresholds
 async def test_a_topic_can_be_left_and_followed_again(user: Client) -> None:
     await user.subscription.subscribe([ONE, TWO])
     user.subscription.unsubscribe([ONE, TWO])
@@ -154,6 +155,7 @@ async def test_a_topic_can_be_left_and_followed_again(user: Client) -> None:
     assert not await user.is_reset()
 
 
+@pytest.mark.low_thresholds
 async def test_an_old_epoch_is_fenced_in_its_whole_partition(user: Client) -> None:
     assert await user.say(Topic("test", 1 + PARTITIONS), b"", 5)
     assert await user.say(ONE, b"", 4) is None

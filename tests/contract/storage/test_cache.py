@@ -93,6 +93,7 @@ async def test_values_expire(cache: SharedCache) -> None:
     assert await cache.pop("g", b"a") is None
 
 
+@pytest.mark.low_thresholds
 async def test_another_machine_continues_the_counts(cache: SharedCache) -> None:
     first, second = Machine(cache), Machine(cache, now=5000, wall=1e9 + 10)
     for name in ("ann", "bob", "cat") * 6:

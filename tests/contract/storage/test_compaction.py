@@ -44,7 +44,8 @@ async def test_deleted_bytes_leave_free_pages_and_the_tails_of_live_ones(disk: R
     assert await disk.log.page(2, 999) == [b"x" * 2100] * 200
 
 
-async def test_changes_during_a_compaction_arrive(tmp_path: Path):
+async def test_changes_during_a_compaction_arrive(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
+    monkeypatch.setattr(compaction, "KEYS_PER_LINE", compaction.MAX_FINAL_KEYS // 2)
     rig, rng = Rig(tmp_path / "log"), random.Random(1)
     ids = range(1, 4 * compaction.MAX_FINAL_KEYS)
     expected = {id: rng.randbytes(600) for id in ids}

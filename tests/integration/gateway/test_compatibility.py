@@ -14,6 +14,13 @@ from tests.support.integration.guilds import GuildEnv
 # Gateway addresses
 
 
+@pytest.mark.low_thresholds
+async def test_each_host_gets_its_own_gateway_url(guild_env: GuildEnv) -> None:
+    for host in "a.test", "b.test", "c.test", "a.test":
+        response = await guild_env.ann.get("/gateway", headers={"Host": host})
+        assert response.body == {"url": f"ws://{host}/gateway"}
+
+
 async def test_gateway_urls_have_no_query(guild_env: GuildEnv) -> None:
     # discord.js, eris and JDA append their query with "?".
     bot = guild_env.bot()

@@ -100,7 +100,12 @@ async def test_an_announcement_never_undoes_a_command(group: InProcessMachine) -
         assert shown(group.runtime) == {BOB: status}
 
 
-async def test_presence_needs_no_leader_and_a_new_one_repeats_nothing(group: InProcessMachine):
+@pytest.mark.parametrize("is_crowded", [False, True])
+async def test_presence_needs_no_leader_and_a_new_one_repeats_nothing(
+    group: InProcessMachine, monkeypatch: pytest.MonkeyPatch, is_crowded: bool
+):
+    if is_crowded:
+        monkeypatch.setattr("hearth.runtime.presence.uplink.MAX_AWAITED_PEOPLE", 1)
     worker, other = await group.follower(), await group.follower(2)
     ann, bob = await worker.connect(ANN), await other.connect(BOB)
     for each in worker, other:

@@ -241,6 +241,7 @@ async def test_a_status_is_restored_and_ends_if_its_client_starts_over(
         (ValueError(), {BOB, CAT, DAN}),
     ],
 )
+@pytest.mark.low_thresholds
 async def test_an_outage_ends_no_session_and_a_damaged_guild_only_its_own(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, error: Exception, remaining: set[int]
 ) -> None:
@@ -271,6 +272,7 @@ async def test_a_half_restored_session_cannot_resume(
 
 
 @pytest.mark.parametrize(("has_contacts", "missed_s"), [(False, 10), (True, 0)])
+@pytest.mark.low_thresholds
 async def test_a_worker_catches_up_on_the_contacts_that_were_not_loaded(
     tmp_path: Path, *, has_contacts: bool, missed_s: int
 ) -> None:

@@ -375,6 +375,20 @@ async def test_loaded_guilds_in_use_are_not_unloaded(gateway_env: GatewayEnv) ->
     assert runtime.aggregates == {}
 
 
+async def test_a_full_cache_forgets_the_channels_of_unloaded_guilds(
+    gateway_env: GatewayEnv, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("hearth.runtime.runtime.MAX_CHANNEL_LOOKUPS", 0)
+    runtime = gateway_env.runtime
+    await gateway_env.call("create_message", ANN, {"content": "x"}, channel_id=TEXT)
+    gateway_env.clock.seconds += 3600
+    runtime.evict_idle(lambda key: True)
+    assert runtime.cached_aggregate_id_of(TEXT) == GUILD_ID
+    runtime.evict_idle(lambda key: False)
+    assert runtime.cached_aggregate_id_of(TEXT) is None
+    assert await runtime.aggregate_id_of(TEXT) == GUILD_ID
+
+
 async def test_a_reloaded_guild_continues_its_commit_numbers(gateway_env: GatewayEnv) -> None:
     aggregate = await gateway_env.runtime.load_aggregate(GUILD_ID)
     await gateway_env.call("create_message", ANN, {"content": "x"}, channel_id=TEXT)

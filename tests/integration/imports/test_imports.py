@@ -50,6 +50,7 @@ def assert_whole(server: Server, import_id: str, messages: int) -> None:
     assert server.admin_call("check_storage")["faults"] == []
 
 
+@pytest.mark.low_thresholds
 def test_the_commands_import_and_undo_without_a_server(tmp_path: Path) -> None:
     data, export = tmp_path / "data", tmp_path / "export"
     write_export(export, 60, channels=2, people=5)

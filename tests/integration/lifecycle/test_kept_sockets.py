@@ -177,6 +177,7 @@ async def test_a_failed_start_frees_the_addresses(server: Restartable) -> None:
     socket.create_server((HOST, server.port)).close()
 
 
+@pytest.mark.low_thresholds
 async def test_a_page_resumes_without_a_gap(server: Restartable) -> None:
     server.configure(f"{HOST}:{reserve_port()}")
     ann = server.start().create_user("ann")

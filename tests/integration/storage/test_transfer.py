@@ -222,6 +222,7 @@ def test_places_have_no_passwords(tmp_path: Path, password: str) -> None:
     assert get_storage_layout(load(file).storage).metadata == "postgres://a,b:1/hearth"
 
 
+@pytest.mark.low_thresholds(heavy=True)
 async def test_a_copy_overwrites_no_database_that_the_original_has_used(tmp_path: Path) -> None:
     disk = written(tmp_path / "disk.toml")
     database = written(tmp_path / "database.toml", metadata=postgres.server().create())

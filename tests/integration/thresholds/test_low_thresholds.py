@@ -13,8 +13,10 @@ from tests.support.paths import ROOT
 from tests.support.pytest_project import run_program
 from tests.support.thresholds.lowering import SWITCH
 from tests.support.thresholds.table import FEW, FEW_BYTES
+from tests.support.variants import rotating
 
 MARKER = "low_thresholds"
+HEAVY_MARKER = "low_thresholds(heavy=True)"
 
 pytestmark = pytest.mark.timeout(600)
 
@@ -43,15 +45,16 @@ for _ in "new process", "fork":
     assert output.split() == [str(FEW), str(FEW), str(FEW_BYTES)] * 2
 
 
-@pytest.mark.parametrize("in_actions", [True, False], ids=["actions", "others"])
-def test_marked_tests_pass(in_actions: bool) -> None:
-    files = [
-        str(file)
-        for file in sorted(ROOT.glob("tests/**/test_*.py"))
-        if file.is_relative_to(ROOT / "tests/actions") == in_actions
-        and f"mark.{MARKER}" in file.read_text()
-    ]
-    command = sys.executable, "-m", "pytest", "-q", "--tb=short", "-m", MARKER, *files
+@pytest.mark.parametrize("part", ["actions", "others", rotating("heavy")])
+def test_marked_tests_pass(part: str) -> None:
+    marker = HEAVY_MARKER if part == "heavy" else MARKER
+    files = sorted(ROOT.glob("tests/**/test_*.py"))
+    if part != "heavy":
+        actions = ROOT / "tests/actions"
+        files = [file for file in files if file.is_relative_to(actions) == (part == "actions")]
+    marked = [str(file) for file in files if f"mark.{marker}" in file.read_text()]
+    selection = marker if part == "heavy" else f"{MARKER} and not {HEAVY_MARKER}"
+    command = sys.executable, "-m", "pytest", "-q", "--tb=short", "-m", selection, *marked
     env = {SWITCH: "1", "PYTEST_DISABLE_PLUGIN_AUTOLOAD": ""}
     with TemporaryDirectory() as directory:  # Below `tmp_path`, sockets' paths would be too long.
         status, output = run_program(Path(directory), *command, **env)

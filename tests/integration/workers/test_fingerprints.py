@@ -146,11 +146,12 @@ async def test_quiet_homes_are_compared_in_the_background(
 
 
 async def test_a_lost_join_and_a_lost_name_arrive(
-    group: InProcessMachine, worker: Follower
+    group: InProcessMachine, worker: Follower, monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    monkeypatch.setattr("hearth.net.workers.missed_joins.BATCH_SIZE", 1)
     await group.gateway_env.guild(3000, CAT)
+    await worker.connect(ANN)
     cat = await worker.connect(CAT)
-    await worker.runtime.load_aggregate(GUILD_ID)
     await worker.cut()
     await group.runtime.write([Member(guild_id=GUILD_ID, user_id=CAT, joined_at_ms=1)])
     await group.gateway_env.call("update_my_user", BOB, {"global_name": "Robert"})
@@ -169,6 +170,7 @@ async def test_versions_with_other_fields_compare_whole_snapshots(
     monkeypatch: pytest.MonkeyPatch,
     differs: bool,
 ) -> None:
+    monkeypatch.setattr("hearth.net.workers.resync.BATCH_SIZE", 1)
     bob = await worker.connect(BOB)
     await busy_owner(group, worker)
     await worker.cut()

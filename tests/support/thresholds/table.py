@@ -125,6 +125,7 @@ OTHER_NUMBERS = {
     "It is the size of one text, file or buffer.": """
         *_LENGTH *_BYTES *_KIB *_CHARS *_CHARACTERS *CACHED_*_LENGTH *_DIGITS *.MAX_CODE_POINTS
         *._MAX_GRAPHEME core.validation.* core.messages.files.*.MAX_* *._MAX_MEMBERS
+        *._LEDGER_BATCH_BYTES
     """,
     "It limits concurrency or retries. What has to wait takes the same path later.": """
         *CONCURREN* *_RETRIES *_ATTEMPTS *_ROUNDS *.MAX_IN_FLIGHT *.MAX_ERRORS *.BACKLOG

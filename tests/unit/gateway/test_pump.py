@@ -5,7 +5,7 @@ import asyncio
 import pytest
 
 from hearth.core.visibility import build_visibility
-from hearth.net.gateway.pump import SESSIONS_PER_STEP, WritePump
+from hearth.net.gateway.pump import MAX_DELAYED_EVENTS, SESSIONS_PER_STEP, WritePump
 from hearth.net.gateway.session import Cohort, Session
 from hearth.net.gateway.websocket.codec import PLAIN, ZLIB_STREAM, Payload, encode_frames
 from tests.support.harness import wait_until
@@ -121,6 +121,18 @@ def crowd(pump: WritePump, count: int) -> tuple[list[Session], list[int]]:
         session.write = lambda data: writes.append(data.count(b'{"s":'))
         pump.send(session, Payload.from_json("FIRST", b"{}"))
     return sessions, writes
+
+
+async def test_delayed_events_are_written_once_there_are_too_many() -> None:
+    pump = WritePump(lambda session: None, lambda: False, lambda: None)
+    (session,), writes = crowd(pump, 1)
+    await wait_until(lambda: writes)
+    for _ in range(MAX_DELAYED_EVENTS):
+        pump.send_later(session, Payload.from_json("LATER", b"{}"))
+    assert not session.dirty
+    pump.send_later(session, Payload.from_json("LATER", b"{}"))
+    await wait_until(lambda: not session.unsent)
+    assert writes == [1, MAX_DELAYED_EVENTS + 1]
 
 
 async def test_a_large_fan_out_takes_messages_along_that_are_being_stored() -> None:

@@ -300,6 +300,7 @@ def test_a_list_that_ends_anywhere_gives_its_whole_items(indent: int | None) -> 
     ['"no number"', "1 2", "[" * 100_000, "9" * 5000, '"' + "x" * (2 * MAX_VALUE_CHARS) + '"'],
     ids=["type", "syntax", "depth", "number", "size"],
 )
+@pytest.mark.low_thresholds
 def test_a_bad_item_is_counted_and_the_next_ones_are_read(bad: str) -> None:
     text = document({"n": 1}, {"n": 777}, {"n": 3}).replace("777", bad)
     found, items = listed(text.encode(), 1 << 17)

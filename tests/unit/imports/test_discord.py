@@ -216,6 +216,14 @@ async def test_buckets_are_kept_by_all_users_of_a_token(discord: FakeDiscord) ->
     assert (len(discord.posted), discord.invalid) == (9, 0)
 
 
+@pytest.mark.low_thresholds
+async def test_a_token_still_works_after_others(discord: FakeDiscord) -> None:
+    service = discord.service()
+    bot = await service.describe_bot(discord.token)
+    assert await failure(service.describe_bot(f"{discord.token}x")) == "token_refused"
+    assert await service.describe_bot(discord.token) == bot
+
+
 async def test_the_global_limit_is_kept(discord: FakeDiscord) -> None:
     discord.per_second = 7
     service, began = discord.service(per_second=7), monotonic()
@@ -357,6 +365,7 @@ async def test_following_asks_only_channels_with_news(
     assert discord.requests["list_messages"] == discord.requests["list_thread_members"] == 1
 
 
+@pytest.mark.low_thresholds
 async def test_files_survive_tears_and_expiry(discord: FakeDiscord, source: ImportSource) -> None:
     notes = next(m for m in await general(discord, source) if m.attachments).attachments[0].url
     discord.expire_links()

@@ -18,6 +18,7 @@ from hearth.net.proxies import TrustedProxies
 from hearth.net.rest.app import HttpApp
 from hearth.util import socket_pacing
 from hearth.util.shared_uplink import SharedUplink, is_lan_address, server_uplink
+from tests.support.harness import wait_until
 from tests.support.sfu.virtual_time import VirtualLoop
 
 BODY = bytes(range(256)) * 400
@@ -88,6 +89,7 @@ async def test_an_upload_is_paced_by_the_kernel_until_it_ends(
     uplink: SharedUplink, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(socket_pacing, "is_lan_address", lambda _: False)
+    monkeypatch.setattr(socket_pacing, "_DESCRIPTORS_PER_SCAN", 8)
     server = await asyncio.start_server(lambda *streams: accepted.append(streams), "127.0.0.1", 0)
     accepted: list[Any] = []
     port = server.sockets[0].getsockname()[1]
@@ -98,6 +100,7 @@ async def test_an_upload_is_paced_by_the_kernel_until_it_ends(
         return int.from_bytes(sock.getsockopt(1, 47, 4), sys.byteorder)
 
     with socket_pacing.SocketPacer(uplink).pacing([port]):
+        await wait_until(lambda: pacing_rate() != 0xFFFFFFFF)
         writer.write(BODY)
         async with asyncio.timeout(10):
             while uplink.state.transfer_bytes - before < len(BODY) / 2:  # noqa: ASYNC110

@@ -188,6 +188,7 @@ async def test_a_record_may_arrive_byte_by_byte(rig):
     await wait_until(lambda: server.data == b"hello")
 
 
+@pytest.mark.low_thresholds
 @with_rig
 async def test_close_delivers_everything_to_a_peer_that_still_sends(rig):
     client, server = await rig.connect()

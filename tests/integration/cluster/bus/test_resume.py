@@ -268,6 +268,7 @@ async def test_events_in_flight_survive_two_crashes(old: Worker, new: Worker) ->
     assert bob.texts() == ["0 sent", "0 missed", "1 sent", "1 missed"]
 
 
+@pytest.mark.low_thresholds
 async def test_a_message_that_the_crashed_leader_only_stored_arrives(
     cluster: InProcessCluster, old: Worker, new: Worker
 ) -> None:
@@ -473,11 +474,20 @@ async def test_a_live_session_moves_back_and_forth_across_failovers(
     assert bob.texts() == [*"0123"]
 
 
+@pytest.mark.low_thresholds
 async def test_two_resumes_at_once_leave_one_copy(old: Worker, new: Worker) -> None:
     bob, third = await User.at(old), await add_worker(new.cluster)
     twin = User(BOB, bob.client)
     assert "RESUMED" in await asyncio.gather(bob.resume(new), twin.resume(third))
     await wait_until(lambda: sum(len(each.gateway.sessions) for each in (old, new, third)) == 1)
+
+
+@pytest.mark.low_thresholds
+async def test_several_sessions_move_at_once(old: Worker, new: Worker) -> None:
+    users = [await User.at(old, user_id) for user_id in (ANN, BOB, BOB)]
+    await old.leave("drain")
+    assert await asyncio.gather(*(user.resume(new) for user in users)) == ["RESUMED"] * 3
+    assert new.gateway.sessions.keys() == {user.session_id for user in users}
 
 
 async def test_a_wrong_resume_leaves_the_session_alone(old: Worker, new: Worker) -> None:
