@@ -72,6 +72,7 @@ async def measure(server: SweptServer, tenant: Tenant, case: Case, meter: Meter)
     """Return a case's work, on a server that has already loaded the community."""
     runtime = tenant.app.leader
     await tenant.call("get_raid_protection")  # Its join baseline serves all joins of an hour.
+    await runtime.mentions.keywords.load(runtime.metadata)  # A process reads them all only once.
     for kind in case.given.split():
         await tenant.get(kind)
     if case.request is not None:
