@@ -61,7 +61,7 @@ test("a tab that wakes up with an ended session leaves the next login and its dr
   keep("token", "new");
   keep("draft.2.11", "half a thought");
   http.mockResolvedValue(Response.json({ ended: true }));
-  lost();
+  void lost();
   await vi.advanceTimersByTimeAsync(200);
   expect([session.phase, read("token", null), read("draft.2.11", null)]).toEqual(["out", "new", "half a thought"]);
 });

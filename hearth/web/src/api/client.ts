@@ -26,12 +26,21 @@ const NOTICED_S = 1.5;
 const QUIET = /\/(ack|typing|unread-states?)\b/;
 
 let token: string | null = null;
-let voided: () => void = () => {};
+let voided: () => Promise<void> | void = () => {};
+/** The earlier tokens of this session. */
+const replaced = new Set<string>();
 
-/** Send this token with all further requests. `onVoid` is called when the server no longer accepts it. */
-export function useToken(next: string | null, onVoid: () => void = () => {}): void {
+/** Send this token with all further requests. `onVoid` is called when the server no longer accepts it, and may replace it. */
+export function useToken(next: string | null, onVoid: typeof voided = () => {}): void {
   token = next;
   voided = onVoid;
+  replaced.clear();
+}
+
+/** Continue the session with a new token. Requests that are refused for the old one are sent again. */
+export function replaceToken(next: string): void {
+  if (token) replaced.add(token);
+  token = next;
 }
 
 let sessionChanges = new AbortController();
@@ -75,6 +84,8 @@ export interface Options {
   isResubmitted?: boolean;
   /** The ID of a PUT, PATCH or DELETE, if the caller stores it so that a later page can abandon the change. */
   changeId?: string;
+  /** Whether the response may bring a new token. Other requests wait for that after a 401, so this one must not. */
+  rotatesToken?: boolean;
   /** Called before each attempt, which it can prevent by aborting `signal`. */
   beforeAttempt?: () => void;
   /** Receives the headers of a successful response. */
@@ -95,7 +106,7 @@ export async function request<T = unknown>(method: string, path: string, options
   }
   const url = `${BASE}${path}${query.size ? `?${query}` : ""}`;
   const headers: Record<string, string> = { "X-Hearth-Lean": "1", ...options.headers };
-  const sent = token;
+  let sent = token;
   if (sent) headers.Authorization = sent;
   // Without a choice, the browser names its own languages.
   const language = chosenLanguage();
@@ -172,7 +183,15 @@ export async function request<T = unknown>(method: string, path: string, options
       await new Promise((done) => setTimeout(done, wait * 1000));
       continue;
     }
-    if (reply.status === 401 && sent && sent === token) voided();
+    if (reply.status === 401 && sent) {
+      const verdict = sent === token ? voided() : undefined;
+      if (!options.rotatesToken) await verdict;
+      if (token && replaced.has(sent)) {
+        sent = token;
+        headers.Authorization = token;
+        continue;
+      }
+    }
     const why = (data as { automod?: Blocked } | null)?.automod;
     if (why) refusal.message = blockedWords(why);
     throw refusal;

@@ -178,6 +178,12 @@ export class Machine {
     return this.connect(now);
   }
 
+  /** Log in with a new token, even if the server has just refused the old one. */
+  replaceToken(token: string, now: number): Output[] {
+    this.identify.token = token;
+    return this.replaceSession(now);
+  }
+
   /** Start over with short pauses. The first attempt on a new network often comes too early. */
   resetBackoff(): void {
     this.line.tries = 0;

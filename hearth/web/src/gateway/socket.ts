@@ -19,10 +19,12 @@ export interface Listener {
 export class Connection {
   readonly machine: Machine;
   private readonly listener: Listener;
+  private token: string;
   readonly driver: Driver<Payload, Output>;
   readonly monitor = new Monitor(this);
 
   constructor(token: string, listener: Listener) {
+    this.token = token;
     const early = takeSocket(token);
     let parts = early?.parts ?? storedParts();
     const identify = introduction(token, parts);
@@ -39,8 +41,8 @@ export class Connection {
         parts = {};
         payload.op = RECONNECT;
       }
-      Object.assign(identify, introduction(token, parts));
-      setTimeout(storeParts, 0, token, parts);
+      Object.assign(identify, introduction(this.token, parts));
+      setTimeout(storeParts, 0, this.token, parts);
     };
     this.listener = listener;
     document.addEventListener("visibilitychange", this.hurry);
@@ -80,6 +82,12 @@ export class Connection {
   /** Log in anew, for a new READY. */
   replaceSession(): void {
     this.driver.run(this.machine.replaceSession(performance.now()));
+  }
+
+  /** Log in anew with a token that replaces this connection's. */
+  replaceToken(token: string): void {
+    this.token = token;
+    this.driver.run(this.machine.replaceToken(token, performance.now()));
   }
 
   /** Wait until a restarted server has time for work that isn't urgent, or until the page is shown or hidden. */

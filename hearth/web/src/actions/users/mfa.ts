@@ -1,26 +1,22 @@
 // Turns two-factor authentication on and off.
-import { request, useToken } from "../../api/client.ts";
+import { request } from "../../api/client.ts";
 import * as store from "../../store/users/session.ts";
 import { apply } from "../../store/index.ts";
-import { lost } from "./session.ts";
+import { rotateToken } from "./session.ts";
 
 interface Reply {
   token?: string;
   backup_codes?: { code: string }[];
 }
 
-function taken(reply: Reply, on: boolean): void {
-  if (reply.token) {
-    store.tokenIs(reply.token);
-    useToken(reply.token, lost);
-  }
+function setEnabled(on: boolean): void {
   apply("USER_UPDATE", { ...store.me(), mfa_enabled: on });
 }
 
 /** Add an authenticator app, and return the recovery codes. */
 export async function enableTotp(password: string, secret: string, code: string): Promise<string[]> {
-  const reply = await request<Reply>("POST", "/users/@me/mfa/totp/enable", { body: { password, secret, code } });
-  taken(reply, true);
+  const reply = await rotateToken((options) => request<Reply>("POST", "/users/@me/mfa/totp/enable", { ...options, body: { password, secret, code } }));
+  setEnabled(true);
   return (reply.backup_codes ?? []).map((one) => one.code);
 }
 
@@ -31,7 +27,8 @@ export async function regenerateRecoveryCodes(password: string): Promise<string[
 }
 
 export async function disableTotp(code: string): Promise<void> {
-  taken(await request<Reply>("POST", "/users/@me/mfa/totp/disable", { body: { code } }), false);
+  await rotateToken((options) => request<Reply>("POST", "/users/@me/mfa/totp/disable", { ...options, body: { code } }));
+  setEnabled(false);
 }
 
 /** Return the link that gives a secret to an authenticator app, and its QR code as a data URI. */

@@ -1,6 +1,6 @@
 // Logging in and out, the gateway connection in between, and the own account.
 import { batch } from "solid-js";
-import { abortChanges, request, useToken, whenAnswered } from "../../api/client.ts";
+import { abortChanges, type Options, replaceToken, request, useToken, whenAnswered } from "../../api/client.ts";
 import { type Link, setLink } from "../../api/interruption.ts";
 import { revoke } from "../../api/revocation.ts";
 import { onLink } from "../../core/api/link.ts";
@@ -16,6 +16,7 @@ import * as outbox from "../../store/messages/outbox.ts";
 import { DEVICE } from "../../store/shell/prefs.ts";
 import { serverConfig } from "../../store/shell/serverConfig.ts";
 import { detectFreeze } from "../../store/users/idle.ts";
+import { duringRotation, forgetReplaced, noteReplaced, rotationsSettled, successorOf } from "../../store/users/rotation.ts";
 import * as store from "../../store/users/session.ts";
 import { VOICE_DEVICE } from "../../store/voice/voiceDevice.ts";
 import { flushMarks, reconcileMarks, resetMarks } from "../notifications/readMarks.ts";
@@ -87,6 +88,8 @@ const wasConnected = carried("connected", () => true);
 
 function start(token: string): void {
   connection?.stop();
+  linkIs("down");
+  if (token !== store.token()) forgetReplaced();
   useToken(token, lost);
   store.began(token);
   setTimeout(recall, SILENT_MS);
@@ -116,21 +119,52 @@ function start(token: string): void {
     },
     state(state) {
       batch(() => {
-        if (state === "ready" || state === "over") linkIs(state === "ready" ? "up" : "down");
+        // A refused token may be about to be replaced, so "over" also begins as an interruption.
+        if (state === "ready") linkIs("up");
         else if (store.session.connection === "ready") linkIs(navigator.onLine ? "interrupted" : "down");
         store.connectionIs(state);
       });
       if (state === "waiting") recall();
     },
-    void: end,
+    void: (reason) => (reason === gateway.loggedOut ? void lost() : end(reason)),
   });
   if (wasConnected) connection.connect();
   resetMarks(connection);
 }
 
-/** End the session because the server no longer accepts the token. */
-export function lost(): void {
-  end(gateway.loggedOut);
+/** End the session because the server no longer accepts the token, unless a tab of this browser has replaced it. */
+export async function lost(): Promise<void> {
+  const refused = store.token();
+  await rotationsSettled();
+  followRotation();
+  if (refused && store.token() === refused) end(gateway.loggedOut);
+}
+
+/** Continue the session with a new token. The page keeps its state, and a call rejoins as after any reconnect. */
+function continueWith(token: string): void {
+  replaceToken(token);
+  store.tokenIs(token);
+  connection?.replaceToken(token);
+}
+
+function followRotation(): void {
+  const successor = successorOf(store.token() ?? "");
+  if (successor) continueWith(successor);
+}
+
+watchOtherTabs(() => store.TOKEN, followRotation);
+
+/** Send a request whose response may replace the token. The server can refuse the old token before that response arrives. */
+export function rotateToken<T extends { token?: string }>(send: (options: Options) => Promise<T>): Promise<T> {
+  return duringRotation(async () => {
+    const reply = await send({ rotatesToken: true });
+    const old = store.token();
+    if (reply.token && old) {
+      noteReplaced(old);
+      continueWith(reply.token);
+    }
+    return reply;
+  });
 }
 
 /** The place of the last refused token, until the server has said whether somebody ended its session. */
@@ -164,6 +198,7 @@ function end(reason: string): void {
   const isReplaced = stored !== store.token();
   connection?.stop();
   connection = null;
+  linkIs("down");
   resetMarks(null);
   useToken(null);
   batch(() => {
@@ -294,10 +329,6 @@ export interface Profile {
 
 /** Change the account. A new password gives a new token. */
 export async function changeAccount(change: Profile): Promise<void> {
-  const reply = await request<OwnUser & { token?: string }>("PATCH", "/users/@me", { body: change });
-  apply("USER_UPDATE", reply);
-  if (reply.token) {
-    store.tokenIs(reply.token);
-    useToken(reply.token, lost);
-  }
+  const send = (options?: Options) => request<OwnUser & { token?: string }>("PATCH", "/users/@me", { ...options, body: change });
+  apply("USER_UPDATE", await (change.new_password ? rotateToken(send) : send()));
 }

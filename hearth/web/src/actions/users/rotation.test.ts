@@ -1,0 +1,165 @@
+// @vitest-environment happy-dom
+// A new token keeps every tab logged in, in whichever order the close, the 401s and the response arrive.
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { ann, ready, TEXT } from "../../../tests/support/session.ts";
+import { request } from "../../api/client.ts";
+import { keep, read } from "../../store/shell/kept.ts";
+import { seemsConnected, session, token } from "../../store/users/session.ts";
+import { disableTotp, enableTotp } from "./mfa.ts";
+import { changeAccount, enter, logOut } from "./session.ts";
+
+vi.mock("../../gateway/network.ts");
+vi.mock("../../gateway/pool.ts");
+
+let sockets: FakeSocket[];
+/** The only token that the server accepts. */
+let valid: string;
+let rotation: PromiseWithResolvers<Response>;
+
+class FakeSocket {
+  static OPEN = 1;
+  readyState = 1;
+  identifiedAs = "";
+  onmessage?: (event: { data: string }) => void;
+  onclose?: (event: { code: number }) => void;
+
+  constructor() {
+    sockets.push(this);
+  }
+
+  emit(payload: object): void {
+    setTimeout(() => this.onmessage?.({ data: JSON.stringify(payload) }));
+  }
+
+  send(text: string): void {
+    const { op, d } = JSON.parse(text) as { op: number; d: { token: string } };
+    if (op === 1) this.emit({ op: 11 });
+    if (op !== 2) return;
+    this.identifiedAs = d.token;
+    this.emit({ op: 0, t: "READY", s: 1, d: ready() });
+  }
+
+  close(): void {}
+}
+
+async function wait(ms = 500): Promise<void> {
+  await vi.advanceTimersByTimeAsync(ms);
+  for (const socket of sockets) {
+    if (!socket.identifiedAs) socket.emit({ op: 10, d: { heartbeat_interval: 1e9 } });
+  }
+  await vi.advanceTimersByTimeAsync(10);
+}
+
+function revoke(): void {
+  valid = "new";
+  sockets[0]?.onclose?.({ code: 4004 });
+}
+
+const state = () => [session.phase, session.connection, token(), sockets.at(-1)?.identifiedAs];
+const CONTINUED = ["in", "ready", "new", "new"];
+const DRAFT = `draft.1.${TEXT}`;
+
+beforeEach(async () => {
+  vi.useFakeTimers();
+  localStorage.clear();
+  sockets = [];
+  valid = "old";
+  rotation = Promise.withResolvers();
+  vi.stubGlobal("WebSocket", FakeSocket);
+  vi.stubGlobal("fetch", async (url: string, init: RequestInit) => {
+    if (url.endsWith("/auth/sessions/ended")) return Response.json({ ended: false });
+    if (new Headers(init.headers).get("Authorization") !== valid) return Response.json({ code: 0 }, { status: 401 });
+    return /@me$|totp/.test(url) ? rotation.promise : Response.json("ok");
+  });
+  enter({ token: "old" });
+  await wait();
+  keep(DRAFT, "half a thought");
+});
+
+afterEach(() => void vi.clearAllTimers());
+
+const changePassword = () => changeAccount({ password: "a", new_password: "b" });
+
+test.each([
+  ["a password change", changePassword],
+  ["turning on two-factor authentication", () => enableTotp("a", "b", "c")],
+  ["turning it off", () => disableTotp("c")],
+])("the close and a 401 can overtake the response to %s", async (_, change) => {
+  const changed = change();
+  await wait();
+  revoke();
+  const refused = request("GET", "/a");
+  await wait(3000);
+  expect([session.phase, seemsConnected()]).toEqual(["in", true]);
+  rotation.resolve(Response.json({ ...ann, token: "new" }));
+  await wait();
+  await changed;
+  expect([await refused, ...state()]).toEqual(["ok", ...CONTINUED]);
+});
+
+test("a close after the response changes nothing", async () => {
+  rotation.resolve(Response.json({ ...ann, token: "new" }));
+  await changePassword();
+  revoke();
+  await wait();
+  expect([sockets.length, ...state()]).toEqual([2, ...CONTINUED]);
+});
+
+test("a lost response leads to the login, and keeps the drafts", async () => {
+  const changed = changePassword().catch(() => "failed");
+  await wait();
+  revoke();
+  rotation.reject(new TypeError("Failed to fetch"));
+  await wait(10_000);
+  expect([await changed, session.phase, read(DRAFT, null)]).toEqual(["failed", "out", "half a thought"]);
+});
+
+test("a change that is itself refused doesn't wait for its own response", async () => {
+  valid = "other";
+  const changed = changePassword().catch(() => "failed");
+  await wait();
+  expect([await changed, session.phase]).toEqual(["failed", "out"]);
+});
+
+test("a tab waits for another tab's response", async () => {
+  keep("rotatingSince", Date.now());
+  revoke();
+  await wait(3000);
+  keep("replacedTokens", ["old"]);
+  keep("token", "new");
+  keep("rotatingSince", null);
+  await wait();
+  expect(state()).toEqual(CONTINUED);
+});
+
+test("a tab follows the stored token before its connection is closed", async () => {
+  keep("replacedTokens", ["old", "skipped"]);
+  keep("token", "new");
+  dispatchEvent(new StorageEvent("storage", { key: "hearth.token" }));
+  await wait();
+  expect(state()).toEqual(CONTINUED);
+});
+
+test("a tab that crashed during a change delays the logout only for a minute", async () => {
+  keep("rotatingSince", Date.now());
+  revoke();
+  await wait(61_000);
+  expect(session.phase).toBe("out");
+});
+
+test("the next login doesn't continue an earlier session", async () => {
+  keep("replacedTokens", ["older"]);
+  enter({ token: "somebody else's" });
+  await wait();
+  expect(read("replacedTokens", null)).toBeNull();
+});
+
+test("a response after a logout doesn't log in again", async () => {
+  const changed = changePassword().catch(() => {});
+  await wait();
+  void logOut(true);
+  rotation.resolve(Response.json({ ...ann, token: "new" }));
+  await wait();
+  await changed;
+  expect([session.phase, read("token", null)]).toEqual(["out", null]);
+});
