@@ -12,7 +12,7 @@ const SOURCE = join(import.meta.dirname, "src");
  */
 const STAGES: Record<string, Record<string, RegExp[]>> = {
   first: {
-    login: [/^views\/users\/auth\//, /^views\/guilds\/Invite\./],
+    login: [/^views\/users\/auth\//, /^views\/guilds\/Invite\./, /\/passkeySignals\./],
     // What a conversation shows without a click.
     channel: [
       /^parts\/messages\/(Cards|embeds|gifs|markup\/highlight|media\/(FilePreview|VoiceMessage)|polls\/(Poll|Result))/,

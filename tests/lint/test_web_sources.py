@@ -44,7 +44,7 @@ PAGE_ADDRESS_USES = {
     "api/setup.ts": (1, "there is no public URL yet"),
     "api/upload.ts": (1, "parses a relative URL"),
     "core/api/early.ts": (1, "this page connects"),
-    "core/users/passkeys.ts": (1, "a passkey belongs to one origin"),
+    "core/users/passkeys.ts": (2, "a passkey belongs to one origin"),
     "parts/messages/markup/Markdown.tsx": (2, "links to this page need no confirmation"),
     "parts/notifications/alerts.ts": (1, "parses a relative URL"),
     "store/shell/origins.ts": (4, "decides which address a link gets"),

@@ -12,6 +12,8 @@ from cryptography.hazmat.primitives.hashes import SHA256
 from hearth.core.users.auth.login_methods import base64url
 
 PRESENT, VERIFIED, NEW_KEY = 0x01, 0x04, 0x40
+SYNCED = 0x18
+"""Backup eligible, and backed up."""
 
 
 class Authenticator:

@@ -7,6 +7,7 @@ import { tellOfLimits } from "./actions/shell/limits.ts";
 import { keepStatus } from "./actions/users/presence.ts";
 import "./actions/guilds/shrinking.ts";
 import { resume } from "./actions/users/session.ts";
+import { watchAccount } from "./actions/users/watchAccount.ts";
 import { duration } from "./core/time/duration.ts";
 import { language } from "./i18n/index.ts";
 import { common as text } from "./i18n/common.ts";
@@ -185,6 +186,7 @@ function start(): void {
   unlockEffectsOnGesture();
   resume();
   keepStatus();
+  createRoot(watchAccount);
   createRoot(rejoinAfterReload);
   watchUpdates();
   tellOfLimits((seconds) => say(refusals.slowed({ time: duration(seconds) })));

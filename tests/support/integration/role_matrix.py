@@ -660,6 +660,8 @@ REST: dict[str, Row] = {
     "claim_login_code": Row(dict.fromkeys(ROLES, 990053), body=NO_LOGIN_CODE),
     "login_with_code": Row(dict.fromkeys(ROLES, 990053), body={"ticket": "x"}),
     "list_passkeys": Row(people(200)),
+    "get_passkey_signals": Row(people(200)),
+    "check_passkey": Row(dict.fromkeys(ROLES, 200), body={"credential": "x"}),
     "create_passkey": Row(people(50035), body={}),
     "update_passkey": Row(people(404), body={"name": "x"}, prepare=no_way_in),
     "delete_passkey": Row(people(404), body={"password": "x"}, prepare=no_way_in),

@@ -3,7 +3,8 @@
 WITHOUT_POLICY = {
     "the message log stores its key": "create_message",
     "it changes nothing": """
-        check_claim_link check_ended_session check_reset_link check_voice convert_image
+        check_claim_link check_ended_session check_passkey check_reset_link check_voice
+        convert_image
         draw_totp_secret dry_run_auto_moderation_rule dry_run_permissions get_voice_remote_status
         greet_imported_author preview_channel_retention preview_guild_retention
         check_login_code login_with_code refresh_attachment_urls

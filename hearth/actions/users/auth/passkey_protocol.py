@@ -11,10 +11,12 @@ from typing import Any, NamedTuple
 
 from yarl import URL
 
+from hearth.core.ids import MAX_ID
 from hearth.core.users.auth.login_methods import Passkey, base64url
 from hearth.core.users.models import User
 
-CHALLENGE_TTL_S = 300
+CHALLENGE_TTL_S = 600
+"""The upper end of the range that WebAuthn recommends, for people who need longer."""
 
 ALGORITHMS = -7, -8, -257
 """The COSE identifiers of ES256, EdDSA and RS256."""
@@ -25,6 +27,10 @@ MAX_ID_BYTES = 1023
 
 class InvalidCredentialError(Exception):
     """The response is malformed, or is for another challenge, origin or key."""
+
+
+class StaleCounterError(InvalidCredentialError):
+    """A device-bound passkey has signed correctly, but its counter has not increased."""
 
 
 class RelyingParty(NamedTuple):
@@ -74,7 +80,7 @@ def creation_options(
         challenge,
         rp={"id": site.domain, "name": server},
         user={
-            "id": base64url(_user_handle(user.id)),
+            "id": base64url(user_handle(user.id)),
             "name": user.username,
             "displayName": user.global_name or user.username,
         },
@@ -108,7 +114,8 @@ def _credential_descriptors(passkeys: Iterable[Passkey]) -> list[dict[str, str]]
     return [{"type": "public-key", "id": base64url(passkey.credential_id)} for passkey in passkeys]
 
 
-def _user_handle(user_id: int) -> bytes:
+def user_handle(user_id: int) -> bytes:
+    """Return the ID under which devices store a user's passkeys."""
     return str(user_id).encode()
 
 
@@ -118,6 +125,25 @@ def parse_credential_id(response: str) -> bytes:
         return urlsafe_b64decode(json.loads(response)["rawId"] + "==")
     except (ValueError, TypeError, KeyError, RecursionError) as error:
         raise InvalidCredentialError from error
+
+
+def is_registration(response: str) -> bool:
+    """Return whether a response creates its passkey. Raises `InvalidCredentialError`."""
+    try:
+        return "attestationObject" in json.loads(response)["response"]
+    except (ValueError, TypeError, KeyError, RecursionError) as error:
+        raise InvalidCredentialError from error
+
+
+def parse_user_id(response: str) -> int:
+    """Return the user that an unverified assertion names. Raises `InvalidCredentialError`."""
+    try:
+        user_id = int(urlsafe_b64decode(json.loads(response)["response"]["userHandle"] + "=="))
+    except (ValueError, TypeError, KeyError, RecursionError) as error:
+        raise InvalidCredentialError from error
+    if not 0 < user_id <= MAX_ID:
+        raise InvalidCredentialError
+    return user_id
 
 
 def verify_registration(site: RelyingParty, challenge: bytes, response: str) -> RegisteredKey:
@@ -144,9 +170,13 @@ def verify_registration(site: RelyingParty, challenge: bytes, response: str) -> 
 
 
 def verify_assertion(site: RelyingParty, challenge: bytes, response: str, passkey: Passkey) -> int:
-    """Verify an assertion and return the new signature count. Raises `InvalidCredentialError`."""
+    """Verify an assertion and return the signature count to store.
+
+    Raises `InvalidCredentialError`, or its subclass `StaleCounterError`.
+    """
     from webauthn import verify_authentication_response
     from webauthn.helpers import parse_authentication_credential_json
+    from webauthn.helpers.structs import CredentialDeviceType
 
     try:
         credential = parse_authentication_credential_json(response)
@@ -156,11 +186,16 @@ def verify_assertion(site: RelyingParty, challenge: bytes, response: str, passke
             expected_rp_id=site.domain,
             expected_origin=site.origin,
             credential_public_key=passkey.public_key,
-            credential_current_sign_count=passkey.sign_count,
+            credential_current_sign_count=0,  # Checked below, once the flags are verified.
             require_user_verification=True,
         )
     except Exception as error:  # As in `verify_registration`.
         raise InvalidCredentialError from error
-    if credential.response.user_handle not in (None, b"", _user_handle(passkey.user_id)):
+    if credential.response.user_handle not in (None, b"", user_handle(passkey.user_id)):
         raise InvalidCredentialError
+    if verified.credential_device_type is CredentialDeviceType.MULTI_DEVICE:
+        # The copies of a synced passkey share no counter, and some don't report that it is synced.
+        return 0
+    if passkey.sign_count and verified.new_sign_count <= passkey.sign_count:
+        raise StaleCounterError
     return verified.new_sign_count

@@ -154,6 +154,12 @@ async def use_passkey(scope: SystemUserScope, body: PasskeyUse) -> None:
         count = await asyncio.to_thread(
             passkey_protocol.verify_assertion, site, body.challenge, body.answer, passkey
         )
+    except passkey_protocol.StaleCounterError:
+        message = (
+            "This passkey's counter is out of date, so it may have been copied."
+            " Log in another way, delete the passkey, and add a new one."
+        )
+        raise invalid_form((("credential",), "STALE_PASSKEY_COUNTER", message)) from None
     except InvalidCredentialError:
         raise _invalid_passkey_error() from None
     used = replace(passkey, sign_count=count, used_at_ms=runtime.wall_ms())

@@ -38,7 +38,7 @@ from tests.support.actions.accounts import (
     totp_code,
 )
 from tests.support.actions.app import AppHarness
-from tests.support.passkey_authenticator import PRESENT, Authenticator
+from tests.support.passkey_authenticator import PRESENT, SYNCED, VERIFIED, Authenticator
 
 LOGIN = "login_with_passkey"
 
@@ -96,7 +96,6 @@ async def test_wrong_answers_are_rejected(app: AppHarness) -> None:
         ("origin", "http://localhost:81"),
         ("flags", PRESENT),
         ("key", Authenticator().key),
-        ("count", 0),
     ):
         with pytest.MonkeyPatch.context() as patch:
             patch.setattr(device, name, value)
@@ -110,6 +109,34 @@ async def test_wrong_answers_are_rejected(app: AppHarness) -> None:
             await field_error(app, None, LOGIN, {**good, "credential": text}) == "INVALID_PASSKEY"
         )
     await call_with_token(app, None, LOGIN, good)
+
+
+async def test_a_synced_passkey_needs_no_counter_and_no_constant_flags(app: AppHarness) -> None:
+    device = Authenticator()
+    device.count = 7
+    await add_passkey(app, await register(app, "dan"), device=device)
+    # A keychain sets the flags after its first sync, and two apps with one vault can disagree.
+    for flags, count in (SYNCED, 9), (SYNCED, 9), (SYNCED, 0), (SYNCED, 3), (0, 0), (SYNCED, 0):
+        device.flags = PRESENT | VERIFIED | flags
+        device.count = count
+        body = await passkey_login_body(app, device)
+        assert "token" in await call_with_token(app, None, LOGIN, body)
+
+
+@pytest.mark.parametrize("count", [0, 6, 7])
+async def test_a_device_bound_passkey_must_count_up(app: AppHarness, count: int) -> None:
+    device = Authenticator()
+    device.count = 7
+    await add_passkey(app, await register(app, "dan"), device=device)
+    device.count = count
+    body = await passkey_login_body(app, device)
+    assert await field_error(app, None, LOGIN, body) == "STALE_PASSKEY_COUNTER"
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(device, "key", Authenticator().key)
+        body = await passkey_login_body(app, device)
+    assert await field_error(app, None, LOGIN, body) == "INVALID_PASSKEY"
+    device.count = 8
+    assert "token" in await call_with_token(app, None, LOGIN, await passkey_login_body(app, device))
 
 
 async def test_a_new_passkey_belongs_to_one_session_and_account(

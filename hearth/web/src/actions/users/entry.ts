@@ -4,6 +4,7 @@ import { Refusal } from "../../core/api/refusal.ts";
 import type { PasskeyAccountObject, PasskeyAnswer, ResetLinkStatusObject, WaysInObject } from "../../core/api/schema.ts";
 import { signIn } from "../../i18n/signIn.ts";
 import { confirmAttempt, sendOnce, unconfirmed } from "../shell/once.ts";
+import { discardIfObsolete, isDefiniteRefusal } from "./passkeySignals.ts";
 import { enter, type LoggedIn, type Ticket } from "./session.ts";
 import { createFirstPasskey, logInWithPasskey } from "./signIn.ts";
 
@@ -44,12 +45,12 @@ let unanswered: { username: string; answer: PasskeyAnswer } | undefined;
 /** Create an account with a new passkey, and log in. */
 export async function registerWithPasskey(username: string, extra: object): Promise<PasskeyOutcome> {
   const isRetry = unconfirmed()?.name === username;
+  const earlier = unanswered?.username === username ? unanswered.answer : undefined;
+  let answer = earlier;
   try {
-    if (unanswered?.username !== username) {
-      unanswered = { username, answer: await createFirstPasskey(username, extra) };
-    }
-    const { ticket, credential } = unanswered.answer;
-    const body = { ticket, credential, name: signIn.signup.passkeyName, ...extra };
+    answer ??= await createFirstPasskey(username, extra);
+    unanswered = { username, answer };
+    const body = { ...answer, name: signIn.signup.passkeyName, ...extra };
     const send = () => request<PasskeyAccountObject>("POST", "/auth/passwordless/register", { body });
     const account = await sendOnce(username, send, async () => undefined);
     unanswered = undefined;
@@ -57,12 +58,17 @@ export async function registerWithPasskey(username: string, extra: object): Prom
     return { recoveryKey: account.recovery_key };
   } catch (error) {
     // A canceled prompt has no code.
-    if (!(error instanceof Refusal) || error.passing || !error.code) throw error;
+    if (!isDefiniteRefusal(error) || !error.code) throw error;
     unanswered = undefined;
+    // The unanswered request with this passkey may still be running.
+    const isInDoubt = isRetry && earlier !== undefined;
+    if (answer && !isInDoubt) await discardIfObsolete(answer.credential);
     if (!isRetry) throw error;
     // The first attempt has probably taken the name, the ticket or the invite.
-    return enterWithPasskey().catch((failure) => {
-      throw failure instanceof Refusal && failure.fields.credential ? error : failure;
+    return enterWithPasskey().catch(async (failure) => {
+      if (!(failure instanceof Refusal && failure.fields.credential)) throw failure;
+      if (earlier) await discardIfObsolete(earlier.credential);
+      throw error;
     });
   }
 }

@@ -11,6 +11,7 @@ import { carryOver } from "../../store/shell/carried.ts";
 import { keep, read } from "../../store/shell/kept.ts";
 import { myId, session } from "../../store/users/session.ts";
 import { proofIs, type WaysIn, waysInAre } from "../../store/users/waysIn.ts";
+import { discardIfObsolete, isDefiniteRefusal, syncPasskeys, whileAdding } from "./passkeySignals.ts";
 import { enter, LOGGED_OUT, type LoggedIn, registration, type Ticket } from "./session.ts";
 
 addFieldWords(text.refused);
@@ -56,10 +57,20 @@ async function answered(path: string, ask: typeof getCredential, body?: object):
   }
 }
 
+/** Send the browser's answer. If the server rejects it, the device drops a passkey that can never work. */
+async function submit<T>(answer: PasskeyAnswer, send: (answer: PasskeyAnswer) => Promise<T>): Promise<T> {
+  try {
+    return await send(answer);
+  } catch (error) {
+    if (isDefiniteRefusal(error)) void discardIfObsolete(answer.credential);
+    throw error;
+  }
+}
+
 /** Log in with a passkey. Return a ticket if the account also needs a code. */
 export async function logInWithPasskey(): Promise<Ticket | null> {
-  const body = await answered("/auth/passwordless/start", getCredential);
-  return enter(await post("/auth/conditional/finish", { ...body, undelete: true }));
+  const answer = await answered("/auth/passwordless/start", getCredential);
+  return enter(await submit(answer, (body) => post<LoggedIn>("/auth/conditional/finish", { ...body, undelete: true })));
 }
 
 /** Let the person create the passkey of a new account, if the server would accept that account. */
@@ -68,11 +79,15 @@ export function createFirstPasskey(username: string, { global_name, invite, clai
 }
 
 export async function proveWithPasskey(): Promise<void> {
-  await keepProof("/users/@me/proofs/passkey", await answered("/users/@me/proofs/passkey/start", getCredential));
+  const answer = await answered("/users/@me/proofs/passkey/start", getCredential);
+  await submit(answer, (body) => keepProof("/users/@me/proofs/passkey", body));
 }
 
 export async function addPasskey(name: string, password: string): Promise<void> {
-  await post(PASSKEYS, { name, ...(await answered(PASSKEYS, createCredential, { password })) });
+  await whileAdding(async () => {
+    const answer = await answered(PASSKEYS, createCredential, { password });
+    await submit(answer, (body) => post(PASSKEYS, { name, ...body }));
+  });
   await loadWaysIn();
 }
 
@@ -88,6 +103,7 @@ export async function renamePasskey(id: Id, name: string): Promise<void> {
 
 export async function deletePasskey(id: Id, password: string): Promise<void> {
   await request("DELETE", `${PASSKEYS}/${id}`, { body: { password } });
+  void syncPasskeys();
   await loadWaysIn();
 }
 

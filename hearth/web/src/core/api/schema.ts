@@ -668,6 +668,8 @@ export type PasskeyAccountObject = { recovery_key: string; token: string };
 
 export type PasskeyAnswer = { ticket: string; credential: string };
 
+export type PasskeyCheck = { credential: string };
+
 export type PasskeyCreate = { password?: string | null; name?: string; ticket?: string; credential?: string };
 
 export type PasskeyCreated = { ticket?: string; challenge?: string; id?: string; type?: number; name?: string };
@@ -680,7 +682,11 @@ export type PasskeyPatch = { name: string };
 
 export type PasskeyRegister = { ticket: string; credential: string; name: string; global_name?: string | null; invite?: string | null; claim?: string | null; guild_creators?: "everyone" | "operators" };
 
+export type PasskeySignalsObject = { origin: string | null; user_handle: string; name: string; display_name: string; credential_ids: Array<string> | null };
+
 export type PasskeySignupStart = { username: string; global_name?: string | null; invite?: string | null; claim?: string | null };
+
+export type PasskeyStatusObject = { obsolete: boolean };
 
 export type PasswordGiven = { password: string };
 

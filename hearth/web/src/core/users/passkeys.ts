@@ -43,6 +43,9 @@ export function passkeysWork(origin: string | null | undefined): boolean {
   return origin === location.origin && "PublicKeyCredential" in window;
 }
 
+/** Return the domain of this page's passkeys. The server offers them only at its own origin. */
+export const passkeyDomain = (): string => location.hostname;
+
 /** Return whether this device can store a passkey itself, without a phone or a security key. */
 export async function hasAuthenticator(): Promise<boolean> {
   try {
