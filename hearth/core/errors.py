@@ -74,7 +74,7 @@ UNKNOWN_UPLOAD = ErrorSpec(
     0,
     404,
     "Unknown Upload",
-    "Request a new upload URL. It expires after a day, and after the file was sent.",
+    "Request a new upload URL. It ends after a day, with its token, and once the file is posted.",
 )
 UPLOAD_CONFLICT = ErrorSpec(
     0,

@@ -75,11 +75,11 @@ class RequestContent(Struct, gc=False, kw_only=True):
     uploads: Sequence[Upload] = ()
 
 
-PermissionCheck = Callable[[int], Awaitable[None]]
-"""Raises `ApiError` unless the caller may make the call and has the given permission bits."""
+PermissionCheck = Callable[[int], Awaitable[Scope]]
+"""Raises `ApiError` unless the caller may still make the call and has the given permission bits."""
 
 RequestReader = Callable[[PermissionCheck], Awaitable[RequestContent]]
-"""Reads a request from the network. It must await the check before storing the first file."""
+"""Reads a request from the network. It must await the check before and while it stores files."""
 
 
 class _Call(Struct, gc=False):
@@ -252,6 +252,16 @@ async def charge_rate_limit(
     return _charge(call, await _load_aggregate(call))
 
 
+async def authorize_upload(
+    runtime: Runtime, handler: Handler[T], caller: Principal, params: Params
+) -> Scope:
+    """Raise unless the caller could repeat the call that has announced an upload."""
+    operation = operation_of(handler)
+    aggregate_id = await operation.scope.locate(runtime, caller, params)
+    call = _Call(runtime, operation, caller, params, aggregate_id, RequestContent())
+    return await _check_upload(call, operation.needs)
+
+
 # In the leader
 
 
@@ -268,7 +278,7 @@ async def _dispatch_in_leader(call: _Call, read: RequestReader | None) -> Operat
         scope = None
         if read is not None:
             scope = _authorize(call, aggregate)
-            call.content = await read(partial(_check_upload, scope, operation))
+            call.content = await read(partial(_check_upload, call))
             # The aggregate or the thread may have been evicted during a long upload.
             aggregate = await _load_aggregate(call)
             if thread_id:
@@ -301,12 +311,6 @@ def _charge(call: _Call, aggregate: Aggregate) -> RateLimitStatus | None:
         major = params.get("address", "")
     status = count_call(call.runtime, aggregate, operation.bucket, operation.rate, caller, major)
     return None if operation.quiet else status
-
-
-async def _check_upload(scope: Scope, operation: Operation, permissions: int) -> None:
-    scope.require(permissions)
-    if isinstance(scope, GuildScope):
-        await enforce_sanctions(scope, operation)
 
 
 def _needs_batch_lock(call: _Call) -> bool:
@@ -353,7 +357,7 @@ async def _dispatch_in_worker(
 ) -> OperationResult:
     if read is not None:
         try:
-            call.content = await read(partial(_check_upload_on_replica, call))
+            call.content = await read(partial(_check_upload, call))
         except ApiError as exc:
             exc.rate_limit = await leader.count(call.operation.name, call.caller, dict(call.params))
             raise
@@ -380,22 +384,6 @@ async def _serve_or_forward(call: _Call, leader: RpcClient) -> OperationResult:
         # Only successful reads count, so outsiders cannot fill this worker's memory with replicas.
         _replicate_if_popular(call, leader)
     return result
-
-
-async def _check_upload_on_replica(call: _Call, permissions: int) -> None:
-    """Avoid storing the files of a doomed call. The leader still makes the binding decision."""
-    aggregate = await _load_aggregate(call)
-    load_member = call.runtime.huge_guilds.load_member
-    if load_member is not None and aggregate.snapshot is not None:
-        aggregate = await load_member(aggregate.id, call.caller.user_id)
-    snapshot = aggregate.snapshot
-    thread_id = _target_thread_id(call, aggregate)
-    if thread_id and snapshot is not None and snapshot.thread(thread_id) is None:
-        # Only commits may change a replica, so load the thread into a throwaway aggregate.
-        threads = call.runtime.archived_threads
-        aggregate = Aggregate(call.runtime, call.aggregate_id)
-        aggregate.snapshot = await threads.extend_snapshot(snapshot, [thread_id])
-    _authorize(call, aggregate).require(permissions)
 
 
 def _forward(call: _Call, leader: RpcClient) -> Awaitable[OperationResult]:
@@ -466,6 +454,32 @@ def _check_oauth_scope(operation: Operation, bearer: BearerGrant) -> None:
         raise ApiError(UNAUTHORIZED)
     if operation.oauth != ANY_SCOPE and operation.oauth not in bearer.scopes:
         raise ApiError(MISSING_SCOPE)
+
+
+async def _check_upload(call: _Call, permissions: int) -> Scope:
+    """Check a caller's token, permissions and sanctions as they are now, in any process."""
+    runtime, caller = call.runtime, call.caller
+    tokens = runtime.tokens
+    if caller.token and not tokens.is_cached(caller) and not await tokens.verify(caller):
+        raise ApiError(UNAUTHORIZED)
+    aggregate = await _load_aggregate(call)
+    load_member = runtime.huge_guilds.load_member
+    if load_member is not None and aggregate.snapshot is not None:
+        aggregate = await load_member(aggregate.id, caller.user_id)
+    snapshot = aggregate.snapshot
+    thread_id = _target_thread_id(call, aggregate)
+    if thread_id and snapshot is not None and snapshot.thread(thread_id) is None:
+        # Only commits may change a replica, so load the thread into a throwaway aggregate.
+        aggregate = Aggregate(runtime, call.aggregate_id)
+        aggregate.snapshot = await runtime.archived_threads.extend_snapshot(snapshot, [thread_id])
+    scope = _authorize(call, aggregate)
+    scope.require(permissions)
+    if isinstance(scope, GuildScope):
+        # A partial replica can lack the members who answer for a bot or a webhook.
+        is_partial = load_member is not None and scope.snapshot.summary is not None
+        if caller.kind == "user" or not is_partial:
+            await enforce_sanctions(scope, call.operation)
+    return scope
 
 
 async def _load_aggregate(call: _Call) -> Aggregate:

@@ -37,6 +37,7 @@ POSTGRES_FILES = {
     "tests/actions/messages/test_erasure.py",
     "tests/actions/messages/test_mentions.py",
     "tests/actions/moderation/test_offboarding.py",
+    "tests/actions/messages/files/test_upload_access.py",
     "tests/actions/messages/test_dms.py",
     "tests/actions/users/test_relationships.py",
     "tests/actions/moderation/test_retention.py",

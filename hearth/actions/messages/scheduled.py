@@ -56,6 +56,7 @@ from hearth.core.messages.scheduled.models import (
 from hearth.core.notifications.push.ports import Notification
 from hearth.core.operations import SYSTEM, Principal, operation
 from hearth.core.permissions import P
+from hearth.core.ports.preconditions import Precondition
 from hearth.core.rate_limits import Rate
 from hearth.core.serialization import parse_timestamp
 from hearth.core.users.auth.models import ACTIVE
@@ -158,7 +159,7 @@ async def schedule_message(scope: HumanScope, body: ScheduleCreate) -> Scheduled
     # One transaction: a crash leaves either the uploads or the scheduled message.
     rows = [replace(item, scheduled_id=message.id) for item in files.rows]
     async with claim_uploads(runtime, files.used):
-        return await _save_scheduled(scope, message, rows, files.used)
+        return await _save_scheduled(scope, message, [*rows, *files.quotas], files.used)
 
 
 def _from_form(id: int, user_id: int, body: ScheduleCreate) -> ScheduledMessage:
@@ -218,7 +219,7 @@ async def _require_pending(scope: HumanScope, scheduled_id: int) -> ScheduledMes
 async def _save_scheduled(
     scope: HumanScope | SystemUserScope,
     message: ScheduledMessage,
-    extra_rows: Sequence[Entity] = (),
+    extra_rows: Sequence[Entity | Precondition] = (),
     used: Sequence[Entity] = (),
 ) -> ScheduledMessageObject:
     """Store a message with its files, and delete the uploads that became these files."""

@@ -19,4 +19,17 @@ class KeepOperator(Struct, frozen=True):
     user_id: int
 
 
-Precondition = Insert | KeepOperator
+class StorageQuota(Struct, frozen=True, kw_only=True):
+    """Raises `BODY_TOO_LARGE` unless a user, and a guild, have room for `added_bytes`."""
+
+    user_id: int
+    guild_id: int | None
+    added_bytes: int
+    max_user_bytes: int
+    max_guild_bytes: int
+    """Like `max_user_bytes`, 0 means no limit."""
+    reserved_since_ms: int
+    """Other members' uploads count toward the guild's quota if they are newer than this."""
+
+
+Precondition = Insert | KeepOperator | StorageQuota

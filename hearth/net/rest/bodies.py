@@ -11,18 +11,20 @@ from aiohttp.http_exceptions import HttpProcessingError
 from msgspec import Struct
 from multidict import MultiDict
 
-from hearth.actions.messages.files.attachments import receive_upload
+from hearth.actions.messages.files.attachments import receive_upload, require_caller_quota
 from hearth.core.errors import ApiError, invalid_form
 from hearth.core.json_limits import MAX_TEXT_BYTES, too_large
 from hearth.core.messages.files.attachments import MAX_ATTACHMENTS, Upload
 from hearth.core.messages.files.blobs import CHUNK_BYTES
 from hearth.core.operations import Operation, RawBody
+from hearth.core.permissions import P
 from hearth.core.serialization import decode_query
 from hearth.net.rest.multipart import BoundedMultipartReader, read_text
 from hearth.net.rest.responses import JSON
 from hearth.net.rest.urlencoded import parse_form
 from hearth.runtime.dispatch import PermissionCheck
 from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import GuildScope
 
 CONTENT_TYPE_INVALID = "CONTENT_TYPE_INVALID"
 
@@ -49,9 +51,9 @@ async def read_body(
     """Return the request's body as the operation's form, and the files that came with it.
 
     An absent body is {}, or [] for a list. Files are stored while they arrive, and count against
-    the limit of `sender`, a user or webhook. `check` runs before the first one and rejects callers
-    who may not send files. Raises 50035 and 50109 as `decode` does, and 50035 for other content
-    types.
+    the limit of `sender`, a user or webhook. `check` runs before and while they arrive, and rejects
+    callers who may not send files. Raises 50035 and 50109 as `decode` does, and 50035 for other
+    content types.
     """
     form, max_bytes = operation.body, operation.body_bytes
     content_type = JSON if request.headers.get(CONTENT_TYPE) == JSON else request.content_type
@@ -156,6 +158,12 @@ async def _read_parts(
 ) -> tuple[MultiDict[bytes], Uploads]:
     fields: MultiDict[bytes] = MultiDict()
     files: list[Upload] = []
+
+    async def check_file(size: int) -> None:
+        scope = await check(operation.files)
+        if operation.files == P.ATTACH_FILES and isinstance(scope, GuildScope):
+            await require_caller_quota(scope, size + sum(file.size for file in files))
+
     # aiohttp limits each part. This limits all fields together.
     remaining = request.client_max_size
     async for part in BoundedMultipartReader(request):
@@ -178,7 +186,13 @@ async def _read_parts(
             declared_type = part.headers.get("Content-Type")
             files.append(
                 await receive_upload(
-                    runtime, sender, name, part.filename, declared_type, _chunks(part)
+                    runtime,
+                    sender,
+                    name,
+                    part.filename,
+                    declared_type,
+                    _chunks(part),
+                    check=check_file,
                 )
             )
         else:

@@ -6,13 +6,13 @@ from functools import partial
 
 from aiohttp import StreamReader, web
 
-from hearth.actions.messages.files.attachments import (
+from hearth.actions.messages.files.direct_uploads import ingest_upload
+from hearth.actions.messages.files.garbage_collection import UPLOAD_TTL_S
+from hearth.actions.messages.files.pending_uploads import (
     put_upload,
     require_pending_upload,
     upload_reader,
 )
-from hearth.actions.messages.files.direct_uploads import ingest_upload
-from hearth.actions.messages.files.garbage_collection import UPLOAD_TTL_S
 from hearth.actions.messages.files.resumable_uploads import (
     append_to_upload,
     inspect_upload,

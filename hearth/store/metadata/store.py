@@ -11,7 +11,7 @@ from pathlib import Path
 from msgspec import Struct
 
 from hearth.core.guilds.models import Snapshot
-from hearth.core.ports.preconditions import Insert, KeepOperator, Precondition
+from hearth.core.ports.preconditions import Insert, KeepOperator, Precondition, StorageQuota
 from hearth.store.metadata import check, schema
 from hearth.store.metadata.damage import check_in_child
 from hearth.store.metadata.queries import consumers, dms, guilds
@@ -19,7 +19,7 @@ from hearth.store.metadata.queries.accounts import AccountQueries, require_other
 from hearth.store.metadata.queries.applications import ApplicationQueries
 from hearth.store.metadata.queries.archive import ArchiveQueries
 from hearth.store.metadata.queries.assets import AssetQueries
-from hearth.store.metadata.queries.attachments import AttachmentQueries
+from hearth.store.metadata.queries.attachments import AttachmentQueries, enforce_quota
 from hearth.store.metadata.queries.audit_log import AuditQueries
 from hearth.store.metadata.queries.bans import BanQueries
 from hearth.store.metadata.queries.bridge import BridgeQueries
@@ -209,6 +209,7 @@ class SqlMetadataStore(
         """
         rows = [*save]
         leaving = [row.user_id for row in rows if isinstance(row, KeepOperator)]
+        quotas = [row for row in rows if isinstance(row, StorageQuota)]
         inserts = schema.group_by_table(row.row for row in rows if isinstance(row, Insert))
         saves = schema.group_by_table(row for row in rows if not isinstance(row, Precondition))
         deletes = schema.group_by_table(delete)
@@ -216,6 +217,8 @@ class SqlMetadataStore(
         def write(connection: SqlConnection) -> None:
             for user_id in leaving:
                 require_other_operator(connection, user_id)
+            for quota in quotas:
+                enforce_quota(connection, quota)
             for table, new in inserts:
                 table.insert(connection, new)
             schema.write(connection, saves, deletes)

@@ -28,7 +28,7 @@ const offsets = new Map<string, number>();
 let announced = 0;
 let sentBytes = 0;
 /** What happens to the next requests. A cut or stalled one delivers half of its body. */
-let faults: ("cut" | "stall" | "lost response" | number)[] = [];
+let faults: ("cut" | "stall" | "lost response" | "new token" | number)[] = [];
 
 class FakeRequest {
   upload = {};
@@ -44,13 +44,15 @@ class FakeRequest {
   setRequestHeader(name: string, value: string) {
     if (name === "Upload-Offset") this.offset = Number(value);
   }
-  getResponseHeader() {
+  getResponseHeader(name: string) {
+    if (name === "Tus-Resumable" && !offsets.has(this.url)) return "1.0.0";
     return this.status === 204 ? String(offsets.get(this.url)) : null;
   }
   send(body: Blob) {
     const fault = this.offset === offsets.get(this.url) ? faults.shift() : 400;
-    if (typeof fault === "number") {
-      this.status = fault;
+    if (fault === "new token") offsets.delete(this.url);
+    if (typeof fault === "number" || fault === "new token") {
+      this.status = fault === "new token" ? 404 : fault;
       return this.onload();
     }
     const size = fault === "cut" || fault === "stall" ? Math.floor(body.size / 2) : body.size;
@@ -134,6 +136,13 @@ test.each([[[413]], [Array<number>(5).fill(502)]])("an upload fails after %j", a
   await start(plan);
   await wait(30_000);
   expect(outcome()).toEqual(["failed", 0]);
+});
+
+test("an upload that ends with its token starts over by itself", async () => {
+  await start(["cut", "new token"], 1000);
+  await wait(30_000);
+  expect(outcome()).toEqual(["there", 1500]);
+  expect([...offsets]).toEqual([[`/upload/${uploads[0]?.uploaded}`, 1000]]);
 });
 
 test("a logout stops a running upload", async () => {

@@ -162,10 +162,12 @@ async def test_limits_hold_for_direct_uploads(guild_env: PresignedEnv) -> None:
     large = os.urandom(5_000_000)
     (file,) = (await guild_env.say(await guild_env.upload(large))).body["attachments"]
     assert await fetched(guild_env.http, file["url"]) == large
-    assert (await guild_env.say(await guild_env.upload(large[:2_000_000]))).status == 413
+    assert (await guild_env.ask(2_000_000)).status == 413
     assert (await guild_env.ask(1 << 30)).code == 50045
     # Announced bytes count for the hour, each of them once.
-    assert (await guild_env.ask(12_900_000)).status == 200
+    for size in (*[900_000] * 16, 500_000):
+        (place,) = (await guild_env.ask(size)).body["attachments"]
+        await guild_env.me.call("DELETE", f"/attachments/{place['upload_filename']}")
     assert (await guild_env.ask(200_000)).status == 429
 
 

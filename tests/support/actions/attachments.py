@@ -5,7 +5,7 @@ from typing import Any
 
 from hearth.actions.messages.consumers import attachments
 from hearth.actions.messages.files.assets import store_blob
-from hearth.actions.messages.files.attachments import upload_reader
+from hearth.actions.messages.files.pending_uploads import upload_reader
 from hearth.core.messages.files.attachments import Upload
 from hearth.core.operations import ANONYMOUS, OPERATIONS
 from hearth.runtime.dispatch import dispatch_operation

@@ -2,8 +2,14 @@
 
 import mimetypes
 import re
-import secrets
-from collections.abc import AsyncGenerator, AsyncIterable, AsyncIterator, Sequence
+from collections.abc import (
+    AsyncGenerator,
+    AsyncIterable,
+    AsyncIterator,
+    Awaitable,
+    Callable,
+    Sequence,
+)
 from contextlib import asynccontextmanager
 from functools import partial
 
@@ -12,16 +18,13 @@ from msgspec.structs import replace
 
 from hearth.actions.messages.files.assets import local_image_url
 from hearth.core.errors import (
-    BODY_TOO_LARGE,
     FILE_TOO_LARGE,
     STORAGE_FULL,
-    UNKNOWN_UPLOAD,
     ApiError,
     invalid_form,
     rate_limited,
 )
 from hearth.core.messages.files.attachments import (
-    DIRECT_UPLOAD_PREFIX,
     MAX_ATTACHMENTS,
     Attachment,
     AttachmentRequest,
@@ -32,9 +35,6 @@ from hearth.core.messages.files.attachments import (
     RefreshUrls,
     StoredFile,
     Upload,
-    UploadsCreate,
-    UploadTargetObject,
-    UploadTargetsObject,
     sign_attachment_path,
 )
 from hearth.core.messages.files.blobs import BlobTooLargeError
@@ -43,18 +43,17 @@ from hearth.core.messages.files.filenames import clean_title, file_title, url_fi
 from hearth.core.messages.files.image_processor import InvalidImageError
 from hearth.core.messages.files.images import IMAGE_MIME_TYPES, sniff_image_type
 from hearth.core.messages.files.media_headers import HEAD_BYTES, MediaInfo, media_fields
-from hearth.core.messages.files.strip_metadata import may_have_location
 from hearth.core.messages.models import MessageFields
 from hearth.core.operations import SYSTEM, operation
 from hearth.core.permissions import P, has_message_access, resolve_permissions
 from hearth.core.ports.errors import StorageError
+from hearth.core.ports.preconditions import StorageQuota
 from hearth.core.rate_limits import Rate
-from hearth.runtime.dispatch import PermissionCheck, RequestContent, RequestReader, dispatch
+from hearth.runtime.dispatch import dispatch
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import (
     ChannelScope,
-    MessageScope,
-    PublicScope,
+    GuildScope,
     Scope,
     SystemUserScope,
     UserScope,
@@ -68,6 +67,9 @@ EXTRA_CONTENT_TYPES = {".webp": "image/webp", ".opus": "audio/ogg", ".md": "text
 GUILD_RESERVATION_MS = 3_600_000
 """How long an upload takes guild quota from other members. No moderator can see or delete it."""
 
+CHECK_INTERVAL_S = 2.0
+"""How often an arriving file's sender is checked again."""
+
 
 # Receiving
 
@@ -80,12 +82,14 @@ async def receive_upload(
     declared_type: str | None,
     chunks: AsyncIterable[bytes],
     max_bytes: int | None = None,
+    check: Callable[[int], Awaitable[object]] | None = None,
 ) -> Upload:
     """Store an upload, and detect its type, dimensions and placeholder.
 
     Metadata is stripped from photos and videos. Undecodable files are stored without a preview.
     Rejects files that are too large, have a forbidden type, or exceed the user's hourly quota.
-    `user_id` is None if the quota was already charged.
+    `user_id` is None if the quota was already charged. `check` gets the size so far, while the file
+    arrives and before it is stored. If it raises, nothing is stored.
     """
     max_bytes = (
         runtime.settings.media.file_bytes
@@ -97,11 +101,17 @@ async def receive_upload(
     async def metered() -> AsyncIterator[bytes]:
         nonlocal head
         size = 0
+        checked_at = runtime.clock.now()
         async for chunk in chunks:
             if len(head) < HEAD_BYTES:
                 head += chunk[:HEAD_BYTES]
             size += len(chunk)
+            if check is not None and runtime.clock.now() - checked_at >= CHECK_INTERVAL_S:
+                await check(size)
+                checked_at = runtime.clock.now()
             yield chunk
+        if check is not None:
+            await check(size)
         if user_id is not None:
             await charge_upload_quota(runtime, user_id, size)
 
@@ -187,7 +197,7 @@ async def commit_attachments(
 async def store_files(scope: ChannelScope, prepared: PreparedFiles) -> None:
     """Convert uploads to attachments. A rollback restores the uploads, so the client can retry."""
     async with claim_uploads(scope.runtime, prepared.used):
-        await scope.runtime.write(prepared.rows, prepared.used)
+        await scope.runtime.write([*prepared.rows, *prepared.quotas], prepared.used)
     scope.rollback.append(partial(scope.runtime.write, prepared.used, prepared.rows))
 
 
@@ -245,10 +255,12 @@ async def prepare_attachments(
         raise invalid_form((("attachments",), "BASE_TYPE_MAX_LENGTH", text))
     new = [file[0] for file in files if isinstance(file, tuple)]
     used = [upload for upload in new if isinstance(upload, PendingUpload)]
+    quotas: list[StorageQuota] = []
     if new:
         scope.require(needs)
-        counted_bytes = sum(upload.received_bytes for upload in set(used))
-        await _require_caller_quota(scope, sum(upload.size for upload in new) - counted_bytes)
+        reserved_bytes = sum(upload.reserved_bytes for upload in set(used))
+        added_bytes = sum(upload.size for upload in new) - reserved_bytes
+        quotas = await require_caller_quota(scope, added_bytes)
     attachments = [
         _build_attachment(scope, *file) if isinstance(file, tuple) else file for file in files
     ]
@@ -257,6 +269,7 @@ async def prepare_attachments(
         files=tuple(attachments),
         rows=[row for row, file in zip(rows, files, strict=True) if isinstance(file, tuple)],
         used=used,
+        quotas=quotas,
     )
 
 
@@ -351,137 +364,47 @@ async def require_files_allowed(scope: ChannelScope, files: Sequence[Attachment]
     scope.require(P.ATTACH_FILES)
     for file in files:
         _check_type(scope.runtime, "attachments", file.filename, file.content_type)
-    await _require_caller_quota(scope, sum(file.size for file in files))
+    await require_caller_quota(scope, sum(file.size for file in files))
 
 
-async def _require_caller_quota(scope: ChannelScope, size: int) -> None:
+async def require_caller_quota(scope: GuildScope, size: int) -> list[StorageQuota]:
+    """Like `require_storage_quota`, for a call's guild and caller."""
     guild = scope.snapshot.guild
-    await require_storage_quota(scope.runtime, guild and guild.id, scope.caller.user_id, size)
+    return await require_storage_quota(
+        scope.runtime, guild and guild.id, scope.caller.user_id, size
+    )
 
 
 async def require_storage_quota(
     runtime: Runtime, guild_id: int | None, user_id: int, size: int
-) -> None:
-    """Reject files that exceed the guild's or the user's storage quota."""
-    metadata = runtime.metadata
-    if guild_id is not None and (max_bytes := runtime.settings.media.guild_bytes):
-        since_ms = runtime.wall_ms() - GUILD_RESERVATION_MS
-        used_bytes = await metadata.guild_file_bytes(guild_id)
-        used_bytes += await metadata.guild_upload_bytes(guild_id, user_id, since_ms)
-        _require_within_quota(used_bytes + size, max_bytes, "guild quota")
-    if max_bytes := runtime.settings.media.user_bytes:
-        _require_within_quota(
-            await metadata.user_file_bytes(user_id) + size, max_bytes, "user quota"
-        )
+) -> list[StorageQuota]:
+    """Reject files that exceed the guild's or the user's storage quota.
+
+    Return the preconditions with which their write stays within it, despite parallel requests.
+    """
+    quotas = storage_quotas(runtime, guild_id, user_id, size)
+    for quota in quotas:
+        await runtime.metadata.check_quota(quota)
+    return quotas
 
 
-def _require_within_quota(size: int, max_bytes: int, reason: str) -> None:
-    if size > max_bytes:
-        raise ApiError(BODY_TOO_LARGE, {"reason": reason})
-
-
-# Uploads before the message (discord-userdoccers, "Cloud uploads")
-
-
-@operation(
-    "POST",
-    "/channels/{channel_id}/attachments",
-    needs=P.SEND_MESSAGES | P.ATTACH_FILES,
-    rate=Rate(10, per=10),
-    extension=True,
-)
-async def create_attachments(scope: MessageScope, body: UploadsCreate) -> UploadTargetsObject:
-    """Request a URL for each file, to upload with PUT or tus. Attach the uploads within a day."""
-    runtime = scope.runtime
-    if any(request.file_size > runtime.settings.media.file_bytes for request in body.files):
-        raise ApiError(FILE_TOO_LARGE)
-    direct = (
-        runtime.files.presigner
-        if runtime.files.presigner is not None and await runtime.files.presigner.accepts_uploads()
-        else None
+def storage_quotas(
+    runtime: Runtime, guild_id: int | None, user_id: int, size: int
+) -> list[StorageQuota]:
+    """Return the precondition for storing `size` more bytes, or none if there is no limit."""
+    limits = runtime.settings.media
+    quota = StorageQuota(
+        user_id=user_id,
+        guild_id=guild_id,
+        added_bytes=size,
+        max_user_bytes=limits.user_bytes,
+        max_guild_bytes=0 if guild_id is None else limits.guild_bytes,
+        reserved_since_ms=runtime.wall_ms() - GUILD_RESERVATION_MS,
     )
-    # Photos and videos pass through the server, so that their location never reaches the bucket.
-    direct_files = [
-        w for w in body.files if direct is not None and not may_have_location(w.filename)
-    ]
-    if direct_files:
-        # The server does not see these bytes arrive, and the bucket keeps them for a day.
-        await charge_upload_quota(
-            runtime, scope.caller.user_id, sum(request.file_size for request in direct_files)
-        )
-    pending = [
-        PendingUpload(
-            name=(DIRECT_UPLOAD_PREFIX if request in direct_files else "")
-            + secrets.token_urlsafe(24),
-            channel_id=scope.channel.id,
-            user_id=scope.caller.user_id,
-            created_at_ms=runtime.wall_ms(),
-            filename=request.filename,
-            size=request.file_size,
-        )
-        for request in body.files
-    ]
-    await runtime.write(pending)
-    return UploadTargetsObject(
-        attachments=[
-            UploadTargetObject(
-                upload_url=f"{runtime.settings.origin}/upload/{upload.name}"
-                if direct is None or request not in direct_files
-                else direct.upload_url(upload.name, upload.size),
-                upload_filename=upload.name,
-                id=UNSET if request.id is None else request.id,
-            )
-            for upload, request in zip(pending, body.files, strict=True)
-        ]
-    )
+    return [quota] if quota.max_user_bytes or quota.max_guild_bytes else []
 
 
-def upload_reader(runtime: Runtime, name: str, chunks: AsyncIterable[bytes]) -> RequestReader:
-    """Return the dispatcher's reader for the bytes of an announced file."""
-
-    async def read(check: PermissionCheck) -> RequestContent:
-        pending = await require_pending_upload(runtime, name)
-        sender, max_bytes = pending.user_id, pending.size
-        upload = await receive_upload(
-            runtime, sender, "file", pending.filename, None, chunks, max_bytes
-        )
-        return RequestContent(uploads=(upload,))
-
-    return read
-
-
-@operation(name="put_upload", rate=Rate(500, per=10), any_leader=True)
-async def put_upload(scope: PublicScope, upload_filename: str) -> None:
-    """Receive a pending upload. Knowing the secret URL is the authorization."""
-    pending = await require_pending_upload(scope.runtime, upload_filename)
-    (upload,) = scope.uploads
-    completed = replace(
-        pending, received_bytes=0, blob=upload.blob, size=upload.size, **media_fields(upload)
-    )
-    await scope.runtime.write([completed])
-
-
-@operation(name="forget_upload")
-async def forget_upload(scope: SystemUserScope, upload_filename: str) -> None:
-    """Delete an upload that was canceled, or whose file was rejected."""
-    await scope.runtime.write([], [await require_pending_upload(scope.runtime, upload_filename)])
-
-
-async def require_pending_upload(runtime: Runtime, name: str) -> PendingUpload:
-    """Return the upload with this name, or raise 404."""
-    pending = await runtime.metadata.upload(name)
-    if pending is None:
-        raise ApiError(UNKNOWN_UPLOAD)
-    return pending
-
-
-@operation("DELETE", "/attachments/{upload_filename}", extension=True)
-async def delete_attachment(scope: UserScope, upload_filename: str) -> None:
-    """Delete an upload that is not attached to a message."""
-    pending = await scope.runtime.metadata.upload(upload_filename)
-    if pending is None or pending.user_id != scope.caller.user_id:
-        raise ApiError(UNKNOWN_UPLOAD)
-    await scope.runtime.write([], [pending])
+# URLs
 
 
 @operation("POST", "/attachments/refresh-urls", rate=Rate(20, per=10), extension=True)

@@ -8,7 +8,12 @@ import asyncio
 import logging
 from contextlib import suppress
 
-from hearth.actions.messages.files.attachments import forget_upload, put_upload, receive_upload
+from hearth.actions.messages.files.pending_uploads import (
+    discard_upload,
+    put_upload,
+    receive_announced,
+    require_writable,
+)
 from hearth.core.errors import FILE_TOO_LARGE, UNKNOWN_UPLOAD, ApiError
 from hearth.core.messages.files.attachments import (
     DIRECT_UPLOAD_PREFIX,
@@ -19,9 +24,9 @@ from hearth.core.messages.files.attachments import (
 )
 from hearth.core.messages.files.blobs import BlobNotFoundError
 from hearth.core.messages.files.ports import DirectTransfer
-from hearth.core.operations import ANONYMOUS, SYSTEM, operation_of
+from hearth.core.operations import ANONYMOUS, operation_of
 from hearth.core.ports.errors import StorageUnavailableError
-from hearth.runtime.dispatch import PermissionCheck, RequestContent, dispatch, dispatch_operation
+from hearth.runtime.dispatch import PermissionCheck, RequestContent, dispatch_operation
 from hearth.runtime.runtime import Runtime
 
 logger = logging.getLogger(__name__)
@@ -78,13 +83,12 @@ async def _ingest(
         await dispatch_operation(runtime, operation_of(put_upload), ANONYMOUS, params, read=read)
     except ApiError as exc:
         status = exc.error.status
-        if exc.error is UNKNOWN_UPLOAD or status == 429 or status >= 500:
+        if exc.error is UNKNOWN_UPLOAD or status in (409, 429) or status >= 500:
             return exc  # Another attempt can succeed.
         outcome = exc
         # The quota was charged only once, so the upload URL must not be reusable.
         with suppress(ApiError):
-            upload_params = {"user_id": pending.user_id, "upload_filename": pending.name}
-            await dispatch(runtime, forget_upload, SYSTEM, upload_params)
+            await discard_upload(runtime, pending)
     with suppress(StorageUnavailableError):  # The hourly job deletes it.
         await direct.delete(pending.name)
     return outcome
@@ -93,6 +97,7 @@ async def _ingest(
 async def _download_upload(
     runtime: Runtime, direct: DirectTransfer, pending: PendingUpload
 ) -> Upload:
+    await require_writable(runtime, pending)
     try:
         size = await direct.size(pending.name)
         if size is None:
@@ -100,9 +105,7 @@ async def _download_upload(
         if size > pending.size:
             raise ApiError(FILE_TOO_LARGE)
         chunks = direct.read(pending.name, size)
-        return await receive_upload(
-            runtime, None, "file", pending.filename, None, chunks, pending.size
-        )
+        return await receive_announced(runtime, pending, chunks, is_charged=True)
     except BlobNotFoundError:
         raise ApiError(UNKNOWN_UPLOAD) from None
     except StorageUnavailableError as error:

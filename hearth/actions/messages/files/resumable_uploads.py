@@ -14,24 +14,28 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from hearth.actions.messages.files.assets import store_blob
-from hearth.actions.messages.files.attachments import (
-    charge_upload_quota,
-    forget_upload,
-    receive_upload,
+from hearth.actions.messages.files.attachments import charge_upload_quota
+from hearth.actions.messages.files.pending_uploads import (
+    UploadChange,
+    discard_upload,
+    receive_announced,
+    record_change,
+    require_access,
     require_pending_upload,
-    require_storage_quota,
+    require_writable,
+    save_change,
 )
 from hearth.core.encryption import NONCE_BYTES, seal, unseal
 from hearth.core.errors import FILE_TOO_LARGE, UPLOAD_CONFLICT, UPLOAD_STALLED, ApiError
 from hearth.core.messages.files.attachments import DIRECT_UPLOAD_PREFIX, PendingUpload, UploadPart
 from hearth.core.messages.files.blobs import BlobNotFoundError
 from hearth.core.messages.files.media_headers import media_fields
-from hearth.core.operations import ANONYMOUS, SYSTEM, operation
+from hearth.core.operations import ANONYMOUS, operation
 from hearth.core.ports.errors import StorageError
 from hearth.core.rate_limits import Rate
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.runtime import Runtime
-from hearth.runtime.scopes import PublicScope, SystemUserScope
+from hearth.runtime.scopes import PublicScope
 
 PART_BYTES = 2 << 20
 FLUSH_INTERVAL_S = 1.0
@@ -52,17 +56,10 @@ class UploadClaim(Struct):
     offset: int
 
 
-class UploadChange(Struct):
-    """A step of an upload, and the part that it adds."""
-
-    before: PendingUpload
-    after: PendingUpload
-    part: UploadPart | None = None
-
-
 async def inspect_upload(runtime: Runtime, name: str) -> PendingUpload:
     """Return an upload with the offset at which it can continue."""
     upload = await require_pending_upload(runtime, name)
+    await require_access(runtime, upload)
     if upload.blob is not None:
         return upload
     if upload.size == 0:
@@ -81,6 +78,7 @@ async def append_to_upload(
 
     The last bytes count only once the whole file is accepted, so a full offset means success.
     """
+    await require_access(runtime, await require_pending_upload(runtime, name))
     params = {"upload_filename": name, "address": address}
     upload = await dispatch(runtime, claim_upload, ANONYMOUS, params, UploadClaim(offset))
     async for data in _read_batches(read):
@@ -96,13 +94,11 @@ async def append_to_upload(
     return upload
 
 
-# On a crash: the caller repeats what is missing.
 async def terminate_upload(runtime: Runtime, name: str) -> None:
     """Delete an upload and its parts."""
     upload = await require_pending_upload(runtime, name)
     parts = await runtime.metadata.upload_parts(name)
-    params = {"user_id": upload.user_id, "upload_filename": name}
-    await dispatch(runtime, forget_upload, SYSTEM, params)
+    await discard_upload(runtime, upload)
     await _delete_parts(runtime, parts)
 
 
@@ -110,46 +106,15 @@ async def terminate_upload(runtime: Runtime, name: str) -> None:
 async def claim_upload(
     scope: PublicScope, upload_filename: str, body: UploadClaim
 ) -> PendingUpload:
-    """Take an upload over from earlier requests. Knowing the secret URL is the authorization."""
+    """Take an upload over from earlier requests, and reserve its storage quota."""
     upload = await require_pending_upload(scope.runtime, upload_filename)
     if body.offset != upload.offset:
         raise ApiError(UPLOAD_CONFLICT)
     if upload.blob is not None:
         return upload
-    await _require_room(scope.runtime, upload, upload.length - upload.offset)
     claimed = replace(upload, epoch=upload.epoch + 1)
-    await _save(scope.runtime, UploadChange(upload, claimed))
+    await save_change(scope.runtime, UploadChange(upload, claimed))
     return claimed
-
-
-@operation(name="advance_upload")
-async def advance_upload(scope: SystemUserScope, body: UploadChange) -> None:
-    """Record a step of an upload, unless another request has changed that upload."""
-    added_bytes = body.after.received_bytes - body.before.received_bytes
-    if added_bytes > 0:
-        # Parallel uploads may have used up the room that was free at the start.
-        await _require_room(scope.runtime, body.before, added_bytes)
-    await _save(scope.runtime, body)
-
-
-async def _require_room(runtime: Runtime, upload: PendingUpload, size: int) -> None:
-    guild_id = await runtime.metadata.upload_guild_id(upload)
-    await require_storage_quota(runtime, guild_id, upload.user_id, size)
-
-
-async def _save(runtime: Runtime, change: UploadChange) -> None:
-    try:
-        is_saved = await runtime.metadata.swap_upload(change.before, change.after, change.part)
-    except StorageError as error:
-        raise error.to_api_error() from error
-    if not is_saved:
-        raise ApiError(UPLOAD_CONFLICT)
-
-
-# On a crash: the caller repeats what is missing.
-async def _advance(runtime: Runtime, change: UploadChange) -> PendingUpload:
-    await dispatch(runtime, advance_upload, SYSTEM, {"user_id": change.before.user_id}, change)
-    return change.after
 
 
 async def _read_batches(read: BodyReader) -> AsyncIterator[bytes]:
@@ -181,6 +146,7 @@ def _key_purpose(name: str, start: int) -> str:
 
 
 async def _store_part(runtime: Runtime, upload: PendingUpload, data: bytes) -> PendingUpload:
+    await require_writable(runtime, upload)
     await _charge(runtime, upload, len(data), padding=max(0, DISK_BLOCK_BYTES - len(data)))
     # A photo's location can only be stripped from the whole file, and must not reach a bucket.
     purpose = _key_purpose(upload.name, upload.offset)
@@ -189,7 +155,7 @@ async def _store_part(runtime: Runtime, upload: PendingUpload, data: bytes) -> P
     blob = await store_blob(runtime, sealed)
     part = UploadPart(upload_name=upload.name, start=upload.offset, blob=blob.hash)
     advanced = replace(upload, received_bytes=upload.offset + len(data))
-    return await _advance(runtime, UploadChange(upload, advanced, part))
+    return await record_change(runtime, UploadChange(upload, advanced, part))
 
 
 async def _join_parts(
@@ -217,18 +183,18 @@ async def _finish(runtime: Runtime, upload: PendingUpload, tail: bytes) -> Pendi
         await charge_upload_quota(runtime, upload.user_id, upload.offset, is_stored=True)
     chunks = _join_parts(runtime, parts, tail)
     try:
-        file = await receive_upload(runtime, None, "file", upload.filename, None, chunks)
+        file = await receive_announced(runtime, upload, chunks, is_charged=True)
     except BlobNotFoundError:
         await _rewind(runtime, upload, parts)
         raise ApiError(UPLOAD_CONFLICT) from None
     except ApiError as exc:
-        if exc.error.status < 500:  # Another attempt would be rejected too.
+        if exc.error.status == 400:  # The file itself is rejected, so another attempt is futile.
             await terminate_upload(runtime, upload.name)
         raise
     finished = replace(
         upload, received_bytes=upload.size, blob=file.blob, size=file.size, **media_fields(file)
     )
-    await _advance(runtime, UploadChange(upload, finished))
+    await record_change(runtime, UploadChange(upload, finished))
     runtime.tasks.start(_delete_parts(runtime, parts), name="delete-upload-parts")
     return finished
 
@@ -238,7 +204,7 @@ async def _rewind(
 ) -> PendingUpload:
     """Start over, because a part is missing or damaged."""
     rewound = replace(upload, received_bytes=0, epoch=upload.epoch + 1)
-    await _advance(runtime, UploadChange(upload, rewound))
+    await record_change(runtime, UploadChange(upload, rewound))
     await _delete_parts(runtime, parts)
     return rewound
 

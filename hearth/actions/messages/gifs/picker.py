@@ -6,7 +6,12 @@ from collections.abc import Sequence
 import msgspec
 from msgspec.structs import replace
 
-from hearth.actions.messages.files.attachments import can_view_file, receive_upload, visible_file
+from hearth.actions.messages.files.attachments import (
+    can_view_file,
+    receive_upload,
+    require_caller_quota,
+    visible_file,
+)
 from hearth.core.errors import (
     GIF_SEARCH_DISABLED,
     GIF_SEARCH_IS_DIRECT,
@@ -130,6 +135,7 @@ async def create_gif_upload(scope: MessageScope, body: GifSource) -> GifUploadOb
     if file is None or scope.caller.kind != "user":
         raise ApiError(UNKNOWN_GIF)
     await require_copy_allowed(scope, file.channel_id, "src")
+    quotas = await require_caller_quota(scope, file.size)
     try:
         chunks = runtime.blobs.read(file.blob)
         upload = await receive_upload(
@@ -147,7 +153,7 @@ async def create_gif_upload(scope: MessageScope, body: GifSource) -> GifUploadOb
         blob=upload.blob,
         **media_fields(upload),
     )
-    await runtime.write([pending])
+    await runtime.write([pending, *quotas])
     return GifUploadObject(filename=file.filename, upload_filename=pending.name)
 
 

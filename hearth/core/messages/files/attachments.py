@@ -16,6 +16,7 @@ from msgspec import UNSET, Meta, Struct, UnsetType
 from hearth.core.encryption import keyed_hash
 from hearth.core.messages.files.filenames import display_filename, url_filename
 from hearth.core.messages.files.media_headers import MediaInfo
+from hearth.core.ports.preconditions import StorageQuota
 from hearth.core.serialization import Snowflake
 from hearth.core.wire_names import wire_name
 
@@ -92,9 +93,14 @@ class PendingUpload(MediaInfo, frozen=True, gc=False, kw_only=True):
     size: int
     blob: bytes | None = None
     received_bytes: int = 0
-    """The bytes that have arrived in resumable requests. They count toward storage quotas."""
+    """The bytes that have arrived in resumable requests."""
     epoch: int = 0
-    """The number of the newest resumable request, which alone may write."""
+    """The number of the newest resumable request, which alone may write. 0 until it begins."""
+
+    @property
+    def reserved_bytes(self) -> int:
+        """The upload's share of its sender's storage quotas: its full size, once it begins."""
+        return self.size if self.epoch or self.blob is not None else 0
 
     @property
     def length(self) -> int:
@@ -124,6 +130,8 @@ class PreparedFiles(Struct, gc=False):
     files: tuple[Attachment, ...] = ()
     rows: list[StoredFile] = []
     used: list[PendingUpload] = []
+    quotas: list[StorageQuota] = []
+    """The preconditions for storing `rows`."""
 
 
 class Upload(MediaInfo, frozen=True, gc=False, kw_only=True):

@@ -1,17 +1,77 @@
 """Attachments and pending uploads in SQL."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 
 from hearth.core.cluster.partitions import PartitionFilter
+from hearth.core.errors import BODY_TOO_LARGE, ApiError
 from hearth.core.messages.files.attachments import PendingUpload, StoredFile, UploadPart
+from hearth.core.ports.preconditions import StorageQuota
 from hearth.store.metadata.base import BaseQueries, aggregate_of, in_partitions
 from hearth.store.metadata.queries.channels import is_hidden_sql
+from hearth.store.metadata.queries.guilds import GUILDS
+from hearth.store.metadata.queries.users import USERS
 from hearth.store.metadata.tables import Table
-from hearth.store.sql.database import SqlConnection
+from hearth.store.sql.database import SqlConnection, Value
 
 ATTACHMENTS = Table(StoredFile, "attachments", ids=["id"], parents=[("channels", "channel_id")])
 UPLOADS = Table(PendingUpload, "uploads", ["name"])
 UPLOAD_PARTS = Table(UploadPart, "upload_parts", ["upload_name", "start"])
+
+_RESERVED_BYTES = "CASE WHEN u.epoch > 0 OR u.blob IS NOT NULL THEN u.size ELSE 0 END"
+"""`PendingUpload.reserved_bytes`, which counts against the upload's sender."""
+
+_STORED_BYTES = "CASE WHEN u.blob IS NOT NULL THEN u.size ELSE u.received_bytes END"
+"""The bytes that count against other members. A mere reservation must not lock them out."""
+
+
+def enforce_quota(connection: SqlConnection, quota: StorageQuota) -> None:
+    """Enforce `StorageQuota`."""
+    if quota.max_user_bytes:
+        USERS.lock(connection, "id = ?", [quota.user_id])
+    if quota.max_guild_bytes:
+        GUILDS.lock(connection, "id = ?", [quota.guild_id])
+    _check_quota(connection, quota)
+
+
+def _check_quota(connection: SqlConnection, quota: StorageQuota) -> None:
+    if quota.guild_id is not None and quota.max_guild_bytes:
+        used_bytes = _guild_file_bytes(connection, quota.guild_id)
+        used_bytes += _guild_upload_bytes(connection, quota)
+        if used_bytes + quota.added_bytes > quota.max_guild_bytes:
+            raise ApiError(BODY_TOO_LARGE, {"reason": "guild quota"})
+    if quota.max_user_bytes:
+        used_bytes = _user_file_bytes(connection, quota.user_id)
+        if used_bytes + quota.added_bytes > quota.max_user_bytes:
+            raise ApiError(BODY_TOO_LARGE, {"reason": "user quota"})
+
+
+def _guild_file_bytes(connection: SqlConnection, guild_id: int) -> int:
+    source = "channels c JOIN attachments a ON a.channel_id = c.id WHERE c.guild_id = ?"
+    return _sum(connection, "a.size", source, guild_id)
+
+
+def _guild_upload_bytes(connection: SqlConnection, quota: StorageQuota) -> int:
+    """Return the size of a user's uploads in a guild, and of other members' recent ones."""
+    size = f"CASE WHEN u.user_id = ? THEN {_RESERVED_BYTES} ELSE {_STORED_BYTES} END"
+    source = (
+        "channels c JOIN uploads u ON u.channel_id = c.id"
+        " LEFT JOIN members m ON m.guild_id = c.guild_id AND m.user_id = u.user_id"
+        " WHERE c.guild_id = ?"
+        " AND (u.user_id = ? OR (m.user_id IS NOT NULL AND u.created_at_ms >= ?))"
+    )
+    values = quota.user_id, quota.guild_id, quota.user_id, quota.reserved_since_ms
+    return _sum(connection, size, source, *values)
+
+
+def _user_file_bytes(connection: SqlConnection, user_id: int) -> int:
+    attached_bytes = _sum(connection, "size", "attachments WHERE user_id = ?", user_id)
+    pending_bytes = _sum(connection, _RESERVED_BYTES, "uploads u WHERE user_id = ?", user_id)
+    return attached_bytes + pending_bytes
+
+
+def _sum(connection: SqlConnection, expression: str, source: str, *parameters: Value) -> int:
+    row = connection.one(f"SELECT coalesce(sum({expression}), 0) FROM {source}", parameters)  # noqa: S608
+    return int(row[0]) if row else 0
 
 
 class AttachmentQueries(BaseQueries):
@@ -60,31 +120,18 @@ class AttachmentQueries(BaseQueries):
 
     async def guild_file_bytes(self, guild_id: int) -> int:
         """Return the total size of a guild's attachments, in bytes."""
-        statement = (
-            "SELECT coalesce(sum(a.size), 0) FROM channels c"
-            " JOIN attachments a ON a.channel_id = c.id WHERE c.guild_id = ?"
-        )
-        return await self._value(statement, guild_id) or 0
-
-    async def guild_upload_bytes(self, guild_id: int, user_id: int, since_ms: int) -> int:
-        """Return the size of a user's resumable uploads in a guild, and of members' recent ones."""
-        statement = (
-            "SELECT coalesce(sum(u.received_bytes), 0) FROM channels c"
-            " JOIN uploads u ON u.channel_id = c.id"
-            " LEFT JOIN members m ON m.guild_id = c.guild_id AND m.user_id = u.user_id"
-            " WHERE c.guild_id = ?"
-            " AND (u.user_id = ? OR (m.user_id IS NOT NULL AND u.created_at_ms >= ?))"
-        )
-        return await self._value(statement, guild_id, user_id, since_ms) or 0
+        return await self._database.read(lambda c: _guild_file_bytes(c, guild_id))
 
     async def user_file_bytes(self, user_id: int) -> int:
-        """Return the total size of a user's attachments and resumable uploads, in bytes.
+        """Return the total size of a user's attachments and begun uploads, in bytes.
 
         Attachments that earlier versions stored do not count.
         """
-        statement = "SELECT coalesce(sum(size), 0) FROM attachments WHERE user_id = ?"
-        pending = "SELECT coalesce(sum(received_bytes), 0) FROM uploads WHERE user_id = ?"
-        return await self._value(f"SELECT ({statement}) + ({pending})", user_id, user_id) or 0
+        return await self._database.read(lambda c: _user_file_bytes(c, user_id))
+
+    async def check_quota(self, quota: StorageQuota) -> None:
+        """Raise what a write with this precondition would raise now."""
+        await self._database.read(lambda c: _check_quota(c, quota))
 
     async def upload(self, name: str) -> PendingUpload | None:
         """Return a pending upload by name."""
@@ -104,7 +151,11 @@ class AttachmentQueries(BaseQueries):
         return await self._few(UPLOAD_PARTS, "WHERE upload_name = ? ORDER BY start", name)
 
     async def swap_upload(
-        self, before: PendingUpload, after: PendingUpload, part: UploadPart | None
+        self,
+        before: PendingUpload,
+        after: PendingUpload,
+        part: UploadPart | None,
+        quotas: Sequence[StorageQuota],
     ) -> bool:
         """Replace an upload and add a part, if the upload still equals `before`.
 
@@ -116,6 +167,8 @@ class AttachmentQueries(BaseQueries):
             UPLOADS.lock(connection, "name = ?", key)
             if UPLOADS.one(connection, "name = ?", key) != before:
                 return False
+            for quota in quotas:
+                enforce_quota(connection, quota)
             UPLOADS.save(connection, [after])
             if part is not None:
                 UPLOAD_PARTS.insert(connection, [part])

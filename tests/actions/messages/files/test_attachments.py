@@ -277,7 +277,7 @@ async def test_announced_files_expire_or_are_deleted(app: AppHarness) -> None:
 
 async def test_limits_by_size_user_and_guild(app: AppHarness) -> None:
     runtime = app.leader
-    runtime.settings.media = MediaLimits(file_bytes=10, user_bytes_per_hour=12, guild_bytes=9)
+    runtime.settings.media = MediaLimits(file_bytes=10, user_bytes_per_hour=12, guild_bytes=22)
     app.entry.settings.media = runtime.settings.media
     wish = {"files": [{"filename": "a", "file_size": 11}]}
     await app.expect_error(FILE_TOO_LARGE, "create_attachments", BOB, wish, channel_id=TEXT)
