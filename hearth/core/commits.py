@@ -105,8 +105,8 @@ from hearth.core.threads.snapshots import (
 from hearth.core.users.auth.login_codes import LoginCode
 from hearth.core.users.auth.login_methods import Passkey, SsoIdentity, UsedChallenge
 from hearth.core.users.auth.models import Account, OneTimeLink, RecoveryCode, SecondFactor, TokenUse
+from hearth.core.users.auth.security import FormerAddress, SecurityEvent
 from hearth.core.users.events import (
-    AuthSessionChange,
     EventsLost,
     FriendPresence,
     UserGuildSettingsUpdate,
@@ -245,6 +245,8 @@ Entity = (
     | DeviceUse
     | VoiceRemote
     | LoginCode
+    | SecurityEvent
+    | FormerAddress
     | SavedMessage
     | ScheduledMessage
     | ScheduledLogin
@@ -323,6 +325,8 @@ _BROADCAST_TYPES = frozenset(
     {Application, RecipientChange, Relationship, StoredSettings, StandingChange}
 )
 
+_BROADCAST_DELETIONS = _BROADCAST_TYPES | {Token, SecondFactor}
+
 _RECIPIENT_EVENTS = frozenset({UserGuildSettingsUpdate, NotificationPreferencesUpdate})
 
 _DM_PRIVACY = frozenset({"restricted_guilds", "default_guilds_restricted"})
@@ -346,13 +350,8 @@ def broadcast_part(commit: Commit) -> Commit | None:
         # A login's token is unversioned, and in no cache yet. Others may have been paused.
         or (type(entity) is Token and commit.version)
     ]
-    save += [
-        TokenRotation(event.user, event.before, event.after)
-        for event in commit.events
-        if type(event) is AuthSessionChange
-    ]
     save += map(RecipientChange, recipients)
-    delete = [e for e in commit.delete if type(e) in _BROADCAST_TYPES or type(e) is Token]
+    delete = [e for e in commit.delete if type(e) in _BROADCAST_DELETIONS]
     return Commit(0, 0, 0, save, delete) if save or delete else None
 
 

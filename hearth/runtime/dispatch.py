@@ -329,6 +329,8 @@ async def _run_locked(call: _Call, aggregate: Aggregate, scope: Scope | None) ->
             if aggregate.snapshot is not None and aggregate.snapshot.voice_states:
                 await load_voice_bots(call.runtime, aggregate.snapshot)
             call.runtime.require_led(aggregate)
+            if call.caller.token in call.runtime.tokens.revoked:  # Revoked while this call waited.
+                raise ApiError(UNAUTHORIZED)
             version = aggregate.version
             try:
                 if not call.runtime.has_peers:

@@ -34,6 +34,7 @@ from hearth.actions.operator.sso_checks import recheck_identities
 from hearth.actions.operator.stamps import watch_protection, watch_stamps
 from hearth.actions.threads import auto_archive
 from hearth.actions.users import email_queue
+from hearth.actions.users.auth.history import prune_security_history
 from hearth.actions.users.auth.login_codes import prune_login_codes
 from hearth.actions.users.auth.revoked_sessions import prune_revocations
 from hearth.actions.users.auth.sessions import TOKEN_USE_FLUSH_INTERVAL_S, flush_token_uses
@@ -84,6 +85,7 @@ async def _delete_old_rows(runtime: Runtime) -> None:
     await prune_revocations(runtime)
     await prune_spent_tickets(runtime)
     await prune_login_codes(runtime)
+    await prune_security_history(runtime)
     await prune_receipts(runtime)
     await prune_stream_positions(runtime)
     await delete_expired_interactions(runtime)

@@ -8,7 +8,7 @@ from functools import partial
 from pathlib import Path
 
 from hearth.actions.imports.tasks import stop_import_tasks
-from hearth.actions.users.auth.registration import create_one_time_link
+from hearth.actions.users.auth.one_time_links import create_one_time_link
 from hearth.core.cluster.status import ClusterStatus
 from hearth.core.errors import ApiError
 from hearth.core.messages.log import LogHealth

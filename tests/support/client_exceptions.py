@@ -31,6 +31,9 @@ OPERATIONS_LEFT_OUT = {
         get_thread_member get_guild_soundboard_sound""",
     "The client uses it through a URL that the scanner can't resolve.": """
         download_harvest download_guild_export get_guild_widget_png""",
+    "The client has no screen for it yet.": """
+        get_security_history remove_review_item remove_user_item review_my_account
+        secure_my_account secure_user""",
     "The gateway is at the page's own origin.": "get_gateway",
     "Only other clients read this state.": """
         get_proto_settings update_proto_settings ack_pins delete_ack""",

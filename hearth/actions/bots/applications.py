@@ -8,11 +8,13 @@ from msgspec.structs import replace
 from hearth.actions.bots.interactions.http_endpoints import verify_endpoint
 from hearth.actions.bots.scopes import ApplicationScope
 from hearth.actions.messages.files.assets import IMAGE_BODY_BYTES, prepare_image_change
+from hearth.actions.users.auth.history import build_application_event
 from hearth.core.bots.models import ApplicationObject, ApplicationPatch, application_object
 from hearth.core.commits import Entity
 from hearth.core.errors import UNKNOWN_APPLICATION, ApiError, invalid_form
 from hearth.core.operations import SYSTEM, operation
 from hearth.core.rate_limits import Rate
+from hearth.core.users.events import SecurityEventCreate
 from hearth.core.users.models import Application
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.runtime import Runtime
@@ -131,8 +133,11 @@ async def _update(scope: Scope, before: Application, body: ApplicationPatch) -> 
     if after.public_key is None:
         after = with_new_key_pair(runtime, after)
     endpoint = after.interactions_endpoint_url
+    events: list[SecurityEventCreate] = []
     if endpoint is not None and endpoint != before.interactions_endpoint_url:
         await verify_endpoint(runtime, after, endpoint)
+        is_quiet = scope.caller.kind == "bot"  # Some bots move with every deployment.
+        events.append(await build_application_event(scope, "app_changed", after, is_quiet=is_quiet))
     images: list[Entity] = []
     delete: list[Entity] = []
     for name, folder in (("icon", "app-icons"), ("cover_image", "app-covers")):
@@ -143,5 +148,6 @@ async def _update(scope: Scope, before: Application, body: ApplicationPatch) -> 
             images += change.save
             delete += change.delete
     if after != before:
-        await runtime.commit(scope.aggregate, [after], delete, [], images)
+        rows = [*images, *(event.row for event in events)]
+        await runtime.commit(scope.aggregate, [after], delete, events, rows)
     return await serialize_application(runtime, after)

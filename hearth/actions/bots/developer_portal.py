@@ -12,9 +12,10 @@ from hearth.actions.bots.applications import (
 )
 from hearth.actions.bots.scopes import ApplicationOwnerScope
 from hearth.actions.messages.files.assets import IMAGE_BODY_BYTES
+from hearth.actions.users.auth.history import build_application_event
 from hearth.actions.users.auth.login import reauthenticate
 from hearth.actions.users.auth.registration import require_username_available, save_account
-from hearth.actions.users.auth.revoked_sessions import revocation_rows
+from hearth.actions.users.auth.revocation import plan_revocation
 from hearth.actions.users.auth.tickets import require_active_session
 from hearth.actions.users.auth.tokens import make_token
 from hearth.actions.users.users import update_my_user
@@ -37,6 +38,7 @@ from hearth.core.idempotency import Action
 from hearth.core.operations import OPERATIONS, SYSTEM, Principal, operation
 from hearth.core.rate_limits import Rate
 from hearth.core.users import usernames
+from hearth.core.users.auth.access import Trigger
 from hearth.core.users.auth.models import ACTIVE, MyUserPatch, PasswordForm
 from hearth.core.users.models import Application, User, UserObject, hash_client_secret, user_object
 from hearth.runtime.dispatch import dispatch
@@ -154,6 +156,8 @@ async def reset_application_token(
 ) -> BotTokenObject:
     """Replace all of a bot's tokens with a new one, and close its connections."""
     await reauthenticate(scope, body.password)
+    event = await build_application_event(scope, "bot_token_reset", scope.application)
+    await scope.runtime.write_and_notify([event.row], [event])
     return await rotate_bot_token(scope.runtime, scope.application.bot_id)
 
 
@@ -170,9 +174,10 @@ async def replace_tokens(scope: SystemUserScope) -> BotTokenObject:
     account = await runtime.metadata.account(bot_id)
     if account is not None and account.disabled != ACTIVE:
         raise ApiError(ACCOUNT_DISABLED)
-    old = await runtime.metadata.user_tokens(bot_id)
+    plan = await plan_revocation(scope, Trigger.FULL_LOGOUT)
     text, token = make_token(runtime, bot_id)
-    await runtime.commit(scope.aggregate, [], old, [], [token, *revocation_rows(runtime, old)])
+    plan.store.append(token)
+    await plan.commit()
     return BotTokenObject(text)
 
 
@@ -184,5 +189,6 @@ async def reset_application_secret(
     await reauthenticate(scope, body.password)
     secret = secrets.token_urlsafe(24)
     after = replace(scope.application, secret_hash=hash_client_secret(secret))
-    await scope.runtime.commit(scope.aggregate, [after], [], [])
+    event = await build_application_event(scope, "app_secret_reset", after)
+    await scope.runtime.commit(scope.aggregate, [after], [], [event], [event.row])
     return ClientSecretObject(secret)

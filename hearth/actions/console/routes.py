@@ -115,7 +115,8 @@ async def call_in_console(scope: ConsoleScope, name: str, body: ConsoleCall) -> 
         require_proof(runtime, scope.caller, scope.params)
     target = OPERATIONS[name]
     form = None if target.body is None else decode(target.body, msgspec.json.encode(body.arguments))
-    params = {"person_id": scope.caller.user_id}
+    params: dict[str, int | str] = {"person_id": scope.caller.user_id}
+    params["operator_login"] = scope.caller.token.hex()
     if policy.summary is not None:
         params["entry_id"] = await log_operator_action(
             scope, name, 0, await summarize_request(runtime, policy, form)
@@ -124,7 +125,7 @@ async def call_in_console(scope: ConsoleScope, name: str, body: ConsoleCall) -> 
         result = await dispatch_operation(runtime, target, OPERATOR, params, form)
         return ConsoleResponse(result.value)
     except Exception:
-        await _mark_entry_rejected(runtime, params.get("entry_id", 0))
+        await _mark_entry_rejected(runtime, int(params.get("entry_id", 0)))
         raise
 
 

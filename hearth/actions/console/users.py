@@ -21,7 +21,7 @@ from hearth.actions.operator.provisioning import (
     require_existing,
 )
 from hearth.actions.operator.statistics import ACCOUNT_STATES
-from hearth.actions.users.auth.registration import create_one_time_link
+from hearth.actions.users.auth.one_time_links import create_one_time_link
 from hearth.core.bots.models import INTENT_FLAGS
 from hearth.core.errors import INVALID_ACCOUNT_TYPE, ApiError
 from hearth.core.ids import MAX_ID, created_ms

@@ -18,7 +18,7 @@ from hearth.actions.operator.export_files import (
     store_export,
 )
 from hearth.actions.operator.exports import CreatedExport
-from hearth.actions.operator.operator_log import get_operator_id, log_operator_action
+from hearth.actions.operator.operator_log import log_operator_action
 from hearth.actions.operator.provisioning import GuildSelector, find_guild_id
 from hearth.actions.users.auth import tickets
 from hearth.actions.users.auth.login import reauthenticate
@@ -62,9 +62,12 @@ EXPORT_COOLDOWN_S = 3600
 LINK_TTL_S = 600
 """How long a signed download URL stays valid."""
 
-_LINK_PURPOSE = "download of a guild's export"
-_CONSOLE_LINK_PURPOSE = "download of an operator's export"
+_LINK_PURPOSE = "session's download of a guild's export"
+_CONSOLE_LINK_PURPOSE = "session's download of an operator's export"
 _PATH = "/guilds/{guild_id}/export"
+
+_LinkClaims = tuple[int, int, bytes]
+"""The IDs of a guild and its export, and the hash of the requester's token."""
 
 
 class ExportLink(Struct):
@@ -94,7 +97,7 @@ async def get_guild_export(scope: GuildOwnerScope) -> GuildExportObject | None:
     url = None
     if export.status == COMPLETED:
         ticket = tickets.issue(
-            runtime, _LINK_PURPOSE, (export.guild_id, export.id, scope.caller.user_id), LINK_TTL_S
+            runtime, _LINK_PURPOSE, (export.guild_id, export.id, scope.caller.token), LINK_TTL_S
         )
         url = f"/api/v10/guild-exports/{ticket}"
     progress = runtime.exports.progress.get(export.id, ExportProgress())
@@ -140,24 +143,26 @@ def _cooldown_s(runtime: Runtime, last: GuildExport) -> float:
 async def download_guild_export(scope: PublicScope, ticket: str) -> FileDownload:
     """Download an export through a signed URL, valid while its requester owns the guild.
 
-    A URL from the console is valid while its requester is an operator.
+    A URL from the console is valid while its requester is an operator. Both end with the session.
     """
     runtime = scope.runtime
-    if console_claims := tickets.read(runtime, _CONSOLE_LINK_PURPOSE, ticket, tuple[int, int, int]):
-        guild_id, id, operator_id = console_claims
-        account = await runtime.metadata.account(operator_id)
+    console_claims = tickets.read(runtime, _CONSOLE_LINK_PURPOSE, ticket, _LinkClaims)
+    claims = console_claims or tickets.read(runtime, _LINK_PURPOSE, ticket, _LinkClaims)
+    if claims is None:
+        raise ApiError(ROUTE_NOT_FOUND)
+    guild_id, id, login = claims
+    token = await runtime.metadata.token(login)
+    if token is None:
+        raise ApiError(ROUTE_NOT_FOUND)
+    if console_claims:
+        account = await runtime.metadata.account(token.user_id)
         if account is None or not account.operator or account.disabled != ACTIVE:
             raise ApiError(ROUTE_NOT_FOUND)
         return await _build_download(runtime, guild_id, id)
-    guild_id, id, owner_id = tickets.read(runtime, _LINK_PURPOSE, ticket, tuple[int, int, int]) or (
-        0,
-        0,
-        0,
-    )
     export = await runtime.metadata.guild_export(guild_id)
     if export is None or export.id != id or export.status != COMPLETED:
         raise ApiError(ROUTE_NOT_FOUND)
-    if guild_id not in await runtime.metadata.guilds_owned_by(owner_id):
+    if guild_id not in await runtime.metadata.guilds_owned_by(token.user_id):
         raise ApiError(ROUTE_NOT_FOUND)
     return await _build_download(runtime, guild_id, id)
 
@@ -196,9 +201,8 @@ async def export_guild_for_download(scope: OperatorScope, body: GuildSelector) -
     except StorageError as error:
         await remove_export(scope.runtime, id)
         raise error.to_api_error() from error
-    ticket = tickets.issue(
-        scope.runtime, _CONSOLE_LINK_PURPOSE, (guild_id, id, get_operator_id(scope)), LINK_TTL_S
-    )
+    login = bytes.fromhex(str(scope.params.get("operator_login", "")))
+    ticket = tickets.issue(scope.runtime, _CONSOLE_LINK_PURPOSE, (guild_id, id, login), LINK_TTL_S)
     return ExportLink(f"/api/v10/guild-exports/{ticket}")
 
 

@@ -38,6 +38,7 @@ from hearth.actions.notifications.push.grouping import KINDS_BY_URGENCY, Notific
 from hearth.actions.notifications.push.outbox import CLOSE_TIMEOUT_S, Outcome, PushJob, PushOutbox
 from hearth.actions.notifications.recipients import INVALIDATING_EVENTS, RecipientCache
 from hearth.actions.notifications.saved_messages import DeliveredReminders, mark_reminders_delivered
+from hearth.actions.notifications.security_alerts import push_security_alert
 from hearth.actions.notifications.summaries import (
     get_channel_location,
     summarize_message,
@@ -70,6 +71,7 @@ from hearth.core.notifications.rules import (
 )
 from hearth.core.operations import SYSTEM
 from hearth.core.text.unicode import truncate
+from hearth.core.users.events import SecurityEventCreate
 from hearth.core.users.models import Token
 from hearth.core.visibility import VisibilityIndex
 from hearth.core.voice.events import CallDelete, CallUpdate
@@ -758,6 +760,9 @@ class Notifier:
                     self._mark_delivered(job)
                 else:
                     self.outbox.put(job)
+            elif isinstance(event, SecurityEventCreate) and event.row.alert:
+                alert = push_security_alert(self.runtime, self.outbox, event)
+                self.runtime.tasks.start(alert, name="security-alert")
             elif isinstance(event, CallUpdate):
                 self.calls.update(event.call, event.call.ringing, event.missed)
             elif isinstance(event, CallDelete):

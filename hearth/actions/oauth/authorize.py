@@ -9,6 +9,7 @@ from msgspec.structs import replace
 from hearth.actions.oauth.incoming_webhooks import list_webhook_channels, validate_webhook_channel
 from hearth.actions.oauth.installs import install_in_guild, install_step, require_installable
 from hearth.actions.oauth.validation import AuthorizationRequest, validate_authorization_request
+from hearth.actions.users.auth.history import build_security_event
 from hearth.core.errors import invalid_form
 from hearth.core.idempotency import Action
 from hearth.core.oauth.integrations import BOT_SCOPE, InstallRequest
@@ -27,7 +28,7 @@ from hearth.core.operations import operation
 from hearth.core.outbox import OutboxEntry
 from hearth.core.permissions import P, resolve_permissions
 from hearth.core.rate_limits import Rate
-from hearth.core.users.models import user_object
+from hearth.core.users.models import Application, user_object
 from hearth.runtime.oauth import hash_secret
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import HumanScope
@@ -146,12 +147,12 @@ async def answer_oauth2_request(
             channel_id=channel_id,
         )
         if install is None or code.guild_id is None or code.installs:
-            await _store_code(runtime, code)
+            await _store_code(scope, request.application, code)
         else:
             install = replace(install, only_check=False)
             step = install_step(code.user_id, code.guild_id, install)
             with runtime.outbox.on_failure(code.user_id, step) as entries:
-                await _store_code(runtime, code, entries)
+                await _store_code(scope, request.application, code, entries)
                 await install_in_guild(runtime, scope.caller, code.guild_id, install, entries)
     return _build_redirect(runtime, request, query, params)
 
@@ -167,15 +168,22 @@ async def extend_authorization(
 
 
 async def _store_code(
-    runtime: Runtime, code: AuthorizationCode, entries: Sequence[OutboxEntry] = ()
+    scope: HumanScope,
+    application: Application,
+    code: AuthorizationCode,
+    entries: Sequence[OutboxEntry] = (),
 ) -> None:
     """Store a code with its authorization, and delete the expired codes."""
+    runtime = scope.runtime
     key, now = (code.user_id, code.application_id), runtime.wall_ms()
     known = await runtime.metadata.list_authorization_codes(*key)
     expired = [stored_code for stored_code in known if stored_code.expires_at_ms <= now]
-    await runtime.write(
-        [await extend_authorization(runtime, *key, code.scopes), code, *entries], expired
+    after = await extend_authorization(runtime, *key, code.scopes)
+    is_repeated = after == await runtime.metadata.get_authorization(*key)
+    event = await build_security_event(
+        scope, "app_authorized", application.name, target_id=application.id, is_quiet=is_repeated
     )
+    await runtime.commit(scope.aggregate, [], expired, [event], [after, code, event.row, *entries])
 
 
 def _build_redirect(

@@ -257,6 +257,10 @@ async def store_oauth2_token(scope: SystemUserScope, body: TokenGrant) -> None:
             raise oauth_error("invalid_grant", _BAD_REFRESH)
         obsolete += replaced
     else:
+        # The secret may have been revoked while this call waited.
+        application = await runtime.metadata.get_application(token.application_id)
+        if application is None or application.secret_hash is None:
+            raise invalid_client_error("The client secret was revoked.")
         save.append(
             await extend_authorization(runtime, token.user_id, token.application_id, token.scopes)
         )

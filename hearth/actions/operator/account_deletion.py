@@ -19,16 +19,17 @@ from hearth.actions.operator.provisioning import (
 )
 from hearth.actions.operator.purge import adopt_legacy_purges, find_started_purges, purge_users
 from hearth.actions.users.auth.login import reauthenticate
-from hearth.actions.users.auth.registration import links_created_by
-from hearth.actions.users.auth.revoked_sessions import revocation_rows
+from hearth.actions.users.auth.revocation import Revocation, plan_revocation
 from hearth.actions.webhooks.webhooks import revoke_webhook
 from hearth.core.commits import Commit, Entity
 from hearth.core.errors import ACCOUNT_DISABLED, INVALID_ACCOUNT_TYPE, OWNS_GUILDS, ApiError
 from hearth.core.events.base import Event
+from hearth.core.guilds.invites import Invite
 from hearth.core.imports.claims.models import ANONYMIZED, ERASED
 from hearth.core.messages.dms.events import DmChannelUpdate
 from hearth.core.messages.erasure.models import Erasure
 from hearth.core.operations import OPERATIONS, SYSTEM, Principal, operation
+from hearth.core.users.auth.access import Trigger
 from hearth.core.users.auth.models import (
     ACTIVE,
     DELETED,
@@ -70,7 +71,7 @@ class UserDeleteForm(UserSelector):
 async def disable_my_account(scope: HumanScope, body: PasswordForm) -> None:
     """Disable the caller's account and end its sessions. Log in with `undelete` to revert."""
     await reauthenticate(scope, body.password)
-    await set_account_state(scope.runtime, scope.aggregate, scope.caller.user_id, DISABLED)
+    await set_account_state(scope, DISABLED)
 
 
 @operation("POST", "/users/@me/delete", commits=True, extension=True)
@@ -118,9 +119,7 @@ async def set_disabled(scope: SystemUserScope, body: SuspensionForm) -> None:
     # The operator's decision replaces a provider's lock, which a login would lift.
     identities = await runtime.metadata.identities(user_id)
     rows = [replace(row, locked=False) for row in identities if row.locked]
-    await set_account_state(
-        runtime, scope.aggregate, user_id, body.disabled, keep_one=body.keep_one, rows=rows
-    )
+    await set_account_state(scope, body.disabled, keep_one=body.keep_one, rows=rows)
 
 
 # On a crash: an outbox entry repeats the step.
@@ -174,26 +173,23 @@ async def _get_account(runtime: Runtime, user_id: int) -> Account:
 
 
 async def set_account_state(
-    runtime: Runtime,
-    aggregate: Aggregate,
-    user_id: int,
-    state: int,
-    *,
-    keep_one: bool = False,
-    rows: Sequence[Entity] = (),
+    scope: Scope, state: int, *, keep_one: bool = False, rows: Sequence[Entity] = ()
 ) -> None:
-    """Change an account's state, in one transaction with `rows`. The caller holds its lock."""
+    """Change the state of the scope's user, in one transaction with `rows`, under their lock."""
+    runtime, aggregate, user_id = scope.runtime, scope.aggregate, scope.aggregate.id
     conditions = await protect_last_operator(runtime, user_id) if keep_one else []
     account = await _get_account(runtime, user_id)
     if account.disabled == DELETED:
         raise ApiError(ACCOUNT_DISABLED)
-    tokens = [] if state == ACTIVE else await runtime.metadata.user_tokens(user_id)
-    extra_rows = [*conditions, replace(account, disabled=state), *revocation_rows(runtime, tokens)]
-    links = [] if state == ACTIVE else await links_created_by(runtime, user_id)
+    plan = Revocation(scope)
+    if state != ACTIVE:
+        trigger = Trigger.SUSPENSION if state == SUSPENDED else Trigger.DEACTIVATION
+        plan = await plan_revocation(scope, trigger)
+    plan.store += [*conditions, replace(account, disabled=state), *rows]
     affects_bots = SUSPENDED in (account.disabled, state)
     applications = await runtime.metadata.owned_applications(user_id) if affects_bots else []
     async with runtime.account_guard(Commit(user_id, 0, 0, applications)):
-        await runtime.commit(aggregate, [], [*tokens, *links], [], [*extra_rows, *rows])
+        await plan.commit()
         # Bot tokens stay stored, so they work again when the owner is re-enabled.
         for application in applications:
             paused = await runtime.metadata.user_tokens(application.bot_id)
@@ -203,15 +199,20 @@ async def set_account_state(
                 runtime.publish(aggregate, save=paused)
 
 
-# On a crash: an outbox entry repeats the step.
+# On a crash: the effect is that of a lost response.
+async def revoke_invite(runtime: Runtime, invite: Invite) -> None:
+    """Delete an invite as the system."""
+    with _unless_gone():  # Its channel is deleted, so only the row is left.
+        await dispatch(runtime, invite_revoke, SYSTEM, {"code": invite.code})
+    await runtime.write([], [invite])
+
+
 async def _revoke_paused(runtime: Runtime, user_id: int, *, all_invites: bool) -> None:
     """Delete paused invites and webhooks, which would resume once the account is gone."""
     for invite in await runtime.metadata.list_invites_by_user(user_id):
         snapshot = (await runtime.load_aggregate(invite.guild_id, members=[user_id])).snapshot
         if all_invites or (snapshot and await is_invite_paused(runtime, snapshot, invite)):
-            with _unless_gone():  # Its channel is deleted, so only the row is left.
-                await dispatch(runtime, invite_revoke, SYSTEM, {"code": invite.code})
-            await runtime.write([], [invite])
+            await revoke_invite(runtime, invite)
     for webhook in await runtime.metadata.list_webhooks_by_user(user_id):
         snapshot = (await runtime.load_aggregate(webhook.guild_id, members=[user_id])).snapshot
         if snapshot and await is_webhook_paused(runtime, snapshot, webhook):
@@ -236,11 +237,10 @@ async def _delete_account(scope: Scope, *, keep_one: bool, by_operator: bool) ->
     marked = [
         replace(await _get_account(runtime, account_id), disabled=DELETED) for account_id in deleted
     ]
-    revoked: list[Entity] = [Credential(user_id=user_id, password_hash="")]
-    revoked += await links_created_by(runtime, user_id)
-    tokens = [
-        token for account_id in deleted for token in await runtime.metadata.user_tokens(account_id)
-    ]
+    plan = await plan_revocation(scope, Trigger.DELETION)
+    # The rest waits for the account's row to go, but nobody must get in until then.
+    bot_tokens = [token for bot_id in bots for token in await runtime.metadata.user_tokens(bot_id)]
+    plan.delete += [Credential(user_id=user_id, password_hash=""), *bot_tokens]
     conditions = await protect_last_operator(runtime, user_id) if keep_one else []
     step = Step(
         "erase_user",
@@ -249,8 +249,8 @@ async def _delete_account(scope: Scope, *, keep_one: bool, by_operator: bool) ->
     async with nullcontext() if is_retry(scope) else roll_forward(scope, step):
         for account_id in deleted:
             await _revoke_paused(runtime, account_id, all_invites=by_operator)
-        extra_rows = [*conditions, *marked, *revocation_rows(runtime, tokens)]
-        await runtime.commit(aggregate, [], [*revoked, *tokens], [], extra_rows)
+        plan.store += [*conditions, *marked]
+        await plan.commit()
         for bot_id in bots:  # Under the bot's lock, so that no write can revive its data.
             await dispatch(runtime, forget_user, SYSTEM, {"user_id": bot_id})
         await _remove_memberships(runtime, user_id)

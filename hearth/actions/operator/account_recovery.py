@@ -1,26 +1,27 @@
-"""Account recovery: the operator removes lost or compromised login methods."""
+"""Account recovery: the operator removes lost login methods, or gets an intruder out."""
 
-from msgspec import Struct
+from typing import Annotated
 
-from hearth.actions.messages.scheduled import hold_scheduled
+from msgspec import Meta, Struct
+from msgspec.structs import astuple
+
+from hearth.actions.operator.account_review import load_review
 from hearth.actions.operator.operator_log import get_operator_id, log_operator_action
 from hearth.actions.operator.provisioning import (
-    CreatedLink,
     UserSelector,
     find_user,
     notify_password_reset,
+    require_existing,
 )
-from hearth.actions.users.auth.recovery_keys import load_recovery_keys
-from hearth.actions.users.auth.registration import (
-    create_one_time_link,
-    emailed_reset_links,
-    links_created_by,
-)
-from hearth.actions.users.auth.revoked_sessions import revocation_rows
-from hearth.core.commits import Entity
+from hearth.actions.users.auth.history import build_security_event, load_history
+from hearth.actions.users.auth.one_time_links import OPERATOR_RESET_KIND, create_one_time_link
+from hearth.actions.users.auth.revocation import plan_revocation
+from hearth.actions.users.auth.secure import commit_account_change
 from hearth.core.errors import INVALID_ACCOUNT_TYPE, ApiError, invalid_form
 from hearth.core.operations import SYSTEM, operation
-from hearth.core.users.models import Credential
+from hearth.core.serialization import Snowflake
+from hearth.core.users.auth.access import Access, Trigger
+from hearth.core.users.auth.security import ReviewItem, SecurityEventObject
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.scopes import OperatorScope, SystemUserScope
 
@@ -34,6 +35,19 @@ class LoginRemovalForm(Struct):
     password: bool = False
     """Also removes the email address, which could be used to reset the password."""
 
+    def chosen(self) -> set[Access]:
+        """Return the kinds of access that these methods stand for."""
+        chosen: set[Access] = set()
+        if self.passkeys:
+            chosen |= {Access.PASSKEY, Access.RECOVERY_KEY}
+        if self.identities:
+            chosen |= {Access.IDENTITY, Access.RECOVERY_KEY}
+        if self.second_factor:
+            chosen |= {Access.SECOND_FACTOR, Access.BACKUP_CODE}
+        if self.password:
+            chosen |= {Access.PASSWORD, Access.RECOVERY_KEY, Access.EMAIL, Access.FORMER_EMAIL}
+        return chosen
+
 
 class AccountRecoveryForm(UserSelector):
     """A user, and the login methods to remove."""
@@ -41,51 +55,100 @@ class AccountRecoveryForm(UserSelector):
     remove: LoginRemovalForm
 
 
+class RecoveredAccount(Struct):
+    """A link that sets the password, what has ended, and what is left to review.
+
+    The console gets no link on a server that requires single sign-on.
+    """
+
+    link: str | None
+    ended: list[ReviewItem]
+    items: list[ReviewItem]
+
+
+class UserHistoryForm(UserSelector):
+    """A user, and a page of their security history."""
+
+    before: Snowflake | None = None
+    limit: Annotated[int, Meta(ge=1, le=1000)] = 50
+
+
+class UserHistory(Struct):
+    """Logins and changes to the ways into an account, newest first."""
+
+    events: list[SecurityEventObject]
+
+
 # On a crash: the effect is that of a lost response.
 @operation(name="recover_user")
-async def recover_user(scope: OperatorScope, body: AccountRecoveryForm) -> CreatedLink:
+async def recover_user(scope: OperatorScope, body: AccountRecoveryForm) -> RecoveredAccount:
     """Remove a user's login methods or second factor, and end their sessions.
 
     Return a password reset link, so that the user can still log in.
     """
-    runtime = scope.runtime
-    user = await find_user(runtime, body.user)
+    params = {"user_id": await _begin_recovery(scope, "recover_user", body.user)}
+    ended = await dispatch(scope.runtime, remove_ways_in, SYSTEM, params, body.remove)
+    return await _finish_recovery(scope, params["user_id"], ended or [])
+
+
+# On a crash: the effect is that of a lost response.
+@operation(name="secure_user")
+async def secure_user(scope: OperatorScope, body: UserSelector) -> RecoveredAccount:
+    """End all access to an account, and return a password reset link for its owner."""
+    params = {"user_id": await _begin_recovery(scope, "secure_user", body.user)}
+    ended = await dispatch(scope.runtime, end_all_access, SYSTEM, params)
+    return await _finish_recovery(scope, params["user_id"], ended)
+
+
+async def _begin_recovery(scope: OperatorScope, action: str, name: str) -> int:
+    """Log an action, tell the user, and return their ID."""
+    user = await find_user(scope.runtime, name)
     if user.bot:
         raise ApiError(INVALID_ACCOUNT_TYPE)
-    if user.id == get_operator_id(
-        scope
-    ):  # The session would end before the console shows the link.
+    await require_existing(scope.runtime, user.id)
+    if user.id == get_operator_id(scope):  # The session would end before the link is shown.
         raise invalid_form((("user",), "OWN_ACCOUNT", "Change your own account in your settings."))
-    await log_operator_action(scope, "recover_user", user.id)
+    await log_operator_action(scope, action, user.id)
     await notify_password_reset(scope, user)  # Before the address is removed.
-    await dispatch(runtime, remove_ways_in, SYSTEM, {"user_id": user.id}, body.remove)
-    return CreatedLink(
-        await create_one_time_link(runtime, "reset", user.id, creator_id=get_operator_id(scope))
-    )
+    return user.id
+
+
+async def _finish_recovery(
+    scope: OperatorScope, user_id: int, ended: list[ReviewItem]
+) -> RecoveredAccount:
+    runtime, operator_id = scope.runtime, get_operator_id(scope)
+    link = None
+    if not (operator_id and runtime.settings.sso_only):
+        link = await create_one_time_link(
+            runtime, OPERATOR_RESET_KIND, user_id, creator_id=operator_id
+        )
+    return RecoveredAccount(link, ended, await load_review(runtime, user_id, is_operator=True))
 
 
 @operation(name="remove_ways_in", commits=True)
-async def remove_ways_in(scope: SystemUserScope, body: LoginRemovalForm) -> None:
-    """Remove login methods and end all sessions, under the user's aggregate lock."""
-    runtime, user_id = scope.runtime, int(scope.params["user_id"])
-    metadata = runtime.metadata
-    tokens = await metadata.user_tokens(user_id)
-    deleted: list[Entity] = [*tokens, *await metadata.list_authorizations(user_id)]
-    deleted += await links_created_by(runtime, user_id)
-    if body.passkeys:
-        deleted += await metadata.passkeys(user_id)
-    if body.identities:
-        deleted += await metadata.identities(user_id)
-    if body.password or body.passkeys or body.identities:
-        # An intruder with that login method could have replaced the key.
-        deleted += await load_recovery_keys(runtime, user_id)
-    if body.second_factor and (factor := await metadata.second_factor(user_id)) is not None:
-        deleted += [factor, *await metadata.recovery_codes(user_id)]
-    extra_rows: list[Entity] = [*revocation_rows(runtime, tokens)]
-    if body.password and await metadata.credential(user_id) is not None:
-        extra_rows.append(Credential(user_id=user_id, password_hash=""))
-        deleted += await emailed_reset_links(runtime, user_id)
-        if (address := await metadata.get_email_address(user_id)) is not None:
-            deleted.append(address)
-    held, events = await hold_scheduled(runtime, user_id, {})
-    await runtime.commit(scope.aggregate, [], deleted, events, [*extra_rows, *held])
+async def remove_ways_in(scope: SystemUserScope, body: LoginRemovalForm) -> list[ReviewItem] | None:
+    """Remove login methods and end all sessions. Removing them all also secures the account.
+
+    Return what has ended. An older leader returns nothing.
+    """
+    trigger = Trigger.SECURE if all(astuple(body)) else Trigger.RECOVERY
+    plan = await plan_revocation(scope, trigger, chosen=body.chosen())
+    plan.record(await build_security_event(scope, "operator_action", "recover", is_quiet=True))
+    await plan.commit()
+    return plan.ended_items()
+
+
+@operation(name="end_all_access", commits=True)
+async def end_all_access(scope: SystemUserScope) -> list[ReviewItem]:
+    """Secure an account under its user's lock, and return what has ended."""
+    plan = await plan_revocation(scope, Trigger.SECURE)
+    plan.record(await build_security_event(scope, "operator_action", "secure", is_quiet=True))
+    await commit_account_change(plan)
+    return plan.ended_items()
+
+
+@operation(name="list_user_history")
+async def list_user_history(scope: OperatorScope, body: UserHistoryForm) -> UserHistory:
+    """List a user's logins and changes to their login methods of the last 90 days."""
+    user = await find_user(scope.runtime, body.user)
+    return UserHistory(await load_history(scope.runtime, user.id, body.before, body.limit))

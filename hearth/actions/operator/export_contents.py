@@ -21,6 +21,7 @@ from hearth.actions.messages.scheduled import render_scheduled_message
 from hearth.actions.moderation.appeals import get_user_cases, my_appeal_object
 from hearth.actions.moderation.member_records import export_moderation_data
 from hearth.actions.oauth.authorizations import list_user_authorizations
+from hearth.actions.users.auth.history import load_history
 from hearth.actions.users.auth.login_methods import load_login_methods
 from hearth.actions.users.users import render_own_user
 from hearth.actions.users.voice_remotes import load_voice_remotes
@@ -28,7 +29,7 @@ from hearth.core.bots.commands.models import command_object
 from hearth.core.bots.models import application_object
 from hearth.core.community.join_requests import join_request_object
 from hearth.core.community.scheduled_events.objects import attendance_object
-from hearth.core.ids import created_ms
+from hearth.core.ids import MAX_ID, created_ms
 from hearth.core.imports.claims.models import AuthorClaim
 from hearth.core.messages.dms.models import DmChannel, DmChannelObject
 from hearth.core.messages.files.attachments import Attachment
@@ -108,6 +109,7 @@ async def _collect_account_data(runtime: Runtime, user_id: int) -> dict[str, Any
                 }
                 for row in await metadata.user_tokens(user_id)
             ],
+            "security_history": await load_history(runtime, user_id, None, MAX_ID),
             "devices": [
                 device_object(row, sent.get(row.id)) for row in await metadata.list_devices(user_id)
             ],

@@ -23,7 +23,6 @@ from hearth.actions.messages.delete import delete_message
 from hearth.actions.messages.expressions.emojis import delete_guild_emoji, list_guild_emojis
 from hearth.actions.messages.expressions.stickers import delete_guild_sticker, list_guild_stickers
 from hearth.actions.messages.history import get_message
-from hearth.actions.messages.scheduled import hold_scheduled
 from hearth.actions.moderation.undo.expiry import erase_deletions
 from hearth.actions.operator.operator_log import log_operator_action
 from hearth.actions.operator.provisioning import (
@@ -33,9 +32,9 @@ from hearth.actions.operator.provisioning import (
     find_guild_id,
     find_user,
 )
-from hearth.actions.users.auth.registration import links_created_by
-from hearth.actions.users.auth.revoked_sessions import revocation_rows
-from hearth.actions.users.auth.sessions import session_id_hash
+from hearth.actions.users.auth.history import build_security_event
+from hearth.actions.users.auth.revocation import plan_revocation
+from hearth.actions.users.auth.tokens import session_id_hash
 from hearth.core.errors import (
     INVALID_ACCOUNT_TYPE,
     UNAUTHORIZED,
@@ -61,6 +60,7 @@ from hearth.core.messages.log import EntryKind, EntryNotFoundError, LogEntry
 from hearth.core.messages.models import MessageObject
 from hearth.core.operations import OPERATOR, SYSTEM, Handler, operation
 from hearth.core.serialization import Snowflake
+from hearth.core.users.auth.access import Trigger
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import ChannelScope, OperatorScope, SystemUserScope
@@ -260,12 +260,12 @@ async def end_sessions_of(scope: SystemUserScope, body: SessionSelector) -> Ende
     revoked = [token for token in tokens if body.session in (None, session_id_hash(token.hash))]
     if body.session is not None and not revoked:
         raise invalid_form((("session",), "INVALID_SESSION", "There is no such session."))
-    links = await links_created_by(runtime, user_id)
-    trusted = {token.hash: token.hash for token in tokens if token not in revoked}
-    held, events = await hold_scheduled(runtime, user_id, trusted)
-    await runtime.commit(
-        scope.aggregate, [], [*revoked, *links], events, [*revocation_rows(runtime, revoked), *held]
-    )
+    trigger = Trigger.FULL_LOGOUT if body.session is None else Trigger.DEVICE_LOGOUT
+    plan = await plan_revocation(scope, trigger, sessions=revoked)
+    await runtime.load_users([user_id])
+    if not runtime.user(user_id).bot:
+        plan.record(await build_security_event(scope, "operator_action", "logout", is_quiet=True))
+    await plan.commit()
     return EndedSessionCount(len(revoked))
 
 

@@ -11,7 +11,7 @@ from hearth.actions.operator.provisioning import (
     protect_last_operator,
 )
 from hearth.actions.operator.statistics import ACCOUNT_STATES
-from hearth.actions.users.auth.registration import links_created_by
+from hearth.actions.users.auth.one_time_links import links_created_by
 from hearth.actions.users.users import render_own_user
 from hearth.core.errors import ACCOUNT_DISABLED, INVALID_ACCOUNT_TYPE, ApiError
 from hearth.core.operations import SYSTEM, operation

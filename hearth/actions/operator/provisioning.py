@@ -7,9 +7,10 @@ from msgspec import Meta, Struct
 from hearth.actions.bots.developer_portal import create_application_with_bot, rotate_bot_token
 from hearth.actions.guilds.guilds import default_channels
 from hearth.actions.operator.operator_log import get_operator_id, log_operator_action
+from hearth.actions.users.auth.history import build_security_event
+from hearth.actions.users.auth.one_time_links import create_one_time_link
 from hearth.actions.users.auth.passwords import make_credential
 from hearth.actions.users.auth.registration import (
-    create_one_time_link,
     require_username_available,
     save_account,
 )
@@ -239,7 +240,9 @@ async def create_user(scope: OperatorScope, body: AdminUserForm) -> CreatedUser:
     """Create a user's account. Return its first token."""
     user = await provision_user(scope.runtime, body.username, body.password)
     return CreatedUser(
-        str(user.id), user.username, await issue_token(scope.runtime, user, is_local=False)
+        str(user.id),
+        user.username,
+        await issue_token(scope.runtime, user, "signup", is_local=False),
     )
 
 
@@ -274,6 +277,8 @@ async def create_reset_link(scope: OperatorScope, body: UserSelector) -> Created
         raise ApiError(INVALID_ACCOUNT_TYPE)
     await log_operator_action(scope, "create_reset_link", user.id)
     await notify_password_reset(scope, user)
+    event = await build_security_event(scope, "operator_action", "reset_link", user_id=user.id)
+    await scope.runtime.write_and_notify([event.row], [event])
     return CreatedLink(
         await create_one_time_link(
             scope.runtime, "reset", user.id, creator_id=get_operator_id(scope)
@@ -286,7 +291,7 @@ async def create_token(scope: OperatorScope, body: UserSelector) -> CreatedToken
     """Create another token for a user or bot."""
     user = await find_user(scope.runtime, body.user)
     await log_operator_action(scope, "create_token", user.id)
-    return CreatedToken(await issue_token(scope.runtime, user, is_local=False))
+    return CreatedToken(await issue_token(scope.runtime, user, "operator", is_local=False))
 
 
 @operation(name="create_guild")

@@ -430,5 +430,5 @@ async def update_identity(scope: SystemUserScope, user_id: int, body: IdentityCh
         summary=f"{'Disable' if after.locked else 'Enable'} <@{user_id}> for {after.issuer}",
     )
     state = SUSPENDED if after.locked else ACTIVE
-    await set_account_state(runtime, scope.aggregate, user_id, state, rows=[after, entry])
+    await set_account_state(scope, state, rows=[after, entry])
     return True

@@ -17,7 +17,7 @@ from hearth.actions.operator.provisioning import (
     find_user,
 )
 from hearth.actions.users.auth.login_methods import load_login_methods
-from hearth.actions.users.auth.sessions import session_id_hash
+from hearth.actions.users.auth.tokens import session_id_hash
 from hearth.actions.users.email_addresses import decrypt_address
 from hearth.core.errors import UNKNOWN_GUILD, ApiError
 from hearth.core.ids import MAX_ID, created_ms

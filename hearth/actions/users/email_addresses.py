@@ -4,9 +4,12 @@ Only the user and the operator's commands see an address. Accounts may share one
 duplicates would reveal who has an account.
 """
 
+import secrets
+
 from msgspec import UNSET, Struct, UnsetType
 from msgspec.structs import replace
 
+from hearth.actions.users.auth.one_time_links import hash_link_code
 from hearth.actions.users.email_queue import (
     acquire_email_quota,
     hash_email_address,
@@ -17,6 +20,7 @@ from hearth.core.commits import Entity
 from hearth.core.encryption import unseal, unseal_ticket
 from hearth.core.errors import FEATURE_DISABLED, INVALID_LINK, ApiError, invalid_form
 from hearth.core.idempotency import Action
+from hearth.core.ids import created_ms
 from hearth.core.notifications.email.models import (
     EmailAddress,
     QueuedEmail,
@@ -26,6 +30,7 @@ from hearth.core.notifications.email.models import (
 )
 from hearth.core.operations import OPERATIONS, SYSTEM, operation
 from hearth.core.rate_limits import Rate
+from hearth.core.users.auth.security import TAKE_BACK_MS, FormerAddress
 from hearth.core.users.models import User
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.languages import accept_language, texts_for
@@ -39,16 +44,12 @@ CHANGE_NOTICE_TIMEOUT_HOURS = 72
 
 
 class EmailChange(Struct):
-    """The rows to save and delete for an address change, and the resulting address."""
+    """A user's next address, or None if they remove it."""
 
-    save: list[Entity] = []
-    delete: list[Entity] = []
     row: EmailAddress | None = None
-    old_address: str | None = None
-    """The confirmed address that is replaced."""
 
 
-def decrypt_address(runtime: Runtime, row: EmailAddress | None) -> str | None:
+def decrypt_address(runtime: Runtime, row: EmailAddress | FormerAddress | None) -> str | None:
     """Return an address as its owner wrote it."""
     if row is None:
         return None
@@ -84,32 +85,63 @@ async def prepare_email_change(
     text = (requested or "").strip() or None
     if text == old:
         return None
-    old_address = old if before is not None and before.verified_at_ms is not None else None
     if text is None:
-        return EmailChange(delete=[] if before is None else [before], old_address=old_address)
+        return EmailChange()
     problem = email_address_problem(text)
     if problem is not None:
         raise invalid_form(problem)
     encrypted = runtime.seal(f"mail address {user_id}", text.encode())
     row = EmailAddress(user_id=user_id, address=encrypted, hash=hash_email_address(runtime, text))
-    return EmailChange(save=[row], row=row, old_address=old_address)
+    return EmailChange(row)
 
 
-async def prepare_change_emails(scope: Scope, user: User, change: EmailChange) -> list[QueuedEmail]:
-    """Return a verification link for the new address, and a notice for the old one."""
-    emails: list[QueuedEmail] = []
-    if change.row is not None and (link := await _prepare_confirmation(scope, user, change.row)):
-        emails.append(link)
-    if change.old_address is not None:
-        runtime = scope.runtime
-        texts = await texts_for(runtime, user.id, accept_language(scope))
-        url, template = f"{runtime.settings.origin}/settings/account", texts.address_changed
-        to, hours = change.old_address, CHANGE_NOTICE_TIMEOUT_HOURS
-        emails.append(prepare_account_email(runtime, user, to, texts, template, url, hours=hours))
-    return emails
+async def load_former_addresses(runtime: Runtime, user_id: int) -> list[FormerAddress]:
+    """Return the replaced addresses that can still take a user's account back."""
+    rows = await runtime.metadata.former_addresses(user_id)
+    return [row for row in rows if can_take_back(runtime, row)]
 
 
-async def _prepare_confirmation(scope: Scope, user: User, row: EmailAddress) -> QueuedEmail | None:
+def can_take_back(runtime: Runtime, row: FormerAddress) -> bool:
+    """Return whether the link of a replaced address still works."""
+    # The distance counts, so that a link from a clock that ran ahead doesn't last for years.
+    return abs(runtime.wall_ms() - created_ms(row.id)) < TAKE_BACK_MS
+
+
+async def prepare_removal_notice(
+    scope: Scope, added_by: int | None, *, take_back: bool
+) -> list[Entity]:
+    """Return the email that tells the confirmed address of the scope's user of its removal.
+
+    With `take_back`, it has a link that restores the address, and the result includes its row.
+    `added_by` is the session that had added the address.
+    """
+    runtime = scope.runtime
+    old = await runtime.metadata.get_email_address(scope.aggregate.id)
+    to = decrypt_address(runtime, old)
+    if old is None or to is None or old.verified_at_ms is None or not runtime.email.is_enabled:
+        return []
+    await runtime.load_users([old.user_id])
+    texts = await texts_for(runtime, old.user_id, accept_language(scope))
+    url, template = f"{runtime.settings.origin}/settings/account", texts.address_changed
+    rows: list[Entity] = []
+    if take_back and not runtime.settings.sso_only:
+        code = secrets.token_urlsafe(24)
+        url, template = f"{runtime.settings.origin}/#reset={code}", texts.address_replaced
+        former = FormerAddress(
+            id=runtime.make_id(),
+            user_id=old.user_id,
+            link_hash=hash_link_code(code),
+            address=old.address,
+            hash=old.hash,
+            verified_at_ms=old.verified_at_ms,
+            session_id=added_by,
+        )
+        rows.append(former)
+    user, hours = runtime.user(old.user_id), CHANGE_NOTICE_TIMEOUT_HOURS
+    return [*rows, prepare_account_email(runtime, user, to, texts, template, url, hours=hours)]
+
+
+async def prepare_confirmation(scope: Scope, user: User, row: EmailAddress) -> QueuedEmail | None:
     """Return an email with a verification link, unless the address is rate limited."""
     runtime = scope.runtime
     to = decrypt_address(runtime, row)
@@ -163,7 +195,7 @@ async def resend_verification(scope: HumanScope) -> None:
         raise invalid_form((("email",), "BASE_TYPE_REQUIRED", "This field is required"))
     if row.verified_at_ms is None:
         await runtime.load_users([caller_id])
-        if email := await _prepare_confirmation(scope, runtime.user(caller_id), row):
+        if email := await prepare_confirmation(scope, runtime.user(caller_id), row):
             await store_email(runtime, email)
 
 

@@ -11,23 +11,25 @@ from msgspec.structs import replace
 from hearth.actions.guilds.former_names import former_name_rows
 from hearth.actions.messages.automod import screen_profile
 from hearth.actions.messages.files.assets import IMAGE_BODY_BYTES, ImageChange, prepare_image_change
+from hearth.actions.users.auth.grants import load_grants
+from hearth.actions.users.auth.history import build_security_event
 from hearth.actions.users.auth.login import reauthenticate
 from hearth.actions.users.auth.passwords import make_credential
 from hearth.actions.users.auth.registration import (
-    emailed_reset_links,
-    password_reset_links,
     require_username_available,
     username_taken_error,
 )
+from hearth.actions.users.auth.revocation import Revocation, plan_revocation
 from hearth.actions.users.auth.security_emails import security_email_steps
-from hearth.actions.users.auth.sessions import rotate_token
+from hearth.actions.users.auth.tickets import require_active_session
 from hearth.actions.users.email_addresses import (
     EmailChange,
     EmailConfirmation,
     decrypt_address,
     mark_confirmed,
-    prepare_change_emails,
+    prepare_confirmation,
     prepare_email_change,
+    prepare_removal_notice,
 )
 from hearth.core.commits import Entity
 from hearth.core.errors import (
@@ -47,6 +49,7 @@ from hearth.core.permissions import resolve_permissions
 from hearth.core.ports.errors import ConflictError
 from hearth.core.rate_limits import Rate
 from hearth.core.users import usernames
+from hearth.core.users.auth.access import Access, Trigger, is_recent
 from hearth.core.users.auth.models import (
     Account,
     MutualGuild,
@@ -67,7 +70,7 @@ from hearth.core.users.models import (
 )
 from hearth.core.users.ready import ReadyData
 from hearth.core.users.relationships import RelationshipType
-from hearth.runtime.follow_ups import follow_up, is_retry
+from hearth.runtime.follow_ups import is_retry
 from hearth.runtime.languages import load_locale, locale_in
 from hearth.runtime.outbox import Step
 from hearth.runtime.runtime import Runtime
@@ -160,7 +163,8 @@ async def get_my_user(scope: UserScope) -> PrivateUserObject:
 async def update_my_user(scope: UserScope, body: MyUserPatch) -> PrivateUserObject:
     """Update the caller's name, profile, images, email address or password.
 
-    A new password ends all other sessions, and the response includes a new token.
+    A new password ends all other sessions, and the response includes a new token. Gateway
+    connections and push subscriptions of the old token end too.
     """
     runtime, caller_id = scope.runtime, scope.caller.user_id
     bot = scope.caller.kind == "bot"
@@ -189,40 +193,49 @@ async def update_my_user(scope: UserScope, body: MyUserPatch) -> PrivateUserObje
         images, delete = change.save, change.delete
     account, banner = await _apply_banner(scope, account, body)
     save: list[Entity] = [] if user == before else [user]
-    store_only: list[Entity] = [] if account == old else [account]
-    store_only += images + banner.save
-    delete += banner.delete
+    plan = Revocation(scope)
+    if body.new_password:
+        credential = await make_credential(caller_id, body.new_password)
+        plan = await plan_revocation(scope, Trigger.PASSWORD_CHANGE)
+        plan.store.append(credential)
+        plan.steps += security_email_steps(scope, caller_id, "password")
+        plan.record(await build_security_event(scope, "password_changed"))
+    profile_rows = [*([] if account == old else [account]), *images, *banner.save]
+    plan.store += profile_rows
+    plan.delete += delete + banner.delete
     if email is not None:
-        store_only += [*email.save, *await prepare_change_emails(scope, user, email)]
-        delete += email.delete
-        delete += await emailed_reset_links(runtime, caller_id)
+        await _plan_email_change(plan, user, email)
     rendered = await render_own_user(runtime, caller_id, user=user, account=account, email=email)
-    events = [UserUpdate(caller_id, rendered)] if save or store_only or email is not None else []
-    steps = security_email_steps(scope, caller_id, "password") if body.new_password else []
-    steps += await _show_user_steps(runtime, before) if save else []
+    if save or profile_rows or email is not None:
+        plan.events.append(UserUpdate(caller_id, rendered))
+    plan.steps += await _show_user_steps(runtime, before) if save else []
     try:
-        async with follow_up(scope, *steps) as entries:
-            store_only += entries
-            if body.new_password:
-                store_only.append(await make_credential(caller_id, body.new_password))
-                # An intruder may have authorized their own application.
-                delete += await runtime.metadata.list_authorizations(caller_id)
-                delete += await password_reset_links(runtime, caller_id)
-                token = await rotate_token(
-                    scope, save=save, store_only=store_only, events=events, delete=delete
-                )
-                # Encode the user again: events for other sessions must not have the token.
-                rendered = await render_own_user(
-                    runtime, caller_id, user=user, account=account, email=email
-                )
-                rendered.token = token
-            elif save or store_only or delete:
-                await runtime.commit(scope.aggregate, save, delete, events, store_only)
+        if plan.events or plan.delete:
+            await plan.commit(save)
     except ConflictError as error:
         raise username_taken_error() from error
     if email is not None:
         runtime.email.wakeup.set()
-    return rendered
+    # A copy, because the event must not have the token.
+    return replace(rendered, token=plan.new_token or UNSET)
+
+
+async def _plan_email_change(plan: Revocation, user: User, change: EmailChange) -> None:
+    """Replace or remove the caller's address. The old one can take that back for some days."""
+    scope = plan.scope
+    runtime, session = scope.runtime, (await require_active_session(scope)).session
+    for old in await load_grants(runtime, user.id, [Access.EMAIL]):
+        plan.end(old)
+        # An owner who removes what a newer session has just added must not hand it a way back.
+        is_newer = (old.added_by or 0) > session
+        is_intruders = is_newer and is_recent(old.added_at_ms, runtime.wall_ms())
+        plan.store += await prepare_removal_notice(scope, old.added_by, take_back=not is_intruders)
+    if change.row is not None:
+        plan.store.append(change.row)
+        if confirmation := await prepare_confirmation(scope, user, change.row):
+            plan.store.append(confirmation)
+    type = "email_removed" if change.row is None else "email_changed"
+    plan.record(await build_security_event(scope, type))
 
 
 async def _show_user_steps(runtime: Runtime, before: User) -> list[Step]:

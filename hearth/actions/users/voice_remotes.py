@@ -10,8 +10,8 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from hearth.actions.users.auth.mfa import qr_code_uri
-from hearth.actions.users.auth.sessions import session_id_hash
 from hearth.actions.users.auth.tickets import require_active_session, require_unspent
+from hearth.actions.users.auth.tokens import session_id_hash
 from hearth.actions.users.auth.typed_codes import generate_typed_code, normalize_typed_code
 from hearth.core.encryption import keyed_hash
 from hearth.core.errors import (

@@ -18,6 +18,7 @@ from hearth.commands.admin.client import (
 from hearth.commands.admin.exports import fetch_export
 from hearth.commands.formatting import pluralize
 from hearth.core.users import usernames
+from hearth.util.text import escape_and_indent
 
 
 @click.group()
@@ -115,6 +116,68 @@ def reset_user(
     else:
         created = operator.call("create_reset_link", {"user": name})
     operator.show(created, created["link"])
+    if remove_all:
+        _warn_of_remains(operator, name)
+
+
+@user.command("secure")
+@click.argument("name", metavar="USER")
+@admin_command
+def secure_user(operator: AdminClient, name: str) -> None:
+    """Get an intruder out of an account, and print a password reset link for its owner.
+
+    This ends all sessions, and removes the password, the passkeys and whatever else lets somebody
+    in. An email address, authenticator or bot token stays if it is older than 30 days.
+    """
+    value = operator.call("secure_user", {"user": name})
+    lines = [f"{name} is logged out everywhere."]
+    if value["ended"]:
+        lines += ["Removed or stopped:", *map(_format_item, value["ended"])]
+    if value["items"]:
+        lines.append(f"Check these with {name}. `hearth admin user review` can remove them:")
+        lines += map(_format_item, value["items"])
+    lines += ["Give them this link, which sets a new password within a day:", value["link"]]
+    operator.show(value, *lines)
+
+
+@user.command("review")
+@click.argument("name", metavar="USER")
+@click.option("--remove", nargs=2, metavar="TYPE ID", help="Remove this item first.")
+@admin_command
+def review_user(operator: AdminClient, name: str, remove: tuple[str, str] | None) -> None:
+    """List the ways into an account, and what was created in its name in the last 30 days."""
+    if remove:
+        operator.call("remove_user_item", {"user": name, "type": remove[0], "id": remove[1]})
+    value = operator.call("review_user", {"user": name})
+    operator.show_list(value, map(_format_item, value["items"]))
+
+
+def _format_item(item: dict[str, Any]) -> str:
+    details = [item["name"], item["place"] and f"in {item['place']}"]
+    details.append(item["created_at"] and f"added {item['created_at'][:10]}")
+    return f"{item['type']} {item['id']} {', '.join(filter(None, details))}".rstrip()
+
+
+def _warn_of_remains(operator: AdminClient, name: str) -> None:
+    """Say on standard error what an intruder could still use. Scripts read standard output."""
+    if operator.as_json or not (items := operator.call("review_user", {"user": name})["items"]):
+        return
+    click.echo("These remain. `hearth admin user review` can remove them:", err=True)
+    for item in items:
+        click.echo(escape_and_indent(_format_item(item)), err=True)
+
+
+@user.command("history")
+@click.argument("name", metavar="USER")
+@click.option("--before", metavar="ID", type=int, help="List only entries older than this one.")
+@click.option("--limit", type=int, default=50, show_default=True, help="The number of entries.")
+@admin_command
+def list_history(operator: AdminClient, name: str, before: int | None, limit: int) -> None:
+    """List an account's logins and security changes of the last 90 days, newest first."""
+    value = operator.call("list_user_history", {"user": name, "before": before, "limit": limit})
+    fields = "id", "created_at", "type", "detail", "os", "platform"
+    lines = (" ".join(event[field] or "-" for field in fields) for event in value["events"])
+    operator.show_list(value, lines)
 
 
 @user.command("disable")

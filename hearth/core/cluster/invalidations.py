@@ -23,10 +23,7 @@ class RecipientChange(Struct, frozen=True, gc=False, array_like=True):
 
 @wire_name("TokenRotation")
 class TokenRotation(Struct, frozen=True, gc=False, array_like=True):
-    """A revoked token has a successor, so its sessions stay open.
-
-    The event that says so travels on the user's topic, and can arrive after the revocation.
-    """
+    """Only older leaders send this, and it is ignored."""
 
     user: int
     before: bytes

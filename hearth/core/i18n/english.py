@@ -68,6 +68,17 @@ ENGLISH: Final = Translations(
         ),
         button="Open the settings",
     ),
+    address_replaced=AccountEmailTexts(
+        subject="Your email address was changed",
+        text=(
+            "The email address of your account {user} on {server} was changed. This address gets"
+            " no more email about the account.",
+            "If this was not you, take your account back. That restores this address, sets a new"
+            " password, and logs everybody else out.",
+        ),
+        button="Take my account back",
+        after="The link works once, within seven days. If you made the change, ignore this email.",
+    ),
     password_changed=AccountEmailTexts(
         subject="Your password was changed",
         text=(
@@ -82,7 +93,7 @@ ENGLISH: Final = Translations(
         text=(
             "A passkey, a recovery key or an account at another service was added to your account"
             " {user} on {server}.",
-            "If this was not you, remove it now and change your password. A new password alone"
+            "If this was not you, choose Secure my account in the settings. A new password alone"
             " does not remove it.",
         ),
         button="Check your account",
@@ -102,8 +113,8 @@ ENGLISH: Final = Translations(
         text=(
             "Someone logged in to your account {user} on {server}.",
             "{facts}",
-            "If this was you, there is nothing to do. If not, log out this device and change your"
-            " password.",
+            "If this was you, there is nothing to do. If not, choose Secure my account in the"
+            " settings.",
         ),
         button="See your devices",
     ),
@@ -252,6 +263,9 @@ ENGLISH: Final = Translations(
         not_sent_text="Open the app to change it or send it again.",
         test="Notifications work",
         test_text="This device gets notifications from this server.",
+        new_login="New login to your account",
+        new_access="Your account has a new way in",
+        security_text="If this wasn't you, secure your account.",
         bot_encryption="Automatic notice from this server: this bot can't be heard in {channel}, "
         "which requires end-to-end encryption (DAVE).",
         bot_encryption_problems={

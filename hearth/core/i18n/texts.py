@@ -82,6 +82,9 @@ class NotificationTexts(Struct, frozen=True, gc=False, kw_only=True):
     not_sent_text: str
     test: str
     test_text: str
+    new_login: str
+    new_access: str
+    security_text: str
     bot_encryption: str
     bot_encryption_problems: dict[str, str]
 
@@ -124,6 +127,7 @@ class Translations(Struct, frozen=True, gc=False, kw_only=True):
     reset: AccountEmailTexts
     confirm: AccountEmailTexts
     address_changed: AccountEmailTexts
+    address_replaced: AccountEmailTexts
     password_changed: AccountEmailTexts
     way_added: AccountEmailTexts
     operator_reset: AccountEmailTexts

@@ -16,6 +16,7 @@ from hearth.core.events.base import (
 )
 from hearth.core.guilds.members import Member, member_object
 from hearth.core.serialization import timestamp
+from hearth.core.users.auth.security import SecurityEvent, security_event_object
 from hearth.core.users.models import PrivateUserObject
 from hearth.core.users.presence import (
     NO_ACTIVITIES,
@@ -48,11 +49,12 @@ class UserUpdate(Event):
 @event("AUTH_SESSION_CHANGE", intent=USERS_ONLY_INTENT, to="user")
 @wire_name("AuthSessionChange")
 class AuthSessionChange(Event):
-    """The session's token was replaced by a new one."""
+    """The session's token was replaced, so its connections are about to close."""
 
     user: int
     before: bytes
     after: bytes
+    """The same as `before`, because older workers move connections to this token."""
     id_hash: str
 
     @property
@@ -61,6 +63,23 @@ class AuthSessionChange(Event):
 
     def data(self, context: EventContext) -> Any:
         return {"auth_session_id_hash": self.id_hash}
+
+
+@event("SECURITY_EVENT_CREATE", intent=USERS_ONLY_INTENT, to="user")
+@wire_name("SecurityEventCreate")
+class SecurityEventCreate(Event):
+    """The user's security history has a new entry."""
+
+    row: SecurityEvent
+    login: bytes
+    """The hash of the token that has caused it, whose device needs no push."""
+
+    @property
+    def user_id(self) -> int:
+        return self.row.user_id
+
+    def data(self, context: EventContext) -> Any:
+        return security_event_object(self.row)
 
 
 @event("PRESENCE_UPDATE", intent=Intent.GUILD_PRESENCES, small=True, followed=True, to_others=True)

@@ -7,6 +7,7 @@ from typing import Annotated
 
 from msgspec import UNSET, Meta, Struct, UnsetType, field
 
+from hearth.core.ids import first_id
 from hearth.core.serialization import Form, to_raw_json
 from hearth.core.validation import FormProblem
 from hearth.core.wire_names import wire_name
@@ -59,6 +60,8 @@ class Token(Struct, frozen=True, gc=False, kw_only=True):
     """A token. Only the SHA-256 of its text is stored.
 
     `os` and `platform` describe its client. `address` is a keyed hash of the client's address.
+    `method_id` is the passkey or identity that has opened the session, or 0. Bots' tokens and those
+    of earlier versions have neither that nor a `session_id`.
     """
 
     hash: bytes
@@ -67,6 +70,13 @@ class Token(Struct, frozen=True, gc=False, kw_only=True):
     os: str | None = None
     platform: str | None = None
     address: bytes | None = None
+    session_id: int | None = None
+    method_id: int | None = None
+
+    @property
+    def session(self) -> int:
+        """The session's ID, which survives a new token. The first session has its user's ID."""
+        return self.session_id or first_id(self.created_at_ms)
 
 
 CONTENT_INTENT_FLAGS = 1 << 18 | 1 << 19

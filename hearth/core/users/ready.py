@@ -22,6 +22,8 @@ class ReadyData(Struct, frozen=True, gc=False, kw_only=True):
     personal: UserState = UserState()
     watchers: list[int] = []
     """The users who see this user's presence outside guilds."""
+    security_alert_id: int = 0
+    """The newest alert in the user's security history."""
 
 
 class TokenOwner(Struct, frozen=True, gc=False):

@@ -19,7 +19,6 @@ from functools import partial
 
 from hearth.actions.users.server_config import server_config_object
 from hearth.core.bots.commands.events import CommandIndexUpdate
-from hearth.core.cluster.invalidations import TokenRotation
 from hearth.core.commits import Commit
 from hearth.core.errors import ApiError
 from hearth.core.events.base import Event
@@ -473,12 +472,13 @@ class Hub:
                     pending.is_stale = True
 
     def _apply_token_changes(self, commit: Commit) -> None:
-        """Update the sessions of rotated tokens, and close those of revoked ones."""
-        for change in (*commit.events, *commit.save):
-            if isinstance(change, AuthSessionChange | TokenRotation):
-                for session in self.by_user.get(change.user, ()):
-                    if session.token == change.before:
-                        session.token = change.after
+        """Close the sessions of revoked tokens. A replaced token is no exception: it has copies."""
+        for event in commit.events:
+            if type(event) is AuthSessionChange:
+                self.router.send_to_user(event, None)
+                for session in self.by_user.get(event.user, ()):
+                    if session.token == event.before:
+                        self.pump.write_now(session)
         for entity in commit.delete:
             if isinstance(entity, Token):
                 for pending in self.pending_sessions.for_user(entity.user_id):

@@ -9,7 +9,7 @@ from typing import Any
 import msgspec
 from msgspec import Raw, Struct
 
-from hearth.actions.users.auth.sessions import session_id_hash
+from hearth.actions.users.auth.tokens import session_id_hash
 from hearth.actions.users.gateway import MemberRequestResult, RequestGuildMembers, sanitize_nonce
 from hearth.actions.users.server_config import ServerConfigObject, server_config_object
 from hearth.core.bots.models import PRIVILEGED_INTENT_FLAGS

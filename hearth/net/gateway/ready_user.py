@@ -66,6 +66,7 @@ class ReadyUserData(Struct):
     presences: dict[int, SharedPresence | None] = {}
     """The presences of friends, and of the other users of open DMs."""
     sessions: list[SessionObject] = []
+    security_alert_id: int = 0
 
 
 async def load_user_data(
@@ -86,6 +87,7 @@ async def load_user_data(
         settings=settings_from_state(personal),
         notifications=render_notification_settings(runtime, personal, guild_ids),
         read_states=await build_read_states(runtime, user_id, personal, aggregates, channel_ids),
+        security_alert_id=login_data.security_alert_id,
     )
 
 
@@ -128,6 +130,8 @@ def fill_ready(
     d["user_guild_settings"] = _versioned(user_data.notifications, version, versioned)
     d["user_settings"] = user_data.settings
     d["sessions"] = user_data.sessions
+    if user_data.security_alert_id:
+        d["security_alert_id"] = str(user_data.security_alert_id)
     if runtime.settings.sticker_packs:
         d["has_sticker_packs"] = True
     if not flags & Capability.LAZY_USER_NOTES:

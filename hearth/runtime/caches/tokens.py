@@ -12,6 +12,7 @@ from hearth.core.errors import SHUTTING_DOWN, ApiError
 from hearth.core.ids import MAX_ID
 from hearth.core.operations import Principal
 from hearth.core.ports.errors import DatabaseUnavailableError
+from hearth.core.users.auth.models import SecondFactor
 from hearth.core.users.models import CONTENT_INTENT_FLAGS, Application, Token
 from hearth.runtime.caches.fresh_reads import FreshReads
 from hearth.runtime.caches.users import UserCache
@@ -144,6 +145,8 @@ class TokenCache:
                 self.used.discard(entity.hash)
                 self.revoked[entity.hash] = entity
                 self._reads.invalidate(entity.hash)
+            elif isinstance(entity, SecondFactor):
+                self.clear([entity.user_id])
 
     async def reload_revoked(self, user_ids: Collection[int] | None = None) -> None:
         """Accept paused tokens that are valid again, because that commit may have been missed."""

@@ -16,7 +16,7 @@ from aiohttp import web
 from msgspec import Meta, Struct
 from msgspec.structs import replace
 
-from hearth.actions.users.auth.registration import create_one_time_link, require_one_time_link
+from hearth.actions.users.auth.one_time_links import create_one_time_link, require_one_time_link
 from hearth.config import Config
 from hearth.config.container import has_published_ports
 from hearth.config.derived import SETUP_CHOICE_FILE

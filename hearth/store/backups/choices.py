@@ -55,6 +55,8 @@ class Choice(NamedTuple):
     """Whether versions without AES-GCM cannot read the newer rows."""
     since: str = ""
     """The migration of the first version that understands the rows, if their table is older."""
+    optional: bool = False
+    """Whether a version without the table drops the rows without a warning."""
 
 
 CHOICES = (
@@ -64,9 +66,11 @@ CHOICES = (
     Choice("passkeys", "passkeys", _USER),
     Choice("linked providers", "identities", _USER, columns="user_id issuer subject"),
     Choice("email addresses", "mail_addresses", _USER, sealed=True),
+    Choice("email addresses", "former_addresses", _USER, optional=True),
+    Choice("security history", "security_events", _USER, "insert", optional=True),
     # A newer login may be an intruder's, and its user can log in again. A bot cannot.
     Choice("session revocations", "tokens", _USER, "delete"),
-    Choice("bot tokens", "tokens", _BOT, "insert"),
+    Choice("bot tokens", "tokens", _BOT, "insert", "user_id created_at_ms"),
     Choice(
         "login link revocations", "links", f"({_USER} OR kind = 'claim') AND {_UNEXPIRED}", "delete"
     ),
@@ -361,6 +365,8 @@ def _missing_columns(sql: sqlite3.Connection, choice: Choice, newer: Iterable[st
     older = _columns(sql, "main", choice.table)
     if choice.steps == "delete" or not (older or "insert" in choice.steps):
         return []  # A revocation needs no place.
+    if choice.optional:
+        return []
     wanted = choice.columns.split()
     return [name for name in newer if name not in older and (name in wanted or not wanted)]
 

@@ -80,6 +80,7 @@ from hearth.store.metadata.queries.sanctions import DEPARTURES
 from hearth.store.metadata.queries.saved_messages import SAVED_MESSAGES
 from hearth.store.metadata.queries.scheduled_events import ATTENDANCES, SCHEDULED_EVENTS
 from hearth.store.metadata.queries.scheduled_messages import SCHEDULED_LOGINS, SCHEDULED_MESSAGES
+from hearth.store.metadata.queries.security import FORMER_ADDRESSES, SECURITY_EVENTS
 from hearth.store.metadata.queries.soundboard import SOUNDS
 from hearth.store.metadata.queries.stickers import STICKERS
 from hearth.store.metadata.queries.templates import TEMPLATES
@@ -183,6 +184,8 @@ TABLES: tuple[Table[Any], ...] = (
     DEVICE_USES,
     VOICE_REMOTES,
     LOGIN_CODES,
+    SECURITY_EVENTS,
+    FORMER_ADDRESSES,
     OUTBOX,
     STREAM_POSITIONS,
     RECEIPTS,

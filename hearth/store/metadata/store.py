@@ -61,6 +61,7 @@ from hearth.store.metadata.queries.sanctions import SanctionQueries
 from hearth.store.metadata.queries.saved_messages import SavedMessageQueries
 from hearth.store.metadata.queries.scheduled_events import ScheduledEventQueries
 from hearth.store.metadata.queries.scheduled_messages import ScheduledMessageQueries
+from hearth.store.metadata.queries.security import SecurityQueries
 from hearth.store.metadata.queries.stickers import StickerQueries
 from hearth.store.metadata.queries.templates import TemplateQueries
 from hearth.store.metadata.queries.threads import ThreadQueries
@@ -145,6 +146,7 @@ class SqlMetadataStore(
     ScheduledEventQueries,
     ScheduledMessageQueries,
     LoginMethodQueries,
+    SecurityQueries,
     RelationshipQueries,
     StickerQueries,
     ThreadQueries,

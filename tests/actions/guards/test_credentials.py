@@ -208,14 +208,16 @@ EXTRA_KINDS = {"profile": result("get_my_user")} | {
     ),
     rejects("PASSWORD_DOES_NOT_MATCH", Request("disable_my_account", PROOF, by="stranger")),
     rejects("INVALID_LINK", Request("reset_password", {"token": "{claim_link}"}, by="anonymous")),
-    rejects("INVALID_LINK", RESET, before("users.auth.registration:dispatch", RESET)),
+    rejects("INVALID_LINK", RESET, before("users.auth.password_reset:dispatch", RESET)),
     rejects("ACCOUNT_DISABLED", PASSKEY_LOGIN, before(PASSKEY_VERIFIED, LOSE_USERS)),
     rejects("INVALID_MFA_TICKET", TOTP_LOGIN, LOSE_USERS),
     rejects("INVALID_LINK", RESET, LOSE_USERS),
     rejects(
         "UNKNOWN_PASSKEY", PASSKEY_LOGIN, before("users.auth.passkeys:dispatch", reassign_passkey)
     ),
-    rejects("INVALID_LINK", RESET, before("users.auth.registration:dispatch", reassign_reset_link)),
+    rejects(
+        "INVALID_LINK", RESET, before("users.auth.password_reset:dispatch", reassign_reset_link)
+    ),
     rejects(
         "SSO_REQUIRED",
         Request("register", PROOF | {"username": "newcomer"}, by="anonymous"),

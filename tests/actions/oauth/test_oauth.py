@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from hearth.actions.users.auth.registration import create_one_time_link
+from hearth.actions.users.auth.one_time_links import create_one_time_link
 from hearth.core.errors import (
     BANNED,
     BOTS_ONLY,

@@ -2,7 +2,7 @@
 
 import pytest
 
-from hearth.actions.users.auth.registration import create_one_time_link
+from hearth.actions.users.auth.one_time_links import create_one_time_link
 from hearth.core.errors import INVALID_ACCOUNT_TYPE, OWNS_GUILDS, ApiError, ErrorSpec
 from hearth.core.guilds.bans import Ban
 from hearth.core.guilds.members import Member

@@ -2,7 +2,7 @@
 
 import pytest
 
-from hearth.actions.users.auth.sessions import session_id_hash
+from hearth.actions.users.auth.tokens import session_id_hash
 from hearth.core.errors import INVALID_LINK
 from tests.support.actions.accounts import (
     PASSWORD,

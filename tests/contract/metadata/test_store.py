@@ -158,6 +158,8 @@ async def test_saving_a_record_again_replaces_it(populated: SqlMetadataStore) ->
         replace(entities.stream_position, last_offset=4),
         replace(entities.receipt, result=None),
         replace(entities.voice_remote, hash=b"paired", expires_at_ms=None),
+        replace(entities.security_event, alert=False),
+        replace(entities.former_address, session_id=None),
         replace(entities.login_code, device=None, approved=False),
     ]
     await populated.commit(changed, [])
@@ -237,7 +239,12 @@ async def test_deleting_a_guild_deletes_its_records(populated: SqlMetadataStore)
     left += [entities.alert, entities.dm_icon, *entities.MAIL, *entities.MAINTENANCE]
     left += [entities.device, entities.device_use, visit, stopped_import, objection, erasure]
     left += [entities.voice_remote, entities.outbox_entry, entities.stream_position, erased]
-    left += [entities.receipt, entities.login_code]
+    left += [
+        entities.receipt,
+        entities.login_code,
+        entities.security_event,
+        entities.former_address,
+    ]
     assert has_same_items(await stored_entities(populated), left)
     assert {name for name, found in (await rows(populated)).items() if found} == {
         "application_emojis",
@@ -249,6 +256,7 @@ async def test_deleting_a_guild_deletes_its_records(populated: SqlMetadataStore)
         "saved_messages", "scheduled_messages", "harvests", "notification_decisions",
         "assets", "mail_addresses", "letters", "digests", "known_devices",
         "passkeys", "used_challenges", "identities", "login_codes",
+        "security_events", "former_addresses",
         "authorizations", "authorization_codes", "access_tokens", "signing_keys",
         "devices", "device_uses", "visits", "imports", "objections", "erasures", "scheduled_logins",
         "voice_remotes", "outbox", "stream_positions", "erased_messages", "receipts",
@@ -528,6 +536,7 @@ async def test_a_login_reads_everything_about_a_user_together(populated: SqlMeta
             address=await populated.get_email_address(user_id),
             personal=await populated.user_state(user_id),
             watchers=await populated.presence_watchers(user_id),
+            security_alert_id=entities.security_event.id if user_id == ANN else 0,
         )
     assert await populated.token_owner(entities.token.hash) == TokenOwner(ANN, mfa=True, flags=0)
     assert await populated.token_owner(b"x") is None

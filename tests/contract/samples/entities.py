@@ -47,6 +47,7 @@ from hearth.core.threads.forums import ForumTag
 from hearth.core.users.auth.login_codes import LoginCode
 from hearth.core.users.auth.login_methods import Passkey, SsoIdentity, UsedChallenge
 from hearth.core.users.auth.models import Account, OneTimeLink, RecoveryCode, SecondFactor, TokenUse
+from hearth.core.users.auth.security import FormerAddress, SecurityEvent
 from hearth.core.users.models import Application, Credential, ReadState, Token, User
 from hearth.core.users.relationships import Relationship, UserNote
 from hearth.core.users.settings import (
@@ -93,6 +94,8 @@ token = Token(
     os="Linux",
     platform="Firefox",
     address=b"\x00\xff",
+    session_id=975,
+    method_id=970,
 )
 token_use = TokenUse(hash=token.hash, used_at_ms=1_760_000_000_003)
 account = Account(
@@ -574,6 +577,26 @@ login_code = LoginCode(
     device=b"\x0a",
     approved=True,
 )
+security_event = SecurityEvent(
+    id=974,
+    user_id=ANN,
+    type="app_authorized",
+    detail="Wiki",
+    target_id=300,
+    session_id=975,
+    os="Linux",
+    platform="Firefox",
+    alert=True,
+)
+former_address = FormerAddress(
+    id=976,
+    user_id=ANN,
+    link_hash=b"\x0d\xf3",
+    address=b"\x0e",
+    hash=b"\x0f",
+    verified_at_ms=12,
+    session_id=975,
+)
 voice_remote = VoiceRemote(
     id=997,
     user_id=ANN,
@@ -623,6 +646,8 @@ ENTITIES: list[Struct] = [
     device,
     voice_remote,
     login_code,
+    security_event,
+    former_address,
     outbox_entry,
     stream_position,
     receipt,
@@ -796,6 +821,8 @@ async def stored_entities(directory: SqlMetadataStore) -> list[Struct]:
     found += await directory.list_integrations(application.id)
     found += await directory.voice_remotes(ANN)
     found += await directory.list_login_codes(13)
+    found += await directory.security_events(ANN, 1000, 10)
+    found += await directory.former_addresses(ANN)
     found += [
         ArchiveConsent(guild_id=int(row.guild_id), user_id=ANN, choice=row.choice)
         for row in await directory.archive_consents(ANN)

@@ -12,7 +12,7 @@ import aiohttp
 import pytest
 from playwright.async_api import Browser, BrowserContext, Error, Page, expect
 
-from hearth.actions.users.auth.sessions import session_id_hash
+from hearth.actions.users.auth.tokens import session_id_hash
 from tests.support.e2e.browser import (
     CHROMIUM,
     HEADLESS_SHELL,

@@ -7,7 +7,7 @@ from typing import Any
 import msgspec
 import pytest
 
-from hearth.actions.users.auth.registration import create_one_time_link
+from hearth.actions.users.auth.one_time_links import create_one_time_link
 from hearth.core.errors import INVALID_FORM, ApiError, ErrorSpec
 from hearth.core.operations import ANONYMOUS, OPERATIONS, OPERATOR
 from hearth.core.serialization import decode

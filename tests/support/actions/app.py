@@ -369,10 +369,13 @@ class AppHarness:
         return replica.snapshot
 
     def take_events(self) -> list[str]:
-        """Return the names of new events at the entry process, and forget them."""
+        """Return the names of new events at the entry process, and forget them.
+
+        Entries of the security history come with every login, so only their own tests see them.
+        """
         names = [event.name for commit in self.commits for event in commit.events]
         self.commits.clear()
-        return names
+        return [name for name in names if name != "SECURITY_EVENT_CREATE"]
 
     async def differences(self) -> list[tuple[object, object]]:
         """Return the parts of aggregates that differ between memory and SQL.

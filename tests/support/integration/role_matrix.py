@@ -652,6 +652,10 @@ REST: dict[str, Row] = {
         dict.fromkeys(ROLES, 50020), body=NO_PASSKEY | {"name": "x", "claim": "x"}
     ),
     "create_recovery_key": Row(people(50035), body={"password": "x"}),
+    "secure_my_account": Row(people(50035), body={"password": "x"}),
+    "review_my_account": Row(people(200)),
+    "remove_review_item": Row(people(50035), body={"password": "x", "type": "friend", "id": "1"}),
+    "get_security_history": Row(people(200)),
     "create_login_code": Row(people(50035), body={"password": "x"}),
     "get_login_code": Row(people(200)),
     "approve_login_code": Row(people(990053), body={"number": "123"}),

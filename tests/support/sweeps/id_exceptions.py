@@ -15,6 +15,9 @@ NOT_SWEPT = {
     r"execute_(slack|github)_compatible_webhook body\S+": "The ID belongs to another service.",
     r"steer_invitation body\S+|(un)?register_device body.token": "It belongs to another service.",
     r"request_voice_state body.rejoin_session_id": "It is compared only with the caller's own.",
+    r"secure_my_account body.keep_method_id|remove_review_item body.id": (
+        "It is looked up in the caller's own list, which `test_secure.py` tries."
+    ),
     r"update_guild_vanity_url body.code": "It is a new name.",
     r"delete_favorite_gif path.key": "It is the hash of a URL in the caller's own list.",
     r"get_sticker_pack path.pack_id": "Packs are public.",

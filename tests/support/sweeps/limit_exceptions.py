@@ -18,7 +18,7 @@ UNTRIED = {
     r"operator.sso_checks .*": "It paces a job, or shortens its alert.",
     r".* MAX_(PROBLEMS|DETAILS|FINDINGS|ROOMS|STAGES|SAMPLE_MEMBERS|WIDGET_MEMBERS|LISTED_RESETS"
     r"|DECISIONS|(MENTION_)?POSTS|(MISSED|COUNTED)_MESSAGES"
-    r"|NAMED_RULES|COUNTED_ACTIONS|RESULTS|GAPS"
+    r"|LISTED_ITEMS|NAMED_RULES|COUNTED_ACTIONS|RESULTS|GAPS"
     r"|(TEXT|FIELD|SUMMARY|ALERT|TITLE|NAME)_LENGTH)|.* get_guild_person MAX_ACTIONS"
     r"|.* list_manual_changes MAX_ENTRIES": ("It shortens a summary for display."),
     r"runtime.overload .*": "It limits load, not input. The overload tests reach it.",

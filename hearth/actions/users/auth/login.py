@@ -1,4 +1,4 @@
-"""Logging in and out.
+"""Logging in.
 
 A login has up to three steps:
 
@@ -13,6 +13,7 @@ fail if it has changed.
 
 import hashlib
 from contextlib import suppress
+from typing import NamedTuple, cast
 
 from msgspec.structs import replace
 
@@ -28,11 +29,11 @@ from hearth.actions.users.auth.tokens import (
     require_local_logins,
 )
 from hearth.actions.users.email_addresses import user_by_email
-from hearth.core.commits import Commit
 from hearth.core.encryption import unseal_ticket
 from hearth.core.errors import (
     ACCOUNT_DISABLED,
     INVALID_MFA_TICKET,
+    UNAUTHORIZED,
     ApiError,
     invalid_form,
     invalid_login,
@@ -47,15 +48,25 @@ from hearth.core.users.auth.models import (
     PasswordRehash,
     normalize_password,
 )
+from hearth.core.users.auth.security import LoginMethod
 from hearth.core.users.models import Credential, LoginForm, LoginObject, LoginSettings, Token, User
 from hearth.core.users.usernames import normalize_username
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.follow_ups import follow_up
 from hearth.runtime.languages import load_locale
 from hearth.runtime.runtime import Runtime
-from hearth.runtime.scopes import HumanScope, Params, PublicScope, Scope, SystemUserScope
+from hearth.runtime.scopes import Params, PublicScope, Scope, SystemUserScope
 
 MFA_TICKET_TTL_S = 300
+
+
+class FirstFactor(NamedTuple):
+    """How a user was identified, and the fingerprint of their credentials at that time."""
+
+    fingerprint: str
+    method: LoginMethod = "password"
+    method_id: int = 0
+
 
 # First factor
 
@@ -94,8 +105,8 @@ async def login(scope: PublicScope, body: LoginForm) -> LoginObject:
 
     if password != normalize_password(password):
         credential = await _rehash_password(runtime, credential, password)
-    fingerprint = await _credentials_fingerprint(runtime, credential)
-    return await _complete_first_factor(scope, user, fingerprint, attempt, undelete=body.undelete)
+    first = FirstFactor(await _credentials_fingerprint(runtime, credential))
+    return await _complete_first_factor(scope, user, first, attempt, undelete=body.undelete)
 
 
 async def complete_passwordless_login(
@@ -108,28 +119,16 @@ async def complete_passwordless_login(
     if not users or credential is None:  # The account is being deleted.
         raise ApiError(ACCOUNT_DISABLED)
     fingerprint = await _credentials_fingerprint(runtime, credential, method.id)
-    return await _complete_first_factor(
-        scope,
-        users[0],
-        fingerprint,
-        attempt,
-        undelete=undelete,
-        is_local=not isinstance(method, SsoIdentity),
-    )
+    first = FirstFactor(fingerprint, "passkey" if isinstance(method, Passkey) else "sso", method.id)
+    return await _complete_first_factor(scope, users[0], first, attempt, undelete=undelete)
 
 
 async def _complete_first_factor(
-    scope: Scope,
-    user: User,
-    fingerprint: str,
-    attempt: LoginAttempt,
-    *,
-    undelete: bool,
-    is_local: bool = True,
+    scope: Scope, user: User, first: FirstFactor, attempt: LoginAttempt, *, undelete: bool
 ) -> LoginObject:
     """Return a token or a second-factor ticket. Every login method ends up here."""
     runtime = scope.runtime
-    if is_local:
+    if first.method != "sso":
         require_local_logins(runtime)
     await require_enabled(runtime, user.id, undelete=undelete)
     factor = await runtime.metadata.second_factor(user.id)
@@ -142,11 +141,11 @@ async def _complete_first_factor(
             backup=True,
             sms=False,
             webauthn=None,
-            ticket=_issue_mfa_ticket(runtime, user.id, fingerprint, undelete=undelete),
+            ticket=_issue_mfa_ticket(runtime, user.id, first, undelete=undelete),
         )
     if undelete:
         await reenable_account(runtime, user.id)
-    token = await _begin_session(scope, user, fingerprint)
+    token = await _begin_session(scope, user, first)
     return LoginObject(
         user_id=str(user.id), token=token, user_settings=await _login_settings(runtime, user.id)
     )
@@ -202,7 +201,7 @@ async def _complete_second_factor(
     scope: PublicScope, body: MfaLogin, *, recovery: bool
 ) -> MfaLoginObject:
     runtime = scope.runtime
-    user, fingerprint, undelete = await _redeem_mfa_ticket(runtime, body.ticket)
+    user, first, undelete = await _redeem_mfa_ticket(runtime, body.ticket)
     await require_enabled(runtime, user.id, undelete=undelete)
 
     attempt = await begin_attempt(scope, f"mfa {user.id}", user.id)
@@ -212,24 +211,27 @@ async def _complete_second_factor(
 
     if undelete:
         await reenable_account(runtime, user.id)
-    token = await _begin_session(scope, user, fingerprint)
+    token = await _begin_session(scope, user, first)
     settings = await _login_settings(runtime, user.id)
     return MfaLoginObject(user_id=str(user.id), token=token, user_settings=settings)
 
 
-def _issue_mfa_ticket(runtime: Runtime, user_id: int, fingerprint: str, *, undelete: bool) -> str:
+def _issue_mfa_ticket(runtime: Runtime, user_id: int, first: FirstFactor, *, undelete: bool) -> str:
     """Return an encrypted proof of the first factor, which any worker can redeem."""
     expires_at = int(runtime.clock.wall()) + MFA_TICKET_TTL_S
-    payload = f"{user_id} {expires_at} {int(undelete)} {fingerprint}".encode()
+    payload = f"{user_id} {expires_at} {int(undelete)} {':'.join(map(str, first))}".encode()
     return runtime.seal_ticket("login", payload)
 
 
-async def _redeem_mfa_ticket(runtime: Runtime, ticket: str) -> tuple[User, str, bool]:
-    """Validate a ticket, and return its user, fingerprint and `undelete` flag."""
+async def _redeem_mfa_ticket(runtime: Runtime, ticket: str) -> tuple[User, FirstFactor, bool]:
+    """Validate a ticket, and return its user, first factor and `undelete` flag."""
     payload = unseal_ticket(runtime.settings.key, "login", ticket)
     if payload is None:
         raise ApiError(INVALID_MFA_TICKET)
-    user_id, expires_at, undelete, fingerprint = payload.decode().split()
+    user_id, expires_at, undelete, first_text = payload.decode().split()
+    if first_text.count(":") != 2:  # An earlier version has issued it.
+        raise ApiError(INVALID_MFA_TICKET)
+    fingerprint, method, method_id = first_text.split(":")
     credential = await runtime.metadata.credential(int(user_id))
     users = await runtime.metadata.users([int(user_id)])
     if (
@@ -239,21 +241,24 @@ async def _redeem_mfa_ticket(runtime: Runtime, ticket: str) -> tuple[User, str, 
         or await _credentials_fingerprint(runtime, credential) != fingerprint
     ):
         raise ApiError(INVALID_MFA_TICKET)
-    return users[0], fingerprint, undelete == "1"
+    first = FirstFactor(fingerprint, cast("LoginMethod", method), int(method_id))
+    return users[0], first, undelete == "1"
 
 
 # Session
 
 
 # On a crash: the effect is that of a lost response.
-async def _begin_session(scope: Scope, user: User, fingerprint: str) -> str:
-    """Issue a token, unless the user's credentials no longer match `fingerprint`."""
+async def _begin_session(scope: Scope, user: User, first: FirstFactor) -> str:
+    """Issue a token, unless the user's credentials have changed since the first factor."""
     runtime = scope.runtime
     steps = new_device_steps(runtime, user.id, login_facts(scope))
     async with follow_up(scope, *steps, background=True) as entries:
         # The first factor has checked the login method.
-        token = await issue_token(runtime, user, scope, entries, is_local=False)
-        session = NewLogin(token=hashlib.sha256(token.encode()).digest(), mark=fingerprint)
+        token = await issue_token(
+            runtime, user, first.method, scope, entries, is_local=False, method_id=first.method_id
+        )
+        session = NewLogin(token=hashlib.sha256(token.encode()).digest(), mark=first.fingerprint)
         await dispatch(runtime, confirm_login, SYSTEM, {"user_id": user.id}, session)
     return token
 
@@ -309,12 +314,5 @@ async def reauthenticate(scope: Scope, password: str | None, *, field: str = "pa
     ):
         raise invalid_form(((field,), "PASSWORD_DOES_NOT_MATCH", "Password does not match."))
     await attempt.succeed()
-
-
-@operation("POST", "/auth/logout", extension=True)
-async def logout(scope: HumanScope) -> None:
-    """Revoke the caller's token and close its gateway sessions."""
-    token = Token(hash=scope.caller.token, user_id=scope.caller.user_id, created_at_ms=0)
-    async with scope.runtime.account_guard(Commit(token.user_id, 0, 0, (), [token])):
-        await scope.runtime.write([], [token])
-        scope.publish([], delete=[token])
+    if scope.caller.token in scope.runtime.tokens.revoked:  # It ended during the hash.
+        raise ApiError(UNAUTHORIZED)

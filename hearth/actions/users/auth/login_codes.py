@@ -25,6 +25,7 @@ from hearth.actions.users.auth.tokens import (
     request_info,
     require_enabled,
     require_local_logins,
+    save_session,
 )
 from hearth.actions.users.auth.typed_codes import generate_typed_code, normalize_typed_code
 from hearth.core.encryption import keyed_hash
@@ -147,6 +148,7 @@ async def approve_login_code(scope: HumanScope, body: LoginCodeApproval) -> None
     if row.device is None:  # An earlier attempt succeeded.
         return
     await require_enabled(runtime, caller_id)
+    approver = await tickets.require_active_session(scope)
     facts = unseal_body(runtime, SealedBody(row.device), LoginFacts)
     os, platform = identify_client(facts.agent, facts.properties)
     token = Token(
@@ -156,11 +158,12 @@ async def approve_login_code(scope: HumanScope, body: LoginCodeApproval) -> None
         os=os,
         platform=platform,
         address=hash_ip_address(runtime, facts.address),
+        method_id=approver.method_id,  # Deleting a passkey also ends what its sessions have let in.
     )
     approved = replace(row, device=None, approved=True)
     steps = new_device_steps(runtime, caller_id, facts)
     async with follow_up(scope, *steps, background=True) as entries:
-        await runtime.save([token], store_only=[approved, *entries])
+        await save_session(runtime, token, "code", [approved, *entries])
 
 
 @operation("DELETE", PATH, commits=True, extension=True)

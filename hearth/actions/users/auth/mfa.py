@@ -8,13 +8,14 @@ from urllib.parse import quote
 from msgspec.structs import replace
 
 from hearth.actions.users.auth.attempts import begin_attempt
+from hearth.actions.users.auth.history import build_security_event
 from hearth.actions.users.auth.login import reauthenticate
 from hearth.actions.users.auth.mfa_codes import (
     consume_mfa_code,
     hash_backup_code,
     normalize_mfa_code,
 )
-from hearth.actions.users.auth.sessions import rotate_token
+from hearth.actions.users.auth.revocation import plan_revocation
 from hearth.actions.users.users import render_own_user
 from hearth.core.errors import (
     INVALID_MFA_CODE,
@@ -32,6 +33,7 @@ from hearth.core.notifications.email.templates import truncate_line
 from hearth.core.operations import operation
 from hearth.core.patch import diff_fields
 from hearth.core.rate_limits import Rate
+from hearth.core.users.auth.access import Trigger
 from hearth.core.users.auth.login_methods import TotpQr, TotpQrForm
 from hearth.core.users.auth.models import (
     BackupCodeObject,
@@ -106,26 +108,29 @@ async def enable_totp(scope: HumanScope, body: TotpEnable) -> TotpEnabled:
     await attempt.succeed()
     encrypted = runtime.seal(f"totp {caller_id}", secret)
     factor = SecondFactor(user_id=caller_id, secret=encrypted, step=step)
-    codes, rows = _generate_backup_codes(runtime, caller_id)
-    old_codes = await runtime.metadata.recovery_codes(caller_id)
-    event = UserUpdate(caller_id, await render_own_user(runtime, caller_id, mfa=True))
-    token = await rotate_token(scope, store_only=[factor, *rows], delete=old_codes, events=[event])
-    return TotpEnabled(token=token, backup_codes=codes)
+    codes, rows = generate_backup_codes(runtime, caller_id)
+    plan = await plan_revocation(scope, Trigger.SECOND_FACTOR_CHANGE)
+    plan.store += [factor, *rows]
+    plan.events.append(UserUpdate(caller_id, await render_own_user(runtime, caller_id, mfa=True)))
+    plan.record(await build_security_event(scope, "second_factor_enabled"))
+    await plan.commit()
+    return TotpEnabled(token=plan.new_token, backup_codes=codes)
 
 
 @operation("POST", "/users/@me/mfa/totp/disable", commits=True, extension=True)
 async def disable_totp(scope: HumanScope, body: TotpDisable) -> TokenObject:
     """Disable the second factor. All other sessions of the caller end."""
     runtime, caller_id = scope.runtime, scope.caller.user_id
-    factor = await runtime.metadata.second_factor(caller_id)
-    if factor is None:
+    if await runtime.metadata.second_factor(caller_id) is None:
         raise ApiError(MFA_NOT_ENABLED)
     attempt = await begin_attempt(scope, f"mfa {caller_id}", caller_id)
     await consume_mfa_code(runtime, caller_id, MfaCodeSubmission(body.code))
     await attempt.succeed()
-    old_codes = await runtime.metadata.recovery_codes(caller_id)
-    event = UserUpdate(caller_id, await render_own_user(runtime, caller_id, mfa=False))
-    return TokenObject(token=await rotate_token(scope, delete=[factor, *old_codes], events=[event]))
+    plan = await plan_revocation(scope, Trigger.SECOND_FACTOR_CHANGE)
+    plan.events.append(UserUpdate(caller_id, await render_own_user(runtime, caller_id, mfa=False)))
+    plan.record(await build_security_event(scope, "second_factor_disabled", is_quiet=True))
+    await plan.commit()
+    return TokenObject(token=plan.new_token)
 
 
 @operation(
@@ -140,8 +145,10 @@ async def regenerate_backup_codes(scope: HumanScope, body: BackupCodesForm) -> B
     if not body.regenerate:
         message = "Backup codes are shown only once. To get new ones, regenerate them."
         raise invalid_form((("regenerate",), "CODES_NOT_KEPT", message))
-    codes, rows = _generate_backup_codes(runtime, caller_id)
-    await runtime.write(rows, await runtime.metadata.recovery_codes(caller_id))
+    codes, rows = generate_backup_codes(runtime, caller_id)
+    old_codes = await runtime.metadata.recovery_codes(caller_id)
+    event = await build_security_event(scope, "backup_codes_created")
+    await runtime.commit(scope.aggregate, [], old_codes, [event], [*rows, event.row])
     return BackupCodes(backup_codes=codes)
 
 
@@ -167,7 +174,7 @@ async def set_guild_mfa_level(scope: GuildScope, body: MfaLevelPut) -> MfaLevelO
     return MfaLevelObject(level=body.level)
 
 
-def _generate_backup_codes(
+def generate_backup_codes(
     runtime: Runtime, user_id: int
 ) -> tuple[list[BackupCodeObject], list[RecoveryCode]]:
     """Return new backup codes, and the rows that store them."""

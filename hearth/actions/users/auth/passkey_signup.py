@@ -9,6 +9,7 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from hearth.actions.users.auth import passkey_protocol, tickets
+from hearth.actions.users.auth.history import build_security_event
 from hearth.actions.users.auth.login import reauthenticate
 from hearth.actions.users.auth.passkey_protocol import CHALLENGE_TTL_S
 from hearth.actions.users.auth.passkeys import (
@@ -93,6 +94,7 @@ async def create_recovery_key(scope: HumanScope, body: PasswordForm) -> Recovery
         raise invalid_form((("password",), "HAS_PASSWORD", message))
     key, row = generate_recovery_key(runtime, caller_id)
     old = await load_recovery_keys(runtime, caller_id)
+    event = await build_security_event(scope, "recovery_key_created")
     async with follow_up(scope, *security_email_steps(scope, caller_id, "login method")) as entries:
-        await runtime.write([row, *entries], old)
+        await runtime.commit(scope.aggregate, [], old, [event], [row, event.row, *entries])
     return RecoveryKeyObject(recovery_key=key)

@@ -10,6 +10,8 @@ from msgspec.structs import replace
 
 from hearth.actions.users.auth import passkey_protocol, tickets
 from hearth.actions.users.auth.attempts import LoginAttempt, begin_attempt
+from hearth.actions.users.auth.grants import require_grant
+from hearth.actions.users.auth.history import build_security_event
 from hearth.actions.users.auth.login import complete_passwordless_login, reauthenticate
 from hearth.actions.users.auth.login_methods import passkey_domain, require_other_login_method
 from hearth.actions.users.auth.passkey_protocol import (
@@ -17,12 +19,14 @@ from hearth.actions.users.auth.passkey_protocol import (
     InvalidCredentialError,
     RelyingParty,
 )
+from hearth.actions.users.auth.revocation import plan_removal
 from hearth.actions.users.auth.security_emails import security_email_steps
+from hearth.core.commits import Entity
 from hearth.core.errors import ROUTE_NOT_FOUND, ApiError, invalid_form
 from hearth.core.operations import SYSTEM, operation
-from hearth.core.outbox import OutboxEntry
 from hearth.core.ports.errors import ConflictError
 from hearth.core.rate_limits import Rate
+from hearth.core.users.auth.access import Access
 from hearth.core.users.auth.login_methods import (
     WEBAUTHN,
     ChallengeObject,
@@ -96,14 +100,14 @@ async def start_passkey_proof(scope: HumanScope) -> ChallengeObject:
 @operation("POST", "/users/@me/proofs/passkey", extension=True)
 async def prove_with_passkey(scope: HumanScope, body: PasskeyAssertionForm) -> ProofObject:
     """Return a proof that this session can send wherever the current password is needed."""
-    _, attempt = await _authenticate(
+    passkey, attempt = await _authenticate(
         scope,
         tickets.session_purpose(scope, PROOF_PURPOSE),
         body,
         expected_user_id=scope.caller.user_id,
     )
     await attempt.succeed()
-    return tickets.issue_proof(scope)
+    return tickets.issue_proof(scope, method_id=passkey.id)
 
 
 def _issue_challenge(
@@ -176,6 +180,7 @@ async def list_passkeys(scope: HumanScope) -> list[PasskeyObject]:
     return [passkey_object(passkey, passkey_domain(scope.runtime)) for passkey in passkeys]
 
 
+# On a crash: only state in memory is lost.
 @operation("POST", PASSKEYS_PATH, commits=True, rate=Rate(20, per=60), extension=True)
 async def create_passkey(scope: HumanScope, body: PasskeyCreate) -> PasskeyCreated:
     """Register a passkey in two calls.
@@ -211,11 +216,13 @@ async def create_passkey(scope: HumanScope, body: PasskeyCreate) -> PasskeyCreat
         raise tickets.invalid_ticket_error()
     passkey = await verify_new_passkey(runtime, caller_id, challenge, body.credential or "", name)
     steps = security_email_steps(scope, caller_id, "login method")
+    event = await build_security_event(scope, "passkey_added", name)
     try:
         async with follow_up(scope, *steps) as entries:
-            await _save_passkey(runtime, passkey, challenge, used_challenges, entries)
+            await _save_passkey(runtime, passkey, challenge, used_challenges, [event.row, *entries])
     except ConflictError:
         raise _passkey_exists_error() from None
+    runtime.notify_user(event)
     return PasskeyCreated(id=str(passkey.id), type=WEBAUTHN, name=name)
 
 
@@ -247,11 +254,17 @@ async def update_passkey(scope: HumanScope, passkey_id: int, body: PasskeyPatch)
 
 @operation("DELETE", PASSKEYS_PATH + "/{passkey_id}", commits=True, extension=True)
 async def delete_passkey(scope: HumanScope, passkey_id: int, body: PasswordForm) -> None:
-    """Delete one of the caller's passkeys, unless it is their last login method."""
-    passkey = await _require_own_passkey(scope, passkey_id)
+    """Delete one of the caller's passkeys, unless it is their last login method.
+
+    The other sessions that it has opened end.
+    """
+    runtime, caller_id = scope.runtime, scope.caller.user_id
+    grant = await require_grant(runtime, caller_id, Access.PASSKEY, passkey_id)
     await reauthenticate(scope, body.password)
-    await require_other_login_method(scope.runtime, scope.caller.user_id, passkey_id)
-    await scope.runtime.write([], [passkey])
+    await require_other_login_method(runtime, caller_id, passkey_id)
+    plan = await plan_removal(scope, [grant], keep=scope.caller.token)
+    plan.record(await build_security_event(scope, "passkey_removed", grant.name))
+    await plan.commit()
 
 
 async def _require_own_passkey(scope: HumanScope, passkey_id: int) -> Passkey:
@@ -266,14 +279,14 @@ async def _save_passkey(
     passkey: Passkey,
     challenge: bytes,
     used_challenges: Sequence[UsedChallenge],
-    entries: Sequence[OutboxEntry] = (),
+    rows: Sequence[Entity] = (),
 ) -> None:
     """Store a passkey and its used challenge, and prune expired challenges."""
     now = runtime.wall_ms()
     until = now + 2 * CHALLENGE_TTL_S * 1000  # Outlive the ticket, to allow for clock skew.
     used = UsedChallenge(user_id=passkey.user_id, challenge=challenge, expires_at_ms=until)
     await runtime.write(
-        [passkey, used, *entries],
+        [passkey, used, *rows],
         [row for row in used_challenges if row.expires_at_ms < runtime.expiry_clock.now_ms()],
     )
 

@@ -1,7 +1,7 @@
 """Remembers revoked sessions, so that their devices know to delete unsent drafts.
 
-A session that was merely lost, for example by restoring a backup, is not recorded. Its device keeps
-the drafts for the next login.
+A session that was merely lost, for example by restoring a backup, is not recorded. Neither is one
+that a token alone has ended, which may be a thief's. Its device keeps the drafts.
 """
 
 import hashlib

@@ -1,43 +1,28 @@
 """Listing and revoking login sessions (discord-userdoccers)."""
 
-import base64
-import hashlib
 import logging
-from collections.abc import Sequence
 
-from msgspec import UNSET
-from msgspec.structs import replace
-
-from hearth.actions.messages.scheduled import hold_scheduled
+from hearth.actions.users.auth.history import build_security_event
 from hearth.actions.users.auth.login import reauthenticate
-from hearth.actions.users.auth.registration import links_created_by
-from hearth.actions.users.auth.revoked_sessions import revocation_rows
-from hearth.actions.users.auth.tokens import make_token
+from hearth.actions.users.auth.revocation import plan_revocation
+from hearth.actions.users.auth.tokens import session_id_hash
 from hearth.actions.users.last_seen import flush_last_seen
-from hearth.core.commits import Entity
 from hearth.core.errors import invalid_form
-from hearth.core.events.base import Event
 from hearth.core.operations import operation
 from hearth.core.ports.errors import ConflictError, StorageError
+from hearth.core.users.auth.access import Trigger
 from hearth.core.users.auth.models import (
     AuthSessionsLogout,
     AuthSessionsObject,
     TokenUse,
     auth_session_object,
 )
-from hearth.core.users.events import AuthSessionChange
 from hearth.runtime.runtime import Runtime
-from hearth.runtime.scopes import HumanScope, UserScope
+from hearth.runtime.scopes import HumanScope
 
 logger = logging.getLogger(__name__)
 
 TOKEN_USE_FLUSH_INTERVAL_S = 600.0
-
-
-def session_id_hash(token_hash: bytes) -> str:
-    """Return the public ID of a session, which reveals nothing about its token."""
-    digest = hashlib.sha256(b"auth session" + token_hash).digest()
-    return base64.urlsafe_b64encode(digest).rstrip(b"=").decode()
 
 
 @operation("GET", "/auth/sessions", extension=True)
@@ -61,9 +46,12 @@ async def list_auth_sessions(scope: HumanScope) -> AuthSessionsObject:
 
 @operation("POST", "/auth/sessions/logout", commits=True, extension=True)
 async def logout_auth_sessions(scope: HumanScope, body: AuthSessionsLogout) -> None:
-    """End some of the caller's login sessions and close their connections."""
+    """End some of the caller's login sessions and close their connections.
+
+    With `password`, those devices also erase their drafts.
+    """
     runtime, caller_id = scope.runtime, scope.caller.user_id
-    if body.password is not UNSET and body.password is not None:
+    if body.password:
         await reauthenticate(scope, body.password)
     requested = {*body.session_id_hashes}
     tokens = await runtime.metadata.user_tokens(caller_id)
@@ -77,49 +65,22 @@ async def logout_auth_sessions(scope: HumanScope, body: AuthSessionsLogout) -> N
                 if item not in revoked_hashes
             )
         )
-    ends_others = any(item.hash != scope.caller.token for item in revoked)
-    links = await links_created_by(runtime, caller_id) if ends_others else []
-    trusted = {token.hash: token.hash for token in tokens if token not in revoked}
-    held, events = await hold_scheduled(runtime, caller_id, trusted) if ends_others else ((), ())
-    await runtime.commit(
-        scope.aggregate, [], [*revoked, *links], events, [*revocation_rows(runtime, revoked), *held]
-    )
+    is_proven = bool(body.password)
+    if all(token.hash == scope.caller.token for token in revoked):
+        plan = await plan_revocation(scope, Trigger.LOGOUT, is_proven=is_proven)
+    else:
+        plan = await plan_revocation(
+            scope, Trigger.DEVICE_LOGOUT, sessions=revoked, is_proven=is_proven
+        )
+        plan.record(await build_security_event(scope, "logout_others"))
+    await plan.commit()
 
 
-async def rotate_token(
-    scope: UserScope,
-    *,
-    save: Sequence[Entity] = (),
-    store_only: Sequence[Entity] = (),
-    delete: Sequence[Entity] = (),
-    events: Sequence[Event] = (),
-) -> str:
-    """Save a change, revoke all tokens and console links of the caller, and return a new token.
-
-    The caller's own gateway sessions continue with the new token. The caller must hold the lock of
-    its aggregate.
-    """
-    runtime, caller_id = scope.runtime, scope.caller.user_id
-    old = await runtime.metadata.user_tokens(caller_id)
-    text, new = make_token(runtime, caller_id, scope)
-    current = next((row for row in old if row.hash == scope.caller.token), None)
-    if current is not None:
-        new = replace(new, os=current.os, platform=current.platform, address=current.address)
-    # Deleting a token deletes its devices. Those of the caller continue with the new token.
-    devices = [
-        replace(row, login=new.hash)
-        for row in await runtime.metadata.list_devices(caller_id)
-        if row.login == scope.caller.token
-    ]
-    changed = AuthSessionChange(caller_id, scope.caller.token, new.hash, session_id_hash(new.hash))
-    others = revocation_rows(runtime, [row for row in old if row is not current])
-    held, updates = await hold_scheduled(runtime, caller_id, {scope.caller.token: new.hash})
-    store_only = [*store_only, new, *devices, *others, *held]
-    links = await links_created_by(runtime, caller_id)
-    await runtime.commit(
-        scope.aggregate, save, [*delete, *old, *links], [changed, *events, *updates], store_only
-    )
-    return text
+@operation("POST", "/auth/logout", commits=True, extension=True)
+async def logout(scope: HumanScope) -> None:
+    """Revoke the caller's token and close its gateway sessions."""
+    plan = await plan_revocation(scope, Trigger.LOGOUT, is_proven=False)
+    await plan.commit()
 
 
 async def flush_token_uses(runtime: Runtime) -> None:

@@ -15,6 +15,8 @@ from msgspec.structs import replace
 
 from hearth.actions.users.auth import tickets
 from hearth.actions.users.auth.attempts import LoginAttempt, begin_attempt
+from hearth.actions.users.auth.grants import provider_name, require_grant
+from hearth.actions.users.auth.history import build_security_event, client_params
 from hearth.actions.users.auth.login import complete_passwordless_login, reauthenticate
 from hearth.actions.users.auth.login_methods import identity_object, require_other_login_method
 from hearth.actions.users.auth.registration import (
@@ -24,13 +26,13 @@ from hearth.actions.users.auth.registration import (
     require_registration_allowed,
     throttle_by_ip,
 )
+from hearth.actions.users.auth.revocation import plan_removal
 from hearth.actions.users.auth.security_emails import (
     security_email_steps,
 )
 from hearth.actions.users.auth.sso_groups import change_identity, sync_groups
 from hearth.actions.users.auth.sso_removals import remove_members
 from hearth.core.errors import (
-    ROUTE_NOT_FOUND,
     SSO_GROUP_REQUIRED,
     SSO_REQUIRED,
     ApiError,
@@ -41,6 +43,7 @@ from hearth.core.operations import SYSTEM, operation
 from hearth.core.ports.errors import ConflictError, StorageError, failure_reason
 from hearth.core.rate_limits import Rate
 from hearth.core.users import usernames
+from hearth.core.users.auth.access import Access
 from hearth.core.users.auth.login_methods import (
     IdentityChange,
     IdentityObject,
@@ -61,7 +64,6 @@ from hearth.core.users.auth.sso_policy import SsoPolicy
 from hearth.core.users.models import Credential
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.follow_ups import follow_up
-from hearth.runtime.languages import accept_language
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import HumanScope, PublicScope, Scope, SystemUserScope
 
@@ -241,7 +243,7 @@ async def prove_with_sso(scope: HumanScope, body: SsoCallbackForm) -> ProofObjec
     await attempt.succeed()
     identity = await _record_login(scope.runtime, provider, identity, profile)
     await _apply_groups(scope.runtime, provider, identity, profile)
-    return tickets.issue_proof(scope)
+    return tickets.issue_proof(scope, method_id=identity.id)
 
 
 # On a crash: the callee makes the whole change.
@@ -262,8 +264,7 @@ async def link_identity(scope: HumanScope, body: SsoCallbackForm) -> IdentityObj
         )
         identity = confirmed_identity(runtime, provider.policy, identity, profile)
         link = LinkIdentityRequest(identity=identity, session=scope.caller.token)
-        params = {"user_id": caller_id, "language": accept_language(scope)}
-        await dispatch(runtime, save_identity, SYSTEM, params, link)
+        await dispatch(runtime, save_identity, SYSTEM, client_params(scope, caller_id), link)
     await _apply_groups(runtime, provider, identity, profile)
     return identity_object(runtime, identity)
 
@@ -282,9 +283,12 @@ async def save_identity(scope: SystemUserScope, body: LinkIdentityRequest) -> No
     if await runtime.metadata.token(body.session) is None:
         raise tickets.invalid_ticket_error()
     steps = security_email_steps(scope, body.identity.user_id, "login method")
+    name = provider_name(runtime, body.identity.issuer)
+    event = await build_security_event(scope, "identity_added", name)
     try:
         async with follow_up(scope, *steps) as entries:
-            await runtime.write([body.identity, *entries])
+            rows = [body.identity, event.row, *entries]
+            await runtime.commit(scope.aggregate, [], [], [event], rows)
     except ConflictError:
         message = "One of the two accounts is linked already. Unlink it first."
         raise invalid_form((("provider",), "IDENTITY_LINKED", message)) from None
@@ -292,20 +296,19 @@ async def save_identity(scope: SystemUserScope, body: LinkIdentityRequest) -> No
 
 @operation("DELETE", "/users/@me/sso/identities/{identity_id}", commits=True, extension=True)
 async def unlink_identity(scope: HumanScope, identity_id: int, body: PasswordForm) -> None:
-    """Unlink an account at a provider, unless it is managed or the caller's last login method."""
+    """Unlink an account at a provider, unless it is managed or the caller's last login method.
+
+    The other sessions that it has opened end.
+    """
     runtime, caller_id = scope.runtime, scope.caller.user_id
-    identities = [
-        identity
-        for identity in await runtime.metadata.identities(caller_id)
-        if identity.id == identity_id
-    ]
-    if not identities:
-        raise ApiError(ROUTE_NOT_FOUND)
-    if identity_object(runtime, identities[0]).managed:
+    grant = await require_grant(runtime, caller_id, Access.IDENTITY, identity_id)
+    if grant.is_managed:
         raise ApiError(SSO_REQUIRED)
     await reauthenticate(scope, body.password)
     await require_other_login_method(runtime, caller_id, identity_id)
-    await runtime.write([], identities)
+    plan = await plan_removal(scope, [grant], keep=scope.caller.token)
+    plan.record(await build_security_event(scope, "identity_removed", grant.name))
+    await plan.commit()
 
 
 # The authorization code flow

@@ -11,6 +11,7 @@ from hearth.core.ports.errors import ConflictError
 from hearth.core.ports.preconditions import Insert
 from hearth.core.users.auth.login_methods import ProofObject
 from hearth.core.users.auth.models import OneTimeLink
+from hearth.core.users.models import Token
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import Scope
 
@@ -85,24 +86,27 @@ def invalid_ticket_error() -> ApiError:
     return invalid_form((("ticket",), "INVALID_TICKET", message))
 
 
-def session_purpose(scope: Scope, purpose: str) -> str:
-    """Return a `purpose` whose tickets only the caller's session can redeem."""
-    return f"{purpose} {scope.caller.user_id} {scope.caller.token.hex()}"
+def session_purpose(scope: Scope, purpose: str, token: bytes = b"") -> str:
+    """Return a `purpose` whose tickets only the caller's token can redeem, or else `token`."""
+    return f"{purpose} {scope.caller.user_id} {(token or scope.caller.token).hex()}"
 
 
-async def require_active_session(scope: Scope) -> None:
-    """Raise 401 if the caller's session has ended while the call waited for the aggregate's lock.
+async def require_active_session(scope: Scope) -> Token:
+    """Return the caller's token. Raise 401 if the session has ended while the call waited.
 
     The tickets of a session end with it. Otherwise a waiting call could undo a recovery.
     """
-    if await scope.runtime.metadata.token(scope.caller.token) is None:
+    token = await scope.runtime.metadata.token(scope.caller.token)
+    if token is None:
         raise ApiError(UNAUTHORIZED)
+    return token
 
 
-def issue_proof(scope: Scope) -> ProofObject:
-    """Return a proof for a caller who has just used a passkey or logged in at a provider."""
-    proof = issue(scope.runtime, session_purpose(scope, "proof"), True, PROOF_TTL_S)
-    return ProofObject(proof=proof, expires_in=PROOF_TTL_S)
+def issue_proof(scope: Scope, token: bytes = b"", *, method_id: int = 0) -> ProofObject:
+    """Return a proof for a caller who has just shown that the account is theirs."""
+    proof = issue(scope.runtime, session_purpose(scope, "proof", token), True, PROOF_TTL_S)
+    method = str(method_id) if method_id else msgspec.UNSET
+    return ProofObject(proof=proof, expires_in=PROOF_TTL_S, method_id=method)
 
 
 def is_valid_proof(scope: Scope, text: str) -> bool:

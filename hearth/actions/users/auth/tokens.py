@@ -7,10 +7,13 @@ from collections.abc import Sequence
 
 from msgspec.structs import replace
 
+from hearth.core.commits import Entity
 from hearth.core.encryption import keyed_hash
 from hearth.core.errors import ACCOUNT_DISABLED, SSO_REQUIRED, ApiError
 from hearth.core.outbox import OutboxEntry
 from hearth.core.users.auth.models import ACTIVE, DISABLED
+from hearth.core.users.auth.security import LoginMethod, SecurityEvent
+from hearth.core.users.events import SecurityEventCreate
 from hearth.core.users.models import Token, User
 from hearth.core.users.user_agents import identify_client
 from hearth.runtime.runtime import Runtime
@@ -20,10 +23,12 @@ from hearth.runtime.scopes import Scope
 async def issue_token(
     runtime: Runtime,
     user: User,
+    method: LoginMethod,
     scope: Scope | None = None,
     entries: Sequence[OutboxEntry] = (),
     *,
     is_local: bool = True,
+    method_id: int = 0,
 ) -> str:
     """Create and store a token, unless the account is disabled.
 
@@ -33,8 +38,40 @@ async def issue_token(
         require_local_logins(runtime)
     await require_enabled(runtime, user.id)
     text, row = make_token(runtime, user.id, scope)
-    await runtime.save([row], store_only=entries)
+    if user.bot:
+        await runtime.save([row], store_only=entries)
+    else:
+        await save_session(runtime, replace(row, method_id=method_id), method, entries)
     return text
+
+
+# On a crash: only state in memory is lost.
+async def save_session(
+    runtime: Runtime, token: Token, method: LoginMethod, store_only: Sequence[Entity] = ()
+) -> None:
+    """Store a user's new session, record the login, and announce it on their other devices."""
+    is_signup = method == "signup"
+    event_id = runtime.make_id()
+    token = replace(token, session_id=token.user_id if is_signup else event_id)
+    login = SecurityEvent(
+        id=event_id,
+        user_id=token.user_id,
+        type="login",
+        detail=method,
+        session_id=token.session_id,
+        os=token.os,
+        platform=token.platform,
+        alert=not is_signup,
+    )
+    await runtime.save([token], store_only=[login, *store_only])
+    if not is_signup:
+        runtime.notify_user(SecurityEventCreate(login, token.hash))
+
+
+def session_id_hash(token_hash: bytes) -> str:
+    """Return the public ID of a session, which reveals nothing about its token."""
+    digest = hashlib.sha256(b"auth session" + token_hash).digest()
+    return base64.urlsafe_b64encode(digest).rstrip(b"=").decode()
 
 
 def format_token(user_id: int, wall: float, random: str) -> str:

@@ -357,10 +357,14 @@ class LoginMethodsObject(Struct, gc=False, kw_only=True):
 
 
 class ProofObject(Struct, gc=False, kw_only=True):
-    """A short-lived proof that this session can send instead of the current password."""
+    """A short-lived proof that this session can send instead of the current password.
+
+    `method_id` is the passkey or single sign-on link that has given it.
+    """
 
     proof: str
     expires_in: int
+    method_id: str | UnsetType = UNSET
 
 
 @wire_name("TotpQrAsked")

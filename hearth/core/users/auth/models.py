@@ -219,9 +219,13 @@ class ResetLinkForm(Struct, gc=False):
 
 
 class ResetLinkStatusObject(Struct, gc=False):
-    """The account whose password a reset link can set. `username` is null if it no longer works."""
+    """The account whose password a reset link can set. `username` is null if it no longer works.
+
+    A link that `restores_email` was sent to a replaced address, and also secures the account.
+    """
 
     username: str | None
+    restores_email: bool | UnsetType = UNSET
 
 
 @wire_name("Reset")

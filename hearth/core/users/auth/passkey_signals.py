@@ -1,4 +1,4 @@
-"""What a client passes to WebAuthn's signal methods. IDs and user handles are in base64url."""
+"""The arguments of WebAuthn's signal methods. IDs and user handles are in base64url."""
 
 from msgspec import Struct
 

@@ -14,7 +14,6 @@ from math import inf
 import msgspec
 from msgspec import Struct
 
-from hearth.core.cluster.invalidations import TokenRotation
 from hearth.core.commits import Commit, encode_commit
 from hearth.core.messages.dms.models import Recipient
 from hearth.core.ports.broker import RETENTION_S, Broker, Position, Publication, Topic
@@ -214,8 +213,6 @@ class SessionJournal:
         for entity in (*commit.save, *commit.delete):
             if isinstance(entity, Recipient):
                 self._track_users([entity.user_id])
-            elif isinstance(entity, TokenRotation):
-                self._track_users([entity.user])
         save = [entity for entity in commit.save if isinstance(entity, VOICE_TYPES)]
         delete = [entity for entity in commit.delete if isinstance(entity, VOICE_TYPES)]
         if save or delete:

@@ -130,6 +130,7 @@ class ConsoleQueries(BaseQueries):
         """Return the entries of password links from the console for a user, newest first."""
         clause = (
             "WHERE target_id = ? AND person_id <> 0 AND refused = 0"
-            " AND action IN ('create_reset_link', 'recover_user') ORDER BY id DESC LIMIT ?"
+            " AND action IN ('create_reset_link', 'recover_user', 'secure_user')"
+            " ORDER BY id DESC LIMIT ?"
         )
         return await self._few(OPERATOR_LOG, clause, user_id, limit)

@@ -19,7 +19,7 @@ from hearth.store.metadata.queries.relationships import load_presence_watchers, 
 from hearth.store.metadata.queries.sanctions import suspended_condition
 from hearth.store.sql.database import MAX_BATCH_KEYS, SqlConnection
 
-_GUILDS, _DMS, _ACCOUNT, _FACTOR, _ADDRESS, _RELATIONSHIPS, _OTHERS = range(7)
+_GUILDS, _DMS, _ACCOUNT, _FACTOR, _ADDRESS, _RELATIONSHIPS, _OTHERS, _ALERT = range(8)
 
 _LISTS = {_GUILDS: ("guild_id", "members"), _DMS: ("channel_id", "recipients")}
 _ROWS = {
@@ -53,6 +53,8 @@ def _exists_query(kind: int, tables: list[str]) -> str:
 _PROBE_QUERIES = [
     *_LIST_QUERIES.values(),
     *(_exists_query(kind, tables) for kind, tables in _ROWS.items()),
+    f"SELECT user_id, {_ALERT}, max(id) FROM security_events"  # noqa: S608
+    " WHERE {user} AND alert = 1 GROUP BY user_id",
 ]
 
 
@@ -141,12 +143,18 @@ class ReadyQueries(BaseQueries):
         # Most users have no rows in most tables, so probe first.
         probed = await self._database.read_batched(_probe_all, user_id) or {}
         guild_ids = probed.get(_GUILDS, [])
-        if probed.keys() <= {_GUILDS}:
-            return ReadyData(guild_ids=guild_ids)
-        kinds = frozenset(probed) - ({_DMS} if bot else set[int]())
+        (alert_id,) = probed.get(_ALERT, [0])
+        if probed.keys() <= {_GUILDS, _ALERT}:
+            return ReadyData(guild_ids=guild_ids, security_alert_id=alert_id)
+        kinds = frozenset(probed) - {_ALERT} - ({_DMS} if bot else set[int]())
         clause = await self._database.read_batched(_load_details, (user_id, kinds), consistent=True)
         assert clause is not None
-        return replace(clause, guild_ids=guild_ids, private_ids=probed.get(_DMS, []))
+        return replace(
+            clause,
+            guild_ids=guild_ids,
+            private_ids=probed.get(_DMS, []),
+            security_alert_id=alert_id,
+        )
 
     async def aggregate_ids(self, user_id: int) -> tuple[list[int], list[int]]:
         """Return the IDs of a user's guilds, and of their DMs."""

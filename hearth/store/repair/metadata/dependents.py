@@ -65,6 +65,7 @@ DEPENDENT_LOCKS = (
     _revoke("templates", _OF_GUILD),
     _revoke("links", "user_id IN unsure_users"),
     _revoke("login_codes", "user_id IN unsure_users"),
+    _revoke("former_addresses", "user_id IN unsure_users"),
     _revoke(
         "tokens", "user_id IN (SELECT bot_id FROM applications WHERE id IN unsure_applications)"
     ),

@@ -100,6 +100,8 @@ POLICIES = {
     "used_challenges": Policy("used passkey challenges", "true", {"expires_at_ms": MAX_ID}),
     "identities": Policy("single sign-on links"),
     "mail_addresses": Policy("email addresses"),
+    "former_addresses": Policy("replaced email addresses"),
+    "security_events": _bookkeeping("entries of the security history"),
     "known_devices": Policy("known login devices"),
     "devices": Policy("push devices"),
     "device_uses": _bookkeeping("push delivery times"),

@@ -212,7 +212,9 @@ async def test_users_list_and_end_their_sessions(app: AppHarness) -> None:
     error = await expect_error(app, INVALID_FORM, second, "logout_auth_sessions", body)
     assert error.extra["errors"]["session_id_hashes"].keys() == {"1"}
     app.commits.clear()
-    await call_with_token(app, second, "logout_auth_sessions", {"session_id_hashes": [gone]})
+    await call_with_token(
+        app, second, "logout_auth_sessions", {"session_id_hashes": [gone], "password": PASSWORD}
+    )
     assert [entity.hash for commit in app.commits for entity in commit.delete] == [known.token]
     assert await app.entry.tokens.authenticate(first) is None
     assert len((await call_with_token(app, second, "list_auth_sessions"))["user_sessions"]) == 1

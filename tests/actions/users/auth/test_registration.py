@@ -4,7 +4,8 @@ import asyncio
 
 import pytest
 
-from hearth.actions.users.auth.registration import FREE_ACCOUNTS_PER_IP, LINK_TTL_S
+from hearth.actions.users.auth.one_time_links import LINK_TTL_S
+from hearth.actions.users.auth.registration import FREE_ACCOUNTS_PER_IP
 from hearth.core.errors import (
     INVALID_FORM,
     INVALID_LINK,

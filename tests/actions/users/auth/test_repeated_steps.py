@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from hearth.actions.users.auth.registration import LINK_TTL_S
+from hearth.actions.users.auth.one_time_links import LINK_TTL_S
 from hearth.core.errors import UNKNOWN_INVITE
 from tests.support.actions import accounts
 from tests.support.actions.app import ANN, BOB, GUILD, TEXT, AppHarness

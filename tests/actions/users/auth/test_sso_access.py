@@ -10,7 +10,7 @@ from yarl import URL
 from hearth import actions
 from hearth.actions.operator import sso_checks
 from hearth.actions.operator.sso_checks import recheck_identities
-from hearth.actions.users.auth.registration import create_one_time_link
+from hearth.actions.users.auth.one_time_links import create_one_time_link
 from hearth.core.errors import ACCOUNT_DISABLED, SSO_GROUP_REQUIRED, SSO_REQUIRED, ApiError
 from hearth.core.users.auth.login_methods import SsoIdentity
 from tests.support.actions.accounts import (
@@ -392,8 +392,8 @@ def test_only_known_code_issues_tokens_on_an_sso_only_server():
         for file in files
         if re.search(r"(make|format)_token\(|(?s:issue_token.*is_local=)", file.read_text())
     } == {
-        *("login", "registration", "provisioning", "tokens"),  # Tested above.
+        *("login", "registration", "password_reset", "provisioning", "tokens"),  # Tested above.
         "login_codes",  # Tested in test_login_codes.py.
-        "sessions",  # Replaces the token of a session.
+        "revocation",  # Replaces the token of a session.
         "developer_portal",  # For bots.
     }

@@ -738,7 +738,7 @@ export type PromptForm = { title: string; options: Array<onboarding_OptionForm>;
 
 export type PromptObject = { id: string; title: string; options: Array<OptionObject>; single_select: boolean; required: boolean; in_onboarding: boolean; type: number };
 
-export type ProofObject = { proof: string; expires_in: number };
+export type ProofObject = { proof: string; expires_in: number; method_id?: string };
 
 export type ProtoObject = { settings: string };
 
@@ -832,7 +832,7 @@ export type Reset = { token: string; password: string; code?: string | null };
 
 export type ResetLinkForm = { token: string };
 
-export type ResetLinkStatusObject = { username: string | null };
+export type ResetLinkStatusObject = { username: string | null; restores_email?: boolean };
 
 export type ResetObject = { token?: string; user_id?: string; mfa?: boolean; totp?: boolean; backup?: boolean; sms?: boolean; webauthn?: null; ticket?: string };
 
@@ -843,6 +843,12 @@ export type RetentionObject = { rules: Array<RetentionRuleObject>; pending_at?: 
 export type RetentionPreview = { messages: number; files: number; file_bytes: number; audit_log_entries: number; partial: boolean };
 
 export type RetentionRuleObject = { message_days: number | null; file_days: number | null; audit_log_days: number | null; keep_pins: boolean; include_dms: boolean; exempt: boolean; level: "server" | "guild" | "channel"; starts_at: string | null };
+
+export type ReviewItem = { type: "passkey" | "identity" | "email" | "former_email" | "second_factor" | "recovery_key" | "authorization" | "application" | "bot" | "webhook" | "invite" | "friend" | "operator"; id: string; name: string; place: string | null; created_at: string | null; recent: boolean; removable: boolean };
+
+export type ReviewObject = { items: Array<ReviewItem> };
+
+export type ReviewRemoval = { type: "passkey" | "identity" | "email" | "former_email" | "second_factor" | "recovery_key" | "authorization" | "application" | "bot" | "webhook" | "invite" | "friend" | "operator"; id: string; password: string };
 
 export type RevokeForm = { client_id?: string; client_secret?: string; token?: string };
 
@@ -897,6 +903,14 @@ export type ScheduledEventObject = { id: string; guild_id: string; name: string;
 export type ScheduledMessageObject = { id: string; channel_id: string; scheduled_at: string; content: string; reply_to: string | null; ping: boolean; error: SendError | null; attachments: Array<AttachmentObject>; sticker_items: Array<StickerItemObject> };
 
 export type Section = { id?: number | null; components: Array<TextDisplay>; accessory: Button | Thumbnail; type: 9 };
+
+export type SecureAccountForm = { password: string; new_password?: string | null; keep_method_id?: string | number | null };
+
+export type SecuredAccountObject = { token: string; proof: string; recovery_key?: string; backup_codes?: Array<BackupCodeObject>; ended: Array<ReviewItem> };
+
+export type SecurityEventObject = { id: string; type: string; created_at: string; detail: string | null; os: string | null; platform: string | null; alert: boolean; current: boolean };
+
+export type SecurityHistoryObject = { events: Array<SecurityEventObject>; session_started_at: string };
 
 export type SelectOption = { label: string | number; value: string | number; description?: string | null; default?: boolean | null; emoji?: ComponentEmoji | null };
 
@@ -1259,6 +1273,7 @@ export type EventName =
   | "SCHEDULED_MESSAGE_DELETE"
   | "SCHEDULED_MESSAGE_REFUSED"
   | "SCHEDULED_MESSAGE_UPDATE"
+  | "SECURITY_EVENT_CREATE"
   | "SERVER_ALERTS_UPDATE"
   | "SESSIONS_REPLACE"
   | "STAGE_INSTANCE_CREATE"

@@ -1,0 +1,230 @@
+"""The review of an account: its ways in, and what was recently created in its name.
+
+Users and operators see the same list, and remove its items one by one.
+"""
+
+from msgspec import Struct
+
+from hearth.actions.operator.account_deletion import erase_user, revoke_invite
+from hearth.actions.operator.operator_log import log_operator_action
+from hearth.actions.operator.provisioning import UserSelector, find_user
+from hearth.actions.users.auth.grants import BOT_ACCESS, ITEM_TYPES, Grant, load_grants
+from hearth.actions.users.auth.history import build_security_event, client_params
+from hearth.actions.users.auth.login import reauthenticate
+from hearth.actions.users.auth.login_methods import require_other_login_method
+from hearth.actions.users.auth.revocation import plan_removal
+from hearth.actions.users.auth.secure import commit_account_change
+from hearth.actions.users.relationships import delete_relationship
+from hearth.actions.webhooks.webhooks import revoke_webhook
+from hearth.core.errors import (
+    INVALID_ACCOUNT_TYPE,
+    UNAUTHORIZED,
+    ApiError,
+    invalid_form,
+)
+from hearth.core.ids import created_ms
+from hearth.core.operations import SYSTEM, Principal, operation
+from hearth.core.serialization import timestamp
+from hearth.core.users.auth.access import Access, is_recent
+from hearth.core.users.auth.security import (
+    ItemId,
+    ItemType,
+    ReviewItem,
+    ReviewObject,
+    ReviewRemoval,
+    SecurityEventType,
+)
+from hearth.core.users.relationships import RelationshipType
+from hearth.runtime.dispatch import dispatch
+from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import HumanScope, OperatorScope, Scope, SystemUserScope
+
+MAX_LISTED_ITEMS = 100
+"""Per type. The newest come first, and removing one reveals the next."""
+
+_REMOVAL_EVENTS: dict[ItemType, SecurityEventType] = {
+    "passkey": "passkey_removed",
+    "identity": "identity_removed",
+    "email": "email_removed",
+    "second_factor": "second_factor_disabled",
+}
+
+
+class UserItemSelector(UserSelector):
+    """A user, and an item of their review."""
+
+    type: ItemType
+    id: ItemId
+
+
+class GrantRemoval(Struct):
+    """The access to remove. `login` is the hash of the user's token, or empty for an operator."""
+
+    type: ItemType
+    id: int
+    login: bytes
+
+
+@operation("GET", "/users/@me/security/review", extension=True)
+async def review_my_account(scope: HumanScope) -> ReviewObject:
+    """Return the ways into the caller's account, and what was created in its name in 30 days."""
+    return ReviewObject(items=await load_review(scope.runtime, scope.caller.user_id))
+
+
+@operation("POST", "/users/@me/security/review/remove", extension=True)
+async def remove_review_item(scope: HumanScope, body: ReviewRemoval) -> None:
+    """Remove an item of the caller's review. An item that is already gone is no error."""
+    await reauthenticate(scope, body.password)
+    await _remove(scope, scope.caller.user_id, body.type, body.id)
+
+
+@operation(name="review_user")
+async def review_user(scope: OperatorScope, body: UserSelector) -> ReviewObject:
+    """List the ways into an account, and what was recently created in its name."""
+    user = await find_user(scope.runtime, body.user)
+    if user.bot:
+        raise ApiError(INVALID_ACCOUNT_TYPE)
+    return ReviewObject(items=await load_review(scope.runtime, user.id, is_operator=True))
+
+
+@operation(name="remove_user_item")
+async def remove_user_item(scope: OperatorScope, body: UserItemSelector) -> None:
+    """Remove an item of a user's review."""
+    user = await find_user(scope.runtime, body.user)
+    await log_operator_action(scope, "remove_user_item", user.id)
+    if not await _remove(scope, user.id, body.type, body.id):
+        raise invalid_form((("id",), "UNKNOWN_ITEM", "The account has no such item."))
+
+
+# The list
+
+
+async def load_review(
+    runtime: Runtime, user_id: int, *, is_operator: bool = False
+) -> list[ReviewItem]:
+    """Return a user's review, with the ways in first."""
+    wall_ms = runtime.wall_ms()
+    created = await _load_creations(runtime, user_id)
+    new_bots = {item.id for item in created if item.type == "application"}
+    items: dict[tuple[ItemType, str], ReviewItem] = {}
+    grants = await load_grants(runtime, user_id, ITEM_TYPES)
+    for grant in sorted(grants, key=lambda grant: grant.access in BOT_ACCESS and grant.added_at_ms):
+        item = grant.to_item(wall_ms, removable=is_operator or _may_remove(grant, user_id, wall_ms))
+        if item.type != "bot" or item.id not in new_bots:
+            items[item.type, item.id] = item  # A bot appears once, with its newest credential.
+    return [*items.values(), *created]
+
+
+def _may_remove(grant: Grant, user_id: int, wall_ms: int) -> bool:
+    """Return whether the user may remove some access. An intruder must not cut off the owner."""
+    if grant.access is Access.FORMER_EMAIL:
+        return grant.is_suspect(user_id, wall_ms)
+    return not grant.is_managed
+
+
+async def _load_creations(runtime: Runtime, user_id: int) -> list[ReviewItem]:
+    """Return what was recently created in a user's name."""
+    metadata, wall_ms = runtime.metadata, runtime.wall_ms()
+    items: list[ReviewItem] = []
+
+    async def add(type: ItemType, found: list[tuple[int, int | str, str, int]]) -> None:
+        """Add the recent ones of some times, IDs, names and guilds."""
+        recent = sorted((row for row in found if is_recent(row[0], wall_ms)), reverse=True)
+        del recent[MAX_LISTED_ITEMS:]
+        places = await metadata.get_guild_names([*{row[3] for row in recent} - {0}])
+        user_ids = [int(id) for _, id, name, _ in recent if not name]
+        await runtime.load_users(user_ids)
+        for at_ms, id, name, guild_id in recent:
+            item = ReviewItem(
+                type=type,
+                id=str(id),
+                name=name or runtime.user(int(id)).username,
+                place=places.get(guild_id),
+                created_at=timestamp(at_ms),
+                recent=True,
+                removable=type != "operator",  # That takes the console's proof.
+            )
+            items.append(item)
+
+    applications = await metadata.owned_applications(user_id)
+    await add(
+        "application", [(created_ms(row.id), row.bot_id, row.name, 0) for row in applications]
+    )
+    webhooks = await metadata.list_webhooks_by_user(user_id)
+    await add("webhook", [(created_ms(row.id), row.id, row.name, row.guild_id) for row in webhooks])
+    invites = [
+        (row.created_at_ms, row.code, row.code, row.guild_id)
+        for row in await metadata.list_invites_by_user(user_id)
+        if row.expires_at_ms is None or row.expires_at_ms > wall_ms
+    ]
+    await add("invite", [*invites])
+    friends = [
+        (row.since_ms, row.other_id, "", 0)
+        for row in await metadata.relationships(user_id)
+        if row.type in (RelationshipType.FRIEND, RelationshipType.OUTGOING)
+    ]
+    await add("friend", [*friends])
+    operator_ids = {row.id for row in await metadata.operators()}
+    appointed = {
+        row.target_id: (row.at_ms, row.target_id, "", 0)
+        for row in reversed(await metadata.operator_entries_by(user_id))
+        if row.action in ("add_operator", "use_claim_link") and row.target_id in operator_ids
+    }
+    await add("operator", [*appointed.values()])
+    return items
+
+
+# Removal
+
+
+# On a crash: the callee makes the whole change.
+async def _remove(scope: Scope, user_id: int, type: ItemType, id: str) -> bool:
+    """Remove an item, and return whether it was on the list."""
+    runtime = scope.runtime
+    items = await load_review(runtime, user_id, is_operator=not scope.caller.token)
+    item = next((item for item in items if (item.type, item.id) == (type, id)), None)
+    if item is None:
+        return False
+    if not item.removable:
+        message = "Only an operator can remove this, in the console."
+        raise invalid_form((("id",), "NOT_REMOVABLE", message))
+    match type:
+        case "application":
+            await dispatch(runtime, erase_user, SYSTEM, {"user_id": int(id)})
+        case "webhook":
+            for webhook in await runtime.metadata.list_webhooks_by_user(user_id):
+                if webhook.id == int(id):
+                    await revoke_webhook(runtime, webhook)
+        case "invite":
+            if (invite := await runtime.metadata.invite(id)) is not None:
+                await revoke_invite(runtime, invite)
+        case "friend":
+            user = Principal(kind="user", user_id=user_id)
+            await dispatch(runtime, delete_relationship, user, {"user_id": int(id)})
+        case _:
+            body = GrantRemoval(type, int(id), scope.caller.token)
+            await dispatch(runtime, remove_grant, SYSTEM, client_params(scope, user_id), body)
+    return True
+
+
+@operation(name="remove_grant", commits=True)
+async def remove_grant(scope: SystemUserScope, body: GrantRemoval) -> None:
+    """Remove a way into an account, under its user's lock."""
+    runtime, user_id = scope.runtime, scope.aggregate.id
+    if body.login and await runtime.metadata.token(body.login) is None:
+        raise ApiError(UNAUTHORIZED)
+    kinds = [access for access, type in ITEM_TYPES.items() if type == body.type]
+    grants = [grant for grant in await load_grants(runtime, user_id, kinds) if grant.id == body.id]
+    if not grants:
+        return
+    if body.login and body.type in ("passkey", "identity"):
+        await require_other_login_method(runtime, user_id, body.id)
+    plan = await plan_removal(scope, grants, keep=body.login)
+    if not body.login:
+        plan.record(await build_security_event(scope, "operator_action", "remove", is_quiet=True))
+    elif event_type := _REMOVAL_EVENTS.get(body.type):
+        name = None if body.type == "email" else grants[0].name or None
+        plan.record(await build_security_event(scope, event_type, name))
+    # The owner's address must be able to undo this, as it can undo a change in the settings.
+    is_owners = body.type == "email" and not grants[0].is_suspect(user_id, runtime.wall_ms())
+    await commit_account_change(plan, take_back=is_owners and bool(body.login))

@@ -1,0 +1,254 @@
+"""Loads the stored access to an account, with who has added it and when."""
+
+from collections.abc import Collection
+
+from msgspec import Struct
+from msgspec.structs import replace
+
+from hearth.actions.users.auth.login_methods import identity_object
+from hearth.actions.users.auth.one_time_links import (
+    EMAIL_RESET_KIND,
+    OPERATOR_RESET_KIND,
+    links_created_by,
+)
+from hearth.actions.users.auth.recovery_keys import KEY_TTL_MS
+from hearth.actions.users.email_addresses import decrypt_address, load_former_addresses
+from hearth.core.commits import Entity
+from hearth.core.errors import ROUTE_NOT_FOUND, ApiError
+from hearth.core.ids import created_ms, first_id
+from hearth.core.serialization import timestamp
+from hearth.core.users.auth.access import RECENT_MS, Access, is_from_signup, is_recent
+from hearth.core.users.auth.models import RECOVERY_KEY_KIND
+from hearth.core.users.auth.security import ItemType, ReviewItem, SecurityEvent, SecurityEventType
+from hearth.core.users.models import Application
+from hearth.runtime.runtime import Runtime
+
+BOT_ACCESS = Access.BOT_TOKEN, Access.CLIENT_SECRET, Access.INTERACTIONS_URL
+"""The access that belongs to a bot's aggregate, and not to its owner's."""
+
+ITEM_TYPES: dict[Access, ItemType] = {
+    Access.PASSKEY: "passkey",
+    Access.IDENTITY: "identity",
+    Access.EMAIL: "email",
+    Access.FORMER_EMAIL: "former_email",
+    Access.SECOND_FACTOR: "second_factor",
+    Access.RECOVERY_KEY: "recovery_key",
+    Access.AUTHORIZATION: "authorization",
+    **dict.fromkeys(BOT_ACCESS, "bot"),
+}
+"""The access that users get to see in a list."""
+
+_ADDED_BY: dict[SecurityEventType, Access] = {
+    "app_authorized": Access.AUTHORIZATION,
+    "recovery_key_created": Access.RECOVERY_KEY,
+    "secured": Access.RECOVERY_KEY,
+    "second_factor_enabled": Access.SECOND_FACTOR,
+    "email_changed": Access.EMAIL,
+    "email_restored": Access.EMAIL,
+    "app_secret_reset": Access.CLIENT_SECRET,
+    "app_changed": Access.INTERACTIONS_URL,
+}
+
+_LINK_KINDS = {
+    Access.EMAILED_RESET_LINK: EMAIL_RESET_KIND,
+    Access.OPERATOR_RESET_LINK: OPERATOR_RESET_KIND,
+    Access.RECOVERY_KEY: RECOVERY_KEY_KIND,
+}
+
+_SET_UP_AT_SIGNUP = Access.EMAIL, Access.FORMER_EMAIL, Access.SECOND_FACTOR
+
+
+class Grant(Struct, kw_only=True):
+    """One piece of access. Deleting its `rows` ends it, except for `BOT_ACCESS`.
+
+    `session_ids` are the sessions that have added it recently. `added_at_ms` is 0 if unknown.
+    """
+
+    access: Access
+    rows: list[Entity] = []
+    id: int = 0
+    name: str = ""
+    added_at_ms: int = 0
+    session_ids: set[int | None] = set()
+    is_managed: bool = False
+    """Whether the server's rules for a provider depend on it, so only an operator may remove it."""
+
+    @property
+    def added_by(self) -> int | None:
+        """One of `session_ids`. Only an authorization can have several."""
+        return next(iter(self.session_ids), None)
+
+    def is_suspect(self, user_id: int, wall_ms: int, *, trusts_signup: bool = True) -> bool:
+        """Return whether an intruder may have added it.
+
+        Everything in a young account is recent. With `trusts_signup`, the address and the second
+        factor that its first session set up are exempt, so that they can protect it.
+        """
+        if self.access is Access.RECOVERY_KEY:
+            return bool(self.session_ids)  # The key from the sign-up has no entry in the history.
+        is_exempt = trusts_signup and self.access in _SET_UP_AT_SIGNUP
+        if is_exempt and is_from_signup(user_id, self.added_by, self.added_at_ms):
+            return False
+        return is_recent(self.added_at_ms, wall_ms)
+
+    def to_item(self, wall_ms: int, *, removable: bool) -> ReviewItem:
+        """Return it as its user sees it."""
+        return ReviewItem(
+            type=ITEM_TYPES[self.access],
+            id=str(self.id),
+            name=self.name,
+            created_at=timestamp(self.added_at_ms) if self.added_at_ms else None,
+            recent=is_recent(self.added_at_ms, wall_ms),
+            removable=removable,
+        )
+
+
+async def load_grants(runtime: Runtime, user_id: int, kinds: Collection[Access]) -> list[Grant]:
+    """Return a user's access of these kinds. Sessions and passwords are not included."""
+    changes: list[SecurityEvent] = []
+    if types := [type for type, access in _ADDED_BY.items() if access in kinds]:
+        after = first_id(runtime.wall_ms() - RECENT_MS)
+        changes = await runtime.metadata.security_changes(user_id, types, after)
+    grants: list[Grant] = []
+    for access in kinds:
+        for grant in await _load(runtime, user_id, access):
+            _apply_history(grant, changes)
+            grants.append(grant)
+    return grants
+
+
+async def require_grant(runtime: Runtime, user_id: int, access: Access, id: int) -> Grant:
+    """Return one piece of a user's access, or raise 404."""
+    for grant in await load_grants(runtime, user_id, [access]):
+        if grant.id == id:
+            return grant
+    raise ApiError(ROUTE_NOT_FOUND)
+
+
+def _apply_history(grant: Grant, changes: list[SecurityEvent]) -> None:
+    types = [type for type, access in _ADDED_BY.items() if access is grant.access]
+    events = [row for row in changes if row.type in types and row.target_id in (None, grant.id)]
+    if not events:
+        return
+    if grant.access is not Access.AUTHORIZATION:  # Only there do earlier tokens stay valid.
+        events = events[-1:]
+    grant.session_ids = {row.session_id for row in events}
+    if grant.access is not Access.EMAIL:  # An address counts from its confirmation.
+        grant.added_at_ms = max(grant.added_at_ms, created_ms(events[-1].id))
+
+
+async def _load(runtime: Runtime, user_id: int, access: Access) -> list[Grant]:
+    metadata = runtime.metadata
+    match access:
+        case Access.AUTHORIZATION:
+            return await _load_authorizations(runtime, user_id)
+        case Access.CONSOLE_LINK:
+            return [Grant(access=access, rows=[*await links_created_by(runtime, user_id)])]
+        case Access.EMAILED_RESET_LINK | Access.OPERATOR_RESET_LINK | Access.RECOVERY_KEY:
+            return [
+                Grant(access=access, rows=[row], added_at_ms=max(row.expires_at_ms - KEY_TTL_MS, 0))
+                for row in await metadata.list_links_by_user(user_id)
+                if row.kind == _LINK_KINDS[access]
+            ]
+        case Access.PASSKEY:
+            return [
+                Grant(
+                    access=access,
+                    rows=[row],
+                    id=row.id,
+                    name=row.name,
+                    added_at_ms=created_ms(row.id),
+                )
+                for row in await metadata.passkeys(user_id)
+            ]
+        case Access.IDENTITY:
+            return await _load_identities(runtime, user_id)
+        case Access.SECOND_FACTOR:
+            if (factor := await metadata.second_factor(user_id)) is None:
+                return []
+            return [Grant(access=access, rows=[factor, *await metadata.recovery_codes(user_id)])]
+        case Access.BACKUP_CODE:
+            return [Grant(access=access, rows=[*await metadata.recovery_codes(user_id)])]
+        case Access.EMAIL:
+            return await _load_address(runtime, user_id)
+        case Access.FORMER_EMAIL:
+            return [
+                Grant(
+                    access=access,
+                    rows=[row],
+                    id=row.id,
+                    name=decrypt_address(runtime, row) or "",
+                    added_at_ms=row.verified_at_ms,
+                    session_ids={row.session_id},
+                )
+                for row in await load_former_addresses(runtime, user_id)
+            ]
+        case Access.BOT_TOKEN | Access.CLIENT_SECRET | Access.INTERACTIONS_URL:
+            applications = await metadata.owned_applications(user_id)
+            found = [await _load_bot_access(runtime, row, access) for row in applications]
+            return [grant for grant in found if grant is not None]
+        case _:
+            raise ValueError(f"{access} has no stored grants")
+
+
+async def _load_authorizations(runtime: Runtime, user_id: int) -> list[Grant]:
+    grants: list[Grant] = []
+    for row in await runtime.metadata.list_authorizations(user_id):
+        application = await runtime.applications.find(row.application_id)
+        grant = Grant(
+            access=Access.AUTHORIZATION,
+            rows=[row],
+            id=row.application_id,
+            name="" if application is None else application.name,
+            added_at_ms=row.created_at_ms,
+        )
+        grants.append(grant)
+    return grants
+
+
+async def _load_identities(runtime: Runtime, user_id: int) -> list[Grant]:
+    return [
+        Grant(
+            access=Access.IDENTITY,
+            rows=[row],
+            id=row.id,
+            name=provider_name(runtime, row.issuer),
+            added_at_ms=created_ms(row.id),
+            is_managed=identity_object(runtime, row).managed,
+        )
+        for row in await runtime.metadata.identities(user_id)
+    ]
+
+
+def provider_name(runtime: Runtime, issuer: str) -> str:
+    """Return the name under which users know a single sign-on provider."""
+    providers = runtime.auth.sso_providers.values()
+    return next((provider.name for provider in providers if provider.issuer == issuer), issuer)
+
+
+async def _load_address(runtime: Runtime, user_id: int) -> list[Grant]:
+    row = await runtime.metadata.get_email_address(user_id)
+    if row is None:
+        return []
+    links = await runtime.metadata.list_links_by_user(user_id)
+    grant = Grant(
+        access=Access.EMAIL,
+        rows=[row, *(link for link in links if link.kind == EMAIL_RESET_KIND)],
+        name=decrypt_address(runtime, row) or "",
+        # An unconfirmed address can still be confirmed, so it counts as new.
+        added_at_ms=row.verified_at_ms or runtime.wall_ms(),
+    )
+    return [grant]
+
+
+async def _load_bot_access(
+    runtime: Runtime, application: Application, access: Access
+) -> Grant | None:
+    grant = Grant(access=access, id=application.bot_id, name=application.name)
+    if access is Access.BOT_TOKEN:
+        tokens = await runtime.metadata.user_tokens(application.bot_id)
+        return replace(grant, added_at_ms=tokens[-1].created_at_ms) if tokens else None
+    grant.added_at_ms = created_ms(application.id)
+    if access is Access.CLIENT_SECRET:
+        return grant if application.secret_hash else None
+    return grant if application.interactions_endpoint_url else None

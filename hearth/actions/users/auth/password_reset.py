@@ -1,0 +1,262 @@
+"""Password resets: by email, with a recovery key, or with an operator's link."""
+
+import msgspec
+from msgspec.structs import replace
+
+from hearth.actions.users.auth.attempts import begin_attempt
+from hearth.actions.users.auth.grants import load_grants
+from hearth.actions.users.auth.history import build_security_event, client_params
+from hearth.actions.users.auth.mfa_codes import consume_mfa_code
+from hearth.actions.users.auth.one_time_links import (
+    EMAIL_RESET_KIND,
+    OPERATOR_RESET_KIND,
+    create_one_time_link,
+    creator_hash,
+    hash_link_code,
+    require_one_time_link,
+)
+from hearth.actions.users.auth.passwords import hash_password
+from hearth.actions.users.auth.recovery_keys import hash_recovery_key
+from hearth.actions.users.auth.registration import MAX_NAME_INPUT_LENGTH, throttle_by_ip
+from hearth.actions.users.auth.revocation import Revocation, plan_revocation
+from hearth.actions.users.auth.secure import commit_account_change
+from hearth.actions.users.auth.security_emails import (
+    security_email_steps,
+)
+from hearth.actions.users.auth.tokens import (
+    issue_token,
+    reenable_account,
+    require_enabled,
+    require_local_logins,
+)
+from hearth.actions.users.email_addresses import (
+    can_take_back,
+    confirmed_address,
+    email_disabled_error,
+)
+from hearth.actions.users.email_queue import (
+    acquire_email_quota,
+    hash_email_address,
+    prepare_account_email,
+    store_email,
+)
+from hearth.core.errors import (
+    INVALID_LINK,
+    ApiError,
+)
+from hearth.core.notifications.email.models import EmailAddress
+from hearth.core.operations import SYSTEM, operation
+from hearth.core.rate_limits import Rate
+from hearth.core.users import usernames
+from hearth.core.users.auth.access import Access, Trigger
+from hearth.core.users.auth.models import (
+    ACTIVE,
+    DISABLED,
+    RECOVERY_KEY_KIND,
+    ForgotPasswordForm,
+    MfaCodeSubmission,
+    NewPassword,
+    OneTimeLink,
+    ResetLinkForm,
+    ResetLinkStatusObject,
+    ResetObject,
+    ResetPasswordForm,
+)
+from hearth.core.users.models import Credential
+from hearth.runtime.dispatch import dispatch
+from hearth.runtime.languages import accept_language, texts_for
+from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import PublicScope, SystemUserScope
+
+EMAIL_RESET_TTL_S = 3600
+"""How long a reset link in an email is valid."""
+
+MAX_RESETS_PER_EMAIL = 3
+"""Maximum accounts with one address that get a reset link."""
+
+_TAKE_BACK_KIND = "take back"
+"""Stands for the link of a replaced address, which has a table of its own."""
+
+
+# On a crash: the effect is that of a lost response.
+@operation("POST", "/auth/forgot", any_leader=True, extension=True)
+async def forgot_password(scope: PublicScope, body: ForgotPasswordForm) -> None:
+    """Send a password reset link to an account's verified email address.
+
+    `login` is a username or an email address. Unknown accounts get the same response with the same
+    timing. On a server without email, the operator can create a reset link.
+    """
+    require_local_logins(scope.runtime)
+    if not scope.runtime.email.is_enabled:
+        raise email_disabled_error("login")
+    await throttle_by_ip(scope, "forgot")
+    scope.runtime.tasks.start(
+        _send_reset_emails(scope.runtime, body.login.strip(), accept_language(scope)),
+        name="forgot-mail",
+    )
+
+
+async def _send_reset_emails(runtime: Runtime, login: str, language: str) -> None:
+    """Send a reset link to each account with this name or address.
+
+    `language` is the Accept-Language header of the request.
+    """
+    metadata = runtime.metadata
+    if "@" in login:
+        rows = await metadata.find_email_addresses(hash_email_address(runtime, login))
+        users = await metadata.users([row.user_id for row in rows[:MAX_RESETS_PER_EMAIL]])
+    else:
+        user = await metadata.user_by_name(
+            usernames.normalize_username(login[:MAX_NAME_INPUT_LENGTH])
+        )
+        users = [] if user is None else [user]
+    for user in users:
+        account = await metadata.account(user.id)
+        to = await confirmed_address(runtime, user.id)
+        locked = account is not None and account.disabled not in (ACTIVE, DISABLED)
+        if (
+            to is None
+            or locked
+            or not await acquire_email_quota(runtime, user.id, f"reset {user.id}", to)
+        ):
+            continue
+        link = await create_one_time_link(
+            runtime, EMAIL_RESET_KIND, user.id, seconds=EMAIL_RESET_TTL_S
+        )
+        texts = await texts_for(runtime, user.id, language)
+        email = prepare_account_email(
+            runtime, user, to, texts, texts.reset, link, hours=EMAIL_RESET_TTL_S // 3600
+        )
+        await store_email(runtime, email)
+
+
+async def _require_reset_link(runtime: Runtime, code: str) -> OneTimeLink:
+    """Return the reset link, recovery key or take-back link with `code`, or raise 50020."""
+    key = await runtime.metadata.one_time_link(hash_recovery_key(code))
+    if key is not None and key.kind == RECOVERY_KEY_KIND:
+        return key
+    former = await runtime.metadata.former_address(hash_link_code(code))
+    if former is not None and can_take_back(runtime, former):
+        return OneTimeLink(
+            hash=former.link_hash, kind=_TAKE_BACK_KIND, user_id=former.user_id, expires_at_ms=0
+        )
+    return await require_one_time_link(runtime, code, OPERATOR_RESET_KIND, EMAIL_RESET_KIND)
+
+
+@operation("POST", "/auth/reset/check", rate=Rate(20, per=60), any_leader=True, extension=True)
+async def check_reset_link(scope: PublicScope, body: ResetLinkForm) -> ResetLinkStatusObject:
+    """Return whose password a reset link can set, if it still works. The link is not used up."""
+    runtime = scope.runtime
+    try:
+        link = await _require_reset_link(runtime, body.token)
+    except ApiError as error:
+        if error.error is not INVALID_LINK:
+            raise
+        return ResetLinkStatusObject(username=None)
+    users = await runtime.metadata.users([link.user_id or 0])
+    return ResetLinkStatusObject(
+        username=users[0].username if users else None,
+        restores_email=link.kind == _TAKE_BACK_KIND or msgspec.UNSET,
+    )
+
+
+# On a crash: the callee makes the whole change.
+@operation("POST", "/auth/reset", any_leader=True, extension=True)
+async def reset_password(scope: PublicScope, body: ResetPasswordForm) -> ResetObject:
+    """Set a new password with a reset link, and revoke all tokens of the account.
+
+    A link from an email or a recovery key also needs a code if the account has a second factor.
+    Without the code, the response asks for it. The link that a replaced email address gets also
+    restores that address, and secures the account.
+    """
+    runtime = scope.runtime
+    await throttle_by_ip(scope)
+    link = await _require_reset_link(runtime, body.token)
+    creator = await runtime.metadata.one_time_link(creator_hash(link))
+    is_self_service = link.kind != OPERATOR_RESET_KIND
+    is_local = is_self_service or creator is not None
+    if is_local:
+        require_local_logins(runtime)
+    user_id = link.user_id or 0
+    (user,) = await runtime.metadata.users([user_id]) or (None,)
+    if user is None:
+        raise ApiError(INVALID_LINK)
+    await require_enabled(runtime, user_id, undelete=True)
+    given = None
+    if is_self_service and await _needs_code(runtime, user_id, link):
+        if not body.code:
+            return ResetObject(
+                user_id=str(user_id),
+                mfa=True,
+                totp=True,
+                backup=True,
+                sms=False,
+                webauthn=None,
+                ticket=body.token,
+            )
+        given = MfaCodeSubmission(body.code)
+    request = NewPassword(
+        link=link.hash, password_hash=await hash_password(body.password), code=given
+    )
+    attempt = None if given is None else await begin_attempt(scope, f"mfa {user_id}", user_id)
+    handler = take_account_back if link.kind == _TAKE_BACK_KIND else set_password
+    await dispatch(runtime, handler, SYSTEM, client_params(scope, user_id), request)
+    if attempt is not None:
+        await attempt.succeed()
+    await runtime.counters.reset_failures(("name", user.username, None))
+    await reenable_account(runtime, user_id)
+    return ResetObject(token=await issue_token(runtime, user, "reset", scope, is_local=is_local))
+
+
+async def _needs_code(runtime: Runtime, user_id: int, link: OneTimeLink) -> bool:
+    """Return whether a link needs the second factor. An intruder's can't block a take-back."""
+    factors = await load_grants(runtime, user_id, [Access.SECOND_FACTOR])
+    if link.kind != _TAKE_BACK_KIND:
+        return bool(factors)
+    return not all(factor.is_suspect(user_id, runtime.wall_ms()) for factor in factors)
+
+
+@operation(name="set_password", commits=True)
+async def set_password(scope: SystemUserScope, body: NewPassword) -> None:
+    """Use a reset link and store the new password. The aggregate's lock lets one request win."""
+    link = await scope.runtime.metadata.one_time_link(body.link)
+    if link is None or link.user_id != scope.aggregate.id:
+        raise ApiError(INVALID_LINK)
+    plan = await _plan_new_password(scope, Trigger.PASSWORD_RESET, body)
+    plan.record(await build_security_event(scope, "password_reset"))
+    await plan.commit()
+
+
+@operation(name="take_account_back", commits=True)
+async def take_account_back(scope: SystemUserScope, body: NewPassword) -> None:
+    """Restore a replaced address, and secure the account with a new password."""
+    runtime, user_id = scope.runtime, scope.aggregate.id
+    former = await runtime.metadata.former_address(body.link)
+    if former is None or former.user_id != user_id:
+        raise ApiError(INVALID_LINK)
+    plan = await _plan_new_password(scope, Trigger.SECURE, body)
+    # The oldest address wins, however often an intruder has changed it since.
+    for grant in await load_grants(runtime, user_id, [Access.EMAIL, Access.FORMER_EMAIL]):
+        if grant.access is Access.EMAIL or grant.id >= former.id:
+            plan.end(grant)
+    address = EmailAddress(
+        user_id=user_id,
+        address=former.address,
+        hash=former.hash,
+        verified_at_ms=former.verified_at_ms,
+    )
+    event = await build_security_event(scope, "email_restored")
+    plan.record(replace(event, row=replace(event.row, session_id=former.session_id)))
+    await commit_account_change(plan, address)
+
+
+async def _plan_new_password(
+    scope: SystemUserScope, trigger: Trigger, body: NewPassword
+) -> Revocation:
+    user_id = scope.aggregate.id
+    if body.code is not None:
+        await consume_mfa_code(scope.runtime, user_id, body.code)
+    plan = await plan_revocation(scope, trigger, trusts_signup=True)
+    plan.store.append(Credential(user_id=user_id, password_hash=body.password_hash))
+    plan.steps += security_email_steps(scope, user_id, "password")
+    return plan

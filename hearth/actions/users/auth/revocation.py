@@ -1,0 +1,204 @@
+"""Ends access to an account, as the table in `core/users/auth/access.py` says."""
+
+from collections.abc import Collection, Iterable, Sequence
+
+from msgspec import Struct
+from msgspec.structs import replace
+
+from hearth.actions.messages.scheduled import hold_scheduled
+from hearth.actions.users.auth.grants import BOT_ACCESS, ITEM_TYPES, Grant, load_grants
+from hearth.actions.users.auth.revoked_sessions import revocation_rows
+from hearth.actions.users.auth.tokens import make_token, session_id_hash
+from hearth.core.commits import Entity
+from hearth.core.errors import UNAUTHORIZED, ApiError
+from hearth.core.events.base import Event
+from hearth.core.operations import operation
+from hearth.core.ports.preconditions import Precondition
+from hearth.core.users.auth.access import EFFECTS, Access, Effect, Trigger
+from hearth.core.users.auth.security import ReviewItem
+from hearth.core.users.events import AuthSessionChange, SecurityEventCreate
+from hearth.core.users.models import Credential, Token
+from hearth.runtime.follow_ups import follow_up
+from hearth.runtime.outbox import Step
+from hearth.runtime.scopes import Scope, SystemUserScope
+
+_NOT_GRANTS = {
+    Access.OWN_SESSION,
+    Access.OTHER_SESSION,
+    Access.SCHEDULED_MESSAGE,
+    Access.PASSWORD,
+    Access.INVITE,
+}
+"""Planned separately. Invites belong to their guilds, so an account's deletion revokes them."""
+
+
+class Revocation(Struct):
+    """One transaction that ends access. Callers add their own rows and events before `commit`."""
+
+    scope: Scope
+    delete: list[Entity] = []
+    store: list[Entity | Precondition] = []
+    events: list[Event] = []
+    steps: list[Step] = []
+    sessions: list[Token] = []
+    grants: list[Grant] = []
+    """The sessions and the other access that end."""
+    new_token: str = ""
+    """The caller's next token, if theirs is renewed."""
+
+    def end(self, grant: Grant) -> None:
+        """Add one piece of access."""
+        self.grants.append(grant)
+        self.delete += [row for row in grant.rows if row not in self.delete]
+        if grant.access in BOT_ACCESS:
+            params = {"user_id": grant.id, "access": grant.access.name}
+            self.steps.append(Step("revoke_bot_access", params))
+
+    def ends(self, access: Access) -> bool:
+        """Return whether any access of a kind ends."""
+        return any(grant.access is access for grant in self.grants)
+
+    def record(self, event: SecurityEventCreate) -> None:
+        """Add an entry of the security history."""
+        self.store.append(event.row)
+        self.events.append(event)
+
+    def ended_items(self) -> list[ReviewItem]:
+        """Return what the user may want to set up again."""
+        wall_ms = self.scope.runtime.wall_ms()
+        shown = (grant for grant in self.grants if grant.access in ITEM_TYPES)
+        items = (grant.to_item(wall_ms, removable=False) for grant in shown)
+        return [*{(item.type, item.id): item for item in items}.values()]
+
+    async def commit(self, save: Sequence[Entity] = ()) -> None:
+        """Store and publish the change, and run its steps."""
+        scope = self.scope
+        async with follow_up(scope, *self.steps) as entries:
+            store = [*self.store, *entries]
+            await scope.runtime.commit(scope.aggregate, save, self.delete, self.events, store)
+
+
+async def plan_revocation(
+    scope: Scope,
+    trigger: Trigger,
+    *,
+    sessions: Collection[Token] = (),
+    chosen: Collection[Access] = (),
+    keep_method_id: int | None = None,
+    is_proven: bool = True,
+    trusts_signup: bool = False,
+) -> Revocation:
+    """Return all that an event ends for the user of the scope, whose lock the caller holds.
+
+    `sessions` and `chosen` select among the cells that say "if chosen". Only a request that
+    `is_proven` by more than a token makes devices erase their drafts. With `trusts_signup`, what
+    the user set up when they signed up doesn't count as recent.
+    """
+    runtime, user_id = scope.runtime, scope.aggregate.id
+    effects = {access: row[trigger] for access, row in EFFECTS.items()}
+    plan = Revocation(scope)
+    await _plan_sessions(plan, effects, sessions, is_proven=is_proven)
+    ended_ids = {token.session for token in plan.sessions}
+
+    def applies(access: Access) -> bool:
+        return access in chosen or effects[access] in (Effect.ENDS, Effect.RECENT, Effect.PLANTED)
+
+    def should_end(grant: Grant) -> bool:
+        if grant.access in chosen:
+            return True
+        if effects[grant.access] is Effect.PLANTED:
+            return not ended_ids.isdisjoint(grant.session_ids)
+        if effects[grant.access] is Effect.RECENT:
+            return grant.is_suspect(user_id, runtime.wall_ms(), trusts_signup=trusts_signup)
+        return not grant.is_managed and grant.id != keep_method_id
+
+    kinds = [access for access in Access if access not in _NOT_GRANTS and applies(access)]
+    for grant in await load_grants(runtime, user_id, kinds):
+        if should_end(grant):
+            plan.end(grant)
+    if applies(Access.PASSWORD) and await runtime.metadata.credential(user_id) is not None:
+        plan.store.append(Credential(user_id=user_id, password_hash=""))
+    return plan
+
+
+async def _plan_sessions(
+    plan: Revocation, effects: dict[Access, Effect], chosen: Collection[Token], *, is_proven: bool
+) -> None:
+    """End sessions. Other access follows, because it refers to their token or checks it."""
+    scope = plan.scope
+    runtime, user_id = scope.runtime, scope.aggregate.id
+    surviving: dict[bytes, bytes] = {}
+    for token in await runtime.metadata.user_tokens(user_id):
+        is_own = token.hash == scope.caller.token
+        effect = effects[Access.OWN_SESSION if is_own else Access.OTHER_SESSION]
+        if effect is Effect.STAYS or (effect is Effect.CHOSEN and token not in chosen):
+            surviving[token.hash] = token.hash
+            continue
+        plan.delete.append(token)
+        if effect is Effect.RENEWED:
+            surviving[token.hash] = _renew(plan, token)
+        else:
+            plan.sessions.append(token)
+    if effects[Access.OWN_SESSION] is Effect.RENEWED and scope.caller.token and not plan.new_token:
+        raise ApiError(UNAUTHORIZED)
+    if is_proven:
+        plan.store += revocation_rows(runtime, plan.sessions)
+    if effects[Access.SCHEDULED_MESSAGE] is Effect.WITH_SESSION:
+        held, events = await hold_scheduled(runtime, user_id, surviving)
+        plan.store += held
+        plan.events += events
+
+
+def _renew(plan: Revocation, old: Token) -> bytes:
+    """Give a session a new token, and return its hash."""
+    plan.new_token, made = make_token(plan.scope.runtime, old.user_id)
+    new = replace(old, hash=made.hash, created_at_ms=made.created_at_ms, session_id=old.session)
+    plan.store.append(new)
+    plan.events.append(
+        AuthSessionChange(old.user_id, old.hash, old.hash, session_id_hash(new.hash))
+    )
+    return new.hash
+
+
+async def plan_removal(scope: Scope, grants: Iterable[Grant], keep: bytes = b"") -> Revocation:
+    """Return the end of some access, and of the sessions that it has opened, except `keep`."""
+    grants = [*grants]
+    tokens = await scope.runtime.metadata.user_tokens(scope.aggregate.id)
+    opened = [
+        token
+        for token in tokens
+        if token.hash != keep and any(_may_have_opened(grant, token) for grant in grants)
+    ]
+    plan = Revocation(scope)
+    if opened:
+        plan = await plan_revocation(scope, Trigger.DEVICE_LOGOUT, sessions=opened)
+    for grant in grants:
+        plan.end(grant)
+    return plan
+
+
+def _may_have_opened(grant: Grant, token: Token) -> bool:
+    if grant.access not in (Access.PASSKEY, Access.IDENTITY):
+        return False
+    if token.method_id is None:  # An earlier version didn't record it.
+        return token.session > grant.id
+    return token.method_id == grant.id
+
+
+@operation(name="revoke_bot_access", commits=True)
+async def revoke_bot_access(scope: SystemUserScope, access: str) -> None:
+    """Revoke a bot's tokens, client secret or interactions endpoint, under the bot's lock."""
+    runtime, bot_id = scope.runtime, scope.aggregate.id
+    application = await runtime.metadata.bot_application(bot_id)
+    if application is None:
+        return
+    if Access[access] is Access.BOT_TOKEN:
+        await (await plan_revocation(scope, Trigger.FULL_LOGOUT)).commit()
+    elif Access[access] is Access.CLIENT_SECRET:
+        # The secret yields tokens for the owner's account.
+        granted = await runtime.metadata.get_authorization(application.owner_id, application.id)
+        cleared = replace(application, secret_hash=None)
+        await runtime.commit(scope.aggregate, [cleared], [granted] if granted else [], [])
+    else:
+        cleared = replace(application, interactions_endpoint_url=None)
+        await runtime.commit(scope.aggregate, [cleared], [], [])

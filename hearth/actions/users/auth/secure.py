@@ -1,0 +1,115 @@
+"""Securing an account: one step that ends all other access, and sets a new way to log in."""
+
+import hashlib
+
+from hearth.actions.users.auth import tickets
+from hearth.actions.users.auth.history import build_security_event
+from hearth.actions.users.auth.login import reauthenticate
+from hearth.actions.users.auth.login_methods import identity_object, passkey_domain
+from hearth.actions.users.auth.mfa import generate_backup_codes
+from hearth.actions.users.auth.passwords import make_credential, match_credential
+from hearth.actions.users.auth.recovery_keys import generate_recovery_key
+from hearth.actions.users.auth.revocation import Revocation, plan_revocation
+from hearth.actions.users.auth.security_emails import security_email_steps
+from hearth.actions.users.auth.tokens import require_local_logins
+from hearth.actions.users.email_addresses import EmailChange, prepare_removal_notice
+from hearth.actions.users.users import render_own_user
+from hearth.core.errors import invalid_form
+from hearth.core.notifications.email.models import EmailAddress
+from hearth.core.operations import operation
+from hearth.core.users.auth.access import Access, Trigger
+from hearth.core.users.auth.security import SecureAccountForm, SecuredAccountObject
+from hearth.core.users.events import UserUpdate
+from hearth.runtime.scopes import HumanScope
+
+
+@operation("POST", "/users/@me/security/secure", commits=True, extension=True)
+async def secure_my_account(scope: HumanScope, body: SecureAccountForm) -> SecuredAccountObject:
+    """End all other access to the caller's account, and return a new token.
+
+    Afterward, only the new password and the kept method log in. Bots keep running, unless their
+    token or secret is less than 30 days old.
+    """
+    runtime, user_id = scope.runtime, scope.caller.user_id
+    await reauthenticate(scope, body.password)
+    keeps_passkey = await _require_way_in(scope, body)
+    credential = None
+    if body.new_password is not None:
+        credential = await make_credential(user_id, body.new_password)
+
+    token = await tickets.require_active_session(scope)
+    # The first session gets no credit from itself: a thief's copy of it is the same session.
+    plan = await plan_revocation(
+        scope,
+        Trigger.SECURE,
+        keep_method_id=body.keep_method_id,
+        trusts_signup=token.session != user_id,
+    )
+    new_hash = hashlib.sha256(plan.new_token.encode()).digest()
+    result = SecuredAccountObject(
+        token=plan.new_token,
+        proof=tickets.issue_proof(scope, new_hash).proof,
+        ended=plan.ended_items(),
+    )
+    if credential is not None:
+        plan.store.append(credential)
+        plan.steps += security_email_steps(scope, user_id, "password")
+    elif keeps_passkey:
+        result.recovery_key, key = generate_recovery_key(runtime, user_id)
+        plan.store.append(key)
+    if await runtime.metadata.second_factor(user_id) and not plan.ends(Access.SECOND_FACTOR):
+        result.backup_codes, codes = generate_backup_codes(runtime, user_id)
+        plan.store += codes
+    plan.record(await build_security_event(scope, "secured"))
+    await commit_account_change(plan)
+    return result
+
+
+async def _require_way_in(scope: HumanScope, body: SecureAccountForm) -> bool:
+    """Reject a request that would lock the caller out. Return whether it keeps a passkey."""
+    runtime, user_id = scope.runtime, scope.caller.user_id
+    if body.new_password is not None:
+        require_local_logins(runtime)
+        if await match_credential(body.new_password, await runtime.metadata.credential(user_id)):
+            message = "Choose a password that differs from the current one."
+            raise invalid_form((("new_password",), "PASSWORD_UNCHANGED", message))
+    if body.keep_method_id is None:
+        if body.new_password is None:
+            raise invalid_form((("new_password",), "BASE_TYPE_REQUIRED", "This field is required"))
+        return False
+    if tickets.is_valid_proof(scope, body.password):
+        for passkey in await runtime.metadata.passkeys(user_id):
+            is_at_hand = runtime.wall_ms() - (passkey.used_at_ms or 0) < tickets.PROOF_TTL_S * 2000
+            works = is_at_hand and passkey.domain == passkey_domain(runtime)
+            if passkey.id == body.keep_method_id and works:
+                require_local_logins(runtime)
+                return True
+        for identity in await runtime.metadata.identities(user_id):
+            if identity.id == body.keep_method_id and identity_object(runtime, identity).provider:
+                return False
+    message = "Confirm with the passkey or provider that you want to keep."
+    raise invalid_form((("keep_method_id",), "METHOD_NOT_PROVEN", message))
+
+
+async def commit_account_change(
+    plan: Revocation, restored: EmailAddress | None = None, *, take_back: bool = False
+) -> None:
+    """Commit a plan that may end the second factor or the address, and tell whom it concerns.
+
+    With `take_back`, a removed address can undo that.
+    """
+    scope = plan.scope
+    runtime, user_id = scope.runtime, scope.aggregate.id
+    removed = next((grant for grant in plan.grants if grant.access is Access.EMAIL), None)
+    email = EmailChange(restored) if removed or restored else None
+    mfa = False if plan.ends(Access.SECOND_FACTOR) else None
+    if email is not None or mfa is not None:
+        shown = await render_own_user(runtime, user_id, mfa=mfa, email=email)
+        plan.events.append(UserUpdate(user_id, shown))
+    if removed is not None:
+        plan.store += await prepare_removal_notice(scope, removed.added_by, take_back=take_back)
+    if restored is not None:
+        plan.store.append(restored)
+    await plan.commit()
+    if removed is not None:
+        runtime.email.wakeup.set()

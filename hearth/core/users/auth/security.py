@@ -1,0 +1,190 @@
+"""The security history of an account, and the requests that get an intruder out of it."""
+
+from typing import Annotated, Literal
+
+from msgspec import UNSET, Meta, Struct, UnsetType
+
+from hearth.core.ids import created_ms
+from hearth.core.serialization import Snowflake, timestamp
+from hearth.core.users.auth.models import BackupCodeObject, CurrentPassword, Password
+from hearth.core.wire_names import wire_name
+
+HISTORY_TTL_MS = 90 * 86_400_000
+
+TAKE_BACK_DAYS = 7
+TAKE_BACK_MS = TAKE_BACK_DAYS * 86_400_000
+"""How long a replaced email address can take the account back."""
+
+LoginMethod = Literal["password", "passkey", "sso", "code", "reset", "signup", "operator"]
+
+SecurityEventType = Literal[
+    "login",
+    "logout_others",
+    "password_changed",
+    "password_reset",
+    "secured",
+    "passkey_added",
+    "passkey_removed",
+    "identity_added",
+    "identity_removed",
+    "email_changed",
+    "email_removed",
+    "email_restored",
+    "second_factor_enabled",
+    "second_factor_disabled",
+    "backup_codes_created",
+    "recovery_key_created",
+    "app_authorized",
+    "bot_token_reset",
+    "app_secret_reset",
+    "app_changed",
+    "operator_action",
+]
+
+ItemType = Literal[
+    "passkey",
+    "identity",
+    "email",
+    "former_email",
+    "second_factor",
+    "recovery_key",
+    "authorization",
+    "application",
+    "bot",
+    "webhook",
+    "invite",
+    "friend",
+    "operator",
+]
+
+ItemId = Annotated[str, Meta(max_length=64)]
+
+
+@wire_name("SecurityEvent")
+class SecurityEvent(Struct, frozen=True, gc=False, kw_only=True):
+    """A login, or a change to the ways into an account. Its ID holds its time.
+
+    `target_id` is the application that it concerns. An `alert` is announced on other devices.
+    """
+
+    id: int
+    user_id: int
+    type: str
+    detail: str | None = None
+    target_id: int | None = None
+    session_id: int | None = None
+    os: str | None = None
+    platform: str | None = None
+    alert: bool = False
+
+
+@wire_name("FormerAddress")
+class FormerAddress(Struct, frozen=True, gc=False, kw_only=True):
+    """A replaced email address, and the link that restores it. Its ID holds the time of the change.
+
+    `session_id` is the session that had added the address.
+    """
+
+    id: int
+    user_id: int
+    link_hash: bytes
+    address: bytes
+    hash: bytes
+    verified_at_ms: int
+    session_id: int | None = None
+
+
+class SecurityEventObject(Struct, gc=False, kw_only=True):
+    """An entry of the security history.
+
+    `detail` is a login's method, an operator's action, or the name of what has changed. `current`
+    says that the caller's token, or a copy of it, made the change.
+    """
+
+    id: str
+    type: str
+    created_at: str
+    detail: str | None
+    os: str | None
+    platform: str | None
+    alert: bool
+    current: bool
+
+
+def security_event_object(row: SecurityEvent, session_id: int | None = None) -> SecurityEventObject:
+    """Return an event as the session with this ID sees it."""
+    return SecurityEventObject(
+        id=str(row.id),
+        type=row.type,
+        created_at=timestamp(created_ms(row.id)),
+        detail=row.detail,
+        os=row.os,
+        platform=row.platform,
+        alert=row.alert,
+        current=session_id is not None and row.session_id == session_id,
+    )
+
+
+class SecurityHistoryQuery(Struct, kw_only=True):
+    """Query parameters for get_security_history."""
+
+    before: Snowflake | None = None
+    limit: Annotated[int, Meta(ge=1, le=200)] = 50
+
+
+class SecurityHistoryObject(Struct, gc=False, kw_only=True):
+    """A page of the security history, newest first, and when the caller's token was issued."""
+
+    events: list[SecurityEventObject]
+    session_started_at: str
+
+
+class ReviewItem(Struct, gc=False, kw_only=True):
+    """A way into an account, or something that was recently created in its name.
+
+    `place` names a community. Removing an `application` deletes it. Removing a `bot`, which is
+    older, revokes its token and its secret.
+    """
+
+    type: ItemType
+    id: str
+    name: str
+    place: str | None = None
+    created_at: str | None
+    recent: bool
+    removable: bool
+
+
+class ReviewObject(Struct, gc=False, kw_only=True):
+    """The items to check after an intruder was in their account."""
+
+    items: list[ReviewItem]
+
+
+class ReviewRemoval(Struct, kw_only=True):
+    """Request body for remove_review_item."""
+
+    type: ItemType
+    id: ItemId
+    password: CurrentPassword
+
+
+class SecureAccountForm(Struct, kw_only=True):
+    """Request body for secure_my_account. It needs `new_password`, `keep_method_id` or both.
+
+    `keep_method_id` is the passkey or single sign-on link whose proof is in `password`.
+    """
+
+    password: CurrentPassword
+    new_password: Password | None = None
+    keep_method_id: Snowflake | None = None
+
+
+class SecuredAccountObject(Struct, gc=False, kw_only=True):
+    """The new token, a proof for it, and what has `ended`. The key and codes are shown once."""
+
+    token: str
+    proof: str
+    recovery_key: str | UnsetType = UNSET
+    backup_codes: list[BackupCodeObject] | UnsetType = UNSET
+    ended: list[ReviewItem]
