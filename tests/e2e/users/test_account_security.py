@@ -1,10 +1,11 @@
 """Passkeys, single sign-on, the second factor, the export and the deletion, as users use them."""
 
+import asyncio
 import json
 import re
 import time
 from base64 import b32decode
-from collections.abc import Callable, Iterator
+from collections.abc import Awaitable, Callable, Iterator
 from contextlib import ExitStack
 from pathlib import Path
 from shutil import copytree
@@ -31,13 +32,25 @@ def server(tmp_path: Path, seeded_data: Path) -> Iterator[Server]:
     assert "Traceback" not in running.log.read_text()
 
 
-async def give_authenticator(page: Page) -> None:
-    """Give a page a device that keeps passkeys and recognises its owner."""
+async def give_authenticator(page: Page) -> Callable[[], Awaitable[list[str]]]:
+    """Give a page a device that keeps passkeys. Return a function that lists their users."""
     session = await page.context.new_cdp_session(page)
     await session.send("WebAuthn.enable")
     has = dict.fromkeys(("hasResidentKey", "hasUserVerification", "isUserVerified"), True)
     options = {"protocol": "ctap2", "transport": "internal", **has}
-    await session.send("WebAuthn.addVirtualAuthenticator", {"options": options})
+    device = await session.send("WebAuthn.addVirtualAuthenticator", {"options": options})
+
+    async def list_users() -> list[str]:
+        held = await session.send("WebAuthn.getCredentials", device)
+        return [passkey["userDisplayName"] for passkey in held["credentials"]]
+
+    return list_users
+
+
+async def wait_for_passkeys(held: Callable[[], Awaitable[list[str]]], users: list[str]) -> None:
+    async with asyncio.timeout(20):
+        while await held() != users:  # noqa: ASYNC110 - the device has no event to wait for
+            await asyncio.sleep(0.05)
 
 
 async def press(page: Page, name: str) -> None:
@@ -61,7 +74,7 @@ async def log_in_at_the_club(page: Page, subject: str) -> None:
 async def test_a_passkey_logs_in_and_confirms(browser: Browser, server: Server) -> None:
     ann = await WebUser.open(browser, server, "ann", host="localhost")
     page = ann.page
-    await give_authenticator(page)
+    held = await give_authenticator(page)
     await navigate(page, "/settings/security")
     await press(page, "Add a passkey")
     dialog = page.get_by_role("dialog")
@@ -76,12 +89,20 @@ async def test_a_passkey_logs_in_and_confirms(browser: Browser, server: Server) 
     await press(page, "Log out")
     await press(page, "Use a passkey")
     await ann.connected()
+    token = await page.evaluate("JSON.parse(localStorage.getItem('hearth.token'))")
+    await page.request.patch(
+        f"http://localhost:{server.port}/api/v10/users/@me",
+        data={"global_name": "Annie"},
+        headers={"Authorization": token},
+    )
+    await wait_for_passkeys(held, ["Annie"])
 
     await navigate(page, "/settings/security")
     await press(page, "Delete <b>Old</b>")
     await press(page, "Confirm with a passkey")
     await press(page, "Delete passkey")
     await expect(page.get_by_text("<b>Old</b>")).to_have_count(0)
+    await wait_for_passkeys(held, [])
 
     # An owner gives the community away, and can then delete the account.
     await page.get_by_role("link", name="Account").click()
