@@ -104,8 +104,8 @@ def load_certificate(
     if config.tls.certificate is None or config.tls.key is None:
         return None
     challenges = ChallengeResponder(config.server.data) if config.tls.names else None
-    context = None if worker is None else worker.tls_context
-    certificate = ServerCertificate(config.tls.certificate, config.tls.key, challenges, context)
+    keys = None if worker is None else worker.ticket_keys
+    certificate = ServerCertificate(config.tls.certificate, config.tls.key, challenges, keys)
     certificate.warn_if_expiring(datetime.now(UTC))
     tasks.start(
         run_periodically("certificate-reload", 1.0, certificate.refresh), name="certificate"

@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from hearth.net.tls.challenges import ChallengeResponder
+from hearth.net.tls.ticket_keys import TicketKeys, create_context
 
 if TYPE_CHECKING:
     from cryptography.x509 import Certificate
@@ -47,13 +48,15 @@ class ServerCertificate:
         certificate: Path,
         key: Path,
         challenges: ChallengeResponder | None = None,
-        context: ssl.SSLContext | None = None,
+        ticket_keys: TicketKeys | None = None,
     ) -> None:
         self.certificate = certificate
         self.key = key
         self.challenges = challenges
-        self.context = context or create_context()
+        self._ticket_keys = ticket_keys or TicketKeys()
+        self.context = self._period_context = self._ticket_keys.rotate()
         self._key_algorithm: object = None
+        """That of the certificate in `_period_context`, if it has one."""
         self.not_after: datetime | None = None
         """When the served certificate expires."""
         self._loaded_versions = self._file_versions()
@@ -71,18 +74,28 @@ class ServerCertificate:
         algorithm = parsed and parsed.public_key_algorithm_oid
         # Keeping the context keeps session tickets valid. But it has one certificate per algorithm,
         # so after a change from ECDSA to RSA, it would go on serving the old one.
-        context = self.context if self._key_algorithm in (None, algorithm) else create_context()
+        context = self._period_context
+        if self._key_algorithm not in (None, algorithm):
+            context = create_context()
         context.load_cert_chain(self.certificate, self.key, _no_password)
-        self.context, self._key_algorithm = context, algorithm
+        self.context = context
+        if context is self._period_context:
+            self._key_algorithm = algorithm
         self.not_after = self.expires_at()
 
     def refresh(self) -> None:
-        """Reload the files if they have changed. New connections get the new certificate.
+        """Reload the files if they or the ticket keys have changed, for new connections.
 
         If the new files are unusable, log that once and keep the old certificate.
         """
         versions = self._file_versions()
-        if versions == self._loaded_versions:
+        period_context = self._ticket_keys.rotate()
+        if period_context is not self._period_context:
+            # If the files are unusable, the old context goes on serving, but without its old keys.
+            self.context.options |= ssl.OP_NO_TICKET
+            self._period_context = period_context
+            self._key_algorithm = None
+        elif versions == self._loaded_versions:
             return
         try:
             self._load()
@@ -171,15 +184,6 @@ def _file_version(file: Path) -> tuple[int, int, int] | None:
     except OSError:
         return None
     return stat.st_ino, stat.st_mtime_ns, stat.st_size
-
-
-def create_context() -> ssl.SSLContext:
-    """Return a server context with new session ticket keys, and no certificate yet."""
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    context.minimum_version = ssl.TLSVersion.TLSv1_2
-    context.options |= ssl.OP_NO_RENEGOTIATION | ssl.OP_NO_COMPRESSION
-    context.set_alpn_protocols(["http/1.1"])
-    return context
 
 
 def _no_password() -> str:

@@ -26,13 +26,12 @@ from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from itertools import count
 from math import inf
-from ssl import SSLContext
 from typing import NoReturn
 
 from msgspec import Struct
 
 from hearth.net.listeners import bind_worker_sockets, inherited_sockets, unlink_unix_sockets
-from hearth.net.tls.certificate import create_context
+from hearth.net.tls.ticket_keys import SHARED_PERIODS, TicketKeys
 from hearth.server.upgrades import restart
 from hearth.server.workers import reexec
 from hearth.server.workers.reexec import STANDBY_TIMEOUT_S, SupervisorHandover, WorkerProcess
@@ -101,7 +100,7 @@ class Worker(Struct):
     """Whether a predecessor serves the same sockets until this worker is ready."""
     pool_size: int = 1
     """How many workers serve clients, which is also the highest slot."""
-    tls_context: SSLContext | None = None
+    ticket_keys: TicketKeys | None = None
     """Created before the fork, so that every worker accepts the others' session tickets."""
     watchdog: Watchdog | None = None
     """Armed by `signal_ready`. The leader has none."""
@@ -175,7 +174,7 @@ class Supervisor:
         self._requests = create_shared_counters(max_children)
         self._sessions = create_shared_counters(max_children)
         self._watchdogs = [Watchdog() for _ in range(max_children)]
-        self._tls_context = create_context()
+        self._ticket_keys = TicketKeys(SHARED_PERIODS)
         self._crashes = create_shared_int()
         uplink_descriptor()  # It must exist before the first fork.
         self._failures = 0
@@ -201,6 +200,7 @@ class Supervisor:
             received = wait_for_signal(_SIGNALS)
             if received is signal.SIGALRM:
                 self._kill_hung_workers()
+                self._ticket_keys.rotate()  # Expired keys must not stay in this process either.
             if received in STOP_SIGNALS:
                 self._stop_all()
                 return 0
@@ -289,7 +289,7 @@ class Supervisor:
             status_fd=status_fd,
             replaces=bool(self._pids_in(slot)),
             pool_size=len(self._worker_sockets),
-            tls_context=self._tls_context,
+            ticket_keys=self._ticket_keys,
             watchdog=None if slot == LEADER_SLOT else self._watchdogs[number],
             predecessors=predecessors,
         )

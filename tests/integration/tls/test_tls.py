@@ -15,7 +15,7 @@ import aiohttp
 import pytest
 
 from tests.support.cli import hearth
-from tests.support.harness import PASSWORD, Server
+from tests.support.harness import PASSWORD, Server, wait_until
 from tests.support.requirements import require_chown
 
 
@@ -150,6 +150,49 @@ def test_every_worker_resumes_a_tls_session(tmp_path: Path) -> None:
             assert b" 200 " in sock.recv(1000)
             session, resumed = sock.session, resumed + sock.session_reused
     assert (server.stop(), resumed) == (0, 20)
+
+
+WITH_WEEKS_IN_FILE = """
+import pathlib, time, types
+from hearth.cli import main
+from hearth.net.tls import ticket_keys
+
+def monotonic():
+    return time.monotonic() + pathlib.Path(%r).stat().st_size * ticket_keys.ROTATION_INTERVAL_S
+
+ticket_keys.time = types.SimpleNamespace(monotonic=monotonic)
+main()
+"""
+
+
+async def test_all_workers_change_to_the_same_ticket_keys(tmp_path: Path) -> None:
+    created, weeks = cert(tmp_path / "data"), tmp_path / "weeks"
+    weeks.touch()
+    files = {"HEARTH_TLS_CERTIFICATE": created["certificate"], "HEARTH_TLS_KEY": created["key"]}
+    server = Server(tmp_path / "data", HEARTH_SERVER_WORKERS="2", **files)
+    server.program = WITH_WEEKS_IN_FILE % str(weeks)
+    server.start()
+
+    def visit(trust: ssl.SSLContext, session: ssl.SSLSession | None = None) -> tuple[Any, Any]:
+        with (
+            socket.create_connection(("127.0.0.1", server.port), 10) as plain,
+            trust.wrap_socket(plain, server_hostname="localhost", session=session) as sock,
+        ):
+            sock.sendall(b"GET /healthz HTTP/1.0\r\n\r\n")
+            assert b" 200 " in sock.recv(1000)
+            return sock.session_reused, sock.session
+
+    clients = [trusting(server.data), trusting(server.data)]
+    clients[0].maximum_version = ssl.TLSVersion.TLSv1_2
+    old = [visit(trust)[1] for trust in clients]
+    assert all(visit(trust, session)[0] for trust, session in zip(clients, old, strict=True))
+    weeks.write_text("1")
+    await wait_until(lambda: server.log.read_text().count("certificate reloaded") == 3)
+    for trust, session in zip(clients, old, strict=True):
+        assert not any(visit(trust, session)[0] for _ in range(12))
+        _, fresh = visit(trust)
+        assert all(visit(trust, fresh)[0] for _ in range(12))
+    assert server.stop() == 0
 
 
 def test_an_invalid_certificate_stops_the_start(tmp_path: Path) -> None:

@@ -12,6 +12,7 @@ import weakref
 from contextlib import ExitStack, suppress
 from contextvars import ContextVar
 from itertools import product
+from types import SimpleNamespace
 
 import pytest
 from aiohttp import web
@@ -20,9 +21,10 @@ from cryptography.hazmat.primitives.asymmetric import rsa
 from hearth.net import listeners
 from hearth.net.listeners import Listener
 from hearth.net.rest.http_server import ConnectionLimiter, HttpServer
-from hearth.net.tls import handshake_threads
+from hearth.net.tls import handshake_threads, ticket_keys
 from hearth.net.tls import transport as tls_transport
 from hearth.net.tls.certificate import ServerCertificate
+from hearth.net.tls.x509_util import generate_key
 from hearth.util.loop import EventLoop
 from tests.support.harness import wait_until
 from tests.support.integration.tls import careless, ending_in
@@ -303,6 +305,63 @@ async def test_sessions_resume_after_a_lost_connection_and_a_new_certificate(rig
         await server.wait_lost()
         rig.pem.write_bytes(ending_in(60))
         rig.listener.certificate.refresh()
+
+
+async def visit(rig, session=None):
+    """Return whether a connection has resumed the session, and its own session."""
+    client, server = await rig.connect(session)
+    server.transport.write(b"x")
+    await client.read(1)
+    result = client.tls.session_reused, client.tls.session
+    client.reset()
+    await server.wait_lost()
+    return result
+
+
+def pass_weeks(rig, weeks):
+    later = ticket_keys.time.monotonic() + weeks * ticket_keys.ROTATION_INTERVAL_S
+    rig.monkeypatch.setattr(ticket_keys, "time", SimpleNamespace(monotonic=lambda: later))
+    rig.listener.certificate.refresh()
+
+
+@with_rig
+async def test_ticket_keys_change_every_week_with_or_without_a_renewal(rig):
+    for key in None, generate_key(), rsa.generate_private_key(65537, 2048), generate_key():
+        _, old = await visit(rig)
+        pass_weeks(rig, 0.6)
+        assert (await visit(rig, old))[0]
+        if key is not None:
+            rig.pem.write_bytes(ending_in(60, key=key))
+            rig.listener.certificate.refresh()
+        _, renewed = await visit(rig)
+        pass_weeks(rig, 0.401)
+        assert not (await visit(rig, old))[0]
+        is_resumed, fresh = await visit(rig, renewed)
+        assert not is_resumed
+        assert (await visit(rig, fresh))[0]
+
+
+@with_rig
+async def test_ticket_keys_expire_even_if_the_files_are_unusable(rig):
+    _, old = await visit(rig)
+    rig.pem.unlink()
+    pass_weeks(rig, 1)
+    assert "not taken into use" in rig.caplog.text
+    assert not (await visit(rig, old))[0]
+    rig.pem.write_bytes(ending_in(60))
+    rig.listener.certificate.refresh()
+    assert not (await visit(rig, old))[0]
+    _, fresh = await visit(rig)
+    assert fresh.has_ticket
+    assert (await visit(rig, fresh))[0]
+    rig.caplog.clear()
+
+
+@with_rig
+async def test_an_expired_context_is_freed(rig):
+    context = weakref.ref(rig.listener.certificate.context)
+    pass_weeks(rig, 1)
+    assert context() is None
 
 
 @with_rig
