@@ -11,6 +11,7 @@ if sys.argv[1:2] == ["serve"]:
 import click
 
 from hearth import __version__
+from hearth.commands.interrupts import interrupt_on_signals
 from hearth.commands.lazy import LazyCommands
 
 _COMMANDS = {
@@ -57,6 +58,8 @@ def _print_version(context: click.Context, _: click.Parameter, is_requested: boo
 def main() -> None:
     """Run and manage a Hearth chat server."""
     context = click.get_current_context()
+    if context.invoked_subcommand != "serve":
+        context.with_resource(interrupt_on_signals())
     # A server runs commands too. `serve` holds its signals, and `bot` passes its mask on.
     if context.invoked_subcommand not in ("serve", "bot"):
         signals.unblock()

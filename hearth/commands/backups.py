@@ -2,7 +2,6 @@
 
 import os
 import shlex
-import tempfile
 from collections.abc import Awaitable, Callable
 from contextlib import nullcontext
 from pathlib import Path
@@ -23,6 +22,7 @@ from hearth.config.load import parse_option
 from hearth.core.backups.manifest import BackupCounts
 from hearth.core.backups.retention import BackupRecord
 from hearth.core.backups.schedule import BackupReport
+from hearth.util.scratch import scratch_directory
 from hearth.util.text import escape_and_indent
 
 if TYPE_CHECKING:
@@ -100,8 +100,8 @@ def run(operator: AdminClient, take_over: bool) -> None:
 def list_backups(operator: AdminClient, place: str | None) -> None:
     """List the backups at the destination, oldest first. No key is needed."""
     config = load_backup_config(operator, place)
-    with report_errors(config), tempfile.TemporaryDirectory(prefix="hearth-backups-") as work:
-        contents = with_repository(config, Path(work), lambda repository: repository.list_backups())
+    with report_errors(config), scratch_directory() as work:
+        contents = with_repository(config, work, lambda repository: repository.list_backups())
     unreadable = contents.unreadable()
     operator.show_list(
         {"backups": msgspec.to_builtins(contents.records), "unreadable": unreadable},
@@ -143,21 +143,18 @@ def test(
     from hearth.server.backups.verify import VerificationResult, verify_backup
 
     config = load_backup_config(operator, place)
-    with (
-        report_errors(config),
-        tempfile.TemporaryDirectory(None, "hearth-backups-", scratch) as work,
-    ):
+    with report_errors(config), scratch_directory(scratch) as work:
         keys = read_key_file(key)
 
         async def verify(repository: "BackupRepository") -> tuple[str, VerificationResult]:
             chosen = await select_backup(repository, name, keys)
-            folder = Path(work, "scratch")
+            folder = work / "scratch"
             result = await verify_backup(
                 repository, chosen, folder, config.storage, keys, lambda _: keys
             )
             return chosen, result
 
-        chosen, result = with_repository(config, Path(work), verify, retry=True)
+        chosen, result = with_repository(config, work, verify, retry=True)
     if result.known_damage and not result.faults:
         result.faults.append(f"Damaged on the server before the backup: {result.known_damage}.")
     value = {"name": chosen, "counts": msgspec.to_builtins(result.counts), "faults": result.faults}

@@ -1,11 +1,9 @@
 """`hearth bot run` and `hearth bot relay`: the two ways to connect a program to the relay."""
 
 import asyncio
-import fcntl
 import logging
 import os
 import signal
-import tempfile
 from collections.abc import AsyncGenerator
 from contextlib import asynccontextmanager
 from pathlib import Path
@@ -28,6 +26,7 @@ from hearth.net.bot_relay.sidecar import Sidecar, prepare_volume
 from hearth.net.bot_relay.tokens import BotToken
 from hearth.net.bot_relay.upstream import RelayError, ServerDownError, Upstream
 from hearth.util.hosts import is_private
+from hearth.util.scratch import scratch_directory
 
 logger = logging.getLogger(__name__)
 
@@ -114,11 +113,9 @@ def run(server: URL, server_ca: bytes, token: BotToken | None, command: tuple[st
             await relay.drain()
             return status
 
-    with tempfile.TemporaryDirectory(prefix="hearth-bot-") as directory:
-        # systemd deletes old files in /tmp, except in locked directories.
-        fcntl.flock(os.open(directory, os.O_RDONLY), fcntl.LOCK_SH)
+    with scratch_directory() as directory:
         try:
-            status = asyncio.run(main(Path(directory)))
+            status = asyncio.run(main(directory))
         except asyncio.CancelledError:
             status = -program.interrupted_by
     exit_like(status)

@@ -1,6 +1,5 @@
 """Doctor checks for the backup destination and the backups in it."""
 
-import tempfile
 import time
 from collections.abc import Sequence
 from contextlib import suppress
@@ -19,6 +18,7 @@ from hearth.store.backups.age import require_public_keys
 from hearth.store.backups.destinations import BucketDestination
 from hearth.store.backups.errors import BACKUP_ERRORS, describe_backup_error
 from hearth.store.backups.repository import BackupRepository, RepositoryListing
+from hearth.util.scratch import scratch_directory
 
 DAY_S = 86_400
 
@@ -40,8 +40,8 @@ def check_backups(config: Config) -> list[Finding]:
         return [Finding(_SUBJECT, "warning", text, remedy, advice="backups")]
     try:
         require_public_keys(settings.public_keys)
-        with tempfile.TemporaryDirectory(prefix="hearth-backups-") as work:
-            contents, versioned = with_repository(config, Path(work), _inspect)
+        with scratch_directory() as work:
+            contents, versioned = with_repository(config, work, _inspect)
     except BACKUP_ERRORS as error:
         problem = describe_backup_error(error)
         return [Finding(_SUBJECT, "trouble", problem.text, problem.remedy)]

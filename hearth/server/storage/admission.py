@@ -34,6 +34,7 @@ from hearth.store.secret_key import load_secret_key, verify_secret_key
 from hearth.store.suspicion import watch_for_damage
 from hearth.store.upgrades.metadata import StoredMetadata
 from hearth.store.upgrades.snapshot import write_data_version
+from hearth.util.scratch import delete_abandoned_scratch
 from hearth.util.tasks import BackgroundTasks
 
 if TYPE_CHECKING:
@@ -105,6 +106,7 @@ async def _admit_directory(startup: Startup) -> bytes:
     key = await asyncio.to_thread(load_secret_key, data)
     stack.enter_context(watch_for_damage(data))
     await asyncio.to_thread(delete_download, data)
+    await asyncio.to_thread(delete_abandoned_scratch, data)
     await asyncio.to_thread(delete_unseen_report, data)
     if storage.messages is None:
         await asyncio.to_thread(contain_damage, data, storage.metadata, storage.map_size_bytes)

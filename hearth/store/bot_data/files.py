@@ -4,7 +4,6 @@ import json
 import os
 import re
 import shutil
-import tempfile
 from collections import Counter
 from collections.abc import Mapping
 from contextlib import suppress
@@ -12,6 +11,7 @@ from pathlib import Path
 
 from hearth.store.bot_data import sqlite
 from hearth.store.bot_data.values import FormatError, IdMapper, find_rounded_forms
+from hearth.util.scratch import scratch_directory
 
 MAX_JSON_BYTES = 256 << 20
 
@@ -44,8 +44,8 @@ class DataCopier:
 
     def copy(self, source: Path, destination: Path) -> None:
         """Create `destination` whole or not at all. Raises `FormatError` and OSError."""
-        with tempfile.TemporaryDirectory(dir=destination.parent, prefix=".hearth-") as scratch:
-            draft = Path(scratch, destination.name)
+        with scratch_directory(destination.parent) as scratch:
+            draft = scratch / destination.name
             if source.is_dir():
                 self._copy_directory(source, draft, self._ids)
                 if not self.mapped_files:

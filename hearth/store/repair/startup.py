@@ -1,5 +1,6 @@
 """Keeps a start from opening a message log that would crash it."""
 
+import os
 import shutil
 from contextlib import closing
 from pathlib import Path
@@ -12,13 +13,20 @@ from hearth.store.suspicion import is_suspected, report_suspicion
 DOWNLOAD_DIR = "repair.download"
 """Holds a decrypted backup while a repair runs."""
 
+WORK_DIR = "metadata.repair"
+
+READY_FILE = "report.json"
+"""Exists in `WORK_DIR` once the new file is complete."""
+
 UNSEEN_REPORT_FILE = "repair.report"
 """Holds the result of a metadata repair until the command has printed it."""
 
 
 def delete_download(data: Path) -> None:
-    """Delete the backup that a killed repair has left."""
+    """Delete the backup that a killed repair has left, and a half-built file with its rows."""
     shutil.rmtree(data / DOWNLOAD_DIR, ignore_errors=True)
+    if not os.path.exists(data / WORK_DIR / READY_FILE):
+        shutil.rmtree(data / WORK_DIR, ignore_errors=True)
 
 
 def delete_unseen_report(data: Path) -> None:

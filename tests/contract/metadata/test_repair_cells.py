@@ -147,6 +147,7 @@ def test_a_repair_that_cannot_finish_changes_nothing(
         data.repair()
     assert data.path.read_bytes() == damaged
     assert not list(data.data.glob("metadata.repair*"))
+    assert not list(data.data.glob("hearth-*.tmp"))
 
 
 def test_newer_data_and_an_unmounted_disk_are_not_damage(data: DamagedData) -> None:

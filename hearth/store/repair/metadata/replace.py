@@ -3,7 +3,6 @@
 import os
 import shutil
 import sqlite3
-import tempfile
 from collections.abc import Callable, Generator
 from contextlib import ExitStack, closing, contextmanager, suppress
 from pathlib import Path
@@ -21,19 +20,16 @@ from hearth.store.metadata.damage import find_damage
 from hearth.store.repair.metadata.rebuild import rebuild
 from hearth.store.repair.originals import set_aside
 from hearth.store.repair.report import RepairReport
-from hearth.store.repair.startup import UNSEEN_REPORT_FILE
+from hearth.store.repair.startup import READY_FILE, UNSEEN_REPORT_FILE, WORK_DIR
 from hearth.store.sql.integrity import READ_ERRORS
 from hearth.store.sql.sqlite import SqliteEngine
 from hearth.store.sql.wal import read_wal, wal_path
+from hearth.util.scratch import delete_abandoned_scratch, scratch_directory
 from hearth.util.session_files import delete_session_files
-
-WORK_DIR = "metadata.repair"
 
 REPORT_FILE = "metadata-report.txt"
 """The report's copy among the originals, which the alerts point to."""
 
-_READY_FILE = "report.json"
-"""Exists in `WORK_DIR` once the new file is complete."""
 
 _SPACE_FACTOR = 3
 """The readable copy, the new file and the notes can each be as large as the original."""
@@ -56,13 +52,14 @@ def repair_metadata(
     path = data / METADATA_FILE
     work = data / WORK_DIR
     earlier = None if backup is None else backup / METADATA_FILE
-    if (work / _READY_FILE).exists() and (work / METADATA_FILE).exists() and not _size(path):
-        report = msgspec.json.decode((work / _READY_FILE).read_bytes(), type=RepairReport)
+    if (work / READY_FILE).exists() and (work / METADATA_FILE).exists() and not _size(path):
+        report = msgspec.json.decode((work / READY_FILE).read_bytes(), type=RepairReport)
         if not dry_run:
             _install(data, originals, report)
         progress(1.0)
         return report
     if not dry_run:
+        delete_abandoned_scratch(data)
         for leftover in data.glob(f"{WORK_DIR}*"):
             shutil.rmtree(leftover)
     is_damaged = _is_damaged(data)
@@ -92,7 +89,7 @@ def repair_metadata(
         if not dry_run:
             with target.open("rb") as file:
                 os.fsync(file.fileno())
-            write_durably(work / _READY_FILE, msgspec.json.encode(report))
+            write_durably(work / READY_FILE, msgspec.json.encode(report))
             _install(data, originals, report)
     progress(1.0)
     return report
@@ -129,7 +126,7 @@ def _workspace(data: Path, *, dry_run: bool) -> Generator[Path]:
     """Yield the path of the new file. Its directory stays only after a real, successful run."""
     path = data / METADATA_FILE
     with ExitStack() as cleanup:
-        work = Path(tempfile.mkdtemp(prefix=WORK_DIR, dir=data)) if dry_run else data / WORK_DIR
+        work = cleanup.enter_context(scratch_directory(data)) if dry_run else data / WORK_DIR
         make_private_dirs(work)
         cleanup.callback(shutil.rmtree, work, ignore_errors=True)
         if dry_run and _size(path) and wal_path(path).exists():
