@@ -1,5 +1,7 @@
 """Reads the settings that a user's clients share."""
 
+from collections.abc import Collection
+
 import msgspec
 
 from hearth.core.users.settings import JSON_SETTINGS, UserSettingsPatch
@@ -10,3 +12,11 @@ async def load_user_settings(runtime: Runtime, user_id: int) -> UserSettingsPatc
     """Return the settings that a user has changed."""
     data = await runtime.metadata.setting(user_id, JSON_SETTINGS)
     return msgspec.json.decode(data or b"{}", type=UserSettingsPatch)
+
+
+async def load_settings_of_users(
+    runtime: Runtime, user_ids: Collection[int]
+) -> dict[int, UserSettingsPatch]:
+    """Like `load_user_settings`, in one query. Users who have changed nothing are omitted."""
+    rows = await runtime.metadata.settings_of_users(user_ids, JSON_SETTINGS) if user_ids else []
+    return {row.user_id: msgspec.json.decode(row.data, type=UserSettingsPatch) for row in rows}

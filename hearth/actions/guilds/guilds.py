@@ -9,6 +9,7 @@ from msgspec.structs import replace
 
 from hearth.actions.guilds.bot_removal import plan_bot_cleanup
 from hearth.actions.guilds.forums import forum_values
+from hearth.actions.guilds.memberships import begin_memberships
 from hearth.actions.messages.files.assets import IMAGE_BODY_BYTES, prepare_image_change
 from hearth.core.commits import Entity
 from hearth.core.community.discovery import DISCOVERABLE_FEATURE
@@ -191,8 +192,9 @@ async def save_new_guild(
     guild = Guild(id=guild_id, owner_id=caller_id, **body.values(), **values)
     member = Member(guild_id=guild_id, user_id=caller_id, joined_at_ms=runtime.wall_ms())
     await runtime.load_users([caller_id])
-    entities: list[Entity] = [guild, *roles, *channels, member, *store_only]
-    await runtime.save(entities, aggregate_id=guild_id, store_only=extra_rows)
+    async with begin_memberships(scope, [member]) as (members, entries):
+        entities: list[Entity] = [guild, *roles, *channels, *members, *store_only]
+        await runtime.save(entities, aggregate_id=guild_id, store_only=[*extra_rows, *entries])
     return guild_object(
         Snapshot(
             guild=guild,

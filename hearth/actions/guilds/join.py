@@ -1,10 +1,11 @@
-"""Joining a guild. Invites, vanity URLs, discovery and OAuth2 all go through here."""
+"""Joining a guild. Invites, vanity URLs, discovery, SSO and OAuth2 all go through here."""
 
 from collections.abc import Sequence
 
-from msgspec import Struct, json
+from msgspec import Struct
 from msgspec.structs import replace
 
+from hearth.actions.guilds.memberships import begin_memberships, require_not_banned
 from hearth.actions.guilds.raid_detection import count_join, count_queued_members, is_raid_active
 from hearth.actions.messages.automod import find_profile_violation, with_hold
 from hearth.actions.messages.automod_actions import executing_after
@@ -19,29 +20,25 @@ from hearth.core.community.models import (
     SCREENING_FEATURE,
     JoinRequest,
 )
-from hearth.core.errors import BANNED, INVITES_PAUSED, MAX_GUILDS, MAX_MEMBERS, ApiError
+from hearth.core.errors import INVITES_PAUSED, MAX_GUILDS, MAX_MEMBERS, ApiError
 from hearth.core.events.base import Event
 from hearth.core.guilds.channels import TEXT_CHANNELS
 from hearth.core.guilds.events import ChannelUpdate, GuildMemberAdd, GuildUpdate
 from hearth.core.guilds.member_overwrites import without_access
 from hearth.core.guilds.members import (
     BYPASSES_VERIFICATION,
-    MAX_TIMEOUT_MS,
     STARTED_ONBOARDING,
     Hold,
     Member,
 )
 from hearth.core.guilds.models import Snapshot
-from hearth.core.ids import created_ms
 from hearth.core.messages.models import MessageType
 from hearth.core.moderation.member_records import JoinSource
 from hearth.core.moderation.raids import MAX_RAID_QUEUE_SIZE
 from hearth.core.permissions import P, outranks, resolve_permissions
-from hearth.core.serialization import parse_timestamp
 from hearth.runtime.follow_ups import follow_up
 from hearth.runtime.outbox import Step
 from hearth.runtime.scopes import AuditDraft, GuildScope
-from hearth.runtime.user_settings import load_user_settings
 
 MAX_GUILD_MEMBERS = 500_000
 MAX_GUILDS_PER_USER = 100
@@ -106,18 +103,19 @@ async def join_guild(scope: GuildScope, user_id: int, options: JoinOptions) -> M
         holds |= Hold.RULES
     flags = member.flags | (STARTED_ONBOARDING if ONBOARDING_FEATURE in features else 0)
     member = replace(member, holds=member.holds | holds, flags=flags)
-    member = replace(
-        member, communication_disabled_until_ms=await _active_timeout_ms(scope, user_id)
-    )
-    if departure is not None:
-        member = replace(
-            member, mute=member.mute or departure.mute, deaf=member.deaf or departure.deaf
-        )
+    async with begin_memberships(scope, [member]) as admission:
+        return await _commit_join(scope, admission.members[0], options, admission.entries)
+
+
+async def _commit_join(
+    scope: GuildScope, member: Member, options: JoinOptions, entries: Sequence[Entity]
+) -> Member:
+    """Store and announce a new member, after AutoMod has checked their profile."""
+    runtime, user_id = scope.runtime, member.user_id
     await runtime.load_users([user_id])
     scope.publish((), save=[runtime.user(user_id)])
     violation = await find_profile_violation(scope, member)
     member = with_hold(member, violation)
-    settings = await load_user_settings(runtime, user_id)
     arrival = JoinSource(
         guild_id=member.guild_id,
         user_id=user_id,
@@ -126,25 +124,21 @@ async def join_guild(scope: GuildScope, user_id: int, options: JoinOptions) -> M
     )
     save: list[Entity] = [member]
     events: list[Event] = [GuildMemberAdd(member)]
-    if holds & Hold.QUEUE and not scope.guild.raid_detected_at_ms:
+    if member.holds & Hold.QUEUE and not scope.guild.raid_detected_at_ms:
         # Moderators see the queue only while this timestamp is set.
-        save.append(replace(scope.guild, raid_detected_at_ms=now))
+        save.append(replace(scope.guild, raid_detected_at_ms=runtime.wall_ms()))
         events.append(GuildUpdate())
     if stale := without_access(scope.snapshot.channels.values(), {user_id}):
         # Older versions and restored channels can leave overwrites for former members.
         await scope.commit(save=stale, events=[*map(ChannelUpdate, stale)])
-    restrict = Step("restrict_guild", {"user_id": user_id, "guild_id": member.guild_id})
-    privacy_steps = [restrict] if settings.default_guilds_restricted else []
     async with (
         executing_after(scope, user_id, [violation] if violation else [], None),
         follow_up(scope, *join_message_steps(scope, member)) as greeting,
-        # Waiting could deadlock: other calls take the user lock before the guild lock.
-        follow_up(scope, *privacy_steps, background=True) as privacy,
     ):
         await scope.commit(
             save=save,
             delete=options.delete,
-            store_only=[arrival, *options.store_only, *greeting, *privacy],
+            store_only=[arrival, *options.store_only, *greeting, *entries],
             audit=options.audit,
             events=[*events, *options.events],
         )
@@ -162,8 +156,7 @@ def require_invites_enabled(snapshot: Snapshot, wall_ms: int, *, by_bot: bool = 
 async def _validate_join(scope: GuildScope, user_id: int, options: JoinOptions) -> None:
     """Raise an error if a user is banned, or if a pause or a limit keeps them out."""
     metadata, now = scope.runtime.metadata, scope.runtime.wall_ms()
-    if await metadata.bans_for_users(scope.guild.id, [user_id]):
-        raise ApiError(BANNED)
+    await require_not_banned(scope.runtime, scope.guild.id, user_id)  # Nor can they apply.
     if not options.approved:
         require_invites_enabled(scope.snapshot, now, by_bot=options.member is not None)
         if (
@@ -191,23 +184,6 @@ async def _start_join_request(scope: GuildScope, user_id: int, options: JoinOpti
             role_ids=options.role_ids,
         )
         await scope.commit(store_only=[request, *options.store_only], delete=options.delete)
-
-
-async def _active_timeout_ms(scope: GuildScope, user_id: int) -> int | None:
-    """Return the end of a timeout from a previous membership, according to the audit log."""
-    now, before = scope.runtime.wall_ms(), None
-    while page := await scope.runtime.metadata.audit_entries(
-        scope.guild.id, 200, before=before, target_id=user_id
-    ):
-        for entry in page:
-            if created_ms(entry.id) < now - MAX_TIMEOUT_MS:
-                return None
-            for change in json.decode(entry.changes or b"[]"):
-                if change["key"] == "communication_disabled_until":
-                    until_ms = parse_timestamp(change.get("new_value") or "") or 0
-                    return until_ms if until_ms > now else None
-        before = page[-1].id
-    return None
 
 
 def _grantable_roles(snapshot: Snapshot, options: JoinOptions, wall_ms: int) -> tuple[int, ...]:

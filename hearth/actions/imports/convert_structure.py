@@ -27,7 +27,6 @@ from hearth.core.guilds.events import (
     GuildStickersUpdate,
     GuildUpdate,
 )
-from hearth.core.guilds.members import Member
 from hearth.core.guilds.models import Snapshot
 from hearth.core.imports.foreign import ForeignChannel, ForeignGuild, ForeignUser, ImportLoss
 from hearth.core.imports.ports import ImportSourceError
@@ -99,7 +98,7 @@ async def predict_losses(
 async def prepare_guild(
     converter: ImportConverter, foreign: ForeignGuild, owner_id: int
 ) -> list[Entity]:
-    """Return a guild with its images, @everyone and its owner, for `Runtime.save`."""
+    """Return a guild with its images and @everyone, for `Runtime.save`."""
     runtime = converter.runtime
     guild, everyone = convert_guild(foreign, owner_id, converter.losses)
     assets: list[Asset] = []
@@ -110,8 +109,7 @@ async def prepare_guild(
     await runtime.load_users([owner_id])
     if await is_guild_id_taken(runtime, guild.id):
         raise ImportSourceError("guild_id_taken", guild.name)
-    owner = Member(guild_id=guild.id, user_id=owner_id, joined_at_ms=runtime.wall_ms())
-    return [guild, everyone, owner, *assets]
+    return [guild, everyone, *assets]
 
 
 async def prepare_structure(

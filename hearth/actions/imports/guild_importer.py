@@ -6,6 +6,7 @@ from collections.abc import Container, Sequence
 from msgspec import Struct
 from msgspec.structs import replace
 
+from hearth.actions.guilds.memberships import begin_memberships
 from hearth.actions.imports import convert_structure, ledger
 from hearth.actions.imports.authors import AuthorImporter
 from hearth.actions.imports.bridge.sync_filter import SyncFilter
@@ -21,6 +22,7 @@ from hearth.actions.imports.job import (
 from hearth.actions.imports.throttle import ImportThrottle
 from hearth.core.guilds.channels import Channel, ChannelType
 from hearth.core.guilds.events import ChannelUpdate
+from hearth.core.guilds.members import Member
 from hearth.core.guilds.models import Snapshot
 from hearth.core.guilds.roles import Role
 from hearth.core.imports.claims.models import AuthorClaim
@@ -30,8 +32,10 @@ from hearth.core.imports.ports import ImportSource, ImportSourceError
 from hearth.core.imports.progress import merge_losses
 from hearth.core.messages.expressions.emojis import Emoji
 from hearth.core.messages.expressions.stickers import Sticker
+from hearth.core.operations import SYSTEM
 from hearth.runtime.aggregate import Aggregate
 from hearth.runtime.maintenance import finish_purges
+from hearth.runtime.scopes import SystemScope
 
 MEMBER_COST, THREAD_COST = 4, 2
 """Throttling cost of one member or ban, and of one thread, in message equivalents."""
@@ -106,10 +110,11 @@ class GuildImporter:
             raise ImportSourceError("owner_deleted")
         await finish_purges(runtime)
         entities = await convert_structure.prepare_guild(self.converter, self.foreign, run.owner_id)
-        await runtime.save(
-            [*entities, *ledger.build_entries(guild_id, ledger.GUILD, [run.id])],
-            aggregate_id=guild_id,
-        )
+        entities += ledger.build_entries(guild_id, ledger.GUILD, [run.id])
+        owner = Member(guild_id=guild_id, user_id=run.owner_id, joined_at_ms=runtime.wall_ms())
+        scope = SystemScope(runtime, runtime.null_aggregate, SYSTEM, {})
+        async with begin_memberships(scope, [owner]) as (members, entries):
+            await runtime.save([*entities, *members], aggregate_id=guild_id, store_only=entries)
         self.is_new = True
 
     async def get_aggregate(self) -> Aggregate:

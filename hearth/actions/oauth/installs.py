@@ -6,6 +6,7 @@ from msgspec.structs import replace
 
 from hearth.actions.guilds.bot_removal import integration_audit
 from hearth.actions.guilds.join import MAX_GUILD_MEMBERS, join_message_steps
+from hearth.actions.guilds.memberships import begin_memberships
 from hearth.actions.guilds.roles import require_role_below_caller, role_audit_changes
 from hearth.actions.oauth.integrations import serialize_integration
 from hearth.core.bots.commands.events import CommandIndexUpdate
@@ -125,27 +126,34 @@ async def install_application(scope: GuildScope, body: InstallRequest) -> None:
         audit.append(AuditDraft(action, role.id, role_audit_changes(old_role, role)))
         events.append(GuildRoleCreate(role) if old_role is None else GuildRoleUpdate(role))
     after = _build_bot_member(scope, bot_id, role) if with_bot else member
-    if after is not None and after != member:
-        scope.publish((), save=[runtime.user(bot_id)])
-        save.append(after)
-        events.append(GuildMemberAdd(after) if member is None else GuildMemberUpdate(after))
-        if member is None:
-            audit.append(AuditDraft(AuditAction.BOT_ADD, bot_id))
-    if integration != before:
-        payload = serialize_integration(runtime, application, integration, is_member=with_bot)
-        action = AuditAction.INTEGRATION_CREATE if is_new else AuditAction.INTEGRATION_UPDATE
-        save.append(integration)
-        audit.append(integration_audit(action, application))
-        events.append(IntegrationCreate(payload) if is_new else IntegrationUpdate(payload))
-    if not with_bot:
-        events.append(CommandIndexUpdate())
-    if save:
-        steps = join_message_steps(scope, after) if member is None and after is not None else []
-        events.append(GuildIntegrationsUpdate())
-        async with follow_up(scope, *steps) as entries:
-            await scope.commit(
-                save=save, delete=finished, audit=audit, events=events, store_only=entries
-            )
+    joining = [after] if member is None and after is not None else []
+    async with begin_memberships(scope, joining) as admission:
+        after = admission.members[0] if joining else after
+        if after is not None and after != member:
+            scope.publish((), save=[runtime.user(bot_id)])
+            save.append(after)
+            events.append(GuildMemberAdd(after) if member is None else GuildMemberUpdate(after))
+            if member is None:
+                audit.append(AuditDraft(AuditAction.BOT_ADD, bot_id))
+        if integration != before:
+            payload = serialize_integration(runtime, application, integration, is_member=with_bot)
+            action = AuditAction.INTEGRATION_CREATE if is_new else AuditAction.INTEGRATION_UPDATE
+            save.append(integration)
+            audit.append(integration_audit(action, application))
+            events.append(IntegrationCreate(payload) if is_new else IntegrationUpdate(payload))
+        if not with_bot:
+            events.append(CommandIndexUpdate())
+        if save:
+            steps = join_message_steps(scope, after) if joining and after else []
+            events.append(GuildIntegrationsUpdate())
+            async with follow_up(scope, *steps) as entries:
+                await scope.commit(
+                    save=save,
+                    delete=finished,
+                    audit=audit,
+                    events=events,
+                    store_only=[*entries, *admission.entries],
+                )
 
 
 async def _check_limits(scope: GuildScope, bot_id: int, *, with_bot: bool) -> None:

@@ -6,6 +6,7 @@ from msgspec import Meta, Struct
 
 from hearth.actions.bots.developer_portal import create_application_with_bot, rotate_bot_token
 from hearth.actions.guilds.guilds import default_channels
+from hearth.actions.guilds.memberships import begin_memberships
 from hearth.actions.operator.operator_log import get_operator_id, log_operator_action
 from hearth.actions.users.auth.history import build_security_event
 from hearth.actions.users.auth.one_time_links import create_one_time_link
@@ -19,7 +20,6 @@ from hearth.actions.users.auth.tokens import issue_token
 from hearth.core.bots.models import INTENT_FLAGS
 from hearth.core.commits import Entity
 from hearth.core.errors import (
-    BANNED,
     INVALID_ACCOUNT_TYPE,
     LAST_OPERATOR,
     NOT_IN_DM,
@@ -306,9 +306,10 @@ async def create_guild(scope: OperatorScope, body: AdminGuildForm) -> CreatedGui
         Guild(id=guild_id, name=body.name, owner_id=owner.id, system_channel_id=channels[2].id),
         Role(id=guild_id, guild_id=guild_id, name="@everyone", permissions=DEFAULT_PERMISSIONS),
         *channels,
-        Member(guild_id=guild_id, user_id=owner.id, joined_at_ms=runtime.wall_ms()),
     ]
-    await runtime.save(entities, aggregate_id=guild_id)
+    member = Member(guild_id=guild_id, user_id=owner.id, joined_at_ms=runtime.wall_ms())
+    async with begin_memberships(scope, [member]) as (members, entries):
+        await runtime.save([*entities, *members], aggregate_id=guild_id, store_only=entries)
     return CreatedGuild(
         str(guild_id), [CreatedChannel(str(c.id), c.name, c.type) for c in channels]
     )
@@ -320,11 +321,10 @@ async def join_guild(scope: OperatorGuildScope, body: UserSelector) -> None:
     user = await find_user(scope.runtime, body.user)
     if user.id in scope.snapshot.members:
         return
-    if await scope.runtime.metadata.bans_for_users(scope.guild.id, [user.id]):
-        raise ApiError(BANNED)
-    scope.publish((), save=[user])
     member = Member(guild_id=scope.guild.id, user_id=user.id, joined_at_ms=scope.runtime.wall_ms())
-    await scope.commit(save=[member], events=[GuildMemberAdd(member)])
+    async with begin_memberships(scope, [member]) as ([member], entries):
+        scope.publish((), save=[user])
+        await scope.commit(save=[member], store_only=entries, events=[GuildMemberAdd(member)])
 
 
 @operation(name="create_bot")
@@ -351,7 +351,6 @@ async def join_bot(scope: OperatorGuildScope, body: BotJoinForm) -> None:
         raise ApiError(INVALID_ACCOUNT_TYPE)
     if bot.id in scope.snapshot.members:
         return
-    scope.publish((), save=[bot])
     save: list[Entity] = []
     roles: tuple[int, ...] = ()
     events: list[Any] = []
@@ -371,11 +370,14 @@ async def join_bot(scope: OperatorGuildScope, body: BotJoinForm) -> None:
     member = Member(
         guild_id=scope.guild.id, user_id=bot.id, joined_at_ms=runtime.wall_ms(), roles=roles
     )
-    await scope.commit(
-        save=[*save, member],
-        audit=[AuditDraft(AuditAction.BOT_ADD, bot.id)],
-        events=[*events, GuildMemberAdd(member)],
-    )
+    async with begin_memberships(scope, [member]) as ([member], entries):
+        scope.publish((), save=[bot])
+        await scope.commit(
+            save=[*save, member],
+            store_only=entries,
+            audit=[AuditDraft(AuditAction.BOT_ADD, bot.id)],
+            events=[*events, GuildMemberAdd(member)],
+        )
 
 
 @operation(name="explain_permission")

@@ -8,6 +8,7 @@ from msgspec.structs import replace
 
 from hearth.actions.guilds import channels, members, roles
 from hearth.actions.guilds.member_refresh import MemberBatch, refresh_holds
+from hearth.actions.guilds.memberships import begin_memberships
 from hearth.actions.moderation.retention.rules import rule_audit
 from hearth.actions.moderation.undo.draft import UndoDraft
 from hearth.actions.moderation.undo.restore_members import (
@@ -150,12 +151,17 @@ class UndoCommit(Struct):
             RESTORE_MEMBERS, scope.guild.id, [*self.deferred.values()], RestoreBatch
         )
         steps += batch_steps(REFRESH_MEMBERS, scope.guild.id, self.rechecked, MemberBatch)
-        async with follow_up_in_batches(scope, [*steps, *later_steps]) as entries:
+        members = [entity for entity in self.save if isinstance(entity, Member)]
+        joining = [member for member in members if member.user_id not in scope.snapshot.members]
+        async with (
+            follow_up_in_batches(scope, [*steps, *later_steps]) as entries,
+            begin_memberships(scope, joining, is_undo=True) as admission,
+        ):
             await scope.commit(
                 save=[*self.save, *extra.save],
                 delete=self.delete,
                 hide=self.hide,
-                store_only=[*self.beside, *extra.store_only, *entries],
+                store_only=[*self.beside, *extra.store_only, *entries, *admission.entries],
                 audit=self.audit,
                 events=[*self.events, *extra.events],
                 recorded=True,

@@ -8,6 +8,7 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from hearth.actions.guilds.member_refresh import refresh_holds
+from hearth.actions.guilds.memberships import begin_memberships
 from hearth.actions.messages.thread_activity import (
     MAX_MEMBERS_PER_THREAD,
     eligible_thread_members,
@@ -55,6 +56,7 @@ async def restore_members(scope: GuildScope, body: RestoreBatch) -> None:
     save: list[Entity] = []
     images: list[Entity] = []
     events: list[Event] = []
+    joining: list[Member] = []
     for restore in body.restores:
         before = peek_member(scope.snapshot.members, restore.user_id)
         member = restore.member if restore.user_id in returning else before
@@ -66,11 +68,14 @@ async def restore_members(scope: GuildScope, body: RestoreBatch) -> None:
             continue
         save.append(after)
         if before is None:
+            joining.append(after)
             images += restore.images
             events.append(GuildMemberAdd(after))
         else:
             events.append(GuildMemberUpdate(after))
-    await scope.commit(save=save, delete=entries, events=events, store_only=images)
+    async with begin_memberships(scope, joining, is_undo=True) as admission:
+        store_only = [*images, *admission.entries]
+        await scope.commit(save=save, delete=entries, events=events, store_only=store_only)
     joined = {each.user_id: each.thread_ids for each in body.restores if each.user_id in returning}
     await rejoin_threads(scope, joined)
 

@@ -1,6 +1,6 @@
 """Relationships, notes and settings in SQL."""
 
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 
 from hearth.core.users.relationships import Relationship, RelationshipType, UserNote
 from hearth.core.users.settings import (
@@ -129,6 +129,15 @@ class RelationshipQueries(BaseQueries):
         """Return one kind of a user's settings."""
         row = await self._one(SETTINGS, "user_id = ? AND kind = ?", user_id, kind)
         return None if row is None else row.data
+
+    async def settings_of_users(self, user_ids: Collection[int], kind: int) -> list[UserSetting]:
+        """Return one kind of several users' settings."""
+
+        def read(connection: SqlConnection) -> list[UserSetting]:
+            condition, parameter = connection.in_condition("user_id", user_ids)
+            return SETTINGS.few(connection, f"WHERE {condition} AND kind = ?", (parameter, kind))
+
+        return await self._database.read(read)
 
     async def notification_settings(self, user_id: int) -> list[NotificationSettings]:
         """Return a user's notification settings, by guild ID. ID 0 means DMs."""
