@@ -149,7 +149,7 @@ translations: $(DEV)
 	@$(BIN)/python -m tests.translations $(ARGS)
 
 tables: $(DEV)
-	@for page in api errors events compatibility web_types export_settings upgrade_notes; do \
+	@for page in api errors events compatibility web_types export_settings upgrade_notes access_table; do \
 		PYTHONPATH=. $(BIN)/python tests/unit/docs/test_$$page.py || exit 1; done
 	@$(BIN)/python -m hearth.config >config.example.toml
 	@$(BIN)/python -m hearth.config page >docs/reference/configuration.md

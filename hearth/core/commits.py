@@ -350,6 +350,11 @@ def broadcast_part(commit: Commit) -> Commit | None:
         # A login's token is unversioned, and in no cache yet. Others may have been paused.
         or (type(entity) is Token and commit.version)
     ]
+    save += [
+        TokenRotation(event.user, event.before, event.after)
+        for event in commit.events
+        if type(event) is AuthSessionChange
+    ]
     save += map(RecipientChange, recipients)
     delete = [e for e in commit.delete if type(e) in _BROADCAST_DELETIONS]
     return Commit(0, 0, 0, save, delete) if save or delete else None

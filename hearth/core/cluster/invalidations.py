@@ -23,7 +23,10 @@ class RecipientChange(Struct, frozen=True, gc=False, array_like=True):
 
 @wire_name("TokenRotation")
 class TokenRotation(Struct, frozen=True, gc=False, array_like=True):
-    """Only older leaders send this, and it is ignored."""
+    """A revoked token has a successor, so its connections stay open for a new IDENTIFY.
+
+    The event that says so travels on the user's topic, and can arrive after the revocation.
+    """
 
     user: int
     before: bytes

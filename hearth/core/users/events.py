@@ -49,7 +49,7 @@ class UserUpdate(Event):
 @event("AUTH_SESSION_CHANGE", intent=USERS_ONLY_INTENT, to="user")
 @wire_name("AuthSessionChange")
 class AuthSessionChange(Event):
-    """The session's token was replaced, so its connections are about to close."""
+    """The session's token was replaced, so the client must identify again."""
 
     user: int
     before: bytes

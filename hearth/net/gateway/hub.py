@@ -19,6 +19,7 @@ from functools import partial
 
 from hearth.actions.users.server_config import server_config_object
 from hearth.core.bots.commands.events import CommandIndexUpdate
+from hearth.core.cluster.invalidations import TokenRotation
 from hearth.core.commits import Commit
 from hearth.core.errors import ApiError
 from hearth.core.events.base import Event
@@ -472,13 +473,16 @@ class Hub:
                     pending.is_stale = True
 
     def _apply_token_changes(self, commit: Commit) -> None:
-        """Close the sessions of revoked tokens. A replaced token is no exception: it has copies."""
-        for event in commit.events:
-            if type(event) is AuthSessionChange:
-                self.router.send_to_user(event, None)
-                for session in self.by_user.get(event.user, ()):
-                    if session.token == event.before:
+        """End the sessions of revoked tokens. Those of a replaced one may identify again."""
+        for change in (*commit.events, *commit.save):
+            if isinstance(change, AuthSessionChange):
+                self.router.send_to_user(change, None)
+            if isinstance(change, AuthSessionChange | TokenRotation):
+                # A thief's copy looks like the owner's, so no session moves to the new token.
+                for session in self.by_user.get(change.user, ()):
+                    if session.token == change.before:
                         self.pump.write_now(session)
+                        self._invalidate(session)
         for entity in commit.delete:
             if isinstance(entity, Token):
                 for pending in self.pending_sessions.for_user(entity.user_id):

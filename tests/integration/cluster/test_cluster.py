@@ -43,6 +43,7 @@ from tests.support.integration.imports import in_console
 from tests.support.integration.interactions import EPHEMERAL, callback, hook
 from tests.support.integration.maintenance import change_settings, run_task
 from tests.support.integration.personal_data import download_export, wait_for_export
+from tests.support.integration.revocation import check_copies_end
 from tests.support.requirements import unsupported
 from tests.support.samples.components import button, row
 from tests.support.services import postgres
@@ -545,3 +546,7 @@ async def test_a_node_waits_while_the_first_leader_creates_the_server(
         for node in nodes:
             if node.process is not None:
                 node.kill()
+
+
+async def test_the_connections_of_a_copied_token_end_at_every_node(nodes: list[Node]) -> None:
+    await check_copies_end(nodes, "victim", "/users/@me/security/secure")

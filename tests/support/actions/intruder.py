@@ -1,5 +1,8 @@
 """An account in which every kind of access is planted, and a probe for each."""
 
+from unittest.mock import AsyncMock
+
+from hearth.actions.bots import applications
 from hearth.actions.notifications.unsubscribe import parse_unsubscribe_code, unsubscribe_url
 from hearth.actions.users.auth.mfa_codes import take_code
 from hearth.actions.users.auth.one_time_links import create_one_time_link
@@ -24,8 +27,10 @@ from tests.support.actions.accounts import (
     totp_code,
 )
 from tests.support.actions.app import TEXT
+from tests.support.actions.attachments import put_upload
 from tests.support.actions.console import ConsoleClient, run_admin
 from tests.support.actions.oauth import authorize_params, create_application, token_form
+from tests.support.contract.blobs import pieces
 from tests.support.services.smtp import link_in
 
 DAY_S = 86_400
@@ -62,8 +67,10 @@ async def prove_with_passkey(app, token, device):
 class Planted:
     """Dan, an operator who owns a community. `probes` say whether each kind of access works."""
 
-    def __init__(self, app, box, club):
+    def __init__(self, app, box, club, monkeypatch):
         self.app, self.box, self.club = app, box, club
+        club.configure()
+        monkeypatch.setattr(applications, "verify_endpoint", AsyncMock())
         self.probes = {}
 
     def call(self, token, name, body=None, **params):
@@ -249,6 +256,14 @@ class Planted:
             return any(row.error_code is None for row in await metadata.scheduled_messages(self.id))
 
         probes[Access.SCHEDULED_MESSAGE] = is_scheduled
+
+        wish = {"files": [{"filename": "a.txt", "file_size": 1}] * 3}
+        uploads = (await self.call(token, "create_attachments", wish, channel_id=TEXT))[
+            "attachments"
+        ]
+        probes[Access.UPLOAD] = lambda: put_upload(
+            app.entry, uploads.pop()["upload_filename"], pieces(b"a")
+        )
 
         unsubscribe = unsubscribe_url(app.leader, self.id).rpartition("/")[2]
 

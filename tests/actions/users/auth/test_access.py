@@ -1,10 +1,7 @@
 """Every cell of the table that says what ends when, and that the table has all its rows."""
 
-from unittest.mock import AsyncMock
-
 import pytest
 
-from hearth.actions.bots import applications
 from hearth.actions.users.auth.one_time_links import create_one_time_link
 from hearth.actions.users.auth.tokens import session_id_hash
 from hearth.core.operations import OPERATIONS
@@ -18,8 +15,8 @@ from tests.support.actions.sso import club
 
 __all__ = ["box", "club"]
 
-NEEDS_SOCKETS = {Access.CONNECTION, Access.UPLOAD}
-"""`tests/integration/users/test_revocation.py` shows that these end with their session."""
+NEEDS_SOCKETS = {Access.CONNECTION}
+"""`tests/integration/users/auth/test_revocation.py` shows that these end with their token."""
 
 
 async def fire(account, trigger, own, other):
@@ -63,11 +60,9 @@ async def fire(account, trigger, own, other):
 async def test_each_event_ends_what_the_table_says(
     app, box, club, tmp_path, monkeypatch, trigger, planter, age
 ):
-    monkeypatch.setattr(applications, "verify_endpoint", AsyncMock())
     for runtime in app.entry, *app.leaders:
         runtime.settings.data = tmp_path
-    club.configure()
-    account, is_old = Planted(app, box, club), age == "old"
+    account, is_old = Planted(app, box, club, monkeypatch), age == "old"
     own, other = await account.create()
     account.probes[Access.OWN_SESSION] = lambda: account.is_valid(own)
     account.probes[Access.OTHER_SESSION] = lambda: account.is_valid(other)
@@ -124,7 +119,7 @@ ROUTES = {
         delete_original_webhook_message""",
     "It takes no secret of an account.": """
         check_ended_session get_registration get_guild_widget get_guild_widget_png get_gateway
-        get_guild_template greet_imported_author get_public_keys start_sso_login check_voice
+        check_passkey get_guild_template greet_imported_author get_public_keys start_sso_login check_voice
         start_passkey_login start_passkey_autofill start_passkey_signup""",
 }
 """The routes that work without a login, by the kind of access that they accept instead."""

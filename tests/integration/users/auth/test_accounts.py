@@ -141,8 +141,7 @@ async def test_logging_out_and_password_changes_close_the_right_sessions(
     response = await guild_env.bob.post("/auth/sessions/logout", body, headers=headers)
     assert response.status == 204
     assert await ended.closed() == 4004
-    # A new password ends all other sessions. The current one continues, and resumes with the new
-    # token.
+    # A new password ends all other sessions. The current one identifies with the new token.
     own = await guild_env.bob.connect()
     change = {"password": PASSWORD, "new_password": "another horse"}
     changed = await guild_env.bob.patch("/users/@me", change, headers=headers)
@@ -151,15 +150,12 @@ async def test_logging_out_and_password_changes_close_the_right_sessions(
     event = await kept.event("AUTH_SESSION_CHANGE")
     assert event["auth_session_id_hash"]
     assert (await guild_env.bob.get("/users/@me", headers=headers)).status == 401
+    await kept.other(9)
+    await kept.send(2, {"token": changed.body["token"], "properties": {}})
+    await kept.event("READY")
     await guild_env.say(guild_env.ann, "still here?")
     assert (await kept.event("MESSAGE_CREATE"))["content"] == "still here?"
-    session_id = next(d for _, t, d in kept.dispatches if t == "READY")["session_id"]
-    kept.cut()
-    again = await Gateway.open(guild_env.server)
-    resume = {"token": changed.body["token"], "session_id": session_id, "seq": kept.seq}
-    await again.send(6, resume)
-    await again.event("RESUMED")
-    for gateway in (kept, ended, again):
+    for gateway in (kept, ended):
         await gateway.close()
 
 
@@ -171,7 +167,9 @@ async def test_two_factor_authentication_works_on_a_real_server(guild_env: Guild
     body = {"password": PASSWORD, "secret": BASE32, "code": code()}
     enabled = await guild_env.ann.post("/users/@me/mfa/totp/enable", body)
     assert enabled.status == 200, enabled.body
-    assert (await gateway.event("USER_UPDATE"))["mfa_enabled"] is True
+    await gateway.other(9)
+    await gateway.send(2, {"token": enabled.body["token"], "properties": {}})
+    assert (await gateway.event("READY"))["user"]["mfa_enabled"] is True
     login = {"login": guild_env.ann.name, "password": PASSWORD}
     requested = (await guild_env.bob.post("/auth/login", login)).body
     assert requested["mfa"] is True

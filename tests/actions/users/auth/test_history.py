@@ -1,0 +1,124 @@
+"""The security history, its alerts, and which logouts erase a device's drafts."""
+
+from hearth.actions.operator.export_contents import _collect_account_data
+from hearth.actions.users.auth.history import prune_security_history
+from hearth.actions.users.auth.tokens import session_id_hash
+from hearth.core.ids import MAX_ID
+from hearth.core.users.events import SecurityEventCreate
+from tests.support.actions.accounts import add_passkey, call_with_token, log_in, register
+from tests.support.actions.console import run_admin
+from tests.support.actions.email import box
+from tests.support.actions.intruder import DAY_S, NEW_PASSWORD, PROOF, Planted
+from tests.support.actions.push import DeviceEnv
+from tests.support.actions.sso import club, user_id
+
+__all__ = ["box", "club"]
+
+FIREFOX = {"agent": "Mozilla/5.0 (Windows NT 10.0) Firefox/153.0", "address": "203.0.113.9"}
+
+
+async def history(app, token, **query):
+    app.principals[0] = await app.entry.tokens.authenticate(token)
+    return (await app.call("get_security_history", 0, query=query))["events"]
+
+
+async def test_a_visit_leaves_a_trace_and_alerts_the_other_devices(app):
+    token = await register(app, "dan")
+    dan = await user_id(app)
+    assert not (await app.entry.metadata.ready_data(dan)).security_alert_id
+    app.commits.clear()
+    intruder = (await log_in(app, "dan", **FIREFOX))["token"]
+    await call_with_token(app, intruder, "logout")
+
+    visit, signup = await history(app, token)
+    assert visit.items() >= {"os": "Windows", "platform": "Firefox", "detail": "password"}.items()
+    assert (visit["alert"], visit["current"]) == (True, False)
+    assert (signup["detail"], signup["alert"], signup["current"]) == ("signup", False, True)
+    assert await history(app, token, before=visit["id"], limit="1") == [signup]
+    events = [event for commit in app.commits for event in commit.events]
+    assert [event.row.id for event in events if type(event) is SecurityEventCreate] == [
+        int(visit["id"])
+    ]
+    assert (await app.entry.metadata.ready_data(dan)).security_alert_id == int(visit["id"])
+    assert "203.0.113" not in repr(await app.leader.metadata.security_events(dan, MAX_ID, 9))
+
+    assert len(await history(app, await register(app, "eve"))) == 1
+    assert len((await run_admin(app, "list_user_history", user="dan"))["events"]) == 2
+    exported = (await _collect_account_data(app.leader, dan))["account"]["security_history"]
+    assert exported[0].platform == "Firefox"
+    await run_admin(app, "delete_user", user="dan")
+    assert await app.leader.metadata.security_events(dan, MAX_ID, 9) == []
+
+
+async def test_every_new_way_in_is_an_alert(app, box, club, monkeypatch):
+    account = Planted(app, box, club, monkeypatch)
+    token, _ = await account.create()
+    before = (await history(app, token))[0]["id"]
+    await account.plant_lasting(token)
+    await call_with_token(app, token, "regenerate_backup_codes", PROOF)
+    await run_admin(app, "create_reset_link", user="dan")
+    await run_admin(app, "create_token", user="dan")
+    events = [row for row in await history(app, token) if int(row["id"]) > int(before)]
+    assert all(row["alert"] for row in events)
+    assert [(row["type"], row["detail"]) for row in reversed(events)] == [
+        ("passkey_added", "Phone"),
+        ("identity_added", "club"),
+        ("recovery_key_created", None),
+        ("email_changed", None),
+        ("bot_token_reset", "helper"),
+        ("app_secret_reset", "helper"),
+        ("app_changed", "helper"),
+        ("app_authorized", "Robot"),
+        ("backup_codes_created", None),
+        ("operator_action", "reset_link"),
+        ("login", "operator"),
+    ]
+
+
+async def test_a_copied_token_is_told_apart_by_its_client(app):
+    token = await register(app, "dan")
+    body = PROOF | {"new_password": NEW_PASSWORD}
+    token = (await call_with_token(app, token, "update_my_user", body, **FIREFOX))["token"]
+    change, signup = await history(app, token)
+    assert (change["type"], change["platform"]) == ("password_changed", "Firefox")
+    assert change["current"]
+    assert signup["current"]
+
+
+async def test_an_alert_is_pushed_to_the_other_devices(app):
+    devices = DeviceEnv(app)
+    token = await register(app, "dan")
+    await call_with_token(app, token, "register_device", {"provider": "gcm", "token": "phone"})
+
+    async def titles():
+        for leader in app.leaders:
+            await leader.tasks.wait("security-alert")
+        return [notice.title for _, notice in await devices.notices()]
+
+    await add_passkey(app, token)
+    assert await titles() == []
+    intruder = (await log_in(app, "dan"))["token"]
+    assert await titles() == ["New login to your account"]
+    await add_passkey(app, intruder)
+    assert await titles() == ["Your account has a new way in"]
+
+
+async def test_the_history_lasts_ninety_days(app):
+    token = await register(app, "dan")
+    app.clock.seconds += 2 * DAY_S
+    await log_in(app, "dan")
+    app.clock.seconds += 89 * DAY_S
+    await prune_security_history(app.coordinator)
+    assert [row["detail"] for row in await history(app, token)] == ["password"]
+
+
+async def test_only_a_logout_with_a_proof_makes_a_device_erase_its_drafts(app):
+    token = await register(app, "dan")
+    for proof in {}, PROOF:
+        other = (await log_in(app, "dan"))["token"]
+        id = session_id_hash((await app.entry.tokens.authenticate(other)).token)
+        await call_with_token(
+            app, token, "logout_auth_sessions", {"session_id_hashes": [id], **proof}
+        )
+        answer = await call_with_token(app, None, "check_ended_session", {"token": other})
+        assert answer == {"ended": bool(proof)}

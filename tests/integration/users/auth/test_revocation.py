@@ -1,0 +1,42 @@
+"""Connections and calls end with their token, even if its session goes on with a new one."""
+
+import pytest
+
+from tests.support.harness import PASSWORD, Client, Server
+from tests.support.integration.revocation import WITHIN_S, check_copies_end
+from tests.support.integration.voice import open_voice_guild
+
+SECURE = "/users/@me/security/secure"
+
+
+@pytest.fixture
+def password():
+    return PASSWORD
+
+
+@pytest.mark.parametrize("path", ["/users/@me", SECURE])
+async def test_the_connections_of_a_copied_token_end(server, path):
+    await check_copies_end([server], f"dan{len(path)}", path)
+
+
+@pytest.mark.slow
+async def test_they_end_in_every_worker(tmp_path):
+    server = Server(tmp_path / "data", HEARTH_SERVER_WORKERS="2").start()
+    try:
+        await check_copies_end([server] * 2, "dan", SECURE)
+    finally:
+        assert server.stop() == 0
+
+
+@pytest.mark.slow
+async def test_the_call_of_a_copied_token_ends(guild_env):
+    bob = guild_env.bob
+    copy = Client(guild_env.server, bob.id, bob.token, name=bob.name)
+    guild_env.clients.append(copy)
+    async with open_voice_guild(guild_env) as talk:
+        thief = await talk.inside(who=copy)
+        watcher = await guild_env.ann.connect()
+        body = {"password": PASSWORD, "new_password": "another horse"}
+        assert (await bob.patch("/users/@me", body)).status == 200
+        assert (await watcher.event("VOICE_STATE_UPDATE", WITHIN_S))["channel_id"] is None
+        assert await thief.closed() == 4014
