@@ -1,21 +1,24 @@
 """Parameters that Hearth does not support yet. They are rejected by name, not ignored.
 
+A field or flag that restricts access belongs here unless it is enforced.
 `tests/conformance/deferred.json` has the same table; a test compares them.
 """
 
 from collections import defaultdict
-from typing import Any
+from typing import Any, cast
 
 from msgspec import UNSET, Struct
 
 from hearth.core.errors import FEATURE_DISABLED, ApiError, ErrorSpec, form_errors
+from hearth.core.guilds.channels import SPOILER_CHANNEL
+from hearth.core.guilds.invites import GUEST_INVITE
 
 
 class UnsupportedParam(Struct, frozen=True, gc=False):
     """An unsupported `parameter` of an `operation`, and the reason `why`.
 
     If `values` or `bits` are set, only those are unsupported. A dotted name refers to a nested
-    field. `issue` is the work that would add support.
+    field, also in each item of a list. `issue` is the work that would add support.
     """
 
     operation: str
@@ -29,6 +32,7 @@ class UnsupportedParam(Struct, frozen=True, gc=False):
 
 _ACTIVITIES = "there are no activities or games"
 _EVENTS = "events go through the gateway"
+_SPOILERS = "channels have no spoiler gate"
 
 UNSUPPORTED_PARAMS: tuple[UnsupportedParam, ...] = (
     UnsupportedParam(
@@ -55,6 +59,12 @@ UNSUPPORTED_PARAMS: tuple[UnsupportedParam, ...] = (
     ),
     UnsupportedParam("create_channel_invite", "target_type", "none", _ACTIVITIES, values=(2,)),
     UnsupportedParam("create_channel_invite", "target_application_id", "none", _ACTIVITIES),
+    UnsupportedParam(
+        "create_channel_invite", "flags", "none", "there are no guests", bits=GUEST_INVITE
+    ),
+    UnsupportedParam("create_guild_channel", "flags", "none", _SPOILERS, bits=SPOILER_CHANNEL),
+    UnsupportedParam("update_channel", "flags", "none", _SPOILERS, bits=SPOILER_CHANNEL),
+    UnsupportedParam("create_my_guild", "channels.flags", "none", _SPOILERS, bits=SPOILER_CHANNEL),
 )
 
 _BY_OPERATION: dict[str, list[tuple[str, UnsupportedParam]]] = defaultdict(list)
@@ -89,9 +99,18 @@ def reject_unsupported_params(operation: str, body: Struct | None) -> None:
 
 
 def _is_used(row: UnsupportedParam, body: Struct | None) -> bool:
-    value: Any = body
+    values: list[Any] = [body]
     for name in row.parameter.split("."):
-        value = getattr(value, name, UNSET)
+        parents = [item for value in values for item in _items(value)]
+        values = [getattr(parent, name, UNSET) for parent in parents]
+    return any(_is_unsupported(row, value) for value in values)
+
+
+def _items(value: Any) -> list[Any]:
+    return cast("list[Any]", value) if isinstance(value, list) else [value]
+
+
+def _is_unsupported(row: UnsupportedParam, value: Any) -> bool:
     if value is UNSET or not value:
         return False
     if row.bits:

@@ -39,7 +39,9 @@ OPERATIONS_LEFT_OUT = {
         get_proto_settings update_proto_settings ack_pins delete_ack""",
     "It has no effect, because the server places calls.": "update_call",
     "To change who can accept an invite, revoke it and create another.": """
-        get_invite_target_users get_invite_target_users_job_status update_invite_target_users""",
+        get_invite_target_users get_invite_target_users_job_status update_invite_target_users
+        add_invite_target_user remove_invite_target_user bulk_add_invite_target_users
+        bulk_remove_invite_target_users""",
     "Attendees are named per series, not per date.": "list_guild_scheduled_event_exception_users",
 }
 

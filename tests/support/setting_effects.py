@@ -41,7 +41,8 @@ SETTINGS = {
     ),
     "update_guild_emoji": Effects("name roles"),
     "create_channel_invite": Effects(
-        "target_type target_user_id max_age max_uses temporary unique target_users_file role_ids"
+        "target_type target_user_id max_age max_uses temporary unique target_users_file role_ids "
+        "target_user_ids"
     ),
     "put_guilds_onboarding": Effects(
         "default_channel_ids prompts enabled",
@@ -100,6 +101,11 @@ INERT_PARTS = (
     ("set_guild_mfa_level", "`level`, for bots", "Only people need a second factor."),
     ("create_my_guild", "`icon` of `roles`", "Set it with `update_guild_role`."),
     ("create_message", "`tts`", OTHER_CLIENTS),
+    (
+        "create_message",
+        "`EPHEMERAL` in `flags`",
+        "As on Discord, only interaction responses have it.",
+    ),
 )
 """Flags and nested fields without an effect: operation, part, reason."""
 

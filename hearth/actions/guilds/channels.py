@@ -127,6 +127,7 @@ async def update_channel(scope: ChannelScope, body: ChannelPatch) -> AnyChannel:
     """Update a channel with MANAGE_CHANNELS, or change a thread or a group DM."""
     if problems := list(encryption_problems(scope.channel.type, body.voice_encryption)):
         raise invalid_form(*problems)
+    _reject_inapplicable_restrictions(scope, body)
     if scope.snapshot.guild is None:
         return await dms.update_group_dm(scope, body)
     if scope.channel.is_thread:
@@ -161,6 +162,20 @@ async def update_channel(scope: ChannelScope, body: ChannelPatch) -> AnyChannel:
     after = replace(before, **values, **forum_values(scope, kind, body, before))
     await _commit_change(scope, before, after)
     return _render_channel(scope, after)
+
+
+def _reject_inapplicable_restrictions(scope: ChannelScope, body: ChannelPatch) -> None:
+    """Reject a restriction that this type of channel cannot have, so that nobody relies on it."""
+    channel = scope.channel
+    if body.locked and not channel.is_thread:
+        text = "Only threads can be locked. Deny SEND_MESSAGES instead."
+        raise invalid_form((("locked",), "CHANNEL_TYPE_INVALID", text))
+    if channel.is_thread or scope.snapshot.guild is None:
+        text = "Threads and DMs can't have this setting. A thread follows its channel."
+        if body.permission_overwrites:
+            raise invalid_form((("permission_overwrites",), "CHANNEL_TYPE_INVALID", text))
+        if body.nsfw and not scope.snapshot.is_age_restricted(channel.id):
+            raise invalid_form((("nsfw",), "CHANNEL_TYPE_INVALID", text))
 
 
 @operation("DELETE", "/channels/{channel_id}", commits=True)

@@ -10,7 +10,6 @@ from hearth.core.guilds.channels import (
     FORUM_TYPES,
     Channel,
     ChannelFields,
-    ChannelPatch,
     ChannelType,
 )
 from hearth.core.guilds.forms import InitialChannelForm
@@ -45,13 +44,16 @@ def forum_values(
             None if before is None else before.default_reaction_id,
             ("default_reaction_emoji",),
         )
-    if isinstance(body, ChannelPatch | InitialChannelForm) and body.flags is not UNSET:
+    if body.flags is not UNSET:
         supported_flags = ChannelFlag.REQUIRE_TAG
         if kind == ChannelType.GUILD_MEDIA:
             supported_flags |= ChannelFlag.HIDE_MEDIA_DOWNLOAD_OPTIONS
         values["flags"] = (body.flags or 0) & int(supported_flags)
-    if before is not None and values.get("flags", before.flags) & ChannelFlag.REQUIRE_TAG:
-        tags: tuple[ForumTag, ...] = values.get("available_tags", before.available_tags)
+    flags = values.get("flags", before.flags if before else 0)
+    if flags & ChannelFlag.REQUIRE_TAG and not isinstance(body, InitialChannelForm):
+        tags: tuple[ForumTag, ...] = values.get(
+            "available_tags", before.available_tags if before else ()
+        )
         if all(tag.moderated for tag in tags):
             text = "A channel that requires a tag needs a tag that everyone can set."
             field = "available_tags" if "available_tags" in values else "flags"

@@ -1,6 +1,7 @@
-"""The users of a targeted invite, read from the CSV file of a request."""
+"""The users of a targeted invite, read from a request's CSV file or list of IDs."""
 
 import asyncio
+from collections.abc import Sequence
 
 from hearth.core.community.models import InviteTargets
 from hearth.core.errors import ApiError, invalid_form
@@ -9,12 +10,39 @@ from hearth.core.guilds.invite_targets import (
     InvalidTargetListError,
     read_user_ids,
 )
+from hearth.core.guilds.invites import InviteCreateForm
+from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import GuildScope
 
 TARGETS_FIELD = "target_users_file"
 
 MAX_FILE_BYTES = 1 << 20
 """Maximum size of the file."""
+
+
+async def read_new_targets(
+    scope: GuildScope, code: str, body: InviteCreateForm
+) -> InviteTargets | None:
+    """Return the only users who can accept a new invite, or None if anybody can."""
+    user_ids = body.target_user_ids
+    if user_ids is None:
+        return await read_targets(scope, code, body.target_users_file)
+    field = "target_user_ids"
+    if scope.uploads or body.target_users_file is not None:
+        raise _invalid_targets(f"Send either {field} or {TARGETS_FIELD}.", field)
+    if not user_ids:
+        raise _invalid_targets("List at least one user, or omit this field.", field)
+    await require_accounts(scope.runtime, user_ids, field)
+    unique_ids = tuple(dict.fromkeys(user_ids))
+    return InviteTargets(code=code, user_ids=unique_ids, created_at_ms=scope.runtime.wall_ms())
+
+
+async def require_accounts(runtime: Runtime, user_ids: Sequence[int], field: str) -> None:
+    """Reject a request's `field` unless each of its IDs is an account's."""
+    existing_ids = {user.id for user in await runtime.metadata.users(user_ids)}
+    for user_id in user_ids:
+        if user_id not in existing_ids:
+            raise _invalid_targets(f"No account has the ID {user_id}. Check it.", field)
 
 
 async def read_targets(scope: GuildScope, code: str, text: str | None) -> InviteTargets | None:
@@ -51,5 +79,5 @@ async def read_targets(scope: GuildScope, code: str, text: str | None) -> Invite
     return InviteTargets(code=code, user_ids=tuple(lines), created_at_ms=runtime.wall_ms())
 
 
-def _invalid_targets(text: str) -> ApiError:
-    return invalid_form(((TARGETS_FIELD,), "TARGET_USERS_INVALID", text))
+def _invalid_targets(text: str, field: str = TARGETS_FIELD) -> ApiError:
+    return invalid_form(((field,), "TARGET_USERS_INVALID", text))

@@ -8,7 +8,7 @@ from contextlib import suppress
 from msgspec import UNSET
 from msgspec.structs import replace
 
-from hearth.actions.guilds.invite_targets import read_targets
+from hearth.actions.guilds.invite_targets import read_new_targets
 from hearth.actions.guilds.join import JoinOptions, join_guild, require_invites_enabled
 from hearth.actions.guilds.roles import check_role_change
 from hearth.core.commits import Entity
@@ -158,7 +158,7 @@ async def create_channel_invite(scope: ChannelScope, body: InviteCreateForm) -> 
             raise missing_permissions(P.MANAGE_ROLES)
         scope.require(P.MANAGE_ROLES)
         check_role_change(scope, (), invite.role_ids)
-    targets = await read_targets(scope, invite.code, body.target_users_file)
+    targets = await read_new_targets(scope, invite.code, body)
     if targets is not None:
         invite = replace(invite, targeted=True)
     elif body.unique is UNSET or not body.unique:

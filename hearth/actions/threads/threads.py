@@ -94,6 +94,8 @@ async def _replay_thread(scope: MessageScope, id: str, body: object) -> ThreadOb
 async def create_thread(scope: MessageScope, body: ThreadOrPostBody) -> ThreadObject | PostObject:
     """Start a thread, private unless `type` says otherwise. In a forum, create a post."""
     if scope.channel.type in FORUM_TYPES:
+        if body.type == ChannelType.PRIVATE_THREAD:
+            raise invalid_form((("type",), "BASE_TYPE_CHOICES", "A post can't be private."))
         return await publish_post(scope, await compose_post(scope, body))
     if body.message is not None or scope.uploads:
         text = "Only a post in a forum begins with a message. Send it into the new thread."

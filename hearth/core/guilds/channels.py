@@ -334,6 +334,9 @@ RequestedType = Literal[0, 2, 4, 5, 13, 15, 16]
 VoiceEncryption = Literal["off", "preferred", "required"]
 
 
+SPOILER_CHANNEL = 1 << 21
+"""Discord's flag of a channel whose readers must opt in. Hearth has no such gate."""
+
 MAX_TOPIC_LENGTH = 1024
 """Maximum length of a channel's topic."""
 
@@ -364,6 +367,7 @@ class ChannelFields(Form, kw_only=True):
     default_sort_order: Literal[0, 1] | UnsetType | None = UNSET
     default_forum_layout: Literal[0, 1, 2] | UnsetType | None = UNSET
     default_tag_setting: TagSetting | UnsetType | None = UNSET
+    flags: Bits | UnsetType | None = UNSET
     link_previews: bool | UnsetType | None = UNSET
     """A Hearth extension."""
     voice_encryption: VoiceEncryption | UnsetType | None = UNSET
@@ -448,7 +452,6 @@ class ChannelPatch(ChannelFields, kw_only=True):
     name: Annotated[str, name_limits(0, 100)] | UnsetType | None = UNSET
     owner: Snowflake | UnsetType = UNSET
     icon: str | UnsetType | None = UNSET
-    flags: Bits | UnsetType | None = UNSET
     archived: bool | UnsetType | None = UNSET
     locked: bool | UnsetType | None = UNSET
     invitable: bool | UnsetType | None = UNSET

@@ -83,7 +83,6 @@ class InitialChannelForm(ChannelCreateForm, kw_only=True):
     """A channel of a new guild. Other parts of the request refer to it by the placeholder `id`."""
 
     id: Snowflake | None = None
-    flags: Bits | UnsetType | None = UNSET
 
 
 @wire_name("RoleOfNew")

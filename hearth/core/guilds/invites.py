@@ -8,12 +8,15 @@ from hearth.core.community.scheduled_events.objects import ScheduledEventObject
 from hearth.core.guilds.channels import Channel
 from hearth.core.guilds.models import Guild
 from hearth.core.guilds.roles import Role, RoleColorsObject, role_object
-from hearth.core.serialization import Form, Snowflake, parse_path_id, timestamp
+from hearth.core.serialization import Bits, Form, Snowflake, parse_path_id, timestamp
 from hearth.core.users.models import User, UserObject, user_json
 from hearth.core.wire_names import wire_name
 
 HAS_TARGET_USERS = 1 << 4
 """The flag of an invite that only certain users can accept."""
+
+GUEST_INVITE = 1 << 0
+"""The flag of an invite to one voice channel, without a membership."""
 
 STREAM_TARGET = 1
 """The `target_type` of an invite to a member's stream."""
@@ -179,6 +182,11 @@ def invite_object(
     return rendered
 
 
+MAX_LISTED_USERS = 1000
+"""Maximum IDs in one request's list of target users. A file can have more."""
+
+TargetUserIds = Annotated[list[Snowflake], Meta(max_length=MAX_LISTED_USERS)]
+
 IdList = Annotated[str, Meta(max_length=6000)]
 """IDs with commas between them."""
 
@@ -197,6 +205,9 @@ class InviteCreateForm(Form, kw_only=True):
     role_ids: Annotated[list[Snowflake], Meta(max_length=250)] | IdList | None = None
     target_users_file: str | None = None
     """The CSV file with the only users who can accept the invite, if it is not sent as a file."""
+    target_user_ids: TargetUserIds | None = None
+    """The only users who can accept the invite, instead of `target_users_file`."""
+    flags: Bits | None = None
 
     def roles(self) -> tuple[int, ...]:
         """Return the IDs of the roles that the invite gives, ascending."""
@@ -233,6 +244,12 @@ class TargetsPut(Struct, kw_only=True):
     """Request body for update_invite_target_users. The CSV can come as a file, or as this text."""
 
     target_users_file: str | None = None
+
+
+class TargetUsersForm(Struct, kw_only=True):
+    """Request body for adding or removing several target users of an invite."""
+
+    user_ids: TargetUserIds
 
 
 class TargetsJobObject(Struct, gc=False, kw_only=True):

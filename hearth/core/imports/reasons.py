@@ -43,6 +43,8 @@ REASONS: dict[str, str] = {
     "channel_hidden": "Channels are hidden until the owner opens them: their access is unknown.",
     "channel_denials": "These channels were closed to some people or roles. They are open to"
     " those people until they claim their old messages or get their old roles.",
+    "channel_spoiler": "Spoiler channels now open without a warning, because Hearth has no spoiler"
+    " gate.",
     "too_many_tags": "Tags were left out. A forum can have 20, and a post 5.",
     "thread_without_channel": "Threads were left out, because their channel was not imported.",
     "too_many_active_threads": "Threads were archived. A community can have 1,000 active ones.",

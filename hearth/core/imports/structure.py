@@ -18,6 +18,7 @@ from hearth.core.guilds.channels import (
     MAX_FORUM_TOPIC_LENGTH,
     MAX_GUILD_CHANNELS,
     MAX_TOPIC_LENGTH,
+    SPOILER_CHANNEL,
     ArchiveMinutes,
     Channel,
     ChannelFields,
@@ -278,6 +279,8 @@ class StructureBuilder:
         max_length = MAX_FORUM_TOPIC_LENGTH if kind in FORUM_TYPES else MAX_TOPIC_LENGTH
         settings = [each for each in CHANNEL_SETTINGS if each.types is None or kind in each.types]
         channel = replace(channel, bitrate=channel.bitrate or 64_000)
+        if channel.flags & SPOILER_CHANNEL:
+            losses.add("channel_spoiler", channel.name)
         result = Channel(
             id=channel.id,
             guild_id=self._guild_id,

@@ -24,7 +24,7 @@ BUILT_BY_HAND = {
 """Modules that write or read fields without a Struct, and the types that have these fields."""
 
 NOT_SUPPORTED = {
-    "Channels have no spoiler gate, so this flag is ignored.": "ChannelFlags.IsSpoilerChannel",
+    "Channels have no spoiler gate, so this flag is refused.": "ChannelFlags.IsSpoilerChannel",
     "Hidden channels are omitted, not obfuscated.": "ChannelFlags.ChannelObfuscated",
     "Authorization responses have no `iss`, because libraries would expect Discord's. There is no "
     "implicit grant.": "RESTOAuth2ImplicitAuthorizationURLFragmentResult.*",
@@ -70,6 +70,15 @@ NOT_SUPPORTED = {
         APIBaseMessageNoChannel.position APIBaseMessageNoChannel.resolved APIEmbed.flags
         APIPartialGuild.welcome_screen APIUnfurledMediaItem.loading_state *.icon_hash
         GUILD_SOUNDBOARD_SOUNDS_UPDATE""",
+    "There are no lobbies.": "APILobby* REST*Lobby*",
+    "Hearth lacks these newer components and message fields.": """
+        APICollapsibleItem.* APIColorPickerComponent.* APIMenuActionItemBase.* APIOverflowMenu*
+        ComponentType.Collapsible ComponentType.ColorPicker ComponentType.MenuActionItem
+        ComponentType.OverflowMenu APIEmbed.audio APIEmbed.components APIThumbnailComponent.size
+        APIBaseMessageNoChannel.actor APIUnfurledMediaItem.content_scan_metadata""",
+    "Compute permissions from the roles and overwrites.": """
+        GET:*/permissions/member/{} GET:*/permissions/role/{} RESTGet*PermissionsQuery.implicit""",
+    "The list of a bot's guilds can't be filtered by shard.": "*GuildsQuery.shard",
     "Applications are always installed in a guild.": "RESTOAuth2*Query.integration_type",
 }
 """Fields, enum values, events and routes that Hearth lacks, by reason."""
@@ -81,6 +90,7 @@ SUPPORTED_ELSEWHERE = {
     "The list of a user's guilds has these.": "APIGuild.owner APIGuild.permissions",
     "A file is a part of the form, not a field.": "RESTPostAPIGuildStickerFormDataBody.file",
     "Both kinds of token are always looked up.": "*.token_type_hint",
+    "No flag is set.": "ChannelFlags.None GatewayIntentBits.None",
     "These have their own constants.": "ChannelFlags.Pinned InteractionResponseType.Pong",
 }
 """What Hearth supports in a way that the comparison can't see."""

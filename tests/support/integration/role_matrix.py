@@ -389,6 +389,14 @@ async def a_targeted_invite(app: RoleMatrixEnv) -> dict[str, Any]:
     return {"code": created["code"]}
 
 
+async def an_invite_target(app: RoleMatrixEnv) -> dict[str, Any]:
+    return await a_targeted_invite(app) | {"user_id": app.victim.id}
+
+
+async def some_invite_targets(app: RoleMatrixEnv) -> dict[str, Any]:
+    return await a_targeted_invite(app) | {"json": {"user_ids": [str(app.bad.id)]}}
+
+
 async def no_request(app: RoleMatrixEnv) -> dict[str, Any]:
     return {"request_id": 1}
 
@@ -984,6 +992,18 @@ REST: dict[str, Row] = {
     ),
     "update_invite_target_users": Row(
         in_guild(50035) | {"blind": 50001}, P.MANAGE_GUILD, {}, an_invite
+    ),
+    "add_invite_target_user": Row(
+        in_guild(204) | {"blind": 50001}, P.MANAGE_GUILD, prepare=an_invite_target
+    ),
+    "remove_invite_target_user": Row(
+        in_guild(204) | {"blind": 50001}, P.MANAGE_GUILD, prepare=an_invite_target
+    ),
+    "bulk_add_invite_target_users": Row(
+        in_guild(204) | {"blind": 50001}, P.MANAGE_GUILD, prepare=some_invite_targets
+    ),
+    "bulk_remove_invite_target_users": Row(
+        in_guild(204) | {"blind": 50001}, P.MANAGE_GUILD, prepare=some_invite_targets
     ),
     "get_guild_vanity_url": Row(in_guild(200), P.MANAGE_GUILD),
     "update_guild_vanity_url": Row(in_guild(200), P.MANAGE_GUILD, {"code": None}),

@@ -96,6 +96,9 @@ REFERENCES = {
     ),
     r"undo_moderator_actions body.action_ids hidden": "The action is known, but isn't undone.",
     r"answer_oauth2_request query.client_id": "Anyone can add a public bot.",
+    r"create_channel_invite body.target_user_ids|\w+_invite_target_users? \w+.user_ids?": (
+        "An invite is for users outside the guild."
+    ),
 }
 """Fields that may refer to a foreign object, if they reveal no other one and change none."""
 

@@ -119,6 +119,11 @@ LIMITS = [
         4,
         R("update_invite_target_users", file="target_users_file"),
     ),
+    Limit(
+        "community.targeted_invites _edit_targets MAX_USERS",
+        2,
+        R("add_invite_target_user", code="{targeted_invite.code}"),
+    ),
     Limit("guilds.join _validate_join MAX_GUILD_MEMBERS", 3, JOIN),
     Limit(
         "guilds.join _validate_join MAX_GUILDS_PER_USER",

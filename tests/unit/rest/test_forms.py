@@ -417,6 +417,7 @@ def test_requests_without_deferred_fields_are_accepted() -> None:
 
 
 SAMPLES: dict[str, Any] = {
+    "channels.flags": {"channels": [{"name": "a"}, {"name": "b", "flags": 1 << 21}]},
     "description.localizations": {"description": {"default": "a", "localizations": {"de": "b"}}},
     "event_webhooks_types": {"event_webhooks_types": ["APPLICATION_AUTHORIZED"]},
 }

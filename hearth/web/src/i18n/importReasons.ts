@@ -7,8 +7,8 @@ import { texts } from "./index.ts";
 const KEYS = `
   address_refused application_refused author_stays_out bans_unreadable bot_not_in_community bot_settings_left_out
   bridge_dropped bridge_held bridge_incomplete bridge_rejected bridge_undeleted bridge_unreadable bridge_waiting
-  channel_denials channel_gone channel_hidden channel_type_unknown channel_unreadable channel_without_category
-  channels_maybe_hidden community_deleted community_not_chosen components_invalid content_intent_missing
+  channel_denials channel_gone channel_hidden channel_spoiler channel_type_unknown channel_unreadable
+  channel_without_category channels_maybe_hidden community_deleted community_not_chosen components_invalid content_intent_missing
   data_unconfirmed dce_channel_missing dce_emojis_not_saved dce_files_not_saved dce_mentions_plain dce_messages_empty
   dce_permissions_missing dce_threads_missing direct_messages_left_out direct_refused disk_full download_failed
   download_gone download_refused embed_unfit export_changed export_has_no_channels export_has_other_community
