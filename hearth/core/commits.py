@@ -107,6 +107,7 @@ from hearth.core.users.auth.login_methods import Passkey, SsoIdentity, UsedChall
 from hearth.core.users.auth.models import Account, OneTimeLink, RecoveryCode, SecondFactor, TokenUse
 from hearth.core.users.auth.security import FormerAddress, SecurityEvent
 from hearth.core.users.events import (
+    AuthSessionChange,
     EventsLost,
     FriendPresence,
     UserGuildSettingsUpdate,
