@@ -199,6 +199,7 @@ class Tour:
             "appearance": "/settings/appearance",
             "security": "/settings/security",
             "devices": "/settings/sessions",
+            "review access": "/settings/security/review",
             "community settings": f"/settings/guild/{self._demo.guild}",
         }
         for name, path in pages.items():

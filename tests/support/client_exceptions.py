@@ -22,7 +22,7 @@ OPERATIONS_LEFT_OUT = {
     "The gateway delivers the same data.": """
         get_guild list_guild_channels list_guild_roles get_guild_role get_guild_emoji
         get_guild_sticker get_stage_instance get_self_voice_state get_voice_state get_call
-        get_my_guild_member list_guild_members get_my_user list_my_guilds list_private_channels
+        get_my_guild_member list_guild_members list_my_guilds list_private_channels
         list_notes get_note list_relationships get_mention_count""",
     "The client has the item from a list or message.": """
         get_application get_application_emoji get_application_command get_sticker get_sticker_pack
@@ -31,9 +31,6 @@ OPERATIONS_LEFT_OUT = {
         get_thread_member get_guild_soundboard_sound""",
     "The client uses it through a URL that the scanner can't resolve.": """
         download_harvest download_guild_export get_guild_widget_png""",
-    "The client has no screen for it yet.": """
-        get_security_history remove_review_item remove_user_item review_my_account
-        secure_my_account secure_user""",
     "The gateway is at the page's own origin.": "get_gateway",
     "Only other clients read this state.": """
         get_proto_settings update_proto_settings ack_pins delete_ack""",

@@ -2,7 +2,7 @@
 // Notifications of an open page, the offer to turn them on, and the server's identity.
 import { createRoot } from "solid-js";
 import { afterEach, expect, test, vi } from "vitest";
-import { type Decision, listDecisions } from "../src/actions/notifications/push.ts";
+import { type Decision, listDecisions, renew } from "../src/actions/notifications/push.ts";
 import { saveAnswer } from "../src/core/notifications/answer.ts";
 import type { Pushed } from "../src/core/notifications/pushed.ts";
 import { readIdentity } from "../src/i18n/identity.ts";
@@ -13,7 +13,7 @@ import { apply } from "../src/store/index.ts";
 import { setWanted } from "../src/store/notifications/alertPrefs.ts";
 import { isOfferDue, snoozeOffer } from "../src/store/notifications/offer.ts";
 import { updateIdentity } from "../src/store/shell/identity.ts";
-import { connectionIs, myId } from "../src/store/users/session.ts";
+import { connectionIs, myId, tokenIs } from "../src/store/users/session.ts";
 import { attention } from "../src/parts/messages/timeline/attention.ts";
 import { setCatchingUp } from "../src/store/notifications/catchUp.ts";
 import { coverPage } from "../src/ui/cover.ts";
@@ -121,6 +121,13 @@ test("a page that the Answer button opens joins the call", async () => {
   await saveAnswer("77");
   await ring();
   await vi.waitFor(() => expect(answerCall).toHaveBeenCalledOnce(), 30_000);
+});
+
+test("a new token subscribes to push notifications again", () => {
+  startAlerts();
+  vi.mocked(renew).mockClear();
+  tokenIs("replaced");
+  expect(renew).toHaveBeenCalled();
 });
 
 test("a cached page has the last known identity", () => {

@@ -294,6 +294,9 @@ async def test_conversations_and_own_settings_are_accessible(visit: Visit) -> No
     )
     for tab in tabs:
         await _settings(visit, f"/settings/{tab}")
+    await navigate(page, "/settings/security/review")
+    await expect(page.get_by_role("button", name=f"Remove {visit.invite}")).to_be_visible()
+    await eye.look(page, "review")
     visit.agree()
 
 

@@ -15,7 +15,14 @@ import pytest
 from playwright.async_api import Browser, Page, expect
 
 from hearth.core.users.auth.totp import PERIOD_S, code_at
-from tests.support.e2e.browser import WebUser, create_invite, logged_in, navigate, visitor
+from tests.support.e2e.browser import (
+    WebUser,
+    create_invite,
+    give_authenticator,
+    logged_in,
+    navigate,
+    visitor,
+)
 from tests.support.harness import PASSWORD, Client, Server
 from tests.support.services.oidc import provider
 
@@ -30,21 +37,6 @@ def server(tmp_path: Path, seeded_data: Path) -> Iterator[Server]:
         yield running.start()
         assert running.stop() == 0
     assert "Traceback" not in running.log.read_text()
-
-
-async def give_authenticator(page: Page) -> Callable[[], Awaitable[list[str]]]:
-    """Give a page a device that keeps passkeys. Return a function that lists their users."""
-    session = await page.context.new_cdp_session(page)
-    await session.send("WebAuthn.enable")
-    has = dict.fromkeys(("hasResidentKey", "hasUserVerification", "isUserVerified"), True)
-    options = {"protocol": "ctap2", "transport": "internal", **has}
-    device = await session.send("WebAuthn.addVirtualAuthenticator", {"options": options})
-
-    async def list_users() -> list[str]:
-        held = await session.send("WebAuthn.getCredentials", device)
-        return [passkey["userDisplayName"] for passkey in held["credentials"]]
-
-    return list_users
 
 
 async def wait_for_passkeys(held: Callable[[], Awaitable[list[str]]], users: list[str]) -> None:
@@ -292,6 +284,14 @@ async def test_a_server_with_only_single_sign_on(browser: Browser, tmp_path: Pat
         await log_in_at_the_club(page, "dan")
         await page.locator("form [type=submit]").click()
         await expect(page.get_by_text("Unknown device")).to_have_count(0)
+        await page.reload()
+
+        # The dialog survives them too, and keeps the provider in place of a new password.
+        await press(page, "Secure my account")
+        await press(page, "Confirm with Club")
+        await log_in_at_the_club(page, "dan")
+        await page.get_by_role("button", name="Secure account").click()
+        await expect(page.get_by_text("Your account is secured")).to_be_visible()
 
         await page.goto(f"{server.url}/settings/security")
         await expect(page.get_by_text("Required by this server")).to_be_visible()

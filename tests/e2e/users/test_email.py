@@ -97,6 +97,7 @@ async def test_a_forgotten_password_is_reset_by_mail(
     await other.goto(link_in(await box.next("Set a new password")))
     await other.get_by_label("New password").fill("another horse")
     await other.get_by_role("button", name="Save password").click()
+    await other.get_by_role("button", name="Done").click()  # The review lists the address.
     await visitor.connected()
     # All other devices are logged out.
     await expect(page.get_by_label("Username", exact=True)).to_be_visible()
@@ -115,7 +116,7 @@ async def test_a_forgotten_password_is_reset_by_mail(
     await _look(inspector, other, "code")
     await other.keyboard.type(backup)
     await other.keyboard.press("Enter")
-    await visitor.connected()
+    await expect(other.get_by_role("heading", name="Review access")).to_be_visible()
 
     await other.goto(f"{server.url}/#verify=x")
     await expect(other.get_by_role("heading", name="This link no longer works")).to_be_visible()

@@ -4,6 +4,7 @@ import asyncio
 import json
 import os
 import re
+from collections.abc import Awaitable, Callable
 from pathlib import Path
 from typing import Any
 
@@ -314,6 +315,21 @@ async def logged_in(browser: Browser, server: Server, name: str, **context: Any)
     await user.page.add_init_script(store_token_js(token))
     await user.page.add_init_script(LARGE_AUDIO_BUFFER_JS)
     return user
+
+
+async def give_authenticator(page: Page) -> Callable[[], Awaitable[list[str]]]:
+    """Give a page a device that keeps passkeys. Return a function that lists their users."""
+    session = await page.context.new_cdp_session(page)
+    await session.send("WebAuthn.enable")
+    has = dict.fromkeys(("hasResidentKey", "hasUserVerification", "isUserVerified"), True)
+    options = {"protocol": "ctap2", "transport": "internal", **has}
+    device = await session.send("WebAuthn.addVirtualAuthenticator", {"options": options})
+
+    async def list_users() -> list[str]:
+        held = await session.send("WebAuthn.getCredentials", device)
+        return [passkey["userDisplayName"] for passkey in held["credentials"]]
+
+    return list_users
 
 
 async def create_invite(ann: Client) -> str:

@@ -65,6 +65,13 @@ export function whenAnswered(tell: () => void): void {
   answered = tell;
 }
 
+let changing: (method: string, path: string) => void = () => {};
+
+/** Call `tell` before each attempt of a request other than a GET. */
+export function whenChanging(tell: typeof changing): void {
+  changing = tell;
+}
+
 export interface Options {
   body?: unknown;
   /** Each item of a list becomes a parameter of the same name. */
@@ -147,6 +154,7 @@ export async function request<T = unknown>(method: string, path: string, options
     try {
       const send = () => {
         options.beforeAttempt?.();
+        if (method !== "GET") changing(method, path);
         sentAt = performance.now();
         attempts += 1;
         if (setsState) headers["X-Hearth-Change"] = changeHeader(changeId);

@@ -11,7 +11,8 @@ const CONCLUSIVE_STATUSES = [404, 409, 422];
 /** Even a short hash would let someone test guesses of these fields. */
 const SECRET_FIELDS = /password|secret|token/;
 /** These use up a one-time proof or end the session, so a second attempt would fail with a misleading error. */
-const SINGLE_USE_PATHS = /^\/(auth\/|console\/proof|users\/@me\/(mfa\/(totp|webauthn)|sso|proofs|recovery-key|delete|disable))/;
+const SINGLE_USE_PATHS =
+  /^\/(auth\/|console\/proof|users\/@me\/(mfa\/(totp|webauthn)|sso|proofs|recovery-key|security\/secure|delete|disable))/;
 /** These are frequent, and a late copy would be outdated. */
 const TRANSIENT_PATHS = /\/(typing|ring)$/;
 

@@ -68,6 +68,18 @@ export const consolePeople = texts("consolePeople", {
     ends: "Removing any of these also logs them out everywhere.",
     action: "Create link",
   },
+  secure: {
+    action: "Secure account",
+    title: "Secure {name}'s account?",
+    intro: "This logs them out everywhere, and removes their password, passkeys, linked accounts, recovery key and authorized apps. Any email address, authenticator app, bot token or client secret added in the last 30 days also stops working.",
+    hint: "You'll get a link that lets them set a new password. Make sure that the right person gets it.",
+  },
+  access: {
+    title: "Access",
+    intro: "These can get into the account, or were recently added in its name.",
+    kind: "Type",
+    removeText: "This takes effect immediately, and can't be undone.",
+  },
   sessions: {
     title: "Sessions",
     device: "Device",

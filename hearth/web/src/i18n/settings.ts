@@ -91,7 +91,7 @@ export const settings = texts("settings", {
     generate: "Generate",
   },
   devices: {
-    intro: "You're logged in on these devices. Log out any device you don't recognize. Then check your passkeys, and change your password if you have one.",
+    advice: "You're logged in on these devices. If you don't recognize one, logging it out isn't enough. Choose “Secure my account”, and then check that the account's email address is still yours.",
     unknown: "Unknown device",
     on: "{browser} on {system}",
     current: "This device",

@@ -81,7 +81,7 @@ export const signIn = texts("signIn", {
     rename: "Rename {name}",
     delete: "Delete {name}",
     deleteTitle: "Delete {name}?",
-    deleteIntro: "You won't be able to log in with it anymore. Your devices will stay logged in.",
+    deleteWarning: "You won't be able to log in with it anymore. Other devices that logged in with it will be logged out.",
     deleteAction: "Delete passkey",
   },
   links: {
@@ -97,7 +97,7 @@ export const signIn = texts("signIn", {
     linkAction: "Continue",
     unlink: "Unlink",
     unlinkTitle: "Unlink {provider}?",
-    unlinkIntro: "You won't be able to log in with it anymore. Your devices will stay logged in.",
+    unlinkWarning: "You won't be able to log in with it anymore. Other devices that logged in with it will be logged out.",
   },
   refused: {
     INVALID_TICKET: "This request has expired or was already used. Try again.",

@@ -16,6 +16,7 @@ import * as reads from "./notifications/reads.ts";
 import * as relationships from "./users/relationships.ts";
 import * as retention from "./moderation/retention/rules.ts";
 import * as search from "./messages/search.ts";
+import * as securityAlerts from "./users/securityAlerts.ts";
 import * as serverAlerts from "./console/serverAlerts.ts";
 import * as session from "./users/session.ts";
 import * as settings from "./users/settings.ts";
@@ -29,7 +30,7 @@ import * as serverConfig from "./shell/serverConfig.ts";
 /** The stores in the order of their handlers: stores that others read come first. */
 const STORES: { reducers: Reducers }[] = [
   session, users, settings, guilds, channels, notify, relationships, notes, messages, reads, typing, outbox, slow, lists, search,
-  audit, planned, voice, serverAlerts, serverConfig, retention, ephemeral, unknown,
+  audit, planned, voice, serverAlerts, securityAlerts, serverConfig, retention, ephemeral, unknown,
 ];
 
 /** Add a store that is loaded later. Its handlers run after all others. */

@@ -6,6 +6,7 @@ import * as offlineCopy from "../../src/store/shell/known.ts";
 import { listen } from "../../src/store/index.ts";
 import { notes } from "../../src/store/users/notes.ts";
 import { relationships } from "../../src/store/users/relationships.ts";
+import { newestEventId, unseenAlertId } from "../../src/store/users/securityAlerts.ts";
 import { serverAlerts } from "../../src/store/console/serverAlerts.ts";
 import { session } from "../../src/store/users/session.ts";
 import { settings } from "../../src/store/users/settings.ts";
@@ -172,6 +173,17 @@ export const userRows: Table = {
     },
     USER_NOTE_UPDATE({ sets }) {
       for (const note of ["potter", ""]) sets({ id: bob.id, note }, () => notes[bob.id], note);
+    },
+  },
+  "store/users/securityAlerts.ts": {
+    READY({ sets }) {
+      sets(ready({ security_alert_id: "7" }), unseenAlertId, "7");
+      sets(ready(), unseenAlertId, undefined);
+    },
+    SECURITY_EVENT_CREATE({ sets, keeps }) {
+      sets({ id: "8", alert: true }, unseenAlertId, "8");
+      keeps({ id: "9", alert: false }, unseenAlertId);
+      sets({ id: "10", alert: false }, newestEventId, "10");
     },
   },
   "store/console/serverAlerts.ts": {

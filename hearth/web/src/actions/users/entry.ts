@@ -73,14 +73,14 @@ export async function registerWithPasskey(username: string, extra: object): Prom
   }
 }
 
-/** Return the username whose password a reset link can set, or null if the link no longer works. */
-export async function checkResetLink(token: string): Promise<string | null> {
-  return (await request<ResetLinkStatusObject>("POST", "/auth/reset/check", { body: { token } })).username;
+/** Return whose password a reset link can set. The username is null if the link no longer works. */
+export function checkResetLink(token: string): Promise<ResetLinkStatusObject> {
+  return request("POST", "/auth/reset/check", { body: { token } });
 }
 
 /** Set a new password, and log in. If a two-factor code is needed first, the returned ticket is the link's `token`. */
 export async function resetPassword(token: string, username: string, password: string, code: string): Promise<Ticket | null> {
   const send = () => request<LoggedIn>("POST", "/auth/reset", { body: { token, password, ...(code && { code }) } });
-  const recover = async () => (username && !(await checkResetLink(token)) ? tryLogin(username, password) : undefined);
+  const recover = async () => (username && !(await checkResetLink(token)).username ? tryLogin(username, password) : undefined);
   return enter(await sendOnce(username, send, recover));
 }

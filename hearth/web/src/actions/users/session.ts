@@ -1,6 +1,6 @@
 // Logging in and out, the gateway connection in between, and the own account.
 import { batch } from "solid-js";
-import { abortChanges, type Options, replaceToken, request, useToken, whenAnswered } from "../../api/client.ts";
+import { abortChanges, type Options, replaceToken, request, useToken, whenAnswered, whenChanging } from "../../api/client.ts";
 import { type Link, setLink } from "../../api/interruption.ts";
 import { revoke } from "../../api/revocation.ts";
 import { onLink } from "../../core/api/link.ts";
@@ -17,6 +17,7 @@ import { DEVICE } from "../../store/shell/prefs.ts";
 import { serverConfig } from "../../store/shell/serverConfig.ts";
 import { detectFreeze } from "../../store/users/idle.ts";
 import { duringRotation, forgetReplaced, noteReplaced, rotationsSettled, successorOf } from "../../store/users/rotation.ts";
+import { ALERT_MARKS, noteOwnChange } from "../../store/users/securityAlerts.ts";
 import * as store from "../../store/users/session.ts";
 import { VOICE_DEVICE } from "../../store/voice/voiceDevice.ts";
 import { flushMarks, reconcileMarks, resetMarks } from "../notifications/readMarks.ts";
@@ -32,6 +33,7 @@ export let connection: Connection | null = null;
 
 // After a long outage, the gateway's next attempt may be 15 seconds away. An answer to any request ends the pause.
 whenAnswered(() => connection?.hurry());
+whenChanging(noteOwnChange);
 
 /** Log in with the token that this browser has stored, if any. */
 export function resume(): void {
@@ -186,7 +188,7 @@ async function forgetEnded(): Promise<void> {
 
 /** Delete drafts, unsent messages and files, and all settings that do not belong to the device. */
 async function clean(): Promise<void> {
-  forget(REVOKING, ...DEVICE, ...VOICE_DEVICE, ...ALERT_DEVICE);
+  forget(REVOKING, ALERT_MARKS, ...DEVICE, ...VOICE_DEVICE, ...ALERT_DEVICE);
   await dropFiles(() => true);
   await dropShared();
 }

@@ -3,7 +3,7 @@ import { request } from "../../api/client.ts";
 import { createCredential, getCredential } from "../../core/users/passkeys.ts";
 import { Refusal } from "../../core/api/refusal.ts";
 import { addFieldWords } from "../../core/api/refusals.ts";
-import type { ClaimLinkChecked, PasskeyAnswer } from "../../core/api/schema.ts";
+import type { ClaimLinkChecked, PasskeyAnswer, ProofObject } from "../../core/api/schema.ts";
 import type { Id } from "../../core/api/types.ts";
 import { signIn as text } from "../../i18n/signIn.ts";
 import { awaited, wanted } from "../../store/oauth/awaited.ts";
@@ -39,8 +39,8 @@ export async function loadWaysIn(): Promise<void> {
 const PROOFS = "hearth.proofs";
 
 async function keepProof(path: string, body: object, inPopup = false): Promise<void> {
-  const reply = await post<{ proof: string; expires_in: number }>(path, body);
-  proofIs(reply.proof, reply.expires_in);
+  const reply = await post<ProofObject>(path, body);
+  proofIs(reply.proof, reply.expires_in, reply.method_id);
   if (inPopup) new BroadcastChannel(PROOFS).postMessage(reply);
 }
 
@@ -184,7 +184,7 @@ export async function proveInPopup(provider: { id: string; name: string }): Prom
   const popup = matchMedia("(display-mode: standalone)").matches ? null : window.open("", "_blank", "width=520,height=720");
   const channel = new BroadcastChannel(PROOFS);
   channel.onmessage = ({ data }) => {
-    proofIs(data.proof, data.expires_in);
+    proofIs(data.proof, data.expires_in, data.method_id);
     channel.close();
   };
   await visit(provider, "proof", { popup }).catch((error) => {

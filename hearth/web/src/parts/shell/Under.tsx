@@ -4,6 +4,7 @@ import { lazy } from "../../ui/loading/lazy.ts";
 import { guilds } from "../../store/guilds/guilds.ts";
 import { place } from "../../store/shell/place.ts";
 import { serverAlerts } from "../../store/console/serverAlerts.ts";
+import { securityAlerts } from "../../store/users/securityAlerts.ts";
 import { viewing } from "../../store/moderation/viewAs.ts";
 import { own } from "../../store/voice/voice.ts";
 import { Connection } from "./Connection.tsx";
@@ -16,6 +17,7 @@ const [hintsLoaded, setHintsLoaded] = createSignal(false);
 const Notices = lazy(() => import("../community/welcome/Notices.tsx"));
 const VerificationNotice = lazy(() => import("../community/welcome/VerificationNotice.tsx"));
 const ServerAlerts = lazy(() => import("../console/ServerAlerts.tsx"));
+const SecurityAlert = lazy(() => import("../users/SecurityAlert.tsx"));
 const ViewBanner = lazy(() => import("../moderation/members/ViewBanner.tsx"));
 
 /** The height of the strips in pixels, so that a call's floating video can stay below them. */
@@ -70,6 +72,11 @@ export function Under(props: { bar?: JSX.Element; children?: JSX.Element }): JSX
               <VerificationNotice guild={one} />
             </Suspense>
           )}
+        </Show>
+        <Show when={securityAlerts().length}>
+          <Suspense>
+            <SecurityAlert />
+          </Suspense>
         </Show>
         <Show when={serverAlerts().length}>
           <Suspense>

@@ -49,14 +49,21 @@ export function waysInAre(of: Id, ways: WaysIn): void {
 /** A proof is dropped this long before the server would refuse it. */
 const EARLY_MS = 20_000;
 
-const [given, setGiven] = createSignal<{ text: string; token: string | null }>();
+const [given, setGiven] = createSignal<{ text: string; token: string | null; methodId?: Id }>();
 let expiry: ReturnType<typeof setTimeout> | undefined;
 
 /** Return the proof of this session, or "" if there is none. It lives in memory only. */
 export const proof = (): string => (given()?.token === token() ? (given()?.text ?? "") : "");
 
-export function proofIs(text: string, seconds: number): void {
-  setGiven({ text, token: token() });
+/** Return the passkey or linked account that gave the proof. */
+export const proofMethodId = (): Id | undefined => (proof() ? given()?.methodId : undefined);
+
+export function dropProof(): void {
+  setGiven();
+}
+
+export function proofIs(text: string, seconds: number, methodId?: Id): void {
+  setGiven({ text, token: token(), methodId });
   clearTimeout(expiry);
   expiry = setTimeout(() => setGiven(), seconds * 1000 - EARLY_MS);
 }

@@ -12,8 +12,8 @@ import { Switch, TextField } from "../../ui/Field.tsx";
 import type { Account } from "./Person.tsx";
 import { FormDialog } from "./pieces.tsx";
 
-export function LinkDialog(props: { name: string; link: string; onClose: () => void }): JSX.Element {
-  return <ShownOnce words={{ ...text.link, title: text.link.title({ name: props.name }) }} link={props.link} onClose={props.onClose} />;
+export function LinkDialog(props: { name: string; link: string; onClose: () => void; children?: JSX.Element }): JSX.Element {
+  return <ShownOnce words={{ ...text.link, title: text.link.title({ name: props.name }) }} link={props.link} onClose={props.onClose}>{props.children}</ShownOnce>;
 }
 
 /** The question before a link that creates an operator's account, then the link. */
@@ -30,10 +30,11 @@ export function OperatorLink(props: { onClose: () => void }): JSX.Element {
   );
 }
 
-function ShownOnce(props: { words: { title: string; intro: string; label: string }; link: string; onClose: () => void }): JSX.Element {
+function ShownOnce(props: { words: { title: string; intro: string; label: string }; link: string; onClose: () => void; children?: JSX.Element }): JSX.Element {
   return (
     <Dialog title={props.words.title} intro={props.words.intro} onClose={props.onClose} actions={<Button kind="primary" icon="copy" onClick={() => void copy(props.link)}>{common.copy}</Button>}>
       <TextField label={props.words.label} readonly value={props.link} onFocus={(event) => event.currentTarget.select()} />
+      {props.children}
     </Dialog>
   );
 }

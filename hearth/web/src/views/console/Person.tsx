@@ -10,6 +10,7 @@ import { Dialog } from "../../ui/Dialog.tsx";
 import { Switch, TextField } from "../../ui/Field.tsx";
 import { attempt } from "../../ui/toast.tsx";
 import { Reset } from "./PasswordLink.tsx";
+import { Access, History } from "./PersonSecurity.tsx";
 import { ask, Buttons, createCall, Facts, FormDialog, Link, Loaded, Page, Part, Table, Tag } from "./pieces.tsx";
 import styles from "./shared.module.css";
 import { type Named, When } from "./shared.tsx";
@@ -59,6 +60,10 @@ export function Person(props: { id: string; back: [string, string] }): JSX.Eleme
                 <Ways of={one()} onChange={account.reload} />
               </Show>
               <Sessions of={one()} />
+              <Show when={!one().bot}>
+                <Access of={one()} onChange={account.reload} />
+                <History of={one()} />
+              </Show>
               <Belongings of={one()} />
             </Show>
             <Manage of={one()} onChange={account.reload} />

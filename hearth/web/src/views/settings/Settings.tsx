@@ -15,6 +15,8 @@ import type { IconName } from "../../ui/Icon.tsx";
 import { narrow } from "../../ui/media.ts";
 import { match, navigate, path } from "../../ui/router.ts";
 import { guildPages, type PageGroup, pageOf, USER_PAGES } from "../../parts/shell/settingsPages.ts";
+import { REVIEW_PATH } from "../../parts/users/securing.ts";
+import { Review } from "../users/security/Review.tsx";
 import { SectionTabs } from "./SectionTabs.tsx";
 import styles from "./Settings.module.css";
 import { SettingsLayout } from "./SettingsLayout.tsx";
@@ -42,7 +44,9 @@ export default function Settings(): JSX.Element {
   const guildId = () => match("/settings/guild/:guild/:tab?", path())?.guild;
   const developing = () => match("/settings/applications/:id?/:tab?", path());
   const application = () => applicationOf(developing()?.id);
+  const isReview = () => match(REVIEW_PATH, path()) !== null;
   const tab = () => {
+    if (isReview()) return "security";
     if (developing()) return application() ? (developing()?.tab ?? "start") : "applications";
     return match("/settings/guild/:guild/:tab?", path())?.tab ?? match("/settings/:tab?", path())?.tab ?? (guildId() ? "overview" : "profile");
   };
@@ -108,6 +112,9 @@ export default function Settings(): JSX.Element {
               </Match>
               <Match when={developing()}>
                 <Applications id={developing()?.id} tab={tab()} />
+              </Match>
+              <Match when={isReview()}>
+                <Review />
               </Match>
               <Match when={USER_VIEWS.get(tab())} keyed>
                 {(Page) => <Page />}

@@ -10,6 +10,8 @@ import { KeyBuffer } from "../../ui/loading/KeyBuffer.ts";
 import { serverConfig } from "../../store/shell/serverConfig.ts";
 import { whenSettled, whenWanted } from "../../store/shell/settled.ts";
 import { say } from "../../ui/toast.tsx";
+import { createBackgroundResource } from "../../ui/loading/resource.ts";
+import { unseenAlertId } from "../../store/users/securityAlerts.ts";
 import styles from "./GlobalLayer.module.css";
 import { Ringing } from "../../parts/voice/Ringing.tsx";
 import { hasWaitingChanges, sendUnfinished } from "../../actions/messages/unfinished.ts";
@@ -25,6 +27,9 @@ export function GlobalLayer(): JSX.Element {
   const sendChanges = () => sendUnfinished((text) => say(text, true));
   whenSettled(sendChanges);
   whenWanted(hasWaitingChanges, sendChanges);
+  createBackgroundResource(unseenAlertId, async () =>
+    (await import("../../actions/users/securityAlerts.ts")).checkSecurityAlerts(),
+  );
   onCleanup(() => setSwitching(false));
   const hasCallBar = () => own.phase !== "none" && !inMainWindow();
   // With `:has()` on the root, every inserted element would restyle the whole page.

@@ -21,6 +21,7 @@ import styles from "../settings/Settings.module.css";
 import { OperatorResets, Passkeys, Providers, Recovery } from "./WaysIn.tsx";
 import Email from "./Email.tsx";
 import Mfa from "./Mfa.tsx";
+import { SecureAccount } from "./security/SecureAccount.tsx";
 
 /** Return a function that saves changes of the account, and the errors of its last run by field. */
 function useSaving(): [(change: Profile, done: string) => Promise<boolean>, () => Record<string, string>] {
@@ -139,6 +140,7 @@ export function Security(): JSX.Element {
       <Suspense>
         <Mfa />
       </Suspense>
+      <SecureAccount />
     </div>
   );
 }

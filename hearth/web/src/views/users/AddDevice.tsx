@@ -14,7 +14,7 @@ import { createBackgroundResource } from "../../ui/loading/resource.ts";
 import { sending } from "../../ui/sending.ts";
 import { say } from "../../ui/toast.tsx";
 import styles from "./AddDevice.module.css";
-import { deviceName } from "./deviceName.ts";
+import { deviceName } from "../../parts/users/deviceName.ts";
 
 const text = loginCode.dialog;
 

@@ -8,7 +8,9 @@ import { loginCode } from "../../i18n/loginCode.ts";
 import { remotes as remoteText } from "../../i18n/remotes.ts";
 import { settings } from "../../i18n/settings.ts";
 import { draftOf } from "../../parts/shell/drafts.ts";
+import { deviceName } from "../../parts/users/deviceName.ts";
 import { createProof, ProofField } from "../../parts/users/Proof.tsx";
+import { newestEventId } from "../../store/users/securityAlerts.ts";
 import { session } from "../../store/users/session.ts";
 import { now } from "../../store/time/clock.ts";
 import { Button } from "../../ui/Button.tsx";
@@ -17,13 +19,14 @@ import { Rows } from "../../ui/Rows.tsx";
 import { attempt } from "../../ui/toast.tsx";
 import { RemoteList } from "../voice/remotes/RemoteList.tsx";
 import { AddDevice } from "./AddDevice.tsx";
-import { deviceName } from "./deviceName.ts";
+import { History } from "./security/History.tsx";
+import { SecureAccount } from "./security/SecureAccount.tsx";
 import styles from "../settings/Settings.module.css";
 
 const text = settings.devices;
 
 export function Devices(): JSX.Element {
-  const [list, { refetch }] = createResource(listSessions);
+  const [list, { refetch }] = createResource(() => `${session.authSessionHash} ${newestEventId()}`, listSessions);
   const [remotes, { refetch: refetchRemotes }] = createResource(listRemotes, { initialValue: [] });
   // A draft survives a proof at a provider.
   const chosen = draftOf("devices.ending", () => "");
@@ -52,7 +55,7 @@ export function Devices(): JSX.Element {
   return (
     <div class={styles.section}>
       <h1>{settings.tabs.sessions}</h1>
-      <p class="soft">{text.intro}</p>
+      <p class="soft">{text.advice}</p>
       <Rows found={list} nothing="">
         {(one) => (
           <>
@@ -113,6 +116,8 @@ export function Devices(): JSX.Element {
         <h2>{remoteText.list}</h2>
         <RemoteList found={remotes} onChange={() => void refetchRemotes()} />
       </Show>
+      <SecureAccount />
+      <History />
     </div>
   );
 }

@@ -1,15 +1,15 @@
 // Two-factor authentication: an authenticator app, and recovery codes.
-import { createEffect, createSignal, For, type JSX, Show } from "solid-js";
+import { createEffect, createSignal, type JSX, Show } from "solid-js";
 import { disableTotp, drawSecret, enableTotp, regenerateRecoveryCodes } from "../../actions/users/mfa.ts";
 import { base32 } from "../../core/users/base32.ts";
 import { Refusal } from "../../core/api/refusal.ts";
 import { settings } from "../../i18n/settings.ts";
 import { signIn } from "../../i18n/signIn.ts";
 import { draftOf } from "../../parts/shell/drafts.ts";
+import { BackupCodes } from "../../parts/users/BackupCodes.tsx";
 import { createProof, ProofDialog, ProofField } from "../../parts/users/Proof.tsx";
 import { me } from "../../store/users/session.ts";
 import { Button } from "../../ui/Button.tsx";
-import { copy } from "../../ui/clipboard.ts";
 import { TextField } from "../../ui/Field.tsx";
 import { attempt, say } from "../../ui/toast.tsx";
 import styles from "../settings/Settings.module.css";
@@ -62,15 +62,7 @@ export default function Mfa(): JSX.Element {
     >
       <h2>{text.title}</h2>
       <Show when={codes().length}>
-        <p>{text.codes}</p>
-        <ul>
-          <For each={codes()}>{(one) => <li><code>{one}</code></li>}</For>
-        </ul>
-        <div>
-          <Button icon="copy" onClick={() => void copy(codes().join("\n"))}>
-            {text.copy}
-          </Button>
-        </div>
+        <BackupCodes codes={codes()} />
       </Show>
       <Show
         when={!me().mfa_enabled}

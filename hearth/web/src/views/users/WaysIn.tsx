@@ -79,7 +79,7 @@ export function Passkeys(props: { ways: WaysIn }): JSX.Element {
       <Show when={chosen("rename")}>{(one) => <Rename passkey={one()} />}</Show>
       <Show when={chosen("delete")}>
         {(one) => (
-          <ProofDialog bad title={text.deleteTitle({ name: one().name })} intro={text.deleteIntro} action={text.deleteAction} run={(password) => deletePasskey(one().id, password)} onClose={open.clear} />
+          <ProofDialog bad title={text.deleteTitle({ name: one().name })} intro={text.deleteWarning} action={text.deleteAction} run={(password) => deletePasskey(one().id, password)} onClose={open.clear} />
         )}
       </Show>
     </section>
@@ -184,7 +184,7 @@ export function Providers(props: { ways: WaysIn }): JSX.Element {
         </Show>
         <Show when={unlinking()}>
           {(one) => (
-            <ProofDialog bad title={text.unlinkTitle({ provider: one().name })} intro={text.unlinkIntro} action={text.unlink} run={(password) => unlink(one().identity?.id ?? "", password)} onClose={open.clear} />
+            <ProofDialog bad title={text.unlinkTitle({ provider: one().name })} intro={text.unlinkWarning} action={text.unlink} run={(password) => unlink(one().identity?.id ?? "", password)} onClose={open.clear} />
           )}
         </Show>
       </section>

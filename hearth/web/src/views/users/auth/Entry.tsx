@@ -2,6 +2,7 @@
 import { createEffect, createSignal, type JSX, Match, Show, Switch } from "solid-js";
 import { unconfirmed } from "../../../actions/shell/once.ts";
 import { checkResetLink, enterWithPasskey, type PasskeyOutcome, register, registerWithPasskey, resetPassword } from "../../../actions/users/entry.ts";
+import { prepareReview } from "../../../actions/users/security.ts";
 import { logIn, logInWithCode, type Registration, registration, type Ticket } from "../../../actions/users/session.ts";
 import { pendingClaim } from "../../../actions/users/loginCode.ts";
 import { checkClaimLink } from "../../../actions/users/signIn.ts";
@@ -24,6 +25,7 @@ import { arrive, InvitedTo, lookUp } from "../../guilds/Invite.tsx";
 import { OtherWays } from "./OtherWays.tsx";
 import { SaveKey } from "./SaveKey.tsx";
 import { createResource } from "../../../ui/loading/resource.ts";
+import { REVIEW_PATH } from "../../../parts/users/securing.ts";
 import { LegalLinks } from "../../../parts/shell/LegalLinks.tsx";
 import { serverName } from "../../../store/shell/identity.ts";
 
@@ -33,7 +35,8 @@ export type Kind = "login" | "register" | "claim" | "invite" | "reset";
 type Step = "log" | "create" | "claim" | "reset" | "second" | "closed";
 
 /** Leave the form after a login. */
-async function proceed(kind: Kind, code: string): Promise<void> {
+async function proceed(kind: Kind, code: string, password = ""): Promise<void> {
+  if (kind === "reset" && (await prepareReview(password))) return navigate(REVIEW_PATH, { replace: true });
   // The owner of a new server has no community yet.
   if (kind === "claim" && path() === "/") navigate("/welcome#new", { replace: true });
   else await arrive(kind === "invite" ? code : undefined);
@@ -79,6 +82,7 @@ function Form(props: { kind: Kind; code: string; onRecoveryKey: (key: string) =>
   const appointed = () => props.kind === "claim" && path() === "/console" && !returning();
   /** The code of a claim or reset link that no longer works. If the check fails, the form stays. */
   const [spent, setSpent] = createSignal<string>();
+  const [restoresEmail, setRestoresEmail] = createSignal(false);
   /** Set only if the server asks its first account who can create communities. */
   const [creators, setCreators] = createSignal<string>();
   createEffect(() => {
@@ -87,7 +91,12 @@ function Form(props: { kind: Kind; code: string; onRecoveryKey: (key: string) =>
   });
   createEffect(() => {
     const link = props.kind === "reset" && props.code;
-    if (link) checkResetLink(link).then((name) => (name ? setUsername(name) : setSpent(link)), () => {});
+    if (!link) return;
+    checkResetLink(link).then((status) => {
+      setRestoresEmail(Boolean(status.restores_email));
+      if (status.username) setUsername(status.username);
+      else setSpent(link);
+    }, () => {});
   });
   /** Whether the lost request has probably used up the link, so that only the login remains. */
   const returning = () => !!unconfirmedName && (spent() === props.code || invite()?.found === null);
@@ -140,6 +149,7 @@ function Form(props: { kind: Kind; code: string; onRecoveryKey: (key: string) =>
     if (lost) return lost.reason;
     if (appointed()) return text.claim.operatorIntro;
     if (step() === "create" && byPasskey()) return signIn.signup.intro;
+    if (step() === "reset" && restoresEmail()) return text.reset.restoresEmail;
     if (step() === "reset" && server()?.sso_only) return text.reset.ssoOnly;
     if (step() === "log" && restored && !onlyProviders()) return text.restored;
     if (step() === "log" && !invited() && awaited()) return text.awaited;
@@ -204,7 +214,7 @@ function Form(props: { kind: Kind; code: string; onRecoveryKey: (key: string) =>
     try {
       await work();
       if (recoveryKey !== undefined) return onRecoveryKey(recoveryKey);
-      if (session.phase !== "out" && !guarded()) await proceed(kind, link);
+      if (session.phase !== "out" && !guarded()) await proceed(kind, link, password());
       if (session.phase !== "out" && restored) navigate("/console/backups", { replace: true });
     } catch (failure) {
       if (!(failure instanceof Refusal)) throw failure;

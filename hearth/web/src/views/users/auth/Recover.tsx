@@ -16,7 +16,7 @@ export default function Recover(): JSX.Element {
   const [accepted, setAccepted] = createSignal("");
   const { busy, error, send } = sending(async () => {
     const typed = key();
-    if (!(await checkResetLink(typed))) throw new Error(text.wrong);
+    if (!(await checkResetLink(typed)).username) throw new Error(text.wrong);
     setAccepted(typed);
   });
   return (
