@@ -50,7 +50,7 @@ export async function registerWithPasskey(username: string, extra: object): Prom
   try {
     answer ??= await createFirstPasskey(username, extra);
     unanswered = { username, answer };
-    const body = { ...answer, name: signIn.signup.passkeyName, ...extra };
+    const body = { ticket: answer.ticket, credential: answer.credential, name: signIn.signup.passkeyName, ...extra };
     const send = () => request<PasskeyAccountObject>("POST", "/auth/passwordless/register", { body });
     const account = await sendOnce(username, send, async () => undefined);
     unanswered = undefined;
