@@ -164,6 +164,8 @@ class PathMonitor:
         for network in self._paths.keys() - networks.keys():
             del self._paths[network]
             self._pinged.pop(network, None)
+        if self._healthy not in networks:
+            self._healthy = None  # If it returns, its path starts without round trips.
         added = [network for network in networks if network not in self._paths]
         self._random.shuffle(added)
         self._paths |= {network: _Path(networks[network]) for network in added}
@@ -188,7 +190,7 @@ class PathMonitor:
         if self._is_survey_due and now - self._surveyed_at >= _SURVEY_INTERVAL_S:
             size = PINGS_PER_SURVEY
             self._surveyed_at = now
-        chosen = [self._healthy] if self._healthy in self._paths else []
+        chosen = [] if self._healthy is None else [self._healthy]
         for _ in range(len(self._turns)):
             if len(chosen) == size:
                 break

@@ -5,6 +5,7 @@ import random
 
 import pytest
 
+from hearth.sfu.uplink.paths import PathMonitor
 from tests.support.sfu.uplink_model import Machine
 from tests.support.sizes import seeds
 
@@ -221,3 +222,16 @@ def test_a_fast_server_regains_its_pace_after_a_hiccup(seed: int) -> None:
     machine.foreign_delay_s = 0
     machine.run(4)
     assert machine.shared.transfer_bitrate(machine.now) > 400e6
+
+
+@pytest.mark.parametrize("remaining", [{}, {2: False}])
+def test_the_steadiest_network_is_replaced_after_it_rejoins(
+    seed: int, remaining: dict[int, bool]
+) -> None:
+    monitor, both = PathMonitor(random.Random(seed)), {1: False, 2: False}
+    monitor.set_networks(both, {})
+    monitor.on_pong(1, dict(monitor.start_round(0))[1], 0.02)
+    monitor.set_networks(remaining, {})
+    monitor.set_networks(both, {})
+    monitor.on_pong(2, dict(monitor.start_round(1))[2], 1.02)
+    assert [network for network, _ in monitor.start_round(2)] == [2, 1]
