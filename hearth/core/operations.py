@@ -132,6 +132,7 @@ class Operation(Struct, frozen=True, kw_only=True):
     creates: bool = False
     oauth: str = ""
     quiet: bool = False
+    per_session: bool = False
     anywhere: bool = False
     any_leader: bool = False
     affinity: Affinity | None = None
@@ -184,6 +185,7 @@ def operation(
     creates: bool = False,
     oauth: str = "",
     quiet: bool = False,
+    per_session: bool = False,
     anywhere: bool = False,
     any_leader: bool = False,
     affinity: Affinity | None = None,
@@ -206,6 +208,9 @@ def operation(
     needs; without it, Bearer tokens are rejected. With `quiet`, responses have the headers of the
     rate limit only once it is reached: libraries expect no limit there. `text_type` is the content
     type of a response that is a str. `retry` says how a POST answers a repeated `Idempotency-Key`.
+
+    With `per_session`, each token has its own rate limit and the global one doesn't apply, so that
+    an intruder can't use up the owner's.
 
     An operation that uses `follow_up_in_batches` declares `releases_lock`. Such operations run one
     at a time in each guild, while other calls get the lock between two batches.
@@ -254,6 +259,7 @@ def operation(
             creates=creates,
             oauth=oauth,
             quiet=quiet,
+            per_session=per_session,
             anywhere=anywhere,
             any_leader=any_leader or affinity is not None,
             affinity=affinity,

@@ -303,7 +303,9 @@ def _charge(call: _Call, aggregate: Aggregate) -> RateLimitStatus | None:
     if operation.scope.token_in_path:
         caller = operation.scope.rate_limit_principal(aggregate, caller, params)
     # As on Discord, each value of the "major parameter" has a separate limit.
-    if aggregate.id:
+    if operation.per_session:
+        major = caller.token.hex()
+    elif aggregate.id:
         major = int(params.get("channel_id") or aggregate.id)
     elif caller.user_id:
         major = ""

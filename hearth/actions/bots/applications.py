@@ -9,11 +9,13 @@ from hearth.actions.bots.interactions.http_endpoints import verify_endpoint
 from hearth.actions.bots.scopes import ApplicationScope
 from hearth.actions.messages.files.assets import IMAGE_BODY_BYTES, prepare_image_change
 from hearth.actions.users.auth.history import build_application_event
+from hearth.actions.users.auth.tickets import require_active_session
 from hearth.core.bots.models import ApplicationObject, ApplicationPatch, application_object
 from hearth.core.commits import Entity
 from hearth.core.errors import UNKNOWN_APPLICATION, ApiError, invalid_form
 from hearth.core.operations import SYSTEM, operation
 from hearth.core.rate_limits import Rate
+from hearth.core.users.auth.access import is_recent
 from hearth.core.users.events import SecurityEventCreate
 from hearth.core.users.models import Application
 from hearth.runtime.dispatch import dispatch
@@ -136,8 +138,7 @@ async def _update(scope: Scope, before: Application, body: ApplicationPatch) -> 
     events: list[SecurityEventCreate] = []
     if endpoint is not None and endpoint != before.interactions_endpoint_url:
         await verify_endpoint(runtime, after, endpoint)
-        is_quiet = scope.caller.kind == "bot"  # Some bots move with every deployment.
-        events.append(await build_application_event(scope, "app_changed", after, is_quiet=is_quiet))
+        events = await _describe_endpoint_change(scope, after)
     images: list[Entity] = []
     delete: list[Entity] = []
     for name, folder in (("icon", "app-icons"), ("cover_image", "app-covers")):
@@ -151,3 +152,16 @@ async def _update(scope: Scope, before: Application, body: ApplicationPatch) -> 
         rows = [*images, *(event.row for event in events)]
         await runtime.commit(scope.aggregate, [after], delete, events, rows)
     return await serialize_application(runtime, after)
+
+
+async def _describe_endpoint_change(
+    scope: Scope, application: Application
+) -> list[SecurityEventCreate]:
+    """Return the entry for the owner's history, unless a long-standing bot has moved itself."""
+    runtime = scope.runtime
+    if scope.caller.token:
+        token = await require_active_session(scope)  # The verification takes a while.
+        if scope.caller.kind == "bot" and not is_recent(token.created_at_ms, runtime.wall_ms()):
+            return []
+    is_quiet = scope.caller.kind == "bot"
+    return [await build_application_event(scope, "app_changed", application, is_quiet=is_quiet)]

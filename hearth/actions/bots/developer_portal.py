@@ -157,8 +157,9 @@ async def reset_application_token(
     """Replace all of a bot's tokens with a new one, and close its connections."""
     await reauthenticate(scope, body.password)
     event = await build_application_event(scope, "bot_token_reset", scope.application)
+    token = await rotate_bot_token(scope.runtime, scope.application.bot_id)
     await scope.runtime.write_and_notify([event.row], [event])
-    return await rotate_bot_token(scope.runtime, scope.application.bot_id)
+    return token
 
 
 # On a crash: the effect is that of a lost response.

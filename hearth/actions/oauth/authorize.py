@@ -9,7 +9,7 @@ from msgspec.structs import replace
 from hearth.actions.oauth.incoming_webhooks import list_webhook_channels, validate_webhook_channel
 from hearth.actions.oauth.installs import install_in_guild, install_step, require_installable
 from hearth.actions.oauth.validation import AuthorizationRequest, validate_authorization_request
-from hearth.actions.users.auth.history import build_security_event
+from hearth.actions.users.auth.history import build_security_event, is_recorded_today
 from hearth.core.errors import invalid_form
 from hearth.core.idempotency import Action
 from hearth.core.oauth.integrations import BOT_SCOPE, InstallRequest
@@ -128,6 +128,7 @@ async def answer_oauth2_request(
             only_check=request.wants_code,
         )
         await install_in_guild(runtime, scope.caller, body.guild_id, install)
+        await _record_install(scope, request.application)
         params = {"guild_id": str(body.guild_id), "permissions": str(permissions or 0)}
     if request.wants_code:
         text = params["code"] = secrets.token_urlsafe(32)
@@ -157,6 +158,14 @@ async def answer_oauth2_request(
     return _build_redirect(runtime, request, query, params)
 
 
+async def _record_install(scope: HumanScope, application: Application) -> None:
+    """Put an added bot into the caller's history, where a review of their account finds it."""
+    event = await build_security_event(
+        scope, "bot_added", application.name, target_id=application.id
+    )
+    await scope.runtime.commit(scope.aggregate, [], [], [event], [event.row])
+
+
 async def extend_authorization(
     runtime: Runtime, user_id: int, application_id: int, scopes: tuple[str, ...]
 ) -> Authorization:
@@ -183,7 +192,9 @@ async def _store_code(
     event = await build_security_event(
         scope, "app_authorized", application.name, target_id=application.id, is_quiet=is_repeated
     )
-    await runtime.commit(scope.aggregate, [], expired, [event], [after, code, event.row, *entries])
+    events = [] if is_repeated and await is_recorded_today(runtime, event.row) else [event]
+    rows = [after, code, *(event.row for event in events), *entries]
+    await runtime.commit(scope.aggregate, [], expired, events, rows)
 
 
 def _build_redirect(

@@ -3,8 +3,11 @@
 Users and operators see the same list, and remove its items one by one.
 """
 
+from collections.abc import Sequence
+
 from msgspec import Struct
 
+from hearth.actions.oauth.integrations import delete_guild_integration
 from hearth.actions.operator.account_deletion import erase_user, revoke_invite
 from hearth.actions.operator.operator_log import log_operator_action
 from hearth.actions.operator.provisioning import UserSelector, find_user
@@ -22,10 +25,10 @@ from hearth.core.errors import (
     ApiError,
     invalid_form,
 )
-from hearth.core.ids import created_ms
+from hearth.core.ids import created_ms, first_id
 from hearth.core.operations import SYSTEM, Principal, operation
 from hearth.core.serialization import timestamp
-from hearth.core.users.auth.access import Access, is_recent
+from hearth.core.users.auth.access import RECENT_MS, Access, is_recent
 from hearth.core.users.auth.security import (
     ItemId,
     ItemType,
@@ -48,6 +51,10 @@ _REMOVAL_EVENTS: dict[ItemType, SecurityEventType] = {
     "email": "email_removed",
     "second_factor": "second_factor_disabled",
 }
+
+
+_Creation = tuple[int, int | str, str, int]
+"""A time, an ID, a name and a guild's ID or 0. Without a name, the ID is a user's."""
 
 
 class UserItemSelector(UserSelector):
@@ -108,9 +115,13 @@ async def load_review(
     new_bots = {item.id for item in created if item.type == "application"}
     items: dict[tuple[ItemType, str], ReviewItem] = {}
     grants = await load_grants(runtime, user_id, ITEM_TYPES)
+    addresses = {grant.name for grant in grants if grant.access is Access.EMAIL}
     for grant in sorted(grants, key=lambda grant: grant.access in BOT_ACCESS and grant.added_at_ms):
         item = grant.to_item(wall_ms, removable=is_operator or _may_remove(grant, user_id, wall_ms))
-        if item.type != "bot" or item.id not in new_bots:
+        is_listed_elsewhere = (item.type == "bot" and item.id in new_bots) or (
+            item.type == "former_email" and item.name in addresses
+        )
+        if not is_listed_elsewhere:
             items[item.type, item.id] = item  # A bot appears once, with its newest credential.
     return [*items.values(), *created]
 
@@ -127,8 +138,7 @@ async def _load_creations(runtime: Runtime, user_id: int) -> list[ReviewItem]:
     metadata, wall_ms = runtime.metadata, runtime.wall_ms()
     items: list[ReviewItem] = []
 
-    async def add(type: ItemType, found: list[tuple[int, int | str, str, int]]) -> None:
-        """Add the recent ones of some times, IDs, names and guilds."""
+    async def add(type: ItemType, found: Sequence[_Creation]) -> None:
         recent = sorted((row for row in found if is_recent(row[0], wall_ms)), reverse=True)
         del recent[MAX_LISTED_ITEMS:]
         places = await metadata.get_guild_names([*{row[3] for row in recent} - {0}])
@@ -150,6 +160,7 @@ async def _load_creations(runtime: Runtime, user_id: int) -> list[ReviewItem]:
     await add(
         "application", [(created_ms(row.id), row.bot_id, row.name, 0) for row in applications]
     )
+    await add("integration", await _find_installs(runtime, user_id))
     webhooks = await metadata.list_webhooks_by_user(user_id)
     await add("webhook", [(created_ms(row.id), row.id, row.name, row.guild_id) for row in webhooks])
     invites = [
@@ -157,13 +168,13 @@ async def _load_creations(runtime: Runtime, user_id: int) -> list[ReviewItem]:
         for row in await metadata.list_invites_by_user(user_id)
         if row.expires_at_ms is None or row.expires_at_ms > wall_ms
     ]
-    await add("invite", [*invites])
+    await add("invite", invites)
     friends = [
         (row.since_ms, row.other_id, "", 0)
         for row in await metadata.relationships(user_id)
         if row.type in (RelationshipType.FRIEND, RelationshipType.OUTGOING)
     ]
-    await add("friend", [*friends])
+    await add("friend", friends)
     operator_ids = {row.id for row in await metadata.operators()}
     appointed = {
         row.target_id: (row.at_ms, row.target_id, "", 0)
@@ -172,6 +183,18 @@ async def _load_creations(runtime: Runtime, user_id: int) -> list[ReviewItem]:
     }
     await add("operator", [*appointed.values()])
     return items
+
+
+async def _find_installs(runtime: Runtime, user_id: int) -> list[_Creation]:
+    """Return the bots that a user has recently added to guilds, whoever owns them."""
+    after = first_id(runtime.wall_ms() - RECENT_MS)
+    events = await runtime.metadata.security_changes(user_id, ["bot_added"], after)
+    return [
+        (created_ms(event.id), f"{row.guild_id}.{id}", event.detail or "?", row.guild_id)
+        for id, event in {event.target_id or 0: event for event in events}.items()
+        for row in await runtime.metadata.list_integrations(id)
+        if row.user_id == user_id
+    ]
 
 
 # Removal
@@ -191,6 +214,10 @@ async def _remove(scope: Scope, user_id: int, type: ItemType, id: str) -> bool:
     match type:
         case "application":
             await dispatch(runtime, erase_user, SYSTEM, {"user_id": int(id)})
+        case "integration":
+            guild_id, application_id = map(int, id.split("."))
+            params = {"guild_id": guild_id, "integration_id": application_id}
+            await dispatch(runtime, delete_guild_integration, SYSTEM, params)
         case "webhook":
             for webhook in await runtime.metadata.list_webhooks_by_user(user_id):
                 if webhook.id == int(id):

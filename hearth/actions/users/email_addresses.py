@@ -19,6 +19,7 @@ from hearth.actions.users.email_queue import (
 from hearth.core.commits import Entity
 from hearth.core.encryption import unseal, unseal_ticket
 from hearth.core.errors import FEATURE_DISABLED, INVALID_LINK, ApiError, invalid_form
+from hearth.core.i18n.texts import AccountEmailTexts, Translations
 from hearth.core.idempotency import Action
 from hearth.core.ids import created_ms
 from hearth.core.notifications.email.models import (
@@ -98,10 +99,10 @@ async def prepare_email_change(
 async def load_former_addresses(runtime: Runtime, user_id: int) -> list[FormerAddress]:
     """Return the replaced addresses that can still take a user's account back."""
     rows = await runtime.metadata.former_addresses(user_id)
-    return [row for row in rows if can_take_back(runtime, row)]
+    return [row for row in rows if is_link_valid(runtime, row)]
 
 
-def can_take_back(runtime: Runtime, row: FormerAddress) -> bool:
+def is_link_valid(runtime: Runtime, row: FormerAddress) -> bool:
     """Return whether the link of a replaced address still works."""
     # The distance counts, so that a link from a clock that ran ahead doesn't last for years.
     return abs(runtime.wall_ms() - created_ms(row.id)) < TAKE_BACK_MS
@@ -112,33 +113,52 @@ async def prepare_removal_notice(
 ) -> list[Entity]:
     """Return the email that tells the confirmed address of the scope's user of its removal.
 
-    With `take_back`, it has a link that restores the address, and the result includes its row.
-    `added_by` is the session that had added the address.
+    With `take_back`, it has a link that restores the address.
     """
-    runtime = scope.runtime
-    old = await runtime.metadata.get_email_address(scope.aggregate.id)
-    to = decrypt_address(runtime, old)
-    if old is None or to is None or old.verified_at_ms is None or not runtime.email.is_enabled:
-        return []
-    await runtime.load_users([old.user_id])
-    texts = await texts_for(runtime, old.user_id, accept_language(scope))
-    url, template = f"{runtime.settings.origin}/settings/account", texts.address_changed
-    rows: list[Entity] = []
+    runtime, user_id = scope.runtime, scope.aggregate.id
+    texts = await texts_for(runtime, user_id, accept_language(scope))
     if take_back and not runtime.settings.sso_only:
-        code = secrets.token_urlsafe(24)
-        url, template = f"{runtime.settings.origin}/#reset={code}", texts.address_replaced
-        former = FormerAddress(
-            id=runtime.make_id(),
-            user_id=old.user_id,
-            link_hash=hash_link_code(code),
-            address=old.address,
-            hash=old.hash,
-            verified_at_ms=old.verified_at_ms,
-            session_id=added_by,
-        )
-        rows.append(former)
-    user, hours = runtime.user(old.user_id), CHANGE_NOTICE_TIMEOUT_HOURS
-    return [*rows, prepare_account_email(runtime, user, to, texts, template, url, hours=hours)]
+        return await prepare_take_back(scope, added_by, texts, texts.address_replaced)
+    return await _prepare_notice(scope, texts, texts.address_changed, "/settings/account")
+
+
+async def prepare_take_back(
+    scope: Scope, added_by: int | None, texts: Translations, template: AccountEmailTexts
+) -> list[Entity]:
+    """Return an email with a link that takes the account back, and the link's row.
+
+    `added_by` is the session that has added the address.
+    """
+    runtime, code = scope.runtime, secrets.token_urlsafe(24)
+    row = await runtime.metadata.get_email_address(scope.aggregate.id)
+    emails = await _prepare_notice(scope, texts, template, f"/#reset={code}")
+    if not emails or row is None or row.verified_at_ms is None:
+        return []
+    former = FormerAddress(
+        id=runtime.make_id(),
+        user_id=row.user_id,
+        link_hash=hash_link_code(code),
+        address=row.address,
+        hash=row.hash,
+        verified_at_ms=row.verified_at_ms,
+        session_id=added_by,
+    )
+    return [former, *emails]
+
+
+async def _prepare_notice(
+    scope: Scope, texts: Translations, template: AccountEmailTexts, path: str
+) -> list[Entity]:
+    """Return an email to the user's confirmed address. No rate limit may suppress it."""
+    runtime, user_id = scope.runtime, scope.aggregate.id
+    to = await confirmed_address(runtime, user_id) if runtime.email.is_enabled else None
+    if to is None:
+        return []
+    await runtime.load_users([user_id])
+    url, hours = runtime.settings.origin + path, CHANGE_NOTICE_TIMEOUT_HOURS
+    return [
+        prepare_account_email(runtime, runtime.user(user_id), to, texts, template, url, hours=hours)
+    ]
 
 
 async def prepare_confirmation(scope: Scope, user: User, row: EmailAddress) -> QueuedEmail | None:

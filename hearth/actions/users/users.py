@@ -49,7 +49,7 @@ from hearth.core.permissions import resolve_permissions
 from hearth.core.ports.errors import ConflictError
 from hearth.core.rate_limits import Rate
 from hearth.core.users import usernames
-from hearth.core.users.auth.access import Access, Trigger, is_recent
+from hearth.core.users.auth.access import Access, Trigger
 from hearth.core.users.auth.models import (
     Account,
     MutualGuild,
@@ -226,10 +226,8 @@ async def _plan_email_change(plan: Revocation, user: User, change: EmailChange) 
     runtime, session = scope.runtime, (await require_active_session(scope)).session
     for old in await load_grants(runtime, user.id, [Access.EMAIL]):
         plan.end(old)
-        # An owner who removes what a newer session has just added must not hand it a way back.
-        is_newer = (old.added_by or 0) > session
-        is_intruders = is_newer and is_recent(old.added_at_ms, runtime.wall_ms())
-        plan.store += await prepare_removal_notice(scope, old.added_by, take_back=not is_intruders)
+        take_back = old.can_take_back(user.id, session, runtime.wall_ms())
+        plan.store += await prepare_removal_notice(scope, old.added_by, take_back=take_back)
     if change.row is not None:
         plan.store.append(change.row)
         if confirmation := await prepare_confirmation(scope, user, change.row):

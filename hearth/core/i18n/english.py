@@ -79,6 +79,16 @@ ENGLISH: Final = Translations(
         button="Take my account back",
         after="The link works once, within seven days. If you made the change, ignore this email.",
     ),
+    factor_added=AccountEmailTexts(
+        subject="Two-factor authentication was turned on",
+        text=(
+            "Your account {user} on {server} now needs a code from an authenticator app.",
+            "If this was not you, take your account back. That turns two-factor authentication"
+            " off, sets a new password, and logs everybody else out.",
+        ),
+        button="Take my account back",
+        after="The link works once, within seven days. If you made the change, ignore this email.",
+    ),
     password_changed=AccountEmailTexts(
         subject="Your password was changed",
         text=(

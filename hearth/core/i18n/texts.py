@@ -128,6 +128,7 @@ class Translations(Struct, frozen=True, gc=False, kw_only=True):
     confirm: AccountEmailTexts
     address_changed: AccountEmailTexts
     address_replaced: AccountEmailTexts
+    factor_added: AccountEmailTexts
     password_changed: AccountEmailTexts
     way_added: AccountEmailTexts
     operator_reset: AccountEmailTexts

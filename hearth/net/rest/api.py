@@ -213,7 +213,8 @@ class RestApi:
             if caller is None and operation.oauth:
                 caller = await oauth.authenticate_header(self._runtime, header)
             if caller is not None:
-                self._count_request(caller)
+                if not operation.per_session:
+                    self._count_request(caller)
                 return caller
         if issubclass(operation.scope, PublicScope):
             return ANONYMOUS

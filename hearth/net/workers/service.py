@@ -70,7 +70,9 @@ class RpcService(ABC):
         if caller.token:
             tokens.used.add(caller.token)
         operation = OPERATIONS.get(request.name)
-        if caller.user_id and (operation is None or operation.method):
+        if caller.user_id and (
+            operation is None or (operation.method and not operation.per_session)
+        ):
             self._count(caller)
 
     async def _handle_storage_request(self, kind: FrameKind, payload: bytes) -> bytes:

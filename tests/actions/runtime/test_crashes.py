@@ -178,6 +178,9 @@ async def stored(app: AppHarness) -> set[tuple[object, object]]:
     database = app.leader.metadata._database
     tables = await database.read(all_rows)
     found = {(name, row) for name in tables.keys() - IGNORED_TABLES for row in tables[name]}
+    # These entries follow the tokens and the operator log, which are ignored.
+    attempts = {"login", "operator_action"}
+    found -= {("security_events", row) for row in tables["security_events"] if attempts & {*row}}
     found.update(
         await database.read(lambda sql: sql.all("SELECT usage_count, code FROM templates"))
     )
@@ -252,8 +255,7 @@ async def test_repeating_a_failed_request_finishes_it(
             assert await tenant.call("list_private_channels") == [response]
             assert app.take_events() == ["CHANNEL_CREATE"]
         else:
-            (link,) = response.values()
-            token = re.split("[/#=]", link)[-1]
+            token = re.split("[/#=]", response["link"])[-1]
             await tenant.call("reset_password", PROOF | {"token": token}, by="anonymous")
         if not was_killed:
             break

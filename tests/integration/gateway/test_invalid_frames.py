@@ -329,7 +329,7 @@ async def test_a_stalled_connection_is_cut_after_twenty_seconds() -> None:
     gateway = Sockets(runtime, scale=1.0)
     transport = _Transport()
     connection = GatewayConnection(gateway, transport, {}, "ws://x")
-    token = await issue_token(runtime, runtime.user(ANN))
+    token = await issue_token(runtime, runtime.user(ANN), "password")
     connection.data_received(text({"op": 2, "d": {"token": token, "properties": {}}}))
     while b"READY" not in transport.written:
         transport.news.clear()

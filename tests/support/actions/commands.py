@@ -52,7 +52,7 @@ async def log_in(app: AppHarness, user_id: int) -> None:
     """Give a user the password of `PROOF` and a session."""
     await app.leader.write([await make_credential(user_id, PROOF["password"])])
     await app.leader.load_users([user_id])
-    token = await issue_token(app.leader, app.leader.user(user_id))
+    token = await issue_token(app.leader, app.leader.user(user_id), "password")
     who = await app.entry.tokens.authenticate(token)
     assert who is not None
     app.principals[user_id] = who

@@ -26,10 +26,16 @@ from tests.support.actions.accounts import (
     register,
     totp_code,
 )
-from tests.support.actions.app import TEXT
+from tests.support.actions.app import GUILD, TEXT
 from tests.support.actions.attachments import put_upload
 from tests.support.actions.console import ConsoleClient, run_admin
-from tests.support.actions.oauth import authorize_params, create_application, token_form
+from tests.support.actions.oauth import (
+    APP,
+    add_bot,
+    authorize_params,
+    create_application,
+    token_form,
+)
 from tests.support.contract.blobs import pieces
 from tests.support.services.smtp import link_in
 
@@ -169,6 +175,12 @@ class Planted:
             return await authenticate_bearer(app.entry, tokens["access_token"]) is not None
 
         probes[Access.AUTHORIZATION] = refresh
+        await add_bot(app, self.id, 0)
+
+        async def has_bot():
+            return APP in (await app.leader.load_aggregate(GUILD)).snapshot.members
+
+        probes[Access.INSTALLED_BOT] = has_bot
 
     async def _plant_bot(self, token):
         app, probes = self.app, self.probes

@@ -17,7 +17,7 @@ from hearth.core.commits import Entity
 from hearth.core.errors import ROUTE_NOT_FOUND, ApiError
 from hearth.core.ids import created_ms, first_id
 from hearth.core.serialization import timestamp
-from hearth.core.users.auth.access import RECENT_MS, Access, is_from_signup, is_recent
+from hearth.core.users.auth.access import RECENT_MS, SETTLE_MS, Access, is_from_signup, is_recent
 from hearth.core.users.auth.models import RECOVERY_KEY_KIND
 from hearth.core.users.auth.security import ItemType, ReviewItem, SecurityEvent, SecurityEventType
 from hearth.core.users.models import Application
@@ -90,6 +90,16 @@ class Grant(Struct, kw_only=True):
         if is_exempt and is_from_signup(user_id, self.added_by, self.added_at_ms):
             return False
         return is_recent(self.added_at_ms, wall_ms)
+
+    def can_take_back(self, user_id: int, session_id: int, wall_ms: int) -> bool:
+        """Return whether an address that a session shuts out gets a link that undoes this.
+
+        An owner who removes an intruder's address must not hand it a way back.
+        """
+        if not self.is_suspect(user_id, wall_ms):
+            return True
+        is_from_newer_session = (self.added_by or 0) > session_id
+        return wall_ms - self.added_at_ms > SETTLE_MS and not is_from_newer_session
 
     def to_item(self, wall_ms: int, *, removable: bool) -> ReviewItem:
         """Return it as its user sees it."""

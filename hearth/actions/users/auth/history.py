@@ -91,6 +91,15 @@ async def build_application_event(
     )
 
 
+async def is_recorded_today(runtime: Runtime, row: SecurityEvent) -> bool:
+    """Return whether a session has done the same in the last day. Repeats would bury the rest."""
+    after = first_id(runtime.wall_ms() - 86_400_000)
+    earlier = await runtime.metadata.security_changes(row.user_id, [row.type], after)
+    return any(
+        (each.target_id, each.session_id) == (row.target_id, row.session_id) for each in earlier
+    )
+
+
 def client_params(scope: Scope, user_id: int) -> dict[str, int | str]:
     """Return the parameters with which an internal operation can describe the caller's request."""
     names = ("agent", "properties", "language")

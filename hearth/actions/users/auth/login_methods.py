@@ -24,7 +24,7 @@ MAX_LISTED_RESETS = 20
 """How many operator-created reset links a user is shown."""
 
 
-@operation("GET", "/users/@me/ways-in", name="get_ways_in", extension=True)
+@operation("GET", "/users/@me/ways-in", name="get_ways_in", per_session=True, extension=True)
 async def get_login_methods(scope: HumanScope) -> LoginMethodsObject:
     """Return whether the caller has a password, their passkeys, and their linked accounts."""
     return await load_login_methods(scope.runtime, scope.caller.user_id)

@@ -8,6 +8,7 @@ from urllib.parse import quote
 from msgspec.structs import replace
 
 from hearth.actions.users.auth.attempts import begin_attempt
+from hearth.actions.users.auth.grants import load_grants
 from hearth.actions.users.auth.history import build_security_event
 from hearth.actions.users.auth.login import reauthenticate
 from hearth.actions.users.auth.mfa_codes import (
@@ -16,7 +17,10 @@ from hearth.actions.users.auth.mfa_codes import (
     normalize_mfa_code,
 )
 from hearth.actions.users.auth.revocation import plan_revocation
+from hearth.actions.users.auth.tickets import require_active_session
+from hearth.actions.users.email_addresses import prepare_take_back
 from hearth.actions.users.users import render_own_user
+from hearth.core.commits import Entity
 from hearth.core.errors import (
     INVALID_MFA_CODE,
     MFA_ENABLED_ALREADY,
@@ -33,7 +37,7 @@ from hearth.core.notifications.email.templates import truncate_line
 from hearth.core.operations import operation
 from hearth.core.patch import diff_fields
 from hearth.core.rate_limits import Rate
-from hearth.core.users.auth.access import Trigger
+from hearth.core.users.auth.access import Access, Trigger, is_from_signup
 from hearth.core.users.auth.login_methods import TotpQr, TotpQrForm
 from hearth.core.users.auth.models import (
     BackupCodeObject,
@@ -51,6 +55,7 @@ from hearth.core.users.auth.models import (
 )
 from hearth.core.users.auth.totp import parse_secret, verify_code
 from hearth.core.users.events import UserUpdate
+from hearth.runtime.languages import accept_language, texts_for
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import AuditDraft, GuildScope, HumanScope
 
@@ -113,8 +118,24 @@ async def enable_totp(scope: HumanScope, body: TotpEnable) -> TotpEnabled:
     plan.store += [factor, *rows]
     plan.events.append(UserUpdate(caller_id, await render_own_user(runtime, caller_id, mfa=True)))
     plan.record(await build_security_event(scope, "second_factor_enabled"))
+    plan.store += await _prepare_factor_notice(scope)
     await plan.commit()
+    runtime.email.wakeup.set()
     return TotpEnabled(token=plan.new_token, backup_codes=codes)
+
+
+async def _prepare_factor_notice(scope: HumanScope) -> list[Entity]:
+    """Let the caller's address undo a new second factor, with which intruders lock owners out."""
+    runtime, caller_id = scope.runtime, scope.caller.user_id
+    session = (await require_active_session(scope)).session
+    for address in await load_grants(runtime, caller_id, [Access.EMAIL]):
+        is_trusted = address.can_take_back(caller_id, session, runtime.wall_ms())
+        # The sign-up's own factor guards a take-back too, so a link would be of no use.
+        is_signup = is_from_signup(caller_id, session, runtime.wall_ms())
+        if is_trusted and not is_signup and not runtime.settings.sso_only:
+            texts = await texts_for(runtime, caller_id, accept_language(scope))
+            return await prepare_take_back(scope, address.added_by, texts, texts.factor_added)
+    return []
 
 
 @operation("POST", "/users/@me/mfa/totp/disable", commits=True, extension=True)

@@ -68,12 +68,6 @@ async def require_one_time_link(runtime: Runtime, code: str, *kinds: str) -> One
     return link
 
 
-async def emailed_reset_links(runtime: Runtime, user_id: int) -> list[OneTimeLink]:
-    """Return the reset links that were mailed to a user. A new address voids them."""
-    links = await runtime.metadata.list_links_by_user(user_id)
-    return [link for link in links if link.kind == EMAIL_RESET_KIND]
-
-
 async def links_created_by(runtime: Runtime, user_id: int) -> list[OneTimeLink]:
     """Return the claim and reset links that a user created in the console, with creator rows.
 

@@ -90,14 +90,14 @@ async def login_with_passkey(scope: PublicScope, body: PasskeyLogin) -> LoginObj
     return await complete_passwordless_login(scope, passkey, attempt, undelete=body.undelete)
 
 
-@operation("POST", "/users/@me/proofs/passkey/start", extension=True)
+@operation("POST", "/users/@me/proofs/passkey/start", per_session=True, extension=True)
 async def start_passkey_proof(scope: HumanScope) -> ChallengeObject:
     """Return a challenge for reauthenticating with a passkey instead of the password."""
     passkeys = await scope.runtime.metadata.passkeys(scope.caller.user_id)
     return _issue_challenge(scope.runtime, tickets.session_purpose(scope, PROOF_PURPOSE), passkeys)
 
 
-@operation("POST", "/users/@me/proofs/passkey", extension=True)
+@operation("POST", "/users/@me/proofs/passkey", per_session=True, extension=True)
 async def prove_with_passkey(scope: HumanScope, body: PasskeyAssertionForm) -> ProofObject:
     """Return a proof that this session can send wherever the current password is needed."""
     passkey, attempt = await _authenticate(

@@ -30,9 +30,9 @@ from hearth.actions.users.auth.tokens import (
     require_local_logins,
 )
 from hearth.actions.users.email_addresses import (
-    can_take_back,
     confirmed_address,
     email_disabled_error,
+    is_link_valid,
 )
 from hearth.actions.users.email_queue import (
     acquire_email_quota,
@@ -44,11 +44,12 @@ from hearth.core.errors import (
     INVALID_LINK,
     ApiError,
 )
+from hearth.core.ids import created_ms
 from hearth.core.notifications.email.models import EmailAddress
 from hearth.core.operations import SYSTEM, operation
 from hearth.core.rate_limits import Rate
 from hearth.core.users import usernames
-from hearth.core.users.auth.access import Access, Trigger
+from hearth.core.users.auth.access import SETTLE_MS, Access, Trigger
 from hearth.core.users.auth.models import (
     ACTIVE,
     DISABLED,
@@ -62,6 +63,7 @@ from hearth.core.users.auth.models import (
     ResetObject,
     ResetPasswordForm,
 )
+from hearth.core.users.auth.security import TAKE_BACK_MS
 from hearth.core.users.models import Credential
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.languages import accept_language, texts_for
@@ -136,9 +138,12 @@ async def _require_reset_link(runtime: Runtime, code: str) -> OneTimeLink:
     if key is not None and key.kind == RECOVERY_KEY_KIND:
         return key
     former = await runtime.metadata.former_address(hash_link_code(code))
-    if former is not None and can_take_back(runtime, former):
+    if former is not None and is_link_valid(runtime, former):
         return OneTimeLink(
-            hash=former.link_hash, kind=_TAKE_BACK_KIND, user_id=former.user_id, expires_at_ms=0
+            hash=former.link_hash,
+            kind=_TAKE_BACK_KIND,
+            user_id=former.user_id,
+            expires_at_ms=created_ms(former.id) + TAKE_BACK_MS,
         )
     return await require_one_time_link(runtime, code, OPERATOR_RESET_KIND, EMAIL_RESET_KIND)
 
@@ -166,8 +171,8 @@ async def reset_password(scope: PublicScope, body: ResetPasswordForm) -> ResetOb
     """Set a new password with a reset link, and revoke all tokens of the account.
 
     A link from an email or a recovery key also needs a code if the account has a second factor.
-    Without the code, the response asks for it. The link that a replaced email address gets also
-    restores that address, and secures the account.
+    Without the code, the response asks for it. The link that an email address gets when it is
+    replaced, or when a second factor is added, also restores that address and secures the account.
     """
     runtime = scope.runtime
     await throttle_by_ip(scope)
@@ -213,7 +218,12 @@ async def _needs_code(runtime: Runtime, user_id: int, link: OneTimeLink) -> bool
     factors = await load_grants(runtime, user_id, [Access.SECOND_FACTOR])
     if link.kind != _TAKE_BACK_KIND:
         return bool(factors)
-    return not all(factor.is_suspect(user_id, runtime.wall_ms()) for factor in factors)
+    changed_at_ms = link.expires_at_ms - TAKE_BACK_MS
+    return any(
+        changed_at_ms - factor.added_at_ms > SETTLE_MS
+        or not factor.is_suspect(user_id, changed_at_ms)
+        for factor in factors
+    )
 
 
 @operation(name="set_password", commits=True)
@@ -254,9 +264,11 @@ async def _plan_new_password(
     scope: SystemUserScope, trigger: Trigger, body: NewPassword
 ) -> Revocation:
     user_id = scope.aggregate.id
+    spared: list[Access] = []
     if body.code is not None:
         await consume_mfa_code(scope.runtime, user_id, body.code)
-    plan = await plan_revocation(scope, trigger, trusts_signup=True)
+        spared.append(Access.SECOND_FACTOR)
+    plan = await plan_revocation(scope, trigger, spared=spared, trusts_signup=True)
     plan.store.append(Credential(user_id=user_id, password_hash=body.password_hash))
     plan.steps += security_email_steps(scope, user_id, "password")
     return plan

@@ -84,20 +84,23 @@ async def plan_revocation(
     *,
     sessions: Collection[Token] = (),
     chosen: Collection[Access] = (),
+    spared: Collection[Access] = (),
     keep_method_id: int | None = None,
     is_proven: bool = True,
     trusts_signup: bool = False,
 ) -> Revocation:
     """Return all that an event ends for the user of the scope, whose lock the caller holds.
 
-    `sessions` and `chosen` select among the cells that say "if chosen". Only a request that
-    `is_proven` by more than a token makes devices erase their drafts. With `trusts_signup`, what
-    the user set up when they signed up doesn't count as recent.
+    `sessions` and `chosen` select among the cells that say "if chosen". `spared` and
+    `keep_method_id` stay, because the caller has just used them. Only a request that `is_proven` by
+    more than a token makes devices erase their drafts. With `trusts_signup`, what the user set up
+    when they signed up doesn't count as recent.
     """
     runtime, user_id = scope.runtime, scope.aggregate.id
     effects = {access: row[trigger] for access, row in EFFECTS.items()}
     plan = Revocation(scope)
-    await _plan_sessions(plan, effects, sessions, is_proven=is_proven)
+    effects |= dict.fromkeys(spared, Effect.STAYS)
+    remaining = await _plan_sessions(plan, effects, sessions, is_proven=is_proven)
     ended_ids = {token.session for token in plan.sessions}
 
     def applies(access: Access) -> bool:
@@ -107,7 +110,10 @@ async def plan_revocation(
         if grant.access in chosen:
             return True
         if effects[grant.access] is Effect.PLANTED:
-            return not ended_ids.isdisjoint(grant.session_ids)
+            if len(remaining) > 1:
+                return not ended_ids.isdisjoint(grant.session_ids)
+            # All other devices are out, including those that have logged themselves out.
+            return bool(grant.session_ids - remaining)
         if effects[grant.access] is Effect.RECENT:
             return grant.is_suspect(user_id, runtime.wall_ms(), trusts_signup=trusts_signup)
         return not grant.is_managed and grant.id != keep_method_id
@@ -118,17 +124,23 @@ async def plan_revocation(
             plan.end(grant)
     if applies(Access.PASSWORD) and await runtime.metadata.credential(user_id) is not None:
         plan.store.append(Credential(user_id=user_id, password_hash=""))
+    if trigger is Trigger.SECURE:  # A later login from the intruder's device must send an email.
+        plan.delete += await runtime.metadata.list_known_devices(user_id)
     return plan
 
 
 async def _plan_sessions(
     plan: Revocation, effects: dict[Access, Effect], chosen: Collection[Token], *, is_proven: bool
-) -> None:
-    """End sessions. Other access follows, because it refers to their token or checks it."""
+) -> set[int]:
+    """End sessions, and return the IDs of the others.
+
+    More access follows, because it refers to their token or checks it.
+    """
     scope = plan.scope
     runtime, user_id = scope.runtime, scope.aggregate.id
     surviving: dict[bytes, bytes] = {}
-    for token in await runtime.metadata.user_tokens(user_id):
+    tokens = await runtime.metadata.user_tokens(user_id)
+    for token in tokens:
         is_own = token.hash == scope.caller.token
         effect = effects[Access.OWN_SESSION if is_own else Access.OTHER_SESSION]
         if effect is Effect.STAYS or (effect is Effect.CHOSEN and token not in chosen):
@@ -143,10 +155,12 @@ async def _plan_sessions(
         raise ApiError(UNAUTHORIZED)
     if is_proven:
         plan.store += revocation_rows(runtime, plan.sessions)
-    if effects[Access.SCHEDULED_MESSAGE] is Effect.WITH_SESSION:
-        held, events = await hold_scheduled(runtime, user_id, surviving)
+    if effects[Access.SCHEDULED_MESSAGE] in (Effect.WITH_SESSION, Effect.ENDS):
+        trusted = {} if effects[Access.SCHEDULED_MESSAGE] is Effect.ENDS else surviving
+        held, events = await hold_scheduled(runtime, user_id, trusted)
         plan.store += held
         plan.events += events
+    return {token.session for token in tokens if token.hash in surviving}
 
 
 def _renew(plan: Revocation, old: Token) -> bytes:

@@ -12,18 +12,22 @@ from hearth.actions.users.auth.recovery_keys import generate_recovery_key
 from hearth.actions.users.auth.revocation import Revocation, plan_revocation
 from hearth.actions.users.auth.security_emails import security_email_steps
 from hearth.actions.users.auth.tokens import require_local_logins
-from hearth.actions.users.email_addresses import EmailChange, prepare_removal_notice
+from hearth.actions.users.email_addresses import (
+    EmailChange,
+    decrypt_address,
+    prepare_removal_notice,
+)
 from hearth.actions.users.users import render_own_user
 from hearth.core.errors import invalid_form
 from hearth.core.notifications.email.models import EmailAddress
 from hearth.core.operations import operation
-from hearth.core.users.auth.access import Access, Trigger
+from hearth.core.users.auth.access import Access, Trigger, is_from_signup
 from hearth.core.users.auth.security import SecureAccountForm, SecuredAccountObject
 from hearth.core.users.events import UserUpdate
 from hearth.runtime.scopes import HumanScope
 
 
-@operation("POST", "/users/@me/security/secure", commits=True, extension=True)
+@operation("POST", "/users/@me/security/secure", commits=True, per_session=True, extension=True)
 async def secure_my_account(scope: HumanScope, body: SecureAccountForm) -> SecuredAccountObject:
     """End all other access to the caller's account, and return a new token.
 
@@ -38,12 +42,10 @@ async def secure_my_account(scope: HumanScope, body: SecureAccountForm) -> Secur
         credential = await make_credential(user_id, body.new_password)
 
     token = await tickets.require_active_session(scope)
-    # The first session gets no credit from itself: a thief's copy of it is the same session.
+    # The first session that secures its first day must suspect a thief's copy of itself.
+    doubts_itself = is_from_signup(user_id, token.session, runtime.wall_ms())
     plan = await plan_revocation(
-        scope,
-        Trigger.SECURE,
-        keep_method_id=body.keep_method_id,
-        trusts_signup=token.session != user_id,
+        scope, Trigger.SECURE, keep_method_id=body.keep_method_id, trusts_signup=not doubts_itself
     )
     new_hash = hashlib.sha256(plan.new_token.encode()).digest()
     result = SecuredAccountObject(
@@ -106,7 +108,7 @@ async def commit_account_change(
     if email is not None or mfa is not None:
         shown = await render_own_user(runtime, user_id, mfa=mfa, email=email)
         plan.events.append(UserUpdate(user_id, shown))
-    if removed is not None:
+    if removed is not None and removed.name != decrypt_address(runtime, restored):
         plan.store += await prepare_removal_notice(scope, removed.added_by, take_back=take_back)
     if restored is not None:
         plan.store.append(restored)

@@ -8,6 +8,7 @@ from hearth.actions.users.auth.revocation import plan_revocation
 from hearth.actions.users.auth.tokens import session_id_hash
 from hearth.actions.users.last_seen import flush_last_seen
 from hearth.core.errors import invalid_form
+from hearth.core.ids import first_id
 from hearth.core.operations import operation
 from hearth.core.ports.errors import ConflictError, StorageError
 from hearth.core.users.auth.access import Trigger
@@ -17,12 +18,15 @@ from hearth.core.users.auth.models import (
     TokenUse,
     auth_session_object,
 )
+from hearth.core.users.models import Token
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import HumanScope
 
 logger = logging.getLogger(__name__)
 
 TOKEN_USE_FLUSH_INTERVAL_S = 600.0
+
+NEW_SESSION_MS = 3_600_000
 
 
 @operation("GET", "/auth/sessions", extension=True)
@@ -44,11 +48,12 @@ async def list_auth_sessions(scope: HumanScope) -> AuthSessionsObject:
     return AuthSessionsObject(user_sessions=rendered)
 
 
-@operation("POST", "/auth/sessions/logout", commits=True, extension=True)
+@operation("POST", "/auth/sessions/logout", commits=True, per_session=True, extension=True)
 async def logout_auth_sessions(scope: HumanScope, body: AuthSessionsLogout) -> None:
     """End some of the caller's login sessions and close their connections.
 
-    With `password`, those devices also erase their drafts.
+    With `password`, those devices also erase their drafts. Without it, a session can log out
+    devices that have just logged in only once an hour.
     """
     runtime, caller_id = scope.runtime, scope.caller.user_id
     if body.password:
@@ -69,11 +74,26 @@ async def logout_auth_sessions(scope: HumanScope, body: AuthSessionsLogout) -> N
     if all(token.hash == scope.caller.token for token in revoked):
         plan = await plan_revocation(scope, Trigger.LOGOUT, is_proven=is_proven)
     else:
+        if not is_proven and await _is_chasing_logins(scope, tokens, revoked):
+            raise invalid_form((("password",), "BASE_TYPE_REQUIRED", "This field is required"))
         plan = await plan_revocation(
             scope, Trigger.DEVICE_LOGOUT, sessions=revoked, is_proven=is_proven
         )
         plan.record(await build_security_event(scope, "logout_others"))
     await plan.commit()
+
+
+async def _is_chasing_logins(scope: HumanScope, tokens: list[Token], revoked: list[Token]) -> bool:
+    """Return whether a stolen token may be logging out the owner each time that they come back."""
+    runtime = scope.runtime
+    own = next((token.session for token in tokens if token.hash == scope.caller.token), 0)
+    since = first_id(runtime.wall_ms() - NEW_SESSION_MS)
+    if all(token.session <= max(own, since) for token in revoked):
+        return False
+    earlier = await runtime.metadata.security_changes(
+        scope.caller.user_id, ["logout_others"], since
+    )
+    return any(event.session_id == own for event in earlier)
 
 
 @operation("POST", "/auth/logout", commits=True, extension=True)

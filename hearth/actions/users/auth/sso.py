@@ -218,7 +218,7 @@ def _suggest_username(profile: SsoProfile) -> str:
 # A user's links
 
 
-@operation("POST", "/users/@me/sso/start", rate=Rate(20, per=60), extension=True)
+@operation("POST", "/users/@me/sso/start", rate=Rate(20, per=60), per_session=True, extension=True)
 async def start_my_sso(scope: HumanScope, body: MySsoStart) -> SsoStarted:
     """Start an SSO flow to link an account or to reauthenticate."""
     purpose = tickets.session_purpose(scope, f"sso {body.purpose}")
@@ -230,7 +230,7 @@ async def start_my_sso(scope: HumanScope, body: MySsoStart) -> SsoStarted:
     return await _begin_flow(scope.runtime, body.provider, purpose, force_login=body.force_login)
 
 
-@operation("POST", "/users/@me/proofs/sso", extension=True)
+@operation("POST", "/users/@me/proofs/sso", per_session=True, extension=True)
 async def prove_with_sso(scope: HumanScope, body: SsoCallbackForm) -> ProofObject:
     """Return a proof that this session can send wherever the current password is needed."""
     provider, profile, attempt = await _finish_flow(

@@ -11,6 +11,9 @@ RECENT_DAYS = 30
 RECENT_MS = RECENT_DAYS * 86_400_000
 """An intruder may have added whatever is younger than this."""
 
+SETTLE_MS = 3 * 86_400_000
+"""An intruder's changes come close together. Anything this much older is probably the owner's."""
+
 SIGNUP_PERIOD_MS = 86_400_000
 """The first session's additions count as the owner's for this long."""
 
@@ -45,6 +48,7 @@ class Access(Enum):
     INTERACTIONS_URL = "Interactions endpoints"
     WEBHOOK = "Webhooks"
     INVITE = "Invites"
+    INSTALLED_BOT = "Bots that the user added to communities"
     SIGNED_URL = "File URLs and unsubscribe links"
 
 
@@ -53,7 +57,7 @@ class Trigger(Enum):
 
     LOGOUT = "Log out"
     DEVICE_LOGOUT = "Log out a device"
-    FULL_LOGOUT = "Log out everywhere"
+    FULL_LOGOUT = "Operator logs everybody out"
     SECOND_FACTOR_CHANGE = "Two-factor on or off"
     PASSWORD_CHANGE = "New password"  # noqa: S105
     PASSWORD_RESET = "Password reset"  # noqa: S105
@@ -75,7 +79,7 @@ class Effect(Enum):
     RECENT = "if recent"
     """It ends if it was added within `RECENT_DAYS`."""
     PLANTED = "if theirs"
-    """It ends if a session that ends has added it within `RECENT_DAYS`."""
+    """It ends if a session that is logged out has added it within `RECENT_DAYS`."""
     WITH_SESSION = "with session"
     """It depends on the token that has made it."""
     PAUSES = "pauses"
@@ -118,7 +122,7 @@ _ROWS = {
     Access.PROOF:               "S S S S S S S S S S S",
     Access.UPLOAD:              "S S S S S S S S S S S",
     Access.EXPORT_LINK:         "S S S S S S S S S S S",
-    Access.SCHEDULED_MESSAGE:   ". S S S S S S S S S X",
+    Access.SCHEDULED_MESSAGE:   ". S S S S S S E S S X",
     Access.AUTHORIZATION:       ". T E T E E E E P P X",
     Access.CONSOLE_LINK:        ". E E E E E E E E E E",
     Access.EMAILED_RESET_LINK:  ". E E E E E E E . P X",
@@ -136,6 +140,7 @@ _ROWS = {
     Access.INTERACTIONS_URL:    ". . . . . . . R . P X",
     Access.WEBHOOK:             ". . . . . . . . . P .",
     Access.INVITE:              ". . . . . . . . . P C",
+    Access.INSTALLED_BOT:       ". . . . . . . . . . .",
     Access.SIGNED_URL:          ". . . . . . . . . . .",
 }
 # fmt: on

@@ -38,6 +38,7 @@ SecurityEventType = Literal[
     "bot_token_reset",
     "app_secret_reset",
     "app_changed",
+    "bot_added",
     "operator_action",
 ]
 
@@ -51,6 +52,7 @@ ItemType = Literal[
     "authorization",
     "application",
     "bot",
+    "integration",
     "webhook",
     "invite",
     "friend",
@@ -80,8 +82,9 @@ class SecurityEvent(Struct, frozen=True, gc=False, kw_only=True):
 
 @wire_name("FormerAddress")
 class FormerAddress(Struct, frozen=True, gc=False, kw_only=True):
-    """A replaced email address, and the link that restores it. Its ID holds the time of the change.
+    """An email address, and the link with which it takes its account back after a change.
 
+    The address was replaced, or a second factor shut it out. The ID holds the time of that.
     `session_id` is the session that had added the address.
     """
 
@@ -143,7 +146,7 @@ class ReviewItem(Struct, gc=False, kw_only=True):
     """A way into an account, or something that was recently created in its name.
 
     `place` names a community. Removing an `application` deletes it. Removing a `bot`, which is
-    older, revokes its token and its secret.
+    older, revokes its token and its secret. An `integration` is a bot added to a community.
     """
 
     type: ItemType

@@ -121,7 +121,7 @@ def store_each_piece(monkeypatch: pytest.MonkeyPatch) -> None:
 
 async def log_in(app: AppHarness) -> str:
     await app.leader_of(BOB).load_users([BOB])
-    return await issue_token(app.leader_of(BOB), app.leader_of(BOB).user(BOB))
+    return await issue_token(app.leader_of(BOB), app.leader_of(BOB).user(BOB), "password")
 
 
 async def count_stored_files(app: AppHarness) -> int:

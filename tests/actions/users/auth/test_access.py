@@ -68,7 +68,7 @@ async def test_each_event_ends_what_the_table_says(
     account.probes[Access.OTHER_SESSION] = lambda: account.is_valid(other)
     token = own if planter == "own" else other
     await account.plant_lasting(token)
-    app.clock.seconds += (RECENT_DAYS + 1) * DAY_S if is_old else 1
+    app.clock.seconds += (RECENT_DAYS + 1 if is_old else RECENT_DAYS - 1) * DAY_S
     await account.plant_fleeting(token, is_old=is_old)
     assert await account.working() == {*Access} - NEEDS_SOCKETS
 
@@ -86,7 +86,7 @@ async def test_each_event_ends_what_the_table_says(
     }
     expected = {access for access in account.probes if stays.get(effects[access])}
     expected |= {Access.OWN_SESSION} if own_stays else set()
-    if token == own and is_renewed:
+    if token == own and is_renewed and trigger is not Trigger.SECURE:
         expected.add(Access.SCHEDULED_MESSAGE)  # The page shows them, and carries on.
     assert await account.working() == expected
     assert (renewed is not None and await account.is_valid(renewed)) == is_renewed
@@ -119,8 +119,8 @@ ROUTES = {
         delete_original_webhook_message""",
     "It takes no secret of an account.": """
         check_ended_session get_registration get_guild_widget get_guild_widget_png get_gateway
-        check_passkey get_guild_template greet_imported_author get_public_keys start_sso_login check_voice
-        start_passkey_login start_passkey_autofill start_passkey_signup""",
+        get_guild_template greet_imported_author get_public_keys start_sso_login check_voice
+        check_passkey start_passkey_login start_passkey_autofill start_passkey_signup""",
 }
 """The routes that work without a login, by the kind of access that they accept instead."""
 

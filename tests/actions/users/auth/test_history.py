@@ -9,6 +9,7 @@ from tests.support.actions.accounts import add_passkey, call_with_token, log_in,
 from tests.support.actions.console import run_admin
 from tests.support.actions.email import box
 from tests.support.actions.intruder import DAY_S, NEW_PASSWORD, PROOF, Planted
+from tests.support.actions.oauth import create_application, obtain_tokens
 from tests.support.actions.push import DeviceEnv
 from tests.support.actions.sso import club, user_id
 
@@ -59,8 +60,8 @@ async def test_every_new_way_in_is_an_alert(app, box, club, monkeypatch):
     await run_admin(app, "create_reset_link", user="dan")
     await run_admin(app, "create_token", user="dan")
     events = [row for row in await history(app, token) if int(row["id"]) > int(before)]
-    assert all(row["alert"] for row in events)
-    assert [(row["type"], row["detail"]) for row in reversed(events)] == [
+    assert [row["type"] for row in events if not row["alert"]] == ["bot_added"]
+    assert [(row["type"], row["detail"]) for row in reversed(events) if row["alert"]] == [
         ("passkey_added", "Phone"),
         ("identity_added", "club"),
         ("recovery_key_created", None),
@@ -122,3 +123,14 @@ async def test_only_a_logout_with_a_proof_makes_a_device_erase_its_drafts(app):
         )
         answer = await call_with_token(app, None, "check_ended_session", {"token": other})
         assert answer == {"ended": bool(proof)}
+
+
+async def test_repeated_authorizations_do_not_bury_the_history(app):
+    token = await register(app, "dan")
+    await create_application(app)
+    app.principals[1] = await app.entry.tokens.authenticate(token)
+    for wait_s in 0, 1, 1, DAY_S:
+        app.clock.seconds += wait_s
+        await obtain_tokens(app, 1, "identify")
+    events = [row for row in await history(app, token) if row["type"] == "app_authorized"]
+    assert [row["alert"] for row in events] == [False, True]

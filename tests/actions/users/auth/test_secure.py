@@ -1,11 +1,15 @@
 """Securing an account, its review, and the address that can take it back."""
 
 import asyncio
+from unittest.mock import AsyncMock
 
 import pytest
 
+from hearth.actions.bots import applications
 from hearth.actions.users.auth.history import prune_security_history
 from hearth.actions.users.auth.one_time_links import create_one_time_link
+from hearth.actions.users.auth.tokens import session_id_hash
+from hearth.actions.users.email_queue import send_due_emails
 from hearth.core.errors import INVALID_LINK, INVALID_MFA_CODE, SSO_REQUIRED, UNAUTHORIZED, ApiError
 from hearth.core.operations import OPERATIONS
 from hearth.core.users.auth.access import RECENT_DAYS
@@ -36,12 +40,16 @@ from tests.support.actions.intruder import (
     succeeds,
     take_back_code,
 )
+from tests.support.actions.oauth import APP, create_application, obtain_tokens, use_token
+from tests.support.actions.oauth import add_bot as install_bot
 from tests.support.actions.sso import club, user_id
+from tests.support.services.smtp import link_in
 
 __all__ = ["box", "club"]
 
 SECURE = PROOF | {"new_password": NEW_PASSWORD}
 MONTH_S = (RECENT_DAYS + 1) * DAY_S
+SETTLED_S = 4 * DAY_S
 EVIL = "evil@mail.test"
 
 
@@ -155,12 +163,57 @@ async def test_a_call_that_waits_for_the_lock_ends_with_its_token(app):
         dispatch_operation(app.entry, OPERATIONS["secure_my_account"], owner, {}, form)
     )
     lock = app.leader_of(owner.user_id).user_aggregate(owner.user_id).call_state.lock
-    while not lock.locked():
+    for _ in range(10_000):
+        if lock.locked():
+            break
         await asyncio.sleep(0)
     with pytest.raises(ApiError) as caught:
         await dispatch_operation(app.entry, profile, intruder, {}, profile.body(bio="hacked"))
     assert caught.value.error is UNAUTHORIZED
     await securing
+
+
+async def log_out(app, token, other, **proof):
+    id = session_id_hash((await app.entry.tokens.authenticate(other)).token)
+    await call_with_token(app, token, "logout_auth_sessions", {"session_id_hashes": [id], **proof})
+
+
+async def test_a_token_alone_cannot_keep_the_owner_from_securing(app):
+    thief = await register(app, "dan")
+    await log_out(app, thief, await second_session(app))
+    owner = (await log_in(app, "dan", address="home"))["token"]
+    assert not await succeeds(log_out(app, thief, owner))
+    await log_out(app, thief, await second_session(app), **PROOF)
+    for runtime in app.entry, *app.leaders:
+        runtime.settings.scale = 1
+    for _ in range(100):
+        await succeeds(
+            call_with_token(app, thief, "secure_my_account", {"password": "x"}, address="a")
+        )
+    assert (await call_with_token(app, owner, "secure_my_account", SECURE, address="home"))["token"]
+
+
+async def test_logging_out_all_others_also_ends_what_a_departed_session_has_planted(app):
+    token = await register(app, "dan")
+    await create_application(app)
+    intruder, phone, tablet = [await second_session(app) for _ in range(3)]
+    app.principals[2] = await app.entry.tokens.authenticate(intruder)
+    granted = await obtain_tokens(app, 2, "identify")
+    await call_with_token(app, intruder, "logout")
+    await log_out(app, token, phone, **PROOF)
+    assert await use_token(app, granted)
+    await log_out(app, token, tablet, **PROOF)
+    assert not await use_token(app, granted)
+
+
+async def test_a_long_standing_bot_may_move_its_own_endpoint(app, monkeypatch):
+    monkeypatch.setattr(applications, "verify_endpoint", AsyncMock())
+    token = await register(app, "dan")
+    _, bot = await add_bot(app, token, "faithful")
+    app.clock.seconds += MONTH_S
+    body = {"interactions_endpoint_url": "https://bot.example/"}
+    await call_with_token(app, bot, "update_my_application", body)
+    assert (await call_with_token(app, token, "secure_my_account", SECURE))["ended"] == []
 
 
 # The review
@@ -176,6 +229,9 @@ async def test_the_review_lists_recent_creations_and_removes_each(app):
     app.clock.seconds += MONTH_S
     intruder = await second_session(app)
     new_id, new_bot = await add_bot(app, intruder, "spy")
+    await create_application(app)
+    app.principals[dan] = await app.entry.tokens.authenticate(intruder)
+    await install_bot(app, dan, 8)
     await call_with_token(app, intruder, "create_webhook", {"name": "Spam"}, channel_id=TEXT)
     invite = await call_with_token(app, intruder, "create_channel_invite", channel_id=TEXT)
     await call_with_token(app, intruder, "create_relationship", user_id=ANN)
@@ -188,6 +244,7 @@ async def test_the_review_lists_recent_creations_and_removes_each(app):
     assert [(item["type"], item["name"], item["place"], item["recent"]) for item in items] == [
         ("bot", "faithful", None, False),
         ("application", "spy", None, True),
+        ("integration", "Robot", "Den", True),
         ("webhook", "Spam", "Den", True),
         ("invite", invite["code"], "Den", True),
         ("friend", "ann", None, True),
@@ -201,6 +258,7 @@ async def test_the_review_lists_recent_creations_and_removes_each(app):
     assert await review(app, token) == []
     assert not await is_valid(app, old_bot)
     assert await app.leader.metadata.get_application(new_id) is None
+    assert APP not in (await app.snapshot()).members
     assert await app.leader.metadata.invite(invite["code"]) is None
     assert [row.name for row in await app.leader.metadata.list_webhooks_by_user(dan)] == ["Old"]
 
@@ -330,8 +388,10 @@ async def test_the_old_address_outruns_all_that_an_intruder_does(app, box, age_s
     intruder = await second_session(app)
     await confirm_address(app, box, intruder, EVIL)
     owners = await take_back_code(app, box)
+    app.clock.seconds += SETTLED_S
     await confirm_address(app, box, intruder, "worse@mail.test")
     intruders = await take_back_code(app, box)
+    assert intruders
     [former] = [item for item in await review(app, intruder) if item["name"] == ADDRESS]
     assert not await succeeds(remove(app, intruder, former))
     body = PROOF | {"new_password": "the intruder's"}
@@ -340,7 +400,7 @@ async def test_the_old_address_outruns_all_that_an_intruder_does(app, box, age_s
     intruder = (await enable_totp(app, intruder, "the intruder's"))["token"]
     body = {"password": "the intruder's"}
     await call_with_token(app, intruder, "disable_my_account", body)
-    app.clock.seconds += TAKE_BACK_DAYS * DAY_S - 60
+    app.clock.seconds += TAKE_BACK_DAYS * DAY_S - SETTLED_S - 60
 
     checked = await call_with_token(app, None, "check_reset_link", {"token": owners})
     assert checked == {"username": "dan", "restores_email": True}
@@ -358,23 +418,46 @@ async def test_a_later_address_cannot_beat_an_earlier_one(app, box):
     intruder = await second_session(app)
     await confirm_address(app, box, intruder, EVIL)
     owners = await take_back_code(app, box)
+    app.clock.seconds += SETTLED_S
     await call_with_token(app, intruder, "update_my_user", PROOF | {"email": None})
     intruder = (await reset(app, await take_back_code(app, box)))["token"]
     assert await address_of(app, intruder) == EVIL
     assert await address_of(app, (await reset(app, owners))["token"]) == ADDRESS
 
 
-@pytest.mark.parametrize("way", ["settings", "secure", "review"])
+@pytest.mark.parametrize("way", ["at once", "later", "secure", "review"])
 async def test_an_address_that_an_intruder_has_added_gets_no_way_back(app, box, way):
     token = await register(app, "dan")
     await confirm_address(app, box, await second_session(app), EVIL)
-    if way == "settings":
+    app.clock.seconds += 1 if way == "at once" else SETTLED_S
+    if way == "at once":
+        await confirm_address(app, box, await second_session(app), ADDRESS)
+    elif way == "later":
         await confirm_address(app, box, token, ADDRESS)
     elif way == "secure":
         await call_with_token(app, await second_session(app), "secure_my_account", SECURE)
     else:
         await remove(app, token, (await review(app, token))[0])
     assert await take_back_code(app, box) == ""
+
+
+async def test_the_address_undoes_an_intruders_second_factor(app, box):
+    await register_confirmed(app, box)
+    app.clock.seconds += MONTH_S
+    intruder = (await enable_totp(app, await second_session(app)))["token"]
+    assert [item["type"] for item in await review(app, intruder)] == ["email", "second_factor"]
+    await app.run_job(send_due_emails)
+    token = (await reset(app, link_in(await box.next("Two-factor")).partition("=")[2]))["token"]
+    assert (await address_of(app, token), await is_valid(app, intruder)) == (ADDRESS, False)
+    assert await is_valid(app, await second_session(app, NEW_PASSWORD))
+    await app.run_job(send_due_emails)
+    assert not any("address was changed" in email["Subject"] for email in box.letters)
+
+
+async def test_a_new_members_own_address_and_authenticator_stay(app, box):
+    token = (await enable_totp(app, await register_confirmed(app, box)))["token"]
+    app.clock.seconds += 2 * DAY_S
+    assert (await call_with_token(app, token, "secure_my_account", SECURE))["ended"] == []
 
 
 async def test_removing_the_owners_address_in_the_review_can_be_taken_back(app, box):
@@ -385,8 +468,12 @@ async def test_removing_the_owners_address_in_the_review_can_be_taken_back(app, 
     assert (await address_of(app, token), await is_valid(app, intruder)) == (ADDRESS, False)
 
 
-async def test_the_owners_second_factor_also_guards_a_take_back(app, box):
-    token = (await enable_totp(app, await register_confirmed(app, box)))["token"]
+@pytest.mark.parametrize("wait_s", [0, SETTLED_S])
+async def test_the_owners_second_factor_also_guards_a_take_back(app, box, wait_s):
+    token = await register_confirmed(app, box)
+    app.clock.seconds += wait_s
+    token = (await enable_totp(app, token))["token"]
+    app.clock.seconds += wait_s
     await confirm_address(app, box, token, "new@mail.test")
     code = await take_back_code(app, box)
     assert (await reset(app, code))["mfa"]

@@ -24,7 +24,7 @@ async def other(cluster, worker):
 async def token(cluster, worker, other):
     """The token with which Bob is connected to `worker`, invisibly."""
     runtime, client = cluster.leader_of(BOB).runtime, MemoryClient(worker.gateway)
-    token = await issue_token(runtime, runtime.user(BOB))
+    token = await issue_token(runtime, runtime.user(BOB), "password")
     client.say((2, {"token": token, "properties": {}, "presence": {"status": "invisible"}}))
     await next_event(client, "READY")
     await worker.catch_up()
