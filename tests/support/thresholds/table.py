@@ -136,7 +136,7 @@ OTHER_NUMBERS = {
         sfu.* net.voice.* net.outbound.discord.estimates.* net.outbound.discord.source.* commands.*
         net.outbound.gif_providers.PAGE_SIZE core.imports.forms.MAX_CHUNK_BYTES *.MIN_FULL_PAGE
         actions.threads.members.DEFAULT_PAGE_SIZE *.SITEMAP_ENTRIES *.PARTITIONS *.AUTHOR_SHARDS
-        *.MAX_BLOCK_IDS *._TAIL_ENTRIES util.shared_*
+        *.MAX_BLOCK_IDS *._TAIL_ENTRIES util.shared_* *.SPOILER_CHANNEL
     """,
     "It is a limit that users know, and sweeps/limits.py or the feature's tests reach it.": """
         *.MAX_OPEN_EVENTS *.MAX_EXCEPTIONS *.MAX_FORMER_NAMES *.MAX_ACTIVE_PER_GUILD *.MAX_TOKENS
