@@ -75,6 +75,7 @@ ACCOUNT_WIDE = names("""
     update_presence update_proto_settings update_relationship update_scheduled_message
     update_user_settings set_archive_consent set_bridge_consent
     approve_login_code create_login_code delete_login_code create_recovery_key
+    secure_my_account remove_review_item
 """)
 """Operations on the caller's own account and applications. Only disabling stops them."""
 

@@ -54,6 +54,9 @@ SOCKET: dict[str, dict[str, Any]] = {
     "report_push": {"user": "victim"},
     "create_reset_link": {"user": "victim"},
     "recover_user": {"user": "made", "remove": {"passkeys": True}},
+    "secure_user": {"user": "made"},
+    "review_user": {"user": "made"},
+    "list_user_history": {"user": "made"},
     "suspend_user": {"user": "made"},
     "restore_user": {"user": "made"},
     "export_user": {"user": "made"},
@@ -146,6 +149,7 @@ REFUSING: dict[str, tuple[dict[str, Any], str]] = {
     "delete_import_file": ({"name": "../none"}, "Unknown Export"),
     "list_authors_as_operator": ({"guild": "House"}, "not imported"),
     "steer_author_as_operator": ({"guild": "House", "author": "1", "step": "erase"}, "Author"),
+    "remove_user_item": ({"user": "victim", "type": "friend", "id": "1"}, "no such item"),
     "change_server_settings": ({"values": {"console.enabled": False}}, "cannot change"),
 }
 """Operations of the operator that need an import or change the server, with a request that fails

@@ -40,7 +40,7 @@ class Access(Enum):
     PASSKEY = "Passkeys"
     IDENTITY = "Single sign-on links"
     SECOND_FACTOR = "Authenticator app"
-    BACKUP_CODE = "Backup codes"
+    BACKUP_CODE = "Two-factor recovery codes"
     EMAIL = "Email address"
     FORMER_EMAIL = "Replaced email addresses"
     BOT_TOKEN = "Bot tokens"  # noqa: S105

@@ -1,7 +1,8 @@
-"""Connections and calls end with their token, even if its session goes on with a new one."""
+"""Ending access on a real server: connections, calls, and the operator's commands."""
 
 import pytest
 
+from tests.support.cli import hearth
 from tests.support.harness import PASSWORD, Client, Server
 from tests.support.integration.revocation import WITHIN_S, check_copies_end
 from tests.support.integration.voice import open_voice_guild
@@ -40,3 +41,25 @@ async def test_the_call_of_a_copied_token_ends(guild_env):
         assert (await bob.patch("/users/@me", body)).status == 200
         assert (await watcher.event("VOICE_STATE_UPDATE", WITHIN_S))["channel_id"] is None
         assert await thief.closed() == 4014
+
+
+@pytest.mark.slow
+async def test_an_operator_secures_an_account_from_the_command_line(server):
+    def user(*words):
+        return hearth("admin", "user", *words, "--data", server.data)
+
+    eve = server.create_user("eve", PASSWORD)
+    bot = server.admin_call("create_bot", {"username": "spy", "owner": "eve"})["user_id"]
+    secured = user("secure", "eve").stdout.splitlines()
+    assert secured[1:3] == ["Removed or stopped:", f"bot {bot} spy, added {secured[2][-10:]}"]
+    assert secured[4].startswith(f"application {bot} spy")
+    assert "#reset=" in secured[-1]
+    assert (await eve.get("/users/@me")).status == 401
+    await eve.close()
+
+    reset = user("reset", "eve", "--remove-all")
+    assert (reset.stdout.count("\n"), f"application {bot}" in reset.stderr) == (1, True)
+    assert user("review", "eve", "--remove", "bot", bot).returncode == 1
+    assert user("review", "eve", "--remove", "application", bot).stdout == "There are none.\n"
+    history = user("history", "eve").stdout.splitlines()
+    assert [line.split()[3] for line in history] == ["recover", "secure", "signup"]
