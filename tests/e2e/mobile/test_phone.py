@@ -46,6 +46,7 @@ async def test_notifications_are_offered(
     """An iPhone is told how to install the app, and anybody who missed a mention is asked."""
     phone: Any = {"user_agent": IPHONE, "service_workers": "allow", **PHONE}
     safari = "if (!localStorage.installed) delete window.Notification;"
+    me = (await clients("ann").get("/users/@me")).body["id"]  # A later login would show a banner.
     ann = await WebUser.open(browser, server, "ann", safari + WITHOUT_PUSH, **phone)
     page = ann.page
     install = page.get_by_role("region", name="Install Hearth")
@@ -54,7 +55,7 @@ async def test_notifications_are_offered(
     await _say(page, "hello")
     await expect(notify).to_contain_text("Share, then Add to Home Screen")
     await notify.get_by_role("button", name="Not now").tap()
-    me, bob = (await clients("ann").get("/users/@me")).body["id"], clients("bob")
+    bob = clients("bob")
     direct = (await bob.post("/users/@me/channels", {"recipient_id": me})).body["id"]
     await bob.post(f"/channels/{direct}/messages", {"content": "Are you there?"})
     await expect(page).to_have_title("(1) #general · Hearth")

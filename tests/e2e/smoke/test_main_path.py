@@ -112,8 +112,9 @@ async def test_two_users_chat(server: Server, browser: Browser) -> None:
     await walker.rest()
     async with ann.page.expect_response("**/auth/logout"):
         await ann.log_out()
-    # Only the ID stays by which the server tells a new device from a known one.
-    assert await ann.page.evaluate("Object.keys(localStorage)") == ["hearth-device"]
+    # Only IDs stay: that of the device, and that of the last security alert that it has seen.
+    stored = await ann.page.evaluate("Object.keys(localStorage).sort()")
+    assert stored == ["hearth-device", "hearth.securityMarks"]
     assert ann.faults == bob.faults == []
 
 

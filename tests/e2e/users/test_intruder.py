@@ -160,6 +160,9 @@ async def test_securing_an_account_ends_every_kind_of_access(
             await expect(ended).to_contain_text(name)
         await expect(button(page, "Remove Leak")).to_be_visible()
         await look(page, "review")
+        # The bot appears twice: as an application, and as a member of the community.
+        await button(page, "Remove Spy").last.click()
+        await expect(button(page, "Remove Spy")).to_have_count(1)
         for name in ("Spy", "Leak", intruder.secrets["invite"]):
             await remove(page, name)
         left = page.get_by_role("list", name="Review access").locator("b")
@@ -233,7 +236,7 @@ async def test_a_replaced_address_takes_the_account_back_and_leads_to_the_review
     ann = await visitor(browser)
     page = ann.page
     await page.goto(link_in(await box.next("changed")))
-    await expect(page.get_by_text("This restores your previous email address")).to_be_visible()
+    await expect(page.get_by_text("This restores your email address")).to_be_visible()
     await look(page, "take-back")
     await page.get_by_label("New password", exact=True).fill(NEW_PASSWORD)
     await button(page, "Save password").click()

@@ -26,6 +26,7 @@ export const securityEvents = texts("securityEvents", {
     backup_codes_created: "Recovery codes generated",
     recovery_key_created: "Recovery key created",
     app_authorized: "App authorized",
+    bot_added: "Bot added to a community",
     bot_token_reset: "Bot token reset",
     app_secret_reset: "Client secret reset",
     app_changed: "Application changed",

@@ -19,7 +19,7 @@ const CAUSES: [request: RegExp, types: string[]][] = [
   [/^POST .*\/sso\/identities$/, ["identity_added"]],
   [/^POST .*\/recovery-key$/, ["recovery_key_created"]],
   [/^POST .*\/security\/review\/remove$/, ["email_removed", "second_factor_disabled"]],
-  [/^POST \/oauth2\/authorize\b/, ["app_authorized"]],
+  [/^POST \/oauth2\/authorize\b/, ["app_authorized", "bot_added"]],
   [/^POST \/applications\/\d+\/bot\/reset$/, ["bot_token_reset"]],
   [/^POST \/applications\/\d+\/reset$/, ["app_secret_reset"]],
   [/^PATCH \/applications\/\d+$/, ["app_changed"]],

@@ -12,7 +12,9 @@ export function eventTitle({ type, detail }: Pick<SecurityEventObject, "type" | 
   return detail ? securityEvents.named({ event, name: detail }) : event;
 }
 
-export const itemKind = (item: ReviewItem): string => lookUp(secureAccount.types, item.type) ?? secureAccount.unknown;
+const ITEM_KINDS: Record<ReviewItem["type"], string> = secureAccount.types;
+
+export const itemKind = (item: ReviewItem): string => lookUp(ITEM_KINDS, item.type) ?? secureAccount.unknown;
 
 export const itemName = (item: ReviewItem): string => item.name || itemKind(item);
 
