@@ -169,8 +169,12 @@ async def test_securing_an_account_ends_every_kind_of_access(
         await expect(left).to_have_text(["First passkey"])
         await expect(page.locator("code")).to_have_text(recovery_key)
 
-        assert intruder.copy.gateway is not None
-        assert await intruder.copy.gateway.closed() == 4004
+        socket = intruder.copy.gateway
+        assert socket is not None
+        await socket.other(9)
+        assert "INVITE_DELETE" not in [name for _, name, _ in socket.dispatches]
+        await socket.send(2, {"token": intruder.copy.token, "properties": {}})
+        assert await socket.closed() == 4004
         owner = Client(server, 0, await stored_token(page), name="dan")
         after = await intruder.try_everything(owner)
         link = await succeed(owner, "POST", "/auth/reset/check", {"token": recovery_key})
@@ -225,36 +229,39 @@ async def test_a_new_password_secures_an_account(
 async def test_a_replaced_address_takes_the_account_back_and_leads_to_the_review(
     browser: Browser, server: Server, box: Mailbox, clients: Callable[[str], Client]
 ) -> None:
-    thief = clients("ann")
-    await succeed(thief, "PATCH", "/users/@me", {"email": "ann@mail.test", "password": PASSWORD})
+    # Only an address that is old, or from the sign-up, can take an account back.
+    thief = server.create_user("eve", PASSWORD)
+    await succeed(thief, "PATCH", "/users/@me", {"email": "eve@mail.test", "password": PASSWORD})
+    server.join(int(server.admin_call("find_guild", {"guild": "Den"})["id"]), "eve")
     code = link_in(await box.next("Confirm")).rpartition("=")[2]
     await succeed(thief, "POST", "/auth/verify", {"token": code})
     box.letters.clear()
     await succeed(thief, "PATCH", "/users/@me", {"email": ADDRESS, "password": PASSWORD})
     invite = await create_invite(thief)
 
-    ann = await visitor(browser)
-    page = ann.page
+    eve = await visitor(browser)
+    page = eve.page
     await page.goto(link_in(await box.next("changed")))
     await expect(page.get_by_text("This restores your email address")).to_be_visible()
     await look(page, "take-back")
     await page.get_by_label("New password", exact=True).fill(NEW_PASSWORD)
     await button(page, "Save password").click()
-    await expect(button(page, "Remove ann@mail.test")).to_be_visible()
+    await expect(button(page, "Remove eve@mail.test")).to_be_visible()
     await remove(page, invite)
-    assert (await thief.get(f"/invites/{invite}")).status in (401, 404)
+    assert (await clients("bob").get(f"/invites/{invite}")).status == 404
+    await thief.close()
 
     # The list has a URL. Without the password at hand, it asks.
     await page.reload()
-    await button(page, "Remove ann@mail.test").click()
+    await button(page, "Remove eve@mail.test").click()
     await page.get_by_label("Current password").fill(NEW_PASSWORD)
     await look(page, "remove")
     await button(page.get_by_role("dialog"), "Remove").click()
-    await expect(button(page, "Remove ann@mail.test")).to_have_count(0)
+    await expect(button(page, "Remove eve@mail.test")).to_have_count(0)
     await button(page, "Done").click()
-    await ann.connected()
+    await eve.connected()
     await expect(page.get_by_role("region", name="Security alert")).to_have_count(0)
-    assert ann.faults == []
+    assert eve.faults == []
 
 
 @pytest.mark.parametrize("place", ["channel", "dm"])
