@@ -176,6 +176,9 @@ FIELDS_LEFT_OUT = {
     "An invite to the voice channel leads to its streams too.": {
         "create_channel_invite": "target_type target_user_id",
     },
+    "The client shares invites as links that admit anybody who has them.": {
+        "create_channel_invite": "target_user_ids",
+    },
     "The replyto: and site: filters are broader, and need no ID or provider name.": {
         _SEARCH: "replied_to_message_id embed_provider",
     },
