@@ -100,13 +100,15 @@ async def test_a_device_ends_with_its_login(app: AppHarness) -> None:
     assert await names(app, first) == ["Firefox on Linux"]
 
 
-async def test_a_new_password_keeps_only_the_own_device(app: AppHarness) -> None:
+async def test_a_new_password_ends_all_devices_until_they_register_again(app: AppHarness) -> None:
     first = await register(app, "dan")
     await call_with_token(app, first, "register_device", BROWSER)
     second = (await log_in(app, "dan"))["token"]
     await call_with_token(app, second, "register_device", {"provider": "gcm", "token": "a:b"})
     body = {"password": PASSWORD, "new_password": "another horse"}
     changed = await call_with_token(app, first, "update_my_user", body)
+    assert await names(app, changed["token"]) == []
+    await call_with_token(app, changed["token"], "register_device", BROWSER)
     assert await names(app, changed["token"]) == ["Firefox on Linux"]
     await call_with_token(app, changed["token"], "logout")
     assert await app.leader.metadata.list_devices(int(changed["id"])) == []
