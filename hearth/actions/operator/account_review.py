@@ -5,8 +5,9 @@ Users and operators see the same list, and remove its items one by one.
 
 from collections.abc import Sequence
 
-from msgspec import Struct
+from msgspec import Struct, json
 
+from hearth.actions.guilds.roles import delete_guild_member_role
 from hearth.actions.oauth.integrations import delete_guild_integration
 from hearth.actions.operator.account_deletion import erase_user, revoke_invite
 from hearth.actions.operator.operator_log import log_operator_action
@@ -25,8 +26,10 @@ from hearth.core.errors import (
     ApiError,
     invalid_form,
 )
+from hearth.core.guilds.audit_log import AuditAction
 from hearth.core.ids import created_ms, first_id
 from hearth.core.operations import SYSTEM, Principal, operation
+from hearth.core.permissions import MFA_PERMISSIONS
 from hearth.core.serialization import timestamp
 from hearth.core.users.auth.access import RECENT_MS, Access, is_recent
 from hearth.core.users.auth.security import (
@@ -141,6 +144,8 @@ async def _load_creations(runtime: Runtime, user_id: int) -> list[ReviewItem]:
     async def add(type: ItemType, found: Sequence[_Creation]) -> None:
         recent = sorted((row for row in found if is_recent(row[0], wall_ms)), reverse=True)
         del recent[MAX_LISTED_ITEMS:]
+        if not recent:
+            return
         places = await metadata.get_guild_names([*{row[3] for row in recent} - {0}])
         user_ids = [int(id) for _, id, name, _ in recent if not name]
         await runtime.load_users(user_ids)
@@ -161,6 +166,8 @@ async def _load_creations(runtime: Runtime, user_id: int) -> list[ReviewItem]:
         "application", [(created_ms(row.id), row.bot_id, row.name, 0) for row in applications]
     )
     await add("integration", await _find_installs(runtime, user_id))
+    for guild_id in await metadata.user_guild_ids(user_id):
+        await add("role", await _find_promotions(runtime, user_id, guild_id))
     webhooks = await metadata.list_webhooks_by_user(user_id)
     await add("webhook", [(created_ms(row.id), row.id, row.name, row.guild_id) for row in webhooks])
     invites = [
@@ -197,6 +204,35 @@ async def _find_installs(runtime: Runtime, user_id: int) -> list[_Creation]:
     ]
 
 
+async def _find_promotions(runtime: Runtime, user_id: int, guild_id: int) -> list[_Creation]:
+    """Return the moderator roles that a user has given, and that their members still have."""
+    entries = await runtime.metadata.audit_entries(
+        guild_id, MAX_LISTED_ITEMS, user_id=user_id, action_type=AuditAction.MEMBER_ROLE_UPDATE
+    )
+    given = {
+        (entry.target_id or 0, int(role["id"])): created_ms(entry.id)
+        for entry in reversed(entries)
+        if is_recent(created_ms(entry.id), runtime.wall_ms())
+        for change in json.decode(entry.changes or b"[]")
+        if change["key"] == "$add"
+        for role in change["new_value"]
+    }
+    if not given:
+        return []
+    member_ids = {member_id for member_id, _ in given}
+    await runtime.load_users(member_ids)
+    snapshot = (await runtime.load_aggregate(guild_id, members=member_ids)).snapshot
+    if snapshot is None:
+        return []
+    found: list[_Creation] = []
+    for (member_id, role_id), at_ms in given.items():
+        member, role = snapshot.members.get(member_id), snapshot.roles.get(role_id)
+        if member and role and role_id in member.roles and role.permissions & MFA_PERMISSIONS:
+            name = f"{runtime.user(member_id).username}: {role.name}"
+            found.append((at_ms, f"{guild_id}.{member_id}.{role_id}", name, guild_id))
+    return found
+
+
 # Removal
 
 
@@ -218,6 +254,11 @@ async def _remove(scope: Scope, user_id: int, type: ItemType, id: str) -> bool:
             guild_id, application_id = map(int, id.split("."))
             params = {"guild_id": guild_id, "integration_id": application_id}
             await dispatch(runtime, delete_guild_integration, SYSTEM, params)
+        case "role":
+            ids = dict(
+                zip(("guild_id", "user_id", "role_id"), map(int, id.split(".")), strict=True)
+            )
+            await dispatch(runtime, delete_guild_member_role, scope.caller, ids)
         case "webhook":
             for webhook in await runtime.metadata.list_webhooks_by_user(user_id):
                 if webhook.id == int(id):

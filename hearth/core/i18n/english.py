@@ -63,8 +63,9 @@ ENGLISH: Final = Translations(
         text=(
             "The email address of your account {user} on {server} was changed. This address gets"
             " no more email about the account.",
-            "If this was not you, someone knows your password. Log in, change the password, and"
-            " set your address again. If you cannot log in, ask the person who runs the server.",
+            "If this was not you, someone knows your password. Log in, secure your account in the"
+            " settings, and set your address again. If you cannot log in, ask the person who runs"
+            " the server.",
         ),
         button="Open the settings",
     ),

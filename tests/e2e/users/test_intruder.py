@@ -163,7 +163,10 @@ async def test_securing_an_account_ends_every_kind_of_access(
         # The bot appears twice: as an application, and as a member of the community.
         await button(page, "Remove Spy").last.click()
         await expect(button(page, "Remove Spy")).to_have_count(1)
-        for name in ("Spy", "Leak", intruder.secrets["invite"]):
+        await button(page, "Remove Spy").click()
+        await button(page.get_by_role("dialog"), "Remove").click()
+        await expect(button(page, "Remove Spy")).to_have_count(0)
+        for name in ("Leak", intruder.secrets["invite"]):
             await remove(page, name)
         left = page.get_by_role("list", name="Review access").locator("b")
         await expect(left).to_have_text(["First passkey"])
@@ -242,7 +245,7 @@ async def test_a_replaced_address_takes_the_account_back_and_leads_to_the_review
     eve = await visitor(browser)
     page = eve.page
     await page.goto(link_in(await box.next("changed")))
-    await expect(page.get_by_text("This restores your email address")).to_be_visible()
+    await expect(page.get_by_text("This undoes the change to your account")).to_be_visible()
     await look(page, "take-back")
     await page.get_by_label("New password", exact=True).fill(NEW_PASSWORD)
     await button(page, "Save password").click()
@@ -261,6 +264,10 @@ async def test_a_replaced_address_takes_the_account_back_and_leads_to_the_review
     await button(page, "Done").click()
     await eve.connected()
     await expect(page.get_by_role("region", name="Security alert")).to_have_count(0)
+
+    await navigate(page, "/settings/security/review")
+    await button(page, "Secure my account").click()
+    await expect(button(page.get_by_role("dialog"), "Secure account")).to_be_visible()
     assert eve.faults == []
 
 
@@ -305,7 +312,7 @@ async def test_an_operator_secures_an_account(
     await succeed(thief, "PATCH", "/users/@me", {"email": ADDRESS, "password": PASSWORD})
     page = await console(browser, server, "people/bob")
     history = page.get_by_role("table", name="Recent activity")
-    await expect(history).to_contain_text("Email address changed")
+    await expect(history).to_contain_text("Email address added or changed")
     await look(page, "console", page.get_by_role("region", name="Access"))
 
     await button(page, "Secure account").click()

@@ -53,6 +53,7 @@ ItemType = Literal[
     "application",
     "bot",
     "integration",
+    "role",
     "webhook",
     "invite",
     "friend",
@@ -146,7 +147,8 @@ class ReviewItem(Struct, gc=False, kw_only=True):
     """A way into an account, or something that was recently created in its name.
 
     `place` names a community. Removing an `application` deletes it. Removing a `bot`, which is
-    older, revokes its token and its secret. An `integration` is a bot added to a community.
+    older, revokes its token and its secret. An `integration` is a bot added to a community,
+    and a `role` one with moderator permissions that was given to a member.
     """
 
     type: ItemType

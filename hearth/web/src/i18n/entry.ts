@@ -54,7 +54,7 @@ export const entry = texts("entry", {
     title: "Choose a new password",
     intro: "You'll be logged in here, and logged out on all other devices.",
     ssoOnly: "This link logs you in once, and logs out your other devices. The password only confirms changes, because this server requires single sign-on.",
-    restoresEmail: "This restores your email address, and ends all other access to your account. You'll be logged in here.",
+    restoresEmail: "This undoes the change to your account, removes its passkeys, and ends all other access. You'll be logged in here.",
     action: "Save password",
     spent: "It was used, has expired or was replaced. If you've already saved a new password, log in with it. Otherwise, ask for a new link.",
   },

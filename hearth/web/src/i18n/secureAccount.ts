@@ -42,6 +42,7 @@ export const secureAccount = texts("secureAccount", {
     application: "Application",
     bot: "Bot",
     integration: "Bot added to a community",
+    role: "Moderator role given to a member",
     webhook: "Webhook",
     invite: "Invite",
     friend: "Friend",
@@ -50,6 +51,7 @@ export const secureAccount = texts("secureAccount", {
   },
   unknown: "Other access",
   notes: {
+    email: "An address that isn't recent can undo its removal for seven days.",
     former_email: "This address can take the account back for a few days.",
     application: "Removing it permanently deletes the application and its bot.",
     integration: "Removing it kicks the bot from the community.",

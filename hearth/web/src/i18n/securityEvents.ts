@@ -18,7 +18,7 @@ export const securityEvents = texts("securityEvents", {
     passkey_removed: "Passkey deleted",
     identity_added: "Account linked",
     identity_removed: "Account unlinked",
-    email_changed: "Email address changed",
+    email_changed: "Email address added or changed",
     email_removed: "Email address removed",
     email_restored: "Email address restored",
     second_factor_enabled: "Two-factor authentication turned on",

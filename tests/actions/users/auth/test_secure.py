@@ -28,7 +28,7 @@ from tests.support.actions.accounts import (
     register,
     totp_code,
 )
-from tests.support.actions.app import ANN, TEXT
+from tests.support.actions.app import ANN, BOB, GUILD, MODS, TEXT
 from tests.support.actions.console import ConsoleClient, run_admin
 from tests.support.actions.email import ADDRESS, box, register_confirmed
 from tests.support.actions.intruder import (
@@ -229,6 +229,9 @@ async def test_the_review_lists_recent_creations_and_removes_each(app):
     app.clock.seconds += MONTH_S
     intruder = await second_session(app)
     new_id, new_bot = await add_bot(app, intruder, "spy")
+    await app.call("update_guild_role", dan, {"permissions": 8}, guild_id=GUILD, role_id=MODS)
+    promotion = {"guild_id": GUILD, "user_id": BOB, "role_id": MODS}
+    await call_with_token(app, intruder, "add_guild_member_role", **promotion)
     await create_application(app)
     app.principals[dan] = await app.entry.tokens.authenticate(intruder)
     await install_bot(app, dan, 8)
@@ -245,6 +248,7 @@ async def test_the_review_lists_recent_creations_and_removes_each(app):
         ("bot", "faithful", None, False),
         ("application", "spy", None, True),
         ("integration", "Robot", "Den", True),
+        ("role", "bob: mods", "Den", True),
         ("webhook", "Spam", "Den", True),
         ("invite", invite["code"], "Den", True),
         ("friend", "ann", None, True),
@@ -258,6 +262,7 @@ async def test_the_review_lists_recent_creations_and_removes_each(app):
     assert await review(app, token) == []
     assert not await is_valid(app, old_bot)
     assert await app.leader.metadata.get_application(new_id) is None
+    assert MODS not in (await app.snapshot()).members[BOB].roles
     assert APP not in (await app.snapshot()).members
     assert await app.leader.metadata.invite(invite["code"]) is None
     assert [row.name for row in await app.leader.metadata.list_webhooks_by_user(dan)] == ["Old"]

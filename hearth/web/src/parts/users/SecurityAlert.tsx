@@ -6,25 +6,19 @@ import { securityEvents } from "../../i18n/securityEvents.ts";
 import { today } from "../../store/time/clock.ts";
 import { dismissAlertsThrough, securityAlerts } from "../../store/users/securityAlerts.ts";
 import { Button, IconButton } from "../../ui/Button.tsx";
-import { follow, navigate } from "../../ui/router.ts";
+import { follow } from "../../ui/router.ts";
 import { BannerSlot } from "../shell/Banners.tsx";
 import { deviceName } from "./deviceName.ts";
-import { securing } from "./securing.ts";
+import { beginSecuring, DEVICES_PATH } from "./securing.ts";
 import styles from "./SecurityAlert.module.css";
 import { eventTitle } from "./securityWords.ts";
 
 const text = securityEvents.banner;
-const DEVICES_PATH = "/settings/sessions";
 
 function describe(alert: SecurityEventObject): string {
   const event = alert.type === "login" ? securityEvents.types.login : eventTitle(alert);
   const time = stampWithin(Date.parse(alert.created_at), today());
   return alert.os || alert.platform ? text.onDevice({ event, device: deviceName(alert), time }) : text.plain({ event, time });
-}
-
-function beginSecuring(): void {
-  navigate(DEVICES_PATH);
-  securing.set("open");
 }
 
 export default function SecurityAlert(): JSX.Element {

@@ -12,6 +12,7 @@ import { returnToMainWindow } from "../../../parts/shell/keyboard/navigation.ts"
 import { BackupCodes } from "../../../parts/users/BackupCodes.tsx";
 import { ProofDialog } from "../../../parts/users/Proof.tsx";
 import { RecoveryKey } from "../../../parts/users/RecoveryKey.tsx";
+import { beginSecuring } from "../../../parts/users/securing.ts";
 import { itemKind, itemName, itemNote } from "../../../parts/users/securityWords.ts";
 import { today } from "../../../store/time/clock.ts";
 import { secured, setSecured } from "../../../store/users/secured.ts";
@@ -54,10 +55,15 @@ export function Review(): JSX.Element {
           </ul>
         </section>
       </Show>
-      <div>
+      <div class={layout.actions}>
         <Button kind="primary" onClick={() => returnToMainWindow()}>
           {text.done}
         </Button>
+        <Show when={!secured()}>
+          <Button icon="shield" onClick={beginSecuring}>
+            {secureAccount.title}
+          </Button>
+        </Show>
       </div>
     </div>
   );
@@ -100,7 +106,8 @@ function Items(): JSX.Element {
   };
   const removeOrAsk = async (item: ReviewItem) => {
     try {
-      if (proof()) return await remove(item, proof());
+      // Deleting an application can't be undone, so it always asks.
+      if (proof() && item.type !== "application") return await remove(item, proof());
     } catch (error) {
       if (!(error instanceof Refusal && error.fields.password)) throw error;
       dropProof();
