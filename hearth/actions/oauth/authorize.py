@@ -128,7 +128,6 @@ async def answer_oauth2_request(
             only_check=request.wants_code,
         )
         await install_in_guild(runtime, scope.caller, body.guild_id, install)
-        await _record_install(scope, request.application)
         params = {"guild_id": str(body.guild_id), "permissions": str(permissions or 0)}
     if request.wants_code:
         text = params["code"] = secrets.token_urlsafe(32)
@@ -156,14 +155,6 @@ async def answer_oauth2_request(
                 await _store_code(scope, request.application, code, entries)
                 await install_in_guild(runtime, scope.caller, code.guild_id, install, entries)
     return _build_redirect(runtime, request, query, params)
-
-
-async def _record_install(scope: HumanScope, application: Application) -> None:
-    """Put an added bot into the caller's history, where a review of their account finds it."""
-    event = await build_security_event(
-        scope, "bot_added", application.name, target_id=application.id
-    )
-    await scope.runtime.commit(scope.aggregate, [], [], [event], [event.row])
 
 
 async def extend_authorization(

@@ -9,6 +9,7 @@ from hearth.actions.guilds.join import MAX_GUILD_MEMBERS, join_message_steps
 from hearth.actions.guilds.memberships import begin_memberships
 from hearth.actions.guilds.roles import require_role_below_caller, role_audit_changes
 from hearth.actions.oauth.integrations import serialize_integration
+from hearth.actions.users.auth.history import build_security_event
 from hearth.core.bots.commands.events import CommandIndexUpdate
 from hearth.core.commits import Entity
 from hearth.core.errors import (
@@ -146,13 +147,21 @@ async def install_application(scope: GuildScope, body: InstallRequest) -> None:
         if save:
             steps = join_message_steps(scope, after) if joining and after else []
             events.append(GuildIntegrationsUpdate())
+            # The review of an account finds the bots that it has added in its history.
+            added = await build_security_event(
+                scope,
+                "bot_added",
+                application.name,
+                user_id=scope.caller.user_id,
+                target_id=application.id,
+            )
             async with follow_up(scope, *steps) as entries:
                 await scope.commit(
                     save=save,
                     delete=finished,
                     audit=audit,
                     events=events,
-                    store_only=[*entries, *admission.entries],
+                    store_only=[*entries, *admission.entries, added.row],
                 )
 
 
