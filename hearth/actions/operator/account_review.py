@@ -255,10 +255,9 @@ async def _remove(scope: Scope, user_id: int, type: ItemType, id: str) -> bool:
             params = {"guild_id": guild_id, "integration_id": application_id}
             await dispatch(runtime, delete_guild_integration, SYSTEM, params)
         case "role":
-            ids = dict(
-                zip(("guild_id", "user_id", "role_id"), map(int, id.split(".")), strict=True)
-            )
-            await dispatch(runtime, delete_guild_member_role, scope.caller, ids)
+            guild_id, member_id, role_id = map(int, id.split("."))
+            params = {"guild_id": guild_id, "user_id": member_id, "role_id": role_id}
+            await dispatch(runtime, delete_guild_member_role, scope.caller, params)
         case "webhook":
             for webhook in await runtime.metadata.list_webhooks_by_user(user_id):
                 if webhook.id == int(id):
