@@ -20,6 +20,7 @@ const KINDS = [
   "mode",
   "restriction",
   "alarm",
+  "security",
   "deadline",
   "warning",
   "update",

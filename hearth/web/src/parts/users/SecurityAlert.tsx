@@ -25,7 +25,7 @@ export default function SecurityAlert(): JSX.Element {
   return (
     <Show when={securityAlerts()[0]}>
       {(alert) => (
-        <BannerSlot kind="alarm">
+        <BannerSlot kind="security">
           <section class={styles.banner} aria-label={text.label}>
             <p role="status">
               {describe(alert())}
