@@ -192,7 +192,7 @@ async def test_a_token_change_next_to_the_barrier_holds(
 
         new.line.run_barrier = change_token
         await new.line.transfers.fetch(session.id, session.token)
-        assert [each.token for each in new.gateway.sessions.values()] == [b"new"] * is_rotated
+        assert not new.gateway.sessions  # A session ends with its token, even if that's replaced.
         assert not old.gateway.sessions
 
 
