@@ -1,5 +1,6 @@
 """discord.js uses polls, forwards, announcement channels and the soundboard."""
 
+from hearth.core.messages.models import MessageFlag
 from tests.support.conformance.discord_js import JsGuildEnv
 from tests.support.samples.audio_video import mp3
 
@@ -16,14 +17,14 @@ async def test_polls_forwards_and_announcements(guild_env: JsGuildEnv) -> None:
         const news = await guild.channels.create({name: "news", type: 5});
         await news.addFollower(channel);
         const published = await (await news.send("Hello")).crosspost();
-        const flags = (await published.fetch(true)).flags.toArray();
+        const flags = (await published.fetch(true)).flags.bitfield;
         const forward = await published.forward(channel);
         return [voters.size, ended.poll.resultsFinalized, flags,
           (await channel.fetchWebhooks()).first().sourceChannel.name,
           forward.messageSnapshots.first().content];
         """,
     )
-    assert result == [0, True, ["Crossposted"], "news", "Hello"]
+    assert result == [0, True, MessageFlag.CROSSPOSTED, "news", "Hello"]
 
 
 async def test_soundboard(guild_env: JsGuildEnv) -> None:
