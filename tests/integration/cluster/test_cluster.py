@@ -316,6 +316,10 @@ async def test_a_node_for_the_gateway_joins_and_leaves(fourth: Node, nodes: list
     await asyncio.gather(after.close(), ann.close(), talk.end())
 
 
+async def test_the_connections_of_a_copied_token_end_at_every_node(nodes: list[Node]) -> None:
+    await check_copies_end(nodes, "victim", "/users/@me/security/secure")
+
+
 async def test_a_mention_counts_at_a_log_in_on_another_node(nodes: list[Node]) -> None:
     talk, first = await RetryingWriter.begin(nodes), await coordinator(nodes)
     bob = await asyncio.to_thread(first.create_user, "bob")
@@ -546,7 +550,3 @@ async def test_a_node_waits_while_the_first_leader_creates_the_server(
         for node in nodes:
             if node.process is not None:
                 node.kill()
-
-
-async def test_the_connections_of_a_copied_token_end_at_every_node(nodes: list[Node]) -> None:
-    await check_copies_end(nodes, "victim", "/users/@me/security/secure")
