@@ -8,7 +8,7 @@ environment() {
 
 red() { environment pip Red-DiscordBot==3.5.24; }
 
-pycord() { environment py-cord==2.8.0; }
+pycord() { environment py-cord==2.8.1; }
 
 hikari() {
     python -m pip download -q --no-deps --no-binary hikari hikari==2.7.0 &&
@@ -48,7 +48,7 @@ pingpong() {
 provide examples/red-3.5.24 red
 provide examples/hikari-2.7.0 hikari
 provide examples/create-discord-bot-1.0.0 template
-provide examples/py-cord-2.8.0 pycord
+provide examples/py-cord-2.8.1 pycord
 provide examples/discordgo-0.29.0 discordgo
 provide examples/pingpong-0.29.0 pingpong
-provide examples/jda-6.4.2 jars tests/conformance/examples/jda.xml
+provide examples/jda-6.5.0 jars tests/conformance/examples/jda.xml

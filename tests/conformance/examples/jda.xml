@@ -8,7 +8,7 @@
     <dependency>
       <groupId>net.dv8tion</groupId>
       <artifactId>JDA</artifactId>
-      <version>6.4.2</version>
+      <version>6.5.0</version>
     </dependency>
   </dependencies>
 </project>

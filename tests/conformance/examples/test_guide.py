@@ -47,14 +47,14 @@ async def test_hikari_by_http(stage: BotSandbox) -> None:
 
 
 async def test_pycord(stage: BotSandbox) -> None:
-    python = require_installed("py-cord-2.8.0") / "bin" / "python"
+    python = require_installed("py-cord-2.8.1") / "bin" / "python"
     stage.python("Pycord", BOTS / "with_pycord.py", python=python)
     await order(stage)
 
 
 async def test_jda(stage: BotSandbox) -> None:
     source = stage.fill(BOTS / "WithJda.java", {"// ADDRESSES": stage.addresses("JDA")})
-    jars = require_installed("jda-6.4.2") / "*"
+    jars = require_installed("jda-6.5.0") / "*"
     stage.start(require_java(), "-XX:TieredStopAtLevel=1", "-cp", jars, source)
     await order(stage)
 

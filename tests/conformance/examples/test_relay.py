@@ -71,7 +71,7 @@ async def test_go(stage):
 
 async def test_java_with_a_sidecar_that_restarts(stage):
     assert SERVICES["relay"]["networks"]["default"]["aliases"] == [*PATH_PREFIXES]
-    java = require_java(), "-XX:TieredStopAtLevel=1", "-cp", require_installed("jda-6.4.2") / "*"
+    java = require_java(), "-XX:TieredStopAtLevel=1", "-cp", require_installed("jda-6.5.0") / "*"
     with closing(ComposeProject(stage)) as project:
         relay = await project.start_relay()
         bot = project.start_bot(*java, BOTS / "WithJda.java")
