@@ -43,7 +43,7 @@ class DiscordFront:
         self.url = ""
         self.down = False
         """Whether new requests get status 502. `disconnect` ends open gateway connections."""
-        self.max_file, self.max_upload = 10 << 20, 25 << 20
+        self.max_file, self.max_upload = 20 << 20, 25 << 20
         self.webhook_limit, self.window_s = 5, 2.0
         """Requests per webhook in a window. A channel's history takes as many in a longer one."""
         self.posts_per_minute = 30

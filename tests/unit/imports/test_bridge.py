@@ -57,9 +57,9 @@ def test_bars_in_code_do_not_leave_a_spoiler_open(code):
 
 
 def test_files_have_a_limit_each_and_one_together():
-    sizes = 10 << 20, (10 << 20) + 1, 10_000_000, 6_000_000, 5_000_000
+    sizes = (20 << 20) + 1, 20 << 20, 6_000_000, 5_000_000, 30_000
     files = tuple(Attachment(id=size, filename="a", size=size, blob=b"") for size in sizes)
-    assert select_files(message(attachments=files)) == [files[0], files[2], files[4]]
+    assert select_files(message(attachments=files)) == [files[1], files[3]]
 
 
 def test_an_embed_crosses_whole_or_gets_a_link():

@@ -17,7 +17,7 @@ from hearth.core.text.unicode import truncate
 
 MAX_CONTENT_LENGTH, MAX_NAME_LENGTH = 2000, 80
 
-MAX_FILE_BYTES, MAX_UPLOAD_BYTES = 10 << 20, 26_000_000
+MAX_FILE_BYTES, MAX_UPLOAD_BYTES = 20 << 20, 26_000_000
 """For one file, and for all of them. The rest of a request must fit into Discord's 25 MiB too."""
 
 MAX_COMBINED_MESSAGES = 10
