@@ -160,7 +160,10 @@ _CONNECT: Final = P.CONNECT
 _MANAGE_THREADS: Final = P.MANAGE_THREADS
 _NEEDS_SEND: Final = P.MENTION_EVERYONE | P.SEND_TTS_MESSAGES | P.ATTACH_FILES | P.EMBED_LINKS
 # The reference names MANAGE_CHANNELS as an example. discord.py adds MANAGE_ROLES.
-_NEEDS_CONNECT: Final = VOICE_PERMISSIONS | P.MANAGE_CHANNELS | P.MANAGE_ROLES
+# A member who was moved into a channel can set its status without CONNECT.
+_NEEDS_CONNECT: Final = (
+    VOICE_PERMISSIONS & ~P.SET_VOICE_CHANNEL_STATUS | P.MANAGE_CHANNELS | P.MANAGE_ROLES
+)
 _TIMED_OUT: Final = P.VIEW_CHANNEL | P.READ_MESSAGE_HISTORY
 _MEMBER: Final = int(OverwriteType.MEMBER)
 _GROUP: Final = int(ChannelType.GROUP_DM)
@@ -305,6 +308,7 @@ def resolve_permissions(
     trace: list[PermissionStep] | None = None,
     capped: bool = True,
     muted: bool = True,
+    masked: bool = True,
 ) -> int:
     """Return the permissions of `member` in `channel`, or in the guild if `channel` is None.
 
@@ -312,7 +316,8 @@ def resolve_permissions(
     may post. A category has only its own overwrites: its channels have copies of them (reference,
     "Permission syncing"). If `trace` is given, it receives every step; overwrites appear in the
     order of the channel. Without `capped`, the sponsor of a bot does not count. Without `muted`,
-    a member who cannot send messages keeps the permissions that depend on that.
+    a member who cannot send messages keeps the permissions that depend on that. Without `masked`,
+    the same goes for VIEW_CHANNEL and CONNECT.
     """
     guild = snapshot.guild
     user_id = member.user_id
@@ -324,12 +329,16 @@ def resolve_permissions(
             trace.append(PermissionStep(PermissionRule.OWNER, user_id, ALL_PERMISSIONS))
         return ALL_PERMISSIONS
     if guild.bots_capped and capped and user_id in snapshot.integrations:
-        own = resolve_permissions(snapshot, member, channel, wall_ms, trace, capped=False)
+        own = resolve_permissions(
+            snapshot, member, channel, wall_ms, trace, capped=False, muted=muted, masked=masked
+        )
         sponsor_id = snapshot.integrations[user_id].user_id
         sponsor = snapshot.members.get(sponsor_id)
-        sponsor_bits = (
-            0 if sponsor is None else resolve_permissions(snapshot, sponsor, channel, wall_ms)
-        )
+        sponsor_bits = 0
+        if sponsor is not None:
+            sponsor_bits = resolve_permissions(
+                snapshot, sponsor, channel, wall_ms, muted=muted, masked=masked
+            )
         if trace is not None:
             trace.append(PermissionStep(PermissionRule.SPONSOR, sponsor_id, 0, own & ~sponsor_bits))
         return own & sponsor_bits
@@ -414,7 +423,7 @@ def resolve_permissions(
                     )
                 )
             return 0
-        if not bits & _VIEW:
+        if not bits & _VIEW and masked:
             if trace is not None:
                 trace.append(
                     PermissionStep(
@@ -436,7 +445,7 @@ def resolve_permissions(
             bits &= ~_NEEDS_SEND
             if trace is not None:
                 trace.append(PermissionStep(PermissionRule.MUTE, channel.id, 0, _NEEDS_SEND, _SEND))
-        if kind in _VOICE_TYPES and not bits & _CONNECT:
+        if kind in _VOICE_TYPES and not bits & _CONNECT and masked:
             bits &= ~_NEEDS_CONNECT
             if trace is not None:
                 denied = _NEEDS_CONNECT & ~_CONNECT

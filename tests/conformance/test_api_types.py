@@ -20,6 +20,7 @@ from hearth.core.bots.interactions.message_metadata import InteractionType
 from hearth.core.bots.interactions.models import CallbackType
 from hearth.core.events.all import EVENTS
 from hearth.core.events.base import Intent
+from hearth.core.guilds.audit_log import AuditAction
 from hearth.core.guilds.channels import ChannelType
 from hearth.core.operations import OPERATIONS, UNSUPPORTED
 from hearth.core.threads.forums import ChannelFlag
@@ -44,6 +45,7 @@ ENVELOPE = {"op", "d", "s", "t", "payload_json"}
 ENUMS: dict[str, Any] = {
     "ApplicationCommandOptionType": OptionType,
     "ApplicationCommandType": CommandType,
+    "AuditLogEvent": AuditAction,
     "ButtonStyle": ButtonStyle,
     "ChannelFlags": ChannelFlag,
     "ChannelType": ChannelType,

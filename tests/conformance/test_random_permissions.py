@@ -161,7 +161,7 @@ NOT_IN_CHANNELS = """
 ONLY_IF_CONNECTED = """
     PRIORITY_SPEAKER STREAM CONNECT SPEAK MUTE_MEMBERS DEAFEN_MEMBERS MOVE_MEMBERS USE_VAD
     REQUEST_TO_SPEAK USE_EMBEDDED_ACTIVITIES USE_SOUNDBOARD USE_EXTERNAL_SOUNDS
-    SET_VOICE_CHANNEL_STATUS MANAGE_CHANNELS MANAGE_ROLES
+    MANAGE_CHANNELS MANAGE_ROLES
 """
 
 
@@ -303,6 +303,12 @@ def requests_to_speak(case: Case) -> int:
     return P.REQUEST_TO_SPEAK if case.kind in (VOICE, STAGE) and not connected else 0
 
 
+def voice_channel_statuses(case: Case) -> int:
+    """discord.py removes SET_VOICE_CHANNEL_STATUS without CONNECT, which Discord no longer does."""
+    connected = case.ours & P.CONNECT
+    return P.SET_VOICE_CHANNEL_STATUS if case.kind in (VOICE, STAGE) and not connected else 0
+
+
 DIFFERENCES = [
     Difference(bits.__name__, bits)
     for bits in (
@@ -313,6 +319,7 @@ DIFFERENCES = [
         private_threads,
         guild_permissions_in_overwrites,
         requests_to_speak,
+        voice_channel_statuses,
     )
 ]
 

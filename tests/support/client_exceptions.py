@@ -60,7 +60,9 @@ EQUIVALENTS = {
     "update_my_guild_member": "update_my_nick",
     "update_my_user": "update_my_profile",
     "update_notification_settings": "update_all_notification_settings",
-    "view_guild_as": "explain_channel_permission",
+    "view_guild_as": """
+        explain_channel_permission get_guild_member_permissions get_guild_role_permissions
+        get_channel_member_permissions get_channel_role_permissions""",
 }
 """Operations that the client does use, each with the others that serve the same purpose."""
 

@@ -29,6 +29,7 @@ from hearth.core.guilds.forms import MUTABLE_FEATURES, GuildCreate, GuildPatch
 from hearth.core.guilds.members import Member
 from hearth.core.guilds.models import (
     GUILD_SETTINGS,
+    PRUNE_REQUIRES_ADMIN,
     Guild,
     GuildObject,
     Snapshot,
@@ -241,9 +242,7 @@ async def leave_guild(scope: LeaveGuildScope) -> None:
 
 async def _delete_guild(scope: GuildScope) -> None:
     guild = scope.guild
-    if scope.member is not None and scope.member.user_id != guild.owner_id:
-        raise ApiError(MISSING_PERMISSIONS)
-    scope.require_mfa(P.ADMINISTRATOR)
+    _require_owner(scope)
     step = batch_step("erase_guild", guild.id)
     async with follow_up(scope, step, background=True) as entries:
         await scope.commit(delete=[guild], store_only=entries)
@@ -258,10 +257,14 @@ async def erase_guild(scope: GuildLeaderScope, guild_id: int) -> bool:
     return has_more
 
 
-async def _validate_ownership_transfer(scope: GuildScope, owner_id: int) -> None:
+def _require_owner(scope: GuildScope) -> None:
     if scope.member is not None and scope.member.user_id != scope.guild.owner_id:
         raise ApiError(MISSING_PERMISSIONS)
     scope.require_mfa(P.ADMINISTRATOR)
+
+
+async def _validate_ownership_transfer(scope: GuildScope, owner_id: int) -> None:
+    _require_owner(scope)
     if owner_id not in scope.snapshot.members:
         raise ApiError(UNKNOWN_MEMBER)
     if scope.aggregate.user(owner_id).bot:
@@ -283,6 +286,8 @@ def _apply_features(scope: GuildScope, requested: Any) -> tuple[str, ...]:
         raise invalid_form((("features",), "BASE_TYPE_CHOICES", text))
     if (enabled ^ {*before}) & {"COMMUNITY", DISCOVERABLE_FEATURE}:
         scope.require(P.ADMINISTRATOR)
+    if PRUNE_REQUIRES_ADMIN in enabled ^ {*before}:
+        _require_owner(scope)
     if DISCOVERABLE_FEATURE in enabled - {*before} and not scope.runtime.settings.discovery:
         text = "The operator of this server has turned discovery off."
         raise invalid_form((("features",), "DISCOVERY_DISABLED", text))

@@ -19,6 +19,7 @@ from hearth.core.guilds.audit_log import AuditAction
 from hearth.core.guilds.events import GuildMemberRemove
 from hearth.core.guilds.member_table import peek_member
 from hearth.core.guilds.members import Member
+from hearth.core.guilds.models import PRUNE_REQUIRES_ADMIN
 from hearth.core.idempotency import Action
 from hearth.core.ids import created_ms
 from hearth.core.moderation.member_records import DAY_MS, RosterObject
@@ -140,6 +141,8 @@ async def _prune_filters(
     scope: GuildScope, days: int, included: frozenset[int], user_ids: Sequence[int] | None = None
 ) -> list[MemberFilter]:
     """Return the filters for the members that a prune removes. Bots and the owner always stay."""
+    if PRUNE_REQUIRES_ADMIN in scope.guild.features:
+        scope.require(P.ADMINISTRATOR)
     snapshot, caller, user = scope.snapshot, scope.member, scope.aggregate.user
     exempt_ids = {scope.guild.owner_id, scope.caller.user_id}
 

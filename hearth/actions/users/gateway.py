@@ -12,7 +12,12 @@ from hearth.core.messages.models import MessageObject, MessagesQuery
 from hearth.core.operations import operation
 from hearth.core.rate_limits import Rate
 from hearth.core.serialization import Snowflake
-from hearth.core.users.gateway import GatewayBotObject, GatewayObject, SessionStartLimit
+from hearth.core.users.gateway import (
+    MAX_CONCURRENCY,
+    GatewayBotObject,
+    GatewayObject,
+    SessionStartLimit,
+)
 from hearth.core.users.subscriptions import LARGE_GUILD_THRESHOLD
 from hearth.core.voice.soundboard import SoundObject, sound_object
 from hearth.runtime.dispatch import dispatch
@@ -30,8 +35,6 @@ MAX_REQUESTED_GUILDS = 100
 """Maximum guilds in one command of a user."""
 
 IDENTIFIES_PER_DAY = 1000
-MAX_CONCURRENCY = 16
-"""Shards of a bot that can identify concurrently."""
 
 IDENTIFY_RATE = Rate(8, per=5)
 """Rate limit of shards with the same number modulo `MAX_CONCURRENCY`. Discord allows one."""

@@ -61,6 +61,7 @@ from hearth.core.users.auth.models import (
     ProfileUserObject,
 )
 from hearth.core.users.events import UserUpdate
+from hearth.core.users.gateway import MAX_CONCURRENCY
 from hearth.core.users.models import (
     PrivateUserObject,
     User,
@@ -442,6 +443,8 @@ async def list_my_guilds(scope: UserScope, query: MyGuildsQuery) -> list[MyGuild
     caller_id = scope.caller.user_id
     runtime = scope.runtime
     ids = await runtime.metadata.user_guild_ids(caller_id)
+    if query.shard is not None:
+        ids = [guild_id for guild_id in ids if (guild_id >> 22) % MAX_CONCURRENCY == query.shard]
     if query.after is not None:
         after = query.after
         ids = [guild_id for guild_id in ids if guild_id > after][: query.limit]

@@ -26,7 +26,13 @@ Locale = Literal[
 ]  # fmt: skip
 
 MUTABLE_FEATURES = frozenset(
-    {"COMMUNITY", "DISCOVERABLE", "INVITES_DISABLED", "RAID_ALERTS_DISABLED"}
+    {
+        "COMMUNITY",
+        "DISCOVERABLE",
+        "INVITES_DISABLED",
+        "RAID_ALERTS_DISABLED",
+        "PRUNE_REQUIRES_ADMIN",
+    }
 )
 """Features that members can turn on and off."""
 

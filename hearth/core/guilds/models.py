@@ -19,12 +19,16 @@ from hearth.core.moderation.raids import IncidentsObject
 from hearth.core.oauth.integrations import Integration
 from hearth.core.serialization import Snowflake, timestamp
 from hearth.core.threads.models import Thread
+from hearth.core.users.gateway import MAX_CONCURRENCY
 from hearth.core.users.models import User
 from hearth.core.users.presence import SharedPresence
 from hearth.core.voice.models import Call, StageInstance, VoiceChannel, VoiceState
 from hearth.core.voice.soundboard import Sound
 from hearth.core.webhooks.models import Webhook
 from hearth.core.wire_names import wire_name
+
+PRUNE_REQUIRES_ADMIN = "PRUNE_REQUIRES_ADMIN"
+"""The feature with which an owner limits prunes to administrators."""
 
 GUILD_SETTINGS = (
     Setting("verification_level"),
@@ -401,9 +405,10 @@ def my_guild_object(
 
 
 class MyGuildsQuery(Struct, kw_only=True):
-    """Query parameters for list_my_guilds."""
+    """Query parameters for list_my_guilds. `shard` is one of `max_concurrency` shards."""
 
     before: Snowflake | None = None
     after: Snowflake | None = None
     limit: Annotated[int, Meta(ge=1, le=200)] = 200
     with_counts: bool = False
+    shard: Annotated[int, Meta(ge=0, le=MAX_CONCURRENCY - 1)] | None = None

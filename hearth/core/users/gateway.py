@@ -2,6 +2,9 @@
 
 from msgspec import Struct
 
+MAX_CONCURRENCY = 16
+"""Shards of a bot that can identify concurrently."""
+
 
 class GatewayObject(Struct, frozen=True):
     """The gateway's URL."""

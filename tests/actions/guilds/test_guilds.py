@@ -338,3 +338,8 @@ async def test_a_stopping_server_finishes_commits_and_rejects_later_ones(app: Ap
     assert aggregate.snapshot.required_guild.name == "Last"
     await app.expect_error(SHUTTING_DOWN, "update_guild", ANN, {"name": "Late"}, guild_id=GUILD)
     await app.expect_error(SHUTTING_DOWN, "create_message", ANN, {"content": "x"}, channel_id=TEXT)
+
+
+async def test_each_guild_is_listed_in_one_shard(app: AppHarness) -> None:
+    shards = [await app.call("list_my_guilds", ANN, query={"shard": n}) for n in range(16)]
+    assert [n for n, guilds in enumerate(shards) if guilds] == [(GUILD >> 22) % 16]

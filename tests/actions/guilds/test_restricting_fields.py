@@ -144,3 +144,21 @@ async def test_an_import_names_the_loss_of_a_spoiler_gate(move: ImportEnv) -> No
     (channel,) = (each for each in move.old.community.channels if each.id == TALK)
     channel.flags = SPOILER_CHANNEL
     assert losses(await move.whole())["channel_spoiler"] == 1
+
+
+async def test_an_owner_limits_prunes_to_administrators(app: AppHarness) -> None:
+    async def grant(permissions: int) -> None:
+        body = {"permissions": str(permissions)}
+        await app.call("update_guild_role", ANN, body, guild_id=GUILD, role_id=MODS)
+
+    denied = MISSING_PERMISSIONS
+    await grant(P.KICK_MEMBERS | P.MANAGE_GUILD)
+    await app.call("update_guild", ANN, {"features": ["PRUNE_REQUIRES_ADMIN"]}, guild_id=GUILD)
+    app.take_events()
+    await app.expect_error(denied, "prune_guild", CAT, {}, guild_id=GUILD)
+    for name in ("preview_prune_guild", "list_prunable_members"):
+        await app.expect_error(denied, name, CAT, guild_id=GUILD)
+    await grant(P.ADMINISTRATOR)
+    assert "pruned" in await app.call("prune_guild", CAT, {}, guild_id=GUILD)
+    app.take_events()
+    await app.expect_error(denied, "update_guild", CAT, {"features": []}, guild_id=GUILD)

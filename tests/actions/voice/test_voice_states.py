@@ -427,6 +427,19 @@ async def test_participants_set_the_status_of_a_voice_channel(app: AppHarness) -
     assert info["channels"] == []
 
 
+async def test_a_participant_needs_no_connect_to_set_the_status(app: AppHarness) -> None:
+    closed = [{"id": str(GUILD), "type": 0, "deny": str(P.CONNECT)}]
+    lobby, talk = await channel(app), await channel(app, permission_overwrites=closed)
+    await grant(app, P.SET_VOICE_CHANNEL_STATUS | P.MANAGE_CHANNELS)
+    request = "update_voice_channel_status", BOB, {"status": "chess"}
+    await send_voice_state(app, BOB, lobby)
+    app.take_events()
+    await app.expect_error(MISSING_PERMISSIONS, *request, channel_id=talk)
+    await app.call("update_guild_member", ANN, {"channel_id": talk}, guild_id=GUILD, user_id=BOB)
+    await app.call(*request, channel_id=talk)
+    assert (await app.snapshot()).voice_channels[talk].status == "chess"
+
+
 async def test_the_audit_log_names_the_channel_of_a_status(app: AppHarness) -> None:
     talk = await channel(app)
     for status in ("chess", None):

@@ -4,10 +4,11 @@ from typing import Any
 
 import pytest
 
-from hearth.actions.users.gateway import DAILY_IDENTIFY_RATE, IDENTIFY_RATE, MAX_CONCURRENCY
+from hearth.actions.users.gateway import DAILY_IDENTIFY_RATE, IDENTIFY_RATE
 from hearth.core.events.base import Intent
 from hearth.core.messages.events import MessageAck
 from hearth.core.operations import Principal
+from hearth.core.users.gateway import MAX_CONCURRENCY
 from hearth.net.gateway.connection import MAX_CONNECTIONS
 from tests.support.integration.gateway import (
     BOT,

@@ -36,7 +36,7 @@ NOT_SUPPORTED = {
         APIApplication.primary_sku_id APIApplication.slug APIMessageRoleSubscriptionData.*
         APIBaseMessageNoChannel.role_subscription_data InteractionResponseType.PremiumRequired
         APIRoleTags.available_for_purchase APIRoleTags.subscription_listing_id
-        APIRoleTags.premium_subscriber""",
+        APIRoleTags.premium_subscriber AuditLogEvent.CreatorMonetization*""",
     "There are no activities or games.": """
         APIActivity* APIMessageActivity.* APIBaseMessageNoChannel.activity *.target_application
         APIBaseMessageNoChannel.application *.handler *.activity_instance *.activity_instance_id
@@ -76,9 +76,11 @@ NOT_SUPPORTED = {
         ComponentType.Collapsible ComponentType.ColorPicker ComponentType.MenuActionItem
         ComponentType.OverflowMenu APIEmbed.audio APIEmbed.components APIThumbnailComponent.size
         APIBaseMessageNoChannel.actor APIUnfurledMediaItem.content_scan_metadata""",
-    "Compute permissions from the roles and overwrites.": """
-        GET:*/permissions/member/{} GET:*/permissions/role/{} RESTGet*PermissionsQuery.implicit""",
-    "The list of a bot's guilds can't be filtered by shard.": "*GuildsQuery.shard",
+    "A move is logged as an update of each channel or role, with its positions.": """
+        AuditLogEvent.ChannelPositionUpdate AuditLogEvent.RolePositionUpdate""",
+    "These changes are logged as updates of the onboarding or of the guide.": """
+        AuditLogEvent.OnboardingPrompt* AuditLogEvent.OnboardingCreate
+        AuditLogEvent.HomeSettingsCreate""",
     "Applications are always installed in a guild.": "RESTOAuth2*Query.integration_type",
 }
 """Fields, enum values, events and routes that Hearth lacks, by reason."""

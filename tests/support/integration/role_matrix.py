@@ -243,6 +243,10 @@ async def a_member_in_a_channel(app: RoleMatrixEnv) -> dict[str, Any]:
     return await a_member(app) | await a_channel(app)
 
 
+async def a_role_in_a_channel(app: RoleMatrixEnv) -> dict[str, Any]:
+    return await a_channel(app) | {"role_id": app.guild}
+
+
 async def a_moderator_note(app: RoleMatrixEnv) -> dict[str, Any]:
     user_id = app.victim.id
     created = await app.do("POST", f"/guilds/{app.guild}/people/{user_id}/notes", content="x")
@@ -977,6 +981,10 @@ REST: dict[str, Row] = {
     "prune_guild": Row(in_guild(200), P.KICK_MEMBERS | P.MANAGE_GUILD, {"days": 30}),
     "view_guild_as": Row(in_guild(200, 200)),
     "explain_channel_permission": Row(in_channel(200, 200), prepare=a_member_in_a_channel),
+    "get_guild_member_permissions": Row(in_guild(200, 200), prepare=a_target),
+    "get_guild_role_permissions": Row(in_guild(200, 200), prepare=a_target),
+    "get_channel_member_permissions": Row(in_channel(200, 200), prepare=a_member_in_a_channel),
+    "get_channel_role_permissions": Row(in_channel(200, 200), prepare=a_role_in_a_channel),
     "dry_run_permissions": Row(in_guild(200, below=50013), P.MANAGE_ROLES, prepare=a_dry_run),
     "create_channel_invite": Row(in_channel(200), P.CREATE_INSTANT_INVITE, {}, a_channel),
     "list_channel_invites": Row(in_channel(200), P.MANAGE_CHANNELS, prepare=an_invite),

@@ -32,6 +32,7 @@ UNTRIED = {
     r".* (MAX_DEFERRED_ROWS|MIN_SNAPSHOT_DOCUMENTS)": "It only schedules indexing.",
     r".* MAX_NAME_INPUT_LENGTH": "It cuts input that is invalid at any such length.",
     r".* (_trigger_fields MAX_MENTIONS|get_bot_gateway MAX_CONCURRENCY)": "It is only a value.",
+    r".* list_my_guilds MAX_CONCURRENCY": "It is the number of shards.",
     r"imports.(authors|convert\w+|link_rewriting) \w+ _?MAX_(REASON_LENGTH|ASSET_BYTES|STICKERS"
     r"|ATTACHMENTS|EMBEDDED_FILES|EMBEDS|COMPONENTS|FILE_TEXT_LENGTH"
     r"|ACTIVE_PER_GUILD)": "It truncates an import, which no single request runs.",

@@ -240,8 +240,8 @@ def test_permissions_that_need_sending_end_with_it(type: int):
     [
         (0, CONNECT),
         (4, CONNECT),
-        (2, VOICE_PERMISSIONS | P.MANAGE_CHANNELS | P.MANAGE_ROLES),
-        (13, VOICE_PERMISSIONS | P.MANAGE_CHANNELS | P.MANAGE_ROLES),
+        (2, VOICE_PERMISSIONS & ~P.SET_VOICE_CHANNEL_STATUS | P.MANAGE_CHANNELS | P.MANAGE_ROLES),
+        (13, VOICE_PERMISSIONS & ~P.SET_VOICE_CHANNEL_STATUS | P.MANAGE_CHANNELS | P.MANAGE_ROLES),
     ],
 )
 def test_voice_permissions_need_connect(type: int, taken: int):

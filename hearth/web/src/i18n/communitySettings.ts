@@ -20,6 +20,8 @@ export const communitySettings = texts("communitySettings", {
   protectHint: "Administrators can turn this on once both are set. Turning it off clears both settings.",
   emojiRoles: "Who can use {name}",
   emojiRolesHint: "If no role is selected, everyone can use this emoji.",
+  adminPrune: "Only administrators can prune members",
+  adminPruneHint: "Only the owner can change this.",
   mfa: "Require 2FA for moderator actions",
   mfaHint: "Only the owner can change this, and needs two-factor authentication to do so.",
 });

@@ -690,6 +690,8 @@ export type PasskeyStatusObject = { obsolete: boolean };
 
 export type PasswordGiven = { password: string };
 
+export type PermissionsObject = { permissions: string };
+
 export type PermissionsPut = { permissions?: Array<CommandOverwriteForm> | null };
 
 export type PersonObject = { user: UserObject; member: MemberObject | null; last_active: string | null; signals: Array<"flagged" | "reported" | "timed_out" | "queued" | "automod">; banned: boolean | null; former_names: Array<FormerNameObject>; invite: ArrivalObject | null; notes: Array<ModeratorNoteObject> | null; actions: Array<AuditEntryObject> | null; users: Array<UserObject> };

@@ -32,9 +32,9 @@ export function MoreSettings(props: { guild: Guild }): JSX.Element {
   const save = (change: Partial<Guild>) => changeGuild(props.guild.id, change);
   const readOnly = () => !mayIn(props.guild.id, "MANAGE_GUILD");
   const hasRequiredChannels = () => props.guild.rules_channel_id && props.guild.public_updates_channel_id;
-  const setProtected = (enabled: boolean) => {
-    const features = (props.guild.features ?? []).filter((feature) => feature !== "COMMUNITY");
-    return save({ features: enabled ? [...features, "COMMUNITY"] : features });
+  const setFeature = (name: string, enabled: boolean) => {
+    const features = (props.guild.features ?? []).filter((feature) => feature !== name);
+    return save({ features: enabled ? [...features, name] : features });
   };
   const channelSelect = (setting: ChannelSetting, types: number[], label: string, hint: string) => (
     <SettingSelect
@@ -89,7 +89,14 @@ export function MoreSettings(props: { guild: Guild }): JSX.Element {
           hint={text.protectHint}
           value={props.guild.features?.includes("COMMUNITY") ?? false}
           disabled={!mayIn(props.guild.id, "ADMINISTRATOR") || !hasRequiredChannels()}
-          onSave={setProtected}
+          onSave={(enabled) => setFeature("COMMUNITY", enabled)}
+        />
+        <SettingSwitch
+          label={text.adminPrune}
+          hint={text.adminPruneHint}
+          value={props.guild.features?.includes("PRUNE_REQUIRES_ADMIN") ?? false}
+          disabled={props.guild.owner_id !== myId()}
+          onSave={(enabled) => setFeature("PRUNE_REQUIRES_ADMIN", enabled)}
         />
         <SettingSwitch
           label={text.mfa}

@@ -11,7 +11,7 @@ import { PersonName } from "../../parts/moderation/members/PersonName.tsx";
 import { givableRoles } from "../../parts/moderation/members/rights.ts";
 import { lastAudit } from "../../store/moderation/audit.ts";
 import { mayIn } from "../../store/guilds/channels.ts";
-import { nameIn, rolesOf } from "../../store/guilds/guilds.ts";
+import { guilds, nameIn, rolesOf } from "../../store/guilds/guilds.ts";
 import { myId } from "../../store/users/session.ts";
 import { Button, IconButton } from "../../ui/Button.tsx";
 import { SelectField, Switch, TextField } from "../../ui/Field.tsx";
@@ -112,7 +112,7 @@ export default function Members(props: { guildId: Id }): JSX.Element {
           <p class={styles.count} role="status">
             {state.total ? text.count({ count: state.total }) : state.busy ? "…" : state.fault ? "" : text.none}
           </p>
-          <Show when={mayIn(props.guildId, "MANAGE_GUILD") && mayIn(props.guildId, "KICK_MEMBERS")}>
+          <Show when={mayPrune(props.guildId)}>
             <Button kind="quiet" onClick={() => setPruning(true)}>
               {desk.prune.title}
             </Button>
@@ -171,4 +171,9 @@ function Actions(props: { guildId: Id; roster: Roster; selected: Id[]; onClear: 
       </Show>
     </>
   );
+}
+
+function mayPrune(guildId: Id): boolean {
+  if (guilds[guildId]?.features?.includes("PRUNE_REQUIRES_ADMIN")) return mayIn(guildId, "ADMINISTRATOR");
+  return mayIn(guildId, "MANAGE_GUILD") && mayIn(guildId, "KICK_MEMBERS");
 }
