@@ -22,9 +22,11 @@ from hearth.core.events.all import EVENTS
 from hearth.core.events.base import Intent
 from hearth.core.guilds.audit_log import AuditAction
 from hearth.core.guilds.channels import ChannelType
+from hearth.core.imports.reasons import REASONS
 from hearth.core.operations import OPERATIONS, UNSUPPORTED
 from hearth.core.threads.forums import ChannelFlag
 from hearth.net.gateway import protocol
+from tests.support.conformance import import_restrictions
 from tests.support.conformance.api_differences import (
     BUILT_BY_HAND,
     NOT_SUPPORTED,
@@ -164,3 +166,17 @@ def test_everything_is_supported_or_listed() -> None:
     assert not unlisted, f"support or list these: {' '.join(sorted(unlisted))}"
     stale = [p for p in patterns if not any(fnmatchcase(name, p) for name in missing)]
     assert not stale, f"remove these from the list: {stale}"
+
+
+def test_imports_classify_every_field_and_flag() -> None:
+    table, declarations = import_restrictions, read_declarations()
+    names: set[str] = set()
+    for kind in table.TYPES.split():
+        assert kind in declarations
+        names |= all_fields(declarations, kind)
+    for enum in table.ENUMS.split():
+        members = re.findall(r"(\w+) = ", declarations[enum])
+        names |= {f"{enum}.{member}" for member in members if member != "None"}
+    listed = " ".join([table.KEPT, *table.NAMED.values(), *table.UNRESTRICTING.values()])
+    assert sorted(names) == sorted(listed.split()), "update import_restrictions.py"
+    assert table.NAMED.keys() <= REASONS.keys()

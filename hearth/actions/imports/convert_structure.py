@@ -207,7 +207,7 @@ async def _copy_images(
             )
     for loss in trial_losses.take():
         # The change builder counts these.
-        if loss.reason not in ("expression_unavailable", "text_cut"):
+        if loss.reason not in ("expression_unavailable", "settings_left_out", "text_cut"):
             losses.add(loss.reason, loss.subject, loss.count)
     return importable, images
 

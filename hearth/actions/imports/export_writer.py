@@ -149,6 +149,10 @@ class _ExportWriter:
                     nick=member.nick,
                     roles=list(member.roles),
                     joined_at=timestamp(member.joined_at_ms),
+                    mute=member.mute,
+                    deaf=member.deaf,
+                    pending=member.pending,
+                    flags=member.flags,
                 )
                 for member in page
             ]

@@ -30,6 +30,7 @@ from hearth.core.imports.foreign import ForeignChannel, ForeignGuild, ImportLoss
 from hearth.core.imports.models import ImportCounts
 from hearth.core.imports.ports import ImportSource, ImportSourceError
 from hearth.core.imports.progress import merge_losses
+from hearth.core.imports.restrictions import report_member_restrictions
 from hearth.core.messages.expressions.emojis import Emoji
 from hearth.core.messages.expressions.stickers import Sticker
 from hearth.core.operations import SYSTEM
@@ -181,6 +182,7 @@ class GuildImporter:
         async for page in self.source.iter_members():
             async for batch in throttle.batches(page, MEMBER_COST):
                 await self.authors.import_members(batch)
+            report_member_restrictions(page, self.converter.losses)
             members += len(page)
         async for bans in self.source.iter_bans():
             async for banned in throttle.batches(bans, MEMBER_COST):

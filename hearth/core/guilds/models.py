@@ -27,6 +27,9 @@ from hearth.core.voice.soundboard import Sound
 from hearth.core.webhooks.models import Webhook
 from hearth.core.wire_names import wire_name
 
+ADULT_LEVELS = (1, 3)
+"""The values of `nsfw_level` for an age-restricted guild."""
+
 PRUNE_REQUIRES_ADMIN = "PRUNE_REQUIRES_ADMIN"
 """The feature with which an owner limits prunes to administrators."""
 

@@ -28,6 +28,10 @@ class ForeignMember(Struct, kw_only=True, omit_defaults=True):
     nick: str | None = None
     roles: list[int] = []
     joined_at: str | None = None
+    mute: bool = False
+    deaf: bool = False
+    pending: bool = False
+    flags: int = 0
 
 
 class ForeignBan(Struct, kw_only=True, omit_defaults=True):
@@ -184,6 +188,8 @@ class ForeignGuild(Struct, kw_only=True, omit_defaults=True):
     channels: list[ForeignChannel] = []
     emojis: list[ForeignEmoji] = []
     stickers: list[ForeignSticker] = []
+    features: list[str] = []
+    incidents_data: dict[str, Any] = {}
 
 
 class ForeignAttachment(Struct, kw_only=True, omit_defaults=True):

@@ -25,6 +25,7 @@ from hearth.core.imports.foreign import (
     ForeignReference,
     ForeignUser,
 )
+from hearth.core.imports.restrictions import has_sensitive_media
 from hearth.core.imports.rich_content import (
     FilesByUrl,
     convert_components,
@@ -233,6 +234,8 @@ class ImportedMessageBuilder(Struct, kw_only=True):
             or foreign.poll
         ):
             message = self._with_rich_content(message, foreign, parts)
+            if has_sensitive_media(foreign):
+                self.losses.add("sensitive_media", self.channel.name)
         if (
             not message.content
             and message.type in USER_MESSAGE_TYPES

@@ -34,6 +34,11 @@ REASONS: dict[str, str] = {
     "id_taken": "Objects were left out, because their IDs belong to something else here.",
     "text_cut": "Names or texts were too long, and were cut.",
     "settings_left_out": "These settings of the community must be set again.",
+    "restriction_unsupported": "These restrictions have no effect, because Hearth cannot enforce"
+    " them.",
+    "member_restrictions": "Some members had these restrictions. Apply them again when those"
+    " members join.",
+    "sensitive_media": "Media that Discord has flagged as sensitive now shows without a warning.",
     "too_many_roles": "The lowest roles were left out. A community can have 250.",
     "role_of_bot": "Roles of bots and integrations became ordinary roles. Invite the bots again.",
     "permission_unknown": "Permissions that Hearth does not have were left out.",
@@ -76,6 +81,8 @@ REASONS: dict[str, str] = {
     # Discord's API
     "bot_settings_left_out": "AutoMod rules, events, pages for newcomers, invites, webhooks,"
     " sounds, timeouts and the audit log are not imported.",
+    "command_permissions_left_out": "Limits on who can use a bot's commands are not imported. Set"
+    " them again after you invite the bots.",
     "token_refused": "The bot token was refused. Reset the token in the Developer Portal, and enter"
     " the new one.",
     "token_malformed": "This is not a bot token. Copy it from the Bot page in the Developer"
@@ -180,6 +187,8 @@ REASONS: dict[str, str] = {
     "json_unknown": "These files do not have the form of the export, and were skipped.",
     "dce_permissions_missing": "The export has no permissions, bans or silent members. Roles come"
     " without permissions, and @everyone gets the defaults.",
+    "dce_restrictions_missing": "The export has no age restrictions, spoiler gates, slow modes,"
+    " thread locks or moderation settings. Set them again before you invite members.",
     "dce_threads_missing": "The export has no threads or forum posts. To get them, export with"
     " --include-threads all.",
     "dce_channel_missing": "The export has threads of these channels, but not their own messages.",

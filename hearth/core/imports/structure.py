@@ -18,7 +18,6 @@ from hearth.core.guilds.channels import (
     MAX_FORUM_TOPIC_LENGTH,
     MAX_GUILD_CHANNELS,
     MAX_TOPIC_LENGTH,
-    SPOILER_CHANNEL,
     ArchiveMinutes,
     Channel,
     ChannelFields,
@@ -29,7 +28,13 @@ from hearth.core.guilds.channels import (
     normalize_channel_name,
 )
 from hearth.core.guilds.forms import GuildPatch
-from hearth.core.guilds.models import GUILD_SETTINGS, Guild, Snapshot
+from hearth.core.guilds.models import (
+    ADULT_LEVELS,
+    GUILD_SETTINGS,
+    PRUNE_REQUIRES_ADMIN,
+    Guild,
+    Snapshot,
+)
 from hearth.core.guilds.roles import MAX_GUILD_ROLES, Role
 from hearth.core.guilds.settings import Setting, value_type
 from hearth.core.ids import created_ms
@@ -42,6 +47,7 @@ from hearth.core.imports.foreign import (
     ForeignTag,
     ForeignThreadState,
 )
+from hearth.core.imports.restrictions import report_channel_restrictions, report_guild_restrictions
 from hearth.core.imports.sanitize import LossTracker, as_timestamp_ms, clamp, valid_id
 from hearth.core.messages.expressions.emojis import Emoji
 from hearth.core.messages.expressions.stickers import Sticker
@@ -119,21 +125,22 @@ def convert_guild(foreign: ForeignGuild, owner_id: int, losses: LossTracker) -> 
         explicit_content_filter=clamp(foreign.explicit_content_filter, 0, 2),
         default_message_notifications=clamp(foreign.default_message_notifications, 0, 1),
     )
+    features = ["IMPORTED"]
+    if PRUNE_REQUIRES_ADMIN in foreign.features:
+        features.append(PRUNE_REQUIRES_ADMIN)
     guild = Guild(
         id=foreign.id,
         owner_id=owner_id,
         name=losses.clean_name(foreign.name, 100, "Community", minimum=2),
         description=losses.clean_text(foreign.description, 300, foreign.name),
-        features=("IMPORTED",),
+        features=tuple(features),
         nsfw_level=clamp(foreign.nsfw_level, 0, 3),
         bots_capped=foreign.bots_capped,
         raid_protection=foreign.raid_protection,
         raid_limit=clamp(foreign.raid_limit or 0, 0, 10_000) or None,
         **_imported_values(GUILD_SETTINGS, foreign, GuildPatch, losses),
     )
-    # The first could lock the new owner out, and the second would publish the guild.
-    losses.add("settings_left_out", "mfa_level", bool(foreign.mfa_level))
-    losses.add("settings_left_out", "widget_enabled", foreign.widget_enabled)
+    report_guild_restrictions(foreign, losses)
     source = next((role for role in foreign.roles if role.id == foreign.id), None)
     bits = (
         DEFAULT_PERMISSIONS
@@ -214,7 +221,7 @@ class StructureBuilder:
 
     def _build_role(self, role: ForeignRole, position: int) -> Role:
         losses, colors = self._losses, role.colors
-        if role.managed:
+        if role.managed or role.tags:
             losses.add("role_of_bot", role.name)
         second = _valid_color(colors and colors.secondary_color)
         return Role(
@@ -279,8 +286,9 @@ class StructureBuilder:
         max_length = MAX_FORUM_TOPIC_LENGTH if kind in FORUM_TYPES else MAX_TOPIC_LENGTH
         settings = [each for each in CHANNEL_SETTINGS if each.types is None or kind in each.types]
         channel = replace(channel, bitrate=channel.bitrate or 64_000)
-        if channel.flags & SPOILER_CHANNEL:
-            losses.add("channel_spoiler", channel.name)
+        if self._snapshot.required_guild.nsfw_level in ADULT_LEVELS:
+            channel = replace(channel, nsfw=True)  # Only channels have an age gate.
+        report_channel_restrictions(channel, losses)
         result = Channel(
             id=channel.id,
             guild_id=self._guild_id,
@@ -327,6 +335,8 @@ class StructureBuilder:
                 _known_permissions(overwrite.allow, channel.name, self._losses),
                 overwrite.deny & ALL_PERMISSIONS,
             )
+            if deny != overwrite.deny and allow == overwrite.allow:
+                self._losses.add("permission_unknown", channel.name)
             if (duplicate := overwrites.get(overwrite.id)) is not None:
                 deny |= duplicate.deny
                 allow &= duplicate.allow & ~deny
@@ -366,12 +376,15 @@ class StructureBuilder:
         result: list[Emoji] = []
         for emoji in self._limit_expressions(candidates, existing):
             counts[emoji.animated] += 1
+            role_ids = self._role_ids.intersection(emoji.roles)
+            if emoji.roles and not role_ids:  # An emoji without roles is open to everyone.
+                self._losses.add("settings_left_out", f":{emoji.name}: roles")
             result.append(
                 Emoji(
                     id=emoji.id or 0,
                     guild_id=self._guild_id,
                     name=sanitize_emoji_name(emoji.name),
-                    roles=tuple(sorted(self._role_ids.intersection(emoji.roles))),
+                    roles=tuple(sorted(role_ids)),
                     animated=emoji.animated,
                     available=self._check_available(counts[emoji.animated], self._limits.emojis),
                 )
@@ -440,6 +453,7 @@ class StructureBuilder:
     def _build_thread(self, thread: ForeignChannel, parent: Channel, owner_id: int) -> Channel:
         state = thread.thread_metadata or ForeignThreadState()
         name = self._losses.clean_name(thread.name, 100, "thread")
+        report_channel_restrictions(thread, self._losses)
         kind = thread.type
         if kind != _T.PRIVATE_THREAD:
             is_announcement = parent.type == _T.GUILD_ANNOUNCEMENT

@@ -140,7 +140,9 @@ async def test_details_survive_an_import_and_an_export(move: ImportEnv, tmp_path
     old.say(NEWS, [52], flags=2, message_reference=published, parts_left_out=1)
     old.say(NEWS, [53], content=f"<:hi:{emoji_id}>", emojis=[ForeignEmoji(id=emoji_id, url="png")])
     old.say(TALK, [60], content="")
-    assert await run_import(move) == {"settings_left_out": 1, "message_parts_left_out": 1}
+    assert await run_import(move) == dict.fromkeys(
+        ("settings_left_out", "restriction_unsupported", "message_parts_left_out"), 1
+    )
     command_answer, click_answer, copy, _ = first = await read(move, NEWS)
     assert (command_answer["type"], command_answer["application_id"]) == (23, str(bot.id))
     assert command_answer["interaction_metadata"]["target_user"]["username"] == "eve"

@@ -72,7 +72,8 @@ async def test_nobody_gets_a_right_that_the_files_do_not_show(tmp_path: Path) ->
     [ann] = found.members
     assert (ann.user.global_name, ann.roles) == ("Ann the Keeper", [GUILD_ID + 101, GUILD_ID + 102])
     assert [item.author.id for item in found.of("general")] == [*map(user_id, (1, 3, 4))]
-    assert found.losses == {"dce_permissions_missing": 1, "dce_threads_missing": 1}
+    missing = "dce_permissions_missing", "dce_restrictions_missing", "dce_threads_missing"
+    assert found.losses == dict.fromkeys(missing, 1)
 
 
 async def test_split_renamed_and_overlapping_files_join(

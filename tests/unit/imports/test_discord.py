@@ -300,6 +300,14 @@ async def test_missing_intents_stop_before_empty_texts(
     assert await failure(anext(pages)) == "content_intent_missing"
 
 
+async def test_command_permissions_are_named_if_another_bot_has_a_role(
+    discord: FakeDiscord, source: ImportSource
+) -> None:
+    discord.community.roles["moderator"]["tags"] = {"bot_id": "77"}
+    reasons = [loss.reason for loss in (await source.survey()).losses]
+    assert "command_permissions_left_out" in reasons
+
+
 async def test_the_invite_link_reads_all_but_closed_channels(
     discord: FakeDiscord, source: ImportSource
 ) -> None:

@@ -59,7 +59,7 @@ FATES: list[tuple[str | type[Struct], type[Struct], dict[str, str]]] = [
         foreign.ForeignGuild,
         {
             "converted": "icon banner",
-            "not exported, as the manual says": "features splash discovery_splash home_header"
+            "not exported, as the manual says": "splash discovery_splash home_header"
             " vanity_code widget_channel_id widget_code",
             "temporary": "invites_disabled_until_ms dms_disabled_until_ms raid_detected_at_ms"
             " raid_until_ms raid_counts_from_ms",

@@ -374,10 +374,14 @@ async def test_the_check_names_the_channel_of_each_lost_part(tmp_path: Path, par
 async def test_unread_files_roles_and_settings_are_named(tmp_path: Path) -> None:
     canvases = [{"id": "F1", "title": "Handbook"}]
     news = channel("C2", "news", properties={"posting_restricted_to": {"type": ["admin"]}})
+    channels = [GENERAL, news, channel("C3", "rules", is_read_only=True)]
     users = [{"id": "U1", "name": "ann", "is_admin": True}, {"id": "U2", "is_restricted": True}]
     days = {"general/canvas_in_the_conversation": canvases}
-    write_export(tmp_path, days, [GENERAL, news], canvases=canvases, lists=[], users=users)
+    write_export(tmp_path, days, channels, canvases=canvases, lists=[], users=users)
     found = await read(tmp_path)
     assert found.named("files_not_read") == ["canvases.json", f"{next(iter(days))}.json"]
     assert found.named("slack_roles_left_out") == ["ann", "u2"]
-    assert found.named("settings_left_out") == ["#news: posting permissions"]
+    assert found.named("settings_left_out") == [
+        "#news: posting permissions",
+        "#rules: posting permissions",
+    ]

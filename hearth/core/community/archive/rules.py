@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 
 from hearth.core.guilds.channels import FORUM_TYPES, Channel, ChannelType
-from hearth.core.guilds.models import Snapshot
+from hearth.core.guilds.models import ADULT_LEVELS, Snapshot
 from hearth.core.guilds.public_access import is_open_to_everyone
 from hearth.core.messages.models import USER_MESSAGE_TYPES, Message, MessageFlag
 from hearth.core.permissions import P
@@ -14,7 +14,6 @@ ARCHIVE_FIELDS = ("published", "publish_apps", "archive_invite")
 PUBLISH_PERMISSIONS = P.MANAGE_GUILD | P.MANAGE_CHANNELS
 
 _PUBLISHABLE_TYPES = FORUM_TYPES | {ChannelType.GUILD_ANNOUNCEMENT}
-_ADULT_GUILD_LEVELS = (1, 3)
 _HIDDEN_FLAGS = MessageFlag.IS_CROSSPOST | MessageFlag.LOADING
 _MESSAGE_COMMAND = 3
 
@@ -24,7 +23,7 @@ def can_publish(snapshot: Snapshot, channel: Channel) -> bool:
     return (
         channel.type in _PUBLISHABLE_TYPES
         and not channel.nsfw
-        and snapshot.required_guild.nsfw_level not in _ADULT_GUILD_LEVELS
+        and snapshot.required_guild.nsfw_level not in ADULT_LEVELS
         and is_open_to_everyone(snapshot, channel.id, P.VIEW_CHANNEL | P.READ_MESSAGE_HISTORY)
     )
 

@@ -5,7 +5,7 @@ from collections.abc import Collection, Container, Iterable
 from msgspec.structs import replace
 
 from hearth.core.guilds.channels import FORUM_TYPES, Channel, ChannelType, Overwrite
-from hearth.core.guilds.models import Snapshot
+from hearth.core.guilds.models import ADULT_LEVELS, Snapshot
 from hearth.core.guilds.roles import Role
 from hearth.core.imports.bridge.models import Agreement, Audience, Difference
 from hearth.core.imports.foreign import ForeignChannel, ForeignGuild, ForeignOverwrite, ForeignRole
@@ -14,7 +14,6 @@ from hearth.core.permissions import P
 BRIDGEABLE_TYPES = FORUM_TYPES | {ChannelType.GUILD_TEXT, ChannelType.GUILD_ANNOUNCEMENT}
 
 _READ = P.VIEW_CHANNEL | P.READ_MESSAGE_HISTORY
-_ADULT_GUILD_LEVELS = (1, 3)
 
 _BARRED = -1
 """The access of a role that takes the channel away from people who could otherwise read it."""
@@ -25,7 +24,7 @@ def local_audience(snapshot: Snapshot, channel: Channel) -> Audience:
     guild = snapshot.required_guild
     bot_role_ids = {role.id for role in snapshot.roles.values() if role.bot_id}
     audience = _build_audience(guild.id, snapshot.roles.values(), bot_role_ids, channel.overwrites)
-    return replace(audience, is_adult=channel.nsfw or guild.nsfw_level in _ADULT_GUILD_LEVELS)
+    return replace(audience, is_adult=channel.nsfw or guild.nsfw_level in ADULT_LEVELS)
 
 
 def remote_audience(guild: ForeignGuild, channel: ForeignChannel) -> Audience:
@@ -33,7 +32,7 @@ def remote_audience(guild: ForeignGuild, channel: ForeignChannel) -> Audience:
     bot_role_ids = {role.id for role in guild.roles if "bot_id" in role.tags}
     overwrites = channel.permission_overwrites or ()
     audience = _build_audience(guild.id, guild.roles, bot_role_ids, overwrites)
-    return replace(audience, is_adult=channel.nsfw or guild.nsfw_level in _ADULT_GUILD_LEVELS)
+    return replace(audience, is_adult=channel.nsfw or guild.nsfw_level in ADULT_LEVELS)
 
 
 def _build_audience(

@@ -107,6 +107,8 @@ class DiscordSource:
             self._report_loss_once("channels_maybe_hidden")
         self._can_read_bans()
         self._report_loss_once("bot_settings_left_out")
+        if any(role.tags.get("bot_id") not in (None, str(self.bot_id)) for role in guild.roles):
+            self._report_loss_once("command_permissions_left_out")
         survey = await estimator.survey(guild, self._member_count)
         survey.losses = self.take_losses()
         self._reported.clear()

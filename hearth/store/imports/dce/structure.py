@@ -61,6 +61,7 @@ def build_guild(
         emojis=_build_emojis(index, media, losses),
     )
     losses.add("dce_permissions_missing")
+    losses.add("dce_restrictions_missing")
     threads = [channel for channel in channels if channel.type in THREADS]
     losses.add("dce_threads_missing", count=not threads)
     return guild, threads

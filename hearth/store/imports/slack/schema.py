@@ -82,6 +82,7 @@ class SlackChannel(SlackModel, frozen=True):
     is_archived: bool | None = None
     is_general: bool | None = None
     is_private: bool | None = None
+    is_read_only: bool | None = None
     is_im: bool | None = None
     is_mpim: bool | None = None
     members: tuple[str, ...] | None = None

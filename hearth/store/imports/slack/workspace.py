@@ -27,6 +27,7 @@ from hearth.store.imports.slack.schema import (
     SlackChannel,
     SlackExportMessage,
     SlackProfile,
+    SlackProperties,
     SlackUser,
 )
 
@@ -109,8 +110,9 @@ class SlackWorkspace:
             raise ImportSourceError("export_has_no_channels", self._archive.name)
         self._assign_day_files(dms)
         for conversation in self.conversations:
-            settings = conversation.raw.properties
-            if settings and (settings.posting_restricted_to or settings.threads_restricted_to):
+            settings = conversation.raw.properties or SlackProperties()
+            is_restricted = settings.posting_restricted_to or settings.threads_restricted_to
+            if is_restricted or conversation.raw.is_read_only:
                 self._losses.add("settings_left_out", f"#{conversation.name}: posting permissions")
 
     def get_user(self, name: str, profile: SlackProfile | None = None) -> ForeignUser:
