@@ -1,5 +1,6 @@
 """Imported messages read as they did, and a later run fills what the first one could not get."""
 
+from collections.abc import AsyncIterator
 from pathlib import Path
 from typing import Any
 
@@ -12,6 +13,7 @@ from hearth.core.imports.foreign import (
     ForeignAttachment,
     ForeignEmoji,
     ForeignInteraction,
+    ForeignMember,
     ForeignOverwrite,
     ForeignReference,
     ForeignUser,
@@ -213,3 +215,14 @@ async def test_denials_come_with_a_claim_and_grants_with_the_roles(move: ImportE
     assert (await rules())[later.id] == (0, view)
     await claim(move, "restore")
     assert await rules() == {TALK: (manage, view)}
+
+
+async def test_restrictions_of_members_and_media_are_reported(
+    move: ImportEnv, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def iter_members() -> AsyncIterator[list[ForeignMember]]:
+        yield [ForeignMember(user=eve, mute=True)]
+
+    monkeypatch.setattr(move.old, "iter_members", iter_members)
+    move.old.say(NEWS, [50], embeds=[{"type": "rich", "title": "Film", "flags": 1 << 6}])
+    assert await run_import(move) == {"member_restrictions": 1, "sensitive_media": 1}
