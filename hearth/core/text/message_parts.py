@@ -77,6 +77,7 @@ def _embed_parts(embed: EmbedObject) -> Iterator[TextPart]:
 def _component_parts(components: bytes) -> Iterator[TextPart]:
     """Yield labels and descriptions. Text displays are in `Message.text`."""
     for _, component in walk_stored(decode_components(components)):
-        for item in (component, *component.get("options", ()), *component.get("items", ())):
+        parts = (part for key in ("options", "items", "groups") for part in component.get(key, ()))
+        for item in (component, *parts):
             yield from _parts("text", *map(item.get, ("label", "placeholder", "description")))
             yield from _parts("url", item.get("url"))

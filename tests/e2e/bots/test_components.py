@@ -21,8 +21,10 @@ from tests.support.samples.components import (
     gallery,
     label,
     link,
+    menu_item,
     modal,
     options,
+    overflow_menu,
     row,
     section,
     select,
@@ -47,6 +49,13 @@ LAYOUT = [
         accent_color=0x3F9D7A,
     ),
     container(text("There is cake."), spoiler=True),
+    row(
+        overflow_menu(
+            menu_item("Cancel order", style=2, description="No refund"),
+            menu_item("Reorder", disabled=True),
+            menu_item("", label="Receipt", style=3, url="https://shop.example/7"),
+        )
+    ),
     row(select("guests", 7)),
     row(select("room", 8, channel_types=[0])),
 ]
@@ -183,6 +192,7 @@ async def use_a_layout(page: Page, waiter: InteractionBot, eye: Inspector) -> No
     await expect(page.get_by_role("feed").get_by_text("There is cake.")).to_be_hidden()
     await page.get_by_role("button", name="Reveal content").click()
     await expect(page.get_by_role("feed").get_by_text("There is cake.")).to_be_visible()
+    await use_an_overflow_menu(page, waiter, eye)
     await page.get_by_role("combobox", name="Choose a user or role").click()
     await eye.look(page, "layout")
     await page.keyboard.type("ann")
@@ -196,6 +206,21 @@ async def use_a_layout(page: Page, waiter: InteractionBot, eye: Inspector) -> No
     await waiter.answer()
     await waiter.send({"content": "Well?", "message_reference": {"message_id": sent["id"]}})
     await expect(page.get_by_role("button", name="In reply to")).to_contain_text("Lunch")
+
+
+async def use_an_overflow_menu(page: Page, waiter: InteractionBot, eye: Inspector) -> None:
+    opener = page.get_by_role("button", name="More actions")
+    await opener.click()
+    await expect(page.get_by_role("menuitem")).to_have_count(2)
+    await eye.look(page, "overflow menu")
+    await page.get_by_role("menuitem", name="Cancel order").click()
+    clicked = await waiter.asked()
+    assert (clicked["component_type"], clicked["custom_id"]) == (26, "Cancel order")
+    await waiter.answer()
+    await opener.click()
+    await page.get_by_role("menuitem", name="Receipt").click()
+    await expect(page.get_by_role("dialog")).to_contain_text("shop.example")
+    await page.keyboard.press("Escape")
 
 
 async def fill_in_forms(page: Page, waiter: InteractionBot, eye: Inspector) -> None:

@@ -69,13 +69,13 @@ NOT_SUPPORTED = {
         APIAttachment.ephemeral APIBaseMessageNoChannel.mention_channels
         APIBaseMessageNoChannel.position APIBaseMessageNoChannel.resolved APIEmbed.flags
         APIPartialGuild.welcome_screen APIUnfurledMediaItem.loading_state *.icon_hash
-        GUILD_SOUNDBOARD_SOUNDS_UPDATE""",
+        APIBaseMessageNoChannel.actor GUILD_SOUNDBOARD_SOUNDS_UPDATE""",
     "There are no lobbies.": "APILobby* REST*Lobby*",
-    "Hearth lacks these newer components and message fields.": """
-        APICollapsibleItem.* APIColorPickerComponent.* APIMenuActionItemBase.* APIOverflowMenu*
-        ComponentType.Collapsible ComponentType.ColorPicker ComponentType.MenuActionItem
-        ComponentType.OverflowMenu APIEmbed.audio APIEmbed.components APIThumbnailComponent.size
-        APIBaseMessageNoChannel.actor APIUnfurledMediaItem.content_scan_metadata""",
+    "Discord has not released these yet.": """
+        APICollapsibleItem.* APIColorPickerComponent.* ComponentType.Collapsible
+        ComponentType.ColorPicker APIThumbnailComponent.size""",
+    "Link previews have no audio player or components.": "APIEmbed.audio APIEmbed.components",
+    "Media isn't scanned.": "APIUnfurledMediaItem.content_scan_metadata",
     "A move is logged as an update of each channel or role, with its positions.": """
         AuditLogEvent.ChannelPositionUpdate AuditLogEvent.RolePositionUpdate""",
     "These changes are logged as updates of the onboarding or of the guide.": """

@@ -83,3 +83,13 @@ def error_codes(errors: Json, path: str = "") -> dict[str, str]:
     if "_errors" in errors:
         return {path[1:]: errors["_errors"][0]["code"]}
     return {k: v for key in errors for k, v in error_codes(errors[key], f"{path}.{key}").items()}
+
+
+def menu_item(custom_id: str = "edit", **more: Any) -> Json:
+    """Return an item of an overflow menu."""
+    return {"type": 26, "custom_id": custom_id, "label": custom_id} | more
+
+
+def overflow_menu(*items: Json, **more: Any) -> Json:
+    """Return an overflow menu with one group."""
+    return {"type": 25, "groups": [{"components": items} | more]}

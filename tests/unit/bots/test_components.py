@@ -8,7 +8,11 @@ import pytest
 
 from hearth.core.bots.components.forms import Modal
 from hearth.core.bots.components.messages import with_components
-from hearth.core.bots.components.serialization import serialize_modal, walk_stored
+from hearth.core.bots.components.serialization import (
+    disable_components,
+    serialize_modal,
+    walk_stored,
+)
 from hearth.core.bots.components.submissions import (
     AvailableChoices,
     SubmittedParts,
@@ -20,6 +24,7 @@ from hearth.core.errors import INVALID_FORM, ApiError, invalid_form
 from hearth.core.messages.files.attachments import Attachment
 from hearth.core.messages.models import Message, MessageCreateForm
 from hearth.core.serialization import decode, encode
+from hearth.core.text.message_parts import _component_parts
 from tests.support.samples.components import (
     V2,
     Json,
@@ -30,8 +35,10 @@ from tests.support.samples.components import (
     gallery,
     label,
     link,
+    menu_item,
     modal,
     options,
+    overflow_menu,
     row,
     section,
     select,
@@ -304,3 +311,40 @@ def test_a_submission_has_all_parts_of_the_modal_in_their_order() -> None:
 def test_a_wrong_answer_is_named(field: Json, sent: Json, path: str) -> None:
     found = wrong(submit, opened(label(field)), {"custom_id": field["custom_id"]} | sent)
     assert list(found) == [f"data.components.0.component.{path}"]
+
+
+@pytest.mark.parametrize("place", [row, lambda menu: section(menu, text("Order 7"))])
+def test_the_items_of_an_overflow_menu_work_like_buttons(place: Callable[[Json], Json]) -> None:
+    menu = place(overflow_menu(menu_item(), menu_item("off", disabled=True), label="Manage"))
+    components = stored(menu)
+    ids = [item["id"] for _, item in walk_stored(msgspec.json.decode(components))]
+    assert ids == list(range(1, len(ids) + 1))
+    clicked = validate_component_input(components, 26, "edit", None, OFFERED)
+    assert clicked.data == {"id": ids[-2], "component_type": 26, "custom_id": "edit"}
+    assert wrong(validate_component_input, components, 26, "off", None, OFFERED)
+    assert wrong(validate_component_input, disable_components(components), 26, "edit", [], OFFERED)
+    assert wrong(stored, menu, interactive=False)
+    assert [part.text for part in _component_parts(components)] == ["Manage", "edit", "off"]
+
+
+@pytest.mark.parametrize(
+    ("items", "field"),
+    [
+        ([menu_item(style=3, url="https://example.org")], "custom_id"),
+        ([menu_item("", label="x", style=3)], "url"),
+        ([menu_item("", label="x", style=3, url="javascript:x")], "url"),
+        ([menu_item(url="https://example.org")], "url"),
+        ([menu_item("", label="x")], "custom_id"),
+        ([menu_item(), menu_item()], "custom_id"),
+        ([menu_item(str(number)) for number in range(39)], "components"),
+    ],
+)
+def test_an_invalid_overflow_menu_is_refused(items: list[Json], field: str) -> None:
+    (path,) = wrong(stored, row(overflow_menu(*items)))
+    assert path.endswith(field)
+
+
+def test_an_overflow_menu_needs_version_2() -> None:
+    assert [*wrong(stored, row(overflow_menu(menu_item())), flags=0).values()] == [
+        "UNION_TYPE_CHOICES"
+    ]

@@ -61,7 +61,7 @@ OMITTED = {
 }
 """The fields that reach no page. Some of them decide whether others do."""
 
-OMITTED_COMPONENTS = {"ActionRow", "Button", "Separator"}
+OMITTED_COMPONENTS = {"ActionRow", "Button", "OverflowMenu", "Separator"}
 
 
 def test_every_field_has_a_rule():

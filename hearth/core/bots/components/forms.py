@@ -52,6 +52,8 @@ class ComponentType(IntEnum):
     RADIO_GROUP = 21
     CHECKBOX_GROUP = 22
     CHECKBOX = 23
+    OVERFLOW_MENU = 25
+    MENU_ACTION_ITEM = 26
 
 
 class ButtonStyle(IntEnum):
@@ -63,6 +65,14 @@ class ButtonStyle(IntEnum):
     DANGER = 4
     LINK = 5
     PREMIUM = 6
+
+
+class MenuActionItemStyle(IntEnum):
+    """Values of a menu action item's `style`. A link sends no interaction."""
+
+    DEFAULT = 1
+    DANGER = 2
+    LINK = 3
 
 
 class Component(Struct, kw_only=True, tag_field="type"):
@@ -89,6 +99,34 @@ class Button(Component, kw_only=True, tag=2):
     url: Annotated[str, Meta(max_length=512)] | None = None
     sku_id: Snowflake | None = None
     disabled: bool | None = None
+
+
+# Overflow menus
+
+
+class MenuActionItem(Component, kw_only=True, tag=26):
+    """An item of an overflow menu. A link has a `url`, and all others have a `custom_id`."""
+
+    label: CustomId
+    style: MenuActionItemStyle | None = None
+    description: ShortText | None = None
+    emoji: ComponentEmoji | None = None
+    custom_id: ShortText | None = None
+    url: Annotated[str, Meta(max_length=512)] | None = None
+    disabled: bool | None = None
+
+
+class OverflowMenuGroup(Struct, kw_only=True):
+    """Items that an overflow menu shows together."""
+
+    components: Annotated[list[MenuActionItem], Meta(min_length=1, max_length=MAX_COMPONENTS)]
+    label: ShortText | None = None
+
+
+class OverflowMenu(Component, kw_only=True, tag=25):
+    """A button that opens a menu of actions. It needs the components v2 flag."""
+
+    groups: Annotated[list[OverflowMenuGroup], Meta(min_length=1, max_length=MAX_COMPONENTS)]
 
 
 # Selects
@@ -175,9 +213,9 @@ SELECT_ENTITY_TYPES: dict[type[EntitySelect], tuple[str, ...]] = {
 
 
 class ActionRow(Component, kw_only=True, tag=1):
-    """A row of up to five buttons, or of one select."""
+    """A row of up to five buttons and overflow menus, or of one select."""
 
-    components: Annotated[list[Button | AnySelect], Meta(min_length=1, max_length=5)]
+    components: Annotated[list[Button | OverflowMenu | AnySelect], Meta(min_length=1, max_length=5)]
 
 
 # Version 2
@@ -205,10 +243,10 @@ class Thumbnail(Component, kw_only=True, tag=11):
 
 @wire_name("Section")
 class SectionComponent(Component, kw_only=True, tag=9):
-    """Up to three text displays next to a button or thumbnail."""
+    """Up to three text displays next to a button, overflow menu or thumbnail."""
 
     components: Annotated[list[TextDisplay], Meta(min_length=1, max_length=3)]
-    accessory: Button | Thumbnail
+    accessory: Button | OverflowMenu | Thumbnail
 
 
 class GalleryItem(Struct, kw_only=True):
@@ -356,6 +394,9 @@ def _walk_one(component: Component, path: Path) -> Iterator[tuple[Path, Componen
         yield from _walk_one(component.accessory, (*path, "accessory"))
     elif isinstance(component, LabelComponent):
         yield from _walk_one(component.component, (*path, "component"))
+    elif isinstance(component, OverflowMenu):
+        for index, group in enumerate(component.groups):
+            yield from walk_components(group.components, (*path, "groups", index, "components"))
 
 
 def get_component_type(component: Component) -> ComponentType:

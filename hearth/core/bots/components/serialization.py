@@ -30,6 +30,7 @@ _DEFAULTS: dict[int, Json] = {
     T.ROLE_SELECT: _SELECT_DEFAULTS,
     T.MENTIONABLE_SELECT: _SELECT_DEFAULTS,
     T.CHANNEL_SELECT: _SELECT_DEFAULTS,
+    T.MENU_ACTION_ITEM: {"style": 1},
     T.THUMBNAIL: _IMAGE_DEFAULTS,
     T.FILE: {"name": None, "size": None, "spoiler": False},
     T.SEPARATOR: {"spacing": 1, "divider": True},
@@ -107,12 +108,17 @@ def walk_stored(
 ) -> Iterator[tuple[Path, Json]]:
     """Yield all stored components with their paths, parents first."""
     for index, item in enumerate(components):
-        item_path = (*path, index)
-        yield item_path, item
-        yield from walk_stored(item.get("components", ()), (*item_path, "components"))
-        for key in ("accessory", "component"):
-            if key in item:
-                yield (*item_path, key), item[key]
+        yield from _walk_one(item, (*path, index))
+
+
+def _walk_one(item: Json, path: Path) -> Iterator[tuple[Path, Json]]:
+    yield path, item
+    yield from walk_stored(item.get("components", ()), (*path, "components"))
+    for key in ("accessory", "component"):
+        if key in item:
+            yield from _walk_one(item[key], (*path, key))
+    for index, group in enumerate(item.get("groups", ())):
+        yield from walk_stored(group["components"], (*path, "groups", index, "components"))
 
 
 def disable_components(components: bytes | None) -> bytes | None:

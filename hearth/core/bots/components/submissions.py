@@ -22,6 +22,7 @@ from hearth.core.bots.components.forms import (
     EntitySelect,
     FileUpload,
     Input,
+    MenuActionItem,
     Path,
     RadioGroup,
     ShortText,
@@ -38,6 +39,8 @@ from hearth.core.validation import FormProblem
 
 Values = Annotated[list[ShortText | int], Meta(max_length=MAX_VALUES)]
 """The selected values: option values, IDs or upload indexes."""
+
+_Interactive = Button | MenuActionItem | AnySelect
 
 
 class SubmittedInput(Struct, kw_only=True):
@@ -103,8 +106,8 @@ def validate_component_input(
     result = ComponentInput(
         data={"id": found["id"], "component_type": component_type, "custom_id": custom_id}
     )
-    component: Button | AnySelect = msgspec.convert(found, Button | AnySelect, strict=False)
-    if not isinstance(component, Button):
+    component: _Interactive = msgspec.convert(found, _Interactive, strict=False)
+    if not isinstance(component, Button | MenuActionItem):
         selected = result.data["values"] = [str(value) for value in values or ()]
         if problems := list(
             _validate_selection(component, selected, available, result, ("data", "values"))

@@ -19,7 +19,10 @@ from hearth.core.bots.components.forms import (
     FileUpload,
     InputRow,
     MediaGallery,
+    MenuActionItem,
+    MenuActionItemStyle,
     Modal,
+    OverflowMenu,
     Path,
     RadioGroup,
     SelectMenu,
@@ -71,6 +74,10 @@ def version_1_problems(
     for index in others:
         text = "Value must be one of (1). Other types need the flag IS_COMPONENTS_V2 (1 << 15)."
         yield (*path, index, "type"), "UNION_TYPE_CHOICES", text
+    for item_path, component in walk_components(components, path):
+        if isinstance(component, OverflowMenu) and not others:
+            text = "An overflow menu needs the flag IS_COMPONENTS_V2 (1 << 15)."
+            yield (*item_path, "type"), "UNION_TYPE_CHOICES", text
     if len(components) > MAX_ROWS and not others:
         yield path, "BASE_TYPE_MAX_LENGTH", f"Must be {MAX_ROWS} or fewer in length."
 
@@ -119,6 +126,8 @@ def _problems(component: Component, path: Path) -> Iterator[FormProblem]:
                 yield (*path, "components", 1), "COMPONENT_LAYOUT_WIDTH_EXCEEDED", text
         case Button():
             yield from _button_problems(component, path)
+        case MenuActionItem():
+            yield from _menu_item_problems(component, path)
         case SelectMenu() | FileUpload() | RadioGroup() | CheckboxGroup():
             yield from _choice_problems(component, path)
         case TextInput():
@@ -152,6 +161,19 @@ def _button_problems(button: Button, path: Path) -> Iterator[FormProblem]:
     if button.url and needed == "url":
         yield from _url_problems(button.url, (*LINK_SCHEMES, "discord"), (*path, "url"))
     yield from _emoji_problems(button.emoji, path)
+
+
+def _menu_item_problems(item: MenuActionItem, path: Path) -> Iterator[FormProblem]:
+    is_link = item.style == MenuActionItemStyle.LINK
+    needed, forbidden = ("url", "custom_id") if is_link else ("custom_id", "url")
+    if not getattr(item, needed):
+        yield (*path, needed), *REQUIRED
+    if getattr(item, forbidden):
+        text = f"A menu item of this style cannot have a {forbidden}."
+        yield (*path, forbidden), "COMPONENT_VALIDATION_FAILED", text
+    if is_link and item.url:
+        yield from _url_problems(item.url, (*LINK_SCHEMES, "discord"), (*path, "url"))
+    yield from _emoji_problems(item.emoji, path)
 
 
 def _choice_problems(component: ChoiceComponent, path: Path) -> Iterator[FormProblem]:

@@ -5,6 +5,7 @@ export const components = texts("components", {
   purchase: "Purchases aren't available here",
   spoiler: "Spoiler. Reveal content.",
   waiting: "Waiting for the bot…",
+  moreActions: "More actions",
   dismiss: "Dismiss",
   select: {
     option: "Choose an option",

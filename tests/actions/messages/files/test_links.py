@@ -58,6 +58,7 @@ def media_bodies(url):
 
 def all_bodies(url):
     button = {"type": 2, "style": 5, "label": "l", "url": url}
+    menu = {"type": 25, "groups": [{"components": [button | {"type": 26, "style": 3}]}]}
     return media_bodies(url) | {
         "video": embed(video={"url": url}),
         "content": {"content": f"See <{url}>."},
@@ -66,6 +67,7 @@ def all_bodies(url):
         "description": embed(description=f"__{url}__"),
         "field": embed(fields=[{"name": "n", "value": f"[file]({url})"}]),
         "Button.url": layout({"type": 1, "components": [button]}),
+        "MenuActionItem.url": layout({"type": 1, "components": [menu]}),
         "text": layout({"type": 10, "content": url}),
     }
 

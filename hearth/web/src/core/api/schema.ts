@@ -14,7 +14,7 @@ export type ActionObject = { type: number; metadata: ActionMetadataObject };
 
 export type ActionRequest = { type: 1 | 2 | 3 | 4; metadata?: ActionMetadata | null };
 
-export type ActionRow = { id?: number | null; components: Array<Button | StringSelect | UserSelect | RoleSelect | MentionableSelect | ChannelSelect>; type: 1 };
+export type ActionRow = { id?: number | null; components: Array<Button | OverflowMenu | StringSelect | UserSelect | RoleSelect | MentionableSelect | ChannelSelect>; type: 1 };
 
 export type ActionsObject = { actions: Array<undo_forms_ActionObject>; users: Array<UserObject>; before: string | null; keep_seconds: number; manual: Array<AuditEntryObject> };
 
@@ -556,6 +556,8 @@ export type MentionCountObject = { mention_count: number };
 
 export type MentionableSelect = { id?: number | null; custom_id: string; placeholder?: string | null; min_values?: number | null; max_values?: number | null; disabled?: boolean | null; required?: boolean | null; default_values?: Array<DefaultValue> | null; type: 7 };
 
+export type MenuActionItem = { id?: number | null; label: string; style?: 1 | 2 | 3 | null; description?: string | null; emoji?: ComponentEmoji | null; custom_id?: string | null; url?: string | null; disabled?: boolean | null; type: 26 };
+
 export type MessageAnswer = { data?: WebhookExecute | null; type: 4 };
 
 export type MessageCount = { count: number; capped: boolean };
@@ -653,6 +655,10 @@ export type Option = { type: number; name: string; description: string; required
 export type OptionForm = { type: 1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9 | 10 | 11; name: string; name_localizations?: { [key: string]: string | null } | null; description: string; description_localizations?: { [key: string]: string | null } | null; required?: boolean | null; autocomplete?: boolean | null; choices?: Array<ChoiceForm> | null; channel_types?: Array<0 | 1 | 2 | 3 | 4 | 5 | 10 | 11 | 12 | 13 | 14 | 15 | 16> | null; min_value?: number | null; max_value?: number | null; min_length?: number | null; max_length?: number | null; file_types?: unknown };
 
 export type OptionObject = { id: string; title: string; description: string; emoji: SettingsEmojiObject; role_ids: Array<string>; channel_ids: Array<string> };
+
+export type OverflowMenu = { id?: number | null; groups: Array<OverflowMenuGroup>; type: 25 };
+
+export type OverflowMenuGroup = { components: Array<MenuActionItem>; label?: string | null };
 
 export type OverwriteObject = { id: string; type: 0 | 1; allow: string; deny: string };
 
@@ -904,7 +910,7 @@ export type ScheduledEventObject = { id: string; guild_id: string; name: string;
 
 export type ScheduledMessageObject = { id: string; channel_id: string; scheduled_at: string; content: string; reply_to: string | null; ping: boolean; error: SendError | null; attachments: Array<AttachmentObject>; sticker_items: Array<StickerItemObject> };
 
-export type Section = { id?: number | null; components: Array<TextDisplay>; accessory: Button | Thumbnail; type: 9 };
+export type Section = { id?: number | null; components: Array<TextDisplay>; accessory: Button | OverflowMenu | Thumbnail; type: 9 };
 
 export type SecureAccountForm = { password: string; new_password?: string | null; keep_method_id?: string | number | null };
 

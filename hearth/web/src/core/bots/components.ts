@@ -18,6 +18,20 @@ export interface Button {
   disabled?: boolean;
 }
 
+export interface MenuAction {
+  type: 26;
+  /** 1 default, 2 danger, 3 link. */
+  style: number;
+  label: string;
+  description?: string;
+  emoji?: ComponentEmoji;
+  custom_id?: string;
+  url?: string;
+  disabled?: boolean;
+}
+
+export type OverflowMenu = { type: 25; groups: { label?: string; components: MenuAction[] }[] };
+
 export interface Option {
   label: string;
   value: string;
@@ -62,13 +76,13 @@ export interface MediaItem {
 
 export type Text = { type: 10; content: string };
 export type Thumbnail = MediaItem & { type: 11 };
-export type Row = { type: 1; components: (Button | Select)[] };
-export type Section = { type: 9; components: Text[]; accessory: Button | Thumbnail };
+export type Row = { type: 1; components: (Button | OverflowMenu | Select)[] };
+export type Section = { type: 9; components: Text[]; accessory: Button | OverflowMenu | Thumbnail };
 export type Gallery = { type: 12; items: MediaItem[] };
 export type FileDisplay = { type: 13; file: Media; name: string; size: number; spoiler: boolean };
 export type Separator = { type: 14; spacing: number; divider: boolean };
 export type Container = { type: 17; components: Component[]; accent_color: number | null; spoiler: boolean };
-export type Component = Row | Button | Select | Section | Text | Thumbnail | Gallery | FileDisplay | Separator | Container;
+export type Component = Row | Button | OverflowMenu | Select | Section | Text | Thumbnail | Gallery | FileDisplay | Separator | Container;
 
 export interface TextInput {
   type: 4;

@@ -11,6 +11,7 @@ import { Markdown } from "../../messages/markup/Markdown.tsx";
 import styles from "./Components.module.css";
 import { MessageButton, MessageSelect } from "./Controls.tsx";
 import { FileDisplay, Gallery, Thumbnail } from "./Media.tsx";
+import { OverflowMenu } from "./OverflowMenu.tsx";
 
 export default function Components(props: { message: Message }): JSX.Element {
   return (
@@ -84,6 +85,8 @@ function shown(any: Accessor<Kind.Component>, place: { message: Message }): JSX.
       return <hr class={styles.separator} data-spacing={as<Kind.Separator>().spacing} data-line={as<Kind.Separator>().divider} />;
     case 17:
       return <Container of={as<Kind.Container>()} message={place.message} />;
+    case 25:
+      return <OverflowMenu menu={as<Kind.OverflowMenu>()} message={place.message} />;
     default:
       return <MessageSelect select={as<Kind.Select>()} message={place.message} />;
   }
