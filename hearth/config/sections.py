@@ -179,8 +179,8 @@ class TlsConfig(Struct, frozen=True, kw_only=True):
     """[HTTPS](../install/https.md) without a proxy. Set `names`, or `certificate` and `key`.
 
     Every TCP address of `listen` then uses TLS 1.2 or later. A new certificate is used from the
-    next connection on. If it cannot be used, the log says why and the old certificate stays. From
-    14 days before a certificate expires without a successor, operators get an alert.
+    next connection on. If it cannot be used, the log says why and the old certificate stays.
+    Operators get an [alert](../install/https.md#expiration-alerts) before a certificate expires.
     """
 
     names: tuple[TlsHost, ...] = ()

@@ -3,6 +3,7 @@
 import contextlib
 import json
 import socket
+import time
 from pathlib import Path
 
 import click
@@ -94,6 +95,7 @@ def _write_certificate(folder: Path, names: list[str]) -> bool:
         raise click.ClickException(str(error)) from None
     # No name constraints: a later call can add any host, and clients must keep trusting the CA.
     authority = known or LocalCa.create(file, names[0], private_only=False)
+    authority.renew_if_invalid(file, time.time())
     certificate, key = authority.issue(names)
     write_atomically(folder / "key.pem", key)
     write_atomically(folder / "certificate.pem", certificate, 0o644)

@@ -13,15 +13,11 @@ from hearth.commands.doctor.hosts import is_local_host, url_host
 from hearth.config import Config
 from hearth.config.derived import ISSUED_CERT_FILE
 from hearth.core.operator.proxy_config import identify_proxy
-from hearth.net.tls.certificate import expiry_text
 from hearth.net.tls.renewal import read_failure
+from hearth.net.tls.validity import Validity
 from hearth.net.tls.x509_util import certificate_hosts
 from hearth.util.addresses import wildcard_host
 from hearth.util.tcp_ports import check_port
-
-EXPIRY_WARNING_DAYS = 14
-
-_DAY_S = 86_400
 
 _SUBJECT = "certificate"
 
@@ -74,7 +70,7 @@ def _check_issued(config: Config, wall: float) -> list[Finding]:
     if certificate.not_valid_before_utc.timestamp() > wall:
         text = "The certificate is not valid yet, or the clock is behind."
         return [Finding(_SUBJECT, "trouble", text, "Check the clock: date -u.")]
-    soon = expiry_text(ends, wall)
+    soon = Validity.of(certificate).describe_problem(wall)
     if ends.timestamp() <= wall or (soon and failure):
         return [Finding(_SUBJECT, "trouble", f"{soon}{reason}", remedy)]
     text = f"The certificate is valid for {names} until {ends.date()}."
@@ -115,7 +111,7 @@ def check_certificate(config: Config, now_s: float) -> list[Finding]:
     elif ends < now_s:
         text = f"The certificate expired on {_format_date(ends)}. Nobody can connect."
         findings.append(Finding("certificate", "trouble", text, "Renew the certificate."))
-    elif ends < now_s + EXPIRY_WARNING_DAYS * _DAY_S:
+    elif Validity(begins, ends).ends_soon(now_s):
         text = f"The certificate expires on {_format_date(ends)}."
         findings.append(Finding("certificate", "warning", text, "Renew it before then."))
     names = certificate_hosts(first)

@@ -4,6 +4,7 @@ That also keeps `cryptography` out of the relay's memory.
 """
 
 import sys
+import time
 import warnings
 from contextlib import suppress
 from pathlib import Path
@@ -12,7 +13,8 @@ from cryptography import x509
 from cryptography.hazmat.primitives.serialization import NoEncryption, pkcs12
 
 from hearth.net.bot_relay.hosts import PATH_PREFIXES, RELAY_HOST
-from hearth.net.tls.local_ca import CA_VALIDITY_DAYS, LocalCa
+from hearth.net.tls.local_ca import LocalCa, root_validity
+from hearth.net.tls.validity import Validity
 from hearth.net.tls.x509_util import certificate_hosts, certificate_pem
 from hearth.util import signals
 from hearth.util.atomic_write import write_atomically
@@ -23,11 +25,11 @@ _NAMES = [*PATH_PREFIXES, f"*.{RELAY_HOST}"]
 def _ensure_identity(file: Path) -> x509.Certificate:
     with suppress(FileNotFoundError, ValueError):
         leaf, root = x509.load_pem_x509_certificates(file.read_bytes())
-        if certificate_hosts(leaf) == _NAMES:
+        if certificate_hosts(leaf) == _NAMES and not Validity.of(leaf).excludes(time.time()):
             return root
     # A stored key would not be safe: Java ignores name constraints on a trusted root.
     ca = LocalCa.generate(RELAY_HOST, private_only=False)
-    certificate, key = ca.issue(_NAMES, CA_VALIDITY_DAYS)
+    certificate, key = ca.issue(_NAMES, root_validity())
     write_atomically(file, key + certificate + certificate_pem(ca.certificate))
     return ca.certificate
 

@@ -9,27 +9,15 @@ from typing import TYPE_CHECKING
 
 from hearth.net.tls.challenges import ChallengeResponder
 from hearth.net.tls.ticket_keys import TicketKeys, create_context
+from hearth.net.tls.validity import Validity
 
 if TYPE_CHECKING:
     from cryptography.x509 import Certificate
 
 logger = logging.getLogger(__name__)
 
-EXPIRY_WARNING_DAYS = 14
-"""Warnings begin this many days before a certificate expires."""
-
 CERTIFICATE_ALERT = "certificate"
 """The key for certificate alerts."""
-
-_DAY_S = 86_400
-
-
-def expiry_text(not_after: datetime | None, wall: float) -> str | None:
-    """Return a warning if the certificate has expired or is about to."""
-    if not_after is None or not_after.timestamp() >= wall + EXPIRY_WARNING_DAYS * _DAY_S:
-        return None
-    verb = "expires" if not_after.timestamp() > wall else "expired"
-    return f"The certificate {verb} on {not_after.date()}."
 
 
 class CertificateError(Exception):
@@ -57,14 +45,17 @@ class ServerCertificate:
         self.context = self._period_context = self._ticket_keys.rotate()
         self._key_algorithm: object = None
         """That of the certificate in `_period_context`, if it has one."""
-        self.not_after: datetime | None = None
-        """When the served certificate expires."""
+        self.validity: Validity | None = None
+        """That of the served certificate."""
+        self.load_error: str | None = None
+        """Why the files on disk are not the ones that are served."""
         self._loaded_versions = self._file_versions()
         try:
             self._load()
-        except CertificateError:
+        except CertificateError as error:
             if challenges is None:
                 raise
+            self.load_error = str(error)
 
     def _load(self) -> None:
         # A context keeps a new certificate even if the key doesn't match, so validate the pair in a
@@ -81,12 +72,14 @@ class ServerCertificate:
         self.context = context
         if context is self._period_context:
             self._key_algorithm = algorithm
-        self.not_after = self.expires_at()
+        self.validity = None if parsed is None else Validity.of(parsed)
+        self.load_error = None
 
     def refresh(self) -> None:
         """Reload the files if they or the ticket keys have changed, for new connections.
 
-        If the new files are unusable, log that once and keep the old certificate.
+        If the new files are unusable, log that once and keep the old certificate. Each call then
+        tries again, because a fix of permissions or of a mount leaves the files unchanged.
         """
         versions = self._file_versions()
         period_context = self._ticket_keys.rotate()
@@ -95,38 +88,35 @@ class ServerCertificate:
             self.context.options |= ssl.OP_NO_TICKET
             self._period_context = period_context
             self._key_algorithm = None
-        elif versions == self._loaded_versions:
+        elif versions == self._loaded_versions and self.load_error is None:
             return
         try:
             self._load()
         except (CertificateError, OSError) as error:
-            logger.error("new certificate not taken into use reason=%s", error)
+            if (versions, str(error)) != (self._loaded_versions, self.load_error):
+                logger.error("new certificate not taken into use reason=%s", error)
+            self.load_error = str(error)
         else:
             logger.info("certificate reloaded")
             self.warn_if_expiring(datetime.now(UTC))
         self._loaded_versions = versions
 
     def warn_if_expiring(self, now: datetime) -> None:
-        """Log a warning if the certificate has expired, or will within `EXPIRY_WARNING_DAYS`."""
-        not_after = self.expires_at()
-        # Short-lived certificates are always close to expiry.
-        if not_after is None or self.challenges is not None:
+        """Log a warning if the served certificate has expired, or is about to."""
+        validity = self.validity
+        # Hearth renews an issued certificate, and reports it if that fails.
+        if validity is None or self.challenges is not None:
             return
-        remaining_s = (not_after - now).total_seconds()
-        if remaining_s <= 0:
-            logger.warning("certificate expired on=%s file=%s", not_after.date(), self.certificate)
-        elif remaining_s < EXPIRY_WARNING_DAYS * _DAY_S:
+        end = datetime.fromtimestamp(validity.end, UTC)
+        if end <= now:
+            logger.warning("certificate expired on=%s file=%s", end.date(), self.certificate)
+        elif validity.ends_soon(now.timestamp()):
             logger.warning(
                 "certificate expires soon days=%d on=%s file=%s",
-                remaining_s // _DAY_S,
-                not_after.date(),
+                (end - now).days,
+                end.date(),
                 self.certificate,
             )
-
-    def expires_at(self) -> datetime | None:
-        """Return when the server's certificate expires, or None if its file is unreadable now."""
-        parsed = self._parse()
-        return None if parsed is None else parsed.not_valid_after_utc
 
     def _parse(self) -> "Certificate | None":
         from cryptography import x509  # Only servers with a certificate need this module.

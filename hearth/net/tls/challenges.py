@@ -96,7 +96,7 @@ def _build_certificate(host: str, answer: str) -> bytes:
     octets = b"\x04\x20" + hashlib.sha256(answer.encode()).digest()
     proof = x509.UnrecognizedExtension(x509.ObjectIdentifier("1.3.6.1.5.5.7.1.31"), octets)
     certificate = (
-        x509_util.certificate_builder(name, name, key, 2)
+        x509_util.certificate_builder(name, name, key, x509_util.valid_for(2))
         .add_extension(x509_util.alternative_names([host]), critical=False)
         .add_extension(proof, critical=True)
         .sign(key, hashes.SHA256())

@@ -7,8 +7,10 @@ unconstrained root that the trust page never offers.
 """
 
 import errno
+import logging
 import secrets
 from collections.abc import Callable, Sequence
+from datetime import UTC, datetime
 from pathlib import Path
 from typing import Self
 
@@ -21,14 +23,26 @@ from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
 from hearth.net.tls import x509_util
 from hearth.net.tls.certificate import CertificateError
+from hearth.net.tls.validity import Validity
 from hearth.util.atomic_write import write_atomically
 from hearth.util.certificates import PARSE_ERRORS, is_intact_pair
 from hearth.util.hosts import PRIVATE_DOMAINS, PRIVATE_NETWORKS
 
+logger = logging.getLogger(__name__)
+
 CA_VALIDITY_DAYS, CERT_VALIDITY_DAYS = 20 * 365, 397
 """Validity of the CA and of a certificate. Browsers accept none that is valid for longer."""
 
+_ROOT_BEGIN = datetime(2000, 1, 1, tzinfo=UTC).timestamp()
+
+_TITLE_PREFIX = "Hearth on "
+
 CaPrivateKey = CertificateIssuerPrivateKeyTypes
+
+
+def root_validity() -> Validity:
+    """Return the period of a new CA. It begins long ago, in case the clock is ahead."""
+    return Validity(_ROOT_BEGIN, x509_util.valid_for(CA_VALIDITY_DAYS).end)
 
 
 class LocalCa:
@@ -75,13 +89,13 @@ class LocalCa:
     def generate(cls, host: str, *, private_only: bool) -> Self:
         """Return a new CA without storing it."""
         # Devices confuse CAs with equal names.
-        title = f"Hearth on {host[:40]} ({secrets.token_hex(3)})"
+        title = f"{_TITLE_PREFIX}{host[:40]} ({secrets.token_hex(3)})"
         name, key = (
             x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, title)]),
             x509_util.generate_key(),
         )
         builder = (
-            x509_util.certificate_builder(name, name, key, CA_VALIDITY_DAYS)
+            x509_util.certificate_builder(name, name, key, root_validity())
             .add_extension(x509.BasicConstraints(ca=True, path_length=0), critical=True)
             .add_extension(_key_usage(authority=True), critical=True)
             # Otherwise some systems would also trust it for code signing and email.
@@ -93,13 +107,38 @@ class LocalCa:
             builder = builder.add_extension(x509.NameConstraints(private, None), critical=True)
         return cls(builder.sign(key, hashes.SHA256()), key)
 
-    def issue(self, hosts: Sequence[str], days: int = CERT_VALIDITY_DAYS) -> tuple[bytes, bytes]:
+    def renew_if_invalid(self, file: Path, wall: float) -> None:
+        """Give a CA of Hearth's own a new period if its current one excludes `wall`.
+
+        The name and the key stay, so devices with the old root accept what the new one issues.
+        Raises OSError.
+        """
+        old = self.certificate
+        key = self._key
+        is_ours = old.subject.rfc4514_string().startswith(f"CN={_TITLE_PREFIX}")
+        if not is_ours or not isinstance(key, x509_util.PrivateKey):
+            return
+        if not Validity.of(old).excludes(wall):
+            return
+        builder = x509_util.certificate_builder(old.subject, old.issuer, key, root_validity())
+        for extension in old.extensions:
+            builder = builder.add_extension(extension.value, extension.critical)
+        renewed = builder.sign(key, hashes.SHA256())
+        write_atomically(file, x509_util.certificate_pem(renewed), 0o644)
+        self.certificate = renewed
+        logger.warning(
+            "own authority renewed, devices may have to trust it again fingerprint=%s",
+            format_fingerprint(renewed),
+        )
+
+    def issue(self, hosts: Sequence[str], validity: Validity | None = None) -> tuple[bytes, bytes]:
         """Return a new certificate for a server and its key, both in PEM."""
+        validity = validity or x509_util.valid_for(CERT_VALIDITY_DAYS)
         key = x509_util.generate_key()
         subject = x509.Name([x509.NameAttribute(NameOID.ORGANIZATION_NAME, "Hearth")])
         has_own_hash = isinstance(self._key, Ed25519PrivateKey | Ed448PrivateKey)
         certificate = (
-            x509_util.certificate_builder(subject, self.certificate.subject, key, days)
+            x509_util.certificate_builder(subject, self.certificate.subject, key, validity)
             .add_extension(x509.BasicConstraints(ca=False, path_length=None), critical=True)
             .add_extension(_key_usage(authority=False), critical=True)
             .add_extension(x509.ExtendedKeyUsage([ExtendedKeyUsageOID.SERVER_AUTH]), critical=False)

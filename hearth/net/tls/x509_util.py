@@ -1,5 +1,6 @@
 """X.509 helpers for keys, names and PEM encoding."""
 
+import time
 from collections.abc import Iterable
 from datetime import UTC, datetime, timedelta
 
@@ -9,6 +10,7 @@ from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.hazmat.primitives.asymmetric.types import PrivateKeyTypes
 
+from hearth.net.tls.validity import MIN_WALL, Validity
 from hearth.util.hosts import parse_ip
 
 PrivateKey = ec.EllipticCurvePrivateKey
@@ -67,16 +69,21 @@ def certificate_hosts(certificate: x509.Certificate) -> list[str]:
     return [*names, *map(str, extension.get_values_for_type(x509.IPAddress))]
 
 
+def valid_for(days: int) -> Validity:
+    """Return a period that begins now. Without a set clock, the earliest possible time is used."""
+    begin = max(time.time(), MIN_WALL) - BACKDATE.total_seconds()
+    return Validity(begin, begin + days * 86_400)
+
+
 def certificate_builder(
-    subject: x509.Name, issuer: x509.Name, key: PrivateKey, days: int
+    subject: x509.Name, issuer: x509.Name, key: PrivateKey, validity: Validity
 ) -> x509.CertificateBuilder:
-    """Return a certificate for `key` that is valid for `days`, without extensions and signature."""
-    begin = datetime.now(UTC) - BACKDATE
+    """Return a certificate for `key`, without extensions and signature."""
     return x509.CertificateBuilder(
         issuer_name=issuer,
         subject_name=subject,
         public_key=key.public_key(),
         serial_number=x509.random_serial_number(),
-        not_valid_before=begin,
-        not_valid_after=begin + timedelta(days=days),
+        not_valid_before=datetime.fromtimestamp(validity.begin, UTC),
+        not_valid_after=datetime.fromtimestamp(validity.end, UTC),
     )

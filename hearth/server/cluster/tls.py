@@ -88,7 +88,7 @@ class NodeTls:
         self._tasks.start(self._poll(), name="certificate")
         for address in self._config.tls.redirect:
             if address not in get_shared_addresses(self._config):
-                await self.ports.open(address)
+                await self.ports.open_when_free(address)
 
     async def take_over(self) -> None:
         """Get the previous coordinator's last files. Without them, an order would be repeated."""

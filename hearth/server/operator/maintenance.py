@@ -138,11 +138,8 @@ class MaintenanceService:
             return state
         certificate, renewer = https.certificate, https.renewer
         state.source = "files" if renewer is None else "own" if tls.uses_local_ca else "acme"
-        state.ends_at = (
-            None
-            if certificate.not_after is None
-            else _format_time(certificate.not_after.timestamp())
-        )
+        if certificate.validity is not None:
+            state.ends_at = _format_time(certificate.validity.end)
         if renewer is not None:
             state.renews_at = _format_time(renewer.next_attempt_at)
             if (failure := renewer.failure) is not None:

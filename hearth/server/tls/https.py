@@ -11,7 +11,7 @@ from hearth.net.rest.app import HttpApp, http_logger
 from hearth.net.rest.http_server import HttpServer
 from hearth.net.rest.https_redirect import PlainHttpApp
 from hearth.net.rest.trust_page import CA_FILE, TRUST_PATH, TrustPage
-from hearth.net.tls.certificate import CERTIFICATE_ALERT, ServerCertificate, expiry_text
+from hearth.net.tls.certificate import CERTIFICATE_ALERT, ServerCertificate
 from hearth.net.tls.challenges import ChallengeResponder
 from hearth.runtime.periodic import supervise
 from hearth.runtime.runtime import Runtime
@@ -81,12 +81,14 @@ class HttpsManager:
             self._challenges.withdraw()
             for address in config.tls.redirect:
                 if address not in get_shared_addresses(config):
-                    await self.ports.open(address)
-        has_http = bool((node or self).ports.listeners)
+                    await self.ports.open_when_free(address)
+        ports = (node or self).ports
         issuer = (
-            LocalIssuer(config)
+            LocalIssuer(config, runtime.clock)
             if config.tls.uses_local_ca
-            else AcmeIssuer(config, node or self._challenges, has_http=has_http)
+            else AcmeIssuer(
+                config, node or self._challenges, has_http=lambda: bool(ports.listeners)
+            )
         )
         self.renewer = CertificateRenewer(config, runtime, issuer, certificate.refresh)
         self._task = runtime.tasks.start(self.renewer.run(node and node.share), name="renewal")
@@ -123,14 +125,16 @@ def create_trust_page(config: Config) -> TrustPage:
 
 
 async def _watch_expiry(runtime: Runtime, certificate: ServerCertificate) -> None:
-    """Alert the operators when a manually managed certificate is about to expire."""
+    """Alert the operators when a manually managed certificate is invalid or about to expire."""
 
     async def check() -> None:
-        text = expiry_text(certificate.not_after, runtime.clock.wall())
+        validity = certificate.validity
+        text = None if validity is None else validity.describe_problem(runtime.clock.wall())
         if text is None:
             await clear_alert(runtime, CERTIFICATE_ALERT)
         else:
-            remedy = f"Renew {certificate.certificate}. Hearth loads the new file automatically."
+            fix = certificate.load_error or f"Renew {certificate.certificate}."
+            remedy = f"{fix} Hearth loads the new file automatically."
             await raise_alert(runtime, CERTIFICATE_ALERT, text, remedy)
 
     await supervise("certificate-expiry", check, POLL_INTERVAL_S)

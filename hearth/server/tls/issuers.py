@@ -4,7 +4,7 @@ import asyncio
 import logging
 import os
 import ssl
-from collections.abc import AsyncGenerator
+from collections.abc import AsyncGenerator, Callable
 from contextlib import asynccontextmanager
 from urllib.parse import urlsplit
 
@@ -13,11 +13,14 @@ from cryptography import x509
 
 from hearth import __version__
 from hearth.config import Config
+from hearth.core.ports.clock import Clock
 from hearth.net.rest.trust_page import CA_FILE
 from hearth.net.tls import x509_util
 from hearth.net.tls.acme import AcmeClient, AcmeError, ChallengeError
+from hearth.net.tls.certificate import CertificateError
 from hearth.net.tls.challenges import HTTP_01, TLS_ALPN_01, ChallengePublisher
 from hearth.net.tls.local_ca import LocalCa, format_fingerprint
+from hearth.net.tls.validity import Validity
 from hearth.store.filesystem import read_or_empty
 from hearth.util.atomic_write import write_atomically
 
@@ -43,32 +46,65 @@ class IssuanceError(Exception):
 class LocalIssuer:
     """Issues from the local CA, which is created on first use. Raises `CertificateError`."""
 
-    def __init__(self, config: Config) -> None:
+    def __init__(self, config: Config, clock: Clock) -> None:
         self.hosts = config.tls.hosts
-        file = config.server.data / CA_FILE
-        self._authority = LocalCa.read(file) or LocalCa.create(file, self.hosts[0])
-        self.name = format_fingerprint(self._authority.certificate)
+        self._clock = clock
+        self._file = config.server.data / CA_FILE
+        self._authority = LocalCa.read(self._file) or LocalCa.create(self._file, self.hosts[0])
         logger.info("own authority fingerprint=%s", self.name)
 
+    @property
+    def name(self) -> str:
+        """The CA's fingerprint."""
+        return format_fingerprint(self._authority.certificate)
+
+    def is_usable(self, certificate: x509.Certificate) -> bool:
+        """Return False if a wrong clock has dated the certificate or the CA."""
+        wall = self._clock.wall()
+        root = Validity.of(self._authority.certificate)
+        return not Validity.of(certificate).is_postdated(wall) and not root.excludes(wall)
+
     async def issue(self, old: x509.Certificate | None) -> tuple[bytes, bytes]:
-        """Return a new certificate and its key."""
+        """Return a new certificate and its key. Raises `IssuanceError` and OSError."""
+        wall = self._clock.wall()
+        # The operator may have replaced a CA that has expired.
+        if Validity.of(self._authority.certificate).excludes(wall):
+            self._authority = self._read_again()
+        await asyncio.to_thread(self._authority.renew_if_invalid, self._file, wall)
+        root = Validity.of(self._authority.certificate)
+        if root.excludes(wall):
+            text = root.describe_problem(wall, f"The certificate authority {self._file}")
+            raise IssuanceError(text or "", "Check the clock, or replace the authority's files.")
         return self._authority.issue(self.hosts)
 
     async def window(self, certificate: x509.Certificate) -> tuple[float, float] | None:
         """Return None: the local CA suggests no renewal window."""
         return None
 
+    def _read_again(self) -> LocalCa:
+        try:
+            return LocalCa.read(self._file) or LocalCa.create(self._file, self.hosts[0])
+        except CertificateError as error:
+            raise IssuanceError(str(error), "Hearth keeps trying.") from None
+
 
 class AcmeIssuer:
-    """The CA of `acme_directory`. HTTP-01 is used only if the server `has_http`."""
+    """The CA of `acme_directory`. HTTP-01 is used only while the server `has_http`."""
 
-    def __init__(self, config: Config, challenges: ChallengePublisher, *, has_http: bool) -> None:
+    def __init__(
+        self, config: Config, challenges: ChallengePublisher, *, has_http: Callable[[], bool]
+    ) -> None:
         self.name = config.tls.acme_directory
         self._host = urlsplit(self.name).hostname
         self._config = config
         self._challenges = challenges
-        self._challenge_types = [TLS_ALPN_01, HTTP_01] if has_http else [TLS_ALPN_01]
+        self._has_http = has_http
+        self._challenge_types = [TLS_ALPN_01, HTTP_01]
         """The types of challenges, beginning with the one that worked last."""
+
+    def is_usable(self, certificate: x509.Certificate) -> bool:
+        """Return True: the CA has dated it, so a start in the future means that we are behind."""
+        return True
 
     async def issue(self, old: x509.Certificate | None) -> tuple[bytes, bytes]:
         """Return a new chain of certificates and its key. Raises `IssuanceError`."""
@@ -76,6 +112,8 @@ class AcmeIssuer:
         errors: dict[str, ChallengeError] = {}
         async with self._open_client() as acme:
             for kind in self._challenge_types:
+                if kind == HTTP_01 and not self._has_http():
+                    continue
                 try:
                     issued = await acme.order_certificate(hosts, kind, self._challenges, old)
                 except ChallengeError as error:

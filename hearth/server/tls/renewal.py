@@ -14,7 +14,7 @@ from hearth.actions.operator.alerts import clear_alert, raise_alert
 from hearth.config import Config
 from hearth.config.derived import ISSUED_CERT_FILE
 from hearth.net.tls import x509_util
-from hearth.net.tls.certificate import CERTIFICATE_ALERT, expiry_text
+from hearth.net.tls.certificate import CERTIFICATE_ALERT
 from hearth.net.tls.renewal import (
     FAILURE_FILE,
     MIN_RETRY_DELAY_S,
@@ -23,6 +23,7 @@ from hearth.net.tls.renewal import (
     renewal_time,
     retry_delay,
 )
+from hearth.net.tls.validity import Validity
 from hearth.runtime.periodic import Backoff, supervise
 from hearth.runtime.runtime import Runtime
 from hearth.server.tls.issuers import AcmeIssuer, IssuanceError, LocalIssuer
@@ -31,14 +32,17 @@ from hearth.util.certificates import PARSE_ERRORS
 
 logger = logging.getLogger(__name__)
 
-POLL_INTERVAL_S = 60.0
+POLL_INTERVAL_S = 10.0
 """Maximum sleep between checks, because the wall clock can jump."""
 
 RENEWAL_INFO_INTERVAL_S = 6 * 3600.0
 """Interval at which the CA is asked when to renew."""
 
 MIN_RENEWAL_INTERVAL_S = 3600.0
-"""Keeps a wrong clock from causing an endless series of orders."""
+"""Keeps a CA that asks for early renewals from causing an endless series of orders."""
+
+MIN_CLOCK_JUMP_S = 3600.0
+"""A step of the wall clock by this much ends all waits, which the wrong time may have caused."""
 
 _CHECKSUM_LABEL = b"SHA-256 of the lines above: "
 
@@ -66,8 +70,7 @@ class CertificateRenewer:
         self._data, self._hosts = config.server.data, config.tls.hosts
         self._runtime, self._issuer, self._reload = runtime, issuer, reload
         self._now, self._wall = runtime.clock.now, runtime.clock.wall
-        self._header = f"Issued by {issuer.name}\n".encode()
-        """The file's first line, which detects a change of issuer."""
+        self._clock_offset_s = self._wall() - self._now()
         self._certificate = self._read()
         self._window: tuple[float, float] | None = None
         self._window_refresh_at = self._retry_at = -inf
@@ -81,6 +84,11 @@ class CertificateRenewer:
         self._requested = asyncio.Event()
         self.attempted = asyncio.Event()
         """Set once there is a valid certificate, or an attempt has failed."""
+
+    @property
+    def _header(self) -> bytes:
+        """The file's first line, which detects a change of issuer."""
+        return f"Issued by {self._issuer.name}\n".encode()
 
     @property
     def is_valid(self) -> bool:
@@ -134,12 +142,13 @@ class CertificateRenewer:
             return min(max(self._wait_s(), 0.0), POLL_INTERVAL_S)
 
         # Quick retries could use up the certificate authority's rate limit.
-        backoff = Backoff(POLL_INTERVAL_S, POLL_INTERVAL_S, ends_on_wakeup=True)
+        backoff = Backoff(MIN_RETRY_DELAY_S, MIN_RETRY_DELAY_S, ends_on_wakeup=True)
         await supervise(
             "certificate-renewal", renew_if_due, wakeup=self._requested, backoff=backoff
         )
 
     async def _poll(self) -> None:
+        self._follow_clock()
         self._certificate = self._read()
         if self.is_valid:
             self.attempted.set()
@@ -157,6 +166,13 @@ class CertificateRenewer:
             await self._renew()
         await self._update_alert()
 
+    def _follow_clock(self) -> None:
+        """End the backoff if the wall clock has been set since the last poll."""
+        offset_s = self._wall() - self._now()
+        if abs(offset_s - self._clock_offset_s) >= MIN_CLOCK_JUMP_S:
+            self._window_refresh_at = self._retry_at = -inf
+        self._clock_offset_s = offset_s
+
     def _wait_s(self) -> float:
         """Return the time until the next attempt."""
         return max(self._due_s(), self._retry_at - self._now())
@@ -165,10 +181,7 @@ class CertificateRenewer:
         """Return the time until a new certificate is needed."""
         if (certificate := self._certificate) is None:
             return 0.0
-        begin, end = (
-            certificate.not_valid_before_utc.timestamp(),
-            certificate.not_valid_after_utc.timestamp(),
-        )
+        begin, end = Validity.of(certificate)
         return renewal_time(begin, end, self._window, certificate.serial_number) - self._wall()
 
     def _clear_failure(self) -> None:
@@ -177,7 +190,7 @@ class CertificateRenewer:
             (self._data / FAILURE_FILE).unlink()
 
     def _read(self) -> x509.Certificate | None:
-        """Return the stored certificate if it is intact and matches the configuration."""
+        """Return the stored certificate if it is intact, usable and matches the configuration."""
         try:
             pem = (self._data / ISSUED_CERT_FILE).read_bytes()
             if not _matches_checksum(pem):
@@ -185,6 +198,7 @@ class CertificateRenewer:
             certificate, key = x509.load_pem_x509_certificate(pem), x509_util.read_key(pem)
             hosts = x509_util.certificate_hosts(certificate)
             fits = pem.startswith(self._header) and {*hosts} == {*self._hosts}
+            fits = fits and self._issuer.is_usable(certificate)
             return certificate if fits and certificate.public_key() == key.public_key() else None
         except (OSError, *PARSE_ERRORS):
             return None
@@ -220,9 +234,12 @@ class CertificateRenewer:
         else:
             self._reload()
             certificate = self._certificate = x509.load_pem_x509_certificate(chain)
-            lifetime = certificate.not_valid_after_utc - certificate.not_valid_before_utc
-            self._retry_at = self._now() + min(MIN_RENEWAL_INTERVAL_S, lifetime.total_seconds() / 4)
             self._window, self._window_refresh_at = None, -inf
+            pause_s = Validity.of(certificate).lifetime_s / 4
+            # A new certificate is due only if the clock is ahead, and then the next one is too.
+            if self._due_s() > 0:
+                pause_s = min(pause_s, MIN_RENEWAL_INTERVAL_S)
+            self._retry_at = self._now() + pause_s
             self._clear_failure()
 
     async def _fail(self, error: IssuanceError) -> None:
@@ -244,7 +261,7 @@ class CertificateRenewer:
         if self.failure is not None and self._certificate is None:
             text = f"There is no certificate for {', '.join(self._hosts)}."
         elif self.failure is not None and self._certificate is not None:
-            text = expiry_text(self._certificate.not_valid_after_utc, self._wall())
+            text = Validity.of(self._certificate).describe_problem(self._wall())
             text = text and f"{text} Its renewal has failed."
         if text is None or self.failure is None:
             await clear_alert(self._runtime, CERTIFICATE_ALERT)

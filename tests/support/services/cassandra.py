@@ -196,7 +196,7 @@ def issue_certificates(folder: Path, host: str) -> None:
         key = ca_key if is_ca else x509_util.generate_key()
         subject = issuer if is_ca else x509.Name.from_rfc4514_string(f"CN={name}")
         certificate = (
-            x509_util.certificate_builder(subject, issuer, key, 30)
+            x509_util.certificate_builder(subject, issuer, key, x509_util.valid_for(30))
             .add_extension(x509.BasicConstraints(is_ca, None), critical=True)
             .add_extension(x509_util.alternative_names([host]), critical=False)
             .sign(ca_key, SHA256())

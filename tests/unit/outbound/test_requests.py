@@ -50,7 +50,7 @@ async def test_certificate_orders_use_the_proxy(tmp_path: Path) -> None:
             "tls.acme_directory": f"https://127.0.0.1:{proxy.port}/directory",
         }
         with pytest.raises(IssuanceError, match="through the proxy"):
-            await AcmeIssuer(load(None, {}, settings), None, has_http=False).issue(None)
+            await AcmeIssuer(load(None, {}, settings), None, has_http=lambda: False).issue(None)
     assert methods == ["CONNECT"]
 
 

@@ -5,20 +5,24 @@ import ssl
 import time
 from contextlib import suppress
 from pathlib import Path
+from unittest.mock import Mock
 
 import msgspec
 import pytest
 from click import ClickException
 
 from hearth.commands.config import report_errors
-from hearth.commands.doctor.tls import check_tls
+from hearth.commands.doctor.tls import check_certificate, check_tls
 from hearth.commands.setup_page import should_offer_setup
 from hearth.config import Config, ConfigError, load
 from hearth.config.load import apply_setup_choice, build_config, read_values
+from hearth.net.bot_relay import issuer as relay_issuer
+from hearth.net.tls import x509_util
 from hearth.net.tls.acme import AcmeError
-from hearth.net.tls.certificate import CertificateError
+from hearth.net.tls.certificate import CertificateError, ServerCertificate
 from hearth.net.tls.local_ca import LocalCa
 from hearth.net.tls.renewal import FAILURE_FILE, RenewalFailure, renewal_time, retry_delay
+from hearth.net.tls.validity import MIN_WALL, Validity
 from hearth.server.tls.setup_choices import (
     InvalidChoiceError,
     SetupPlanner,
@@ -87,6 +91,61 @@ def test_a_renewal_is_due_in_the_window_or_at_half_time() -> None:
     assert renewal_time(0, 90, None, 123) == 45
     assert [renewal_time(0, 90, (58, 60), serial) for serial in (0, 2500)] == [58, 59]
     assert renewal_time(0, 90, (100, 200), 123) == 75
+
+
+@pytest.mark.parametrize(
+    ("days", "warning_days"), [(0.5, 0.125), (6, 1.5), (45, 11.25), (90, 14), (3650, 14)]
+)
+def test_the_expiry_warning_fits_the_lifetime(days: float, warning_days: float) -> None:
+    validity = Validity(MIN_WALL, MIN_WALL + days * DAY_S)
+    first = validity.end - warning_days * DAY_S
+    assert [validity.describe_problem(wall) for wall in (0, MIN_WALL, first)] == [None] * 3
+    assert "expires on" in (validity.describe_problem(first + 1) or "")
+    assert "expired on" in (validity.describe_problem(validity.end) or "")
+
+
+def test_the_doctor_accepts_a_new_short_lived_certificate(tmp_path: Path) -> None:
+    file = tmp_path / "both.pem"
+    authority = LocalCa.generate("chat.lan", private_only=True)
+    file.write_bytes(b"".join(authority.issue(["chat.lan"], x509_util.valid_for(6))))
+    config = settings(tmp_path, HEARTH_TLS_CERTIFICATE=str(file), HEARTH_TLS_KEY=str(file))
+    for days, warns in ((0, False), (4, True)):
+        findings = check_certificate(config, time.time() + days * DAY_S)
+        assert any("expires" in finding.text for finding in findings) == warns
+
+
+def test_a_certificate_that_was_unreadable_is_loaded_again(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
+) -> None:
+    file = tmp_path / "both.pem"
+    authority = LocalCa.generate("chat.lan", private_only=True)
+    file.write_bytes(b"".join(authority.issue(["chat.lan"])))
+    served = ServerCertificate(file, file)
+    old = served.validity
+    file.write_bytes(b"".join(authority.issue(["chat.lan"], x509_util.valid_for(6))))
+    with monkeypatch.context() as patch:  # Permissions don't stop root, which may run this test.
+        patch.setattr(Path, "read_bytes", Mock(side_effect=PermissionError(13, "Denied")))
+        for _ in range(3):
+            served.refresh()
+    assert (served.validity, caplog.text.count("cannot be read")) == (old, 1)
+    served.refresh()
+    assert served.validity != old
+    assert served.load_error is None
+
+
+def test_the_relay_replaces_an_identity_from_a_wrong_clock(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    file = tmp_path / "relay.pem"
+    future = Validity(time.time() + 3650 * DAY_S, time.time() + 7300 * DAY_S)
+    with monkeypatch.context() as patch:
+        patch.setattr(relay_issuer, "root_validity", lambda: future)
+        misdated = relay_issuer._ensure_identity(file)
+    root = relay_issuer._ensure_identity(file)
+    assert root != misdated
+    for wall in (0.0, future.begin):
+        monkeypatch.setattr(time, "time", Mock(return_value=wall))
+        assert relay_issuer._ensure_identity(file) == root
 
 
 def test_pauses_grow_and_stay_below_the_limit_for_failed_validations() -> None:
