@@ -27,6 +27,7 @@ from hearth.server.notifications.email import configure_email, start_email_jobs
 from hearth.server.notifications.push import configure_push
 from hearth.server.operator.maintenance import MaintenanceService
 from hearth.server.operator.service_alerts import watch_services
+from hearth.server.operator.service_probes import run_probes
 from hearth.server.operator.stored_settings import get_live_settings
 from hearth.server.optional_steps import optional_step, run_optional
 from hearth.server.previews import start_previews
@@ -101,6 +102,7 @@ class LeaderServices:
         self._watch_engines()
         start_jobs(runtime, self.gateway, self.http, is_in_use)
         start_email_jobs(settings, runtime)
+        runtime.tasks.start(run_probes(runtime), name="service-probes")
         with optional_step("file-transfer"):  # Before backups, which wait for it.
             start_file_transfer(config, runtime)
         start_previews(settings, runtime)

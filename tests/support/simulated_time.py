@@ -7,6 +7,8 @@ have the real time, and takes half a second to start.
 
 import asyncio
 import os
+import re
+import selectors
 import threading
 import time
 from collections.abc import Coroutine
@@ -23,11 +25,15 @@ from hearth.server.backups.request import BackupRequest
 from hearth.server.backups.schedule import BackupScheduler
 from hearth.server.storage.compaction import MARKER_FILE
 from hearth.store.suspicion import SUSPICION_FILE
-from tests.support.growth.event_loop import SkippingLoop
 from tests.support.harness import Server
 
-_SETTLE_S = 0.1
-"""Jobs pause briefly to let requests go first, so waits up to this long count as work."""
+_QUIET_S = 0.002
+"""The event loop waits this long for an event before it checks whether a thread is at work."""
+
+_WORKING = re.compile(r"\) [RD] ")
+
+_PAUSE_S = 0.03
+"""Jobs pause briefly to let requests go first, so a timer within this time counts as work."""
 
 
 class SimulatedServer(Server):
@@ -57,21 +63,36 @@ def _socket_path(data: Path) -> Path:
     return data.with_name(f"{data.name}.clock")
 
 
-class _ClockLoop(SkippingLoop):
-    """The server's event loop. It moves the clocks of the whole process."""
+class _Clocks(selectors.DefaultSelector):
+    """The process's clocks. As the event loop's selector, this class sees when the loop idles."""
 
     def __init__(self, data: Path, wall: float) -> None:
+        super().__init__()
         real_monotonic = time.monotonic
         self._passed_s = 0.0
         self._wall_offset_s = wall - real_monotonic()
         time.monotonic = lambda: real_monotonic() + self._passed_s
         time.time = lambda: time.monotonic() + self._wall_offset_s
-        super().__init__()
+        self._idle: asyncio.Future[None] | None = None
         self._markers = {data / MARKER_FILE: 0, data / SUSPICION_FILE: 0}
         """Files whose modification time schedules a job, and that time as it was last seen."""
 
-    def jump(self, seconds: float) -> None:
-        self._passed_s += seconds
+    def select(self, timeout: float | None = None) -> list[tuple[selectors.SelectorKey, int]]:
+        if self._idle is None or timeout is None or timeout <= _QUIET_S:
+            return super().select(timeout)
+        events = super().select(_QUIET_S)
+        if events:
+            return events
+        if _has_busy_thread():
+            return super().select(min(timeout, _PAUSE_S))  # Its result ends this wait.
+        if events := super().select(0):  # A thread has just finished.
+            return events
+        if timeout <= _PAUSE_S:
+            self._passed_s += timeout
+        else:
+            self._idle.set_result(None)
+            self._idle = None
+        return []
 
     async def handle(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         """Carry out one command of the test."""
@@ -81,14 +102,14 @@ class _ClockLoop(SkippingLoop):
         if verb == b"set":
             self._wall_offset_s += seconds
         else:
-            assert seconds > 0, "time cannot pass backward"
-            self.jump(seconds)
+            self._passed_s += max(seconds, 0)
         await self._settle()
         writer.write(b"done\n")
         writer.close()
 
     async def _settle(self) -> None:
-        await self.skip(_SETTLE_S, _wait_for_threads)
+        self._idle = asyncio.get_running_loop().create_future()
+        await self._idle
         for file, seen_ns in self._markers.items():
             with suppress(FileNotFoundError):
                 if file.stat().st_mtime_ns != seen_ns:  # The kernel has used the real time.
@@ -97,20 +118,19 @@ class _ClockLoop(SkippingLoop):
 
 
 def _has_busy_thread() -> bool:
-    time.sleep(0.0002)  # A thread that waits for the GIL seems to sleep.
-    is_busy = False
-    for thread in Path("/proc/self/task").iterdir():
-        if int(thread.name) != threading.get_native_id():
-            with suppress(OSError):
-                is_busy |= ") S " not in (thread / "stat").read_text()
-    return is_busy
+    """Return whether another thread or a child process is at work."""
+    others: list[str] = []
+    for thread in os.listdir("/proc/self/task"):
+        others += _read(f"/proc/self/task/{thread}/children").split()
+        if int(thread) != threading.get_native_id():
+            others.append(f"self/task/{thread}")
+    return any(_WORKING.search(_read(f"/proc/{other}/stat")) for other in others)
 
 
-async def _wait_for_threads() -> bool:
-    """Yield to the other threads, and return whether one of them is at work."""
-    is_busy = _has_busy_thread()
-    await asyncio.sleep(0)
-    return is_busy
+def _read(path: str) -> str:
+    with suppress(OSError), open(path, "rb", buffering=0) as file:
+        return file.read(200).decode()
+    return ""  # The thread has ended.
 
 
 async def _back_up_in_thread(scheduler: BackupScheduler, request: BackupRequest) -> BackupReport:
@@ -128,9 +148,9 @@ def serve(data: str, wall: float) -> None:
     """Run the command `hearth serve` with these clocks."""
 
     def run_loop(work: Coroutine[Any, Any, None]) -> None:
-        loop = _ClockLoop(Path(data), wall)
-        with asyncio.Runner(loop_factory=lambda: loop) as runner:
-            runner.run(asyncio.start_unix_server(loop.handle, _socket_path(Path(data))))
+        clocks = _Clocks(Path(data), wall)
+        with asyncio.Runner(loop_factory=lambda: asyncio.SelectorEventLoop(clocks)) as runner:
+            runner.run(asyncio.start_unix_server(clocks.handle, _socket_path(Path(data))))
             runner.run(work)
 
     time.tzset()  # A fork has its parent's time zone.

@@ -22,8 +22,8 @@ from hearth.util.scratch import scratch_directory
 
 DAY_S = 86_400
 
-MAX_BACKUP_AGE_S = 1.5 * DAY_S
-"""A latest backup older than this means that a nightly run was missed."""
+GRACE_S = DAY_S / 2
+"""A backup counts as missed this long after it was due."""
 
 _SUBJECT = "backups"
 _RUN_HINT = "Run `hearth backups run` to see what is wrong."
@@ -103,7 +103,8 @@ def evaluate_backups(
         return [Finding(_SUBJECT, "trouble", f"{settings.place} has no backup yet.", _RUN_HINT)]
     newest = records[-1]
     text = f"{settings.place} has {pluralize(len(records), 'backup')}. The newest is {newest.name}"
-    if (age_s := wall - newest.made_at.timestamp()) > MAX_BACKUP_AGE_S:
+    max_age_s = _get_interval_s(settings, records) + GRACE_S
+    if (age_s := wall - newest.made_at.timestamp()) > max_age_s:
         text += f", which is {pluralize(round(age_s / DAY_S), 'day')} old."
         findings = [Finding(_SUBJECT, "trouble" if settings.at else "warning", text, _RUN_HINT)]
     else:
@@ -113,12 +114,20 @@ def evaluate_backups(
         findings.append(
             Finding(_SUBJECT, "warning", text, "Run `hearth admin check` to list them.")
         )
-    return [*findings, _evaluate_test_restores(settings, records, wall)]
+    return [*findings, _evaluate_test_restores(settings, records, wall - max_age_s)]
+
+
+def _get_interval_s(settings: BackupsConfig, records: Sequence[BackupRecord]) -> float:
+    """Return the time between two backups, at least a day. Without `at`, cron may run them."""
+    if settings.at or len(records) < 2:
+        return DAY_S
+    return max(DAY_S, (records[-1].made_at - records[-2].made_at).total_seconds())
 
 
 def _evaluate_test_restores(
-    settings: BackupsConfig, records: Sequence[BackupRecord], wall: float
+    settings: BackupsConfig, records: Sequence[BackupRecord], due_wall: float
 ) -> Finding:
+    """Evaluate the newest test. A backup must have run since `due_wall`."""
     remedy = "Run: hearth backups test"
     last = next((record for record in reversed(records) if record.tested_at is not None), None)
     if last is None:
@@ -126,6 +135,6 @@ def _evaluate_test_restores(
     if last.faults:
         text = f"The test restore of {last.name} failed. {' '.join(last.faults)}"
         return Finding(_SUBJECT, "trouble", text, f"Fix the cause. {remedy}")
-    if 0 < settings.test_days < (wall - last.made_at.timestamp() - MAX_BACKUP_AGE_S) / DAY_S:
+    if 0 < settings.test_days < (due_wall - last.made_at.timestamp()) / DAY_S:
         return Finding(_SUBJECT, "warning", f"No backup has been tested since {last.name}.", remedy)
     return Finding(_SUBJECT, "ok", f"{last.name} passed its test restore.")

@@ -149,6 +149,8 @@ class OidcClient:
         self._discovery: tuple[float, OidcDiscovery] | None = None
         self._keys: dict[str, Any] | None = None
         self._auth_method = "client_secret_basic"
+        self._has_failed_discovery = False
+        """Whether the last failed login got no further than the discovery document."""
         self._health = ServiceHealth()
         self._health.connect(self._report)
         self.problem: str | None = None
@@ -156,7 +158,7 @@ class OidcClient:
 
     async def login_url(self, visit: SsoAuthRequest) -> str:
         """Return the provider's authorization URL for a login attempt."""
-        with self._track_health():
+        with self._track_health(is_discovery=True):
             discovery = await self.discover()
         scopes = self.choose_scopes(discovery)
         query = {
@@ -233,6 +235,14 @@ class OidcClient:
         """Return whether a token is older than the Unix time `since`, and may work only once."""
         state = msgspec.msgpack.decode(token, type=RefreshState)
         return state.rotates and state.issued_at_s < since
+
+    async def probe(self) -> None:
+        """Clear a `problem` with the discovery document once the provider serves it again."""
+        if self.problem is None or not self._has_failed_discovery:
+            return
+        with suppress(SsoProviderError):
+            await self.discover()
+            self._health.record_success(self._clock.now())
 
     async def find_outage(self) -> str:
         """Return why logins fail, as far as that is known without a token."""
@@ -361,11 +371,12 @@ class OidcClient:
         return info
 
     @contextmanager
-    def _track_health(self) -> Generator[None]:
+    def _track_health(self, *, is_discovery: bool = False) -> Generator[None]:
         """Set `problem` after a failure that needs the operator, or after a long outage."""
         try:
             yield
         except SsoProviderError as error:
+            self._has_failed_discovery = is_discovery
             problem = AlertText(f"Logins with {self.name} fail. {error}", "")
             self._health.record_failure(error.failure, problem, self._clock.now())
             raise

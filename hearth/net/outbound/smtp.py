@@ -78,6 +78,10 @@ _HEADER_POLICY = _BODY_POLICY.clone(max_line_length=900)
 _ADDRESS = re.compile(r"[^\s<>@]+@[^\s<>@]+")
 
 
+PROBE_INTERVAL_S = 900.0
+"""The wait after a failed probe. Providers block clients that often send a wrong password."""
+
+
 class SmtpSettings(Struct, frozen=True, kw_only=True):
     """The `[mail]` settings needed for sending. `name` is this server's name."""
 
@@ -99,11 +103,15 @@ class SmtpMailer:
         self._now = now
         # Loading the system certificates takes 20 ms, so all connections share one context.
         self._tls = None if settings.tls == "none" else ssl.create_default_context()
+        self._is_trust_stale = False
         self._paused_until = 0.0
         self._backoff_s = INITIAL_BACKOFF_S
         self._pause_reason = ""
         self._digests_paused_until = 0.0
         self._rejected: set[str] = set()
+        self._has_logged_in = False
+        """Whether the last email got past the login, so that a probe would prove nothing."""
+        self._probe_at = 0.0
         self.health = ServiceHealth()
 
     @property
@@ -130,9 +138,11 @@ class SmtpMailer:
         to = deliverable_email(email.to)
         options = [] if to.isascii() else ["SMTPUTF8"]
         client = self._create_client(CONNECT_TIMEOUT_S)
+        self._has_logged_in = False
         try:
             async with asyncio.timeout(SEND_TIMEOUT_S):
-                await client.connect()
+                await self._connect(client)
+                self._has_logged_in = True
                 if options and not await _has_smtputf8(client):
                     return _undeliverable(
                         f"{self.endpoint} lacks SMTPUTF8, which this address needs."
@@ -160,12 +170,35 @@ class SmtpMailer:
         """Connect and log in without sending anything. Return the problem, or ""."""
         client = self._create_client(CHECK_TIMEOUT_S)
         try:
-            await client.connect()
+            await self._connect(client)
         except (SMTPException, OSError, ValueError) as error:
             return self._explain_error(error)
         finally:
             await _disconnect(client)
         return ""
+
+    async def probe(self) -> None:
+        """Clear the alert if the login works, unless the server has rejected an email after it."""
+        if self._has_logged_in or self._now() < self._probe_at:
+            return
+        if await self.check():
+            self._probe_at = self._now() + PROBE_INTERVAL_S
+        elif not self._has_logged_in:
+            self._paused_until = 0.0
+            self.health.record_success(self._now())
+
+    async def _connect(self, client: SMTP) -> None:
+        if self._is_trust_stale and self._tls is not None:
+            self._is_trust_stale = False
+            await asyncio.to_thread(self._tls.load_default_certs)
+        try:
+            await client.connect()
+        except (SMTPException, OSError) as error:
+            causes = _exception_chain(error)
+            if any(isinstance(cause, ssl.SSLCertVerificationError) for cause in causes):
+                # The operator may install the missing CA before the next attempt.
+                self._is_trust_stale = True
+            raise
 
     def build_message(self, email: OutgoingEmail) -> bytes:
         """Build the MIME message. Raises ValueError if an address is invalid."""

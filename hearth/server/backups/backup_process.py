@@ -74,6 +74,18 @@ async def run_backup(
     return report
 
 
+def is_test_due(records: Sequence[BackupRecord], days: int, now: datetime) -> bool:
+    """Return whether the next backup needs a test restore, with one every `days`."""
+    if not days:
+        return False
+    for record in reversed(records):
+        if record.faults:  # Only a test that passes clears the alert.
+            return True
+        if record.tested_at is not None:
+            return not timedelta() <= now - record.tested_at < timedelta(days=days) - _TEST_SLACK
+    return True
+
+
 def _require_outside_data_dir(request: BackupRequest) -> None:
     destination = request.settings.place or ""
     if destination.startswith("/") and Path(destination).resolve().is_relative_to(
@@ -137,8 +149,9 @@ class _BackupRun:
             with suppress(RepositoryError):
                 await self._prune(spare=uploader.referenced_files())
         number = parse_backup_number(contents.names[-1]) + 1 if contents.names else 1
+        is_tested = request.test or is_test_due(older, request.settings.test_days, self._now)
         # The test key exists only in this process, so the server cannot decrypt the archive later.
-        test_key = age.generate_private_key() if request.test or self._is_test_due(older) else None
+        test_key = age.generate_private_key() if is_tested else None
         more_keys = [] if test_key is None else [age.derive_public_key(test_key)]
         try:
             record = await uploader.upload(f"{self._now.date()}.{number}", self._now, more_keys)
@@ -171,13 +184,6 @@ class _BackupRun:
             )
         copier = FileCopier(self._work_dir, reserve_bytes=storage.reserve_bytes)
         return BackupUploader(self._repository, folder, manifest, self._keys, copier, bucket)
-
-    def _is_test_due(self, records: Sequence[BackupRecord]) -> bool:
-        days = self._request.settings.test_days
-        tests = [record.tested_at for record in records if record.tested_at is not None]
-        if not days or not tests:
-            return bool(days)
-        return not timedelta() <= self._now - tests[-1] < timedelta(days=days) - _TEST_SLACK
 
     async def _test_restore(self, uploader: BackupUploader, record: BackupRecord, key: str) -> None:
         """Test-restore the new backup, and upload any corrupt files again."""

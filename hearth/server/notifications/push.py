@@ -1,14 +1,17 @@
 """Sets up the push transports."""
 
 import logging
+from functools import partial
+from pathlib import Path
 from urllib.parse import urlsplit
 
 from hearth.actions.notifications.push.devices import DeliveryRecorder
 from hearth.config import Config
 from hearth.core.operator.models import AlertText
-from hearth.net.outbound.push.fcm import read_service_account
+from hearth.net.outbound.push.fcm import ServiceAccount, read_service_account
 from hearth.net.outbound.push.ipc import PushSenderConfig
 from hearth.net.outbound.push.sender import PushSender
+from hearth.runtime.periodic import run_periodically
 from hearth.runtime.runtime import Runtime
 from hearth.server.notifications.push_alerts import AlertingTransport
 from hearth.server.operator.service_alerts import alert_reporter
@@ -16,50 +19,76 @@ from hearth.server.operator.service_alerts import alert_reporter
 logger = logging.getLogger(__name__)
 
 
+ACCOUNT_POLL_INTERVAL_S = 10.0
+"""How often the Firebase service account file is read again."""
+
+
 def configure_push(config: Config, runtime: Runtime) -> PushSender:
     """Fill `runtime.notifications.push_transports` with the push services.
 
     Close the returned sender at the end.
     """
-    sender, names = _open_sender(config, runtime)
-    transport = AlertingTransport(runtime, sender, config.outside.allowed_hosts)
-    runtime.notifications.push_transports |= dict.fromkeys(
-        names, DeliveryRecorder(runtime).wrap(transport)
-    )
-    runtime.notifications.start_sender = sender.start
-    problem = None
-    if config.push.fcm_account is not None and "gcm" not in names:
-        problem = AlertText(
-            f"{config.push.fcm_account} is not a readable Firebase service account file.",
-            "Check push.fcm_account, and restart the server.",
-        )
-    alert_reporter(runtime, "push-firebase")(problem)
-    return sender
+    services = _PushServices(config, runtime)
+    runtime.notifications.start_sender = services.sender.start
+    if (file := config.push.fcm_account) is None:
+        alert_reporter(runtime, "push-firebase")(None)
+    else:
+        load = partial(services.load_account, file)
+        load()
+        reloads = run_periodically("firebase-account", ACCOUNT_POLL_INTERVAL_S, load)
+        runtime.tasks.start(reloads, name="firebase-account")
+    return services.sender
 
 
-def _open_sender(config: Config, runtime: Runtime) -> tuple[PushSender, list[str]]:
-    """Return this process's sender, and the names of the transports that it supports."""
-    push, account = config.push, None
-    if push.fcm_account is not None:
+class _PushServices:
+    """This process's sender, and the Firebase account that it uses."""
+
+    def __init__(self, config: Config, runtime: Runtime) -> None:
+        self._config = config
+        self._runtime = runtime
+        self._account: ServiceAccount | None = None
+        self._has_failed = False
+        self.sender = PushSender(self._build_sender_config)
+        alerting = AlertingTransport(runtime, self.sender, config.outside.allowed_hosts)
+        self._transport = DeliveryRecorder(runtime).wrap(alerting)
+        for name in ("web_push", "unified_push"):
+            runtime.notifications.push_transports[name] = self._transport
+
+    def load_account(self, file: Path) -> None:
+        """Use the account in a file if it is new. An unusable file leaves a working one in use."""
+        report = alert_reporter(self._runtime, "push-firebase")
         try:
-            account = read_service_account(push.fcm_account)
+            account = read_service_account(file, self._account)
         except (OSError, ValueError) as error:
-            logger.error("could not load Firebase service account file=%s reason=%s",
-                         push.fcm_account, error)  # fmt: skip
+            if not self._has_failed:
+                logger.error(
+                    "could not load Firebase service account file=%s reason=%s", file, error
+                )
+            self._has_failed = True
+            if self._account is None:
+                text = f"{file} is not a readable Firebase service account file."
+                report(AlertText(text, "Fix the file. Hearth loads it automatically."))
+            return
+        self._has_failed = False
+        if account != self._account:
+            self._account = account
+            self.sender.reload()
+            self._runtime.notifications.push_transports["gcm"] = self._transport
+            report(None)
 
-    def begin() -> PushSenderConfig:
+    def _build_sender_config(self) -> PushSenderConfig:
+        config = self._config
+        settings = self._runtime.settings
         return PushSenderConfig(
-            key=runtime.settings.key,
-            origin=runtime.settings.origin,
-            contact=runtime.settings.push_contact,
-            text=push.content,
-            account=account,
+            key=settings.key,
+            origin=settings.origin,
+            contact=settings.push_contact,
+            text=config.push.content,
+            account=self._account,
             allowed_hosts=config.outside.allowed_hosts,
             proxy=config.outside.proxy,
             level=logging.getLogger("hearth").getEffectiveLevel(),
         )
-
-    return PushSender(begin), ["web_push", "unified_push", *(() if account is None else ("gcm",))]
 
 
 def get_push_contact(config: Config) -> str | None:

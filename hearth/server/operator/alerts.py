@@ -21,7 +21,7 @@ POLL_INTERVAL_S = 60.0
 """Interval of the job while no alert changes."""
 
 HYSTERESIS = 1.1
-"""The low-space alert clears at this multiple of the threshold that raised it."""
+"""The low-space alert clears at this multiple of the margin above the reserve."""
 
 DISK_FULL_ALERT, DISK_LOW_ALERT = "disk-full", "disk-low"
 
@@ -61,7 +61,8 @@ async def check_disk_space(runtime: Runtime) -> None:
     was_low = any(
         alert.key in (DISK_FULL_ALERT, DISK_LOW_ALERT) for alert in runtime.alerts.active()
     )
-    low = low_space_threshold(total, reserve) * (HYSTERESIS if was_low else 1)
+    margin = low_space_threshold(total, reserve) - reserve
+    low = reserve + margin * (HYSTERESIS if was_low else 1)
     key = DISK_FULL_ALERT if free < reserve else DISK_LOW_ALERT if free < low else None
     for other in sorted({DISK_FULL_ALERT, DISK_LOW_ALERT} - {key}):
         await clear_alert(runtime, other)

@@ -28,18 +28,27 @@ def build_identity(server: ServerConfig) -> ServerIdentity:
 
 def load_icon(server: ServerConfig) -> bytes | None:
     """Return the operator's image, if there is a usable one."""
-    return _read_icon(server.icon) if server.icon else parse_data_uri(server.icon_data or "")
+    if server.icon is None:
+        return parse_data_uri(server.icon_data or "")
+    try:
+        return _read_icon(server.icon)
+    except OSError as error:
+        _warn_once(server.icon, str(error.strerror))
+    except ValueError as error:
+        _warn_once(server.icon, str(error))
+    return None
 
 
 @cache
-def _read_icon(path: Path) -> bytes | None:
-    try:
-        with path.open("rb") as file:
-            image = file.read(MAX_ICON_FILE_BYTES + 1)
-    except OSError as error:
-        logger.warning("server.icon ignored path=%s reason=%s", path, error.strerror)
-        return None
+def _read_icon(path: Path) -> bytes:
+    """Return the image in a file. Raises OSError and ValueError, which are not cached."""
+    with path.open("rb") as file:
+        image = file.read(MAX_ICON_FILE_BYTES + 1)
     if len(image) > MAX_ICON_FILE_BYTES or sniff_image_type(image) is None:
-        logger.warning("server.icon ignored: use a PNG, JPEG or WebP image of at most 4 MiB")
-        return None
+        raise ValueError("use a PNG, JPEG or WebP image of at most 4 MiB")
     return image
+
+
+@cache
+def _warn_once(path: Path, reason: str) -> None:
+    logger.warning("server.icon ignored path=%s reason=%s", path, reason)

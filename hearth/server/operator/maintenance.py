@@ -8,6 +8,7 @@ from importlib import import_module
 import msgspec
 from msgspec import Struct
 
+from hearth.actions.operator.alerts import clear_alert
 from hearth.core.cluster.status import ClusterStatus
 from hearth.core.notifications.email.templates import render_email, truncate_line
 from hearth.core.operator.maintenance import (
@@ -170,6 +171,7 @@ class MaintenanceService:
         sent = await server.send(render_email(address, f"Test email from {name}", [text]))
         if sent.result != "sent":
             return TaskFinding("mail", "trouble", sent.reason)
+        await clear_alert(self._runtime, "mail")
         text = f"{server.endpoint} accepted the email. Check the inbox and the spam folder."
         return TaskFinding("mail", "ok", text)
 

@@ -27,14 +27,16 @@ from hearth.core.messages.files.image_processor import InvalidImageError
 from hearth.core.messages.files.images import parse_data_uri
 from hearth.core.operator.maintenance import SettingInfo, SettingList, StoredSettings
 from hearth.core.operator.stored_settings import decrypt_settings, encrypt_settings
+from hearth.runtime.periodic import supervise
 from hearth.runtime.runtime import Runtime
+from hearth.server.operator.identity import build_identity, load_icon
 from hearth.server.runtime_settings import build_runtime_settings
 from hearth.util.urls import may_contain_secret
 
 logger = logging.getLogger(__name__)
 
 RETRY_DELAY_S = 5.0
-"""Delay after a failed read of the stored settings."""
+"""Delay after a failed read of the stored settings or the icon."""
 
 _LIVE_FIELDS = (
     "name", "scale", "registration", "application_creators", "applications_per_person",
@@ -79,7 +81,22 @@ class LiveSettings:
         await live._read()
         live.initial = live.config
         runtime.settings.push_contact = build_runtime_settings(live.config, b"").push_contact
+        if base.server.icon is not None and runtime.settings.icon is None:
+            runtime.tasks.start(live._retry_icon(), name="icon")
         return live
+
+    async def _retry_icon(self) -> None:
+        """Load the icon file once the operator has fixed it."""
+        settings = self._runtime.settings
+
+        async def load() -> None:
+            if (icon := await asyncio.to_thread(load_icon, self.config.server)) is not None:
+                settings.icon = icon
+                settings.identity = build_identity(self.config.server)
+
+        await supervise(
+            "icon", load, RETRY_DELAY_S, delay_s=RETRY_DELAY_S, until=lambda: bool(settings.icon)
+        )
 
     async def catch_up(self) -> None:
         """Apply a change that a worker has missed while it had no leader."""

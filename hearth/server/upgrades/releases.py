@@ -86,6 +86,13 @@ async def offer_checks(runtime: Runtime, url: str | None) -> None:
         await raise_alert(runtime, OPT_IN_ALERT, text, f"Turn them on, or set updates.url to {url}")
 
 
+async def clear_outdated_notice(runtime: Runtime) -> None:
+    """Clear an update alert that another version has raised, without asking for releases."""
+    for alert in runtime.alerts.active():
+        if alert.key == UPDATE_ALERT and not alert.text.endswith(f" {__version__}."):
+            await clear_alert(runtime, UPDATE_ALERT)
+
+
 class UpdateChecker:
     """Tracks the latest known release."""
 
@@ -127,6 +134,7 @@ class UpdateChecker:
             except ReleaseFetchError as error:
                 logger.warning("update check failed reason=%s", error)
                 self._failure = str(error)
+                await clear_outdated_notice(runtime)
                 return [TaskFinding("versions", "trouble", str(error), "Correct the URL.")]
             self._failure, self._newer = (
                 None,

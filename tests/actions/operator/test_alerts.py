@@ -6,23 +6,34 @@ from collections.abc import AsyncGenerator
 from pathlib import Path
 
 import pytest
+from msgspec.structs import replace
 
+from hearth import __version__
 from hearth.actions.operator.alert_emails import email_alerts
 from hearth.actions.operator.alerts import clear_alert, flush_alerts, raise_alert
 from hearth.actions.users.email_queue import send_due_emails
 from hearth.config import Config
 from hearth.config.sections import PushConfig
 from hearth.core.errors import INVALID_ACCOUNT_TYPE, UNAUTHORIZED
+from hearth.core.notifications.email.ports import OutgoingEmail
+from hearth.core.operator.disk_space import MARGIN_BYTES
 from hearth.core.operator.events import ServerAlertsUpdate
+from hearth.core.operator.models import AlertText
 from hearth.core.ports.errors import StorageOpenError
 from hearth.core.users.models import User
 from hearth.net.outbound.smtp import SmtpMailer, SmtpSettings
 from hearth.runtime.state.alerts import REPORT_TTL_S, TASK_REPORT_TTL_S, AlertState
-from hearth.server.notifications.push import configure_push
+from hearth.server.notifications import push
 from hearth.server.operator.alerts import check_disk_space
 from hearth.server.operator.service_alerts import check_services
+from hearth.server.operator.service_probes import probe_services
 from hearth.server.operator.task_alerts import TaskReporter
-from hearth.server.upgrades.releases import OPT_IN_ALERT, offer_checks
+from hearth.server.upgrades.releases import (
+    OPT_IN_ALERT,
+    clear_outdated_notice,
+    format_update_notice,
+    offer_checks,
+)
 from hearth.store.health import StoreHealth
 from hearth.store.sql.database import SqlConnection
 from tests.support.actions.app import ANN, BOB, AppHarness
@@ -200,7 +211,11 @@ async def test_an_alert_works_while_the_disk_is_full(
     assert stored.mailed_at_ms == app.coordinator.wall_ms()
 
 
-async def test_the_disk_raises_and_clears_alerts(app: AppHarness, tmp_path: Path) -> None:
+async def test_the_disk_raises_and_clears_alerts(
+    app: AppHarness, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    free = 500 << 30
+    monkeypatch.setattr(shutil, "disk_usage", lambda path: (2 * free, free, free))
     settings = app.coordinator.settings
     settings.data = tmp_path
 
@@ -210,9 +225,10 @@ async def test_the_disk_raises_and_clears_alerts(app: AppHarness, tmp_path: Path
         return [thread.key for thread in app.coordinator.alerts.active()]
 
     assert await keys(1 << 60) == ["disk-full"]
-    # After an alert, the disk must have a tenth more space than the limit.
-    assert await keys(int(shutil.disk_usage(tmp_path).free * 0.91)) == ["disk-low"]
-    assert await keys(-(1 << 40)) == []
+    # After an alert, the disk needs a tenth more than the margin, however large the reserve is.
+    assert await keys(free - int(1.05 * MARGIN_BYTES)) == ["disk-low"]
+    assert await keys(free - int(1.15 * MARGIN_BYTES)) == []
+    assert await keys(free - int(1.05 * MARGIN_BYTES)) == []
 
 
 def keys(app: AppHarness) -> set[str]:
@@ -239,14 +255,53 @@ async def test_the_alert_of_a_former_bucket_ends(app: AppHarness) -> None:
     await wait_until(lambda: not keys(app))
 
 
-async def test_a_repaired_firebase_account_ends_its_alert(app: AppHarness, tmp_path: Path) -> None:
+async def test_a_repaired_firebase_account_ends_its_alert(
+    app: AppHarness, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(push, "ACCOUNT_POLL_INTERVAL_S", 0.01)
     file = tmp_path / "firebase.json"
-    config = Config(push=PushConfig(fcm_account=file))
-    await configure_push(config, app.coordinator).close()
+    sender = push.configure_push(Config(push=PushConfig(fcm_account=file)), app.coordinator)
     await wait_until(lambda: keys(app) == {"push-firebase"})
+    sender.start()
+    await wait_until(lambda: sender._writer)
     file.write_text(json.dumps(FakeFcm(set()).account("http://127.0.0.1")))
-    await configure_push(config, app.coordinator).close()
     await wait_until(lambda: not keys(app))
+    assert "gcm" in app.coordinator.notifications.push_transports
+    await wait_until(lambda: sender._task is None)  # That process didn't know the account.
+    await sender.close()
+
+
+async def test_the_mail_alert_ends_without_another_email(app: AppHarness, box: Mailbox) -> None:
+    runtime = app.coordinator
+    account = SmtpSettings(
+        server="127.0.0.1", port=box.port, tls="none", sender="hearth@mail.test", name="Den"
+    )
+    await raise_alert(runtime, "mail", "Email is not delivered.", "Fix it.")
+
+    async def probe(mailer: SmtpMailer) -> None:
+        runtime.email.mailer = mailer
+        mailer.health.connect(reports.append)
+        await probe_services(runtime)
+
+    reports: list[AlertText | None] = []
+    await probe(SmtpMailer(replace(account, tls="starttls")))
+    assert reports == []
+    # A login that works says nothing about a rejection that came after it.
+    box.answer = "554 5.7.1 Relay access denied"
+    rejected = SmtpMailer(account)
+    await rejected.send(OutgoingEmail(to=ADDRESS, subject="Hi", text="Hi"))
+    await probe(rejected)
+    assert None not in reports
+    await probe(SmtpMailer(account))
+    assert reports[-1] is None
+
+
+async def test_an_update_alert_ends_with_the_upgrade_even_offline(app: AppHarness) -> None:
+    current = format_update_notice("99.0.0")
+    for text, expected in ((current, {"update"}), (current.replace(__version__, "0.0.1"), set())):
+        await raise_alert(app.coordinator, "update", text, "Upgrade.")
+        await clear_outdated_notice(app.coordinator)
+        assert keys(app) == expected
 
 
 async def test_an_alert_stays_while_any_node_has_the_problem(app: AppHarness) -> None:

@@ -1,4 +1,4 @@
-"""HTTPS heals once the clock is right, or another cause of a failure is gone."""
+"""A server heals once the clock is right, or another cause of a failure is gone."""
 
 import socket
 import ssl
@@ -7,10 +7,12 @@ from collections.abc import AsyncGenerator
 from contextlib import asynccontextmanager
 from pathlib import Path
 
+import aiohttp
 import pytest
 from cryptography import x509
 
 from hearth.config.derived import ISSUED_CERT_FILE
+from hearth.core.users.default_avatars import default_avatar
 from hearth.net.rest.trust_page import CA_FILE
 from hearth.net.tls import local_ca
 from hearth.net.tls.local_ca import LocalCa
@@ -191,3 +193,18 @@ async def test_the_redirect_port_is_opened_once_it_is_free(tmp_path: Path) -> No
             await server.run_until(time.time() + 120)
             socket.create_connection(("127.0.0.1", port)).close()
     assert server.log.read_text().count("could not listen") == 1
+
+
+async def test_an_icon_that_was_missing_is_loaded_later(tmp_path: Path) -> None:
+    icon = tmp_path / "icon.png"
+    async with booted(tmp_path / "data", time.time(), HEARTH_SERVER_ICON=str(icon)) as server:
+        before = await read_page(server)
+        icon.write_bytes(default_avatar(0))
+        await server.run_until(time.time() + 60)
+        assert await read_page(server) != before
+    assert server.log.read_text().count("server.icon ignored") == 1
+
+
+async def read_page(server: SimulatedServer) -> str:
+    async with aiohttp.ClientSession() as http, http.get(server.url) as response:
+        return await response.text()

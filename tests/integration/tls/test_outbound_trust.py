@@ -9,9 +9,12 @@ import pytest
 from aiohttp import ClientConnectorCertificateError, web
 from aiohttp.test_utils import RawTestServer
 
-from hearth.net.outbound import policy, releases
+from hearth.net.outbound import policy, releases, trust
+from hearth.net.outbound.smtp import SmtpMailer, SmtpSettings
 from hearth.net.outbound.trust import LazyTrust
+from hearth.net.tls.local_ca import LocalCa
 from tests.support.cli import hearth
+from tests.support.services.smtp import mailbox
 
 
 async def respond(request: web.BaseRequest) -> web.Response:
@@ -50,3 +53,26 @@ async def test_only_the_configured_authorities_are_trusted(
             await fetch("other.test")
     finally:
         await server.close()
+
+
+async def test_a_ca_that_is_installed_after_a_failure_is_trusted(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    both, root = tmp_path / "both.pem", tmp_path / "root.pem"
+    both.write_bytes(b"".join(LocalCa.create(root, "127.0.0.1").issue(["127.0.0.1"])))
+    tls = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH)
+    tls.load_cert_chain(both)
+    monkeypatch.setenv("SSL_CERT_FILE", str(tmp_path / "bundle.pem"))
+    monkeypatch.setattr(trust, "RELOAD_INTERVAL_S", 0)
+    monkeypatch.setattr(releases, "SYSTEM_TRUST", LazyTrust())
+    server = RawTestServer(respond)
+    await server.start_server(ssl=tls)
+    async with server, mailbox(tls_context=tls) as box, releases._create_session(None, 60) as http:
+        account = SmtpSettings(server="127.0.0.1", port=box.port, sender="a@mail.test", name="Den")
+        mailer = SmtpMailer(account)
+        assert await mailer.check()
+        with pytest.raises(ClientConnectorCertificateError):
+            await http.get(server.make_url("/"))
+        root.rename(tmp_path / "bundle.pem")
+        assert await mailer.check() == ""
+        assert (await http.get(server.make_url("/"))).status == 204

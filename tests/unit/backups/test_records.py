@@ -12,6 +12,7 @@ from hearth.config import ConfigError, load
 from hearth.config.sections import BackupsConfig
 from hearth.core.backups.manifest import FileDigest
 from hearth.core.backups.retention import BackupRecord, RetentionPolicy, find_expired
+from hearth.server.backups.backup_process import is_test_due
 from hearth.server.backups.schedule import last_due
 
 START = datetime(2026, 1, 1, 3, tzinfo=UTC)
@@ -120,3 +121,20 @@ def test_the_doctor_judges_ages(records: list[BackupRecord], day: int, states: l
     found = evaluate_backups(BackupsConfig(place="/b"), records, START.timestamp() + day * 86_400)
     assert [item.state for item in found] == states
     assert all(item.todo for item in found if item.state != "ok")
+
+
+@pytest.mark.parametrize(("day", "state"), [(13, "ok"), (15, "warning")])
+def test_the_doctor_follows_a_weekly_cron_job(day: int, state: str) -> None:
+    records = [record(1, 0, tested_at=START), record(2, 7, tested_at=START + timedelta(7))]
+    wall = START.timestamp() + day * 86_400
+    found = evaluate_backups(BackupsConfig(place="/b", at=()), records, wall)
+    assert [item.state for item in found] == [state, "ok"]
+
+
+@pytest.mark.parametrize(("faults", "is_due"), [((), False), (("damaged",), True)])
+def test_a_failed_test_restore_is_repeated_with_the_next_backup(
+    faults: tuple[str, ...], is_due: bool
+) -> None:
+    records = [record(1, 0, tested_at=START, faults=faults), record(2, 0.5)]
+    assert is_test_due(records, 7, START + timedelta(1)) == is_due
+    assert not is_test_due(records, 0, START + timedelta(1))

@@ -142,3 +142,18 @@ async def test_a_multi_tenant_issuer_gets_advice(idp: Provider) -> None:
     idp.script[DISCOVERY] = [(200, idp.description() | {"issuer": "https://x/{tenantid}/v2.0"})]
     with pytest.raises(SsoProviderError, match="TENANT_ID"):
         await idp.client.login_url(VISIT)
+
+
+async def test_a_probe_ends_only_a_problem_that_it_can_see(idp: Provider) -> None:
+    idp.script[DISCOVERY] = [(404, {})] * 2
+    with pytest.raises(SsoProviderError):
+        await idp.client.login_url(VISIT)
+    await idp.client.probe()
+    assert idp.client.problem
+    await idp.client.probe()
+    assert idp.client.problem is None
+    idp.script["/token"] = [(401, {"error": "invalid_client"})] * 2
+    with pytest.raises(SsoProviderError):
+        await idp.log_in()
+    await idp.client.probe()
+    assert idp.client.problem

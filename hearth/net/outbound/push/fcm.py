@@ -73,10 +73,11 @@ class _ErrorResponse(Struct):
     error: _Error
 
 
-def read_service_account(file: Path) -> ServiceAccount:
+def read_service_account(file: Path, known: ServiceAccount | None = None) -> ServiceAccount:
     """Return the service account in a file. Raises OSError, and ValueError for other content."""
     account = msgspec.json.decode(file.read_bytes(), type=ServiceAccount)
-    _load_private_key(account)
+    if account != known:  # Validating an RSA key takes tens of milliseconds.
+        _load_private_key(account)
     return account
 
 

@@ -49,12 +49,19 @@ class PushSender:
         self._task: asyncio.Task[None] | None = None
         self._silent_checks = 0
         self._start_at = 0.0
+        self._is_reloading = False
         self._closed = False
 
     def start(self) -> None:
         """Start the process, unless it is running."""
         if self._task is None and not self._closed:
             self._task = asyncio.get_running_loop().create_task(self._run(), name="push-process")
+
+    def reload(self) -> None:
+        """End the process if it has its configuration already. The next one gets the new one."""
+        if self._writer is not None:
+            self._is_reloading = True
+            self._writer.transport.abort()
 
     async def send(self, device: Device, notification: Notification) -> DeliveryResult:
         """Send a notification to one device."""
@@ -124,8 +131,9 @@ class PushSender:
                 if watchdog is not None:
                     watchdog.cancel()
                 code = await child_process.stop(process)
-                if not self._closed:
+                if not self._closed and not self._is_reloading:
                     logger.error("push process exited code=%d", code)
+                self._is_reloading = False
 
     def _handle_response(self, data: bytes) -> None:
         self._silent_checks = 0
