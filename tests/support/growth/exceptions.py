@@ -89,7 +89,7 @@ UNMEASURED = {
         create_recovery_key, delete_alert, download_guild_export, get_my_oauth2_authorization,
         get_openid_connect_userinfo, get_sticker_pack, get_voice_remote_status, login_with_code,
         login_with_passkey, prove_with_passkey, register_with_passkey, resend_verification,
-        send_voice_remote_signal, start_passkey_signup, verify_email
+        send_voice_remote_signal, start_passkey_signup, take_account_back, verify_email
     """,
     "It wraps an operation that is measured.": "call_in_console, export_guild_for_download",
     "It keeps the state of a call in memory, by its ID.": """
