@@ -32,7 +32,7 @@ from tests.support.actions.threads import (
 )
 from tests.support.actions.undo import set_mod_permissions, undo
 from tests.support.actions.webhooks import Hook
-from tests.support.harness import poll_until, wait_until
+from tests.support.harness import wait_until
 
 assert folder
 assert phones
@@ -197,11 +197,8 @@ async def test_a_ban_removes_a_forum_post_among_many_conversations(app: AppHarne
     post_id = await start_thread(app, BOB, channel_id=forum_id, message={"content": "spam"})
     body = {"delete_message_seconds": 3600}
     await app.call("ban_user_from_guild", ANN, body, guild_id=GUILD, user_id=BOB)
-
-    async def is_removed() -> bool:
-        return (await app.snapshot()).channel(post_id) is None
-
-    await poll_until(is_removed)
+    guild = await app.leader.load_aggregate(GUILD)
+    await wait_until(lambda: guild.snapshot.channel(post_id) is None)
 
 
 async def test_many_opened_archived_threads_do_not_pile_up(
