@@ -18,6 +18,7 @@ from yarl import URL
 from hearth.net.bot_relay.hosts import GATEWAY_URL, PATH_PREFIXES, RELAY_PARAMETER, parse_host
 from hearth.net.bot_relay.tokens import BotToken
 from hearth.net.bot_relay.upstream import Upstream
+from hearth.net.expect_continue import ContinuingHandler
 
 logger = logging.getLogger(__name__)
 
@@ -42,11 +43,16 @@ _DROPPED_HEADERS = re.compile(
 _WebSocket = web.WebSocketResponse | aiohttp.ClientWebSocketResponse
 
 
+class _HttpServer(web.Server):
+    def __call__(self) -> ContinuingHandler:
+        return ContinuingHandler(self, loop=self._loop, **self._kwargs)
+
+
 def create_http_server(
     handle: Callable[[web.BaseRequest], Awaitable[web.StreamResponse]],
 ) -> web.Server:
     """Return a protocol factory that leaves bodies alone, and logs no URLs."""
-    return web.Server(handle, handler_cancellation=True, auto_decompress=False, access_log=None)
+    return _HttpServer(handle, handler_cancellation=True, auto_decompress=False, access_log=None)
 
 
 class Relay:
@@ -218,8 +224,6 @@ async def _request_resume(request: web.BaseRequest) -> web.WebSocketResponse:
 async def _open_body(request: web.BaseRequest) -> bytes | aiohttp.StreamReader | None:
     if not request.body_exists:
         return None
-    if request.headers.get("Expect", "").lower() == "100-continue":
-        await request.writer.write(b"HTTP/1.1 100 Continue\r\n\r\n")
     is_small = 0 < (request.content_length or 0) <= MAX_BUFFERED_BYTES
     return await request.read() if is_small else request.content
 

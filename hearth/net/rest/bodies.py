@@ -19,6 +19,7 @@ from hearth.core.messages.files.blobs import CHUNK_BYTES
 from hearth.core.operations import Operation, RawBody
 from hearth.core.permissions import P
 from hearth.core.serialization import decode_query
+from hearth.net.expect_continue import withholds_body
 from hearth.net.rest.multipart import BoundedMultipartReader, read_text
 from hearth.net.rest.responses import JSON
 from hearth.net.rest.urlencoded import parse_form
@@ -95,6 +96,8 @@ async def _read_all(request: web.BaseRequest, max_bytes: int) -> bytes:
     content = request.content
     if content.is_eof() and content.total_bytes <= max_bytes:
         return content.read_nowait()  # Most bodies arrive together with their head.
+    if (request.content_length or 0) > max_bytes:
+        raise web.HTTPRequestEntityTooLarge(max_bytes)
     body = bytearray()
     async for chunk in content.iter_any():
         body += chunk
@@ -123,6 +126,8 @@ async def _read_multipart(
     check: PermissionCheck,
     decode: Decoder,
 ) -> tuple[Struct, Uploads]:
+    if operation.files and withholds_body(request):
+        await check(0)  # A worker would otherwise authorize the caller only at the first file.
     try:
         fields, files = await _read_parts(runtime, sender, request, operation, check)
     except (ValueError, AssertionError, LookupError, RuntimeError, HttpProcessingError):

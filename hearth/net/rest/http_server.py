@@ -15,8 +15,8 @@ from functools import partial
 from typing import Any, cast
 
 from aiohttp import web
-from aiohttp.web_protocol import RequestHandler
 
+from hearth.net.expect_continue import ContinuingHandler
 from hearth.net.proxies import normalize_ip, rate_limit_key
 from hearth.util.shared_counters import SharedCounter
 
@@ -285,7 +285,7 @@ def _switch_protocol(transport: asyncio.Transport, protocol: asyncio.Protocol, d
     protocol.data_received(data)
 
 
-class _AiohttpConnection(RequestHandler):
+class _AiohttpConnection(ContinuingHandler):
     """A connection that aiohttp serves, with its state at the last sweep."""
 
     __slots__ = (

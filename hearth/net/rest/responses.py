@@ -96,6 +96,11 @@ class _SingleWriteResponse(web.StreamResponse):
         self._keep_alive = not response.closes_connection
         self._response = response
 
+    def force_close(self) -> None:
+        """Close the connection after this response, and say so in its headers."""
+        super().force_close()
+        self._response.closes_connection = True
+
     async def prepare(self, request: web.BaseRequest) -> AbstractStreamWriter | None:
         """Write the whole response, honoring backpressure."""
         protocol = request.protocol
