@@ -5,12 +5,14 @@ cache of recently used blobs, which image processing reads from.
 """
 
 import asyncio
+import fcntl
 import hashlib
 import logging
 import math
+import os
 import sys
-from collections.abc import AsyncIterable, AsyncIterator, Awaitable, Callable
-from contextlib import suppress
+from collections.abc import AsyncGenerator, AsyncIterable, AsyncIterator, Awaitable, Callable
+from contextlib import asynccontextmanager, suppress
 from pathlib import Path
 
 from hearth.core.caches import BoundedDict
@@ -40,6 +42,14 @@ SIZE_CACHE_ENTRIES = 10_000
 
 MTIME_TOLERANCE_S = 60.0
 """An object that is this much newer than our last write was uploaded by another process."""
+
+MIN_DEDUPLICATED_BYTES = 256 << 10
+"""Smaller files are sent without asking whether the bucket has them, which would cost as much."""
+
+RETRY_WINDOW_S = 3600.0
+"""A file that comes again within this time is taken for a retry, and isn't sent again."""
+
+LOCK_POLL_INTERVAL_S = 0.1
 
 DAY_S = 86_400.0
 
@@ -107,15 +117,13 @@ class S3BlobStore:
         blob = await self._cache.put(chunks, max_bytes)
         hash = blob.hash
         known = hash in self._sizes
+        cached_at = self._wall()
         try:
-            # Most files are new, and then the process that deletes need not hear of them.
-            if self._hold == self.hold or await self._may_exist(hash):
-                await self._hold(hash)
-            # Upload even if it exists: that repairs corruption and refreshes the mtime.
-            await self._upload(blob)
+            await self._upload_once(blob)
         except BaseException:
             if not known:
-                eviction = asyncio.create_task(self._cache.delete(hash, math.inf))
+                # A later put of the same file still needs the local copy.
+                eviction = asyncio.create_task(self._cache.delete(hash, cached_at + 0.001))
                 self._evictions.add(eviction)
                 eviction.add_done_callback(self._evictions.discard)
             raise
@@ -123,6 +131,39 @@ class S3BlobStore:
         self.scrubber.record(hash.hex(), damaged=False)
         await self._trim_cache(blob.size)
         return blob
+
+    async def _upload_once(self, blob: Blob) -> None:
+        """Upload a cached file, unless another request has just done so."""
+        if blob.size < MIN_DEDUPLICATED_BYTES:
+            await self._hold_if_present(blob.hash)
+            await self._upload(blob)
+            return
+        async with _lock_file(await self._cache.local_path(blob.hash)) as has_waited:
+            may_exist = await self._hold_if_present(blob.hash)
+            # Upload an older object again: that repairs corruption and refreshes the mtime.
+            max_age_s = math.inf if has_waited else RETRY_WINDOW_S
+            if not (may_exist and await self._is_uploaded(blob, max_age_s)):
+                await self._upload(blob)
+
+    async def _hold_if_present(self, hash: bytes) -> bool:
+        """Protect a file from deletion, and return True, unless the bucket is known to lack it."""
+        # Most files are new, and then the process that deletes need not hear of them.
+        if self._hold != self.hold and not await self._may_exist(hash):
+            return False
+        await self._hold(hash)
+        return True
+
+    async def _is_uploaded(self, blob: Blob, max_age_s: float) -> bool:
+        name = blob.hash.hex()
+        if self.scrubber.is_damaged(name):
+            return False
+        try:
+            item = await self.bucket.head(blob_key(name))
+        except StorageUnavailableError:
+            return False
+        if item is None or item.size != blob.size:
+            return False
+        return abs(self._wall() - item.written_at) < max_age_s
 
     async def _upload(self, blob: Blob) -> None:
         name, had_checksums = blob.hash.hex(), self.bucket.checksums
@@ -331,6 +372,28 @@ class S3BlobStore:
         if known is None or item.written_at > known + MTIME_TOLERANCE_S:
             return item.written_at
         return known
+
+
+@asynccontextmanager
+async def _lock_file(path: str) -> AsyncGenerator[bool]:
+    """Lock a file against other tasks and workers. Yield whether one of them had the lock."""
+    descriptor = await asyncio.to_thread(os.open, path, os.O_RDONLY | os.O_CLOEXEC)
+    try:
+        has_waited = False
+        while not _try_lock(descriptor):
+            has_waited = True
+            await asyncio.sleep(LOCK_POLL_INTERVAL_S)
+        yield has_waited
+    finally:
+        os.close(descriptor)
+
+
+def _try_lock(descriptor: int) -> bool:
+    try:
+        fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
+    except BlockingIOError:
+        return False
+    return True
 
 
 async def verify_chunks(

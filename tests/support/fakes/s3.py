@@ -1,11 +1,13 @@
 """An S3 server in memory, whose replies a test can replace by those of a provider."""
 
+import asyncio
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
 
 from aiohttp import web
 from aiohttp.test_utils import RawTestServer
 
+from hearth.store.files.bucket import parse_blob_key
 from hearth.store.files.bucket_location import BucketLocation
 
 
@@ -25,6 +27,11 @@ class FakeS3:
         self.written: list[bytes] = []
         self.headers = {"ETag": '"1"', "Last-Modified": "Thu, 01 Jan 2026 00:00:00 GMT"}
         self.intercept: Callable[[web.BaseRequest], web.Response | None] = lambda _: None
+        self.requests: list[str] = []
+        """The method of each request for a file."""
+        self.uplink = asyncio.Event()
+        """While this is clear, files take their time to arrive."""
+        self.uplink.set()
         self._parts: dict[int, bytes] = {}
 
     def refuse(self, method: str, status: int, code: str = "", message: str = "") -> None:
@@ -37,6 +44,10 @@ class FakeS3:
 
     async def answer(self, request: web.BaseRequest) -> web.Response:
         key, body = request.path.removeprefix("/files").lstrip("/"), await request.content.read()
+        if parse_blob_key(key):
+            self.requests.append(request.method)
+            if request.method == "PUT":
+                await self.uplink.wait()
         if (reply := self.intercept(request)) is not None:
             return reply
         if not key:
