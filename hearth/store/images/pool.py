@@ -188,6 +188,14 @@ class ImagePool:
         request = {"do": action, "file": str(file), "into": str(into), **options}
         return await self._send(request, await asyncio.to_thread(os.path.getsize, file))
 
+    async def describe_image(self, hash: bytes) -> MediaInfo | None:
+        async with self._temp_file() as unused:
+            try:
+                described = await self._process_blob("clean", hash, into=str(unused))
+            except InvalidImageError:
+                return None
+        return msgspec.convert(described, MediaInfo)
+
     async def probe(self, hash: bytes) -> MediaInfo | None:
         try:
             return msgspec.convert(await self._process_blob("measure", hash), MediaInfo)

@@ -3,6 +3,7 @@
 from collections.abc import AsyncIterator
 from pathlib import Path
 from typing import Any
+from unittest.mock import patch
 
 import pytest
 
@@ -83,7 +84,8 @@ async def test_a_favorite_upload_outlives_its_url_but_not_its_message(app: AppHa
     assert (gif["title"], await served_type(app, gif["src"])) == ("wave.gif", "image/gif")
     assert (await app.call("list_my_gifs", ANN))["favorites"] == []
 
-    upload = await app.call("create_gif_upload", BOB, gif, channel_id=TEXT)
+    with patch.object(app.leader.blobs, "put", side_effect=AssertionError("stored again")):
+        upload = await app.call("create_gif_upload", BOB, gif, channel_id=TEXT)
     files = [{"id": 0, "uploaded_filename": upload["upload_filename"]}]
     (copy,) = (await post(app, attachments=files))["attachments"]
     assert (copy["filename"], copy["flags"]) == ("wave.gif", IS_ANIMATED)

@@ -37,7 +37,7 @@ from hearth.core.messages.files.attachments import (
     Upload,
     sign_attachment_path,
 )
-from hearth.core.messages.files.blobs import BlobTooLargeError
+from hearth.core.messages.files.blobs import BlobNotFoundError, BlobTooLargeError
 from hearth.core.messages.files.cdn_urls import FileLink, parse_file_link
 from hearth.core.messages.files.filenames import clean_title, file_title, url_filename
 from hearth.core.messages.files.image_processor import InvalidImageError
@@ -133,6 +133,28 @@ async def receive_upload(
     _check_type(runtime, part, filename, content.content_type)
     return Upload(
         part=part, filename=filename, blob=blob.hash, size=blob.size, **media_fields(content)
+    )
+
+
+async def reuse_as_upload(runtime: Runtime, user_id: int, part: str, file: StoredFile) -> Upload:
+    """Like `receive_upload`, for a stored image or video, whose bytes are not stored again.
+
+    Raises `BlobNotFoundError`.
+    """
+    if file.size > runtime.settings.media.file_bytes:
+        raise ApiError(FILE_TOO_LARGE)
+    _check_type(runtime, part, file.filename, file.content_type)
+    await charge_upload_quota(runtime, user_id, file.size)
+    if not await runtime.blobs.touch(file.blob):
+        raise BlobNotFoundError
+    is_image = file.content_type in IMAGE_MIME_TYPES.values()
+    describe = runtime.images.describe_image if is_image else runtime.images.probe
+    try:
+        content = await describe(file.blob) or MediaInfo(content_type=file.content_type)
+    except StorageError as error:
+        raise error.to_api_error() from error
+    return Upload(
+        part=part, filename=file.filename, blob=file.blob, size=file.size, **media_fields(content)
     )
 
 

@@ -8,8 +8,8 @@ from msgspec.structs import replace
 
 from hearth.actions.messages.files.attachments import (
     can_view_file,
-    receive_upload,
     require_caller_quota,
+    reuse_as_upload,
     visible_file,
 )
 from hearth.core.errors import (
@@ -137,10 +137,7 @@ async def create_gif_upload(scope: MessageScope, body: GifSource) -> GifUploadOb
     await require_copy_allowed(scope, file.channel_id, "src")
     quotas = await require_caller_quota(scope, file.size)
     try:
-        chunks = runtime.blobs.read(file.blob)
-        upload = await receive_upload(
-            runtime, user_id, "src", file.filename, file.content_type, chunks
-        )
+        upload = await reuse_as_upload(runtime, user_id, "src", file)
     except BlobNotFoundError:
         raise ApiError(UNKNOWN_GIF) from None
     pending = PendingUpload(

@@ -81,6 +81,10 @@ class MediaProcessor(Protocol):
         """
         ...
 
+    async def describe_image(self, hash: bytes) -> MediaInfo | None:
+        """Return what `store` has returned for a stored image, or None if it can't be decoded."""
+        ...
+
     async def probe(self, hash: bytes) -> MediaInfo | None:
         """Return type, length and size of a sound or video, or None if its headers are invalid."""
         ...
