@@ -59,6 +59,9 @@ class ApiError(Exception):
         return {"message": self.error.text, "code": self.error.code, **self.extra}
 
 
+ErrorRow = tuple[str, dict[str, Any], dict[str, str]]
+"""An `ApiError` between processes: its name, extra fields and headers."""
+
 # HTTP errors without a Discord code
 UNAUTHORIZED = ErrorSpec(
     0, 401, "401: Unauthorized", "Log in again, and send a valid token in the Authorization header."

@@ -13,7 +13,7 @@ from msgspec import Raw, Struct
 from msgspec.structs import force_setattr
 
 from hearth.core import errors
-from hearth.core.errors import ApiError
+from hearth.core.errors import ApiError, ErrorRow
 from hearth.core.guilds.members import Member
 from hearth.core.guilds.models import Snapshot
 from hearth.core.messages.files.attachments import Upload
@@ -60,7 +60,7 @@ class _RpcResponse(Struct, array_like=True):
 
     value: bytes | None
     limit: RateLimitStatus | None
-    refused: tuple[str, dict[str, Any], dict[str, str]] | None
+    refused: ErrorRow | None
     created: bool = False
     missing: int = 0
     gaps: str = ""
@@ -139,9 +139,20 @@ async def handle_call(
     )
 
 
+def pack_error(exc: ApiError) -> ErrorRow:
+    """Return an error in the form that another process can read."""
+    return _ERROR_NAMES[id(exc.error)], dict(exc.extra), dict(exc.headers)
+
+
+def unpack_error(row: ErrorRow) -> ApiError:
+    """Reverse `pack_error`."""
+    name, extra, headers = row
+    return ApiError(errors.ERRORS[name], extra, headers)
+
+
 def encode_error(exc: ApiError) -> bytes:
     """Serialize the rejection of a call."""
-    row = _ERROR_NAMES[id(exc.error)], dict(exc.extra), dict(exc.headers)
+    row = pack_error(exc)
     return _encode(_RpcResponse(None, exc.rate_limit, row, missing=exc.missing_permissions))
 
 
@@ -162,8 +173,7 @@ def decode_result(name: str, frame: bytes) -> OperationResult:
     """
     response = _decode_response(frame)
     if response.refused is not None:
-        row, extra, headers = response.refused
-        exc = ApiError(errors.ERRORS[row], extra, headers)
+        exc = unpack_error(response.refused)
         exc.rate_limit, exc.missing_permissions = response.limit, response.missing
         raise exc
     operation = OPERATIONS.get(name) or UNSUPPORTED[name]

@@ -229,7 +229,7 @@ class Runtime:
         self.claims = ClaimsRuntime()
         self.email = EmailState()
         self.exports = ExportState()
-        self.files = FileState()
+        self.files = FileState(blobs)
         self.huge_guilds = HugeGuildServices()
         self.imports = ImportsRuntime()
         self.interactions = InteractionState(metadata, tasks)

@@ -28,7 +28,12 @@ from hearth.server.optional_steps import run_optional
 from hearth.server.runtime_settings import build_runtime_settings
 from hearth.server.storage.admission import AdmittedData, Startup, admit_data, claim_log
 from hearth.server.storage.compaction import CompactFile, DataCompactor
-from hearth.server.storage.files import FileStorage, open_files, register_bucket_metrics
+from hearth.server.storage.files import (
+    FileStorage,
+    open_files,
+    open_upload_parts,
+    register_bucket_metrics,
+)
 from hearth.store.backups.online import OnlineBackupWriter
 from hearth.store.data_directory import POSTGRES_ID_FILE
 from hearth.store.files.disk import DiskBlobStore
@@ -50,6 +55,7 @@ class _Stores(Struct, frozen=True):
     index: FtsIndex
     shards: ShardDirectory
     files: FileStorage
+    parts: DiskBlobStore | None
     backups: OnlineBackupWriter
     images: ImagePool
 
@@ -117,6 +123,9 @@ async def _open_stores(startup: Startup, admitted: AdmittedData) -> _Stores:
     log = await claim_log(startup, admitted)
     files = await open_files(config, admitted.metadata, wall, admitted.keep_until)
     close_later(files.blobs.close)
+    parts = open_upload_parts(config, wall)
+    if parts is not None:
+        close_later(parts.close)
     shards.bucket = files.bucket
     backups = OnlineBackupWriter(
         data,
@@ -133,7 +142,7 @@ async def _open_stores(startup: Startup, admitted: AdmittedData) -> _Stores:
     close_later(cache.close)
     images = ImagePool(files.blobs, cache, data / "drafts", config.media.cache_bytes, reserve_bytes)
     close_later(images.close)
-    return _Stores(log, index, shards, files, backups, images)
+    return _Stores(log, index, shards, files, parts, backups, images)
 
 
 async def _create_id_generator(
@@ -167,6 +176,7 @@ async def _wire(
     compactable = _list_compactable(config, admitted, stores)
     runtime.messages.compactor = DataCompactor(config, runtime, compactable)
     stores.files.attach(runtime, config.storage)
+    runtime.files.store_parts_in(stores.parts)
     configure_imports(config, runtime)
     startup.stack.push_async_callback(
         run_optional,

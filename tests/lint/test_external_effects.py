@@ -24,7 +24,7 @@ DELETIONS = {
         "actions/messages/files/direct_uploads.py:_ingest",
         "actions/messages/files/direct_uploads.py:collect_direct_uploads",
         "actions/messages/files/garbage_collection.py:collect_blobs",
-        "actions/messages/files/resumable_uploads.py:_delete_parts",
+        "actions/messages/files/upload_parts.py:delete_parts",
         "actions/messages/indexing/snapshots.py:_delete_blobs",
         "actions/operator/export_files.py:remove_export",
         "actions/operator/export_files.py:sweep_exports",

@@ -53,6 +53,7 @@ DISK_CATEGORIES = {
     "search.db-wal": "search",
     "search.db-shm": "search",
     "blobs": "files",
+    "parts": "files",
     "cache": "cache",
     "recent": "cache",
 }

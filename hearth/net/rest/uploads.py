@@ -51,7 +51,7 @@ async def respond(runtime: Runtime, request: web.BaseRequest, address: str) -> w
         return web.Response(status=200)
     if method == "PUT":
         params = {"upload_filename": name, "address": address}
-        read = upload_reader(runtime, name, request.content.iter_any())
+        read = upload_reader(runtime, name, request.content.iter_any(), request.content_length)
         await dispatch_operation(runtime, operation_of(put_upload), ANONYMOUS, params, read=read)
         return web.Response(status=200)
     try:
@@ -60,6 +60,8 @@ async def respond(runtime: Runtime, request: web.BaseRequest, address: str) -> w
         raise _with_tus_headers(error.to_api_error()) from error
     except ApiError as error:
         raise _with_tus_headers(error) from None
+    if runtime.files.has_remote_parts:
+        headers["X-Hearth-Large-Chunks"] = "1"
     return web.Response(status=200 if method == "HEAD" else 204, headers=_TUS_HEADERS | headers)
 
 
@@ -91,7 +93,9 @@ async def _handle_tus(
     if offset == upload.offset and offset + (request.content_length or 0) > upload.length:
         raise ApiError(FILE_TOO_LARGE)
     read = partial(_read_body, request.content)
-    return _describe(await append_to_upload(runtime, name, offset, read, address))
+    is_async = "respond-async" in request.headers.get("Prefer", "")
+    upload = await append_to_upload(runtime, name, offset, read, address, is_async=is_async)
+    return _describe(upload)
 
 
 async def _read_body(content: StreamReader) -> bytes:

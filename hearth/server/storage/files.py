@@ -131,6 +131,17 @@ async def open_files(
     return FileStorage(DualWriteBlobStore(current, old, data), current, old, guard)
 
 
+def open_upload_parts(
+    config: Config, wall: Callable[[], float], temp_dir: str = "tmp"
+) -> DiskBlobStore | None:
+    """Open the local store for parts of uploads. A cluster has none: all its nodes need them."""
+    if config.cluster.address is not None:
+        return None
+    path = config.server.data / "parts"
+    reserve_bytes = config.storage.reserve_bytes
+    return DiskBlobStore(path, wall=wall, reserve_bytes=reserve_bytes, temp_dir=temp_dir)
+
+
 async def check_files(config: Config, *, has_files: bool) -> None:
     """Raise like `open_files`, but claim no bucket and begin no transfer."""
     from hearth.store.files.bucket import S3Bucket

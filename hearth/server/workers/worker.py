@@ -43,7 +43,7 @@ from hearth.server.run import LEADER_SOCKET
 from hearth.server.runtime_settings import build_runtime_settings
 from hearth.server.shutdown import StopSignal, drain_requests
 from hearth.server.storage.cache import save_sessions
-from hearth.server.storage.files import open_worker_files
+from hearth.server.storage.files import open_upload_parts, open_worker_files
 from hearth.server.storage.retry import connect_with_retry
 from hearth.server.workers.media_handover import MEDIA_SOCKET, media_handover
 from hearth.server.workers.partial_replicas import configure_worker, start_sweep
@@ -231,6 +231,9 @@ async def open_worker_runtime(
     files = open_worker_files(config, metadata, clock.wall, draft, leader.retain_blob)
     blobs = files.blobs
     stack.push_async_callback(run_optional, blobs.close)
+    parts = open_upload_parts(config, clock.wall, draft)
+    if parts is not None:
+        stack.push_async_callback(run_optional, parts.close)
     cache = DiskBlobStore(
         data / "cache", wall=clock.wall, reserve_bytes=reserve_bytes, temp_dir=draft
     )
@@ -253,6 +256,7 @@ async def open_worker_runtime(
         settings=build_runtime_settings(config, await asyncio.to_thread(load_secret_key, data)),
     )
     files.attach(runtime, config.storage)
+    runtime.files.store_parts_in(parts)
     runtime.operator.settings = await LiveSettings.open(config, runtime)
     start_gifs(runtime)
     return runtime

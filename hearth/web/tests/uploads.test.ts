@@ -27,8 +27,10 @@ vi.mock("../src/actions/messages/media/photos.ts", () => ({
 const offsets = new Map<string, number>();
 let announced = 0;
 let sentBytes = 0;
+let chunkCount = 0;
+let isCluster = false;
 /** What happens to the next requests. A cut or stalled one delivers half of its body. */
-let faults: ("cut" | "stall" | "lost response" | "new token" | number)[] = [];
+let faults: ("cut" | "stall" | "lost response" | "new token" | "busy" | number)[] = [];
 
 class FakeRequest {
   upload = {};
@@ -45,6 +47,7 @@ class FakeRequest {
     if (name === "Upload-Offset") this.offset = Number(value);
   }
   getResponseHeader(name: string) {
+    if (name === "X-Hearth-Large-Chunks") return isCluster ? "1" : null;
     if (name === "Tus-Resumable" && !offsets.has(this.url)) return "1.0.0";
     return this.status === 204 ? String(offsets.get(this.url)) : null;
   }
@@ -53,6 +56,12 @@ class FakeRequest {
     if (fault === "new token") offsets.delete(this.url);
     if (typeof fault === "number" || fault === "new token") {
       this.status = fault === "new token" ? 404 : fault;
+      return this.onload();
+    }
+    chunkCount += 1;
+    if (fault === "busy") {
+      offsets.set(this.url, this.offset + body.size - 1);
+      sentBytes += body.size - 1;
       return this.onload();
     }
     const size = fault === "cut" || fault === "stall" ? Math.floor(body.size / 2) : body.size;
@@ -82,6 +91,8 @@ beforeEach(() => {
   localStorage.clear();
   offsets.clear();
   sentBytes = 0;
+  chunkCount = 0;
+  isCluster = false;
   connectionIs("ready");
   restoreUploads("7");
   chooseOriginals(false);
@@ -117,12 +128,19 @@ test.each<[string, typeof faults, number]>([
   ["silent stalls", ["stall", "stall"], 500_000],
   ["the loss of the last response", ["lost response"], 1000],
   ["a restart and a conflict", ["cut", 502, 503, 409], 500_000],
+  ["a server that stores the file slowly", Array<"busy">(20).fill("busy"), 1000],
   ["a node without tus", [404], 500_000],
   ["a failure of an empty file", [502], 0],
 ])("each byte is sent once despite %s", async (_, plan, size) => {
   await start(plan, size);
   await wait(30_000);
   expect(outcome()).toEqual(["there", size]);
+});
+
+test("a cluster gets few chunks", async () => {
+  isCluster = true;
+  await start([], 3_000_000);
+  expect([...outcome(), chunkCount]).toEqual(["there", 3_000_000, 2]);
 });
 
 test("a dead connection is replaced at once", async () => {

@@ -113,7 +113,7 @@ UNMEASURED = {
     "It is a step for one user, upload or message, in a situation that no case creates.": """
         advance_upload, complete_push, confirm_address, count_upload, create_author_link,
         create_incoming_webhook, delete_damaged_message, deliver_crosspost, find_archive_links,
-        forget_upload, get_archive_file, mark_cases_seen, put_upload, record_push,
+        forget_upload, get_archive_file, lease_upload, mark_cases_seen, put_upload, record_push,
         renew_password_hash, restrict_guild, save_login_claim, settle_reminders, summarize_missed,
         sync_copy, time_out_caught, use_passkey
     """,

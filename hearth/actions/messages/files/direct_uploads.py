@@ -4,14 +4,17 @@ These objects are untrusted. The server downloads each one and processes it like
 The client's object is never served, so overwriting it later has no effect.
 """
 
-import asyncio
 import logging
+import math
 from contextlib import suppress
+from functools import partial
 
+from hearth.actions.messages.files.finishing import finish_once
 from hearth.actions.messages.files.pending_uploads import (
     discard_upload,
     put_upload,
     receive_announced,
+    require_pending_upload,
     require_writable,
 )
 from hearth.core.errors import FILE_TOO_LARGE, UNKNOWN_UPLOAD, ApiError
@@ -46,7 +49,6 @@ async def ingest_referenced_uploads(runtime: Runtime, user_id: int, body: object
                     raise
 
 
-# On a crash: the caller repeats what is missing.
 async def ingest_upload(runtime: Runtime, name: str, user_id: int | None = None) -> None:
     """Ingest a direct upload, if not done yet. Raise if its object is missing.
 
@@ -56,23 +58,18 @@ async def ingest_upload(runtime: Runtime, name: str, user_id: int | None = None)
     pending = await runtime.metadata.upload(name) if name.startswith(DIRECT_UPLOAD_PREFIX) else None
     if direct is None or pending is None or user_id not in (None, pending.user_id):
         raise ApiError(UNKNOWN_UPLOAD)
-    if pending.blob is not None:
-        return
-    # Callers share one shielded task, so cheap requests cannot trigger repeated large downloads.
-    task = runtime.files.ingest_tasks.get(name)
-    if task is None:
-        task = runtime.tasks.start(_ingest(runtime, direct, pending), name="direct-upload")
-        runtime.files.ingest_tasks[name] = task
-        task.add_done_callback(lambda _: runtime.files.ingest_tasks.pop(name))
-    if (error := await asyncio.shield(task)) is not None:
-        raise error
+    # Callers share one task, so cheap requests cannot trigger repeated large downloads.
+    while pending.blob is None:  # The task of another process can be lost.
+        await finish_once(runtime, pending, partial(_ingest, runtime, direct, name), math.inf)
+        pending = await require_pending_upload(runtime, name)
 
 
 # On a crash: the caller repeats what is missing.
-async def _ingest(
-    runtime: Runtime, direct: DirectTransfer, pending: PendingUpload
-) -> ApiError | None:
-    """Store the file, and delete the client's object. Return the error if there is one."""
+async def _ingest(runtime: Runtime, direct: DirectTransfer, name: str) -> None:
+    """Store the file, and delete the client's object."""
+    pending = await require_pending_upload(runtime, name)
+    if pending.blob is not None:
+        return
 
     async def read(check: PermissionCheck) -> RequestContent:
         return RequestContent(uploads=(await _download_upload(runtime, direct, pending),))
@@ -84,14 +81,15 @@ async def _ingest(
     except ApiError as exc:
         status = exc.error.status
         if exc.error is UNKNOWN_UPLOAD or status in (409, 429) or status >= 500:
-            return exc  # Another attempt can succeed.
+            raise  # Another attempt can succeed.
         outcome = exc
         # The quota was charged only once, so the upload URL must not be reusable.
         with suppress(ApiError):
             await discard_upload(runtime, pending)
     with suppress(StorageUnavailableError):  # The hourly job deletes it.
         await direct.delete(pending.name)
-    return outcome
+    if outcome is not None:
+        raise outcome
 
 
 async def _download_upload(

@@ -4,6 +4,7 @@ import logging
 
 from hearth.actions.messages.consumers import attachments
 from hearth.actions.messages.consumers.journal import message_keys
+from hearth.actions.messages.files.upload_parts import collect_parts
 from hearth.core.ids import created_ms, first_id
 from hearth.core.messages.log import ORPHAN_MARKER, EntryKind
 from hearth.core.operator.models import REPAIR_FILES_ALERT
@@ -58,7 +59,7 @@ async def _delete_unattached(runtime: Runtime, before: int) -> int:
 
 
 async def collect_blobs(runtime: Runtime) -> int:
-    """Delete this node's stale image variants and unreferenced blobs; return the blob count.
+    """Delete this node's stale image variants, parts and unreferenced blobs; count the blobs.
 
     Only the coordinator deletes blobs, because only its `gc_lock` knows of a running backup. A blob
     that is stored or touched concurrently survives (see `BlobStore`).
@@ -67,6 +68,7 @@ async def collect_blobs(runtime: Runtime) -> int:
     async for batch in runtime.images.cache.iter_older_than(unused):
         for hash in batch:
             await runtime.images.cache.delete(hash, unused)
+    await collect_parts(runtime)
     if not runtime.partitions.coordinating.is_set():
         return 0
     if await runtime.metadata.markers(ORPHAN_MARKER):  # SQL lacks their files too.

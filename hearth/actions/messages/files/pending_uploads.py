@@ -201,12 +201,16 @@ async def receive_announced(
     )
 
 
-def upload_reader(runtime: Runtime, name: str, chunks: AsyncIterable[bytes]) -> RequestReader:
-    """Return the dispatcher's reader for the bytes of an announced file."""
+def upload_reader(
+    runtime: Runtime, name: str, chunks: AsyncIterable[bytes], length: int | None = None
+) -> RequestReader:
+    """Return the dispatcher's reader for an announced file, of `length` bytes if that is known."""
 
     async def read(check: PermissionCheck) -> RequestContent:
         pending = await require_pending_upload(runtime, name)
         await require_writable(runtime, pending)
+        if length is not None and length > pending.size:
+            raise ApiError(FILE_TOO_LARGE)
         limits = runtime.settings.media
         if (limits.user_bytes or limits.guild_bytes) and pending.reserved_bytes < pending.size:
             # Without a reservation, parallel requests would all store their files first.

@@ -7,6 +7,8 @@ import { refusalOf } from "./client.ts";
 import { watchedFetch } from "./watchedFetch.ts";
 
 const TUS = { "Tus-Resumable": "1.0.0" };
+/** With `Prefer`, a server that is still storing the file soon responds with the offset of the last byte, which we then repeat. */
+const PATCH = { ...TUS, "Content-Type": "application/offset+octet-stream", Prefer: "respond-async" };
 const BINARY = { "Content-Type": "application/octet-stream" };
 
 /** A chunk fills the link's queue for about this long, which bounds the delay of a message behind it. */
@@ -15,13 +17,15 @@ const MIN_CHUNK_BYTES = 32 << 10;
 const MAX_CHUNK_BYTES = 16 << 20;
 /** A cut can waste a whole chunk: a proxy may have buffered it, or the browser repeats it at its old offset. */
 const MAX_CHUNK_SHARE = 0.08;
+/** A cluster stores each chunk as an object, and asks for few and large ones. */
+const LARGE_CHUNK_MS = 10_000;
 
 /** A request without progress for this long is a reason to doubt the connection. */
 const LATE_MS = 3000;
 /** After this long, it's replaced. The time doubles with each stall in a row, for very slow links and servers. */
 const STALL_MS = 9000;
 const MAX_STALL_MS = 600_000;
-/** The server checks and stores the whole file before its last response. */
+/** Unless it honors `Prefer`, the server checks and stores the whole file before its last response. */
 const PROCESSED_BYTES_PER_MS = 2000;
 
 /** The state of one file's upload, across its attempts. */
@@ -64,14 +68,13 @@ function parseOffset(header: string | null | undefined): number {
 /** Send a file from its offset on. Throws `Refusal`, or `DeadConnection` if it's worth resuming at once. */
 export async function sendRest(name: string, transfer: Transfer): Promise<void> {
   const { file } = transfer;
-  const maxBytes = Math.min(file.size * MAX_CHUNK_SHARE, MAX_CHUNK_BYTES);
   let chunkBytes = MIN_CHUNK_BYTES;
   /** An upper bound for the time that a request takes apart from its bytes. */
   let fastestMs = Infinity;
   do {
     const startedAt = performance.now();
     const chunk = file.slice(transfer.offset, transfer.offset + chunkBytes);
-    const headers = { ...TUS, "Content-Type": "application/offset+octet-stream", "Upload-Offset": String(transfer.offset) };
+    const headers = { ...PATCH, "Upload-Offset": String(transfer.offset) };
     const response = await send("PATCH", pathOf(name), headers, chunk, transfer);
     if (response.status === 404 && !response.getResponseHeader("Tus-Resumable")) {
       // During a rolling upgrade, a node may not speak tus yet.
@@ -84,7 +87,9 @@ export async function sendRest(name: string, transfer: Transfer): Promise<void> 
 
     const tookMs = Math.max(1, performance.now() - startedAt);
     fastestMs = Math.min(fastestMs, tookMs);
-    const fittingBytes = (chunkBytes * (fastestMs + CHUNK_MS)) / tookMs;
+    const isLarge = response.getResponseHeader("X-Hearth-Large-Chunks") === "1";
+    const maxBytes = isLarge ? MAX_CHUNK_BYTES : Math.min(file.size * MAX_CHUNK_SHARE, MAX_CHUNK_BYTES);
+    const fittingBytes = (chunk.size * (fastestMs + (isLarge ? LARGE_CHUNK_MS : CHUNK_MS))) / tookMs;
     chunkBytes = Math.ceil(Math.max(MIN_CHUNK_BYTES, Math.min(fittingBytes, maxBytes)));
   } while (transfer.offset < file.size);
 }

@@ -10,15 +10,16 @@ import pytest
 from aiohttp import StreamReader
 from aiohttp.test_utils import make_mocked_request
 
-from hearth.actions.messages.files import resumable_uploads
+from hearth.actions.messages.files import finishing, resumable_uploads
 from hearth.actions.messages.files.garbage_collection import (
     BLOB_GRACE_S,
     UPLOAD_TTL_S,
     collect_blobs,
     collect_files,
 )
+from hearth.actions.messages.files.upload_parts import PART_GRACE_S
 from hearth.actions.operator.account_deletion import erase_user
-from hearth.core.errors import ApiError
+from hearth.core.errors import SHUTTING_DOWN, ApiError
 from hearth.core.messages.files.attachments import MediaLimits
 from hearth.core.messages.files.image_processor import InvalidImageError
 from hearth.core.operations import SYSTEM
@@ -27,8 +28,16 @@ from hearth.net.rest import uploads
 from hearth.runtime.dispatch import dispatch
 from tests.support.actions.app import ANN, BOB, GUILD, AppHarness
 from tests.support.actions.attachments import announce_upload, post, uploaded_file
+from tests.support.actions.sanctions import sanction
 from tests.support.contract.blobs import pieces
+from tests.support.memory_stores import MemoryBlobStore
 from tests.support.samples.images import SECRET, photograph
+
+
+@pytest.fixture
+def short_waits(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(resumable_uploads, "FINISH_WAIT_S", 0.01)
+    monkeypatch.setattr(finishing, "POLL_INTERVAL_S", 0.002)
 
 
 def open_body(data: bytes = b"") -> StreamReader:
@@ -273,3 +282,183 @@ async def test_a_full_disk_only_pauses_an_upload(app: AppHarness) -> None:
         assert await patch(app, name, 2, b"llo") == 503
     assert await patch(app, name, 2, b"llo") == 204
     assert await post_upload(app, name) == b"hello"
+
+
+# Finishing
+
+
+class SlowBucket:
+    """Holds back each whole file until `release`. The parts are on a local disk."""
+
+    def __init__(self, app: AppHarness, monkeypatch: pytest.MonkeyPatch) -> None:
+        self.app = app
+        self.attempts = 0
+        self.error: Exception | None = None
+        self.has_file = asyncio.Event()
+        self.is_open = asyncio.Event()
+        self.parts = MemoryBlobStore(wall=app.clock.wall)
+        for runtime in (app.entry, *app.leaders):
+            runtime.files.store_parts_in(self.parts)
+        self._put = app.entry.blobs.put
+        monkeypatch.setattr(app.entry.blobs, "put", self.put)
+
+    async def put(self, chunks: Any, max_bytes: int) -> Any:
+        data = [chunk async for chunk in chunks]
+        self.attempts += 1
+        self.has_file.set()
+        await self.is_open.wait()
+        if self.error is not None:
+            raise self.error
+        return await self._put(pieces(*data), max_bytes)
+
+    async def begin(self) -> str:
+        """Send "hello" as a page does, and return the name of its upload."""
+        name = await announce_upload(self.app)
+        assert await patch(self.app, name, 0, b"he") == 204
+        headers = {"Upload-Offset": "2", "Prefer": "respond-async"}
+        status, headers = await call(self.app, "PATCH", name, headers, whole_body(b"llo"))
+        assert (status, headers["Upload-Offset"]) == (204, "4")
+        await self.has_file.wait()
+        return name
+
+    async def release(self) -> None:
+        self.is_open.set()
+        await self.app.entry.tasks.wait("finish-upload")
+        await self.app.entry.tasks.wait("delete-upload-parts")
+
+
+@pytest.fixture
+def bucket(app: AppHarness, monkeypatch: pytest.MonkeyPatch, short_waits: None) -> SlowBucket:
+    return SlowBucket(app, monkeypatch)
+
+
+async def repeat_last_byte(app: AppHarness, name: str) -> int:
+    """Send the last byte of "hello" until the upload is complete."""
+    while await read_offset(app, name) < 5:
+        if (status := await patch(app, name, 4, b"o")) != 204:
+            return status
+    return 204
+
+
+@pytest.mark.parametrize("is_cluster", [False, True])
+async def test_retries_join_a_slow_finish(
+    app: AppHarness, bucket: SlowBucket, is_cluster: bool
+) -> None:
+    app.entry.files.has_remote_parts = is_cluster
+    name = await bucket.begin()
+    assert len(await app.leader.metadata.upload_parts(name)) == (1 if is_cluster else 2)
+    assert await patch(app, name, 2, b"llo") == 409
+    assert await patch(app, name, 4, b"o") == 204
+    assert await patch(app, name, 4, b"o!") == 400
+    assert await read_offset(app, name) == 4
+    await bucket.release()
+    status, headers = await call(app, "PATCH", name, {"Upload-Offset": "4"}, whole_body(b"o"))
+    assert (status, headers["Upload-Offset"]) == (204, "5")
+    assert await post_upload(app, name) == b"hello"
+    assert bucket.attempts == 1
+    assert not any([batch async for batch in bucket.parts.iter_older_than(math.inf)])
+
+
+async def test_a_plain_client_gets_the_full_offset(app: AppHarness, bucket: SlowBucket) -> None:
+    name = await announce_upload(app)
+    request = asyncio.create_task(
+        call(app, "PATCH", name, {"Upload-Offset": "0"}, whole_body(b"hello"))
+    )
+    await bucket.has_file.wait()
+    assert await patch(app, name, 4, b"o") == 204
+    await bucket.release()
+    _, headers = await request
+    assert headers["Upload-Offset"] == "5"
+
+
+@pytest.mark.parametrize("status", [400, 503])
+async def test_a_waiting_retry_gets_the_error(
+    app: AppHarness, bucket: SlowBucket, monkeypatch: pytest.MonkeyPatch, status: int
+) -> None:
+    name = await bucket.begin()
+    if status == 400:
+        set_limits(app, denied=(".txt",))
+    else:
+        bucket.error = StorageFullError("full")
+
+    async def wait_and_release(*args: Any) -> None:
+        await bucket.release()
+        await finishing.wait_for_finish(*args)
+
+    monkeypatch.setattr(resumable_uploads, "wait_for_finish", wait_and_release)
+    assert await patch(app, name, 4, b"o") == status
+    bucket.error = None
+    if status == 503:
+        assert await repeat_last_byte(app, name) == 204
+        assert await post_upload(app, name) == b"hello"
+
+
+async def test_a_finish_is_repeated_once_its_worker_is_gone(
+    app: AppHarness, bucket: SlowBucket
+) -> None:
+    name = await bucket.begin()
+    (task,) = [task for task in asyncio.all_tasks() if task.get_name() == "finish-upload"]
+    task.cancel()
+    await bucket.release()
+    assert await patch(app, name, 4, b"o") == 204
+    assert bucket.attempts == 1
+    app.clock.seconds += finishing.LEASE_S
+    assert await repeat_last_byte(app, name) == 204
+    assert await post_upload(app, name) == b"hello"
+
+
+@pytest.mark.parametrize("end", ["termination", "ban", "late ban"])
+async def test_a_finish_stops_with_its_upload(
+    app: AppHarness, bucket: SlowBucket, monkeypatch: pytest.MonkeyPatch, end: str
+) -> None:
+    if end != "late ban":
+        monkeypatch.setattr(finishing, "RENEWAL_INTERVAL_S", 0.005)
+    name = await bucket.begin()
+    await (call(app, "DELETE", name) if end == "termination" else sanction(app, "ban"))
+    if end == "late ban":
+        bucket.is_open.set()
+    await app.entry.tasks.wait("finish-upload")
+    upload = await app.leader.metadata.upload(name)
+    assert upload is None or upload.blob is None
+
+
+async def test_a_leader_of_an_earlier_version_finishes_uploads(
+    app: AppHarness, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(finishing, "dispatch", AsyncMock(side_effect=ApiError(SHUTTING_DOWN)))
+    name, _ = await start_upload(app)
+    assert await patch(app, name, 2, b"llo") == 204
+    assert await post_upload(app, name) == b"hello"
+
+
+async def test_parts_of_an_earlier_version_continue_on_the_local_disk(app: AppHarness) -> None:
+    name, blob = await start_upload(app)
+    app.entry.files.store_parts_in(MemoryBlobStore(wall=app.clock.wall))
+    assert await read_offset(app, name) == 2
+    assert await patch(app, name, 2, b"llo") == 204
+    assert await post_upload(app, name) == b"hello"
+    await app.entry.tasks.wait("delete-upload-parts")
+    assert await app.leader.blobs.size(blob) is None
+
+
+async def test_abandoned_local_parts_are_collected(app: AppHarness, bucket: SlowBucket) -> None:
+    _, kept = await start_upload(app)
+    name, abandoned = await start_upload(app)
+    await app.call("delete_attachment", BOB, upload_filename=name)
+    app.clock.seconds += PART_GRACE_S + 1
+    await collect_blobs(app.leader)
+    assert await bucket.parts.size(kept)
+    assert await bucket.parts.size(abandoned) is None
+
+
+async def test_a_cluster_asks_for_large_chunks_and_stores_each_whole(
+    app: AppHarness, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(resumable_uploads, "PART_BYTES", 1)
+    app.entry.files.store_parts_in(None)
+    name = await announce_upload(app)
+    read = AsyncMock(side_effect=[b"h", b"e", b"ll", b"", b""])
+    await resumable_uploads.append_to_upload(app.entry, name, 0, read, "")
+    assert len(await app.leader.metadata.upload_parts(name)) == 1
+    _, headers = await call(app, "HEAD", name)
+    assert headers["X-Hearth-Large-Chunks"] == "1"
