@@ -326,6 +326,7 @@ INTERNAL = {
     "restore_voice",
     "count_upload",
     "forget_upload",
+    "lease_upload",
     "claim_upload",
     "advance_upload",
     "adopt_voice",
