@@ -48,7 +48,7 @@ class Location(Struct, frozen=True):
 
     def matches(self, earlier: "Location") -> bool:
         """Return whether this is the same directory, even if it was renamed."""
-        if self.machine != earlier.machine or not self._has_files_of(earlier):
+        if not self._has_files_of(earlier) or self._is_other_machine(earlier):
             return False
         if _differ(self.mac_addresses, earlier.mac_addresses):
             return False
@@ -68,6 +68,15 @@ class Location(Struct, frozen=True):
         return self.machine == earlier.machine or not _differ(
             self.mac_addresses, earlier.mac_addresses
         )
+
+    def _is_other_machine(self, earlier: "Location") -> bool:
+        """Return whether a new machine ID counts. Some hosts make one at each boot."""
+        if self.machine == earlier.machine:
+            return False
+        if self.disk_ids & earlier.disk_ids or self.mac_addresses & earlier.mac_addresses:
+            return False
+        # A copy can get the same inode, as the root of a volume does, but not the same ctime.
+        return self.key_ctime_ns != earlier.key_ctime_ns
 
     def _has_files_of(self, earlier: "Location") -> bool:
         if self.inode == earlier.inode:

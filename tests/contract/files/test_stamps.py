@@ -150,13 +150,17 @@ async def test_a_command_from_another_machine_deletes_nothing_and_leaves_no_doub
     provider: FakeS3, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     data = tmp_path / "data"
+    card = tmp_path / "net/eth0"
+    (card / "device").mkdir(parents=True)
+    (card / "addr_assign_type").write_text("0")
+    (card / "address").write_text("server")
+    monkeypatch.setattr("hearth.store.location.INTERFACES_DIR", card.parent)
     async with serve(provider, data):
         pass
-    (tmp_path / "machine-id").write_text("host")
-    with monkeypatch.context() as patch:
-        patch.setattr("hearth.store.location.MACHINE_ID_FILE", tmp_path / "machine-id")
-        async with open_runtime(config_of(provider, data), clock=ShiftedClock()) as runtime:
-            assert await delete_unused(provider, runtime) == set()
+    (card / "address").write_text("other")
+    async with open_runtime(config_of(provider, data), clock=ShiftedClock()) as runtime:
+        assert await delete_unused(provider, runtime) == set()
+    (card / "address").write_text("server")
     async with serve(provider, data) as runtime:
         assert (await delete_unused(provider, runtime), alerts(runtime)) == (UNUSED, [])
 

@@ -33,6 +33,9 @@ def interface(name: str, address: str, assigned: str = "0") -> dict[str, str]:
     return {f"net/{name}/{file}": text for file, text in files.items()}
 
 
+HIDDEN = interface("eth0", "bb", "1") | {"sda/device/wwid": ""}
+
+
 def write(root: Path, files: dict[str, str]) -> None:
     for name, text in files.items():
         (root / name).parent.mkdir(parents=True, exist_ok=True)
@@ -55,7 +58,12 @@ def start(data: Path) -> LocationFile:
         pytest.param(interface("eth0", "bb"), True, id="cloned VM"),
         pytest.param({"sda/device/wwid": "b"}, True, id="container on a cloned disk"),
         pytest.param({"sda/device/wwid": ""}, False, id="hidden disk"),
-        pytest.param({"machine-id": "other"}, True, id="other machine"),
+        pytest.param({"machine-id": "other"}, False, id="new machine ID"),
+        pytest.param(HIDDEN | {"machine-id": "b"}, False, id="new machine ID in a container"),
+        pytest.param({"data/key": "", "machine-id": "b"}, False, id="new machine ID and chown"),
+        pytest.param(HIDDEN | {"data/key": ""}, False, id="chown in a container"),
+        pytest.param(HIDDEN | {"data/key": "", "machine-id": "b"}, True, id="copied volume"),
+        pytest.param(interface("eth0", "bb") | {"machine-id": "b"}, True, id="other machine"),
     ],
 )
 def test_data_that_was_not_stopped(data: Path, files: dict[str, str], is_copy: bool) -> None:
@@ -77,9 +85,9 @@ def test_a_move_under_an_earlier_version_needs_no_confirmation(data: Path, is_co
 
 def test_a_confirmation_from_outside_the_container_counts_inside(data: Path) -> None:
     start(data).set_running(False)
-    write(data.parent, {"machine-id": "host"})
+    write(data.parent, interface("eth0", "host"))
     LocationFile(data, 1).confirm()
-    write(data.parent, {"machine-id": ""})
+    write(data.parent, interface("eth0", "aa"))
     assert not start(data).needs_confirmation()
 
 
@@ -106,6 +114,15 @@ def test_only_other_storage_counts_as_copied(
     write(data.parent, files)
     assert was_copied(data) == is_copied
     assert was_copied(shutil.copytree(data, data.with_name("copy")))
+
+
+def test_a_machine_id_may_come_and_go(data: Path) -> None:
+    write(data.parent, HIDDEN | {"data/key": ""})
+    start(data)
+    write(data.parent, {"machine-id": "a"})
+    assert not start(data).needs_confirmation()
+    (data.parent / "machine-id").unlink()
+    assert not start(data).needs_confirmation()
 
 
 def test_a_crashed_server_can_be_renamed(data: Path) -> None:
