@@ -65,11 +65,9 @@ FRAMES_FACTOR = 8
 """All frames of an animation may have this many times the pixels of one image."""
 
 JPEG_QUALITY, WEBP_QUALITY = 90, 85
-ROTATED_QUALITY = 95
-"""For photos that are re-encoded after rotation."""
 
-MAX_ROTATED_JPEG_PIXELS = 13_000_000
-"""Rotation needs two full copies in memory, so larger photos keep their orientation tag."""
+ROTATED_QUALITIES = 90, 80, 70, 50, 25
+"""A rotated WebP image gets the first of these that doesn't enlarge it."""
 
 REDUCED_QUALITY = 65
 """For images over their byte limit. Below this quality, downscaling looks better."""
@@ -92,6 +90,11 @@ _ORIENTATION = 0x0112
 _STILL_TYPES = ("jpeg", "heic")
 """Further images in these files are depth maps or bursts, not frames of an animation."""
 
+_INHERITED_LIMITS = {
+    kind: resource.getrlimit(kind)
+    for kind in (resource.RLIMIT_AS, resource.RLIMIT_FSIZE, resource.RLIMIT_CPU)
+}
+
 
 def main() -> None:
     """Handle requests until stdin closes."""
@@ -112,12 +115,20 @@ def main() -> None:
 def _set_limits(request: dict[str, Any]) -> None:
     """Set this request's limits. They scale with the file, because uploads can be unlimited."""
     size = os.path.getsize(request["file"])
-    resource.setrlimit(resource.RLIMIT_AS, (MAX_MEMORY_BYTES + size, resource.RLIM_INFINITY))
-    resource.setrlimit(resource.RLIMIT_FSIZE, (MAX_OUTPUT_BYTES + size, resource.RLIM_INFINITY))
+    _set_limit(resource.RLIMIT_AS, MAX_MEMORY_BYTES + size)
+    _set_limit(resource.RLIMIT_FSIZE, MAX_OUTPUT_BYTES + size)
     seconds = MAX_MEASURE_CPU_S if request["do"] in ("measure", "page") else MAX_CPU_S
     used = resource.getrusage(resource.RUSAGE_SELF)
     until = int(used.ru_utime + used.ru_stime) + seconds + size // CPU_BYTES_PER_S + 1
-    resource.setrlimit(resource.RLIMIT_CPU, (until, resource.RLIM_INFINITY))
+    _set_limit(resource.RLIMIT_CPU, until)
+
+
+def _set_limit(kind: int, limit: int) -> None:
+    """Set a soft limit, but never above the one that this process has inherited."""
+    soft, hard = _INHERITED_LIMITS[kind]
+    if soft != resource.RLIM_INFINITY:
+        limit = min(limit, soft)
+    resource.setrlimit(kind, (limit, hard))
 
 
 def handle_request(request: dict[str, Any]) -> dict[str, Any]:
@@ -195,7 +206,7 @@ def _open(file: str) -> tuple[InputImageType, Image.Image]:
 
 
 def _clean(file: str, output_path: str) -> dict[str, Any]:
-    """Remove the metadata, turn the image upright, and describe it.
+    """Remove the metadata, and describe the upright image.
 
     `written` says whether `output_path` has a new version of the file.
     """
@@ -209,19 +220,16 @@ def _clean(file: str, output_path: str) -> dict[str, Any]:
     width, height = image.size
     if orientation >= 5:
         width, height = height, width
-    # Encoding again takes long for AVIF and for very large photos, and would stop an animation.
-    # Their files keep the orientation, which browsers apply.
-    limit = MAX_ROTATED_JPEG_PIXELS if kind == "jpeg" else MAX_PIXELS
-    can_encode = kind not in ("avif", "heic") and frames == 1 and width * height <= limit
-    rotate = orientation != 1 and can_encode and "mp" not in image.info  # An HDR gain map
-    if not rotate and kind in _STILL_TYPES:
+    # Encoding again costs quality or bytes, so files keep their orientation tag. Browsers ignore
+    # only that of WebP.
+    rotate = kind == "webp" and orientation != 1 and frames == 1
+    if kind in _STILL_TYPES:
         image = decode_photo(image, source, MAX_SIDE)
     upright = ImageOps.exif_transpose(image)
     image.close()
     small = _shrink(upright, MAX_SIDE, keep_gamut=False).convert("RGBA")
     if rotate:
-        assert kind in ("png", "jpeg", "webp")
-        Path(output_path).write_bytes(_encode([upright], kind, ROTATED_QUALITY))
+        Path(output_path).write_bytes(_encode_rotated(upright, source))
     return {
         "written": written or rotate,
         "content_type": IMAGE_MIME_TYPES[kind],
@@ -232,6 +240,21 @@ def _clean(file: str, output_path: str) -> dict[str, Any]:
             thumbhash(small.width, small.height, small.tobytes())
         ).decode(),
     }
+
+
+def _encode_rotated(image: Image.Image, original: str) -> bytes:
+    """Return the best WebP file that is no larger than the original, or else the smallest."""
+    max_bytes = os.path.getsize(original)
+    with open(original, "rb") as source:
+        is_lossless = b"VP8L" in source.read(COLOR_HEADER_BYTES)
+    attempts: list[bytes] = []
+    if is_lossless:
+        attempts.append(_encode([image], "webp", WEBP_QUALITY, lossless=True))
+    for quality in ROTATED_QUALITIES:
+        if attempts and len(attempts[-1]) <= max_bytes:
+            break
+        attempts.append(_encode([image], "webp", quality))
+    return min(attempts, key=len)
 
 
 def _count_frames(kind: InputImageType, image: Image.Image) -> int:
@@ -379,12 +402,15 @@ def _encode_within(frames: list[Image.Image], kind: OutputImageType, max_bytes: 
     return data
 
 
-def _encode(frames: list[Image.Image], kind: OutputImageType, quality: int) -> bytes:
+def _encode(
+    frames: list[Image.Image], kind: OutputImageType, quality: int, *, lossless: bool = False
+) -> bytes:
     """Return a file without the Exif data and comments that Pillow copies from its source."""
     image = frames[0]
     options: dict[str, Any] = {"quality": quality, "icc_profile": image.info.get("icc_profile")}
     if kind == "webp":
         options["method"] = 2  # Faster than the default, for slightly larger files.
+        options["lossless"] = lossless
     if len(frames) > 1:
         options |= {"save_all": True, "append_images": frames[1:], "disposal": 2}
         options["duration"] = [frame.info["duration"] for frame in frames]

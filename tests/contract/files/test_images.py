@@ -1,12 +1,17 @@
 """The processes that read images: cleaning, rejections, limits, variants and their cache."""
 
 import asyncio
+import json
+import os
+import subprocess
+import sys
 from collections.abc import AsyncIterator
 from io import BytesIO
 from pathlib import Path
+from typing import Any
 
 import pytest
-from PIL import Image
+from PIL import Image, ImageChops, ImageOps, ImageStat
 
 from hearth.core.messages.files.blobs import BlobNotFoundError
 from hearth.core.messages.files.image_processor import InvalidImageError
@@ -28,6 +33,7 @@ from tests.support.samples.images import (
     still,
     truncated_phone_photo,
 )
+from tests.support.samples.photos import camera_exif, encode, quadrants
 
 pytestmark = pytest.mark.slow
 
@@ -52,17 +58,45 @@ async def test_images_without_metadata_stay_unchanged(rig: Rig, kind: str) -> No
     assert len(found.placeholder) > 20
 
 
-@pytest.mark.parametrize("kind", ["png", "jpeg", "webp"])
-@pytest.mark.parametrize("orientation", [1, 6])
-async def test_images_are_rotated_and_lose_their_metadata(
-    rig: Rig, kind: str, orientation: int
+@pytest.mark.parametrize(
+    ("kind", "options"),
+    [
+        ("jpeg", {"quality": 60}),
+        ("png", {"optimize": True}),
+        ("webp", {"quality": 40}),
+        ("webp", {"quality": 95}),
+        ("webp", {"lossless": True}),
+    ],
+)
+async def test_images_are_upright_no_larger_and_without_metadata(
+    rig: Rig, kind: str, options: dict[str, Any]
 ) -> None:
-    blob, found = await rig.clean(photograph(kind, orientation))
-    data = await read(rig.blobs, blob.hash)
-    assert SECRET not in data
-    image = decode_image(data)
-    assert dict(image.getexif()) == {}
-    assert image.size == (found.width, found.height) == ((40, 20) if orientation == 1 else (20, 40))
+    scene = Image.blend(quadrants(200, 120), Image.effect_noise((200, 120), 60).convert("RGB"), 0.1)
+    for orientation in range(1, 9):
+        sent = encode(scene, kind, exif=camera_exif(orientation), **options)
+        expected = ImageOps.exif_transpose(decode_image(sent))
+        blob, found = await rig.clean(sent)
+        data = await read(rig.blobs, blob.hash)
+        assert SECRET not in data
+        assert len(data) <= len(sent)
+        shown = decode_image(data)
+        if kind != "webp":  # Browsers ignore its tag.
+            shown = ImageOps.exif_transpose(shown)
+        assert shown.size == (found.width, found.height) == expected.size
+        key = await rig.pool.make_variant(blob.hash, "webp", 200, animated=False)
+        for image in shown, decode_image(await read(rig.cache, key)):
+            assert max(ImageStat.Stat(ImageChops.difference(image, expected)).mean) < 10
+
+
+@pytest.mark.parametrize("limit", ["--cpu=86400", f"--fsize={1 << 20}", f"--as={1 << 30}"])
+def test_a_worker_stays_within_inherited_limits(tmp_path: Path, limit: str) -> None:
+    (tmp_path / "in").write_bytes(photograph())
+    request = {"do": "clean", "file": str(tmp_path / "in"), "into": str(tmp_path / "out")}
+    worker = sys.executable, "-m", "hearth.store.images.worker", str(os.getpid())
+    output = subprocess.check_output(
+        ["prlimit", limit, *worker], input=json.dumps(request).encode()
+    )
+    assert json.loads(output)["width"] == 40
 
 
 @pytest.mark.parametrize("kind", ["gif", "webp"])
@@ -98,7 +132,7 @@ async def test_damaged_images_are_rejected(rig: Rig, name: str) -> None:
     assert (await rig.clean(still()))[1].width == 40
 
 
-async def test_phone_photos_are_rotated_and_not_animated(rig: Rig) -> None:
+async def test_phone_photos_are_upright_and_not_animated(rig: Rig) -> None:
     for turned in range(1, 9):
         photo = phone_photo(turned)
         for data in (
@@ -110,7 +144,8 @@ async def test_phone_photos_are_rotated_and_not_animated(rig: Rig) -> None:
             sides = (400, 300) if turned < 5 else (300, 400)
             assert (found.width, found.height, found.animated) == (*sides, False)
             image = decode_image(await read(rig.blobs, blob.hash))
-            assert (image.format, image.size, dict(image.getexif())) == ("JPEG", sides, {})
+            upright = ImageOps.exif_transpose(image)
+            assert (image.format, upright.size, dict(upright.getexif())) == ("JPEG", sides, {})
 
 
 @pytest.mark.parametrize("turned", [1, 6])

@@ -75,7 +75,7 @@ class MediaProcessor(Protocol):
         side: int | None = None,
         lock: AbstractAsyncContextManager[object] | None = None,
     ) -> tuple[Blob, MediaInfo]:
-        """Store an image upright and without metadata, or raise `InvalidImageError`.
+        """Store an image without metadata but its orientation, or raise `InvalidImageError`.
 
         With `side`, it becomes a still WebP of at most that size. `lock` is held while decoding.
         """

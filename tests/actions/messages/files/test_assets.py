@@ -3,6 +3,7 @@
 from typing import Any
 
 import pytest
+from PIL.ImageOps import exif_transpose
 
 from hearth.core.errors import INVALID_FORM, MISSING_PERMISSIONS
 from hearth.core.permissions import P
@@ -113,7 +114,7 @@ async def test_metadata_are_removed(app: AppHarness) -> None:
     found = await kept(app, f"avatars/{BOB}")
     assert found is not None
     assert SECRET not in found[1]
-    assert decode_image(found[1]).size == (20, 40)
+    assert exif_transpose(decode_image(found[1])).size == (20, 40)
 
 
 async def test_a_guild_avatar_is_deleted_with_its_member(app: AppHarness) -> None:

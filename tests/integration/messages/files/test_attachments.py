@@ -5,6 +5,7 @@ from collections.abc import AsyncIterator
 
 import aiohttp
 import pytest
+from PIL.ImageOps import exif_transpose
 
 from tests.support.integration.attachments import form, send, sent
 from tests.support.integration.guilds import GuildEnv
@@ -87,7 +88,7 @@ async def test_images_have_size_and_preview_but_no_metadata(
         data = await got.read()
         assert SECRET not in data
         assert len(data) == files[0]["size"]
-        assert decode_image(data).size == (20, 40)
+        assert exif_transpose(decode_image(data)).size == (20, 40)
     async with http.get(f"{files[1]['proxy_url']}&format=webp&width=16&height=11") as got:
         image = decode_image(await got.read())
         assert (got.content_type, image.format, image.width) == ("image/webp", "WEBP", 16)

@@ -41,6 +41,14 @@ def test_only_the_orientation_is_kept(kind: InputImageType, orientation: int) ->
     assert strip(kind, clean) == clean
 
 
+def test_the_orientation_of_a_png_file_precedes_its_pixels() -> None:
+    clean = strip("png", photograph("png", 6))
+    start = clean.index(b"eXIf") - 4
+    end = clean.index(b"IDAT") - 4
+    late = clean[:start] + clean[end:-12] + clean[start:end] + clean[-12:]
+    assert strip("png", late) == clean
+
+
 def test_texts_are_removed_from_png_files() -> None:
     from PIL.PngImagePlugin import PngInfo
 

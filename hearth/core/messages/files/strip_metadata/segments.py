@@ -71,21 +71,34 @@ def stripped_parts(type: str, data: FileData) -> list[memoryview | bytes]:
 
 def _png_segments(data: FileData) -> Iterator[Segment]:
     yield 0, 8, KEEP
-    pos = 8
-    while True:
-        end = pos + 12 + int.from_bytes(data[pos : pos + 4])
-        name = data[pos + 4 : pos + 8]
-        if not name.isalpha():
-            raise MalformedFileError
-        if name == b"eXIf":
-            yield pos, end, _png_chunk(_minimal_exif(data[pos + 8 : end - 4]))
-        elif name == b"IDAT":
-            yield pos, end, PIXELS
+    exif = _png_exif(data)
+    for start, end, name in _png_chunks(data):
+        if name == b"IDAT":
+            if exif:  # Browsers ignore an orientation that follows the pixels.
+                yield start, start, exif
+                exif = b""
+            yield start, end, PIXELS
         else:
-            yield pos, end, KEEP if name in _PNG_KEPT else DROP
-        pos = end
+            yield start, end, KEEP if name in _PNG_KEPT else DROP
+
+
+def _png_chunks(data: FileData) -> Iterator[tuple[int, int, bytes]]:
+    """Yield the start, end and name of each chunk, up to the last one or the first damage."""
+    pos = 8
+    while (name := data[pos + 4 : pos + 8]).isalpha():
+        end = pos + 12 + int.from_bytes(data[pos : pos + 4])
+        yield pos, end, name
         if name == b"IEND":
             return
+        pos = end
+
+
+def _png_exif(data: FileData) -> bytes:
+    """Return a chunk with the orientation, or nothing if the image is upright."""
+    for start, end, name in _png_chunks(data):
+        if name == b"eXIf":
+            return _png_chunk(_minimal_exif(data[start + 8 : end - 4]))
+    return b""
 
 
 def _png_chunk(exif: bytes) -> bytes:
