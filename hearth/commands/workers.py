@@ -8,8 +8,10 @@ import click
 
 from hearth.commands.config import report_errors
 from hearth.config import Config
+from hearth.server.workers.reexec import count_running_workers
 from hearth.server.workers.supervisor import LEADER_SLOT, Supervisor, Worker
 from hearth.util import kept_sockets
+from hearth.util.cgroups import count_usable_cores
 
 _READY, _CLAIM = "ready ", "claim "
 
@@ -17,7 +19,12 @@ _READY, _CLAIM = "ready ", "claim "
 def get_worker_count(config: Config) -> int:
     """Return the number of workers that the settings ask for."""
     configured = config.server.workers
-    return len(os.sched_getaffinity(0)) if configured == "auto" else configured
+    if configured != "auto":
+        return configured
+    # A reload must keep the workers that were started without regard to a CPU quota.
+    if (running := count_running_workers()) == len(os.sched_getaffinity(0)):
+        return running
+    return count_usable_cores()
 
 
 def serve_with_workers(

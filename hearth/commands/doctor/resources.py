@@ -10,6 +10,7 @@ from hearth.commands.formatting import format_size
 from hearth.config import Config
 from hearth.core.operator.disk_space import low_space_threshold
 from hearth.store.network_share import detect_network_share
+from hearth.util.cgroups import find_cgroups
 
 MIN_FREE_INODES = 1000
 
@@ -85,7 +86,7 @@ def evaluate_memory(root: Path, pid: int) -> list[Finding]:
         return [Finding("memory", "warning", text, "Mount /proc for Hearth.")]
     free, total = machine["MemAvailable"] * 1024, machine["MemTotal"] * 1024
     remedy = "Stop other programs, add memory, or lower server.workers."
-    groups = _find_cgroups(root, pid)
+    groups = find_cgroups(root, pid)
     for group in groups:
         limit = _read_text(group / "memory.max").strip()
         if limit.isdecimal():
@@ -114,15 +115,6 @@ def _server_pid(data: Path) -> int:
             return 0
         peer = connection.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, _PEER_CREDENTIALS.size)
     return _PEER_CREDENTIALS.unpack(peer)[0]
-
-
-def _find_cgroups(root: Path, pid: int) -> list[Path]:
-    """Return a process's cgroup v2 directory, followed by its ancestors."""
-    for line in _read_text(root / f"proc/{pid}/cgroup").splitlines():
-        if line.startswith("0::/"):
-            cgroup = Path(line.removeprefix("0::/"))
-            return [root / "sys/fs/cgroup" / ancestor for ancestor in (cgroup, *cgroup.parents)]
-    return []
 
 
 def _read_counters(path: Path) -> dict[str, int]:

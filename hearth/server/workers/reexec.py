@@ -70,6 +70,12 @@ def read_handover(addresses: Sequence[str], count: int) -> SupervisorHandover | 
     return handover
 
 
+def count_running_workers() -> int:
+    """Return how many workers the old supervisor has, or 0 if there is none."""
+    text = os.environ.get(_HANDOVER_ENV)
+    return 0 if text is None else len(msgspec.json.decode(text, type=SupervisorHandover).sockets)
+
+
 def is_successor() -> bool:
     """Return whether this program replaces an old supervisor."""
     return _HANDOVER_ENV in os.environ
