@@ -206,7 +206,7 @@ test("an expired URL is renewed, and an expired file is explained", async () => 
   show();
   await vi.waitFor(() => expect(document.querySelector("img")?.src).toContain("ex=ffffffff"), SLOW);
   await open("a.png");
-  respond(json({}, 404));
+  respond(Response.json({ code: 0 }, { status: 404 }));
   fireEvent.error(within(viewer()).getByAltText("a.png"));
   await screen.findByText("This file is no longer available.", {}, SLOW);
 });

@@ -26,7 +26,8 @@ test.each([
   ["network", () => Promise.reject(new TypeError()), 0],
   ["proxy", () => Promise.resolve(new Response("", { status: 502 })), 0],
   ["portal", () => Promise.resolve(new Response("<html>")), 0],
-  ["upgrade", () => Promise.resolve(new Response("", { status: 404 })), 404],
+  ["proxy without a route", () => Promise.resolve(new Response("", { status: 404 })), 0],
+  ["upgrade", () => Promise.resolve(Response.json({ code: 0 }, { status: 404 })), 404],
 ])("only the failed dependency of a chunk is downloaded again: %s", async (name, fail, status) => {
   const fetch = vi
     .spyOn(globalThis, "fetch")

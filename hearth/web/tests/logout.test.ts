@@ -42,11 +42,13 @@ test("only the server's own answer ends the retries, which never use the next us
   http.mockRejectedValueOnce(new TypeError("offline"));
   http.mockResolvedValueOnce(new Response(null, { status: 503 }));
   http.mockResolvedValueOnce(new Response("Log in to the proxy", { status: 401 }));
+  // That makes the page ask for itself, without a token.
+  http.mockResolvedValueOnce(new Response(null, { status: 502 }));
   http.mockResolvedValueOnce(Response.json({ code: 0 }, { status: 401 }));
   void logOut();
   useToken("new");
   await vi.advanceTimersByTimeAsync(60_000);
-  expect([tokensSent(), read("revoking", null)]).toEqual([["old", "old", "old", "old"], null]);
+  expect([tokensSent(), read("revoking", null)]).toEqual([["old", "old", "old", null, "old"], null]);
 });
 
 test("other tabs follow without the server", async () => {

@@ -18,7 +18,7 @@ beforeEach(() => {
   started.clear();
   vi.spyOn(globalThis, "fetch").mockImplementation((_, options) => {
     const { files } = JSON.parse(options?.body as string) as { files: [{ filename: string }] };
-    return new Promise((resolve) => started.set(files[0].filename, () => resolve(Response.json({}, { status: 400 }))));
+    return new Promise((resolve) => started.set(files[0].filename, () => resolve(Response.json({ code: 0 }, { status: 400 }))));
   });
 });
 

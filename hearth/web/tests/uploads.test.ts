@@ -79,7 +79,7 @@ function respond(url: string, { method }: RequestInit): Response {
     return Response.json({ attachments: [{ upload_url: "/", upload_filename: String(announced) }] });
   }
   if (method === "DELETE") offsets.delete(url.replace("/api/v10/attachments", "/upload"));
-  else if (!offsets.has(url)) return new Response(null, { status: 404 });
+  else if (!offsets.has(url)) return new Response(null, { status: 404, headers: { "Tus-Resumable": "1.0.0" } });
   return new Response(null, { status: 204, headers: { "Upload-Offset": String(offsets.get(url)) } });
 }
 
@@ -221,7 +221,9 @@ test.each([
     if (!url.endsWith("/messages")) return Promise.resolve(respond(url, init));
     posts += 1;
     offsets.clear();
-    return Promise.resolve(posts > expiries ? Response.json(message(M1)) : Response.json({ errors }, { status: 400 }));
+    return Promise.resolve(
+      posts > expiries ? Response.json(message(M1)) : Response.json({ code: 50035, errors }, { status: 400 }),
+    );
   });
   logIn();
   kept.clear();

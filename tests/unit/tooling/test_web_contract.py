@@ -64,7 +64,7 @@ OPAQUE = [
     ("api/client.ts", "{} /api/v10{}?{}"),
     ("api/download.ts", "GET {}"),
     ("api/remotes.ts", "GET {}"),
-    *[("api/watchedFetch.ts", "GET {}")] * 3,
+    *[("api/watchedFetch.ts", "GET {}")] * 5,
     *[("views/console/calls.ts", CONSOLE + UNKNOWN)] * 2,
     # URLs that the server supplies.
     ("api/loadFile.ts", "GET {}"),

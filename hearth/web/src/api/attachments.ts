@@ -1,6 +1,7 @@
 // Requests for attachments that an image or a player cannot make by itself.
 import { linkTimeout } from "../core/api/link.ts";
 import { sendRepeatable } from "./interruption.ts";
+import { requireOwn } from "./proxy.ts";
 
 const TIMEOUT_MS = 60_000;
 
@@ -8,7 +9,8 @@ export type FileStatus = "ok" | "gone" | "loadFailed" | "damaged" | "tooLarge";
 
 /** Ask whether the server can deliver a file or its preview, without downloading it. */
 export async function fileStatus(url: string): Promise<FileStatus> {
-  const send = () => fetch(url, { method: "HEAD", signal: linkTimeout(TIMEOUT_MS) });
+  const send = async () =>
+    requireOwn(await fetch(url, { method: "HEAD", redirect: "manual", signal: linkTimeout(TIMEOUT_MS) }), "HEAD");
   const response = await sendRepeatable(send).catch(() => null);
   if (!response?.ok) return response?.status === 404 ? "gone" : "loadFailed";
   const error = response.headers.get("X-Preview-Error");
@@ -19,7 +21,9 @@ export async function fileStatus(url: string): Promise<FileStatus> {
 /** Return the first bytes of an attachment. The download also stops there if a proxy ignores the range. */
 export async function readStart(url: string, maxBytes: number): Promise<Uint8Array> {
   const headers = { Range: `bytes=0-${maxBytes - 1}` };
-  const response = await sendRepeatable(() => fetch(`${url}&quality=preview`, { headers, signal: linkTimeout(TIMEOUT_MS) }));
+  const send = async () =>
+    requireOwn(await fetch(`${url}&quality=preview`, { headers, redirect: "manual", signal: linkTimeout(TIMEOUT_MS) }));
+  const response = await sendRepeatable(send);
   if (!response.ok || !response.body) throw new Error(String(response.status));
   const reader = response.body.getReader();
   const bytes = new Uint8Array(maxBytes);

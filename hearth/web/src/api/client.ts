@@ -11,6 +11,7 @@ import { refusals } from "../i18n/refusals.ts";
 import { abandonChange, changeHeader } from "./abandoned.ts";
 import { newKey, takesKey, withKey } from "./idempotency.ts";
 import { sendChange, sendRepeatable } from "./interruption.ts";
+import { ProxyRefusal } from "./proxy.ts";
 import { type Watch, watchedFetch } from "./watchedFetch.ts";
 
 const BASE = "/api/v10";
@@ -112,7 +113,8 @@ export async function request<T = unknown>(method: string, path: string, options
     else if (value !== null && value !== undefined) query.set(key, String(value));
   }
   const url = `${BASE}${path}${query.size ? `?${query}` : ""}`;
-  const headers: Record<string, string> = { "X-Hearth-Lean": "1", ...options.headers };
+  // Login proxies refuse a request for JSON, instead of starting a login that would disturb one in another tab.
+  const headers: Record<string, string> = { Accept: "application/json", "X-Hearth-Lean": "1", ...options.headers };
   let sent = token;
   if (sent) headers.Authorization = sent;
   // Without a choice, the browser names its own languages.
@@ -169,11 +171,9 @@ export async function request<T = unknown>(method: string, path: string, options
       if (attempts > 1 && method === "DELETE" && reply.status === 404) return null as T;
       // The header drops up to a second. An error page may come from a proxy with another clock.
       if (reply.ok) sampleClock(Date.parse(reply.headers.get("date") ?? ""), performance.now() - sentAt + 1000);
-      // A proxy refuses with a page of its own. Retrying as after a lost connection would not help.
-      if (reply.status === 413 || reply.status === 403) data = await reply.json().catch(() => null);
-      else if (reply.status !== 204) data = await reply.json();
+      if (reply.status !== 204) data = await reply.json();
     } catch (error) {
-      if (options.signal?.aborted) throw error;
+      if (options.signal?.aborted || error instanceof ProxyRefusal) throw error;
       throw new Refusal(0, 0, refusals.silent);
     } finally {
       if (setsState && attempts > 0 && !isSettled) abandonChange(changeId);

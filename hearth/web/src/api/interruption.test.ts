@@ -13,7 +13,7 @@ beforeEach(() => {
   [status, arrived] = [200, []];
   vi.stubGlobal("fetch", async (url: string, { method }: RequestInit) => {
     if (!status) throw new TypeError("Failed to fetch");
-    if (status !== 200) return new Response(status === 404 ? "{}" : "<html>", { status });
+    if (status !== 200) return new Response(status === 404 ? '{"code": 0}' : "<html>", { status });
     // A deletion is faster, so it would overtake.
     await new Promise((done) => setTimeout(done, method === "DELETE" ? 1 : 20));
     arrived.push(`${method} ${url.slice(8)}`);
@@ -134,8 +134,8 @@ test("a change isn't repeated over one that succeeded during its wait", async ()
 });
 
 test("a late retry with the last user's token doesn't log out the next one", async () => {
-  const server = vi.fn<typeof fetch>().mockResolvedValue(Response.json({}, { status: 401 }));
-  vi.stubGlobal("fetch", server.mockResolvedValueOnce(Response.json({ retry_after: 60 }, { status: 429 })));
+  const server = vi.fn<typeof fetch>().mockResolvedValue(Response.json({ code: 0 }, { status: 401 }));
+  vi.stubGlobal("fetch", server.mockResolvedValueOnce(Response.json({ code: 0, retry_after: 60 }, { status: 429 })));
   const logOut = vi.fn<() => void>();
   useToken("first");
   void outcome("GET");

@@ -1,4 +1,5 @@
 // Downloads a file into memory, for the share sheet.
+import { requireOwn } from "./proxy.ts";
 
 /** iOS ends a page that uses too much memory, and WebKit copies a file to share it. */
 const MAX_BYTES = 200_000_000;
@@ -18,7 +19,7 @@ export async function loadFile(
   signal: AbortSignal,
   onProgress: (fraction: number) => void,
 ): Promise<File> {
-  const response = await fetch(url, { signal, priority: "low" });
+  const response = await requireOwn(await fetch(url, { signal, priority: "low" }));
   if (!response.ok || !response.body) throw new Error(String(response.status));
   const totalBytes = Number(response.headers.get("Content-Length"));
   const reader = response.body.getReader();

@@ -4,6 +4,7 @@ import { addCodeWords } from "../core/api/refusals.ts";
 import { refusals } from "../i18n/refusals.ts";
 import { remotes } from "../i18n/remotes.ts";
 import { refusalOf } from "./client.ts";
+import { ProxyRefusal, requireOwn } from "./proxy.ts";
 
 const TIMEOUT_MS = 10_000;
 
@@ -16,10 +17,10 @@ export async function requestOnce<T>(path: string, body?: object, timeoutMs = TI
   let reply: Response;
   let data: unknown;
   try {
-    reply = await fetch(path, { ...post, signal: AbortSignal.timeout(timeoutMs) });
+    reply = await requireOwn(await fetch(path, { ...post, redirect: "manual", signal: AbortSignal.timeout(timeoutMs) }));
     data = await reply.json();
-  } catch {
-    throw new Refusal(0, 0, refusals.silent);
+  } catch (error) {
+    throw error instanceof ProxyRefusal ? error : new Refusal(0, 0, refusals.silent);
   }
   if (!reply.ok) throw refusalOf(reply.status, data);
   return data as T;

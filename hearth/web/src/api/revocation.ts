@@ -1,5 +1,4 @@
 // Revokes the token of a past logout. It avoids `request`, which sends the token of whoever is logged in by now.
-import { isProxyChallenge } from "../core/api/pools.ts";
 import { watchedFetch } from "./watchedFetch.ts";
 
 const TIMEOUT_MS = 9000;
@@ -12,8 +11,7 @@ async function tryToRevoke(token: string): Promise<boolean> {
       { method: "POST", headers: { Authorization: token }, keepalive: true },
       { repeat: "after", stallMs: TIMEOUT_MS },
     );
-    if (response.status === 401) return !(await isProxyChallenge(response));
-    return response.status === 204;
+    return response.status === 204 || response.status === 401;
   } catch {
     return false;
   }

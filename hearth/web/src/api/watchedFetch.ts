@@ -1,6 +1,8 @@
 // A `fetch` that reports its delays to the connection monitor, and follows the monitor's verdicts.
 import { DeadConnection, doubt, onLink, usedPools } from "../core/api/link.ts";
-import { isProxyChallenge, setReserved, suspendReserve } from "../core/api/pools.ts";
+import { setReserved, suspendReserve } from "../core/api/pools.ts";
+import { responderOf } from "../core/api/responder.ts";
+import { requireOwn } from "./proxy.ts";
 
 /** A request without progress for this long is late, and after twice the time it's stuck. */
 const LATE_MS = 1500;
@@ -47,14 +49,30 @@ async function readIntoBlob(response: Response, onData: () => void): Promise<Res
 }
 
 async function fetchWhole(url: string, init: RequestInit, readBody: ReadBody): Promise<Response> {
-  return readBody(await fetch(url, init));
+  // Only a proxy redirects these requests. Following it to another origin would look like a network error.
+  return readBody(await fetch(url, { ...init, redirect: "manual" }));
+}
+
+/** Return whether a response is a proxy's demand for a login or, with status 400, for a client certificate. */
+async function isProxyChallenge(response: Response): Promise<boolean> {
+  const responder = await responderOf(response);
+  return responder === "login" || (responder === "proxy" && response.status === 400);
+}
+
+/** Send a request with credentials. */
+async function fetchPastCache(url: string, init: RequestInit, readBody: ReadBody): Promise<Response> {
+  const response = await fetchWhole(url, init, readBody);
+  const isGet = (init.method ?? "GET") === "GET";
+  // The browser may have cached a login page under this URL.
+  if (isGet && response.ok && (await isProxyChallenge(response))) return fetchWhole(url, { ...init, cache: "reload" }, readBody);
+  return response;
 }
 
 /** Fall back to credentials if a proxy wants them after all, such as outside the home network, or only for some paths. */
 async function fetchPastProxy(url: string, init: RequestInit, readBody: ReadBody): Promise<Response> {
-  if (init.credentials !== "omit") return fetchWhole(url, init, readBody);
+  if (init.credentials !== "omit") return fetchPastCache(url, init, readBody);
   try {
-    const response = await fetchWhole(url, { ...init, redirect: "manual" }, readBody);
+    const response = await fetchWhole(url, init, readBody);
     if (!(await isProxyChallenge(response))) return response;
   } catch (error) {
     if (!init.signal?.aborted) suspendReserve();
@@ -62,10 +80,10 @@ async function fetchPastProxy(url: string, init: RequestInit, readBody: ReadBody
   }
   setReserved(false);
   // The request hasn't reached Hearth, so it's safe to repeat.
-  return fetchWhole(url, { ...init, credentials: "same-origin" }, readBody);
+  return fetchPastCache(url, { ...init, credentials: "same-origin" }, readBody);
 }
 
-/** Return a response once its whole body has arrived. */
+/** Return a response once its whole body has arrived. Throws `ProxyRefusal` if a proxy has stopped the request. */
 export async function watchedFetch(url: string, init: RequestInit, watch: Watch): Promise<Response> {
   const { promise, resolve, reject } = Promise.withResolvers<Response>();
   const running = new Set<AbortController>();
@@ -128,7 +146,7 @@ export async function watchedFetch(url: string, init: RequestInit, watch: Watch)
   if (init.credentials) usedPools.add(init.credentials);
   void attempt();
   try {
-    return await promise;
+    return await requireOwn(await promise, init.method);
   } finally {
     clearInterval(timer);
     clearTimeout(graceTimer);

@@ -1,14 +1,19 @@
 // The page's inline script, which runs while the bundle downloads.
+import { isLoginStatus } from "../core/api/responder.ts";
 import { language } from "../i18n/loading/language.ts";
 import { fetchPart } from "../i18n/loading/parts.ts";
 import "./early.ts";
 
 const RETRY_MS = 3000;
 
-/** Reload once the server has the file again, or a new client that doesn't need it. */
+/** Reload once the server has the file again, or a new client that doesn't need it, or a proxy wants a login. */
 async function reloadWhenAvailable(path: string): Promise<void> {
   try {
-    const [file, page] = await Promise.all([fetch(path), fetch("/", { cache: "no-cache" })]);
+    const [file, page] = await Promise.all([
+      fetch(path, { redirect: "manual" }),
+      fetch("/", { cache: "no-cache", redirect: "manual" }),
+    ]);
+    if (isLoginStatus(page)) return location.reload();
     if (page.ok && (file.ok || !(await page.text()).includes(path))) return location.reload();
   } catch {
     // The network is still down.

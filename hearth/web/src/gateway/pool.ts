@@ -1,6 +1,7 @@
 // Reaches the browser's pool of HTTP connections, which has no API: a request takes one, and an abort closes it.
 import { onLink, usedPools } from "../core/api/link.ts";
 import { isMultiplexed, setReserved, takeSuspension } from "../core/api/pools.ts";
+import { hasOwnPolicy } from "../core/api/responder.ts";
 
 /** Browsers keep this many HTTP/1.1 connections to a server. */
 const POOL_SIZE = 6;
@@ -10,7 +11,7 @@ const RESERVE_TIMEOUT_MS = 20_000;
 export async function probeHangs(timeoutMs: number): Promise<boolean> {
   const controller = new AbortController();
   const timer = setTimeout(() => controller.abort(), timeoutMs);
-  const init: RequestInit = { method: "HEAD", cache: "no-store", signal: controller.signal };
+  const init: RequestInit = { method: "HEAD", cache: "no-store", redirect: "manual", signal: controller.signal };
   await Promise.allSettled([...usedPools].map((credentials) => fetch("/healthz", { ...init, credentials })));
   clearTimeout(timer);
   return controller.signal.aborted;
@@ -31,8 +32,7 @@ export function reservePool(): void {
       const signal = AbortSignal.timeout(RESERVE_TIMEOUT_MS);
       const response = await fetch("/", { method: "HEAD", cache: "no-store", credentials: "omit", redirect: "manual", signal });
       // A proxy's login page may have status 200 too, but not Hearth's policy.
-      const isHearth = response.headers.get("Content-Security-Policy")?.includes("trusted-types solid") ?? false;
-      setReserved(response.ok && isHearth);
+      setReserved(response.ok && hasOwnPolicy(response));
       isKnown = response.status < 500;
     } catch {
       isKnown = false;

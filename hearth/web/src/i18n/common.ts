@@ -7,6 +7,8 @@ export const common = texts("common", {
   notCopied: "Couldn't copy to the clipboard. Select the text and copy it manually.",
   entries: { one: "{count} entry:", other: "{count} entries:" },
   tryAgain: "Try again",
+  proxyLogin: "Your login for this site has expired. Your drafts are saved.",
+  logInAgain: "Log in again",
   loadFailed: "Couldn't load part of this page.",
   reloadPage: "Reload page",
   dismiss: "Dismiss",

@@ -78,6 +78,8 @@ export const messages = texts("messages", {
     slow: "Slowmode is on. This message will be sent in {time}.",
     limit: "You're sending messages too quickly. This one will be sent in {time}.",
     soon: "Sending now…",
+    afterLogin: "This message will be sent after you log in again.",
+    proxy: "Not sent yet: the server's proxy didn't let it through. Retrying…",
     offline: "Not sent yet.",
     unsaved: "Your browser can't save this message. Keep this page open until it's sent.",
     full: "Not sent yet: the server's disk is full. %server% will keep trying.",

@@ -3,6 +3,7 @@ import { texts } from "./index.ts";
 
 export const refusals = texts("refusals", {
   silent: "Can't reach the server. Try again in a moment.",
+  proxy: "The server's proxy didn't let the request through.",
   slowed: "You're being rate limited. Retrying in {time}.",
   status: "The request failed (status {status}).",
   code: {

@@ -90,6 +90,13 @@ test("a reply that the server refuses is shown again", async () => {
   expect(log.at(-1)).toEqual(["Ann", "failed\nhi"]);
 });
 
+test("a reply that only a proxy's login page has answered is shown again", async () => {
+  const { log, click } = browser([]);
+  vi.stubGlobal("fetch", async () => new Response("Log in", { headers: { "Content-Type": "text/html" } }));
+  await click(PATH, { action: "reply", reply: "hi" });
+  expect(log.at(-1)).toEqual(["Ann", "failed\nhi"]);
+});
+
 test("opening a failed reply keeps its text on screen", async () => {
   const { click, scope } = browser([], 403);
   const shown = vi.spyOn(scope.registration, "showNotification");

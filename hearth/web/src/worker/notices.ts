@@ -1,4 +1,5 @@
 // Shows the notifications of pushes and pages, and acts on a click.
+import { responderOf } from "../core/api/responder.ts";
 import { makeNonce } from "../core/api/snowflake.ts";
 import { storedPerson } from "../core/notifications/person.ts";
 import { messageOf, pathOf, type Pushed } from "../core/notifications/pushed.ts";
@@ -124,9 +125,11 @@ async function tell(scope: Scope, about: Notification, path: string, body: { con
   for (let attempt = 1; attempt <= MAX_ATTEMPTS; attempt += 1) {
     if (attempt > 1) await new Promise((done) => setTimeout(done, RETRY_MS));
     const signal = AbortSignal.timeout(ATTEMPT_TIMEOUT_MS);
-    const answer = await fetch(API + path, { method: "POST", headers, body: JSON.stringify(body), signal }).catch(() => null);
-    if (answer?.ok) return;
-    if (answer && answer.status < 500) break;
+    const answer = await fetch(API + path, { method: "POST", headers, body: JSON.stringify(body), redirect: "manual", signal }).catch(() => null);
+    if (!answer) continue;
+    const responder = await responderOf(answer);
+    if (responder === "hearth" && answer.ok) return;
+    if (responder !== "proxy" && answer.status < 500) break;
   }
   const failed = [person.words.failed, body.content].filter(Boolean).join("\n");
   // This is the only copy of a reply, so nothing replaces or closes it but its author.

@@ -3,6 +3,7 @@
 // The server's answer always comes first for a page, so an updated server shows its new client at once. Names of
 // scripts, styles and fonts contain a hash of their content, so a kept copy is as good as the server's. Pictures
 // never change either. Pages keep some of them (actions/messages/media/pictures.ts).
+import { isLoginStatus, LOGIN_PARAMETER } from "../core/api/responder.ts";
 import { precache } from "./precache.ts";
 import { type FetchEvent, type Route, scope } from "./types.ts";
 
@@ -35,7 +36,7 @@ const ROUTES: Route[] = [
 /** Keep the files of this version. Files that an earlier version has too are not loaded again. */
 async function keep(): Promise<void> {
   const mine = await caches.open(NAME + version);
-  await mine.add(new Request("/", { cache: "no-cache" }));
+  await precache(mine, "/");
   const left = [...files, ...translations.filter((file) => file.startsWith(`/assets/${location.search.slice(1)}-`))];
   const lane = async () => {
     for (let file = left.shift(); file; file = left.shift()) await precache(mine, file);
@@ -56,8 +57,9 @@ async function page(event: FetchEvent): Promise<Response> {
   const asked = (async () => (await event.preloadResponse) ?? (await fetch(event.request)))();
   const late = new Promise<null>((done) => setTimeout(done, MOST_WAIT_MS, null));
   const answer = await Promise.race([asked.catch(() => null), late]);
-  // A proxy in front of a stopped server answers with an error of its own.
-  if (answer && answer.status < 500) return answer;
+  if (answer && isLoginStatus(answer)) return answer;
+  // A proxy in front of a stopped server answers with an error of its own, which is 404 with Traefik.
+  if (answer && answer.status < 500 && answer.status !== 404) return answer;
   const copy = await kept("/");
   if (!copy) return answer ?? asked;
   // The server's name and icon may have changed since (i18n/identity.ts).
@@ -93,10 +95,11 @@ scope.addEventListener("activate", (event) => {
 
 scope.addEventListener("fetch", (event) => {
   const { destination, method, mode, url } = event.request;
-  const { origin, pathname } = new URL(url);
+  const { origin, pathname, searchParams } = new URL(url);
   if (method !== "GET" || origin !== location.origin || !files.length) return;
   if (mode === "navigate") {
-    if (VIEWS.test(pathname)) event.respondWith(page(event));
+    // A login must reach the proxy, however slow that is.
+    if (VIEWS.test(pathname) && !searchParams.has(LOGIN_PARAMETER)) event.respondWith(page(event));
   } else if (destination === "image" && /^\/(cdn|media)\//.test(pathname)) event.respondWith(picture(event));
   else if (pathname.startsWith("/assets/")) event.respondWith(caches.match(pathname).then((had) => had ?? fetch(event.request)));
   else if (files.includes(pathname)) event.respondWith(fetch(event.request).catch(async () => (await kept(pathname)) ?? Response.error()));

@@ -18,7 +18,7 @@ function reconnect(status: number): string[] {
   connectionIs("ready");
   vi.stubGlobal("fetch", (url: string, { method }: RequestInit) => {
     requests.push(`${method} ${url.split("/").at(-2)}`);
-    return Promise.resolve(new Response(status === 204 ? null : "{}", { status }));
+    return Promise.resolve(new Response(status === 204 ? null : '{"code": 0}', { status }));
   });
   return requests;
 }

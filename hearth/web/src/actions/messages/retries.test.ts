@@ -32,7 +32,7 @@ function respond(status: number, reply: object = {}): void {
     const form = typeof body === "string" ? (JSON.parse(body) as Record<string, unknown>) : {};
     const fields = new Headers(headers);
     sent.push({ method, key: fields.get("Idempotency-Key"), replay: fields.get("X-Hearth-No-Replay"), body: form });
-    return Promise.resolve(new Response(JSON.stringify(reply), { status }));
+    return Promise.resolve(new Response(JSON.stringify(status < 400 ? reply : { code: 0, ...reply }), { status }));
   });
 }
 

@@ -1,6 +1,7 @@
 // A message's way to the server: shown at once, sent in order, and sent again until the server has it.
 import { batch, createEffect, createMemo, createRoot, onCleanup, untrack } from "solid-js";
 import { request } from "../../api/client.ts";
+import { ProxyRefusal } from "../../api/proxy.ts";
 import { Refusal } from "../../core/api/refusal.ts";
 import { createdMs, makeNonce, newer } from "../../core/api/snowflake.ts";
 import { type Id, type Message, MessageFlag } from "../../core/api/types.ts";
@@ -26,6 +27,8 @@ const FIRST_WAIT_MS = 300;
 const LONGEST_WAIT_MS = 4000;
 /** A full disk is not emptied within seconds. */
 const FULL_WAIT_MS = 20_000;
+/** A firewall may ban an address whose requests it has to refuse too often. */
+const LONGEST_PROXY_WAIT_MS = 30_000;
 
 /** No event tells that another tab has closed. */
 const TAB_CHECK_INTERVAL_MS = 5000;
@@ -238,6 +241,10 @@ async function pump(channelId: Id): Promise<void> {
         if (error.code === UNKNOWN_MESSAGE) {
           // An earlier attempt has arrived, and its message was deleted since.
           settle(next.nonce);
+        } else if (error instanceof ProxyRefusal) {
+          waits(next.nonce, "proxy");
+          await pause(wait);
+          wait = Math.min(wait * 2, LONGEST_PROXY_WAIT_MS);
         } else if (error.passing || error.status === 429) {
           const full = error.code === STORAGE_FULL;
           waits(next.nonce, full ? "full" : error.status ? "trouble" : "silence");

@@ -23,6 +23,7 @@ import { VOICE_DEVICE } from "../../store/voice/voiceDevice.ts";
 import { flushMarks, reconcileMarks, resetMarks } from "../notifications/readMarks.ts";
 import { startRecounts } from "../notifications/recount.ts";
 import { flush } from "../messages/send.ts";
+import { recheckProxyLogin, suspectProxyLogin, watchProxyLogin } from "../shell/proxyLogin.ts";
 import "./strangers.ts";
 import { dropFiles } from "../../store/messages/files.ts";
 import { dropShared } from "../../core/messages/shared.ts";
@@ -32,13 +33,17 @@ import { reservePool } from "../../gateway/pool.ts";
 export let connection: Connection | null = null;
 
 // After a long outage, the gateway's next attempt may be 15 seconds away. An answer to any request ends the pause.
-whenAnswered(() => connection?.hurry());
+whenAnswered(() => {
+  connection?.hurry();
+  recheckProxyLogin();
+});
 whenChanging(noteOwnChange);
 
 /** Log in with the token that this browser has stored, if any. */
 export function resume(): void {
   watchNetwork(() => connection?.monitor);
   reservePool();
+  watchProxyLogin();
   onLink("silent", () => store.setSilent(true));
   onLink("recovered", () => {
     store.setSilent(false);
@@ -71,9 +76,14 @@ let graceTimer: ReturnType<typeof setTimeout> | undefined;
 
 function linkIs(link: Link): void {
   clearTimeout(graceTimer);
-  if (link === "interrupted") graceTimer = setTimeout(linkIs, GRACE_MS + (connection?.machine.crowdMs() ?? 0), "down");
+  if (link === "interrupted") graceTimer = setTimeout(endGrace, GRACE_MS + (connection?.machine.crowdMs() ?? 0));
   setLink(link);
   store.setInterrupted(link === "interrupted");
+}
+
+function endGrace(): void {
+  linkIs("down");
+  suspectProxyLogin();
 }
 
 let crowd: Promise<unknown> = Promise.resolve();
@@ -126,7 +136,10 @@ function start(token: string): void {
         else if (store.session.connection === "ready") linkIs(navigator.onLine ? "interrupted" : "down");
         store.connectionIs(state);
       });
-      if (state === "waiting") recall();
+      if (state !== "waiting") return;
+      recall();
+      // A restart must not cost the server one more request from each page.
+      if (!store.session.isInterrupted) suspectProxyLogin();
     },
     void: (reason) => (reason === gateway.loggedOut ? void lost() : end(reason)),
   });

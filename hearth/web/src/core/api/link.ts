@@ -30,6 +30,8 @@ export type LinkEvent =
   | "slow"
   /** The server hasn't answered for so long that the user should know. */
   | "silent"
+  /** A proxy has answered a request instead of the server. */
+  | "intercepted"
   /** The server answers again, so whatever has failed deserves another attempt. */
   | "recovered";
 

@@ -23,20 +23,6 @@ export function takeSuspension(): boolean {
   return wasSuspended;
 }
 
-/** Return whether a response is a proxy's demand for a login or a client certificate. */
-export async function isProxyChallenge(response: Response): Promise<boolean> {
-  if (response.type === "opaqueredirect") return true;
-  if (response.ok) return response.headers.get("Content-Type")?.startsWith("text/html") ?? false;
-  if (![400, 401, 403].includes(response.status)) return false;
-  try {
-    const { code } = (await response.clone().json()) as { code?: unknown };
-    // Each of Hearth's errors has a code. Some proxies put the status there.
-    return typeof code !== "number" || code === response.status;
-  } catch {
-    return true;
-  }
-}
-
 /** Return the `credentials` for a small request that somebody waits for. */
 export function urgentCredentials(): RequestCredentials {
   return isReserved ? "omit" : "same-origin";

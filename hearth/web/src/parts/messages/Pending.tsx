@@ -9,7 +9,7 @@ import { channels } from "../../store/guilds/channels.ts";
 import { colourIn, nameIn } from "../../store/guilds/guilds.ts";
 import { isUnsaved, outgoingIn, waiting } from "../../store/messages/outbox.ts";
 import { density } from "../../store/shell/prefs.ts";
-import { myId, seemsConnected } from "../../store/users/session.ts";
+import { myId, seemsConnected, session } from "../../store/users/session.ts";
 import { today } from "../../store/time/clock.ts";
 import { uploadsOf } from "../../store/messages/uploads.ts";
 import { secondsLeft } from "../../ui/countdown.ts";
@@ -115,18 +115,23 @@ function Waiting(props: { nonce: string }): JSX.Element {
   const left = secondsLeft(() => waiting[props.nonce]?.until ?? 0);
   const isLate = createIsLate();
   const text = () => {
+    if (session.needsProxyLogin) return "";
     const file = uploadsOf(props.nonce).find((one) => one.state === "sending");
     if (file && !seemsConnected()) return words.pending.offline;
     if (file) return words.pending.uploading({ name: file.spoken ? words.brief.voice : file.filename, percent: Math.round(file.progress * 100) });
     const why = waiting[props.nonce]?.why;
     if (!why || why === "silence") return "";
-    if (why === "full" || why === "trouble") return words.pending[why];
+    if (why === "proxy" || why === "full" || why === "trouble") return words.pending[why];
     return left() ? words.pending[why]({ time: countdown(left()) }) : words.pending.soon;
+  };
+  const outlook = () => {
+    if (session.needsProxyLogin) return words.pending.afterLogin;
+    return seemsConnected() ? words.pending.soon : words.pending.offline;
   };
   // There's no Cancel, because the server may have the message.
   const unanswered = (
     <Show when={isLate()}>
-      <p class={styles.waiting}>{seemsConnected() ? words.pending.soon : words.pending.offline}</p>
+      <p class={styles.waiting}>{outlook()}</p>
     </Show>
   );
   return (

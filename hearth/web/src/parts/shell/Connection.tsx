@@ -19,7 +19,8 @@ const late = createRoot(() => {
   const [late, setLate] = createSignal(false);
   const there = createMemo(seemsConnected);
   createEffect(() => {
-    if (there()) return setLate(false);
+    // `LoadStatus` names the true cause.
+    if (there() || session.needsProxyLogin) return setLate(false);
     // The monitor has already waited.
     if (session.isSilent) return setLate(true);
     const timer = setTimeout(() => setLate(true), GRACE_MS);

@@ -1,6 +1,8 @@
 // Shows slow and failed loads: in place of a page or panel, or else in a bar above the page.
 import { createMemo, createSignal, type JSX, onCleanup, Show } from "solid-js";
+import { logInToProxy } from "../../actions/shell/proxyLogin.ts";
 import { common } from "../../i18n/common.ts";
+import { session } from "../../store/users/session.ts";
 import { Button, IconButton } from "../../ui/Button.tsx";
 import { failures, isTransient, type Load, retryFailures, showInline, unreportedFailures } from "../../ui/loading/failures.ts";
 import { pendingComponents } from "../../ui/loading/lazy.ts";
@@ -83,6 +85,17 @@ function Bar(props: { children: JSX.Element }): JSX.Element {
   return null;
 }
 
+function ProxyLogin(): JSX.Element {
+  return (
+    <Bar>
+      <span role="alert">{common.proxyLogin}</span>
+      <Button kind="primary" onClick={logInToProxy}>
+        {common.logInAgain}
+      </Button>
+    </Bar>
+  );
+}
+
 function retryAll(): void {
   retryFailures();
   retryImages();
@@ -98,7 +111,7 @@ export function LoadStatus(): JSX.Element {
   onCleanup(onLink("dead", () => restartImages("unfinished")));
   onCleanup(onLink("stale", () => restartImages("empty")));
   return (
-    <>
+    <Show when={!session.needsProxyLogin} fallback={<ProxyLogin />}>
       <Show when={shown().length}>
         <Bar>
           <Failure loads={shown()} />
@@ -112,6 +125,6 @@ export function LoadStatus(): JSX.Element {
           </Bar>
         </Delayed>
       </Show>
-    </>
+    </Show>
   );
 }

@@ -57,8 +57,8 @@ export { drafts, outbox };
 
 /** Why a message is not sent yet, and until when (milliseconds since 1970), as far as the server said. */
 export interface Wait {
-  /** slow: slow mode; limit: too many requests; full: no disk space; trouble: another error; silence: no answer. */
-  why: "slow" | "limit" | "full" | "trouble" | "silence";
+  /** slow: slow mode; limit: too many requests; full: no disk space; trouble: another error; silence: no answer; proxy: a proxy has stopped it. */
+  why: "slow" | "limit" | "full" | "trouble" | "silence" | "proxy";
   until?: number;
 }
 

@@ -15,6 +15,8 @@ interface Session {
   isInterrupted: boolean;
   /** Whether the server has stopped answering, although the socket may still be open. */
   isSilent: boolean;
+  /** Whether a proxy in front of the server wants a new login. That login is separate from Hearth's. */
+  needsProxyLogin: boolean;
   /** Time of the last contact with the server if there is no connection, in milliseconds since 1970. */
   lostAt: number | null;
   /** Why the person was logged out, if they did not do it themselves. */
@@ -45,6 +47,7 @@ const [session, setSession] = createStore<Session>({
   connection: "waiting",
   isInterrupted: false,
   isSilent: false,
+  needsProxyLogin: false,
   lostAt: null,
   reason: "",
   me: null,
@@ -89,6 +92,10 @@ export const seemsConnected = (): boolean => !session.isSilent && (session.conne
 export function setSilent(isSilent: boolean): void {
   if (session.connection === "ready") setSession("lostAt", isSilent ? (session.lostAt ?? serverNow()) : null);
   setSession({ isSilent });
+}
+
+export function setNeedsProxyLogin(needsProxyLogin: boolean): void {
+  setSession({ needsProxyLogin });
 }
 
 export function setInterrupted(isInterrupted: boolean): void {

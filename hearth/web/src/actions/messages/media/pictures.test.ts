@@ -22,7 +22,7 @@ beforeEach(() => {
   vi.stubGlobal("caches", { open: async () => cache((kept ??= new Map())), delete: async () => (kept = null) });
   vi.stubGlobal("fetch", async (url: string) => {
     asked.push(url);
-    return { ok: true, headers: new Headers(), blob: async () => ({ size: 2 * MB, type: "image/webp" }) };
+    return { ok: true, status: 200, headers: new Headers(), blob: async () => ({ size: 2 * MB, type: "image/webp" }) };
   });
 });
 afterEach(() => vi.unstubAllGlobals());

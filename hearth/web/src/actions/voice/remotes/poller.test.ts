@@ -8,7 +8,7 @@ test("only current responses count, and polling survives an outage", async () =>
   vi.stubGlobal("fetch", () => new Promise((resolve) => pending.push(resolve)));
   const wait = () => vi.advanceTimersByTimeAsync(1000);
   const respond = (body: object, status = 200) => {
-    pending.shift()?.({ ok: status === 200, status, json: () => body });
+    pending.shift()?.(Response.json(body, { status }));
     return wait();
   };
   const muted = { in_call: true, self_mute: true, self_deaf: false };
