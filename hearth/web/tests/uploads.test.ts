@@ -39,6 +39,10 @@ class FakeRequest {
   offset = 0;
   onload = () => {};
   onerror = () => {};
+  /** Hearth sends these errors, and a proxy all others. */
+  get response() {
+    return [400, 404, 409].includes(this.status) ? { code: 0 } : null;
+  }
   abort() {}
   open(_: string, url: string) {
     this.url = url;
@@ -130,6 +134,7 @@ test.each<[string, typeof faults, number]>([
   ["a restart and a conflict", ["cut", 502, 503, 409], 500_000],
   ["a server that stores the file slowly", Array<"busy">(20).fill("busy"), 1000],
   ["a node without tus", [404], 500_000],
+  ["a proxy's refusals", [401, 403, 429], 500_000],
   ["a failure of an empty file", [502], 0],
 ])("each byte is sent once despite %s", async (_, plan, size) => {
   await start(plan, size);

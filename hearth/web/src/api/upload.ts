@@ -4,6 +4,7 @@ import { urgentCredentials } from "../core/api/pools.ts";
 import { Refusal } from "../core/api/refusal.ts";
 import { refusals } from "../i18n/refusals.ts";
 import { refusalOf } from "./client.ts";
+import { type Reply, requireOwnReply } from "./proxy.ts";
 import { watchedFetch } from "./watchedFetch.ts";
 
 const TUS = { "Tus-Resumable": "1.0.0" };
@@ -37,12 +38,6 @@ export interface Transfer {
   stalls: number;
   /** Receives a number from 0 to 1. */
   onProgress: (share: number) => void;
-}
-
-interface Reply {
-  status: number;
-  response: unknown;
-  getResponseHeader(name: string): string | null;
 }
 
 /** The server doesn't know an upload, which has probably expired. */
@@ -152,7 +147,9 @@ async function send(
 
   request.send(body);
   try {
-    return await promise;
+    const reply = await promise;
+    // Only a bucket's URL is absolute.
+    return url.startsWith("/") ? requireOwnReply(reply) : reply;
   } catch (error) {
     request.abort();
     throw error;

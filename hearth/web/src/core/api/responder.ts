@@ -5,6 +5,8 @@
 /** `login` is a proxy that may want the user to log in, and `proxy` is any other response of a proxy. */
 export type Responder = "hearth" | "login" | "proxy";
 
+type Head = Pick<Response, "type" | "status"> & { headers: Pick<Headers, "get"> };
+
 /** oauth2-proxy's login page and Cloudflare's challenge have status 403. */
 const LOGIN_STATUSES = [401, 403, 407, 511];
 /** Hearth's errors have code 0 or one of Discord's. Proxies put an HTTP or gRPC status there. */
@@ -24,12 +26,12 @@ export function hasOwnPolicy({ headers }: Pick<Response, "headers">): boolean {
 }
 
 /** Return who has answered a request for anything but a page. `body` is the JSON of an error. */
-export function identify(response: Pick<Response, "type" | "status" | "headers">, body: unknown): Responder {
+export function identify(response: Head, body: unknown): Responder {
   const { status, headers } = response;
-  if (headers.has("Tus-Resumable")) return "hearth";
+  if (headers.get("Tus-Resumable")) return "hearth";
   if (status >= 200 && status < 300) {
     // An attachment may be a web page, but it has a file name.
-    const isPage = headers.get("Content-Type")?.startsWith("text/html") && !headers.has("Content-Disposition");
+    const isPage = headers.get("Content-Type")?.startsWith("text/html") && !headers.get("Content-Disposition");
     return isPage ? "login" : "hearth";
   }
   const code = (body as { code?: unknown } | null)?.code;

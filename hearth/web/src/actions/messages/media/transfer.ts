@@ -1,5 +1,6 @@
 // Gets one file to the server, however often the connection breaks.
 import { request } from "../../../api/client.ts";
+import { ProxyRefusal } from "../../../api/proxy.ts";
 import { fetchOffset, isUnknownUpload, sendRest, sendToBucket, type Transfer } from "../../../api/upload.ts";
 import { DeadConnection, onLink } from "../../../core/api/link.ts";
 import { Refusal } from "../../../core/api/refusal.ts";
@@ -20,7 +21,7 @@ interface Target {
 /** Phones and tablets, whose links are often slow and often break. */
 export const isMobile = (): boolean => matchMedia("(pointer: coarse)").matches;
 
-const isOffline = () => session.connection !== "ready" || session.isSilent;
+const isOffline = () => session.connection !== "ready" || session.isSilent || session.needsProxyLogin;
 
 /** Upload a file, or the rest of it if the server has named it already. Errors have a message for the user. */
 export async function transferFile(upload: Upload, file: File, signal: AbortSignal): Promise<void> {
@@ -41,7 +42,7 @@ export async function transferFile(upload: Upload, file: File, signal: AbortSign
 
       failures = isOffline() || transfer.offset > furthestOffset ? 0 : failures + 1;
       furthestOffset = Math.max(furthestOffset, transfer.offset);
-      if (failures === MAX_FAILURES) throw error.status ? error : new Error(media.interrupted);
+      if (failures === MAX_FAILURES) throw error.status || error instanceof ProxyRefusal ? error : new Error(media.interrupted);
       do await pause(RETRY_DELAY_MS * Math.max(1, failures));
       while (isOffline() && !signal.aborted);
     }
