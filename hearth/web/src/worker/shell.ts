@@ -54,7 +54,7 @@ const kept = async (path: string): Promise<Response | undefined> => (await cache
 
 /** Return the server's page or, if the server does not answer, the kept one. */
 async function page(event: FetchEvent): Promise<Response> {
-  const asked = (async () => (await event.preloadResponse) ?? (await fetch(event.request)))();
+  const asked = fetch(event.request);
   const late = new Promise<null>((done) => setTimeout(done, MOST_WAIT_MS, null));
   const answer = await Promise.race([asked.catch(() => null), late]);
   if (answer && isLoginStatus(answer)) return answer;
@@ -87,10 +87,9 @@ scope.addEventListener("install", (event) => {
 
 scope.addEventListener("activate", (event) => {
   event.waitUntil(clean());
-  // Without routes, this lets the browser ask for a page while the worker starts.
-  if (!("addRoutes" in ((globalThis as { InstallEvent?: { prototype: object } }).InstallEvent?.prototype ?? {}))) {
-    event.waitUntil(scope.registration.navigationPreload?.enable() ?? Promise.resolve());
-  }
+  // With a preload, Firefox requests each page that this worker passes on twice, which uses up a login's one-time code.
+  // An earlier worker may have enabled it.
+  event.waitUntil(scope.registration.navigationPreload?.disable() ?? Promise.resolve());
 });
 
 scope.addEventListener("fetch", (event) => {

@@ -16,8 +16,6 @@ export interface InstallEvent extends Later {
 
 export interface FetchEvent extends Later {
   request: Request;
-  /** The answer to a page's own request, which the browser sent while the worker was starting. */
-  preloadResponse?: Promise<Response | undefined>;
   respondWith(answer: Promise<Response>): void;
 }
 

@@ -21,7 +21,7 @@ async function probe(): Promise<void> {
 }
 
 async function requestProbe(): Promise<void> {
-  if (document.visibilityState !== "visible" || !navigator.onLine) return;
+  if (document.visibilityState !== "visible") return;
   isProbeDue = true;
   if (isProbing) return;
   isProbing = true;
