@@ -118,7 +118,7 @@ LOWERED = {
 OTHER_NUMBERS = {
     "It is no size, but a duration, a code, a rate or a dimension.": """
         *_S *_MS *_HOURS *_DAYS *_MINUTES *_PER_DAY *_PER_MINUTE *_RATE *_BITS *_SHIFT *_SIDE
-        *_PIXELS *_PX *_HEIGHT *_DEPTH *_QUALITY *PORT *.EXIT_* *.SPAM_THRESHOLD *.MAX_RATIO
+        *_PX *_HEIGHT *_DEPTH *_QUALITY *PORT *.EXIT_* *.SPAM_THRESHOLD *.MAX_RATIO
         *.FULL_VOLUME *._PEAK *_NITS *._THREAD_STARTER *.AVATAR_SIZE *.LOOP_STEPS_PER_REQUEST
         net.gateway.protocol.* net.gateway.websocket.frames.* store.messages.tombstones.[A-Z]*
     """,
