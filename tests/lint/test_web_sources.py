@@ -38,6 +38,7 @@ PAGE_ADDRESS = re.compile(
 
 PAGE_ADDRESS_USES = {
     "actions/messages/media/fileUrls.ts": (1, "this page loads the file"),
+    "actions/shell/proxyLogin.ts": (2, "a login must return to this page"),
     "actions/users/signIn.ts": (1, "a login must return to this page"),
     "actions/voice/voice.ts": (1, "this page connects"),
     "api/loadFile.ts": (1, "parses a relative URL"),

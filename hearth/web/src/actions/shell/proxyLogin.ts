@@ -1,6 +1,7 @@
 // Notices when a proxy in front of the server wants a new login, and leads there.
 //
 // Neither a failed WebSocket nor one refused request tells that. The response for the page does.
+import { newKey } from "../../api/idempotency.ts";
 import { pageResponder } from "../../api/page.ts";
 import { announce, onLink } from "../../core/api/link.ts";
 import { LOGIN_PARAMETER } from "../../core/api/responder.ts";
@@ -61,6 +62,6 @@ export function logInToProxy(): void {
   carryOver();
   const url = new URL(location.href);
   // No cache has a URL with a new value.
-  url.searchParams.set(LOGIN_PARAMETER, String(Date.now()));
+  url.searchParams.set(LOGIN_PARAMETER, newKey());
   location.replace(url);
 }
