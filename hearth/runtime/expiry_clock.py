@@ -7,6 +7,7 @@ clock at a limited rate, which leaves the operator time to notice.
 from hearth.core.ids import created_ms
 from hearth.core.moderation.retention.models import DAY_MS, MAX_CLOCK_RATE, MIN_WALL_MS
 from hearth.core.ports.clock import Clock
+from hearth.runtime import checked_clock
 from hearth.runtime.metadata import MetadataStore
 
 CURSOR = "expiry-clock"
@@ -67,11 +68,13 @@ class ExpiryClock:
     async def save(self) -> None:
         """Store the time for other leaders and the next start."""
         time_ms = self.reached_ms()
-        await self._metadata.set_cursors({CURSOR: time_ms})
+        await self._metadata.set_cursors({CURSOR: time_ms, checked_clock.CURSOR: self._wall_ms()})
         self._stored_ms = time_ms
 
     async def confirm(self) -> None:
         """Jump to the system time, because the operator vouches for it."""
+        if isinstance(self._clock, checked_clock.CheckedClock):
+            self._clock.set(self._clock.system.wall())
         self._set(self._wall_ms())
         await self.save()
 

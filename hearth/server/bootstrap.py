@@ -17,6 +17,7 @@ from hearth.core.operator.stamps import KEYSPACE_STAMPS, DataStatus, database_st
 from hearth.core.ports.clock import Clock
 from hearth.core.ports.workers import CommitBus, LocalPlacement, Placement
 from hearth.runtime.bus import MemoryBus
+from hearth.runtime.checked_clock import CheckedClock
 from hearth.runtime.future_ids import starting_id
 from hearth.runtime.partitions import LedPartitions
 from hearth.runtime.runtime import Runtime
@@ -81,7 +82,7 @@ async def open_runtime(
 
     Raises `AlreadyRunningError`, `StorageOpenError`, `StorageError`, OSError.
     """
-    clock = clock or SystemClock()
+    clock = CheckedClock(clock or SystemClock())
     async with AsyncExitStack() as stack:
         startup = Startup(stack, config, clock, agent, is_serving, is_confirming)
         admitted = await admit_data(startup)

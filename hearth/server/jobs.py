@@ -2,6 +2,7 @@
 
 import asyncio
 from collections.abc import Callable
+from functools import partial
 
 from hearth.actions.bots.interactions.ephemeral import delete_expired_interactions
 from hearth.actions.community.scheduled_events import scheduler as events
@@ -47,10 +48,10 @@ from hearth.config import Config
 from hearth.net.gateway.connection import Gateway
 from hearth.net.gateway.session import RESUME_TIMEOUT_S
 from hearth.net.rest.http_server import HttpServer
-from hearth.runtime import follow_ups, future_ids
+from hearth.runtime import checked_clock, follow_ups, future_ids
 from hearth.runtime.idempotency import prune_receipts
 from hearth.runtime.maintenance import resume_purges, scan_for_orphans, trim_journal
-from hearth.runtime.periodic import run_periodically
+from hearth.runtime.periodic import run_periodically, supervise
 from hearth.runtime.runtime import Runtime
 from hearth.server.operator.alerts import run_alerts
 from hearth.server.operator.task_alerts import TaskReporter
@@ -232,6 +233,9 @@ def start_sweeps(
     start = runtime.tasks.start
     pause = runtime.load.postpone
     start(TaskReporter(runtime).run(), name="task-alerts")
+    if isinstance(runtime.clock, checked_clock.CheckedClock):
+        sync_clock = partial(runtime.clock.sync, runtime.metadata)
+        start(supervise("clock", sync_clock, checked_clock.POLL_INTERVAL_S), name="clock")
     start(runtime.shedder.monitor(gateway.delivery_steps), name="overload")
     start(run_periodically("gateway-sweep", 1.0, gateway.sweep, pause), name="sweep")
     start(run_periodically("http-sweep", 1.0, http.sweep, pause), name="slow")

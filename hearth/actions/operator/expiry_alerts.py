@@ -11,6 +11,7 @@ from hearth.actions.operator.retention import review_server_rule
 from hearth.core.ids import first_id
 from hearth.core.moderation.retention.models import DAY_MS, GRACE_MS, MAX_CLOCK_RATE
 from hearth.core.operations import operation
+from hearth.runtime.checked_clock import estimate_wall
 from hearth.runtime.expiry_clock import MAX_SKEW_MS
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import OperatorScope, SystemScope
@@ -46,16 +47,24 @@ async def confirm_clock(scope: OperatorScope) -> None:
 
 async def _update_clock_alert(runtime: Runtime) -> None:
     skew_ms = runtime.expiry_clock.skew_ms()
-    if abs(skew_ms) <= MAX_SKEW_MS:
+    remedy = "Check the system time. If it is right, run `hearth admin confirm-clock`."
+    if estimate_wall(runtime.clock) is not None:
+        text = (
+            "The system clock is unset, or more than five years ahead of the last known time."
+            " Hearth ignores it and counts on from that time, so new messages may be dated too"
+            " early, and scheduled ones may be late."
+        )
+    elif skew_ms > MAX_SKEW_MS:
+        text = (
+            "The server was off or unused for more than a day, or its clock jumped ahead. Retention"
+            f" and other deletions by age are behind, and catch up at {MAX_CLOCK_RATE} hours per"
+            " hour. Everything else follows the system clock."
+        )
+    elif skew_ms < -MAX_SKEW_MS:
+        text = "The clock went back by more than a day, which delays retention and other deletions."
+    else:
         await clear_alert(runtime, "expiry-clock")
         return
-    text = (
-        "The server was off or unused for more than a day, or its clock jumped ahead. Retention"
-        f" and other deletions by age are behind, and catch up at {MAX_CLOCK_RATE} hours per hour."
-        if skew_ms > 0
-        else "The clock went back by more than a day, which delays retention and other deletions."
-    )
-    remedy = "Check the system time. If it is right, run `hearth admin confirm-clock`."
     await raise_alert(runtime, "expiry-clock", text, remedy)
 
 

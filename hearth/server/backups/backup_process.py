@@ -9,6 +9,7 @@ import logging
 import os
 import secrets
 import sys
+import time
 from collections.abc import Callable, Collection, Sequence
 from contextlib import suppress
 from datetime import datetime, timedelta
@@ -265,7 +266,8 @@ def main() -> None:
     request = msgspec.json.decode(
         line, type=BackupRequest, dec_hook=lambda kind, value: kind(value)
     )
-    now = datetime.now().astimezone().replace(microsecond=0)
+    wall = request.estimated_wall or time.time()
+    now = datetime.fromtimestamp(wall).astimezone().replace(microsecond=0)
     _write_line(msgspec.json.encode(asyncio.run(run_backup(request, now, _request_snapshot))))
 
 

@@ -34,3 +34,5 @@ class BackupRequest(Struct, frozen=True, kw_only=True):
     stamp_value: int = 0
     """0 if the request comes from an earlier version, which is still running."""
     may_prune: bool = True
+    estimated_wall: float | None = None
+    """The server's time, if it ignores the system clock."""

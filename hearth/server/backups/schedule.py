@@ -29,6 +29,7 @@ from hearth.core.operator.maintenance import BackupsState
 from hearth.core.operator.stamps import BACKUP_STAMPS
 from hearth.core.ports.errors import StorageError
 from hearth.core.serialization import timestamp
+from hearth.runtime.checked_clock import estimate_wall
 from hearth.runtime.periodic import Backoff, supervise
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.stamps import StampLedger
@@ -311,6 +312,7 @@ class BackupScheduler:
                     uplink_descriptor=uplink_descriptor(),
                     stamp_value=await self._stamps.reserve(),
                     stamp_history=await self._stamps.load(),
+                    estimated_wall=estimate_wall(self._runtime.clock),
                     may_prune=await self._may_prune(),
                 )
                 report = await self._run_process(request)

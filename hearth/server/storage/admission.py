@@ -14,7 +14,7 @@ from msgspec import Struct
 from hearth.config import Config
 from hearth.core.backups.manifest import METADATA_FILE
 from hearth.core.operator.stamps import KEYSPACE_STAMPS
-from hearth.core.ports.clock import Clock
+from hearth.runtime.checked_clock import CheckedClock
 from hearth.runtime.periodic import supervise
 from hearth.runtime.stamps import StampLedger
 from hearth.server.storage.checks import check_directory
@@ -48,7 +48,7 @@ class Startup(Struct, frozen=True):
 
     stack: AsyncExitStack
     config: Config
-    clock: Clock
+    clock: CheckedClock
     agent: "NodeAgent | None"
     is_serving: bool
     is_confirming: bool
@@ -85,10 +85,11 @@ async def admit_data(startup: Startup) -> AdmittedData:
     startup.stack.push_async_callback(metadata.close)
     await asyncio.to_thread(addresses.record, "metadata")
     await verify_secret_key(data, key, metadata)
+    greatest_id = await metadata.greatest_id()
+    await clock.start(metadata, greatest_id)
     location = await check_location(
         data, metadata, clock.wall(), is_node=agent is not None, is_serving=startup.is_serving
     )
-    greatest_id = await metadata.greatest_id()
     return AdmittedData(key, metadata, addresses, location, greatest_id, keep_until)
 
 

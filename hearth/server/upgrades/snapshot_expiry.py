@@ -6,7 +6,8 @@ import time
 from math import inf
 
 from hearth.config import Config
-from hearth.core.moderation.retention.models import MAX_CLOCK_RATE
+from hearth.core.moderation.retention.models import MAX_CLOCK_RATE, MIN_WALL_MS
+from hearth.runtime.checked_clock import MAX_DOWNTIME_S
 from hearth.runtime.periodic import supervise
 from hearth.store.upgrades import snapshot
 
@@ -42,8 +43,15 @@ def expire_snapshot(config: Config, wall: float, max_age_s: float = inf) -> None
         data
     )  # A node that was killed during its snapshot may never be the leader again.
     upgrade = snapshot.read_last_upgrade(data)
-    age_s = inf if upgrade is None else min(wall - upgrade.wall, max_age_s)
+    age_s = inf if upgrade is None else min(_measure_age_s(upgrade.wall, wall), max_age_s)
     if (data / snapshot.SNAPSHOT_DIR).exists() and age_s > config.updates.snapshot_days * DAY_S:
         snapshot.discard(data, snapshot.SNAPSHOT_DIR)
         snapshot.clean_up(data)
         logger.info("snapshot deleted days=%d", config.updates.snapshot_days)
+
+
+def _measure_age_s(taken_at: float, wall: float) -> float:
+    """Return a snapshot's age. It is taken before the server can check the system time."""
+    if MIN_WALL_MS / 1000 <= taken_at <= wall + MAX_DOWNTIME_S:
+        return wall - taken_at
+    return time.monotonic()  # The machine had just booted with a wrong clock, so use its uptime.

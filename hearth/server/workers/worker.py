@@ -25,6 +25,7 @@ from hearth.net.workers.session_transfer import SessionTransfers
 from hearth.net.workers.voice_relay import VOICE_SOCKET, LeaderVoiceRelay, encode_preamble
 from hearth.runtime.bus import MemoryBus
 from hearth.runtime.caches.read_states import FLUSH_DELAY_S, ReadStateBuffer
+from hearth.runtime.checked_clock import CheckedClock
 from hearth.runtime.periodic import run_periodically
 from hearth.runtime.runtime import Runtime
 from hearth.server.gifs import start_gifs
@@ -221,11 +222,12 @@ async def open_worker_runtime(
     stack: AsyncExitStack, config: Config, leader: Upstream, log: MessageLog
 ) -> Runtime:
     """Return the runtime of a worker whose leader has opened the stores. `stack` closes them."""
-    data, clock, number = config.server.data, SystemClock(), leader.number
+    data, clock, number = config.server.data, CheckedClock(SystemClock()), leader.number
     metadata = await connect_with_retry(
         lambda: open_metadata_readonly(data, config.storage.metadata)
     )
     stack.push_async_callback(metadata.close)
+    await connect_with_retry(lambda: clock.start(metadata))
     draft, reserve_bytes = f"tmp-{number}", config.storage.reserve_bytes
     stack.callback(os.close, lock_backend(data, config.storage.files))
     files = open_worker_files(config, metadata, clock.wall, draft, leader.retain_blob)

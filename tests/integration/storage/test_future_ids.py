@@ -91,6 +91,21 @@ async def test_the_documented_recovery_from_future_ids_works(
             assert state.last_message_id <= int(created.id), "what comes now is unread"
 
 
+@pytest.mark.parametrize("ahead_s", [10 * YEAR_S, -1_800_000_000.0], ids=["2037", "1970"])
+async def test_a_boot_with_an_impossible_time_misdates_nothing(
+    tmp_path: Path, ahead_s: float
+) -> None:
+    clock = Clock()
+    config = Config(server=ServerConfig(data=tmp_path / "data"))
+    for number, shift_s in enumerate((0.0, ahead_s, 0.0)):
+        clock.ahead = shift_s
+        async with open_runtime(config, clock=clock) as runtime:
+            form = {"username": f"user{number}", "password": "x" * 8}
+            user = await run(runtime, "create_user", OPERATOR, form)
+            for time_ms in (created_ms(int(user.id)), runtime.wall_ms()):
+                assert abs(time_ms / 1000 - 1_800_000_000) < 3600
+
+
 async def test_a_leader_recovers_only_the_partitions_that_it_takes_over() -> None:
     wall_ms = 1_800_000_000_000
     skewed, future = first_id(wall_ms + 5_000), first_id(wall_ms + int(1000 * YEAR_S))
